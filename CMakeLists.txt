@@ -80,7 +80,7 @@ gyre_folder(format    storage/format        NEEDS gyre_causal absl::status absl:
 gyre_folder(storage   storage               NEEDS gyre_format absl::flat_hash_map absl::synchronization RocksDB::rocksdb PkgConfig::isal)
 set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks_checksum.cc has ours
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
-gyre_folder(core      server/core           NEEDS gyre_ring gyre_format absl::flat_hash_map absl::flat_hash_set)
+gyre_folder(core      server/core DEEP      NEEDS gyre_ring gyre_format absl::flat_hash_map absl::flat_hash_set)
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
 gyre_protos(proto     proto/kv.proto proto/admin.proto proto/peer.proto)
 gyre_folder(tls       proto/tls             NEEDS absl::status absl::statusor OpenSSL::Crypto)

@@ -4,7 +4,7 @@
 #include <array>
 #include <span>
 
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 #include "server/metrics.h"
 
 namespace gyre {

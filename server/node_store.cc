@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/membership.h"
+#include "server/core/membership/membership.h"
 #include "server/files.h"
 #include "storage/format/meta_codec.h"
 #include "storage/rocks_engine.h"

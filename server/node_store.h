@@ -11,7 +11,7 @@
 #include <memory>
 #include <string>
 
-#include "server/core/layout.h"
+#include "server/core/layout/layout.h"
 #include "server/identity.h"
 #include "server/store_damage.h"
 #include "storage/engine.h"

@@ -4,7 +4,7 @@
 #include <absl/status/status.h>
 #include <string>
 
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 #include "server/lane/cluster_state.h"
 
 namespace gyre {

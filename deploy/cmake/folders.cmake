@@ -5,10 +5,19 @@ if(GYRE_SHARED_FOLDERS)
   set(CMAKE_LINK_DEPENDS_NO_SHARED ON)
 endif()
 
-# gyre_folder: the sources of one folder (not of its sub-folders) as one library, gyre_NAME. A program's main.cc is left out.
+function(gyre_glob result deep pattern)
+  set(how GLOB)
+  if(deep)
+    set(how GLOB_RECURSE)
+  endif()
+  file(${how} found CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${pattern})
+  set(${result} ${found} PARENT_SCOPE)
+endfunction()
+
+# gyre_folder: the sources of one folder as one library, gyre_NAME; DEEP: also those of its sub-folders. A program's main.cc is left out.
 function(gyre_folder name folder)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "NEEDS")
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${folder}/*.cc)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "DEEP" "" "NEEDS")
+  gyre_glob(sources ${arg_DEEP} ${folder}/*.cc)
   list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
   set(scope PUBLIC)
   if(sources)
@@ -78,8 +87,8 @@ endfunction()
 # gyre_tests: each *_test.cc of a test folder is one ctest entry of its name, and one program. In a unity build the folder is
 # one program, tests_FOLDER, of which an entry runs the suites of its file.
 function(gyre_tests folder)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "NEEDS")
-  file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.cc)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "DEEP" "" "NEEDS")
+  gyre_glob(sources ${arg_DEEP} tests/${folder}/*_test.cc)
   set(of_folder "")
   string(MAKE_C_IDENTIFIER "tests_${folder}" all)
   foreach(source ${sources})

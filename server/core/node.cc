@@ -5,8 +5,8 @@
 #include <cassert>
 #include <utility>
 
-#include "server/core/coordinator_ops.h"
-#include "server/core/overloaded.h"
+#include "server/core/base/overloaded.h"
+#include "server/core/coordinator/coordinator_ops.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {

@@ -11,17 +11,17 @@
 #include <span>
 #include <vector>
 
-#include "server/core/collector.h"
-#include "server/core/coordinator.h"
-#include "server/core/dropper.h"
-#include "server/core/exchange.h"
-#include "server/core/giving_pace.h"
-#include "server/core/handoff.h"
-#include "server/core/message.h"
-#include "server/core/movement.h"
-#include "server/core/replica.h"
-#include "server/core/stable_cut.h"
-#include "server/core/turn.h"
+#include "server/core/coordinator/coordinator.h"
+#include "server/core/message/message.h"
+#include "server/core/message/turn.h"
+#include "server/core/movement/dropper.h"
+#include "server/core/movement/giving_pace.h"
+#include "server/core/movement/movement.h"
+#include "server/core/repair/collector.h"
+#include "server/core/repair/exchange.h"
+#include "server/core/repair/handoff.h"
+#include "server/core/repair/stable_cut.h"
+#include "server/core/replica/replica.h"
 
 namespace gyre {
 

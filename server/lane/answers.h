@@ -1,7 +1,7 @@
 // Between the core and the store: pages of rows, Merkle sums, and the small facts of a batch.
 #pragma once
 
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 #include "server/lane/runtime.h"
 #include "storage/store.h"
 

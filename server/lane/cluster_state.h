@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/layouts.h"
-#include "server/core/membership_messages.h"
-#include "server/core/time.h"
+#include "server/core/base/time.h"
+#include "server/core/layout/layouts.h"
+#include "server/core/membership/membership_messages.h"
 
 namespace gyre {
 

@@ -14,7 +14,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/core/membership.h"
+#include "server/core/membership/membership.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/inbox.h"

@@ -11,7 +11,7 @@
 
 #include "ring/ring.h"
 #include "ring/token_range.h"
-#include "server/core/layouts.h"
+#include "server/core/layout/layouts.h"
 
 namespace gyre {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "server/core/message.h"
-#include "server/core/time.h"
+#include "server/core/base/time.h"
+#include "server/core/message/message.h"
 #include "server/lane/lane_stats.h"
 
 namespace gyre {

@@ -6,7 +6,7 @@
 #include <grpcpp/grpcpp.h>
 #include <string>
 
-#include "server/core/call.h"
+#include "server/core/message/call.h"
 #include "server/security/permissions.h"
 #include "server/security/principal.h"
 

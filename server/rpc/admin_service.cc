@@ -8,8 +8,8 @@
 
 #include "ring/ownership.h"
 #include "ring/replica_ranges.h"
-#include "server/core/coordinator_ops.h"
-#include "server/core/plan.h"
+#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/layout/plan.h"
 #include "server/rpc/backup_session.h"
 #include "server/rpc/cluster_status.h"
 #include "server/rpc/convert_control.h"

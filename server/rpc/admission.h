@@ -16,7 +16,7 @@
 #include <span>
 #include <vector>
 
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 #include "server/lane/inbox.h"
 #include "server/lane/runtime.h"
 #include "server/rpc/calls.h"

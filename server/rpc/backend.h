@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"

@@ -10,7 +10,7 @@
 #include <memory>
 #include <vector>
 
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 
 namespace gyre {
 

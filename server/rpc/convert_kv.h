@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "proto/kv.grpc.pb.h"
-#include "server/core/acks.h"
-#include "server/core/call.h"
+#include "server/core/coordinator/acks.h"
+#include "server/core/message/call.h"
 
 namespace gyre {
 

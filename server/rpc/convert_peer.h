@@ -4,7 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include "proto/peer.grpc.pb.h"
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 
 namespace gyre {
 

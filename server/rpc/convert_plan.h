@@ -4,7 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include "proto/admin.grpc.pb.h"
-#include "server/core/plan.h"
+#include "server/core/layout/plan.h"
 #include "server/lane/cluster_state.h"
 
 namespace gyre {

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/call.h"
+#include "server/core/message/call.h"
 
 namespace gyre {
 

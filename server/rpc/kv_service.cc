@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/coordinator_ops.h"
+#include "server/core/coordinator/coordinator_ops.h"
 #include "server/rpc/convert_kv.h"
 #include "server/rpc/parse.h"
 #include "server/rpc/session.h"

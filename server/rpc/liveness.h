@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "server/core/time.h"
+#include "server/core/base/time.h"
 
 namespace gyre {
 

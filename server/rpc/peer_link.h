@@ -15,7 +15,7 @@
 
 #include "proto/arena_message.h"
 #include "proto/peer.grpc.pb.h"
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 #include "server/rpc/access.h"
 #include "server/rpc/credentials.h"
 #include "server/rpc/peer_format.h"

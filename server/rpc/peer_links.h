@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "proto/peer.grpc.pb.h"
-#include "server/core/message.h"
+#include "server/core/message/message.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/inbox.h"
 #include "server/lane/runtime.h"

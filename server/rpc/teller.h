@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "proto/peer.grpc.pb.h"
-#include "server/core/membership_messages.h"
+#include "server/core/membership/membership_messages.h"
 #include "server/rpc/credentials.h"
 
 namespace gyre {

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "server/core/membership_moves.h"
+#include "server/core/membership/membership_moves.h"
 #include "server/rpc/convert_control.h"
 
 namespace gyre {

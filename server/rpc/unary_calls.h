@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/coordinator_ops.h"
+#include "server/core/coordinator/coordinator_ops.h"
 #include "server/rpc/calls.h"
 
 namespace gyre {

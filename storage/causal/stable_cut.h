@@ -1,8 +1,8 @@
 // What the stable cut means for records: which versions it covers, and what may leave the disk for good.
 //
 // A stable cut is a counter. Whoever holds one knows of every value and delete at or below it (how that comes
-// about: server/core/stable_cut.h), so that a value at or below it which the holder lacks was superseded,
-// even where nothing is left that says so. Pure functions.
+// about: server/core/repair/stable_cut.h), so that a value at or below it which the holder lacks was
+// superseded, even where nothing is left that says so. Pure functions.
 #pragma once
 
 #include <cstdint>

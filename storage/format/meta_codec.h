@@ -17,11 +17,12 @@ constexpr std::string_view kMetaFilling =
     "filling";  // there while the node fills a store that was lost; empty
 constexpr std::string_view kMetaRebuilt =
     "rebuilt";  // when the store was made from a damaged one: milliseconds since 1970 (8 bytes, big-endian)
-constexpr std::string_view kMetaMembership = "cluster/";  // prefix: what server/core/membership persists
+constexpr std::string_view kMetaMembership =
+    "cluster/";  // prefix: what server/core/membership/membership persists
 inline std::string MembershipKey(std::string_view name) { return std::string(kMetaMembership).append(name); }
 
 constexpr std::string_view kMetaStableCut = "stable-cut";  // CutMarks
-constexpr std::string_view kMetaMoves = "moves";           // MoveState (server/core/movement_task.h)
+constexpr std::string_view kMetaMoves = "moves";           // MoveState (server/core/movement/movement_task.h)
 
 std::string EncodeActorState(const ActorState& state);
 absl::StatusOr<ActorState> DecodeActorState(std::string_view bytes);

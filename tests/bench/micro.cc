@@ -7,8 +7,8 @@
 
 #include "ring/allocator.h"
 #include "ring/ring.h"
+#include "server/core/layout/replica_set.h"
 #include "server/core/node.h"
-#include "server/core/replica_set.h"
 #include "storage/format/record_codec.h"
 #include "storage/format/row_key.h"
 #include "storage/merkle.h"

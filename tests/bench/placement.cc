@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/plan.h"
+#include "server/core/layout/plan.h"
 #include "tests/bench/placement_study.h"
 #include "tests/bench/placements.h"
 #include "tests/ring/balance.h"

@@ -2,7 +2,7 @@
 // their numbers there.
 #include "storage/format/meta_codec.h"
 #include "tests/cases/scripted_cluster.h"
-#include "tests/server/core/comparing_node.h"
+#include "tests/server/core/repair/comparing_node.h"
 
 namespace gyre::cases {
 namespace {

@@ -5,8 +5,8 @@
 #include <set>
 
 #include "ring/replica_ranges.h"
-#include "server/core/plan.h"
-#include "tests/server/core/moving_cluster.h"
+#include "server/core/layout/plan.h"
+#include "tests/server/core/membership/moving_cluster.h"
 
 namespace gyre {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "ring/allocator.h"
-#include "server/core/replica_set.h"
+#include "server/core/layout/replica_set.h"
 #include "storage/format/row_key.h"
 
 namespace gyre::cases {

@@ -2,7 +2,7 @@
 #include <map>
 #include <string>
 
-#include "server/core/membership.h"
+#include "server/core/membership/membership.h"
 #include "server/rpc/convert_control.h"
 #include "tests/fuzz/fuzz.h"
 

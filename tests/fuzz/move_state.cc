@@ -1,5 +1,5 @@
 // What a node remembers of data that moves: one encoding.
-#include "server/core/movement_task.h"
+#include "server/core/movement/movement_task.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

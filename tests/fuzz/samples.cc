@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "server/core/membership_codec.h"
-#include "server/core/movement_task.h"
+#include "server/core/membership/membership_codec.h"
+#include "server/core/movement/movement_task.h"
 #include "server/rpc/convert_control.h"
 #include "server/rpc/convert_kv.h"
 #include "server/rpc/convert_peer.h"

@@ -72,7 +72,8 @@ def build(targets):
 
 
 def tests_of(folder):
-    names = sorted(name[:-len(".cc")] for name in os.listdir(os.path.join(SOURCE, "tests", folder)) if name.endswith("_test.cc"))
+    names = sorted(name[:-len(".cc")] for _, _, files in os.walk(os.path.join(SOURCE, "tests", folder))
+                   for name in files if name.endswith("_test.cc"))
     return [name for name in names if name not in NOT_THESE]
 
 

@@ -6,8 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/core/membership.h"
-#include "server/core/membership_codec.h"
+#include "server/core/membership/membership.h"
+#include "server/core/membership/membership_codec.h"
 #include "storage/format/meta_codec.h"
 #include "tests/server/core/turns.h"
 #include "tests/storage/rocks_world.h"

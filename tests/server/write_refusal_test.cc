@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/core/acks.h"
+#include "server/core/coordinator/acks.h"
 
 namespace gyre {
 namespace {

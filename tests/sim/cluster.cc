@@ -5,7 +5,7 @@
 #include <cassert>
 #include <utility>
 
-#include "server/core/describe.h"
+#include "server/core/message/describe.h"
 
 namespace gyre::sim {
 namespace {

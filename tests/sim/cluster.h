@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/replica_set.h"
+#include "server/core/layout/replica_set.h"
 #include "tests/sim/control.h"
 #include "tests/sim/invariants.h"
 #include "tests/sim/node.h"

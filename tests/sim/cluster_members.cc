@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/core/describe.h"
+#include "server/core/message/describe.h"
 #include "storage/format/row_key.h"
 #include "tests/sim/cluster.h"
 

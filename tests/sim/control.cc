@@ -4,7 +4,7 @@
 #include <cassert>
 #include <utility>
 
-#include "server/core/membership_codec.h"
+#include "server/core/membership/membership_codec.h"
 #include "server/lane/control_thread.h"
 #include "storage/format/meta_codec.h"
 

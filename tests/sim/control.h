@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/membership.h"
+#include "server/core/membership/membership.h"
 #include "tests/sim/node.h"
 #include "tests/sim/world.h"
 

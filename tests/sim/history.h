@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/time.h"
+#include "server/core/base/time.h"
 #include "storage/causal/record.h"
 
 namespace gyre::sim {

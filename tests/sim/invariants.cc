@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "server/core/describe.h"
-#include "server/core/replica_set.h"
+#include "server/core/layout/replica_set.h"
+#include "server/core/message/describe.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 

@@ -10,7 +10,7 @@
 #include <span>
 #include <string>
 
-#include "server/core/time.h"
+#include "server/core/base/time.h"
 
 namespace gyre::sim {
 

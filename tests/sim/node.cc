@@ -4,8 +4,8 @@
 #include <cassert>
 #include <utility>
 
-#include "server/core/describe.h"
-#include "server/core/membership.h"
+#include "server/core/membership/membership.h"
+#include "server/core/message/describe.h"
 #include "server/lane/answers.h"
 #include "storage/format/meta_codec.h"
 #include "storage/format/row_key.h"

@@ -4,7 +4,7 @@
 #include <cassert>
 #include <cstdint>
 
-#include "server/core/time.h"
+#include "server/core/base/time.h"
 
 namespace gyre::sim {
 

@@ -4,8 +4,8 @@
 #include <cstdio>
 #include <numeric>
 
-#include "server/core/coordinator_ops.h"
-#include "server/core/describe.h"
+#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/message/describe.h"
 #include "storage/format/row_key.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "server/core/describe.h"
-#include "server/core/replica_set.h"
-#include "server/core/turn.h"
+#include "server/core/layout/replica_set.h"
+#include "server/core/message/describe.h"
+#include "server/core/message/turn.h"
 
 namespace gyre {
 

@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include "server/core/replica_set.h"
+#include "server/core/layout/replica_set.h"
 #include "server/lane/commit_thread.h"
 #include "storage/format/row_key.h"
 #include "storage/memory_engine.h"

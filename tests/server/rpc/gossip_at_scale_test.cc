@@ -5,10 +5,10 @@
 #include <cstdlib>
 #include <gtest/gtest.h>
 
-#include "server/core/membership_codec.h"
+#include "server/core/membership/membership_codec.h"
 #include "server/rpc/convert_control.h"
 #include "storage/format/meta_codec.h"
-#include "tests/server/core/membership_cluster.h"
+#include "tests/server/core/membership/membership_cluster.h"
 
 namespace gyre {
 namespace {

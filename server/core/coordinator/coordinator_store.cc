@@ -1,0 +1,117 @@
+// Puts and deletes: from the record to the answer, and to the hints for those who did not take it.
+#include <utility>
+
+#include "server/core/coordinator/acks.h"
+#include "server/core/coordinator/coordinator.h"
+#include "server/core/coordinator/coordinator_ops.h"
+#include "storage/format/record_codec.h"
+
+namespace gyre {
+
+// From here on the write may take effect whatever happens.
+void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record) {
+  if (op.own_key != op.row_key && OldestCounter(*record) <= replica_.cuts().promised) {
+    return FailWrite(
+        turn, id,
+        absl::UnavailableError("no replica of the key can be reached, and the key holds a value too "
+                               "old for another node to keep; nothing was changed. Try again"));
+  }
+  op.quorum = Quorum(op.replicas.size(), op.need, op.need_other);
+  op.record = record;
+  op.found = {};  // it and the value are in the record now
+  op.call.value = {};
+  replica_.Commit(turn, turn.self, id, op.own_key, row, record, false, turn.now.steady);
+  for (int slot = 0; slot < op.replicas.size(); ++slot) {
+    if (op.replicas[slot] != turn.self) SendTo(turn, id, op, slot);
+  }
+  SettleWrite(turn, id, op);
+}
+
+void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
+  if (!turn.Up(op.replicas[slot])) {
+    op.quorum.No(slot);
+    return;
+  }
+  turn.Send(op.replicas[slot], id,
+            peer::StoreRow{.row_key = op.row_key,
+                           .record = op.record,
+                           .cut = op.own_key == op.row_key ? replica_.read_cut(op.row_key) : 0,
+                           .hint_for = op.replicas.hint_for(slot)});
+}
+
+void Coordinator::StoreReply(const Turn& turn, NodeId from, OpId id, absl::StatusCode code) {
+  WriteOp* op = Find<WriteOp>(id);
+  if (op == nullptr || op->quorum.replicas() == 0) return;
+  const int slot = op->replicas.SlotOf(from);
+  if (slot < 0) return;
+  if (code == absl::StatusCode::kOk) {
+    op->quorum.Yes(slot);
+  } else if (code == kWrongLayout && !op->replied) {
+    op->to_resend = static_cast<Quorum::Slots>(op->to_resend | 1u << slot);
+    return;  // the layout that it speaks of is on its way
+  } else {
+    op->quorum.No(slot);
+  }
+  SettleWrite(turn, id, *op);
+}
+
+void Coordinator::SettleWrite(const Turn& turn, OpId id, WriteOp& op) {
+  if (op.quorum.verdict() == Verdict::kPending) return;
+  const bool first = !op.replied;
+  if (first) {
+    if (op.quorum.verdict() == Verdict::kMet) {
+      int fallbacks = 0;
+      for (int slot = 0; slot < op.replicas.size(); ++slot) {
+        if (op.replicas.hint_for(slot) && op.quorum.SaidYes(slot)) ++fallbacks;
+      }
+      Reply(turn, op.origin,
+            {.result = WriteResult{.context = std::move(op.context_after),
+                                   .acks = op.quorum.acks(),
+                                   .fallbacks = fallbacks,
+                                   .is_delete = op.is_delete}});
+    } else {
+      Fail(turn, op.origin, WriteLost(op.quorum));
+    }
+    op.replied = true;
+  }
+  if (op.quorum.all_answered() || draining_) return EndWrite(turn, id);
+  if (first) Linger(turn, id, op.kept, op.record->size());
+}
+
+// Each replica that did not confirm is owed a hint, whatever the reason: the row that a primary has, or from
+// a fallback the record.
+void Coordinator::EndWrite(const Turn& turn, OpId id) {
+  const WriteOp& op = *Find<WriteOp>(id);
+  const bool primary = op.own_key == op.row_key;
+  for (int slot = 0; slot < op.quorum.replicas(); ++slot) {
+    const NodeId owed = op.replicas.primary(slot);
+    if (op.quorum.SaidYes(slot) || owed == turn.self) continue;
+    replica_.Owe(turn, owed, op.row_key, primary ? EmptyRecord() : op.record);
+  }
+  Forget(op.kept);
+  ops_.erase(id);
+}
+
+void Coordinator::Drain(const Turn& turn) {
+  draining_ = true;
+  while (lingering_ > 0) EndOldest(turn);
+}
+
+void Coordinator::RowUnreadable(const Turn& turn, OpId id, const absl::Status& status) {
+  FailWrite(turn, id,
+            absl::UnavailableError("the coordinator cannot read its copy of the key: " +
+                                   std::string(status.message()) + "; nothing was changed"));
+}
+
+void Coordinator::FailWrite(const Turn& turn, OpId id, absl::Status status) {
+  if (const WriteOp* op = Find<WriteOp>(id)) {
+    Fail(turn, op->origin, std::move(status));
+    ops_.erase(id);
+  }
+}
+
+void Coordinator::ClockAdvanced(const Turn& turn) {
+  for (const OpId id : std::exchange(waiting_for_clock_, {})) Resume(turn, id);
+}
+
+}  // namespace gyre

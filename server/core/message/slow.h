@@ -1,0 +1,44 @@
+// What took long, as values: the core says what and how long, the log tells people (server/slow_log.h).
+#pragma once
+
+#include <absl/status/status.h>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "server/core/base/request_id.h"
+#include "server/core/base/time.h"
+
+namespace gyre {
+
+// In the order of the alternatives of Call.
+enum class Operation : uint8_t { kPut, kGet, kDelete, kScan };
+inline constexpr int kOperations = 4;
+inline constexpr const char* kOperationNames[kOperations] = {"put", "get", "delete", "scan"};
+
+// A call, from its arrival at this node to the answer. Two nodes tell of one that was forwarded.
+struct SlowCall {
+  Operation operation = Operation::kGet;
+  std::optional<RequestId> request;    // nullopt: it was refused before it had one
+  std::optional<RequestId> forwarded;  // what it is for the node that forwarded it to this one
+  NodeId forwarded_to;                 // set: this node forwarded it
+  std::string keyspace;                // name; empty: the default one
+  std::string key;                     // of a scan: the prefix
+  Micros took;
+  absl::StatusCode code = absl::StatusCode::kOk;
+};
+
+// A replica's part in one: from the arrival of what the coordinator asked to the answer.
+struct SlowRow {
+  enum class Work : uint8_t { kFetch, kStore, kPage };
+  RequestId request;
+  Work work = Work::kFetch;
+  std::string row_key;  // of a page: after which it begins
+  Micros took;
+  absl::StatusCode code = absl::StatusCode::kOk;
+};
+
+using SlowWork = std::variant<SlowCall, SlowRow>;
+
+}  // namespace gyre

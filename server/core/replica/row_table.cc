@@ -1,0 +1,203 @@
+// The rows a lane has in hand.
+#include "server/core/replica/row_table.h"
+
+#include <absl/hash/hash.h>
+#include <cassert>
+#include <new>
+#include <utility>
+
+namespace gyre {
+namespace {
+
+constexpr size_t kBucketsMin = 64;
+
+size_t ChargeOf(std::string_view row_key, const RecordBytes& record) {
+  constexpr size_t kOverhead = 200;  // entry, bucket, control block, what the allocator rounds up
+  return kOverhead + row_key.size() + (record ? record->size() : 0);
+}
+
+}  // namespace
+
+RowEntry::RowEntry(std::string_view row_key, size_t hash_of_key)
+    : key_bytes(static_cast<uint32_t>(row_key.size())), hash(hash_of_key) {
+  row_key.copy(reinterpret_cast<char*>(this + 1), row_key.size());
+}
+
+RowTable::RowTable(size_t idle_bytes_max) : idle_bytes_max_(idle_bytes_max), buckets_(kBucketsMin) {}
+
+RowTable::~RowTable() {
+  for (Ring* const ring : {&small_, &large_}) {
+    while (ring->hand != nullptr) Erase(*ring->hand);
+  }
+}
+
+RowTable::Entry* RowTable::Find(std::string_view row_key) {
+  Entry* const row = Search(row_key, absl::HashOf(row_key));
+  if (row == nullptr || !row->loaded) return nullptr;
+  row->used = true;
+  return row;
+}
+
+// Each step needs what the step before it fetched, for all rows at once.
+void RowTable::Expect(const std::vector<std::string_view>& row_keys) {
+  constexpr size_t kKeyBytes = 32;  // as far as keys mostly differ
+  expected_.clear();
+  for (const std::string_view row_key : row_keys) {
+    expected_.push_back(absl::HashOf(row_key));
+    Prefetch(&BucketOf(expected_.back()), sizeof(Entry*));
+  }
+  for (const size_t hash : expected_) Prefetch(BucketOf(hash), sizeof(Entry) + kKeyBytes);
+  for (const size_t hash : expected_) {
+    if (const Entry* row = BucketOf(hash)) Prefetch(row->committed.get(), sizeof(std::string));
+  }
+  for (const size_t hash : expected_) {
+    const Entry* const row = BucketOf(hash);
+    if (row != nullptr && row->committed != nullptr) PrefetchRecord(*row->committed);
+  }
+}
+
+void RowTable::Park(std::string_view row_key, Input input, Outbox& out) {
+  const size_t hash = absl::HashOf(row_key);
+  Entry* row = Search(row_key, hash);
+  if (row == nullptr) {
+    row = &Add(row_key, hash);
+    row->parked = std::make_unique<std::vector<Input>>();
+    out.reads.emplace_back(row_key);
+  }
+  assert(!row->loaded);
+  row->parked->push_back(std::move(input));
+}
+
+std::vector<Input> RowTable::Loaded(std::string_view row_key, RecordBytes record) {
+  Entry& row = Get(row_key);
+  assert(!row.loaded);
+  row.loaded = true;
+  row.latest = row.committed = std::move(record);
+  MakeIdle(row);
+  return std::move(*std::exchange(row.parked, nullptr));
+}
+
+std::vector<Input> RowTable::LoadFailed(std::string_view row_key) {
+  Entry& row = Get(row_key);
+  assert(!row.loaded);
+  std::vector<Input> parked = std::move(*row.parked);
+  Erase(row);
+  return parked;
+}
+
+void RowTable::Change(Entry& row, RecordBytes after) {
+  assert(row.loaded);
+  RingOf(row).idle_bytes -= std::exchange(row.charge, 0);
+  row.latest = std::move(after);
+  ++row.commits_pending;
+}
+
+void RowTable::ChangeCommitted(Entry& row, const RecordBytes& after) {
+  assert(row.commits_pending > 0);
+  row.committed = after;
+  if (--row.commits_pending == 0) MakeIdle(row);
+}
+
+void RowTable::ChangeFailed(Entry& row) {
+  assert(row.commits_pending > 0);
+  if (--row.commits_pending == 0) Erase(row);
+}
+
+void RowTable::DropIdle() {
+  DropIdle(small_);
+  DropIdle(large_);
+}
+
+void RowTable::DropIdle(Ring& ring) {
+  for (size_t left = ring.rows; left > 0; --left) {
+    Entry& row = *std::exchange(ring.hand, ring.hand->behind);
+    if (row.charge > 0) Erase(row);
+  }
+}
+
+void RowTable::Evict() {
+  Evict(large_, idle_bytes_max_ / 4);
+  Evict(small_, idle_bytes_max_ - large_.idle_bytes);
+}
+
+// The first round takes the marks of all rows; the second would take all that are idle.
+void RowTable::Evict(Ring& ring, size_t idle_bytes_max) {
+  for (size_t looks = 2 * ring.rows; ring.idle_bytes > idle_bytes_max && looks > 0; --looks) {
+    Entry& row = *std::exchange(ring.hand, ring.hand->behind);
+    if (row.charge > 0 && !std::exchange(row.used, false)) Erase(row);
+  }
+}
+
+RowTable::Entry* RowTable::Search(std::string_view row_key, size_t hash) {
+  Entry* row = BucketOf(hash);
+  while (row != nullptr && (row->hash != hash || row->key() != row_key)) row = row->next;
+  return row;
+}
+
+RowTable::Entry& RowTable::Get(std::string_view row_key) {
+  Entry* const row = Search(row_key, absl::HashOf(row_key));
+  assert(row != nullptr);
+  return *row;
+}
+
+RowTable::Entry& RowTable::Add(std::string_view row_key, size_t hash) {
+  if (size_ == buckets_.size()) Grow();
+  void* const memory = ::operator new(sizeof(Entry) + row_key.size());
+  Entry& row = *new (memory) Entry(row_key, hash);
+  row.next = std::exchange(BucketOf(hash), &row);
+  Link(row);
+  ++size_;
+  return row;
+}
+
+// It becomes the one that Evict looks at last.
+void RowTable::Link(Entry& row) {
+  Ring& ring = RingOf(row);
+  if (ring.hand == nullptr) ring.hand = &row;
+  row.behind = ring.hand;
+  row.before = std::exchange(ring.hand->before, &row);
+  row.before->behind = &row;
+  ++ring.rows;
+}
+
+void RowTable::Unlink(Entry& row) {
+  Ring& ring = RingOf(row);
+  if (ring.hand == &row) ring.hand = row.behind == &row ? nullptr : row.behind;
+  --ring.rows;
+  row.before->behind = row.behind;
+  row.behind->before = row.before;
+  row.before = row.behind = &row;
+}
+
+void RowTable::Grow() {
+  buckets_.assign(2 * buckets_.size(), nullptr);
+  for (Ring* const ring : {&small_, &large_}) {
+    for (size_t left = ring->rows; left > 0; --left, ring->hand = ring->hand->behind) {
+      ring->hand->next = std::exchange(BucketOf(ring->hand->hash), ring->hand);
+    }
+  }
+}
+
+void RowTable::MakeIdle(Entry& row) {
+  assert(row.charge == 0);
+  row.charge = ChargeOf(row.key(), row.latest);
+  if (const bool large = row.charge > kLargeBytes; large != row.large) {
+    Unlink(row);
+    row.large = large;
+    Link(row);
+  }
+  RingOf(row).idle_bytes += row.charge;
+}
+
+void RowTable::Erase(Entry& row) {
+  RingOf(row).idle_bytes -= row.charge;
+  --size_;
+  Entry** link = &BucketOf(row.hash);
+  while (*link != &row) link = &(*link)->next;
+  *link = row.next;
+  Unlink(row);
+  row.~Entry();
+  ::operator delete(&row);
+}
+
+}  // namespace gyre
