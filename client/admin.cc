@@ -1,5 +1,5 @@
 // The operators' calls: one unary call each, to the first endpoint that answers.
-#include "client/admin.h"
+#include "gyre/admin.h"
 
 #include <algorithm>
 #include <utility>

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin.h"
+#include "gyre/admin.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -6,7 +6,7 @@
 #include <grpcpp/grpcpp.h>
 #include <memory>
 
-#include "client/admin.h"
+#include "gyre/admin.h"
 #include "proto/admin.grpc.pb.h"
 #include "proto/kv.grpc.pb.h"
 

@@ -8,8 +8,8 @@
 #include <optional>
 #include <vector>
 
-#include "client/connection.h"
 #include "client/retry.h"
+#include "gyre/connection.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

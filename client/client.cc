@@ -1,5 +1,5 @@
 // The Client's calls, each over the retry loop of call.h.
-#include "client/client.h"
+#include "gyre/client.h"
 
 #include <absl/strings/escaping.h>
 #include <absl/synchronization/notification.h>

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "client/types.h"
+#include "gyre/types.h"
 #include "proto/tls/kept_certificate.h"
 
 namespace gyre {

@@ -3,7 +3,7 @@
 #include <absl/synchronization/mutex.h>
 #include <utility>
 
-#include "client/client.h"
+#include "gyre/client.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

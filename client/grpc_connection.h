@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
 #include "client/credentials.h"
+#include "gyre/connection.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

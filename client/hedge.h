@@ -7,7 +7,7 @@
 #include <mutex>
 
 #include "client/call.h"
-#include "client/types.h"
+#include "gyre/types.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "client/connection.h"
+#include "gyre/connection.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <atomic>
 
-#include "client/connection.h"
+#include "gyre/connection.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "client/connection.h"
+#include "gyre/connection.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/connection.h"
+#include "gyre/connection.h"
 #include "ring/ring.h"
 
 namespace gyre {

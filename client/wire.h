@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <string_view>
 
-#include "client/connection.h"
+#include "gyre/connection.h"
 #include "proto/kv.pb.h"
 
 namespace gyre {

@@ -61,16 +61,18 @@ const Floor kFloors[] = {
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "spdlog/", "toml++/", "prometheus/", "nlohmann/",
       "httplib.h", "systemd/", "sys/", "fcntl.h", "poll.h", "signal.h", "unistd.h"}},
     {"client/examples/", {}, {"absl/", "gyre/"}},
-    {"client/mocks/", {"client/"}, {"absl/", "gmock/"}},
+    // What is installed must not drag gRPC or the protocol into the builds of the SDK's users.
+    {"client/include/gyre/mocks/", {"gyre/"}, {"absl/status/", "gmock/"}},
+    {"client/include/", {"gyre/"}, {"absl/status/"}},
     {"client/backup/",
-     {"client/", "storage/causal/", "storage/format/"},
+     {"client/", "gyre/", "storage/causal/", "storage/format/"},
      {"absl/", "nlohmann/", "sys/", "dirent.h", "fcntl.h", "unistd.h"}},
     {"client/cli/",
-     {"client/", "ring/", "proto/"},
+     {"client/", "gyre/", "ring/", "proto/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "CLI/", "nlohmann/", "csv.h", "histedit.h", "iconv.h",
       "toml++/", "zlib.h", "sys/", "fcntl.h", "poll.h", "signal.h", "termios.h", "unistd.h"}},
     {"client/",
-     {"client/", "ring/", "proto/"},
+     {"client/", "gyre/", "ring/", "proto/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "pthread.h", "unistd.h"}},
 };
 
@@ -168,21 +170,6 @@ std::vector<std::string> CheckIncludes(const Source& source) {
   return wrong;
 }
 
-// What the SDK's users include must not drag gRPC or the protocol into their build.
-std::vector<std::string> CheckPublicHeader(const Source& source) {
-  static const std::regex dragged("\\s*#\\s*include\\s*[<\"](grpc|google/|proto/).*");
-  std::vector<std::string> wrong;
-  const bool internal = source.text.find("Internal to the SDK") != std::string::npos;
-  if (fs::path(source.path).parent_path() != "client" || !source.path.ends_with(".h") || internal)
-    return wrong;
-  const std::vector<std::string> lines = LinesOf(source.text);
-  for (size_t i = 0; i < lines.size(); ++i) {
-    if (!std::regex_match(lines[i], dragged)) continue;
-    wrong.push_back(At(source, i) + "a header for the SDK's users must not include gRPC or the protocol");
-  }
-  return wrong;
-}
-
 std::vector<std::string> CheckBans(const Source& source) {
   std::vector<std::string> wrong;
   if (source.path == "tests/tidy_test.cc") return wrong;  // names what it bans
@@ -251,7 +238,6 @@ class TidyTest : public testing::Test {
 };
 
 TEST_F(TidyTest, FoldersIncludeOnlyWhatTheyMay) { HoldsForAll(CheckIncludes); }
-TEST_F(TidyTest, PublicHeadersOfTheClientAreLight) { HoldsForAll(CheckPublicHeader); }
 TEST_F(TidyTest, NothingBannedIsSaid) { HoldsForAll(CheckBans); }
 TEST_F(TidyTest, EveryFileSaysItsJobFirst) { HoldsForAll(CheckFirstLine); }
 TEST_F(TidyTest, NoFileAteTheProject) {
@@ -289,10 +275,8 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(CheckIncludes({"client/client.cc", "#include \"server/core/node.h\"\n"}),
               ElementsAre("client/client.cc:1: client/ must not include server/core/node.h"));
   EXPECT_THAT(
-      CheckPublicHeader({"client/client.h", "// The Client.\n#include <grpcpp/grpcpp.h>\n"}),
-      ElementsAre("client/client.h:2: a header for the SDK's users must not include gRPC or the protocol"));
-  EXPECT_THAT(CheckPublicHeader({"client/peer.h", "// Internal to the SDK.\n#include <grpcpp/grpcpp.h>\n"}),
-              IsEmpty());
+      CheckIncludes({"client/include/gyre/client.h", "#include <grpcpp/grpcpp.h>\n"}),
+      ElementsAre("client/include/gyre/client.h:1: client/include/ must not include grpcpp/grpcpp.h"));
   EXPECT_THAT(
       CheckBans({"server/core/node.cc", "// no\nauto now = std::chrono::steady_clock::now();\n"}),
       ElementsAre(

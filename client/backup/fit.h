@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <set>
 
-#include "client/admin.h"
 #include "client/backup/manifest.h"
+#include "gyre/admin.h"
 
 namespace gyre::backup {
 

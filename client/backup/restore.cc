@@ -9,13 +9,13 @@
 #include <set>
 #include <utility>
 
-#include "client/admin.h"
 #include "client/backup/directory.h"
 #include "client/backup/fit.h"
 #include "client/backup/manifest.h"
 #include "client/backup/merged_rows.h"
 #include "client/backup/place.h"
 #include "client/backup/restore_writer.h"
+#include "gyre/admin.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/format/row_key.h"
 #include "storage/format/sha256.h"

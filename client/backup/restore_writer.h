@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "client/client.h"
+#include "gyre/client.h"
 
 namespace gyre::backup {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/types.h"
+#include "gyre/types.h"
 
 namespace gyre::backup {
 

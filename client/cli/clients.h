@@ -6,7 +6,7 @@
 #include <list>
 #include <string>
 
-#include "client/client.h"
+#include "gyre/client.h"
 
 namespace gyre::cli {
 

@@ -3,7 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "client/version.h"
+#include "gyre/version.h"
 
 namespace gyre::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include <absl/status/statusor.h>
 #include <string>
 
-#include "client/admin.h"
+#include "gyre/admin.h"
 
 namespace gyre::cli {
 

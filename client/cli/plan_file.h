@@ -15,7 +15,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/admin.h"
+#include "gyre/admin.h"
 
 namespace gyre::cli {
 

@@ -15,7 +15,7 @@
 #include "client/cli/meant.h"
 #include "client/cli/profile_commands.h"
 #include "client/cli/session.h"
-#include "client/version.h"
+#include "gyre/version.h"
 
 namespace gyre::cli {
 namespace {

@@ -10,11 +10,11 @@
 #include <string_view>
 #include <vector>
 
-#include "client/admin.h"
 #include "client/cli/completion.h"
 #include "client/cli/exit_code.h"
 #include "client/cli/memory.h"
-#include "client/client.h"
+#include "gyre/admin.h"
+#include "gyre/client.h"
 
 namespace CLI {
 class App;

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/types.h"
+#include "gyre/types.h"
 
 namespace gyre::cli {
 

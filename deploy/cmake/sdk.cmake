@@ -2,17 +2,8 @@
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
-# The headers of users. In this tree they lie in client/; installed, and for the examples, they are <gyre/NAME>.
-set(GYRE_PUBLIC_HEADERS admin.h client.h connection.h export.h resolvers.h types.h version.h mocks/mock_connection.h)
-foreach(header ${GYRE_PUBLIC_HEADERS})
-  set(source ${PROJECT_SOURCE_DIR}/client/${header})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${source})
-  file(READ ${source} text)
-  string(REPLACE "#include \"client/" "#include \"gyre/" text "${text}")
-  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/installed/include/gyre/${header} CONTENT "${text}" @ONLY)
-  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/include/gyre/${header} CONTENT "#include \"client/${header}\"\n" @ONLY)
-endforeach()
-target_include_directories(gyre_client SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/include)
+set(gyre_headers ${PROJECT_SOURCE_DIR}/client/include)
+target_include_directories(gyre_client PUBLIC ${gyre_headers})
 
 # One library, which holds the client, the wire and the ring; gRPC and the rest come from the system.
 file(WRITE ${PROJECT_BINARY_DIR}/sdk.cc "// The shared library has no source of its own.\n")
@@ -21,7 +12,7 @@ add_library(gyre::client ALIAS gyre_sdk)
 target_link_libraries(gyre_sdk PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,gyre_client> INTERFACE absl::status absl::statusor)
 # What only the library itself needs stays inside it, and whatever it links is found when it is linked.
 target_link_options(gyre_sdk PRIVATE LINKER:--exclude-libs,libgyre_proto.a:libgyre_ring.a:libgyre_tls.a:libgyre_typed.a LINKER:-z,defs LINKER:--as-needed)
-target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/installed/include>
+target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${gyre_headers}>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(gyre_sdk INTERFACE cxx_std_20)
 # Before 1.0 each minor version may change the interface.
@@ -59,6 +50,6 @@ endif()
 install(FILES ${PROJECT_BINARY_DIR}/gyreConfig.cmake ${PROJECT_BINARY_DIR}/gyreConfigVersion.cmake
         DESTINATION ${gyre_package_dir} COMPONENT dev)
 install(FILES ${PROJECT_BINARY_DIR}/gyre.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)
-install(DIRECTORY ${PROJECT_BINARY_DIR}/installed/include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev)
+install(DIRECTORY ${gyre_headers}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev)
 install(TARGETS gyred COMPONENT server)
 install(TARGETS gyre COMPONENT cli)

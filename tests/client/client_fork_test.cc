@@ -4,8 +4,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/admin.h"
-#include "client/client.h"
+#include "gyre/admin.h"
+#include "gyre/client.h"
 #include "tests/client/fake_kv.h"
 #include "tests/client/mock_connection.h"
 

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/client.h"
+#include "gyre/client.h"
 #include "tests/client/fake_kv.h"
 
 namespace gyre {

@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "client/client.h"
+#include "gyre/client.h"
 #include "ring/token.h"
 #include "tests/client/fake_kv.h"
 

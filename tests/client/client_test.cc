@@ -1,6 +1,6 @@
 // The client's calls over a mocked connection: where attempts go, what they carry, and what the caller is
 // told.
-#include "client/client.h"
+#include "gyre/client.h"
 
 #include <gtest/gtest.h>
 

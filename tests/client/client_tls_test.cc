@@ -3,8 +3,8 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
-#include "client/admin.h"
-#include "client/client.h"
+#include "gyre/admin.h"
+#include "gyre/client.h"
 #include "tests/client/fake_kv.h"
 #include "tests/proto/tls/issued.h"
 

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "client/admin.h"
-#include "client/client.h"
+#include "gyre/admin.h"
+#include "gyre/client.h"
 
 namespace gyre {
 namespace {

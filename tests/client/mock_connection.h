@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/connection.h"
+#include "gyre/connection.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

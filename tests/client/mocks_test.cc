@@ -1,9 +1,9 @@
 // The mock that is installed for users' tests does what its comment says.
 #include <gtest/gtest.h>
 
-#include "client/client.h"
-#include "client/mocks/mock_connection.h"
-#include "client/resolvers.h"
+#include "gyre/client.h"
+#include "gyre/mocks/mock_connection.h"
+#include "gyre/resolvers.h"
 
 namespace gyre {
 namespace {

@@ -1,10 +1,10 @@
 // Read-your-writes and hedging: what a client asks its nodes beyond a plain get.
 #include <gtest/gtest.h>
 
-#include "client/client.h"
 #include "client/hedge.h"
-#include "client/mocks/mock_connection.h"
 #include "client/session_contexts.h"
+#include "gyre/client.h"
+#include "gyre/mocks/mock_connection.h"
 
 namespace gyre {
 namespace {

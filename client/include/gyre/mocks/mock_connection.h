@@ -10,7 +10,7 @@
 #include <span>
 #include <utility>
 
-#include "client/connection.h"
+#include "gyre/connection.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "client/export.h"
-#include "client/types.h"
+#include "gyre/export.h"
+#include "gyre/types.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/client.h"
+#include "gyre/client.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
