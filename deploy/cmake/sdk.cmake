@@ -15,8 +15,8 @@ target_link_options(gyre_sdk PRIVATE LINKER:--exclude-libs,libgyre_proto.a:libgy
 target_include_directories(gyre_sdk INTERFACE $<BUILD_INTERFACE:${gyre_headers}>
                                               $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_compile_features(gyre_sdk INTERFACE cxx_std_20)
-# Before 1.0 each minor version may change the interface.
-set(GYRE_SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+# The release that last changed the ABI; tests/client/abi_test.cc notices when a public type changes its size.
+set(GYRE_SOVERSION 0.2)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}
                                           SOVERSION ${GYRE_SOVERSION})
 
@@ -27,7 +27,8 @@ include(CMakeFindDependencyMacro)
 find_dependency(absl)
 include(${CMAKE_CURRENT_LIST_DIR}/gyreTargets.cmake)
 ]])
-write_basic_package_version_file(${PROJECT_BINARY_DIR}/gyreConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# A program that was written against one release builds with every later one.
+write_basic_package_version_file(${PROJECT_BINARY_DIR}/gyreConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 # Relative to where the file lies, so that an installed tree may be moved.
 file(RELATIVE_PATH GYRE_PC_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/gyre.pc @ONLY CONTENT [[

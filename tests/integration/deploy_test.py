@@ -93,7 +93,7 @@ class DebianPackages(unittest.TestCase):
                         for name in os.listdir(cls.directory) if name.endswith(".deb")}
 
     def test_there_are_four(self):
-        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-server", "libgyre-dev", "libgyre0.1"])
+        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-server", "libgyre-dev", "libgyre0.2"])
 
     def test_lintian_finds_no_error(self):
         need("lintian")
@@ -106,15 +106,15 @@ class DebianPackages(unittest.TestCase):
             output("dpkg", "-x", package, root)
         programs = {**ENVIRONMENT, "LD_LIBRARY_PATH": os.path.join(root, "usr", "lib")}
         gyre = os.path.join(root, "usr", "bin", "gyre")
-        self.assertEqual(output(gyre, "version", environment=programs), "gyre 0.1.0\n")
-        self.assertIn("gyred 0.1.0", output(os.path.join(root, "usr", "bin", "gyred"), "--version", environment=programs))
+        self.assertEqual(output(gyre, "version", environment=programs), "gyre 0.2.0\n")
+        self.assertIn("gyred 0.2.0", output(os.path.join(root, "usr", "bin", "gyred"), "--version", environment=programs))
         # The settings that the package brings are whole and right.
         shown = output(os.path.join(root, "usr", "bin", "gyred"), "--config", os.path.join(root, "usr/share/gyre/gyred.toml"),
                        "--print-config", environment=programs)
         self.assertIn('"/var/lib/gyre/node"', shown)
         for path in ("lib/systemd/system/gyred.service", "lib/sysusers.d/gyre.conf", "share/bash-completion/completions/gyre",
                      "share/zsh/vendor-completions/_gyre", "share/fish/vendor_completions.d/gyre.fish", "share/man/man1/gyre.1.gz",
-                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.1", "lib/pkgconfig/gyre.pc",
+                     "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.2", "lib/pkgconfig/gyre.pc",
                      "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart"):
             self.assertTrue(os.path.exists(os.path.join(root, "usr", path)), path)
 
