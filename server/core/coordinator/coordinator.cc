@@ -65,9 +65,11 @@ void Coordinator::Begin(const Turn& turn, Origin origin, Call call, Micros deadl
 void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::FetchReply reply) {
   // What may go is gone on some replicas and not yet on others: that is no difference.
   reply.record = Collected(reply.record, replica_.cuts().all);
-  if (auto* write = Find<WriteOp>(id); write != nullptr && write->gather) {
-    if (reply.code == kWrongLayout || write->behind) return BeginAnewSoon(turn, id, *write);
-    write->gather->Answer(turn, id, from, reply);
+  if (auto* write = Find<WriteOp>(id)) {
+    const auto* const reading = write->In<WriteOp::Reading>();
+    if (reading == nullptr) return;
+    if (reply.code == kWrongLayout) return BeginAnewSoon(turn, id, *write);
+    reading->gather->Answer(turn, id, from, reply);
     SettleGather(turn, id, *write);
   } else if (auto* read = Find<ReadOp>(id)) {
     if (!read->replied && (reply.code == kWrongLayout || read->behind)) {
@@ -131,11 +133,10 @@ void Coordinator::PeerLost(const Turn& turn, NodeId node) {
   std::sort(ids.begin(), ids.end());  // the map's order is no one's business
   for (const OpId id : ids) {
     if (auto* write = Find<WriteOp>(id)) {
-      if (write->behind) continue;
-      if (write->gather) {
-        write->gather->Lost(turn, id, node);
+      if (const auto* reading = write->In<WriteOp::Reading>()) {
+        reading->gather->Lost(turn, id, node);
         SettleGather(turn, id, *write);
-      } else if (write->quorum.replicas() > 0) {
+      } else if (write->sent() != nullptr) {
         StoreReply(turn, node, id, absl::StatusCode::kUnavailable);
       }
     } else if (auto* read = Find<ReadOp>(id)) {
@@ -189,11 +190,12 @@ void Coordinator::OnTimer(const Turn& turn, OpId id) {
   }
   if (auto* write = Find<WriteOp>(id)) {
     if (turn.now.steady < write->deadline) {
-      if (write->behind) return BeginAnew(turn, id);
-      if (write->gather) write->gather->AskNext(turn, id);
+      if (write->In<WriteOp::AwaitingLayout>()) return BeginAnew(turn, id);
+      if (const auto* reading = write->In<WriteOp::Reading>()) reading->gather->AskNext(turn, id);
       return;
     }
-    if (!write->replied) Fail(turn, write->origin, WriteTimedOut(write->quorum, write->need.need));
+    if (write->sent() == nullptr) return FailWrite(turn, id, WriteNotBegun(write->need.need));
+    if (write->In<WriteOp::Replicating>()) Fail(turn, write->origin, WriteTimedOut(write->sent()->quorum));
     return EndWrite(turn, id);
   }
   if (auto* read = Find<ReadOp>(id)) {
@@ -210,8 +212,7 @@ void Coordinator::OnTimer(const Turn& turn, OpId id) {
   ops_.erase(id);
 }
 
-void Coordinator::Linger(const Turn& turn, OpId id, std::optional<size_t>& kept, size_t bytes) {
-  kept = bytes;
+void Coordinator::Linger(const Turn& turn, OpId id, size_t bytes) {
   ++lingering_;
   lingering_bytes_ += bytes;
   while (!lingerers_.empty() && !ops_.contains(lingerers_.front())) lingerers_.pop_front();
@@ -229,10 +230,9 @@ void Coordinator::EndOldest(const Turn& turn) {
   }
 }
 
-void Coordinator::Forget(const std::optional<size_t>& kept) {
-  if (!kept) return;
+void Coordinator::Forget(size_t bytes) {
   --lingering_;
-  lingering_bytes_ -= *kept;
+  lingering_bytes_ -= bytes;
 }
 
 void Coordinator::Reply(const Turn& turn, const Origin& origin, CallResult result) const {

@@ -16,27 +16,15 @@
 #include "server/core/coordinator/gather.h"
 #include "server/core/coordinator/held_bytes.h"
 #include "server/core/coordinator/latency.h"
+#include "server/core/coordinator/origin.h"
 #include "server/core/coordinator/scan_merge.h"
+#include "server/core/coordinator/write_op.h"
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
-
-// Who is told the result of a call: a client of this node, or the node that forwarded it.
-struct Origin {
-  Ticket ticket;
-  NodeId forwarded_by;  // zero: a client of this node
-  OpId forwarded_op = 0;
-  Operation operation = Operation::kGet;
-  std::optional<ReplicaCount::How> quorum;
-  Micros arrived;
-  OpId op = 0;  // what works on it here, once something does
-
-  static Origin OfClient(const ClientCall& call);
-  static Origin OfPeer(const FromPeer& input, const Call& call);
-};
 
 class Coordinator {
  public:
@@ -78,32 +66,6 @@ class Coordinator {
   size_t timers() const { return alarms_.size(); }
 
  private:
-  // A put or delete that this node coordinates. Its stages: get the row in hand; perhaps read a quorum; mint
-  // and store.
-  struct WriteOp {
-    Origin origin;
-    std::shared_ptr<const View> view;  // keeps `keyspace` alive
-    const KeyspaceSpec* keyspace = nullptr;
-    bool is_delete = false;
-    PutCall call;  // of a delete: without value
-    std::string row_key;
-    std::string own_key;       // of what this node changes: the row, or as a fallback its hint
-    ReplicaSet replicas;       // and who stands in for them
-    Quorum::Group need;        // by the newest layout
-    Quorum::Group need_other;  // and while data moves, by the other one
-    Micros deadline;
-    uint64_t expires_ms = 0;
-    std::optional<CausalContext> context;
-    std::unique_ptr<Gather> gather;  // the quorum read before the write, if it needs one
-    CutRecord found;                 // what that found
-    Quorum quorum;                   // of the stores; without replicas until they are sent
-    Quorum::Slots to_resend = 0;     // refused by who knows a layout that this node does not
-    bool behind = false;             // it begins anew, when this node has had time to learn the layout
-    RecordBytes record;              // what is stored
-    std::string context_after;       // encoded
-    bool replied = false;            // kept for late answers: who does not confirm is owed a hint
-    std::optional<size_t> kept;      // bytes, while it is
-  };
   struct ReadOp {
     Origin origin;
     std::shared_ptr<const View> view;
@@ -113,7 +75,7 @@ class Coordinator {
     Micros started;
     Micros deadline;
     VersionVector floor;            // the answer must cover this: the call's contexts
-    bool behind = false;            // as of a write
+    bool behind = false;            // it begins anew, when this node has had time to learn the layout
     HeldBytes held;                 // answers, until the reply
     bool refused_for_room = false;  // by a replica whose answers to this node wait
     bool replied = false;           // kept for late answers, to which a repair may be owed
@@ -125,7 +87,7 @@ class Coordinator {
     const KeyspaceSpec* keyspace = nullptr;
     ScanCall call;
     Micros deadline;
-    bool behind = false;  // as of a write
+    bool behind = false;  // as of a read
     size_t rows_max = 0;
     std::string range_end;  // row key at which the range that is read ends
     bool last_range = false;
@@ -146,7 +108,8 @@ class Coordinator {
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
   void ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);
-  void Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record);
+  void Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record,
+             std::string context_after);
   absl::StatusOr<RecordBytes> BaseOf(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry*& row);
   void SendTo(const Turn& turn, OpId id, WriteOp& op, int slot);
   void SettleWrite(const Turn& turn, OpId id, WriteOp& op);
@@ -167,6 +130,7 @@ class Coordinator {
   // coordinator_layouts.cc
   template <typename AnyOp>
   void BeginAnewSoon(const Turn& turn, OpId id, AnyOp& op);
+  void BeginAnewSoon(const Turn& turn, OpId id, WriteOp& op);
   void BeginAnew(const Turn& turn, OpId id);
   void Extend(const Turn& turn, OpId id, WriteOp& op);
   // coordinator.cc
@@ -175,11 +139,11 @@ class Coordinator {
   void NoteSlow(const Turn& turn, const Origin& origin, absl::StatusCode code) const;
   void Fail(const Turn& turn, const Origin& origin, absl::Status status);
   void OnTimer(const Turn& turn, OpId id);
-  // What was replied to is no call any more, and kept for late answers. `kept` is the operation's; beyond the
-  // limits the oldest ends, which may be this very one.
-  void Linger(const Turn& turn, OpId id, std::optional<size_t>& kept, size_t bytes);
+  // What was replied to is no call any more, and is kept, with `bytes`, for late answers. Beyond the limits
+  // the oldest ends, which may be this very one.
+  void Linger(const Turn& turn, OpId id, size_t bytes);
   void EndOldest(const Turn& turn);
-  void Forget(const std::optional<size_t>& kept);
+  void Forget(size_t bytes);  // of one that lingered
   template <typename T>
   T* Find(OpId id) {
     const auto op = ops_.find(id);

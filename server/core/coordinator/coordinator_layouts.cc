@@ -13,13 +13,13 @@ namespace gyre {
 void Coordinator::LayoutsChanged(const Turn& turn) {
   std::vector<OpId> ids;
   for (const auto& [id, op] : ops_) {
-    const auto* const write = std::get_if<WriteOp>(op.get());
-    if (write != nullptr && !write->replied) ids.push_back(id);
+    auto* const write = std::get_if<WriteOp>(op.get());
+    if (write != nullptr && !write->In<WriteOp::Lingering>()) ids.push_back(id);
   }
   std::sort(ids.begin(), ids.end());  // the map's order is no one's business
   for (const OpId id : ids) {
     WriteOp& op = *Find<WriteOp>(id);
-    if (op.quorum.replicas() == 0) {
+    if (op.sent() == nullptr) {
       BeginAnew(turn, id);
     } else {
       Extend(turn, id, op);
@@ -32,9 +32,13 @@ void Coordinator::BeginAnewSoon(const Turn& turn, OpId id, AnyOp& op) {
   if (std::exchange(op.behind, true)) return;
   AlarmAt(turn.now.steady + kLayoutPause, id);
 }
-template void Coordinator::BeginAnewSoon(const Turn&, OpId, WriteOp&);
 template void Coordinator::BeginAnewSoon(const Turn&, OpId, ReadOp&);
 template void Coordinator::BeginAnewSoon(const Turn&, OpId, ScanOp&);
+
+void Coordinator::BeginAnewSoon(const Turn& turn, OpId id, WriteOp& op) {
+  op.stage = WriteOp::AwaitingLayout{};
+  AlarmAt(turn.now.steady + kLayoutPause, id);
+}
 
 // REQUIRES: nothing of it was stored or sent.
 void Coordinator::BeginAnew(const Turn& turn, OpId id) {
@@ -54,9 +58,11 @@ void Coordinator::BeginAnew(const Turn& turn, OpId id) {
 void Coordinator::Extend(const Turn& turn, OpId id, WriteOp& op) {
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(op.keyspace->id);
   if (keyspace == nullptr) return;  // it was dropped
+  auto& replicating = std::get<WriteOp::Replicating>(op.stage);
+  Quorum& quorum = replicating.sent.quorum;
   const ReplicaSet old_replicas = op.replicas;
-  const Quorum old_quorum = op.quorum;
-  const Quorum::Slots to_resend = std::exchange(op.to_resend, 0);
+  const Quorum old_quorum = quorum;
+  const Quorum::Slots to_resend = std::exchange(replicating.to_resend, 0);
   op.view = turn.view();
   op.keyspace = keyspace;
   op.replicas = HoldersOf(turn, *keyspace, TokenOf(op.call.key), op.call.strict);
@@ -66,15 +72,15 @@ void Coordinator::Extend(const Turn& turn, OpId id, WriteOp& op) {
     op.need = {op.replicas.first(), static_cast<uint8_t>(std::popcount(op.replicas.first()))};
     op.need_other = {};
   }
-  op.quorum = Quorum(op.replicas.size(), op.need, op.need_other);
+  quorum = Quorum(op.replicas.size(), op.need, op.need_other);
   for (int slot = 0; slot < op.replicas.size(); ++slot) {
     int was = old_replicas.SlotOf(op.replicas[slot]);
     if (was >= 0 && old_replicas.hint_for(was) != op.replicas.hint_for(slot)) was = -1;
     const bool sent = was >= 0 && (to_resend >> was & 1) == 0;
     if (sent && old_quorum.SaidYes(was)) {
-      op.quorum.Yes(slot);
+      quorum.Yes(slot);
     } else if (sent && old_quorum.Answered(was)) {
-      op.quorum.No(slot);
+      quorum.No(slot);
     } else if (!sent && op.replicas[slot] != turn.self) {
       SendTo(turn, id, op, slot);
     }

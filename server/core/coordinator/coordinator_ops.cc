@@ -37,11 +37,12 @@ absl::Status OutcomeUnknown(const std::string& why) {
                             "; the write may still take effect. Read the key to see");
 }
 
-absl::Status WriteTimedOut(const Quorum& quorum, int need) {
-  if (quorum.replicas() == 0) {
-    return WithAcks(absl::UnavailableError("the write was not begun in time; nothing was changed. Try again"),
-                    {0, need});
-  }
+absl::Status WriteNotBegun(int need) {
+  return WithAcks(absl::UnavailableError("the write was not begun in time; nothing was changed. Try again"),
+                  {0, need});
+}
+
+absl::Status WriteTimedOut(const Quorum& quorum) {
   return WithAcks(OutcomeUnknown(CountText(quorum) + "confirmed the write in time"), CountsOf(quorum));
 }
 

@@ -17,7 +17,8 @@ namespace gyre {
 absl::Status OutcomeUnknown(const std::string& why);
 // What to say at the deadline of a write that `need` replicas must confirm: UNAVAILABLE if nothing was stored
 // or sent yet, else UNKNOWN. These and the next say how many replicas answered, in words and as Acks.
-absl::Status WriteTimedOut(const Quorum& quorum, int need);
+absl::Status WriteNotBegun(int need);
+absl::Status WriteTimedOut(const Quorum& quorum);
 // UNKNOWN: too many replicas failed after the write was sent.
 absl::Status WriteLost(const Quorum& quorum);
 absl::Status ReadTimedOut(const Quorum& quorum);

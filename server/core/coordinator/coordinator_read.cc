@@ -142,13 +142,14 @@ void Coordinator::SettleRead(const Turn& turn, OpId id, ReadOp& op) {
     }
   }
   if (!fanout.waiting() || draining_) return EndRead(turn, id, merged);
-  Linger(turn, id, op.kept, op.gather.bytes());
+  op.kept = op.gather.bytes();
+  Linger(turn, id, *op.kept);
 }
 
 void Coordinator::EndRead(const Turn& turn, OpId id, const absl::StatusOr<CutRecord>& merged) {
   const ReadOp& op = *Find<ReadOp>(id);
   Repair(turn, op, merged);
-  Forget(op.kept);
+  if (op.kept) Forget(*op.kept);
   ops_.erase(id);
 }
 

@@ -9,17 +9,17 @@
 namespace gyre {
 
 // From here on the write may take effect whatever happens.
-void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record) {
+void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record,
+                        std::string context_after) {
   if (op.own_key != op.row_key && OldestCounter(*record) <= replica_.cuts().promised) {
     return FailWrite(
         turn, id,
         absl::UnavailableError("no replica of the key can be reached, and the key holds a value too "
                                "old for another node to keep; nothing was changed. Try again"));
   }
-  op.quorum = Quorum(op.replicas.size(), op.need, op.need_other);
-  op.record = record;
-  op.found = {};  // it and the value are in the record now
-  op.call.value = {};
+  op.stage = WriteOp::Replicating{.sent = {record, Quorum(op.replicas.size(), op.need, op.need_other)},
+                                  .context_after = std::move(context_after)};
+  op.call.value = {};  // it is in the record now
   replica_.Commit(turn, turn.self, id, op.own_key, row, record, false, turn.now.steady);
   for (int slot = 0; slot < op.replicas.size(); ++slot) {
     if (op.replicas[slot] != turn.self) SendTo(turn, id, op, slot);
@@ -28,67 +28,71 @@ void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry&
 }
 
 void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
+  WriteOp::Sent& sent = *op.sent();
   if (!turn.Up(op.replicas[slot])) {
-    op.quorum.No(slot);
+    sent.quorum.No(slot);
     return;
   }
   turn.Send(op.replicas[slot], id,
             peer::StoreRow{.row_key = op.row_key,
-                           .record = op.record,
+                           .record = sent.record,
                            .cut = op.own_key == op.row_key ? replica_.read_cut(op.row_key) : 0,
                            .hint_for = op.replicas.hint_for(slot)});
 }
 
 void Coordinator::StoreReply(const Turn& turn, NodeId from, OpId id, absl::StatusCode code) {
   WriteOp* op = Find<WriteOp>(id);
-  if (op == nullptr || op->quorum.replicas() == 0) return;
+  if (op == nullptr || op->sent() == nullptr) return;
   const int slot = op->replicas.SlotOf(from);
   if (slot < 0) return;
+  Quorum& quorum = op->sent()->quorum;
+  auto* const replicating = op->In<WriteOp::Replicating>();
   if (code == absl::StatusCode::kOk) {
-    op->quorum.Yes(slot);
-  } else if (code == kWrongLayout && !op->replied) {
-    op->to_resend = static_cast<Quorum::Slots>(op->to_resend | 1u << slot);
+    quorum.Yes(slot);
+  } else if (code == kWrongLayout && replicating != nullptr) {
+    replicating->to_resend = static_cast<Quorum::Slots>(replicating->to_resend | 1u << slot);
     return;  // the layout that it speaks of is on its way
   } else {
-    op->quorum.No(slot);
+    quorum.No(slot);
   }
-  SettleWrite(turn, id, *op);
+  if (replicating != nullptr) return SettleWrite(turn, id, *op);
+  if (quorum.all_answered()) EndWrite(turn, id);
 }
 
 void Coordinator::SettleWrite(const Turn& turn, OpId id, WriteOp& op) {
-  if (op.quorum.verdict() == Verdict::kPending) return;
-  const bool first = !op.replied;
-  if (first) {
-    if (op.quorum.verdict() == Verdict::kMet) {
-      int fallbacks = 0;
-      for (int slot = 0; slot < op.replicas.size(); ++slot) {
-        if (op.replicas.hint_for(slot) && op.quorum.SaidYes(slot)) ++fallbacks;
-      }
-      Reply(turn, op.origin,
-            {.result = WriteResult{.context = std::move(op.context_after),
-                                   .acks = op.quorum.acks(),
-                                   .fallbacks = fallbacks,
-                                   .is_delete = op.is_delete}});
-    } else {
-      Fail(turn, op.origin, WriteLost(op.quorum));
+  auto& replicating = std::get<WriteOp::Replicating>(op.stage);
+  const Quorum& quorum = replicating.sent.quorum;
+  if (quorum.verdict() == Verdict::kPending) return;
+  if (quorum.verdict() == Verdict::kMet) {
+    int fallbacks = 0;
+    for (int slot = 0; slot < op.replicas.size(); ++slot) {
+      if (op.replicas.hint_for(slot) && quorum.SaidYes(slot)) ++fallbacks;
     }
-    op.replied = true;
+    Reply(turn, op.origin,
+          {.result = WriteResult{.context = std::move(replicating.context_after),
+                                 .acks = quorum.acks(),
+                                 .fallbacks = fallbacks,
+                                 .is_delete = op.is_delete}});
+  } else {
+    Fail(turn, op.origin, WriteLost(quorum));
   }
-  if (op.quorum.all_answered() || draining_) return EndWrite(turn, id);
-  if (first) Linger(turn, id, op.kept, op.record->size());
+  if (quorum.all_answered() || draining_) return EndWrite(turn, id);
+  op.stage = WriteOp::Lingering{std::move(replicating.sent)};
+  Linger(turn, id, op.sent()->record->size());
 }
 
 // Each replica that did not confirm is owed a hint, whatever the reason: the row that a primary has, or from
-// a fallback the record.
+// a fallback the record. REQUIRES: it was sent.
 void Coordinator::EndWrite(const Turn& turn, OpId id) {
-  const WriteOp& op = *Find<WriteOp>(id);
+  WriteOp& op = *Find<WriteOp>(id);
+  const WriteOp::Sent& sent = *op.sent();
   const bool primary = op.own_key == op.row_key;
-  for (int slot = 0; slot < op.quorum.replicas(); ++slot) {
+  for (int slot = 0; slot < sent.quorum.replicas(); ++slot) {
     const NodeId owed = op.replicas.primary(slot);
-    if (op.quorum.SaidYes(slot) || owed == turn.self) continue;
-    replica_.Owe(turn, owed, op.row_key, primary ? EmptyRecord() : op.record);
+    if (sent.quorum.SaidYes(slot) || owed == turn.self) continue;
+    replica_.Owe(turn, owed, op.row_key, primary ? EmptyRecord() : sent.record);
   }
-  Forget(op.kept);
+  if (op.In<WriteOp::Lingering>()) Forget(sent.record->size());
   ops_.erase(id);
 }
 

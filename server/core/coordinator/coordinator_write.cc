@@ -154,7 +154,7 @@ absl::Status Coordinator::PrepareQuorum(const Turn& turn, WriteOp& op) const {
 void Coordinator::Resume(const Turn& turn, OpId id) {
   WriteOp* op = Find<WriteOp>(id);
   if (op == nullptr) return;  // its deadline passed while it waited
-  assert(!op->gather);
+  const CutRecord& found = std::get<WriteOp::Preparing>(op->stage).found;
   if (const absl::Status& health = replica_.health(); !health.ok()) {
     return FailWrite(turn, id,
                      absl::Status(health.code(), "node " + ToString(turn.self) +
@@ -173,12 +173,13 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   if (const Version* known = FindWrite(record, op->call.write_id)) {
     // A retry of a put that arrived: answer with what it did, once enough replicas have it, and know that
     // there may be more of it.
-    op->context_after =
+    std::string context_after =
         EncodeContext(ContextAfterWrite(record, known->dot, op->context ? &*op->context : nullptr),
                       op->keyspace->id, op->call.key);
     const bool marked = op->call.retry && MarkRetried(record, op->call.write_id);
     return Store(turn, id, *op, *row,
-                 marked ? std::make_shared<const std::string>(EncodeRecord(record)) : *base);
+                 marked ? std::make_shared<const std::string>(EncodeRecord(record)) : *base,
+                 std::move(context_after));
   }
   const uint64_t far_ahead = CounterOfMillis(turn.now.wall_ms + limits_.drift_ms);
   const bool from_future = op->context && op->context->Max() > far_ahead && !Knows(record, *op->context);
@@ -186,12 +187,13 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   const bool lacks_own = op->context && op->context->own && !record.seen.Covers(op->context->own->dot);
   const bool must_read = from_future || lacks_own || op->call.retry || (op->is_delete && !op->context) ||
                          replica_.filling(op->row_key);
-  if (must_read && !op->found.record) {
+  if (must_read && !found.record) {
     const ReplicaSet readers = ReadersOf(turn, *op->keyspace, TokenOf(op->call.key), op->call.strict);
     const bool remembered = op->call.retry && op->keyspace->conflict == ConflictRule::kSiblings;
-    op->gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
-                                          remembered ? op->call.write_id : WriteId{});
-    op->gather->Start(turn, id);
+    auto gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
+                                           remembered ? op->call.write_id : WriteId{});
+    gather->Start(turn, id);
+    op->stage = WriteOp::Reading{std::move(gather)};
     AlarmAt(turn.now.steady + fetch_latency_.p95(), id);
     return SettleGather(turn, id, *op);
   }
@@ -203,7 +205,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   }
   // Before the actor mints for this row, it must be known whether the row holds all that the actor minted for
   // it.
-  replica_.NoticeOwnDots(row->latest, op->found.record);
+  replica_.NoticeOwnDots(row->latest, found.record);
   if (op->context) replica_.NoticeOwnDots(row->latest, *op->context);
   ChangeRow(turn, id, *op, *row, std::move(record));
 }
@@ -221,7 +223,8 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
   }
   const bool is_fallback = op.own_key != op.row_key;
   const CutRecord held = is_fallback ? CutRecord{own->latest} : replica_.AtCut(op.row_key, own->latest);
-  absl::StatusOr<CutRecord> base = MergeAtCuts(held, op.found, op.keyspace->conflict);
+  absl::StatusOr<CutRecord> base =
+      MergeAtCuts(held, std::get<WriteOp::Preparing>(op.stage).found, op.keyspace->conflict);
   std::vector<std::string> others;
   if (is_fallback) others.push_back(op.row_key);
   for (int slot = 0; slot < op.replicas.size() && is_fallback; ++slot)
@@ -240,9 +243,10 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
 }
 
 void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
-  if (op.gather->fanout().verdict() == Verdict::kPending) return;
-  if (op.gather->fanout().verdict() == Verdict::kLost) {
-    const Fanout& fanout = op.gather->fanout();
+  const Gather& gather = *std::get<WriteOp::Reading>(op.stage).gather;
+  const Fanout& fanout = gather.fanout();
+  if (fanout.verdict() == Verdict::kPending) return;
+  if (fanout.verdict() == Verdict::kLost) {
     const int need = fanout.quorum().need();
     return FailWrite(turn, id,
                      WithAcks(absl::UnavailableError("the read before the write failed: " +
@@ -250,16 +254,15 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
                                                      "; nothing was changed"),
                               {fanout.quorum().acks(), need}));
   }
-  absl::StatusOr<CutRecord> found = op.gather->Merged(op.keyspace->conflict);
+  absl::StatusOr<CutRecord> found = gather.Merged(op.keyspace->conflict);
   if (!found.ok()) return FailWrite(turn, id, found.status());
-  op.found = *std::move(found);
-  if (op.found.record == nullptr) op.found.record = EmptyRecord();
-  op.gather.reset();
+  if (found->record == nullptr) found->record = EmptyRecord();
   if (op.is_delete && !op.context) {
-    absl::StatusOr<Record> seen = DecodeRecord(*op.found.record);
+    absl::StatusOr<Record> seen = DecodeRecord(*found->record);
     if (!seen.ok()) return FailWrite(turn, id, seen.status());
     op.context = CausalContext{.seen = std::move(seen->seen)};
   }
+  op.stage = WriteOp::Preparing{*std::move(found)};
   Resume(turn, id);
 }
 
@@ -311,8 +314,8 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
                          "no replica of the key can be reached, and the node in their place holds all the "
                          "hints that it may (limits.hint_bytes); nothing was changed"));
   }
-  op.context_after = EncodeContext(ContextAfterWrite(record, *dot, context), op.keyspace->id, op.call.key);
-  Store(turn, id, op, row, std::move(bytes));
+  Store(turn, id, op, row, std::move(bytes),
+        EncodeContext(ContextAfterWrite(record, *dot, context), op.keyspace->id, op.call.key));
 }
 
 }  // namespace gyre

@@ -1,0 +1,24 @@
+// Where a call came from, and so where its result goes.
+#pragma once
+
+#include <optional>
+
+#include "server/core/message/message.h"
+
+namespace gyre {
+
+// Who is told the result of a call: a client of this node, or the node that forwarded it.
+struct Origin {
+  Ticket ticket;
+  NodeId forwarded_by;  // zero: a client of this node
+  OpId forwarded_op = 0;
+  Operation operation = Operation::kGet;
+  std::optional<ReplicaCount::How> quorum;
+  Micros arrived;
+  OpId op = 0;  // what works on it here, once something does
+
+  static Origin OfClient(const ClientCall& call);
+  static Origin OfPeer(const FromPeer& input, const Call& call);
+};
+
+}  // namespace gyre

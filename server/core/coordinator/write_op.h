@@ -1,0 +1,78 @@
+// A put or delete that this node coordinates, and the stages that it goes through:
+//
+//   Preparing ──▶ Replicating ──▶ Lingering
+//     ▲    │
+//     │    ▼
+//     Reading ──▶ AwaitingLayout
+//
+// Before Replicating it has changed nothing, and may fail or begin anew. From there on it may take effect
+// whatever happens.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "server/core/coordinator/gather.h"
+#include "server/core/coordinator/origin.h"
+
+namespace gyre {
+
+struct WriteOp {
+  // It waits for its row, or for the clock that mints its dot.
+  struct Preparing {
+    CutRecord found;  // by Reading; without a record until it has been there
+  };
+  // It reads a quorum, for this node's row may lack what it has to build on.
+  struct Reading {
+    std::unique_ptr<Gather> gather;  // large, and few writes need one
+  };
+  // A replica knows a layout that this node does not: it begins anew when there was time to learn it.
+  struct AwaitingLayout {};
+
+  // The record that went to the replicas, and what they said.
+  struct Sent {
+    RecordBytes record;
+    Quorum quorum;
+  };
+  // It waits for W confirmations.
+  struct Replicating {
+    Sent sent;
+    std::string context_after;    // for the reply, encoded
+    Quorum::Slots to_resend = 0;  // refused by who knows a layout that this node does not
+  };
+  // It was replied to, and waits for the other replicas: who does not confirm is owed a hint.
+  struct Lingering {
+    Sent sent;
+  };
+
+  // The stage, or nullptr while it is in another.
+  template <typename Stage>
+  Stage* In() {
+    return std::get_if<Stage>(&stage);
+  }
+  // nullptr while it has changed nothing.
+  Sent* sent() {
+    if (auto* const replicating = In<Replicating>()) return &replicating->sent;
+    if (auto* const lingering = In<Lingering>()) return &lingering->sent;
+    return nullptr;
+  }
+
+  Origin origin;
+  std::shared_ptr<const View> view;  // keeps `keyspace` alive
+  const KeyspaceSpec* keyspace = nullptr;
+  bool is_delete = false;
+  PutCall call;  // of a delete: without value
+  std::string row_key;
+  std::string own_key;       // of what this node changes: the row, or as a fallback its hint
+  ReplicaSet replicas;       // and who stands in for them
+  Quorum::Group need;        // by the newest layout
+  Quorum::Group need_other;  // and while data moves, by the other one
+  Micros deadline;
+  uint64_t expires_ms = 0;
+  std::optional<CausalContext> context;
+  std::variant<Preparing, Reading, AwaitingLayout, Replicating, Lingering> stage;
+};
+
+}  // namespace gyre
