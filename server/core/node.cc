@@ -14,20 +14,17 @@ namespace gyre {
 Node::Node(Config config, ActorClock clock)
     : config_(config),
       up_({config.self}),
-      replica_(config.limits, std::move(clock)),
+      replica_(config.limits, std::move(clock), config.filling),
       coordinator_(config_.limits, replica_, config.first_op),
-      exchange_(replica_, config.first_op, config.filling),
+      exchange_(replica_, config.first_op),
       handoff_(replica_, config.first_op),
-      stable_cut_(config.cuts, config.limits.drift_ms, config.first_op, replica_),
+      stable_cut_(config.cuts, config.limits.drift_ms, config.first_op,
+                  {replica_, coordinator_, exchange_, handoff_}),
       collector_(replica_, config.first_op),
       dropper_(replica_, exchange_, config.first_op),
-      movement_(replica_, exchange_, dropper_, config.moves) {
-  replica_.SetFilling(config.filling);
-  replica_.cuts().known = !config.filling;
-}
+      movement_(replica_, exchange_, dropper_, config.moves) {}
 
 void Node::Step(Now now, Input&& input, Outbox& out) {
-  exchange_.SetDiskIsBehind(replica_.disk_is_behind());
   const Turn turn = TurnAt(now, out);
   std::visit(Overloaded{
                  [&](ClientCall& call) {
@@ -45,7 +42,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  },
                  [&](RepairNow& asked) { exchange_.RepairNow(turn, asked); },
                  [&](Committed& batch) {
-                   if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok(), replica_);
+                   if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
                    if (!batch.status.ok()) collector_.StartOver();
                    if (batch.moves) movement_.Committed(turn, batch.status.ok());
                    replica_.Committed(turn, std::move(batch));
@@ -88,7 +85,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
              input);
   NoticeFull(turn);
   NoticeMoved(turn);
-  NoticeCuts(turn);
+  if (stable_cut_.LearnMintFloor(turn)) coordinator_.ClockAdvanced(turn);
 }
 
 void Node::NoticeMoved(const Turn& turn) {
@@ -128,18 +125,10 @@ bool Node::OwesOthers() const {
   return !handoff_.counted() || !replica_.holds_no_hints() || coordinator_.AnyBefore(adopted_before_);
 }
 
-// Writes that waited until it is known above what this node must mint.
-void Node::NoticeCuts(const Turn& turn) {
-  bool& known = replica_.cuts().known;
-  if (known || turn.view() == nullptr || !stable_cut_.KnowsWhatWasPromised(turn)) return;
-  known = true;
-  coordinator_.ClockAdvanced(turn);
-}
-
 void Node::NoticeFull(const Turn& turn) {
   if (!replica_.filling() || exchange_.filling()) return;
-  replica_.SetFilling(false);
-  stable_cut_.Filled(turn, replica_);
+  replica_.Filled();
+  stable_cut_.Filled(turn);
 }
 
 void Node::Expect(std::span<const Input> inputs) {
@@ -173,14 +162,13 @@ void Node::Expect(std::span<const Input> inputs) {
 void Node::Tick(Now now, Outbox& out) {
   const Turn turn = TurnAt(now, out);
   replica_.rows().Evict();
-  exchange_.SetDiskIsBehind(replica_.disk_is_behind());
   if (!draining_) replica_.PersistClock(turn);
   coordinator_.Tick(turn);
   if (draining_) return;
   exchange_.Tick(turn);
   handoff_.Tick(turn);
   NoticeFull(turn);
-  stable_cut_.Tick(turn, {replica_, coordinator_, exchange_, handoff_});
+  stable_cut_.Tick(turn);
   coordinator_.SetClockIsOff(stable_cut_.clock_is_off());
   collector_.Tick(turn);
   dropper_.Tick(turn);
@@ -274,9 +262,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
             turn.out.page_reads.push_back({from, op, PageRequest::Use::kCompare, page, std::move(asked)});
           },
           [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
-          [&](peer::CutState& state) {
-            stable_cut_.Receive(turn, from, input.layout.fence, op, state, replica_);
-          },
+          [&](peer::CutState& state) { stable_cut_.Receive(turn, from, input.layout.fence, op, state); },
       },
       input.message.body);
 }
@@ -379,10 +365,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   if (others) {
     exchange_.LayoutsChanged(turn);
     dropper_.LayoutsChanged(turn);
-    // A new member mints above all that the others promised.
-    const bool joins = layouts_.moving() && layouts_.other->ring.IndexOf(config_.self) < 0 &&
-                       layouts_.view->ring.IndexOf(config_.self) >= 0;
-    if (joins) replica_.cuts().known = false;
+    stable_cut_.LayoutsChanged(turn);
   }
   movement_.LayoutsChanged(turn);
   if (others && !first) coordinator_.LayoutsChanged(turn);

@@ -80,7 +80,6 @@ class Node {
   void NoticeFull(const Turn& turn);
   void NoticeMoved(const Turn& turn);
   bool WorksByOther(const Turn& turn, FromPeer& input);
-  void NoticeCuts(const Turn& turn);
   void Adopt(Now now, Outbox& out, Layouts layouts);
 
   const Config config_;

@@ -47,10 +47,10 @@ struct ExchangeCounters {
 
 class Exchange {
  public:
-  // `filling`: this node may have forgotten what it confirmed. Then it compares with every member itself,
+  // A replica that fills may have forgotten what it confirmed. Then this compares with every member itself,
   // until it has found all that it shares with each of them equal.
-  Exchange(const Replica& replica, OpId first_op, bool filling)
-      : replica_(replica), next_op_(OfKind(OpKind::kExchange, first_op)), filling_(filling) {}
+  Exchange(const Replica& replica, OpId first_op)
+      : replica_(replica), next_op_(OfKind(OpKind::kExchange, first_op)), filling_(replica.filling()) {}
 
   // Starts a round soon, in which everything is compared.
   void Wake(const Turn& turn);
@@ -65,8 +65,6 @@ class Exchange {
   void RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply);
   void StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply);
   void PeerLost(const Turn& turn, NodeId node);
-  // While it is, no further rows are asked for.
-  void SetDiskIsBehind(bool behind) { disk_is_behind_ = behind; }
 
   // Other replicas share what is shared from here on. What was exchanged with the ones before proves nothing,
   // and what was still to be compared with them is not: a node that left has dropped its rows, or is about
@@ -221,7 +219,6 @@ class Exchange {
   std::vector<Waiting> waiting_;
   std::deque<AskedRange> asked_ranges_;
   bool part_was_last_ = false;  // so that it is the round's turn
-  bool disk_is_behind_ = false;
   bool filling_;
   std::set<TaskKey> shared_;  // in the last round
   std::set<TaskKey> filled_;  // while filling: found equal since it began

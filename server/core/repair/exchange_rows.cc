@@ -18,7 +18,7 @@ size_t HashBytes(const std::vector<peer::RowDigest>& rows) {
 
 // One page of the first leaf: what lies behind `after`.
 void Exchange::AskRows(const Turn& turn) {
-  if (disk_is_behind_) return AskRowsLater(turn);
+  if (replica_.disk_is_behind()) return AskRowsLater(turn);
   Work& work = *work_;
   work.rows_at.reset();
   const peer::Slice& leaf = work.leaves.front();

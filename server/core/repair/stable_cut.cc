@@ -32,13 +32,14 @@ bool SameNews(const peer::CutState& a, const peer::CutState& b) {
 
 }  // namespace
 
-StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, Replica& replica)
-    : drift_ms_(drift_ms), next_op_(first_op), marks_(marks), sent_(marks) {
-  replica.cuts() = {.held = marks.cut, .promised = marks.confirmed, .heard_of = marks.cut};
+StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, const Parts& parts)
+    : parts_(parts), drift_ms_(drift_ms), next_op_(first_op), marks_(marks), sent_(marks) {
+  parts_.replica.Promise(marks.confirmed);
+  parts_.replica.Hold(marks.cut);
 }
 
-void StableCut::Tick(const Turn& turn, const Parts& parts) {
-  const bool filling = parts.replica.filling() || parts.replica.gaining();
+void StableCut::Tick(const Turn& turn) {
+  const bool filling = parts_.replica.filling() || parts_.replica.gaining();
   const bool filled = std::exchange(was_filling_, filling) && !filling;
   if (turn.now.steady < next_at_ && !filled) return;
   next_at_ = turn.now.steady + kEvery;
@@ -46,17 +47,17 @@ void StableCut::Tick(const Turn& turn, const Parts& parts) {
   self_.filling = filling;
   self_.confirmed = marks_.confirmed;
   self_.cut = filling ? 0 : marks_.cut;
-  self_.exchanged = filling ? 0 : parts.exchange.exchanged();
-  self_.all = parts.replica.cuts().all;
+  self_.exchanged = filling ? 0 : parts_.exchange.exchanged();
+  self_.all = parts_.replica.cuts().all;
   if (turn.now.steady >= publish_at_) {
     self_.ready = std::max(self_.ready, Ready(turn.now.wall_ms, drift_ms_));
     if (turn.layouts.cut_rests()) {
       candidate_ = 0;
     } else {
-      Confirm(turn, parts);
+      Confirm(turn);
     }
   }
-  parts.exchange.Confirmed(Least(turn, &peer::CutState::confirmed));
+  parts_.exchange.Confirmed(Least(turn, &peer::CutState::confirmed));
   const uint64_t exchanged = Least(turn, &peer::CutState::exchanged);
   // What one replica holds all of its range have exchanged for: a newcomer has what the one before it had,
   // and takes its cut with it. Else what it gives on later would pass for older than what the others let go.
@@ -68,8 +69,8 @@ void StableCut::Tick(const Turn& turn, const Parts& parts) {
     sent_.cut = reached;
     Persist(turn);
   }
-  HearCuts(turn, parts.replica);
-  self_.all = parts.replica.cuts().all;
+  HearCuts(turn);
+  self_.all = parts_.replica.cuts().all;
   if (turn.now.steady >= publish_at_ || !SameNews(self_, published_)) Publish(turn);
   blockers_ = FindBlockers(turn);
   clock_offset_ms_ = clocks_.OffsetMs(turn);
@@ -77,17 +78,17 @@ void StableCut::Tick(const Turn& turn, const Parts& parts) {
 }
 
 // The promise is kept from the moment it is decided, and told once it is durable.
-void StableCut::Confirm(const Turn& turn, const Parts& parts) {
+void StableCut::Confirm(const Turn& turn) {
   if (on_its_way_) return;
   if (candidate_ == 0) {
     const uint64_t ready = Least(turn, &peer::CutState::ready);
-    if (ready <= marks_.confirmed || !parts.handoff.knows_all()) return;
+    if (ready <= marks_.confirmed || !parts_.handoff.knows_all()) return;
     candidate_ = ready;
-    begun_before_ = parts.coordinator.next_op();
+    begun_before_ = parts_.coordinator.next_op();
   }
-  if (parts.coordinator.AnyBefore(begun_before_) || !parts.replica.holds_no_data_hints()) return;
+  if (parts_.coordinator.AnyBefore(begun_before_) || !parts_.replica.holds_no_data_hints()) return;
   sent_.confirmed = std::exchange(candidate_, 0);
-  parts.replica.cuts().promised = sent_.confirmed;
+  parts_.replica.Promise(sent_.confirmed);
   Persist(turn);
 }
 
@@ -97,23 +98,20 @@ void StableCut::Persist(const Turn& turn) {
   turn.out.cuts = sent_;
 }
 
-void StableCut::Committed(const CutMarks& marks, bool ok, Replica& replica) {
+void StableCut::Committed(const CutMarks& marks, bool ok) {
   on_its_way_ = false;
   next_at_ = {};
   if (!ok) return;
   marks_ = {std::max(marks_.confirmed, marks.confirmed), std::max(marks_.cut, marks.cut)};
-  Cuts& cuts = replica.cuts();
-  cuts.held = marks_.cut;
-  cuts.heard_of = std::max(cuts.heard_of, cuts.held);
+  parts_.replica.Hold(marks_.cut);
 }
 
-void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state,
-                        Replica& replica) {
+void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state) {
   Member& member = members_[from];
   if (op <= member.op) return;
   member = {op, fence, state};
   clocks_.Heard(turn, from, state.wall_ms);
-  HearCuts(turn, replica);
+  HearCuts(turn);
   next_at_ = std::min(next_at_, turn.now.steady + kSoon);
 }
 
@@ -123,18 +121,30 @@ void StableCut::PeerUp(const Turn& turn, NodeId node) {
   if (published_.wall_ms != 0) turn.Send(node, next_op_++, published_);
 }
 
-void StableCut::HearCuts(const Turn& turn, Replica& replica) {
-  Cuts& cuts = replica.cuts();
-  cuts.all = std::max(cuts.all, Least(turn, &peer::CutState::cut));
+void StableCut::HearCuts(const Turn& turn) {
+  Replica& replica = parts_.replica;
+  replica.AllHold(Least(turn, &peer::CutState::cut));
   // No cut was ever ahead of any member's clock: nothing is collected by one that is.
   const uint64_t present = CounterOfMillis(turn.now.wall_ms + drift_ms_);
   for (const auto& [node, member] : members_) {
     const peer::CutState& state = member.state;
-    if (state.all <= present) cuts.all = std::max(cuts.all, state.all);
+    if (state.all <= present) replica.AllHold(state.all);
     // This node's clock may have gone back: it mints above whatever it is told.
-    cuts.heard_of = std::max({cuts.heard_of, state.confirmed, state.cut, state.all});
+    replica.MintAbove(std::max({state.confirmed, state.cut, state.all}));
   }
-  if (replica.filling() || replica.gaining()) cuts.full = CutOfFull(turn);
+  if (replica.filling() || replica.gaining()) replica.FullReplicasHold(CutOfFull(turn));
+}
+
+void StableCut::LayoutsChanged(const Turn& turn) {
+  const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
+                     turn.view()->ring.IndexOf(turn.self) >= 0;
+  if (joins) parts_.replica.DoubtMintFloor();
+}
+
+bool StableCut::LearnMintFloor(const Turn& turn) {
+  if (parts_.replica.cuts().known || turn.view() == nullptr || !KnowsWhatWasPromised(turn)) return false;
+  parts_.replica.TrustMintFloor();
+  return true;
 }
 
 bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
@@ -151,9 +161,9 @@ bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
   return all_said;
 }
 
-void StableCut::Filled(const Turn& turn, Replica& replica) {
+void StableCut::Filled(const Turn& turn) {
   sent_.cut = marks_.cut = CutOfFull(turn);
-  replica.cuts().held = marks_.cut;
+  parts_.replica.Hold(marks_.cut);
   next_at_ = {};
   Persist(turn);
 }

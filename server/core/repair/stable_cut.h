@@ -42,7 +42,7 @@ namespace gyre {
 
 class StableCut {
  public:
-  // What of a node is looked at before it promises.
+  // What of a node is looked at before it promises, and told of the cut. They outlive this.
   struct Parts {
     Replica& replica;
     const Coordinator& coordinator;
@@ -51,26 +51,25 @@ class StableCut {
   };
 
   // `marks`: what the last life left on disk. `drift_ms`: how far apart clocks may be.
-  StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, Replica& replica);
+  StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, const Parts& parts);
 
-  void Tick(const Turn& turn, const Parts& parts);
+  void Tick(const Turn& turn);
   Micros next_deadline() const { return next_at_; }
   // `fence`: of the sender's layouts. What it exchanged by others does not count: the replicas were others.
-  void Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state,
-               Replica& replica);
+  void Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state);
   // It is told at once what was told last.
   void PeerUp(const Turn& turn, NodeId node);
   // What it said is no news any more: its next life may say less.
   void PeerLost(NodeId node) { members_.erase(node); }
   // A batch with `marks` ended.
-  void Committed(const CutMarks& marks, bool ok, Replica& replica);
-  // For a node that lost its store. It has forgotten what it promised, and its clock may have gone back
-  // since: it learns from a member that has not lost its own, or hears that none is left. No cut that rests
-  // on its old promise is above what such a member has confirmed.
-  bool KnowsWhatWasPromised(const Turn& turn) const;
+  void Committed(const CutMarks& marks, bool ok);
+  // The members are others. A new one mints nothing before it knows what they have promised.
+  void LayoutsChanged(const Turn& turn);
+  // True once when a node that is new, or lost its store, has learnt above what it must mint.
+  bool LearnMintFloor(const Turn& turn);
   // This node has just become full: it holds the cut of the replicas it filled from. (A new member that has
   // fetched all takes theirs by itself.)
-  void Filled(const Turn& turn, Replica& replica);
+  void Filled(const Turn& turn);
 
   // Members that hold the cut back, and what each of them has still to do. Those of the first step that is
   // behind: the later ones wait for it.
@@ -98,13 +97,18 @@ class StableCut {
   };
   // The lowest that any member says of `number`; 0 while one has said nothing.
   uint64_t Least(const Turn& turn, uint64_t peer::CutState::*number) const;
+  // For a node that lost its store. It has forgotten what it promised, and its clock may have gone back
+  // since: it learns from a member that has not lost its own, or hears that none is left. No cut that rests
+  // on its old promise is above what such a member has confirmed.
+  bool KnowsWhatWasPromised(const Turn& turn) const;
   std::vector<Blocker> FindBlockers(const Turn& turn) const;
-  void Confirm(const Turn& turn, const Parts& parts);
+  void Confirm(const Turn& turn);
   void Persist(const Turn& turn);
   void Publish(const Turn& turn);
-  void HearCuts(const Turn& turn, Replica& replica);
+  void HearCuts(const Turn& turn);
   uint64_t CutOfFull(const Turn& turn);
 
+  const Parts parts_;
   const uint64_t drift_ms_;
   OpId next_op_;
   ReplicaRangesCache ranges_;

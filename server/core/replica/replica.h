@@ -26,7 +26,8 @@ struct HintCount {
   bool operator==(const HintCount&) const = default;
 };
 
-// The stable cuts that a node's merges go by. Set by StableCut (stable_cut.h).
+// The stable cuts that a node's merges go by, as StableCut (repair/stable_cut.h) has told the replica of
+// them.
 struct Cuts {
   uint64_t held = 0;      // by this node
   uint64_t promised = 0;  // nothing at or below this is taken or made, but as a replica from a replica
@@ -38,10 +39,13 @@ struct Cuts {
 
 class Replica {
  public:
-  Replica(const NodeLimits& limits, ActorClock clock)
+  // `filling`: its store was lost, and with it what it had confirmed and promised.
+  Replica(const NodeLimits& limits, ActorClock clock, bool filling)
       : drift_ms_(limits.drift_ms),
         slow_(limits.slow),
         hint_bytes_max_(limits.hint_bytes),
+        filling_(filling),
+        cuts_{.known = !filling},
         rows_(limits.row_cache_bytes),
         clock_(std::move(clock)) {}
 
@@ -97,8 +101,8 @@ class Replica {
 
   // A filling replica takes writes and gives data to comparisons, but answers no read: it may have forgotten
   // what it confirmed.
-  void SetFilling(bool filling) { filling_ = filling; }
   bool filling() const { return filling_; }
+  void Filled() { filling_ = false; }
   // So is one of what a layout gives it until it has fetched that (movement.h). Before `ready` it takes no
   // writes there: what it held there of old has to go first.
   void SetGaining(KeySpans spans, bool ready) {
@@ -115,7 +119,18 @@ class Replica {
   // From here on rows that no layout gives this node are refused: they are being dropped.
   void SetDropping(bool dropping) { dropping_ = dropping; }
 
-  Cuts& cuts() { return cuts_; }
+  // News of the stable cut; Cuts says what each number means.
+  void Promise(uint64_t cut) { cuts_.promised = cut; }
+  void Hold(uint64_t cut) {
+    cuts_.held = cut;
+    MintAbove(cut);
+  }
+  void AllHold(uint64_t cut) { cuts_.all = std::max(cuts_.all, cut); }
+  void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
+  void MintAbove(uint64_t cut) { cuts_.heard_of = std::max(cuts_.heard_of, cut); }
+  // Between these two it mints nothing.
+  void DoubtMintFloor() { cuts_.known = false; }
+  void TrustMintFloor() { cuts_.known = true; }
   const Cuts& cuts() const { return cuts_; }
   // The cut under which this node reads a row, or rows of a span; 0 while it fills.
   uint64_t read_cut(std::string_view row_key) const { return filling(row_key) ? 0 : cuts_.held; }
@@ -161,7 +176,7 @@ class Replica {
   uint64_t stores_refused_ = 0;
   uint64_t records_from_the_future_ = 0;
   uint64_t bytes_on_the_way_ = 0;  // of rows and hints that are becoming durable
-  bool filling_ = false;
+  bool filling_;
   KeySpans gaining_;
   bool gaining_ready_ = true;
   bool dropping_ = false;
