@@ -35,6 +35,7 @@ namespace gyre {
 namespace {
 
 void Log(const std::string& sentence) { spdlog::info("{}", sentence); }
+void Warn(const std::string& sentence) { spdlog::warn("{}", sentence); }
 
 void LogDisk(const absl::Status& health) {
   if (health.ok()) return Log("this node takes writes again");
@@ -252,6 +253,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
                                   .version = std::string(kGyredVersion)};
           },
       .log = Log,
+      .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },
       .outlived = [this](uint64_t generation) { damage_.Outlived(generation); },
   };
@@ -262,7 +264,8 @@ void RunningNode::LogClock() {
   const bool off = lane_stats_.clock_is_off;
   if (std::exchange(clock_was_off_, off) == off) return;
   if (off) {
-    Log("this node's clock differs by " + std::to_string(lane_stats_.clock_offset_ms) +
+    Warn(
+        "this node's clock differs by " + std::to_string(lane_stats_.clock_offset_ms) +
         " ms from the median of the members' clocks, more than limits.clock_drift_ms: other nodes coordinate "
         "its "
         "writes until it is set right");

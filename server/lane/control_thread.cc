@@ -115,8 +115,8 @@ void ControlThread::Persist(const std::vector<MembershipOutbox::Persist>& persis
       return;
     }
     if (!std::exchange(said, true)) {
-      hooks_.log("a decision about membership cannot be made durable and is tried again: " +
-                 std::string(status.message()));
+      hooks_.warn("a decision about membership cannot be made durable and is tried again: " +
+                  std::string(status.message()));
     }
     stopping_.WaitFor(kPersistAgain);
   }
@@ -126,6 +126,7 @@ void ControlThread::Carry(MembershipOutbox& out) {
   Persist(out.persists);
   if (stopping_) return;
   for (const std::string& sentence : out.log) hooks_.log(sentence);
+  for (const std::string& sentence : out.warnings) hooks_.warn(sentence);
   if (out.new_layouts) {
     state_.SetLayouts(*out.new_layouts);
     hooks_.new_layouts(*out.new_layouts);

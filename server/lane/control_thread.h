@@ -34,6 +34,7 @@ class ControlThread {
     std::function<void(const ClusterState::Known& known, const std::vector<NodeId>& suspects)> known;
     std::function<NodeFactsValue()> facts;  // what this node says of itself
     std::function<void(const std::string& sentence)> log;
+    std::function<void(const std::string& sentence)> warn;
     std::function<void(const std::string& sentence)> removed;  // this node must end, and why; called once
     std::function<void(uint64_t generation)>
         outlived;  // MembershipOutbox::outlived, each time that it is said

@@ -2,10 +2,12 @@
 #include "server/rpc/teller.h"
 
 #include <chrono>
+#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "server/rpc/channel.h"
 #include "server/rpc/convert_control.h"
+#include "server/rpc/status.h"
 
 namespace gyre {
 namespace {
@@ -16,7 +18,7 @@ constexpr std::chrono::seconds kDeadline{2};
 
 struct Teller::Telling {
   std::string address;
-  bool unreachable = false;
+  grpc::Status status;
   grpc::ClientContext context;
   v1::ControlMessage message;
   v1::ControlReceipt receipt;
@@ -27,7 +29,20 @@ struct Teller::Telling {
 // old one. A channel of its own asks at once.
 void Teller::ForgetUnreachable(const Telling& telling) {
   const auto known = stubs_.find(telling.address);
-  if (telling.unreachable && known != stubs_.end() && known->second == telling.stub) stubs_.erase(known);
+  const bool unreachable = telling.status.error_code() == grpc::StatusCode::UNAVAILABLE;
+  if (unreachable && known != stubs_.end() && known->second == telling.stub) stubs_.erase(known);
+}
+
+// A node of another cluster sends nothing back, so its refusal is all that this one ever hears of it.
+void Teller::WarnOfRefusal(const Telling& telling) {
+  if (telling.status.error_code() != grpc::StatusCode::FAILED_PRECONDITION) return;
+  const auto now = std::chrono::steady_clock::now();
+  if (now < warn_at_) return;
+  warn_at_ = now + std::chrono::minutes(1);
+  spdlog::warn(
+      "The node at {} refuses this one: {}; check the seeds of both, or remove the data directory of the one "
+      "that is wrong here.",
+      telling.address, BoundedMessage(telling.status.error_message()));
 }
 
 void Teller::Tell(const std::string& address, const control::Message& message) {
@@ -38,7 +53,10 @@ void Teller::Tell(const std::string& address, const control::Message& message) {
     absl::MutexLock lock(&mutex_);
     if (stopped_ || under_way_ >= kUnderWayMax) return;
     ended.swap(ended_);
-    for (const auto& other : ended) ForgetUnreachable(*other);
+    for (const auto& other : ended) {
+      ForgetUnreachable(*other);
+      WarnOfRefusal(*other);
+    }
     const std::shared_ptr<grpc::ChannelCredentials> credentials = credentials_.ForChannels();
     if (stubs_.size() >= kStubsMax || credentials != used_) stubs_.clear();
     used_ = credentials;
@@ -51,7 +69,7 @@ void Teller::Tell(const std::string& address, const control::Message& message) {
   telling->context.set_deadline(std::chrono::system_clock::now() + kDeadline);
   telling->stub->async()->Tell(&telling->context, &telling->message, &telling->receipt,
                                [this, telling](const grpc::Status& status) mutable {
-                                 telling->unreachable = status.error_code() == grpc::StatusCode::UNAVAILABLE;
+                                 telling->status = status;
                                  absl::MutexLock lock(&mutex_);
                                  ended_.push_back(std::move(telling));
                                  --under_way_;

@@ -3,6 +3,7 @@
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/synchronization/mutex.h>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
@@ -28,6 +29,7 @@ class Teller {
  private:
   struct Telling;
   void ForgetUnreachable(const Telling& telling) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void WarnOfRefusal(const Telling& telling) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   static constexpr int kUnderWayMax = 1024;
   static constexpr size_t kStubsMax = 4096;
@@ -35,6 +37,7 @@ class Teller {
   Credentials& credentials_;
   absl::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  std::chrono::steady_clock::time_point warn_at_ ABSL_GUARDED_BY(mutex_);
   int under_way_ ABSL_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<grpc::ChannelCredentials> used_ ABSL_GUARDED_BY(mutex_);  // by the stubs
   absl::flat_hash_map<std::string, std::shared_ptr<v1::Peer::Stub>> stubs_ ABSL_GUARDED_BY(mutex_);

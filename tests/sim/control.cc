@@ -132,6 +132,7 @@ bool SimControl::Persist() {
 
 void SimControl::Carry(MembershipOutbox& out) {
   for (const std::string& sentence : out.log) world_.Trace(node_.name(), [&] { return sentence; });
+  for (const std::string& sentence : out.warnings) world_.Trace(node_.name(), [&] { return sentence; });
   if (out.new_layouts) node_.Push(NewLayouts{*out.new_layouts});
   for (const auto& send : out.sends) host_.Told(node_, send.to_address, send.message);
   for (const auto& answer : out.answers) {

@@ -200,17 +200,17 @@ bool Membership::Admit(Now now, const control::Message& message, MembershipOutbo
   if (message.from == me.id) {
     // From our own address it is what we sent to a seed that is this node under another name.
     if (message.from_address != me.peer_address) {
-      LogOncePerMinute(now, message.from,
-                       "Dropped a message from " + message.from_address +
-                           ", whose sender says that it is this node (" + ToString(me.id) +
-                           "): if it goes on, two processes have the same data; stop one of them.",
-                       out);
+      WarnOncePerMinute(now, message.from,
+                        "Dropped a message from " + message.from_address +
+                            ", whose sender says that it is this node (" + ToString(me.id) +
+                            "): if it goes on, two processes have the same data; stop one of them.",
+                        out);
     }
     return false;
   }
   const uint64_t ours = view() ? view()->layout.cluster_id : formation_.cluster_id();
   if (message.cluster_id == 0 || ours == 0 || message.cluster_id == ours) return true;
-  LogOncePerMinute(
+  WarnOncePerMinute(
       now, message.from,
       "Dropped a message of node " + ToString(message.from) + " at " + message.from_address +
           ": it belongs to cluster " + ClusterName(message.cluster_id) + ", this node " +
@@ -251,6 +251,12 @@ void Membership::Form(Now now, MembershipOutbox& out) {
   // If its store was lost, so were those of all others: nothing is left that it could contradict.
   if (abstention_) abstention_ = Abstention{.known = true};
   if (Install(now, {self(), book_.self().peer_address}, {.layout = *first}, out)) Announce(out);
+  if (first->members.size() == 1) {
+    out.warnings.push_back(
+        "This node has formed a cluster of its own, as cluster.bootstrap_expect is 1: each key has one copy. "
+        "If it was meant for a cluster with others, stop it, remove its data directory with what was "
+        "written to it, and set cluster.seeds and cluster.bootstrap_expect as those have them.");
+  }
 }
 
 void Membership::Receive(Now, Sender from, const control::FormationPromise& promise, MembershipOutbox&) {
@@ -298,11 +304,11 @@ bool Membership::Install(Now now, Sender from, const control::LayoutPush& push, 
   absl::StatusOr<std::shared_ptr<const View>> view = status.ok() ? MakeView(layout) : status;
   absl::StatusOr<std::shared_ptr<const View>> other = view.ok() ? CheckOther(push) : view.status();
   if (!other.ok()) {
-    LogOncePerMinute(now, from.id,
-                     "Refused the layout of epoch " + std::to_string(layout.epoch) + " of cluster " +
-                         ClusterName(layout.cluster_id) + " from node " + ToString(from.id) + " at " +
-                         from.address + ": " + std::string(other.status().message()) + ".",
-                     out);
+    WarnOncePerMinute(now, from.id,
+                      "Refused the layout of epoch " + std::to_string(layout.epoch) + " of cluster " +
+                          ClusterName(layout.cluster_id) + " from node " + ToString(from.id) + " at " +
+                          from.address + ": " + std::string(other.status().message()) + ".",
+                      out);
     return false;
   }
   // Where nothing moves there is no layout before in which it could take part while it leaves.
@@ -361,7 +367,7 @@ void Membership::SendTo(Sender to, control::Body body, MembershipOutbox& out) {
                         .body = std::move(body)}});
 }
 
-void Membership::LogOncePerMinute(Now now, NodeId sender, std::string sentence, MembershipOutbox& out) {
+void Membership::WarnOncePerMinute(Now now, NodeId sender, std::string sentence, MembershipOutbox& out) {
   if (said_at_.size() >= kSaidMax) {
     absl::erase_if(said_at_, [&](const auto& said) { return now.steady - said.second >= kMinute; });
     if (said_at_.size() >= kSaidMax) return;
@@ -369,7 +375,7 @@ void Membership::LogOncePerMinute(Now now, NodeId sender, std::string sentence, 
   const auto [said, first] = said_at_.try_emplace(sender, now.steady);
   if (!first && now.steady - said->second < kMinute) return;
   said->second = now.steady;
-  out.log.push_back(std::move(sentence));
+  out.warnings.push_back(std::move(sentence));
 }
 
 }  // namespace gyre

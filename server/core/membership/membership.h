@@ -60,7 +60,8 @@ struct MembershipOutbox {
   std::vector<Persist> persists;
   std::vector<Send> sends;
   std::vector<Answer> answers;
-  std::vector<std::string> log;        // sentences for the log: what changed, what an operator must do
+  std::vector<std::string> log;        // sentences for the log: what changed, what it waits for
+  std::vector<std::string> warnings;   // the same of what is wrong, and what an operator must do
   std::optional<Layouts> new_layouts;  // set when something about the active layouts has changed
   std::string removed;                 // not empty: this node must end, and why
   // Not 0: another process of this node had this generation, and has ended. The store may lack what that one
@@ -158,7 +159,7 @@ class Membership {
   control::LayoutPush MakePush() const;
   void Announce(MembershipOutbox& out);
   void SendTo(Sender to, control::Body body, MembershipOutbox& out);
-  void LogOncePerMinute(Now now, NodeId sender, std::string sentence, MembershipOutbox& out);
+  void WarnOncePerMinute(Now now, NodeId sender, std::string sentence, MembershipOutbox& out);
 
   void Receive(Now now, Sender from, const control::Hello& hello, MembershipOutbox& out);
   void Receive(Now now, Sender from, const control::FormationPromise& promise, MembershipOutbox& out);

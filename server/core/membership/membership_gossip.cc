@@ -137,11 +137,11 @@ void Membership::Receive(Now now, Sender from, const control::Hello& hello, Memb
   const NodeInfoValue& sender = hello.known.front();
   const auto known = book_.nodes().find(from.id);
   if (known != book_.nodes().end() && known->second.generation > sender.generation) {
-    LogOncePerMinute(now, from.id,
-                     "Dropped a message of an older process of node " + ToString(from.id) + " at " +
-                         from.address +
-                         ": if it goes on, two processes have the same data; stop one of them.",
-                     out);
+    WarnOncePerMinute(now, from.id,
+                      "Dropped a message of an older process of node " + ToString(from.id) + " at " +
+                          from.address +
+                          ": if it goes on, two processes have the same data; stop one of them.",
+                      out);
     control::Hello what_is_known = MakeHello(/*answer_wanted=*/false);
     what_is_known.known.insert(what_is_known.known.begin() + 1, known->second);
     SendTo(from, std::move(what_is_known), out);  // else it could not know why nobody heeds it
@@ -165,7 +165,7 @@ void Membership::Receive(Now now, Sender from, const control::Hello& hello, Memb
     }
   }
   if (book_.full()) {
-    LogOncePerMinute(now, from.id, "The list of known nodes is full: further nodes are not found.", out);
+    WarnOncePerMinute(now, from.id, "The list of known nodes is full: further nodes are not found.", out);
   }
   NoteWhatVotersKnow(from.id, hello.layout_epoch, out);
   HeardWhatItKnows(now, from.id, hello);
@@ -175,12 +175,12 @@ void Membership::Receive(Now now, Sender from, const control::Hello& hello, Memb
   } else if (hello.layout_epoch > epoch()) {
     SendTo(from, control::LayoutWanted{}, out);
   } else if (view() && hello.layout_digest != view()->digest) {
-    LogOncePerMinute(now, from.id,
-                     "Node " + ToString(from.id) + " at " + from.address + " has another layout of epoch " +
-                         std::to_string(epoch()) +
-                         ": two were chosen, which must never happen. Stop one of the nodes " +
-                         "and report this with the log of both.",
-                     out);
+    WarnOncePerMinute(now, from.id,
+                      "Node " + ToString(from.id) + " at " + from.address + " has another layout of epoch " +
+                          std::to_string(epoch()) +
+                          ": two were chosen, which must never happen. Stop one of the nodes " +
+                          "and report this with the log of both.",
+                      out);
   } else {
     LearnSteps(hello.steps);
   }

@@ -35,21 +35,21 @@ bool Membership::IsMyVote(Now now, Sender from, LayoutBase base, MembershipOutbo
   }
   if (!view()) return false;
   if (base.digest != view()->digest) {
-    LogOncePerMinute(now, from.id,
-                     "Node " + ToString(from.id) + " wants to change another layout of epoch " +
-                         std::to_string(epoch()) +
-                         ": two were chosen, which must never happen. Stop one of the " +
-                         "nodes and report this with the log of both.",
-                     out);
+    WarnOncePerMinute(now, from.id,
+                      "Node " + ToString(from.id) + " wants to change another layout of epoch " +
+                          std::to_string(epoch()) +
+                          ": two were chosen, which must never happen. Stop one of the " +
+                          "nodes and report this with the log of both.",
+                      out);
     return false;
   }
   if (!std::ranges::binary_search(view()->layout.voters, self())) return false;
   if (!Abstains()) return true;
-  LogOncePerMinute(now, self(),
-                   "This node has lost its store and may have voted before about what follows the layout of "
-                   "epoch " +
-                       std::to_string(epoch()) + ": it votes again from the next one on.",
-                   out);
+  WarnOncePerMinute(now, self(),
+                    "This node has lost its store and may have voted before about what follows the layout of "
+                    "epoch " +
+                        std::to_string(epoch()) + ": it votes again from the next one on.",
+                    out);
   return false;
 }
 

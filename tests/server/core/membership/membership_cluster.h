@@ -273,6 +273,7 @@ class MembershipCluster {
     }
     for (auto& send : out.sends) Send(i, std::move(send));
     for (auto& answer : out.answers) Answered(answer);
+    out.log.insert(out.log.end(), out.warnings.begin(), out.warnings.end());
     for (auto& sentence : out.log) {
       Note(TokenOf(sentence).value);
       EXPECT_EQ(sentence.find("must never happen"), std::string::npos) << sentence;

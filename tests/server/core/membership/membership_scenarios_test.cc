@@ -394,11 +394,11 @@ TEST(Refusing, OtherClusters) {
   MembershipOutbox out = StepOf(cluster[0], push);
   EXPECT_TRUE(out.persists.empty());
   EXPECT_TRUE(out.sends.empty());
-  ASSERT_EQ(out.log.size(), 1u);
-  EXPECT_NE(out.log[0].find(ToString(Token{foreign.cluster_id})), std::string::npos);
-  EXPECT_NE(out.log[0].find(ToString(Token{cluster[0].view()->layout.cluster_id})), std::string::npos);
-  EXPECT_TRUE(StepOf(cluster[0], push, Seconds(159)).log.empty()) << "once a minute";
-  EXPECT_EQ(StepOf(cluster[0], push, Seconds(160)).log.size(), 1u);
+  ASSERT_EQ(out.warnings.size(), 1u);
+  EXPECT_NE(out.warnings[0].find(ToString(Token{foreign.cluster_id})), std::string::npos);
+  EXPECT_NE(out.warnings[0].find(ToString(Token{cluster[0].view()->layout.cluster_id})), std::string::npos);
+  EXPECT_TRUE(StepOf(cluster[0], push, Seconds(159)).warnings.empty()) << "once a minute";
+  EXPECT_EQ(StepOf(cluster[0], push, Seconds(160)).warnings.size(), 1u);
 }
 
 TEST(Refusing, ALayoutOfAnotherLine) {
@@ -408,8 +408,8 @@ TEST(Refusing, ALayoutOfAnotherLine) {
   const MembershipOutbox out =
       StepOf(cluster[0], {other.cluster_id, NodeId{2}, "a1", control::LayoutPush{other}});
   EXPECT_FALSE(out.new_layouts.has_value());
-  ASSERT_EQ(out.log.size(), 1u);
-  EXPECT_NE(out.log[0].find("two were chosen"), std::string::npos);
+  ASSERT_EQ(out.warnings.size(), 1u);
+  EXPECT_NE(out.warnings[0].find("two were chosen"), std::string::npos);
 }
 
 TEST(Refusing, WhoSaysThatItIsThisNode) {
@@ -417,8 +417,8 @@ TEST(Refusing, WhoSaysThatItIsThisNode) {
   const control::Message elsewhere{0, NodeId{1}, "elsewhere", control::LayoutWanted{}};
   const MembershipOutbox out = StepOf(cluster[0], elsewhere);
   EXPECT_TRUE(out.sends.empty());
-  EXPECT_EQ(out.log.size(), 1u);
-  EXPECT_TRUE(StepOf(cluster[0], {0, NodeId{1}, "a0", control::LayoutWanted{}}).log.empty())
+  EXPECT_EQ(out.warnings.size(), 1u);
+  EXPECT_TRUE(StepOf(cluster[0], {0, NodeId{1}, "a0", control::LayoutWanted{}}).warnings.empty())
       << "a seed named itself";
 }
 
