@@ -14,6 +14,7 @@
 
 #include "proto/typed/host_port.h"
 #include "server/http_stream.h"
+#include "server/httplib_versions.h"
 
 namespace gyre {
 namespace {
@@ -27,9 +28,9 @@ constexpr char kText[] = "text/plain; charset=utf-8";
 // A pool that stops taking connections instead of letting them queue up without end.
 class BoundedPool : public httplib::TaskQueue {
  public:
-  void enqueue(std::function<void()> serve) override {
+  Enqueued enqueue(std::function<void()> serve) override {
     room_.acquire();
-    pool_.enqueue([this, serve = std::move(serve)] {
+    return pool_.enqueue([this, serve = std::move(serve)] {
       serve();
       room_.release();
     });
@@ -48,7 +49,7 @@ void SetSocketOptions(socket_t socket) {
 }
 
 // One request a connection.
-class BoundedServer : public httplib::Server {
+class BoundedServer : public StreamServer {
  public:
   BoundedServer() {
     set_error_handler([](const httplib::Request&, httplib::Response& response) {
@@ -60,8 +61,7 @@ class BoundedServer : public httplib::Server {
   bool process_and_close_socket(socket_t socket) override {
     HttpStream stream(socket, kPatience, kRequestBytesMax);
     serving = &stream;
-    bool closed = false;
-    const bool served = process_request(stream, /*close_connection=*/true, closed, nullptr);
+    const bool served = ServeOne(stream);
     serving = nullptr;
     shutdown(socket, SHUT_RDWR);
     close(socket);
