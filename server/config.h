@@ -38,6 +38,7 @@ struct Config {
     std::string http;
     std::string advertise_client;  // where others reach listen.client; never a wildcard
     std::string advertise_peer;
+    bool reflection = false;
   } listen;
   struct {
     std::vector<std::string> seeds;  // peer addresses

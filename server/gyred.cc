@@ -348,6 +348,7 @@ absl::Status RunningNode::Serve() {
   auto servers = RpcServers::Start(*backend_, {.client_address = config_.listen.client,
                                                .peer_address = config_.listen.peer,
                                                .credentials = credentials_,
+                                               .reflection = config_.listen.reflection,
                                                .connections_max = config_.limits.connections,
                                                .network_bytes = config_.limits.network_bytes});
   if (!servers.ok()) return servers.status();

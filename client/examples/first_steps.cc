@@ -2,7 +2,8 @@
 #include <cstdio>
 #include <gyre/client.h>
 
-int FirstSteps(const std::string& endpoint) {
+int main(int argc, char** argv) {
+  const std::string endpoint = argc > 1 ? argv[1] : "127.0.0.1:7400";
   absl::StatusOr<gyre::Client> client = gyre::Client::Connect({.endpoints = {endpoint}});
   if (!client.ok()) return std::fprintf(stderr, "%s\n", client.status().ToString().c_str()), 1;
 

@@ -5,7 +5,8 @@
 #include <semaphore>
 #include <string>
 
-int Pipeline(const std::string& endpoint, int keys) {
+int main(int argc, char** argv) {
+  const std::string endpoint = argc > 1 ? argv[1] : "127.0.0.1:7400";
   const auto client = gyre::Client::Connect({.endpoints = {endpoint}});
   if (!client.ok()) return std::fprintf(stderr, "%s\n", client.status().ToString().c_str()), 1;
   gyre::Client store = *client;
@@ -16,7 +17,8 @@ int Pipeline(const std::string& endpoint, int keys) {
   std::counting_semaphore<kInFlight> room(kInFlight);
   std::atomic<int> written = 0;
   std::atomic<int> failed = 0;
-  for (int i = 0; i < keys; ++i) {
+  constexpr int kKeys = 5000;
+  for (int i = 0; i < kKeys; ++i) {
     room.acquire();
     store.AsyncPut("pipeline:" + std::to_string(i), "value " + std::to_string(i), {},
                    [&](const absl::StatusOr<gyre::PutResult>& put) {

@@ -41,7 +41,8 @@ gyre::Client::Resolver Add(const std::string& item) {
 
 }  // namespace
 
-int ShoppingCart(const std::string& endpoint) {
+int main(int argc, char** argv) {
+  const std::string endpoint = argc > 1 ? argv[1] : "127.0.0.1:7400";
   const auto client = gyre::Client::Connect({.endpoints = {endpoint}});
   if (!client.ok()) return std::fprintf(stderr, "%s\n", client.status().ToString().c_str()), 1;
   gyre::Client store = *client;

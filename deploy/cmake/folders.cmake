@@ -26,6 +26,11 @@ function(gyre_folder name folder)
       set(kind SHARED)
     endif()
     add_library(gyre_${name} ${kind} ${sources})
+    # In a unity build a folder is one piece: most of the time goes into the templates of others, once for each piece.
+    set_target_properties(gyre_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+    if(kind STREQUAL SHARED)
+      set_target_properties(gyre_${name} PROPERTIES UNITY_BUILD OFF)
+    endif()
   else()
     add_library(gyre_${name} INTERFACE)
     set(scope INTERFACE)
@@ -63,19 +68,40 @@ function(gyre_protos name)
       DEPENDS ${all_protos}
       VERBATIM)
     list(APPEND sources ${out}/${stem}.pb.cc ${out}/${stem}.grpc.pb.cc)
+    set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # all have the same static names
+    if(NOT stem MATCHES admin)  # messages of data are made and parsed for every request
+      set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O3>)
+    endif()
   endforeach()
   add_library(gyre_${name} STATIC ${sources})
   target_compile_options(gyre_${name} PRIVATE -w)
-  set_target_properties(gyre_${name} PROPERTIES UNITY_BUILD OFF)  # each file has names of its own that the others have, too
+  gyre_build_fast(gyre_${name})
   target_include_directories(gyre_${name} SYSTEM PUBLIC ${out})
   target_link_libraries(gyre_${name} PUBLIC gRPC::grpc++ protobuf::libprotobuf)
   gyre_use_rpc_pch(gyre_${name})
 endfunction()
 
+# gyre_describe_health: gRPC's own health.proto in a target, so that server reflection can describe that service.
+function(gyre_describe_health target)
+  set(stem grpc/health/v1/health)
+  set(out ${PROJECT_BINARY_DIR}/generated)
+  find_path(GYRE_GRPC_PROTO_DIR ${stem}.proto PATHS /usr/share/grpc-proto REQUIRED)
+  add_custom_command(OUTPUT ${out}/${stem}.pb.cc ${out}/${stem}.pb.h
+                     COMMAND protobuf::protoc -I ${GYRE_GRPC_PROTO_DIR} --cpp_out=${out} ${stem}.proto VERBATIM)
+  target_sources(${target} PRIVATE ${out}/${stem}.pb.cc)
+endfunction()
+
+# gyre_build_fast: targets that are off the path of a request are compiled to be built fast, rather than to be fast.
+function(gyre_build_fast)
+  foreach(target ${ARGN})
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+  endforeach()
+endfunction()
+
 # gRPC's headers cost half a minute a file; one precompiled header makes that seconds. Every user shares it.
 function(gyre_use_rpc_pch target)
   if(NOT TARGET gyre_rpc_pch)
-    file(WRITE ${PROJECT_BINARY_DIR}/rpc_pch.cc "// Carrier of the precompiled header.\n")
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/rpc_pch.cc CONTENT "// Carrier of the precompiled header.\n")
     add_library(gyre_rpc_pch STATIC ${PROJECT_BINARY_DIR}/rpc_pch.cc)
     target_precompile_headers(gyre_rpc_pch PRIVATE <grpcpp/grpcpp.h> <google/protobuf/message.h> <absl/status/statusor.h>
                               <memory> <string> <vector>)
@@ -127,10 +153,7 @@ function(gyre_test_program name)
   add_executable(${name} ${ARGN})
   target_link_libraries(${name} PRIVATE ${arg_NEEDS} GTest::gtest GTest::gmock GTest::gtest_main)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  # g++ 12 misreads the assignment of a literal to a string as overlapping copies.
-  target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
-  # Tests are nearly half of the build, and run for seconds: they are built fast rather than to be fast.
-  target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
+  gyre_build_fast(${name})
   target_compile_definitions(${name} PRIVATE GYRE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   gyre_use_test_pch(${name})
 endfunction()
@@ -151,7 +174,7 @@ function(gyre_use_test_pch name)
     return()  # the carrier itself, which is made here
   endif()
   if(NOT TARGET ${pch})
-    file(WRITE ${PROJECT_BINARY_DIR}/${pch}.cc "// Carrier of the precompiled header.\n")
+    file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/${pch}.cc CONTENT "// Carrier of the precompiled header.\n")
     gyre_test_program(${pch} ${PROJECT_BINARY_DIR}/${pch}.cc)
     target_precompile_headers(${pch} PRIVATE ${headers})
   endif()

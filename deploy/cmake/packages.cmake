@@ -4,27 +4,46 @@ set(gyre_files ${PROJECT_SOURCE_DIR}/deploy)
 # Manual pages and completion scripts, which the programs know best.
 set(made ${PROJECT_BINARY_DIR}/made)
 file(MAKE_DIRECTORY ${made})
-add_custom_command(OUTPUT ${made}/gyre.1.gz COMMAND gyre __man > ${made}/gyre.1 COMMAND gzip -9nf ${made}/gyre.1 VERBATIM)
+add_custom_command(OUTPUT ${made}/gyre.1.gz COMMAND gyre __man > ${made}/gyre.1 COMMAND gzip -9nf ${made}/gyre.1
+                   DEPENDS gyre VERBATIM)
 add_custom_command(OUTPUT ${made}/gyred.8.gz COMMAND ${gyre_files}/man/gyred-page $<TARGET_FILE:gyred> > ${made}/gyred.8
                    COMMAND gzip -9nf ${made}/gyred.8
                    DEPENDS gyred ${gyre_files}/man/gyred-page VERBATIM)
 set(all_made ${made}/gyre.1.gz ${made}/gyred.8.gz)
 foreach(shell bash zsh fish)
-  add_custom_command(OUTPUT ${made}/completion.${shell} COMMAND gyre completion ${shell} > ${made}/completion.${shell} VERBATIM)
+  add_custom_command(OUTPUT ${made}/completion.${shell} COMMAND gyre completion ${shell} > ${made}/completion.${shell}
+                     DEPENDS gyre VERBATIM)
   list(APPEND all_made ${made}/completion.${shell})
 endforeach()
 add_custom_target(gyre_pages ALL DEPENDS ${all_made})
+add_custom_target(gyre_installable)  # all but tests and benchmarks
+add_dependencies(gyre_installable gyred gyre gyre_sdk gyre_pages)
 
+install(TARGETS gyred COMPONENT server)
+install(TARGETS gyre COMPONENT cli)
 install(FILES ${made}/gyre.1.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT cli)
 install(FILES ${made}/gyred.8.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man8 COMPONENT server)
 install(FILES ${made}/completion.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME gyre COMPONENT cli)
 install(FILES ${made}/completion.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _gyre COMPONENT cli)
 install(FILES ${made}/completion.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d RENAME gyre.fish COMPONENT cli)
-install(FILES ${gyre_files}/systemd/gyred.service ${gyre_files}/systemd/gyred@.service DESTINATION lib/systemd/system COMPONENT server)
+# The units name gyred where it is installed, which `cmake --install --prefix` may say as late as this.
+foreach(unit gyred.service gyred@.service)
+  string(CONFIGURE [[
+    get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
+    get_filename_component(program "@CMAKE_INSTALL_BINDIR@/gyred" ABSOLUTE BASE_DIR "${prefix}")
+    file(READ "@gyre_files@/systemd/@unit@" text)
+    string(REPLACE "=/usr/bin/gyred " "=\"${program}\" " text "${text}")
+    file(WRITE "$ENV{DESTDIR}${prefix}/lib/systemd/system/@unit@" "${text}")
+  ]] follow_prefix @ONLY)
+  install(FILES ${gyre_files}/systemd/${unit} DESTINATION lib/systemd/system COMPONENT server)
+  install(CODE "${follow_prefix}" COMPONENT server)
+endforeach()
 install(FILES ${gyre_files}/systemd/gyre.conf DESTINATION lib/sysusers.d COMPONENT server)
 install(FILES ${gyre_files}/prometheus/alerts.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/prometheus COMPONENT server)
 install(FILES ${gyre_files}/grafana/gyre.json DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/grafana COMPONENT server)
 install(PROGRAMS ${gyre_files}/rolling-restart ${gyre_files}/certs DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre COMPONENT cli)
+install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/gyre-cli COMPONENT cli)
+install(FILES README.md CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/gyre-cli COMPONENT cli)
 
 # What is installed was built before: packing must not build tests.
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
@@ -34,7 +53,8 @@ set(CPACK_PACKAGE_NAME gyre)
 set(CPACK_PACKAGE_VENDOR "Gyre")
 set(CPACK_PACKAGE_CONTACT "Gyre maintainers <maintainers@gyre.invalid>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "distributed key-value store in the manner of Dynamo")
-set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
+set(CPACK_SET_DESTDIR ON)  # so that the prefix in the units is the final one
+set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_ENABLE_COMPONENT_DEPENDS ON)
@@ -50,15 +70,15 @@ set(CPACK_COMPONENTS_ALL server cli library dev)
 function(gyre_debian component package description)
   string(TOUPPER ${component} upper)
   set(CPACK_DEBIAN_${upper}_PACKAGE_NAME ${package} PARENT_SCOPE)
-  set(CPACK_COMPONENT_${upper}_DESCRIPTION "${CPACK_PACKAGE_DESCRIPTION_SUMMARY}: ${description}" PARENT_SCOPE)
+  set(CPACK_COMPONENT_${upper}_DESCRIPTION "${description}" PARENT_SCOPE)
   set(doc ${CMAKE_INSTALL_DATADIR}/doc/${package})
   install(FILES ${PROJECT_SOURCE_DIR}/deploy/debian/copyright DESTINATION ${doc} COMPONENT ${component})
   install(FILES ${made}/changelog.Debian.gz DESTINATION ${doc} COMPONENT ${component})
 endfunction()
-gyre_debian(server gyre-server "the server gyred, one node\n Gyre keeps each key on several nodes. Every node takes every request, and writes go on while nodes are down.")
-gyre_debian(cli gyre-cli "the command line\n The program gyre reads and writes keys, and shows and changes the cluster.")
-gyre_debian(library libgyre${GYRE_SOVERSION} "shared library of the C++ client\n Programs that use a Gyre cluster need it.")
-gyre_debian(dev libgyre-dev "C++ client, for development\n Headers, CMake package and pkg-config file of the client library.")
+gyre_debian(server gyre-server "The server gyred, one node.\nGyre keeps each key on several nodes. Every node takes every request,\nand writes go on while nodes are down.")
+gyre_debian(cli gyre-cli "The command line, and the manual.\nThe program gyre reads and writes keys, and shows and changes the cluster.")
+gyre_debian(library libgyre${GYRE_SOVERSION} "The shared library of the C++ client.\nPrograms that use a Gyre cluster need it.")
+gyre_debian(dev libgyre-dev "The C++ client, for development.\nHeaders, CMake package and pkg-config file of the client library;\nthe .proto files for clients in other languages; examples.")
 set(CPACK_DEBIAN_CLI_PACKAGE_RECOMMENDS openssl)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
@@ -71,7 +91,7 @@ install(FILES ${gyre_files}/debian/gyred.toml DESTINATION ${CMAKE_INSTALL_DATADI
 
 file(WRITE ${made}/changelog.Debian "gyre (${PROJECT_VERSION}-1) stable; urgency=medium
 
-  * See https://gyre.invalid/CHANGELOG.md
+  * See /usr/share/doc/gyre-cli/CHANGELOG.md
 
  -- ${CPACK_PACKAGE_CONTACT}  Thu, 01 Jan 2026 00:00:00 +0000
 ")

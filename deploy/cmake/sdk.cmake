@@ -6,7 +6,7 @@ set(gyre_headers ${PROJECT_SOURCE_DIR}/client/include)
 target_include_directories(gyre_client PUBLIC ${gyre_headers})
 
 # One library, which holds the client, the wire and the ring; gRPC and the rest come from the system.
-file(WRITE ${PROJECT_BINARY_DIR}/sdk.cc "// The shared library has no source of its own.\n")
+file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/sdk.cc CONTENT "// The shared library has no source of its own.\n")
 add_library(gyre_sdk SHARED ${PROJECT_BINARY_DIR}/sdk.cc)
 add_library(gyre::client ALIAS gyre_sdk)
 target_link_libraries(gyre_sdk PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,gyre_client> INTERFACE absl::status absl::statusor)
@@ -19,6 +19,11 @@ target_compile_features(gyre_sdk INTERFACE cxx_std_20)
 set(GYRE_SOVERSION 0.2)
 set_target_properties(gyre_sdk PROPERTIES OUTPUT_NAME gyre EXPORT_NAME client VERSION ${PROJECT_VERSION}
                                           SOVERSION ${GYRE_SOVERSION})
+
+if(NOT PROJECT_IS_TOP_LEVEL)  # another project installs what its programs need in order to run, and no more
+  install(TARGETS gyre_sdk LIBRARY COMPONENT library NAMELINK_SKIP)
+  return()
+endif()
 
 set(gyre_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/gyre)
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/gyreConfig.cmake @ONLY CONTENT [[
@@ -52,5 +57,11 @@ install(FILES ${PROJECT_BINARY_DIR}/gyreConfig.cmake ${PROJECT_BINARY_DIR}/gyreC
         DESTINATION ${gyre_package_dir} COMPONENT dev)
 install(FILES ${PROJECT_BINARY_DIR}/gyre.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)
 install(DIRECTORY ${gyre_headers}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev)
-install(TARGETS gyred COMPONENT server)
-install(TARGETS gyre COMPONENT cli)
+
+# For clients in other languages.
+set(gyre_share ${CMAKE_INSTALL_DATADIR}/gyre)
+install(FILES proto/kv.proto proto/admin.proto DESTINATION ${gyre_share}/proto COMPONENT dev)
+install(FILES ring/vectors.json DESTINATION ${gyre_share} COMPONENT dev)
+install(DIRECTORY client/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libgyre-dev COMPONENT dev)
+install(FILES tests/interop/client.py tests/interop/client.js tests/interop/package.json
+        DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libgyre-dev/examples COMPONENT dev)

@@ -4,7 +4,7 @@ WORKDIR /src
 COPY deploy/install-packages deploy/packages deploy/
 RUN deploy/install-packages deploy/packages
 COPY . .
-RUN cmake --preset release && ninja -C build gyred gyre gyre_sdk gyre_pages && cmake --install build --prefix /usr/local --strip \
+RUN cmake --preset release && ninja -C build gyre_installable && cmake --install build --prefix /usr/local --strip \
     --component server && cmake --install build --prefix /usr/local --strip --component cli
 # What the two programs are linked to, by the package that brings it.
 RUN ldd /usr/local/bin/gyred /usr/local/bin/gyre | awk '$3 ~ "^/" { print $3 }' | sort -u | xargs realpath \

@@ -55,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} answers calls that take longer than its log.slow_request_ms"
-          action: "Its log says which, and the logs of the replicas whose part in them was slow: deploy/README.md, A slow request."
+          action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/monitoring.md, A slow request."
       - alert: GyreStoreFallsBehind
         expr: gyre_store_writes_slowed == 1
         for: 5m
@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires in {{ $value | humanizeDuration }}"
-          action: "Its log says which of both. Replace it without a restart: deploy/README.md, Rotate certificates."
+          action: "Its log says which of both. Replace it without a restart: docs/security.md, Rotate certificates."
       - alert: GyreMovementStalled
         expr: gyre_move_ranges_left > 0 and rate(gyre_move_keys_received_total[30m]) == 0 and gyre_moves_paused == 0
         for: 30m

@@ -23,7 +23,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "the certificate of a, or its authority, expires in 29d 23h 55m 0s"
-              action: "Its log says which of both. Replace it without a restart: deploy/README.md, Rotate certificates."
+              action: "Its log says which of both. Replace it without a restart: docs/security.md, Rotate certificates."
       - {eval_time: 2m, alertname: GyrePeersDown, exp_alerts: []}
       - eval_time: 4m
         alertname: GyrePeersDown
@@ -55,7 +55,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "a answers calls that take longer than its log.slow_request_ms"
-              action: "Its log says which, and the logs of the replicas whose part in them was slow: deploy/README.md, A slow request."
+              action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/monitoring.md, A slow request."
       - {eval_time: 5m, alertname: GyreStoreFallsBehind, exp_alerts: []}
       - eval_time: 9m
         alertname: GyreStoreFallsBehind

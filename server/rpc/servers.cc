@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/rpc/channel.h"
+#include "server/rpc/reflection.h"
 
 namespace gyre {
 namespace {
@@ -23,7 +24,7 @@ constexpr std::chrono::milliseconds kStopPatience{1000};
 
 absl::Status RpcServers::Listening::Open(const std::string& address, const Options& options,
                                          RpcCounters& counters,
-                                         std::initializer_list<grpc::Service*> services, bool tells_health) {
+                                         std::initializer_list<grpc::Service*> services, bool for_clients) {
   auto listening = Acceptor::Listen(address, options.connections_max, counters.connections_refused);
   if (!listening.ok()) return listening.status();
   acceptor = *std::move(listening);
@@ -34,8 +35,8 @@ absl::Status RpcServers::Listening::Open(const std::string& address, const Optio
   for (grpc::Service* service : services) builder.RegisterService(service);
   // gRPC has one switch for all servers of the process, and this option takes one out.
   grpc::EnableDefaultHealthCheckService(true);
-  if (!tells_health)
-    builder.SetOption(std::make_unique<grpc::HealthCheckServiceServerBuilderOption>(nullptr));
+  if (!for_clients) builder.SetOption(std::make_unique<grpc::HealthCheckServiceServerBuilderOption>(nullptr));
+  builder.SetOption(ReflectionOption(for_clients && options.reflection));
   builder.SetMaxReceiveMessageSize(kMessageBytesMax);
   builder.SetMaxSendMessageSize(kMessageBytesMax);
   builder.SetResourceQuota(
@@ -51,7 +52,7 @@ absl::Status RpcServers::Listening::Open(const std::string& address, const Optio
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);        // peers ping every second
   server = builder.BuildAndStart();
   if (server == nullptr) return absl::UnavailableError("gRPC cannot serve on " + address);
-  if (tells_health) server->GetHealthCheckService()->SetServingStatus(false);  // or it says yes
+  if (for_clients) server->GetHealthCheckService()->SetServingStatus(false);  // or it says yes
   acceptor->Start(std::move(handler));
   return absl::OkStatus();
 }
@@ -60,10 +61,10 @@ absl::StatusOr<std::unique_ptr<RpcServers>> RpcServers::Start(Backend& backend, 
   std::unique_ptr<RpcServers> servers(new RpcServers(backend));
   absl::Status status =
       servers->peer_port_.Open(options.peer_address, options, backend.counters, {&servers->peers_},
-                               /*tells_health=*/false);
+                               /*for_clients=*/false);
   if (!status.ok()) return status;
   status = servers->client_port_.Open(options.client_address, options, backend.counters,
-                                      {&servers->kv_, &servers->admin_}, /*tells_health=*/true);
+                                      {&servers->kv_, &servers->admin_}, /*for_clients=*/true);
   if (!status.ok()) return status;
   servers->parked_ = std::make_unique<ParkedPoller>();
   return servers;

@@ -23,6 +23,7 @@ class RpcServers {
     std::string client_address;
     std::string peer_address;
     Credentials& credentials;
+    bool reflection = false;  // at the client port
     // Of each of the two:
     size_t connections_max = 0;
     size_t network_bytes = 0;  // for what has arrived or is about to leave
@@ -43,7 +44,7 @@ class RpcServers {
 
   struct Listening {
     absl::Status Open(const std::string& address, const Options& options, RpcCounters& counters,
-                      std::initializer_list<grpc::Service*> services, bool tells_health);
+                      std::initializer_list<grpc::Service*> services, bool for_clients);
     std::unique_ptr<grpc::Server> server;
     std::unique_ptr<Acceptor> acceptor;  // stops before the server
   };

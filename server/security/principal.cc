@@ -24,6 +24,9 @@ const Service kServices[] = {
     {"/gyre.v1.Admin/", {Role::kAdmin}},
     {"/gyre.v1.Peer/", {Role::kNode}},
     {"/grpc.health.v1.Health/", {Role::kClient, Role::kAdmin, Role::kNode}},
+    // The newer one, too: only UNIMPLEMENTED makes a tool try the older, which gRPC 1.51 has.
+    {"/grpc.reflection.v1.ServerReflection/", {Role::kClient, Role::kAdmin}},
+    {"/grpc.reflection.v1alpha.ServerReflection/", {Role::kClient, Role::kAdmin}},
 };
 
 }  // namespace

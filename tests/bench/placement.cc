@@ -1,5 +1,5 @@
 // Prints how schemes of placement compare, and how even the two allocators of the ring are: the tables that
-// ring/README.md quotes.
+// docs/placement.md quotes.
 //
 // Usage: placement [--nodes-max 1000]
 #include <cstdio>

@@ -23,7 +23,7 @@ class Calling final : public Exchange {
 constexpr TimePoint At(int second) { return TimePoint(seconds(second)); }
 
 // A call of 9 seconds, of which an attempt gets 3.
-Outstanding::Entry Entry(int added, size_t bytes, Request request = PutRequest{}) {
+Outstanding::Entry QueuedCall(int added, size_t bytes, Request request = PutRequest{}) {
   return {.exchange = std::make_shared<Calling>(std::move(request)),
           .options = {.deadline = At(added + 3), .time_allowed = seconds(9)},
           .added_at = At(added),
@@ -39,7 +39,7 @@ class SendQueueTest : public testing::Test {
   using Ids = std::vector<Outstanding::Id>;
 
   Outstanding::Id Add(int added, size_t bytes) {
-    const Outstanding::Id id = calls_.Add(Entry(added, bytes));
+    const Outstanding::Id id = calls_.Add(QueuedCall(added, bytes));
     queue_.Add(id);
     return id;
   }
@@ -102,7 +102,7 @@ TEST_F(SendQueueTest, TheLastGoesFirstWhileTheFirstIsNearlyLate) {
 
 TEST(PatienceTest, ANodeThatAnswersOthersGetsMoreTime) {
   Patience patience;
-  Outstanding::Entry call = Entry(0, 10);
+  Outstanding::Entry call = QueuedCall(0, 10);
   EXPECT_FALSE(patience.Grant(call, At(0), At(3)));  // it has said nothing since
   EXPECT_TRUE(patience.Grant(call, At(2), At(3)));
   EXPECT_EQ(call.options.deadline, At(5));
@@ -113,10 +113,10 @@ TEST(PatienceTest, ANodeThatAnswersOthersGetsMoreTime) {
 
 TEST(PatienceTest, ACallThatIsPassedOverIsNotLateForTheLoad) {
   Patience patience;
-  Outstanding::Entry call = Entry(0, 10);
+  Outstanding::Entry call = QueuedCall(0, 10);
   call.stream = 1;
   call.sent_at = At(0);
-  Outstanding::Entry later = Entry(4, 10, GetRequest{});
+  Outstanding::Entry later = QueuedCall(4, 10, GetRequest{});
   later.sent_at = At(4);
   patience.NoteAnswered(later);  // which says nothing of writes
   EXPECT_TRUE(patience.Grant(call, At(5), At(5)));

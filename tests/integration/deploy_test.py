@@ -95,9 +95,11 @@ class DebianPackages(unittest.TestCase):
     def test_there_are_four(self):
         self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-server", "libgyre-dev", "libgyre0.2"])
 
-    def test_lintian_finds_no_error(self):
+    def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")
-        result = run(["lintian", "--fail-on", "error", "--allow-root", *self.packages.values()], seconds=240)
+        result = run(["lintian", "--fail-on", "error,warning", "--allow-root",
+                      "--suppress-tags", "initial-upload-closes-no-bugs",  # they are not for Debian's archive
+                      *self.packages.values()], seconds=240)
         self.assertEqual(result.code, 0, result.stdout.decode() + result.stderr)
 
     def test_what_is_unpacked_runs(self):
@@ -115,7 +117,8 @@ class DebianPackages(unittest.TestCase):
         for path in ("lib/systemd/system/gyred.service", "lib/sysusers.d/gyre.conf", "share/bash-completion/completions/gyre",
                      "share/zsh/vendor-completions/_gyre", "share/fish/vendor_completions.d/gyre.fish", "share/man/man1/gyre.1.gz",
                      "share/man/man8/gyred.8.gz", "include/gyre/client.h", "lib/libgyre.so.0.2", "lib/pkgconfig/gyre.pc",
-                     "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart"):
+                     "lib/cmake/gyre/gyreConfig.cmake", "share/gyre/rolling-restart", "share/gyre/proto/kv.proto",
+                     "share/doc/gyre-cli/docs/operations.md"):
             self.assertTrue(os.path.exists(os.path.join(root, "usr", path)), path)
 
     def test_manual_pages_are_clean(self):
@@ -123,7 +126,8 @@ class DebianPackages(unittest.TestCase):
         root = os.path.join(self.directory, "pages")
         for package in self.packages.values():
             output("dpkg", "-x", package, root)
-        for page, words in (("man1/gyre.1.gz", "can-restart"), ("man8/gyred.8.gz", "cluster.bootstrap_expect")):
+        for page, words in (("man1/gyre.1.gz", "can-restart"), ("man8/gyred.8.gz", "cluster.bootstrap_expect"),
+                            ("man8/gyred.8.gz", "FILES")):
             result = run(["man", "--warnings", "--local-file", os.path.join(root, "usr/share/man", page)],
                          environment={**ENVIRONMENT, "MANWIDTH": "120", "LC_ALL": "C.UTF-8", "MANROFFOPT": ""})
             self.assertEqual((result.code, result.stderr), (0, ""), page)

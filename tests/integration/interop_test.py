@@ -4,10 +4,11 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 import unittest
 
 from cases import ClusterTest
-from cluster import CALL_SECONDS, admin_pb2, kv_pb2, run, skip
+from cluster import ENVIRONMENT, run
 from secured import SecuredCluster
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
@@ -19,7 +20,7 @@ INSTALL_SECONDS = 120
 def install():
     """What the lock file pins, in the build directory; once."""
     if shutil.which("node") is None or shutil.which("npm") is None:
-        skip("there is no Node here: apt-get install nodejs npm")
+        raise unittest.SkipTest("there is no Node here: apt-get install nodejs npm")
     os.makedirs(INSTALLED, exist_ok=True)
     lock = os.path.join(INSTALLED, "package-lock.json")
     with open(os.path.join(SOURCE, "package-lock.json"), encoding="utf-8") as file:
@@ -35,9 +36,9 @@ def install():
         result = subprocess.run(command, capture_output=True, timeout=INSTALL_SECONDS, check=False)
         said = result.stderr.decode(errors="replace")
     except subprocess.TimeoutExpired:
-        skip("the registry did not answer in time")
+        raise unittest.SkipTest("the registry did not answer in time")
     if result.returncode != 0:
-        skip("npm could not install: " + said[-500:])
+        raise unittest.SkipTest("npm could not install: " + said[-500:])
     with open(os.path.join(INSTALLED, "done"), "w", encoding="utf-8"):
         pass
 
@@ -58,6 +59,7 @@ class Interop(ClusterTest):
         self.assertEqual(told["nodes"], [[node_id, "UP"] for node_id in self.ids])
 
     def test_node(self):
+        install()
         authority, user = self.cluster.authority, self.cluster.admin
         for node in self.nodes:
             result = run(["node", os.path.join(SOURCE, "client.js"), node.address, ROOT, authority.path("ca.pem"),
@@ -74,31 +76,15 @@ class Interop(ClusterTest):
             self.assertEqual(node.values(b"node-js/1"), [b"\x01\x00\xff"])
 
     def test_python(self):
+        files = [self.cluster.authority.path(name) for name in ("ca.pem", self.cluster.admin + ".pem", self.cluster.admin + "-key.pem")]
         for node in self.nodes:
-            key = b"python/cart"
-
-            def texts(reply):
-                return sorted(value.value.decode() for value in reply.values)
-
-            told = {}
-            first = node.put(key, b"milk", w=kv_pb2.Replicas(name=kv_pb2.Replicas.ALL))
-            told["acks"] = first.acks
-            told["got"] = texts(node.get(key, r=kv_pb2.Replicas(name=kv_pb2.Replicas.QUORUM)))
-            for value in (b"bread", b"eggs"):
-                node.put(key, value, context=first.context)
-            siblings = node.get(key)
-            told["siblings"] = texts(siblings)
-            node.put(key, b"bread,eggs", context=siblings.context)
-            told["resolved"] = texts(node.get(key))
-            self.assertEqual([row.key for row in node.scan(prefix=b"python/")], [key])
-            node.delete(key, context=node.get(key).context)
-            told["deleted"] = texts(node.get(key))
-            self.assertEqual(node.scan(prefix=b"python/"), [])
-            status = node.admin.ClusterStatus(admin_pb2.ClusterStatusRequest(), timeout=CALL_SECONDS)
-            told["nodes"] = [[each.id, kv_pb2.Node.State.Name(each.state)] for each in status.topology.nodes]
+            result = run([sys.executable, "-B", os.path.join(SOURCE, "client.py"), node.address, *files],
+                         environment={**ENVIRONMENT, "PYTHONPATH": os.environ["TEST_STUBS"]})
+            self.assertEqual(result.code, 0, result)
+            told = json.loads(result.stdout)
             self.assert_told(told)
+            self.assertEqual((told["scanned"], told["left"]), (["python/cart"], []))
 
 
 if __name__ == "__main__":
-    install()
     unittest.main()

@@ -12,8 +12,6 @@ from cluster import ENVIRONMENT, GYRED, kv_pb2, run, wait_until
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.dirname(os.path.abspath(GYRED))
 APPLICATION = os.path.join(ROOT, "tests", "integration", "application")
-EXAMPLES = [os.path.join(ROOT, "client", "examples", name)
-            for name in sorted(os.listdir(os.path.join(ROOT, "client", "examples"))) if name.endswith(".cc")]
 BUILD_SECONDS = 240
 
 SAID = {
@@ -21,6 +19,8 @@ SAID = {
     "shopping_cart": "siblings: 2\nsiblings: 1\nbread\neggs\nmilk\n",
     "pipeline": "written 5000, failed 0\n",
     "session_store": "begun: ada\nunused for a second: nobody\nlogged out: nobody\n",
+}
+USES = {
     "members": "3 members, client 0.2.0\n",
     "refused": "INVALID_ARGUMENT: endpoints is empty: give at least one HOST:PORT\n",
 }
@@ -42,17 +42,35 @@ class Package(ClusterTest):
         return result.stdout.decode()
 
     def says_what_it_should(self, application, environment=ENVIRONMENT):
-        for example, said in SAID.items():
-            with self.subTest(example):
-                result = run([application, example, self.nodes[0].address], environment=environment)
+        for use, said in USES.items():
+            with self.subTest(use):
+                result = run([application, use, self.nodes[0].address], environment=environment)
                 self.assert_exit(0, result)
                 self.assertEqual(result.stdout.decode(), said)
 
+    def built(self, source):
+        build = tempfile.mkdtemp(dir=self.directory)
+        self.tool("cmake", "-G", "Ninja", "-S", source, "-B", build, f"-DCMAKE_PREFIX_PATH={self.prefix}",
+                  "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror -Wno-missing-field-initializers")
+        self.tool("ninja", "-C", build, "-j", "1")
+        return build
+
+    def test_examples(self):
+        source = os.path.join(self.prefix, "share/doc/libgyre-dev/examples")
+        self.assertEqual({name.removesuffix(".cc") for name in os.listdir(source) if name.endswith(".cc")}, set(SAID))
+        build = self.built(source)
+        self.assertEqual({name: self.tool(os.path.join(build, name), self.nodes[0].address) for name in SAID}, SAID)
+
+    def test_units_and_scripts_follow_the_prefix(self):
+        for unit in ("gyred.service", "gyred@.service"):
+            with open(os.path.join(self.lib, "systemd/system", unit), encoding="utf-8") as file:
+                self.assertIn(f'ExecStart="{self.prefix}/bin/gyred" --config', file.read())
+        for name in ("certs", "rolling-restart"):
+            script = os.path.join(self.prefix, "share/gyre", name)
+            self.assert_exit(2, run([script]), f"usage: {script} ")
+
     def test_by_cmake(self):
-        build = os.path.join(self.directory, "by-cmake")
-        self.tool("cmake", "-G", "Ninja", "-S", APPLICATION, "-B", build, f"-DCMAKE_PREFIX_PATH={self.prefix}",
-                  f"-DEXAMPLES={';'.join(EXAMPLES)}", "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror -Wno-missing-field-initializers")
-        self.tool("ninja", "-C", build)
+        build = self.built(APPLICATION)
         self.says_what_it_should(os.path.join(build, "application"))
         self.tool(os.path.join(build, "mocked"))
         # With a node away, all replicas cannot answer. Who has not noticed it yet would try.
@@ -69,7 +87,7 @@ class Package(ClusterTest):
         self.assertEqual(self.tool("pkg-config", "--modversion", "gyre", environment=environment), "0.2.0\n")
         flags = shlex.split(self.tool("pkg-config", "--cflags", "--libs", "gyre", environment=environment))
         application = os.path.join(self.directory, "application")
-        self.tool("g++", "-std=c++20", os.path.join(APPLICATION, "main.cc"), *EXAMPLES, *flags, "-o", application)
+        self.tool("g++", "-std=c++20", os.path.join(APPLICATION, "main.cc"), *flags, "-o", application)
         self.says_what_it_should(application, environment)
 
     def test_the_library_shows_its_interface_and_nothing_else(self):

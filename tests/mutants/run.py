@@ -1,6 +1,7 @@
 """Plants bugs and looks which test finds them; tests/mutants/run runs it."""
 
 import argparse
+import json
 import os
 import re
 import shutil
@@ -8,6 +9,7 @@ import statistics
 import subprocess
 import sys
 import time
+import typing
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -15,10 +17,10 @@ WORLD = os.path.join(ROOT, "build-mutants")  # a copy of the tree, and a build o
 SOURCE = os.path.join(WORLD, "source")
 BUILD = os.path.join(WORLD, "build")
 
-# What links neither gRPC nor RocksDB, the quickest first; at last the simulator.
+# What links neither gRPC nor RocksDB.
 UNIT_FOLDERS = ["storage/causal", "storage/format", "ring", "server/core"]
 MORE_TESTS = ["merkle_test", "memory_engine_test", "store_test", "sums_codec_test"]
-NOT_THESE = ["membership_sim_test"]  # plays seeds, too
+NOT_THESE = ["membership_sim_test", "case_table_test"]  # one plays seeds, too; one reads a document
 SEEDS = "1:200"
 TEST_SECONDS = 300  # a test that hangs has found the bug, too
 SIM_SECONDS = 900
@@ -68,21 +70,7 @@ def copy_tree():
 
 
 def build(targets):
-    return subprocess.run(["ninja", "-C", BUILD, *targets], capture_output=True, text=True, check=False)
-
-
-def tests_of(folder):
-    names = sorted(name[:-len(".cc")] for _, _, files in os.walk(os.path.join(SOURCE, "tests", folder))
-                   for name in files if name.endswith("_test.cc"))
-    return [name for name in names if name not in NOT_THESE]
-
-
-def program_of(name):
-    for folder in ("tests", "tests/cases", "tests/sim"):
-        path = os.path.join(BUILD, folder, name)
-        if os.path.exists(path):
-            return path
-    raise FileNotFoundError(name)
+    return subprocess.run(["ninja", "-C", BUILD, "-j", str(os.cpu_count()), *targets], capture_output=True, text=True, check=False)
 
 
 def fails(command, seconds):
@@ -102,24 +90,45 @@ def fails(command, seconds):
     return "seed " + seed.group(1) if (seed := re.search(r"seed (\d+)", result.stdout + result.stderr)) else "fails"
 
 
-def stages():
-    units = [name for folder in UNIT_FOLDERS for name in tests_of(folder)] + MORE_TESTS
-    cases = [name for name in tests_of("cases") if name != "case_table_test"]
-    return [("unit", units, [([], name, TEST_SECONDS) for name in units]),
-            ("case", cases, [([], name, TEST_SECONDS) for name in cases]),
-            ("simulator", ["gyre_sim"], [(["--seeds", SEEDS], "gyre_sim", SIM_SECONDS)])]
+class Test(typing.NamedTuple):
+    stage: str
+    name: str
+    target: str
+    command: list
+    patience: int = TEST_SECONDS
 
 
-def hunt():
+def all_tests():
+    """Built, and tried on the tree without bugs; the quickest first, and at last the simulator."""
+    targets = ["tests_" + folder.replace("/", "_") for folder in [*UNIT_FOLDERS, "storage", "cases"]]
+    built = build([*targets, "gyre_sim"])
+    if built.returncode != 0:
+        sys.exit("the tree without any of the bugs does not build: " + built.stdout[-2000:])
+    listed = subprocess.run(["ctest", "--test-dir", BUILD, "--show-only=json-v1"], capture_output=True, check=True)
+    tests = [Test("simulator", "gyre_sim", "gyre_sim", [os.path.join(BUILD, "tests/sim/gyre_sim"), "--seeds", SEEDS], SIM_SECONDS)]
+    for entry in json.loads(listed.stdout)["tests"]:
+        name, target = entry["name"], os.path.basename(entry.get("command", [""])[0])
+        if target in targets and name not in NOT_THESE and (target != "tests_storage" or name in MORE_TESTS):
+            tests.append(Test("case" if target == "tests_cases" else "unit", name, target, [*entry["command"], "--gtest_fail_fast"]))
+
+    def seconds(test):
+        begun = os.times().children_user
+        if failed := fails(test.command, test.patience):
+            sys.exit(f"the tree without any of the bugs fails: {test.name}: {failed}")
+        return os.times().children_user - begun
+
+    return sorted(tests, key=seconds)
+
+
+def hunt(tests):
     """Which stage and test find what is planted now."""
-    for stage, targets, runs in stages():
-        built = build(targets)
-        if built.returncode != 0:
+    fresh = set()
+    for test in tests:
+        if test.target not in fresh and (built := build([test.target])).returncode != 0:
             return None, "does not build: " + "\n".join(built.stdout.splitlines()[-15:])
-        for flags, name, seconds in runs:
-            failed = fails([program_of(name), *flags], seconds)
-            if failed:
-                return stage, f"{name}: {failed}"
+        fresh.add(test.target)
+        if failed := fails(test.command, test.patience):
+            return test.stage, f"{test.name}: {failed}"
     return None, "not found"
 
 
@@ -135,10 +144,9 @@ def main():
     # With precompiled headers a bug in one of them, and its end, would compile every test anew.
     subprocess.run(["cmake", "-S", SOURCE, "-B", BUILD, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
                     "-DCMAKE_CXX_FLAGS_RELEASE=-O1", "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON",
+                    "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=20",
                     "-DGYRE_SHARED_FOLDERS=causal;format;ring;core"], check=True, stdout=subprocess.DEVNULL)
-    stage, by = hunt()
-    if stage or by != "not found":
-        sys.exit(f"the tree without any of the bugs fails: {by}")
+    tests = all_tests()
     seconds, missed = [], []
     print(f"{'bug':32}  {'seconds':>7}  {'found by':9}  test", flush=True)
     for name in names:
@@ -147,7 +155,7 @@ def main():
             sys.exit(f"{name}.patch does not fit: {applied.stdout}")
         begun = time.monotonic()
         try:
-            stage, by = hunt()
+            stage, by = hunt(tests)
         finally:
             patch(SOURCE, name, "--reverse")
         took = time.monotonic() - begun

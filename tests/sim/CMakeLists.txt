@@ -4,8 +4,6 @@ list(FILTER sources EXCLUDE REGEX "(main|_test)\\.cc$")
 add_library(gyre_sim_world STATIC ${sources})
 target_include_directories(gyre_sim_world PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(gyre_sim_world PUBLIC gyre_lane)
-# g++ 12 misreads a literal plus a temporary string as overlapping copies.
-target_compile_options(gyre_sim_world PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict>)
 
 add_executable(gyre_sim main.cc)
 target_link_libraries(gyre_sim PRIVATE gyre_sim_world ${GYRE_ALLOCATOR})

@@ -1,14 +1,9 @@
-// Runs one of the SDK's examples against a cluster: application EXAMPLE ENDPOINT.
+// Uses of the installed SDK that its examples do not make: application USE ENDPOINT.
 #include <cstdio>
 #include <gyre/admin.h>
 #include <gyre/client.h>
 #include <gyre/version.h>
 #include <string>
-
-int FirstSteps(const std::string& endpoint);
-int ShoppingCart(const std::string& endpoint);
-int Pipeline(const std::string& endpoint, int keys);
-int Sessions(const std::string& endpoint);
 
 namespace {
 
@@ -44,14 +39,10 @@ int TooFew(const std::string& endpoint) {
 
 int main(int argc, char** argv) {
   if (argc != 3) return 2;
-  const std::string example = argv[1];
+  const std::string use = argv[1];
   const std::string endpoint = argv[2];
-  if (example == "first_steps") return FirstSteps(endpoint);
-  if (example == "shopping_cart") return ShoppingCart(endpoint);
-  if (example == "pipeline") return Pipeline(endpoint, 5000);
-  if (example == "session_store") return Sessions(endpoint);
-  if (example == "members") return Members(endpoint);
-  if (example == "refused") return Refused();
-  if (example == "too_few") return TooFew(endpoint);
+  if (use == "members") return Members(endpoint);
+  if (use == "refused") return Refused();
+  if (use == "too_few") return TooFew(endpoint);
   return 2;
 }

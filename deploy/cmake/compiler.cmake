@@ -1,0 +1,51 @@
+# How Gyre is compiled. Inside another project: without warnings, sanitizers or a cache of our choosing.
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
+  set(CMAKE_BUILD_TYPE Release)
+endif()
+set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+# Protocol asserts stay on in every build: an assert is our bug, and a wrong answer costs more than a restart.
+string(REPLACE "-DNDEBUG" "" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
+string(REPLACE "-DNDEBUG" "" CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELWITHDEBINFO}")
+# Nobody replaces our functions at run time, so the compiler may inline them although they are fit for the SDK's shared library.
+add_compile_options(-fno-semantic-interposition -fno-plt)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
+  add_compile_options(-fclang-abi-compat=17)  # the libraries, of g++, have the names of templates that clang gave until 17
+endif()
+if(NOT PROJECT_IS_TOP_LEVEL)
+  add_compile_options(-w)  # the warnings that another project asks for are about its own code
+  set(CMAKE_UNITY_BUILD ON)  # nobody changes Gyre there, so the first build is what counts
+  return()
+endif()
+
+set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+add_compile_options(-Wall -Wextra -Werror
+                    # Designated initialisers leave out what has a default, on purpose.
+                    -Wno-missing-field-initializers
+                    # g++ 12 misreads moves of std::variant at -O2 as uses of uninitialised memory, and a literal that is put
+                    # before a string as overlapping copies. In a unity build it takes every source for a header.
+                    "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized;-Wno-restrict;-Wno-subobject-linkage>"
+                    # libstdc++'s stable_sort calls what it deprecates itself.
+                    $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>
+                    # Locks that an annotation asks for and the code does not take; g++ does not know of them.
+                    $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
+set(GYRE_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
+if(GYRE_SANITIZE)
+  # What one finds ends the program, so that a test fails by it.
+  add_compile_options(-fsanitize=${GYRE_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
+  if(GYRE_SANITIZE MATCHES address)
+    add_compile_definitions(GRPC_ASAN_SUPPRESSED)
+  endif()
+  add_link_options(-fsanitize=${GYRE_SANITIZE})
+endif()
+option(GYRE_FUZZ "Make fuzzers of tests/fuzz, with clang" OFF)
+if(GYRE_FUZZ)
+  add_compile_options(-fsanitize=fuzzer-no-link)
+endif()
+find_program(CCACHE ccache)
+if(CCACHE)
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+endif()

@@ -1,0 +1,68 @@
+// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.2.
+//
+// Once that is released, a change here needs a new GYRE_SOVERSION (deploy/cmake/sdk.cmake). So does one of
+// the order of fields or of virtual functions, which no size shows.
+#include <gtest/gtest.h>
+
+#include "gyre/admin.h"
+#include "gyre/client.h"
+#include "gyre/connection.h"
+
+namespace gyre {
+namespace {
+
+TEST(Abi, PublicTypesKeepTheirSizes) {
+  if (sizeof(std::string) != 32) GTEST_SKIP() << "the sizes are those of libstdc++ with 64 bits";
+  EXPECT_EQ(sizeof(NodeStatus), 344u);
+  EXPECT_EQ(sizeof(KeyspaceInfo), 144u);
+  EXPECT_EQ(sizeof(StableCutInfo), 40u);
+  EXPECT_EQ(sizeof(Leaver), 352u);
+  EXPECT_EQ(sizeof(ClusterInfo), 208u);
+  EXPECT_EQ(sizeof(Location), 64u);
+  EXPECT_EQ(sizeof(KeyspaceChange), 104u);
+  EXPECT_EQ(sizeof(KeyspaceResult), 152u);
+  EXPECT_EQ(sizeof(RangeDigest), 112u);
+  EXPECT_EQ(sizeof(RepairRange), 16u);
+  EXPECT_EQ(sizeof(DumpedVersion), 112u);
+  EXPECT_EQ(sizeof(RecordDump), 120u);
+  EXPECT_EQ(sizeof(Verification), 56u);
+  EXPECT_EQ(sizeof(HotKey), 80u);
+  EXPECT_EQ(sizeof(NodeCounters), 112u);
+  EXPECT_EQ(sizeof(RepairTotals), 80u);
+  EXPECT_EQ(sizeof(HintsHeld), 88u);
+  EXPECT_EQ(sizeof(HolderHints), 32u);
+  EXPECT_EQ(sizeof(ClusterChanges), 168u);
+  EXPECT_EQ(sizeof(PlannedMove), 88u);
+  EXPECT_EQ(sizeof(ShareBalance), 16u);
+  EXPECT_EQ(sizeof(ClusterPlan), 296u);
+  EXPECT_EQ(sizeof(RangeMove), 184u);
+  EXPECT_EQ(sizeof(NodeMoves), 80u);
+  EXPECT_EQ(sizeof(MovesControl), 24u);
+  EXPECT_EQ(sizeof(AdminClient), 136u);
+  EXPECT_EQ(sizeof(Options), 200u);
+  EXPECT_EQ(sizeof(Client), 56u);
+  EXPECT_EQ(sizeof(PutRequest), 240u);
+  EXPECT_EQ(sizeof(GetRequest), 120u);
+  EXPECT_EQ(sizeof(DeleteRequest), 136u);
+  EXPECT_EQ(sizeof(ScanRequest), 128u);
+  EXPECT_EQ(sizeof(AttemptResult), 80u);
+  EXPECT_EQ(sizeof(Exchange), 8u);
+  EXPECT_EQ(sizeof(Connection), 8u);
+  EXPECT_EQ(sizeof(TlsFiles), 96u);
+  EXPECT_EQ(sizeof(Replicas), 16u);
+  EXPECT_EQ(sizeof(PutOptions), 192u);
+  EXPECT_EQ(sizeof(GetOptions), 120u);
+  EXPECT_EQ(sizeof(DeleteOptions), 120u);
+  EXPECT_EQ(sizeof(ScanOptions), 112u);
+  EXPECT_EQ(sizeof(UpdateOptions), 120u);
+  EXPECT_EQ(sizeof(Acknowledgements), 8u);
+  EXPECT_EQ(sizeof(PutResult), 40u);
+  EXPECT_EQ(sizeof(DeleteResult), 40u);
+  EXPECT_EQ(sizeof(Value), 72u);
+  EXPECT_EQ(sizeof(GetResult), 56u);
+  EXPECT_EQ(sizeof(ScanRow), 88u);
+  EXPECT_EQ(sizeof(ScanPage), 56u);
+}
+
+}  // namespace
+}  // namespace gyre
