@@ -1,0 +1,113 @@
+"""Programs that were written against a release keep working, and data that a release stored opens whole."""
+
+import base64
+import json
+import lzma
+import os
+import pathlib
+import shlex
+import tempfile
+import unittest
+
+import offered
+from cluster import ENVIRONMENT, GYRED, Cluster
+from offered import output, wait_converged
+
+
+class Release:
+    """The tests of one release, which lies in `folder`."""
+
+    folder = None
+
+    def setUp(self):
+        self.scratch = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")))
+
+    def assert_kept(self, then, now, of=""):
+        self.assertEqual(set(then) - set(now), set(), f"{of} no longer has them")
+
+    def unpack(self, name):
+        """Returns the rows that it holds: {keyspace: {key: values}}."""
+        output("tar", "-xf", self.folder / f"{name}.tar.xz", "-C", self.scratch, "--no-same-owner")
+        rows = {}
+        for keyspace, key, values in json.loads(lzma.decompress((self.folder / f"{name}.expected.json.xz").read_bytes())):
+            rows.setdefault(keyspace, {})[base64.b64decode(key)] = sorted(map(base64.b64decode, values))
+        return rows
+
+    def assert_holds(self, cluster, rows):
+        for keyspace, wanted in rows.items():
+            held = {row.key: sorted(value.value for value in row.values) for row in cluster.nodes[0].scan(keyspace=keyspace)}
+            self.assertEqual([key for key in held.keys() | wanted.keys() if held.get(key) != wanted.get(key)], [], keyspace)
+
+    def test_wire(self):
+        self.assert_kept(offered.wire(self.folder), offered.wire(offered.ROOT), "proto/")
+
+    def test_flags(self):
+        then, now = json.loads((self.folder / "flags.json").read_text()), offered.flags()
+        self.assert_kept(then["gyred"], now["gyred"], "gyred")
+        self.assert_kept(then["gyre"], now["gyre"], "gyre")
+        for command, options in then["gyre"].items():
+            self.assert_kept(options, now["gyre"][command], "gyre " + command)
+
+    def test_metrics(self):
+        self.assert_kept((self.folder / "metrics.txt").read_text().splitlines(), offered.metrics(), "/metrics")
+
+    def test_answers(self):
+        then = json.loads((self.folder / "answers.json").read_text())
+        for asked, (code, fields) in offered.answers(then).items():
+            self.assertEqual(code, then[asked][0], asked)
+            self.assert_kept(then[asked][1], fields, asked)
+
+    def test_program(self):
+        lib = self.scratch / "lib"
+        output("cmake", "--install", os.path.dirname(GYRED), "--prefix", self.scratch)
+        flags = output("pkg-config", "--cflags", "--libs", "gyre", environment={**ENVIRONMENT, "PKG_CONFIG_PATH": lib / "pkgconfig"})
+        program = self.scratch / "program"
+        output("g++", "-std=c++20", self.folder / "program.cc", "-o", program, f"-Wl,-rpath,{lib}", *shlex.split(flags.decode()))
+        with Cluster(3) as cluster:
+            wait_converged(cluster)
+            output(program, cluster.nodes[0].address)
+
+    def test_stores(self):
+        rows = self.unpack("stores")
+        with Cluster(3, data_dirs=[f"{self.scratch}/node-{i}/data" for i in (1, 2, 3)]) as cluster:
+            wait_converged(cluster)
+            self.assert_holds(cluster, rows)
+
+    def test_backup(self):
+        rows = self.unpack("backup")
+        with Cluster(3) as cluster:
+            restored = cluster.cli("cluster", "restore", f"{self.scratch}/backup", seconds=120)
+            self.assertEqual(restored.code, 0, restored)
+            self.assert_holds(cluster, rows)
+
+
+class Upgrade(unittest.TestCase):
+    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    def test_upgrade_node_by_node_and_back(self):
+        released = os.environ["GYRED_RELEASED"]
+        cluster = Cluster(3)
+        for node in cluster.nodes:
+            node.program = released
+        written = set()
+        with cluster:
+            for step, (index, program) in enumerate([(0, GYRED), (1, GYRED), (2, GYRED), (1, released), (1, GYRED)]):
+                node = cluster.nodes[index]
+                for key in (b"%d-%d" % (step, i) for i in range(200)):
+                    node.put(key, b"value")
+                    written.add(key)
+                node.stop()
+                node.program = program
+                cluster.start()
+                wait_converged(cluster)
+                self.assertEqual({row.key for row in node.scan()}, written)
+
+
+def load_tests(loader, tests, _):
+    assert offered.releases(), "tests/released holds no release"
+    for folder in offered.releases():
+        tests.addTests(loader.loadTestsFromTestCase(type(f"Release {folder.name}", (Release, unittest.TestCase), {"folder": folder})))
+    return tests
+
+
+if __name__ == "__main__":
+    unittest.main()
