@@ -10,6 +10,7 @@
 #include <gtest/gtest.h>
 #include <iostream>
 #include <regex>
+#include <set>
 #include <sstream>
 #include <string>
 #include <string_view>
@@ -76,6 +77,13 @@ const Floor kFloors[] = {
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "pthread.h", "unistd.h"}},
 };
 
+// The folders of the core, from the bottom: a file may include its own and those before it. The node is above
+// all.
+const std::string_view kRooms[] = {
+    "server/core/base/",       "server/core/layout/",   "server/core/message/",
+    "server/core/membership/", "server/core/replica/",  "server/core/coordinator/",
+    "server/core/repair/",     "server/core/movement/", "server/core/"};
+
 // What the code of files below `folder` must not say.
 struct Ban {
   std::string_view folder;
@@ -99,6 +107,8 @@ const Ban kBans[] = {
 
 const std::string_view kTopLevel[] = {".ci",
                                       ".clang-format",
+                                      ".clang-tidy",
+                                      ".flake8",
                                       ".git",
                                       ".gitignore",
                                       "ARCHITECTURE.md",
@@ -117,10 +127,7 @@ const std::string_view kTopLevel[] = {".ci",
                                       "storage",
                                       "tests"};
 
-const std::string_view kFoldersWithReadme[] = {"client",          "deploy",      "proto",       "ring",
-                                               "server",          "server/core", "server/lane", "server/rpc",
-                                               "server/security", "storage",     "tests"};
-
+constexpr size_t kReadmeLinesMax = 39;
 constexpr size_t kLinesLook = 400;  // worth a look: does it have one job?
 constexpr size_t kLinesMax = 800;
 
@@ -148,6 +155,11 @@ const Floor* FloorOf(std::string_view path) {
   return nullptr;
 }
 
+// The end of kRooms for what is not of the core.
+const std::string_view* RoomOf(std::string_view path) {
+  return std::ranges::find_if(kRooms, [&](std::string_view room) { return path.starts_with(room); });
+}
+
 std::string At(const Source& source, size_t line) {
   return source.path + ":" + std::to_string(line + 1) + ": ";
 }
@@ -164,6 +176,9 @@ std::vector<std::string> CheckIncludes(const Source& source) {
     const std::string what = match[2];
     const bool ours = match[1] == "\"";
     const bool standard = !ours && what.find_first_of("./") == std::string::npos;
+    if (RoomOf(what) != std::end(kRooms) && RoomOf(what) > RoomOf(source.path)) {
+      wrong.push_back(At(source, i) + std::string(*RoomOf(source.path)) + " must not include " + what);
+    }
     if (standard || StartsWithAny(what, ours ? floor->ours : floor->others)) continue;
     wrong.push_back(At(source, i) + std::string(floor->folder) + " must not include " + what);
   }
@@ -249,8 +264,18 @@ TEST_F(TidyTest, NoFileAteTheProject) {
 }
 
 TEST_F(TidyTest, EveryFolderSaysWhatItIs) {
-  for (const std::string_view folder : kFoldersWithReadme) {
-    EXPECT_TRUE(fs::exists(Root() / folder / "README.md")) << folder << "/README.md is missing";
+  std::set<fs::path> folders = {"deploy", "tests"};
+  for (const Source& source : AllSources()) {
+    // The installed headers are their own documents.
+    if (StartsWithAny(source.path, {"tests/", "client/include/"})) continue;
+    folders.insert(fs::path(source.path).parent_path());
+  }
+  for (const fs::path& folder : folders) {
+    std::ostringstream text;
+    text << std::ifstream(Root() / folder / "README.md").rdbuf();
+    EXPECT_THAT(text.str(), testing::HasSubstr("never"))
+        << folder << " needs a README.md that says what it must never know";
+    EXPECT_LE(LinesOf(text.str()).size(), kReadmeLinesMax) << folder;
   }
 }
 
@@ -272,6 +297,13 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(CheckIncludes({"storage/rocks_engine.cc", "#include <rocksdb/db.h>\n"}), IsEmpty());
   EXPECT_THAT(CheckIncludes({"server/core/node.cc", "#include \"storage/store.h\"\n"}),
               ElementsAre("server/core/node.cc:1: server/core/ must not include storage/store.h"));
+  EXPECT_THAT(
+      CheckIncludes({"server/core/replica/a.h", "#include \"server/core/repair/handoff.h\"\n"}),
+      ElementsAre(
+          "server/core/replica/a.h:1: server/core/replica/ must not include server/core/repair/handoff.h"));
+  EXPECT_THAT(
+      CheckIncludes({"server/core/movement/a.h", "#include \"server/core/node.h\"\n"}),
+      ElementsAre("server/core/movement/a.h:1: server/core/movement/ must not include server/core/node.h"));
   EXPECT_THAT(CheckIncludes({"client/client.cc", "#include \"server/core/node.h\"\n"}),
               ElementsAre("client/client.cc:1: client/ must not include server/core/node.h"));
   EXPECT_THAT(

@@ -1,0 +1,63 @@
+"""The manual as tests read it: its pages, the commands in their blocks, and the output that is written below them."""
+
+import pathlib
+import re
+import subprocess
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+# The beginnings of commands that are not run, and why.
+NOT_RUN = {"tests/run": "it runs these tests"}
+
+
+def read(path):
+    return (ROOT / path).read_text(encoding="utf-8")
+
+
+def manual():
+    return ["README.md", *sorted(f"docs/{page.name}" for page in ROOT.glob("docs/*.md"))]
+
+
+def blocks(text, *languages):
+    return [body for language, body in BLOCK.findall(text) if language in languages]
+
+
+def _is_whole(command):
+    return not command.endswith("\\") and subprocess.run(["bash", "-n", "-c", command], capture_output=True, check=False).stderr == b""
+
+
+def commands(text):
+    """(command, what it prints, if that is written) of all blocks, in order."""
+    found = []
+    for language, body in BLOCK.findall(text):
+        lines = iter(body.splitlines() if language in ("sh", "console") else [])
+        for line in lines:
+            if language == "console" and not line.startswith("$ "):
+                found[-1][1].append(line)
+                continue
+            command = line.removeprefix("$ ")
+            while not _is_whole(command):
+                command += "\n" + next(lines)
+            found.append((command, []))
+    return found
+
+
+def _pattern(line):
+    """What a line of written output stands for: ids and numbers are examples."""
+    kinds = ["[0-9a-f]{16}", "[0-9]+", r"\s+"]
+    parts = re.split(f"({'|'.join(kinds)})", line.strip())
+    return "".join(next((kind for kind in kinds if re.fullmatch(kind, part)), re.escape(part)) for part in parts)
+
+
+def play(text, run):
+    """Gives each command to `run`: it must succeed, and print what is written."""
+    found = commands(text)
+    assert found, "there are no commands"
+    for command, written in found:
+        if command.startswith(tuple(NOT_RUN)):
+            continue
+        result = run(command)
+        assert result.code == 0, f"{command}: {result}"
+        shown = [line.strip() for line in result.stdout.decode().splitlines()]
+        for line in written:
+            assert line == "..." or any(re.fullmatch(_pattern(line), one) for one in shown), f"{command}: {line!r} is not among {shown}"
