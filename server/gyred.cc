@@ -370,7 +370,7 @@ absl::Status RunningNode::Serve() {
 absl::Status RunningNode::Ready() const {
   // The lane serves, and it hears of the layout after the state that all threads see.
   if (lane_stats_.steps().epoch == 0) return absl::UnavailableError("not in a cluster yet");
-  if (!state_.layouts().confirmed) {
+  if (!lane_stats_.confirmed) {
     return absl::UnavailableError(
         "no other member has said yet that this process of the node still belongs to the cluster: it has "
         "just "
@@ -431,7 +431,7 @@ bool RunningNode::WantsNewStart() {
   }
   if (std::exchange(obstacle_, obstacle) != obstacle) {
     spdlog::error(
-        "{}: it is passed over, for {}. Writes go on; tables that it keeps from being merged pile up, and "
+        "{}: it is passed over, for {}. Writes go on; SST files that it keeps from compaction pile up, and "
         "reads get slower until the store is rebuilt",
         std::string(damage.message()), obstacle);
   }

@@ -163,6 +163,7 @@ void Lane::Publish() {
   }
   for (const auto& [node, delivered] : node_.replica().hints_delivered()) hints[node].delivered = delivered;
   set(runtime_.stats.hints_held, held);
+  set(runtime_.stats.confirmed, node_.layouts().confirmed);
   set(runtime_.stats.filling, exchange.filling());
   set(runtime_.stats.dropping, !node_.dropper().done());
   set(runtime_.stats.hints_refused, node_.replica().hints_refused());

@@ -93,6 +93,7 @@ struct LaneStats {
   std::atomic<int64_t> clock_offset_ms = 0;  // ahead of the median of the members' clocks
   std::atomic<bool> clock_is_off = false;    // by more than clocks may be apart
   std::atomic<uint64_t> records_from_the_future = 0;
+  std::atomic<bool> confirmed = false;  // it has heard that this node belongs, and takes calls
   std::atomic<bool> filling = false;
   std::atomic<bool> dropping = false;  // what the layout gives to this node no more
   std::atomic<uint64_t> hints_held = 0;
