@@ -22,6 +22,7 @@ SAID = {
 }
 USES = {
     "members": "3 members, client 0.2.0\n",
+    "deletes": "d/e\n",
     "refused": "INVALID_ARGUMENT: endpoints is empty: give at least one HOST:PORT\n",
 }
 

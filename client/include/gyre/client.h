@@ -104,6 +104,10 @@ class GYRE_EXPORT Client {
   absl::StatusOr<GetResult> Get(std::string key, const GetOptions& options = {});
   /// Without a context what a quorum finds is deleted; a concurrent write stays.
   absl::StatusOr<DeleteResult> Delete(std::string key, const DeleteOptions& options = {});
+  /// Deletes each of `keys` as Delete does, many at a time, and not atomically: after an error, of which the
+  /// first is returned, some are deleted. A context is of one key, so that one in `options` is
+  /// INVALID_ARGUMENT.
+  absl::Status DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options = {});
   /// Deletes every key that begins with `prefix`, as a scan finds it: what others write meanwhile stays.
   /// Returns how many there were. After an error some are deleted, and it may be called again. An empty
   /// prefix is INVALID_ARGUMENT: who wants to be rid of all keys drops the keyspace.

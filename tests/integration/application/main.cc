@@ -21,6 +21,21 @@ int Refused() {
   return absl::IsInvalidArgument(client.status()) ? 0 : 1;
 }
 
+// Of five keys two go by their names, and two by their prefix.
+int Deletes(const std::string& endpoint) {
+  auto client = gyre::Client::Connect({.endpoints = {endpoint}});
+  if (!client.ok()) return 1;
+  for (const char* key : {"d/a", "d/b", "d/c1", "d/c2", "d/e"}) {
+    if (!client->Put(key, "v").ok()) return 1;
+  }
+  if (!absl::IsInvalidArgument(client->DeleteMany({"d/e"}, {.context = "c"}))) return 1;
+  if (!absl::IsInvalidArgument(client->DeleteMany({"d/none", ""}))) return 1;
+  if (!client->DeleteMany({"d/a", "d/b", "d/none"}).ok() || client->DeletePrefix("d/c").value_or(0) != 2)
+    return 1;
+  const auto print = [](const gyre::ScanRow& row) { return std::printf("%s\n", row.key.c_str()) > 0; };
+  return client->Scan({.prefix = "d/"}, print).ok() ? 0 : 1;
+}
+
 // What failed for want of replicas says how many answered.
 int TooFew(const std::string& endpoint) {
   auto client = gyre::Client::Connect({.endpoints = {endpoint}, .timeout = std::chrono::seconds(2)});
@@ -42,6 +57,7 @@ int main(int argc, char** argv) {
   const std::string use = argv[1];
   const std::string endpoint = argv[2];
   if (use == "members") return Members(endpoint);
+  if (use == "deletes") return Deletes(endpoint);
   if (use == "refused") return Refused();
   if (use == "too_few") return TooFew(endpoint);
   return 2;

@@ -41,6 +41,17 @@ class UnderWay {
 
 }  // namespace
 
+absl::Status Client::DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options) {
+  if (options.context) return absl::InvalidArgumentError("a context is of one key: give it to Delete");
+  UnderWay under_way;
+  for (const std::string& key : keys) {
+    if (!under_way.Begin()) break;
+    AsyncDelete(key, options,
+                [&under_way](const absl::StatusOr<DeleteResult>& result) { under_way.End(result.status()); });
+  }
+  return under_way.WaitForAll();
+}
+
 absl::StatusOr<uint64_t> Client::DeletePrefix(const std::string& prefix, const DeleteOptions& options) {
   if (prefix.empty()) return absl::InvalidArgumentError("the prefix of the keys to delete is empty");
   ScanOptions which;
