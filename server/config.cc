@@ -10,6 +10,7 @@
 #include <sstream>
 #include <toml++/toml.h>
 
+#include "proto/typed/file_kind.h"
 #include "proto/typed/host_port.h"
 #include "proto/typed/toml_text.h"
 #include "server/security/permissions.h"
@@ -124,6 +125,8 @@ absl::Status ReadFile(const std::string& file, GivenSettings& given) {
   content.resize(static_cast<size_t>(in.gcount()));
   if (content.size() > kFileBytesMax) return Wrong(file, "the configuration is longer than 1 MiB");
 
+  if (const std::string why = WhyNoUtf8(content); !why.empty())
+    return Wrong(file, "the configuration " + why);
   if (NestsTooDeeply(content)) return Wrong(file, "a key has more dotted parts than any setting");
   toml::table root;
   try {

@@ -66,7 +66,7 @@ const Floor kFloors[] = {
     {"client/include/gyre/mocks/", {"gyre/"}, {"absl/status/", "gmock/"}},
     {"client/include/", {"gyre/"}, {"absl/status/"}},
     {"client/backup/",
-     {"client/", "gyre/", "storage/causal/", "storage/format/"},
+     {"client/", "gyre/", "proto/typed/", "storage/causal/", "storage/format/"},
      {"absl/", "nlohmann/", "sys/", "dirent.h", "fcntl.h", "unistd.h"}},
     {"client/cli/",
      {"client/", "gyre/", "ring/", "proto/"},

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "proto/typed/file_kind.h"
+
 namespace gyre::backup {
 namespace {
 
@@ -134,15 +136,14 @@ absl::StatusOr<Json> ParseJson(std::string_view text, const JsonLimits& limits) 
     return absl::InvalidArgumentError("it is longer than the " + std::to_string(limits.bytes) +
                                       " bytes that are read");
   }
-  const std::string_view begin = text.substr(0, 2);
-  if (begin == "\xff\xfe" || begin == "\xfe\xff" || begin.find('\0') != begin.npos)
-    return absl::InvalidArgumentError("this is UTF-16, not UTF-8; iconv -f UTF-16 -t UTF-8 converts it");
-  const char* reached = text.data();
+  if (const std::string why = WhyNoUtf8(text); !why.empty()) return absl::InvalidArgumentError("this " + why);
+  const char* const begin = text.data();
+  const char* reached = begin;
   Builder builder(limits);
-  if (Json::sax_parse(Reading(text.data(), reached), Reading(text.data() + text.size(), reached), &builder))
+  if (Json::sax_parse(Reading(begin, reached), Reading(begin + text.size(), reached), &builder))
     return std::move(builder.root());
-  return absl::InvalidArgumentError(PlaceOf(text.substr(0, static_cast<size_t>(reached - text.data()))) +
-                                    ": " + builder.wrong());
+  return absl::InvalidArgumentError(PlaceOf(text.substr(0, static_cast<size_t>(reached - begin))) + ": " +
+                                    builder.wrong());
 }
 
 Json ParseObject(std::string_view text) {

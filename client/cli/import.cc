@@ -125,7 +125,8 @@ Import::Settled Import::Answered(uint64_t but) const {
 }
 
 void Import::Failed(const Row& row, const absl::Status& status, ExitCode code) {
-  const std::string why = code == kUsage ? std::string(status.message()) : status.ToString();
+  const std::string why = code == kUsage ? std::string(status.message())
+                                         : status.ToString(absl::StatusToStringMode::kWithNoExtraData);
   if (rejects_ != nullptr) {
     Json json = row.values.empty() ? TextJson(row) : RowJson(row.key, row.values);
     json["line"] = row.line;

@@ -1,4 +1,4 @@
-// Writes NAME.part and renames it.
+// Writes NAME.gyre-part and renames it.
 #include "client/cli/output_file.h"
 
 #include <cerrno>
@@ -14,8 +14,8 @@
 namespace gyre::cli {
 namespace {
 
-constexpr char kPart[] = ".part";
-constexpr mode_t kMode = 0666;  // less what the user's mask takes
+constexpr char kPart[] = ".gyre-part";  // a name that nobody else has a file of
+constexpr mode_t kMode = 0666;          // less what the user's mask takes
 constexpr mode_t kPermissions = 07777;
 
 // Through links, so that a link stays one, also one whose file is not there yet.
@@ -98,7 +98,7 @@ absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::Create(const std::string
 }
 
 absl::StatusOr<std::unique_ptr<OutputFile>> OutputFile::GoOn(const std::string& path, uint64_t bytes) {
-  const auto gone = absl::FailedPreconditionError("what was written of " + path + " is not there any more");
+  auto gone = absl::FailedPreconditionError("what was written of " + path + " is not there any more");
   if (access((PlaceOf(path) + kPart).c_str(), F_OK) != 0) return gone;
   auto file = Open(path, 0);
   if (!file.ok()) return file;

@@ -135,8 +135,7 @@ Json PlanToJson(const ClusterPlan& plan) {
 absl::StatusOr<ClusterPlan> PlanFromJson(std::string_view text) {
   const absl::StatusOr<Json> json = backup::ParseJson(text);
   if (!json.ok()) {
-    return NoPlan(std::string(json.status().message()) +
-                  "; is a part of it missing? Plan again with gyre cluster plan --out FILE");
+    return NoPlan(std::string(json.status().message()) + ". Plan again with gyre cluster plan --out FILE");
   }
   const auto format = json->is_object() ? json->find("format") : json->end();
   if (!json->is_object() || format == json->end() || !format->is_number() || !json->contains("checksum")) {

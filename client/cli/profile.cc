@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "client/endpoint.h"
+#include "proto/typed/file_kind.h"
 #include "proto/typed/toml_text.h"
 
 namespace gyre::cli {
@@ -115,6 +116,8 @@ absl::StatusOr<Profiles> ReadProfiles(const std::string& path) {
         path + (file.good() ? " is longer than the 1 MiB that is read" : " cannot be read"));
   }
   text.resize(static_cast<size_t>(file.gcount()));
+  if (const std::string why = WhyNoUtf8(text); !why.empty())
+    return absl::InvalidArgumentError(path + " " + why);
   if (NestsTooDeeply(text)) return absl::InvalidArgumentError(path + ": a key has too many dotted parts");
   const auto wrong = [&](const toml::source_region& where, const std::string& what) {
     return absl::InvalidArgumentError(path + ":" + std::to_string(where.begin.line) + ":" +
@@ -162,7 +165,7 @@ absl::Status WriteProfiles(const std::string& path, const Profiles& profiles) {
   bool written = count == static_cast<ssize_t>(bytes.size());
   if (count >= 0 && !written) errno = ENOSPC;
   written = written && fsync(file) == 0 && rename(beside.c_str(), target.c_str()) == 0;
-  const absl::Status failed = CannotWrite(target);
+  absl::Status failed = CannotWrite(target);
   close(file);
   if (written) return absl::OkStatus();
   unlink(beside.c_str());

@@ -112,7 +112,15 @@ absl::StatusOr<std::unique_ptr<Rows>> Rows::Of(TextInput& input, const RowForm& 
     }
     bytes += line->size();
     ahead.push_back(*std::move(line));
-    if (BeginsJson(ahead.back())) return JsonRows(input, form, std::move(ahead), first);
+    if (!BeginsJson(ahead.back())) continue;
+    // Of JSON lines a wrong one costs that line. What is laid out over several would fail in each of them.
+    const std::string& begin = ahead.back();
+    if (ahead.size() > 1 &&
+        (begin[begin.find_first_not_of(kBlanks)] == '[' || begin.find('"') == begin.npos)) {
+      return WrongRow(input.name() + " has other text above its JSON, which begins in line " +
+                      std::to_string(first + ahead.size() - 1) + ": remove that");
+    }
+    return JsonRows(input, form, std::move(ahead), first);
   }
   if (ahead.empty()) return JsonRows(input, form, {}, first);
   auto table = TableRows(&input, form, std::move(ahead), first);

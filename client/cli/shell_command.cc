@@ -13,6 +13,7 @@
 #include "client/cli/shell_prompt.h"
 #include "client/cli/shell_script.h"
 #include "client/cli/shell_worker.h"
+#include "client/cli/text.h"
 #include "client/cli/words.h"
 
 namespace gyre::cli {
@@ -82,7 +83,15 @@ class Shell {
 
  private:
   absl::StatusOr<std::string> NextLine(const std::string& prompt) {
-    return prompt_ ? prompt_->Read(prompt) : script_.Next();
+    if (prompt_) return prompt_->Read(prompt);
+    absl::StatusOr<std::string> line = script_.Next();
+    if (line.ok() && !told_of_encoding_ && !IsUtf8(*line)) {
+      told_of_encoding_ = true;
+      session_.Note("line " + std::to_string(script_.line()) +
+                    " is not UTF-8, and its bytes are taken as they are; iconv -f WINDOWS-1252 converts a "
+                    "script that is Latin-1");
+    }
+    return line;
   }
 
   // As the two. A command may take several lines.
@@ -150,6 +159,7 @@ class Shell {
 
   Session& session_;
   const bool stop_on_error_;
+  bool told_of_encoding_ = false;
   Memory memory_;
   ShellWorker worker_{memory_};
   ShellScript script_{STDIN_FILENO};

@@ -39,8 +39,7 @@ void ShellHistory::Load() {
   if (file == nullptr) return;
   HistEventW event;
   const int loaded = history_w(lines_, &event, H_LOAD, path_.c_str());
-  if (loaded > 2 * kLinesMax) {
-    std::rewind(file);
+  if (loaded > 2 * kLinesMax && std::fseek(file, 0, SEEK_SET) == 0) {
     history_w(lines_, &event, H_SAVE_FP, file);
     std::fflush(file);
     if (ftruncate(fileno(file), std::ftell(file)) != 0) std::clearerr(file);  // old lines stay at its end

@@ -9,19 +9,13 @@
 #include <unistd.h>
 
 #include "client/cli/input.h"
+#include "proto/typed/file_kind.h"
 
 namespace gyre::cli {
 namespace {
 
 constexpr size_t kScriptBlockBytes = 1 << 16;
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-
-// With its byte order mark, or without: then one of the first two bytes, which are an ASCII character, is
-// NUL.
-bool IsUtf16(std::string_view start) {
-  return start.starts_with("\xff\xfe") || start.starts_with("\xfe\xff") ||
-         (start.size() >= 2 && (start[0] == '\0') != (start[1] == '\0'));
-}
 
 }  // namespace
 
@@ -60,7 +54,8 @@ absl::StatusOr<std::string> ShellScript::Next() {
   std::string line = unread_.substr(0, end);
   unread_.erase(0, end == std::string::npos ? end : end + 1);
   if (line_ == 1) {
-    if (IsUtf16(line)) return absl::InvalidArgumentError("the script is UTF-16: save it as UTF-8");
+    if (const std::string why = WhyNoUtf8(line); !why.empty())
+      return absl::InvalidArgumentError("the script " + why);
     if (line.starts_with(kByteOrderMark)) line.erase(0, kByteOrderMark.size());
   }
   while (line.ends_with('\r')) line.pop_back();

@@ -19,7 +19,7 @@ class ShellScript {
   explicit ShellScript(int file) : file_(file) {}
 
   // The next line, without its end. OUT_OF_RANGE: there is none. INVALID_ARGUMENT, with a sentence: the
-  // script cannot be read on, for its file fails, it is UTF-16, or a line is too long.
+  // script cannot be read on, for its file fails, it is packed or UTF-16, or a line is too long.
   absl::StatusOr<std::string> Next();
   // Of the line that Next gave last, or failed at; the first is 1.
   uint64_t line() const { return line_; }

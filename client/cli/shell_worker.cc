@@ -98,7 +98,8 @@ std::vector<std::string> ShellWorker::Ask(Task task, const std::vector<std::stri
 void ShellWorker::Start() {
   int ends[2] = {-1, -1};
   std::fflush(nullptr);  // or both would write what waits there
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0 || (process_ = fork()) < 0) {
+  process_ = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0 ? fork() : -1;
+  if (process_ < 0) {
     std::perror("gyre: no process can be started for commands");
     for (const int end : ends) {
       if (end >= 0) close(end);

@@ -34,11 +34,12 @@ bool IsBlank(const Cells& cells) {
 // One line after another, until they make a row.
 class Parser {
  public:
-  explicit Parser(char separator) {
+  // `padded`: spaces around a cell are layout. Else they belong to it: nothing of what somebody brings is
+  // left out.
+  explicit Parser(char separator, bool padded = false) {
     csv_init(&parser_, CSV_STRICT | CSV_STRICT_FINI);
     csv_set_delim(&parser_, static_cast<unsigned char>(separator));
-    // Blanks belong to a field: nothing of what somebody brings is left out.
-    csv_set_space_func(&parser_, [](unsigned char) { return 0; });
+    csv_set_space_func(&parser_, padded ? IsSpace : IsNothing);
   }
   Parser(const Parser&) = delete;
   Parser& operator=(const Parser&) = delete;
@@ -46,8 +47,13 @@ class Parser {
 
   // True: `cells` is a row. False: it goes on in the next line, as a quote is open.
   absl::StatusOr<bool> Add(std::string_view line, Cells& cells) {
+    // Plain TSV has no quoting: where no cell begins with a quote, one is a character like any other.
+    const bool plain = csv_get_delim(&parser_) == '\t' && !in_row_ && !line.starts_with('"') &&
+                       line.find("\t\"") == line.npos;
+    csv_set_opts(&parser_, plain ? 0 : CSV_STRICT | CSV_STRICT_FINI);
     Done done;
     const size_t taken = csv_parse(&parser_, line.data(), line.size(), OnField, OnRow, &done);
+    in_row_ = done.rows == 0;
     return Judge(taken == line.size(), done, cells);
   }
   // The last line may lack its end.
@@ -62,6 +68,8 @@ class Parser {
     size_t count = 0;
     int rows = 0;
   };
+  static int IsSpace(unsigned char c) { return c == ' '; }
+  static int IsNothing(unsigned char) { return 0; }
   static void OnField(void* text, size_t size, void* done) {
     Done& row = *static_cast<Done*>(done);
     if (++row.count <= kCellsMax) row.cells.emplace_back(static_cast<const char*>(text), size);
@@ -86,6 +94,7 @@ class Parser {
   }
 
   csv_parser parser_;
+  bool in_row_ = false;
   Cells open_;  // of a row that goes on
 };
 
@@ -106,7 +115,7 @@ class CellRows final : public Rows {
   absl::StatusOr<bool> Next(Row& row) override {
     for (;;) {
       Cells cells;
-      const absl::StatusOr<bool> more = NextCells(row, cells);
+      absl::StatusOr<bool> more = NextCells(row, cells);
       if (!more.ok() || !*more) return more;
       if (row.status.ok() && IsBlank(cells)) continue;
       if (row.status.ok()) row.status = Take(std::move(cells), row);
@@ -132,6 +141,8 @@ class CellRows final : public Rows {
       if (row.ok() && !*row && i + 1 == ahead_.size()) row = parser->End(cells);
       if (!row.ok()) parser.emplace(separator);  // a title may be anything
       if (!row.value_or(false)) continue;
+      padded_ = std::all_of(cells.begin() + 1, cells.end(),
+                            [](const std::string& cell) { return cell.starts_with(' '); });
       for (std::string& cell : cells) cell = Trim(cell);
       if (std::ranges::count(cells, key) == 0) continue;
       separator_ = separator;
@@ -140,7 +151,7 @@ class CellRows final : public Rows {
       header_line_ = ahead_[i];
       ahead_.erase(ahead_.begin(), ahead_.begin() + static_cast<std::ptrdiff_t>(i) + 1);
       begin_ += i + 1;
-      parser_.emplace(separator);
+      parser_.emplace(separator, padded_);
       return true;
     }
     return false;
@@ -213,7 +224,7 @@ class CellRows final : public Rows {
         whole = absl::InvalidArgumentError("has a quote that is not closed");
     }
     if (!whole.ok()) {
-      parser_.emplace(separator_);
+      parser_.emplace(separator_, padded_);
       ahead_.insert(ahead_.begin(), std::make_move_iterator(lines.begin() + 1),
                     std::make_move_iterator(lines.end()));
       lines.resize(1);
@@ -246,6 +257,7 @@ class CellRows final : public Rows {
   Lines ahead_;     // read, and not yet taken apart
   uint64_t begin_;  // number of the next line
   char separator_ = ',';
+  bool padded_ = false;  // the header has a space behind each separator
   Cells header_;
   std::string header_line_;
   std::optional<Parser> parser_;

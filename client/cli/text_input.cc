@@ -14,30 +14,13 @@
 #include <vector>
 
 #include "client/cli/input.h"
+#include "proto/typed/file_kind.h"
 
 namespace gyre::cli {
 namespace {
 
 constexpr size_t kSignatureBytesMax = 8;
 constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
-
-struct Signature {
-  std::string_view bytes;
-  const char* what;
-};
-
-// What is often taken for text, by how it begins.
-constexpr std::array kNoText = {
-    Signature{{"PK\x03\x04", 4}, "a ZIP archive, as spreadsheets are: save it as CSV, or unpack it"},
-    Signature{{"\xd0\xcf\x11\xe0", 4}, "an old spreadsheet or document: save it as CSV"},
-    Signature{{"\x28\xb5\x2f\xfd", 4}, "packed by zstd: unpack it first"},
-    Signature{{"\xfd"
-               "7zXZ",
-               5},
-              "packed by xz: unpack it first"},
-    Signature{{"BZh", 3}, "packed by bzip2: unpack it first"},
-    Signature{{"REDIS00", 7}, "a dump of Redis (RDB): read the keys from a running server"},
-};
 
 }  // namespace
 
@@ -115,12 +98,8 @@ absl::Status TextInput::Begin(const std::string& encoding) {
   while (text_.size() < kSignatureBytesMax && text_.find('\n') == std::string::npos && !ended_) {
     if (absl::Status status = Fill(); !status.ok()) return status;
   }
-  for (const Signature& one : kNoText) {
-    if (text_.starts_with(one.bytes)) return Wrong(std::string("is no text but ") + one.what);
-  }
-  const bool marked = text_.starts_with("\xff\xfe") || text_.starts_with("\xfe\xff");
-  if (marked || !encoding.empty()) {
-    const std::string name = encoding.empty() ? "UTF-16" : encoding;
+  if (const std::string why = WhyNoText(text_); !why.empty()) return Wrong(why);
+  if (const std::string name(encoding.empty() ? MarkedEncoding(text_) : encoding); !name.empty()) {
     decoder_ = std::make_unique<Decoder>(name);
     if (!decoder_->known())
       return absl::InvalidArgumentError("there is no encoding \"" + name +
@@ -130,7 +109,9 @@ absl::Status TextInput::Begin(const std::string& encoding) {
     return Wrong("holds zero bytes: where it is UTF-16 without a byte order mark, say --encoding UTF-16LE");
   }
   if (text_.starts_with(kUtf8Mark)) at_ = kUtf8Mark.size();
-  old_ends_ = text_.find('\n') == std::string::npos && text_.find('\r') < text_.size() - 1;
+  // The first line says how all end: a line feed may still stand in a cell, or at the end of the file.
+  old_ends_ = text_.find('\r') < std::min(text_.find('\n'), text_.size() - 1) &&
+              text_.find("\r\n") == std::string::npos;
   if (old_ends_) std::ranges::replace(text_, '\r', '\n');
   return absl::OkStatus();
 }

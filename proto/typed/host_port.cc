@@ -7,7 +7,7 @@
 namespace gyre {
 
 absl::StatusOr<HostPort> ParseHostPort(std::string_view address) {
-  const auto wrong = absl::InvalidArgumentError(std::string(address) + " is not an address HOST:PORT");
+  auto wrong = absl::InvalidArgumentError(std::string(address) + " is not an address HOST:PORT");
   const size_t colon = address.rfind(':');
   if (colon == std::string_view::npos) return wrong;
   std::string_view host = address.substr(0, colon);

@@ -101,7 +101,6 @@ class Import(Bulk):
         self.assertFalse(os.path.exists(place))
         self.assert_exit(2, self.cluster.cli("import", "-", "--resume", stdin=b""), "needs a file")
 
-
     def test_goes_on_after_an_outage(self):
         source = self.path("outage.jsonl", b"".join(b'{"key":"o%d","value":"%d"}\n' % (i, i) for i in range(ROWS)))
         process = subprocess.Popen([*self.command, "--timeout", "500ms", "import", source], stdout=subprocess.PIPE,
@@ -112,10 +111,7 @@ class Import(Bulk):
         said = process.communicate(timeout=60)[1]
         self.assertIn(process.returncode, (5, 6), said)
         self.assertIn(b"--resume goes on", said)
-        for node in self.nodes:
-            node.start()
-        for node in self.nodes:
-            node.wait_ready()
+        self.cluster.start()
         result = self.cluster.cli("import", source, "--resume", seconds=60)
         self.assert_exit(0, result)
         self.assertEqual(self.rows(b"o"), {b"o%d" % i: [b"%d" % i] for i in range(ROWS)})
@@ -144,7 +140,7 @@ class Export(Bulk):
             node.resume()
         with open(kept, "rb") as file:
             self.assertEqual(file.read(), before)
-        self.assertEqual([name for name in os.listdir(self.cluster.directory) if name.endswith(".part")], [])
+        self.assertEqual([name for name in os.listdir(self.cluster.directory) if name.endswith(".gyre-part")], [])
 
     def test_stdout_by_a_name(self):
         self.cluster.cli("put", "named", "v")
@@ -192,7 +188,8 @@ class ManyKeys(Bulk):
         for i in range(5):
             self.cluster.cli("put", f"d{i}", "v")
         self.assertEqual(self.cluster.cli("delete", "d0", "d1").stdout, b"deleted 2\n")
-        self.assertEqual(self.cluster.cli("-o", "json", "delete", "--from", self.path("keys", b"d2\n")).stdout, b'{"deleted":1,"failed":0}\n')
+        self.assertEqual(self.cluster.cli("-o", "json", "delete", "--from", self.path("keys", b"d2\n")).stdout,
+                         b'{"deleted":1,"failed":0}\n')
         self.assertEqual(set(self.rows(b"d")), {b"d3", b"d4"})
         self.assert_exit(2, self.cluster.cli("delete", "--prefix", "d"), "--yes")
         self.assert_exit(2, self.cluster.cli("delete", "--prefix", "d", "d3"), "give one of them")

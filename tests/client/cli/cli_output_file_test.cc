@@ -39,13 +39,13 @@ TEST_F(OutputFileTest, IsThereWhenItIsWhole) {
   ASSERT_TRUE((*file)->Finish().ok());
   EXPECT_EQ(ContentOf(path_), "after");
   EXPECT_EQ(std::filesystem::status(path_).permissions(), std::filesystem::perms(0640));
-  EXPECT_FALSE(std::filesystem::exists(path_ + ".part"));
+  EXPECT_FALSE(std::filesystem::exists(path_ + ".gyre-part"));
 }
 
 TEST_F(OutputFileTest, NothingIsLeftOfOneThatIsNotFinished) {
   ASSERT_TRUE((*OutputFile::Create(path_))->Write("half").ok());
   EXPECT_EQ(ContentOf(path_), "before");
-  EXPECT_FALSE(std::filesystem::exists(path_ + ".part"));
+  EXPECT_FALSE(std::filesystem::exists(path_ + ".gyre-part"));
 }
 
 TEST_F(OutputFileTest, GoesOnWithWhatWasWritten) {
@@ -72,7 +72,7 @@ TEST_F(OutputFileTest, KeepsLinksAndWritesWhatIsNoFile) {
   EXPECT_TRUE(std::filesystem::is_symlink(folder_ + "/link"));
   EXPECT_EQ(ContentOf(path_), "through");
   EXPECT_TRUE(WriteWhole("/dev/null", "x").ok());
-  EXPECT_FALSE(std::filesystem::exists("/dev/null.part"));
+  EXPECT_FALSE(std::filesystem::exists("/dev/null.gyre-part"));
   EXPECT_TRUE(absl::IsResourceExhausted(WriteWhole("/dev/full", "x")));
   EXPECT_THAT(std::string(WriteWhole(folder_ + "/absent/out", "x").message()), HasSubstr("No such file"));
   EXPECT_FALSE(WriteWhole(folder_, "x").ok());

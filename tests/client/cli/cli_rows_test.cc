@@ -76,6 +76,9 @@ TEST_F(RowsTest, OneMeaningInManyForms) {
            Gzip(kLines),
            Gzip(kTable),
            std::string("key,value\ra,x\rb,y z\r"),
+           std::string("key,value\ra,x\rb,y z\n"),
+           std::string("value, key\nx, a\n\"y z\", \"b\"\n"),
+           std::string("\xff\xfe\0\0", 4) + Utf16(Utf16(kTable, false), false),
        }) {
     EXPECT_THAT(Read(text), kClean) << text;
   }
@@ -91,6 +94,11 @@ TEST_F(RowsTest, QuotedCellsHoldAnything) {
               ElementsAre("a,b=1\n2", "c=say \"x\"", " d = e "));
   EXPECT_THAT(Read("key,value\r\na,\"1\r\n2\"\r\n"), ElementsAre("a=1\r\n2"));
   EXPECT_THAT(Read("key,value\na,\"1\r\n2\"\n"), ElementsAre("a=1\r\n2"));
+}
+
+TEST_F(RowsTest, PlainTsvHasNoQuoting) {
+  EXPECT_THAT(Read("key\tvalue\na\t5\" disk\nb\t{\"x\":\"\"}\nc\t\"1\n\"\"2\"\n"),
+              ElementsAre("a=5\" disk", "b={\"x\":\"\"}", "c=1\n\"2"));
 }
 
 TEST_F(RowsTest, AllButTheKeyIsTheValue) {
@@ -163,6 +171,8 @@ TEST_F(RowsTest, WhatCannotBeReadIsNamed) {
   EXPECT_THAT(Read("key,name\n1,x\n"), ElementsAre(HasSubstr("has no column \"value\"")));
   EXPECT_THAT(Read("key,value,city\n1,x,y\n"), ElementsAre(HasSubstr("has more columns than key and value")));
   EXPECT_THAT(Read("key,value,value\n"), ElementsAre(HasSubstr("two columns \"value\"")));
+  EXPECT_THAT(Read("Staff\n\n[\n{}\n]\n"),
+              ElementsAre(HasSubstr("text above its JSON, which begins in line 3")));
   EXPECT_THAT(Read("hello\n"), ElementsAre(HasSubstr("neither JSON nor a table")));
   EXPECT_THAT(Read("key;gr\xf6\xdf"
                    "e\n1;2\n"),

@@ -28,6 +28,7 @@ TEST(ClusterStatus, MarksEstimatesAndWhoHoldsOldCopies) {
   const auto status = [&](std::vector<std::string> arguments) {
     arguments.insert(arguments.begin(), {"gyre", "--endpoints", node.address(), "cluster", "status"});
     std::vector<char*> argv;
+    argv.reserve(arguments.size());
     for (std::string& argument : arguments) argv.push_back(argument.data());
     testing::internal::CaptureStdout();
     EXPECT_EQ(cli::Run(static_cast<int>(argv.size()), argv.data()), kDone);
