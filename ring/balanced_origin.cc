@@ -74,6 +74,7 @@ Movement LeastMovement(const Origin& origin, std::span<const Member> before, std
   for (size_t i = 0; i < after.size(); ++i) zones[zone_of[i]].lacking += std::max(Units{0}, best[i] - had[i]);
 
   std::vector<size_t> sizes;
+  sizes.reserve(zones.size());
   for (const Zone& zone : zones) sizes.push_back(zone.members);
   const size_t each = DealTo(sizes, replicas).each;
   std::vector<size_t> held(zones.size());

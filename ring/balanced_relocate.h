@@ -22,7 +22,7 @@ class Relocating {
       : board_(board), unevenness_(unevenness), origin_(origin), left_(moved_max - Moved(origin, board)) {}
 
   // Whose tokens go first.
-  enum class Order { kFullestFirst, kEmptiestFirst };
+  enum class Order : uint8_t { kFullestFirst, kEmptiestFirst };
 
   // Goes on until no member is fuller than `goal` thousandths of the best, or no token is worth it: first
   // those that make the shares most even for what they move.

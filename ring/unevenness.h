@@ -35,7 +35,8 @@ class Unevenness {
   // By how much it falls when so much goes from a member to one that is less full by so many thousandths of
   // the best.
   UnitsSquared Worth(Units width, Units thousandths) const {
-    return ((UnitsSquared{width} * all_) >> kPositionBitsPerUnit) * (2 * kScale * thousandths) / 1000;
+    return ((UnitsSquared{width} * all_) >> kPositionBitsPerUnit) * UnitsSquared{2 * kScale} * thousandths /
+           1000;
   }
 
  private:

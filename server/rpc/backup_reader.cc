@@ -52,7 +52,7 @@ absl::Status BackupReader::Read(Part& part) {
   ChunkWriter writer(from_.chunk_rows);
   uint64_t last = 0;
   std::optional<uint64_t> behind;
-  const absl::Status status =
+  absl::Status status =
       from_.snapshot.Scan(Table::kRows, rest_, [&](std::string_view row_key, std::string_view record) {
         const uint64_t token = TokenOfRow(row_key);
         if (writer.EndsBefore(row_key)) {

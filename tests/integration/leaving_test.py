@@ -10,7 +10,7 @@ import grpc
 
 from cases import ClusterTest
 from cluster import Cluster, kv_pb2, wait_until
-from moving import add_node, change, holders, id_of, plan, wait_converged, wait_known
+from moving import add_node, change, holders, id_of, plan, wait_converged
 
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
 ONE = kv_pb2.Replicas(name=kv_pb2.Replicas.ONE)

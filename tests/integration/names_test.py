@@ -7,7 +7,7 @@ import time
 import unittest
 
 import network
-from cluster import Cluster, wait_until
+from cluster import Cluster
 
 AWAY_SECONDS = 12  # so long that whoever asks for a name less and less often would be late
 SOON_SECONDS = 4.0

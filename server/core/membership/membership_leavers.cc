@@ -74,6 +74,7 @@ std::vector<NodeId> Leavers::NextToTell() {
 
 std::vector<StoredLeaver> Leavers::stored() const {
   std::vector<StoredLeaver> stored;
+  stored.reserve(leavers_.size());
   for (const auto& [node, leaver] : leavers_) stored.push_back({node, leaver.done});
   return stored;
 }

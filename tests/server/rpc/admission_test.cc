@@ -36,6 +36,7 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
     std::vector<Input> inputs;
     lane_.Drain(absl::InfinitePast(), inputs);
     std::vector<uint32_t> places;
+    places.reserve(inputs.size());
     for (const Input& input : inputs) places.push_back(Calls::PlaceOf(std::get<ClientCall>(input).ticket));
     return places;
   }

@@ -135,7 +135,7 @@ TEST_F(BackupReaderTest, AnyChangeIsInItAndLittleElseIsRead) {
     const Chunks whole = Read({});
     Chunks next = Read(last);
     ASSERT_EQ(Contents(next), Contents(whole)) << round;
-    EXPECT_LE(CountRead(next), CountRead(Read(whole)) + 6 * changes) << round;
+    EXPECT_LE(CountRead(next), CountRead(Read(whole)) + ptrdiff_t{6} * changes) << round;
     last = std::move(next);
   }
 }

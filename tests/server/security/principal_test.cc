@@ -69,9 +69,8 @@ TEST(PrincipalTest, EachRoleHasItsServices) {
   EXPECT_TRUE(may(node, "/gyre.v1.Peer/Link"));
   for (const Principal& anyone : {client, admin, node}) {
     EXPECT_TRUE(may(anyone, "/grpc.health.v1.Health/Check"));
-    for (const std::string_view other :
-         {"", "/", "/gyre.v1.Kv", "/gyre.v1.Kvx/Get", "/gyre.v2.Kv/Get", "gyre.v1.Kv/Get",
-          "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo"}) {
+    for (const std::string_view other : {"", "/", "/gyre.v1.Kv", "/gyre.v1.Kvx/Get", "/gyre.v2.Kv/Get",
+                                         "gyre.v1.Kv/Get", "/grpc.channelz.v1.Channelz/GetServers"}) {
       EXPECT_FALSE(may(anyone, other)) << other;
     }
   }
