@@ -2,6 +2,7 @@
 
 import json
 import os
+import resource
 import subprocess
 import tempfile
 import time
@@ -109,6 +110,20 @@ class ReadOnly(unittest.TestCase):
         disk.fail()
         wait_until("it says so", lambda: node.metric("gyre_writes_refused") == 1, 5)
         self.assertIn("the file system is read-only", node.log())
+        node.stop()
+        self.assertRegex(node.log(), "(?i)could not be saved.*read-only")
+        self.assertNotIn("full", node.log())
+
+
+class NoDescriptors(unittest.TestCase):
+    def test_a_node_says_so_and_recovers(self):
+        node = self.enterContext(Cluster(1)).nodes[0]
+        limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        wait_until("it says so", lambda: "this node refuses writes" in node.log())
+        wait_until("its status says why", lambda: node.topology().nodes[0].facts.refuses_writes)
+        resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+        wait_until("it says so", lambda: "this node takes writes again" in node.log())
 
 
 class DiskFull(ClusterTest):

@@ -3,9 +3,10 @@
 import os
 import shutil
 import threading
+import subprocess
 import unittest
 
-from cluster import admin_pb2, kv_pb2, wait_until
+from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, admin_pb2, kv_pb2, wait_until
 from rotting import RottingTest, key_of, store, value_of
 
 KEYS = 3_000
@@ -89,9 +90,20 @@ class LostStore(RottingTest):
         away.stop()
         self.cluster.drop_keyspace("passing")
         killed.kill()
-        for node in (away, killed):
-            node.start()
-            node.wait_ready()
+        self.cluster.start()
+        self.assert_erased()
+
+    def test_what_is_dropped_while_it_is_written_is_erased(self):
+        self.put_all(500)
+        self.cluster.create_keyspace("passing", n=3)
+        bench = ["-k", "passing", "bench", "--op", "put", "--in-flight", "512", "--keys", "1000000", "--seconds", "60"]
+        with subprocess.Popen([*DIE_WITH_PARENT, GYRE, "--endpoints", self.cluster.endpoints(), *bench], env=ENVIRONMENT) as writer:
+            wait_until("it is written", lambda: self.nodes[0].kv.Scan(kv_pb2.ScanRequest(keyspace="passing"), timeout=10).rows)
+            self.cluster.drop_keyspace("passing")
+            writer.kill()
+        self.assert_erased()
+
+    def assert_erased(self):
         for node in self.nodes:
             def rows(node=node):
                 return node.admin.NodeVerify(admin_pb2.NodeVerifyRequest(), timeout=60).rows

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import unittest
 
 from cases import ClusterTest
@@ -57,6 +58,14 @@ class Plans(ClusterTest):
 
     def path(self, name):
         return os.path.join(self.cluster.directory, name)
+
+    def test_a_large_plan_is_made_on_a_thread_that_nobody_waits_for(self):
+        asked = self.nodes[0]
+        new = self.spare()
+        self.plan("--add", new, "--weight", f"{id_of(asked)}=1000", nodes=[asked])
+        threads = [stat.read_text() for stat in pathlib.Path(f"/proc/{asked.process.pid}/task").glob("*/stat")]
+        user_ticks = [int(stat.rpartition(")")[2].split()[11]) for stat in threads if "(planner)" in stat]
+        self.assertGreater(sum(user_ticks), 0)
 
     def test_estimates_are_close_whatever_was_written_before(self):
         new = self.spare()
