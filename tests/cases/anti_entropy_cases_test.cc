@@ -1,4 +1,4 @@
-// Cases of section D, read repair and anti-entropy: each test is named by its case in README.md.
+// Cases of section D, read repair and anti-entropy: each test is named by its case in CASES.md.
 #include <algorithm>
 
 #include "storage/format/row_key.h"

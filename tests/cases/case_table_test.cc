@@ -43,7 +43,7 @@ std::map<int, Row> Table(std::map<char, std::set<int>>& cases) {
   static const std::regex test("`([A-Za-z0-9]+\\.[A-Za-z0-9_]+)`");
   static const std::regex script("`([a-z_]+_test\\.py)`");
   std::map<int, Row> table;
-  std::istringstream lines(TextOf(kTests / "cases/README.md"));
+  std::istringstream lines(TextOf(kTests / "cases/CASES.md"));
   for (std::string line; std::getline(lines, line);) {
     std::smatch match;
     if (!std::regex_match(line, match, begin)) continue;

@@ -1,4 +1,4 @@
-// Cases of section B, causality, clocks and siblings: each test is named by its case in README.md.
+// Cases of section B, causality, clocks and siblings: each test is named by its case in CASES.md.
 #include <absl/strings/match.h>
 
 #include "storage/format/context_codec.h"

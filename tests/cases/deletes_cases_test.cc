@@ -1,4 +1,4 @@
-// Cases of section A, deletes, tombstones and expiry: each test is named by its case in README.md.
+// Cases of section A, deletes, tombstones and expiry: each test is named by its case in CASES.md.
 #include <set>
 
 #include "tests/cases/scripted_cluster.h"

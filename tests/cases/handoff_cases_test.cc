@@ -1,4 +1,4 @@
-// Cases of section C, hinted handoff: each test is named by its case in README.md.
+// Cases of section C, hinted handoff: each test is named by its case in CASES.md.
 #include <deque>
 
 #include "tests/cases/scripted_cluster.h"

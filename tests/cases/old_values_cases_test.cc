@@ -1,5 +1,5 @@
 // Cases of section A in which somebody holds an old value for very long: each test is named by its case in
-// README.md.
+// CASES.md.
 #include "storage/format/row_key.h"
 #include "tests/cases/scripted_cluster.h"
 

@@ -47,6 +47,10 @@ class Units(unittest.TestCase):
             exposure = float(re.search(r"Overall exposure level for \S+: ([0-9.]+)", said).group(1))
             self.assertLess(exposure, EXPOSURE_MAX, said)
 
+    def test_compactions_may_step_back(self):
+        """Of several filters the later one wins."""
+        self.assertEqual(re.findall(r"^SystemCallFilter=(.*)", text_of("systemd", "gyred.service"), re.MULTILINE)[-1], "setpriority")
+
     def test_both_units_say_the_same(self):
         one = text_of("systemd", "gyred.service").splitlines()[1:]
         template = text_of("systemd", "gyred@.service").splitlines()[1:]
@@ -97,8 +101,11 @@ class DebianPackages(unittest.TestCase):
 
     def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")
-        result = run(["lintian", "--fail-on", "error,warning", "--allow-root",
-                      "--suppress-tags", "initial-upload-closes-no-bugs",  # they are not for Debian's archive
+        harmless = ["initial-upload-closes-no-bugs",  # they are not for Debian's archive
+                    "maintscript-calls-ldconfig",  # CPack adds the call, beside our trigger
+                    "pkg-config-unavailable-for-cross-compilation",  # the library lies in lib/, as in any other prefix
+                    "wrong-name-for-upstream-changelog"]  # the manual links to it by its name
+        result = run(["lintian", "--fail-on", "error,warning", "--allow-root", "--suppress-tags", ",".join(harmless),
                       *self.packages.values()], seconds=240)
         self.assertEqual(result.code, 0, result.stdout.decode() + result.stderr)
 

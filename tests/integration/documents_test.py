@@ -58,7 +58,7 @@ class Machine:
         self.started = []
 
     def run(self, command):
-        return run([*self.inside, "bash", "-c", command], seconds=COMMAND_SECONDS, environment=self.environment)
+        return run([*self.inside, "bash", "-o", "pipefail", "-c", command], seconds=COMMAND_SECONDS, environment=self.environment)
 
     def start(self, *arguments):
         """A program that runs until the machine is closed."""

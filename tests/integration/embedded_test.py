@@ -29,7 +29,8 @@ class SdkAlone(ClusterTest):
     def test_by_fetch_content(self):
         page = pages.read("docs/client.md")
         (self.directory / "main.cc").write_text(pages.blocks(page, "cpp")[0])
-        (self.directory / "CMakeLists.txt").write_text(pages.blocks(page, "cmake")[0])
+        (self.directory / "CMakeLists.txt").write_text(pages.blocks(page, "cmake")[0].replace(
+            "include(FetchContent)", "add_compile_options(-Wall -Wconversion -Wshadow)\ninclude(FetchContent)"))
         self.tool("cmake", "-G", "Ninja", "-S", self.directory, "-B", self.build, f"-DFETCHCONTENT_SOURCE_DIR_GYRE={pages.ROOT}", *ABSENT)
         self.assertNotIn("warning", self.tool("ninja", "-C", self.build, "-j", "1"))
         self.assertEqual(self.tool(self.build / "shop", self.nodes[0].address), "bread,milk\n")

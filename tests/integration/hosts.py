@@ -16,14 +16,16 @@ mkdir home changes
 mount -t tmpfs tmpfs changes
 for folder in etc usr var; do
   mkdir changes/$folder changes/$folder.work
-  mount -t overlay overlay -o "lowerdir=/$folder,upperdir=$PWD/changes/$folder,workdir=$PWD/changes/$folder.work" /$folder
+  mount -t overlay overlay -o "lowerdir=/$folder,upperdir=$PWD/changes/$folder,workdir=$PWD/changes/$folder.work" /$folder ||
+    { echo "no overlay"; exit; }
 done
 mount -t tmpfs tmpfs /run
 mount -t tmpfs tmpfs /var/lib/apt/lists
 mkdir -p /run/systemd/system
-rm -f /etc/hosts /etc/resolv.conf /var/lib/man-db/auto-update
+rm -f /etc/hosts /etc/resolv.conf /var/lib/man-db/auto-update /usr/sbin/policy-rc.d
 cp ../hosts /etc/hosts
 echo nameserver 127.0.0.1 >/etc/resolv.conf
+sed -i 's/^hosts:.*/hosts: files/' /etc/nsswitch.conf
 cp --remove-destination ../bin/* /usr/bin
 echo $$ >pid
 echo ready
@@ -32,11 +34,13 @@ exec cat
 
 _TOOLS = {
     "sudo": 'exec "$@"',
-    "ssh": """host=$HOSTS/$1; shift
+    "ssh": """if [[ $1 == -n ]]; then shift; fi
+host=$HOSTS/$1; shift
 exec nsenter --target "$(cat "$host/pid")" --mount --net env --chdir="$host/home" HOME="$host/home" bash -c "$*"
 """,
     "scp": 'to=${*: -1}; cp "${@:1:$#-1}" "$HOSTS/${to%%:*}/home/${to#*:}"',
-    "systemctl": """echo "$*" >>"$HOME/../systemctl.log"
+    "systemctl": """while [[ $1 == -* ]]; do shift; done
+echo "$*" >>"$HOME/../systemctl.log"
 unit() { sed -n "s/^$1=//p" /usr/lib/systemd/system/gyred.service; }
 case $* in
   "enable --now gyred")
@@ -44,7 +48,7 @@ case $* in
     ln -s /usr/lib/systemd/system/gyred.service /etc/systemd/system/multi-user.target.wants
     install -d -o "$(unit User)" -g "$(unit Group)" "/var/lib/$(unit StateDirectory)"
     cd "$(unit WorkingDirectory)"
-    setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups sh -c "exec timeout 300 $(unit ExecStart)" \\
+    setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups sh -c "exec timeout 600 $(unit ExecStart)" \\
       </dev/null &>"$HOME/../gyred.log" &
     echo $! >/run/gyred.pid ;;
   "stop gyred"*)
@@ -52,7 +56,7 @@ case $* in
     kill "$(cat /run/gyred.pid)"
     while [[ -e /proc/$(cat /run/gyred.pid)/exe ]]; do sleep 0.05; done
     rm /run/gyred.pid ;;
-  *daemon-reload) ;;
+  daemon-reload) ;;
   *) exit 1 ;;
 esac
 """,
@@ -78,8 +82,10 @@ class Hosts:
             self.holders[name] = subprocess.Popen(
                 [*DIE_WITH_PARENT, *Network.on(number), "unshare", "--mount", "sh", "-ec", _BOOT, "boot", self.directory / name],
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-            if self.holders[name].stdout.readline() != b"ready\n":
+            said = self.holders[name].stdout.readline()
+            if said == b"no overlay\n":
                 skip("overlay file systems cannot be mounted here")
+            assert said == b"ready\n", f"{name} does not boot"
 
     def run(self, host, command):
         environment = {name: value for name, value in ENVIRONMENT.items() if not name.startswith("XDG_")}

@@ -22,9 +22,11 @@ class ThreeMachines(unittest.TestCase):
         self.hosts = Hosts(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")), [*NODES, "desk"])
         self.addCleanup(self.hosts.close)
         os.symlink(os.path.dirname(GYRED), self.hosts.directory / "desk/home/build")
-        pages.play(pages.read("docs/three-machines.md"), lambda command: self.hosts.run("desk", "set -e; " + command))
+        pages.play(pages.read("docs/three-machines.md"), lambda command: self.hosts.run("desk", "set -eo pipefail; " + command))
         self.assertIn("is down", (self.hosts.directory / "db1/gyred.log").read_text(), "db3 was not cut off")
 
+        for host in ("db1", "db2"):  # hosts see each other's processes, and a user who has some cannot be deleted
+            self.said(host, "systemctl stop gyred")
         self.said("db3", "apt-get remove --yes gyre-server && ls /etc/gyre/gyred.toml /var/lib/gyre/node/store/CURRENT")
         self.assertIn("stop gyred.service gyred@*.service\n", (self.hosts.directory / "db3/systemctl.log").read_text())
         self.said("db3", "apt-get purge --yes gyre-server")

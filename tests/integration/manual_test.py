@@ -86,6 +86,8 @@ class Manual(unittest.TestCase):
 
     def test_pages_are_short(self):
         self.assertEqual([page for page in PAGES if read(page).count("\n") > 250], [])
+        of_folders = [page for page in PAGES if page.name == "README.md" and page.parent != ROOT]
+        self.assertEqual([page for page in of_folders if read(page).count("\n") >= 40], [])
         self.assertLess(read("README.md").count("\n"), 120)
 
     def test_the_readme_leads_to_every_page(self):

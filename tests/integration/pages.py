@@ -43,8 +43,8 @@ def commands(text):
 
 
 def _pattern(line):
-    """What a line of written output stands for: ids and numbers are examples."""
-    kinds = ["[0-9a-f]{16}", "[0-9]+", r"\s+"]
+    """What a line of written output stands for: ids and the numbers of layouts are examples."""
+    kinds = ["[0-9a-f]{16}", "layout [0-9]+", r"\s+"]
     parts = re.split(f"({'|'.join(kinds)})", line.strip())
     return "".join(next((kind for kind in kinds if re.fullmatch(kind, part)), re.escape(part)) for part in parts)
 
