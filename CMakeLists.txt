@@ -31,9 +31,8 @@ set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks_checksum.
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
 gyre_folder(core      server/core DEEP      NEEDS gyre_ring gyre_format absl::flat_hash_map absl::flat_hash_set)
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
-gyre_protos(peer      proto/peer.proto)
+gyre_protos(peer      proto/peer.proto proto/health.proto)
 target_link_libraries(gyre_peer PUBLIC gyre_proto)
-gyre_describe_health(gyre_peer)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(rpc       server/rpc            NEEDS gyre_lane gyre_security gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
 gyre_folder(server    server                NEEDS gyre_rpc gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus

@@ -81,16 +81,6 @@ function(gyre_protos name)
   gyre_use_rpc_pch(gyre_${name})
 endfunction()
 
-# gyre_describe_health: gRPC's own health.proto in a target, so that server reflection can describe that service.
-function(gyre_describe_health target)
-  set(stem grpc/health/v1/health)
-  set(out ${PROJECT_BINARY_DIR}/generated)
-  find_path(GYRE_GRPC_PROTO_DIR ${stem}.proto PATHS /usr/share/grpc-proto REQUIRED)
-  add_custom_command(OUTPUT ${out}/${stem}.pb.cc ${out}/${stem}.pb.h
-                     COMMAND protobuf::protoc -I ${GYRE_GRPC_PROTO_DIR} --cpp_out=${out} ${stem}.proto VERBATIM)
-  target_sources(${target} PRIVATE ${out}/${stem}.pb.cc)
-endfunction()
-
 # gyre_build_fast: targets that are off the path of a request are compiled to be built fast, rather than to be fast.
 function(gyre_build_fast)
   foreach(target ${ARGN})

@@ -1,10 +1,11 @@
 // gRPC server reflection, for one server and not for all of the process.
 #include "server/rpc/reflection.h"
 
-#include <grpc/health/v1/health.pb.h>
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <utility>
 #include <vector>
+
+#include "proto/health.pb.h"
 
 namespace gyre {
 namespace {
