@@ -93,7 +93,7 @@ void Import::Begin(const std::shared_ptr<Calls::Call>& call, bool again) {
     work.left = work.row.values.size();
   }
   if (work.row.values.size() == 1 && !again) return put(PutOptions{});
-  client_.AsyncGet(work.row.key, {}, [call, answered, put](const absl::StatusOr<GetResult>& before) {
+  const auto replace = [call, answered, put](const absl::StatusOr<GetResult>& before) {
     if (before.ok()) {
       PutOptions options;
       options.context = before->context;
@@ -104,7 +104,15 @@ void Import::Begin(const std::shared_ptr<Calls::Call>& call, bool again) {
       call->work->left = 1;  // none of them is sent
     }
     answered(before.status(), Effect::kRead);
-  });
+  };
+  if (!again) return client_.AsyncGet(work.row.key, {}, replace);
+  // A write that broke off may lie on one replica alone, and would stay as a sibling where a quorum misses
+  // it.
+  client_.AsyncGet(work.row.key, {.r = Replicas::All()},
+                   [client = &client_, call, replace](const absl::StatusOr<GetResult>& of_all) {
+                     if (of_all.ok()) return replace(of_all);
+                     client->AsyncGet(call->work->row.key, {}, replace);
+                   });
 }
 
 void Import::Look(const Work& work) {

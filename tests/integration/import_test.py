@@ -101,6 +101,16 @@ class Import(Bulk):
         self.assertFalse(os.path.exists(place))
         self.assert_exit(2, self.cluster.cli("import", "-", "--resume", stdin=b""), "needs a file")
 
+    def test_goes_on_while_a_replica_is_down(self):
+        source = self.path("down.csv", b"key,value\n" + b"".join(b"w%d,%d\n" % (i, i) for i in range(100)))
+        self.cluster.kill_all()
+        self.assert_exit(5, self.cluster.cli("--timeout", "200ms", "import", source), "--resume goes on")
+        for node in self.nodes[:2]:
+            node.start()
+        self.cluster.wait_connected(self.nodes[:2])
+        self.assert_exit(0, self.cluster.cli("import", source, "--resume"))
+        self.assertEqual(self.nodes[0].values(b"w99"), [b"99"])
+
     def test_goes_on_after_an_outage(self):
         source = self.path("outage.jsonl", b"".join(b'{"key":"o%d","value":"%d"}\n' % (i, i) for i in range(ROWS)))
         process = subprocess.Popen([*self.command, "--timeout", "500ms", "import", source], stdout=subprocess.PIPE,
