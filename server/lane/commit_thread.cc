@@ -93,6 +93,11 @@ absl::Status CommitThread::Run(std::function<void(Store&)> job) {
 }
 
 struct CommitThread::Verifying {
+  // The first answer counts.
+  void Tell(absl::StatusOr<Store::Verification> answer) {
+    if (done) std::exchange(done, nullptr)(std::move(answer));
+  }
+
   Store::Verifying progress;
   std::function<void(absl::StatusOr<Store::Verification>)> done;
 };
@@ -105,11 +110,13 @@ void CommitThread::Verify(std::function<void(absl::StatusOr<Store::Verification>
 void CommitThread::VerifyOn(std::shared_ptr<Verifying> verifying) {
   const auto step = [this, verifying](Store& store) {
     const Store::Verifying& progress = verifying->progress;
-    if (store.VerifySome(verifying->progress, kVerifyRowsPerStep)) return VerifyOn(verifying);
-    if (!progress.first_error.ok()) return verifying->done(progress.first_error);
-    verifying->done(progress.found);
+    const bool more = store.VerifySome(verifying->progress, kVerifyRowsPerStep);
+    // At once: damage takes this node out of service, and with it whoever still waits for an answer.
+    if (!progress.first_error.ok()) verifying->Tell(progress.first_error);
+    if (more) return VerifyOn(verifying);
+    verifying->Tell(progress.found);
   };
-  if (!Start(step)) verifying->done(absl::UnavailableError("this node is shutting down"));
+  if (!Start(step)) verifying->Tell(absl::UnavailableError("this node is shutting down"));
 }
 
 void CommitThread::Stop() {
