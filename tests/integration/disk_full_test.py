@@ -120,6 +120,9 @@ class NoDescriptors(unittest.TestCase):
         node = self.enterContext(Cluster(1)).nodes[0]
         limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
         resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
+        with self.assertRaises(grpc.RpcError):
+            for number in range(100):  # until it needs a new write-ahead log
+                node.put(b"%d" % number, bytes(1 << 20))
         wait_until("it says so", lambda: "this node refuses writes" in node.log())
         wait_until("its status says why", lambda: node.topology().nodes[0].facts.refuses_writes)
         resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)

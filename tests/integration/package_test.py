@@ -115,7 +115,7 @@ class Package(ClusterTest):
                 made = subprocess.run(
                     ["g++", "-std=c++20", "-fsyntax-only", "-M", f"-I{self.prefix}/include", "-include", header, "-x", "c++", "/dev/null"],
                     capture_output=True, text=True, check=True, timeout=BUILD_SECONDS).stdout
-                for dragged in ("grpc", "google/protobuf", ".pb.h", ROOT + "/client"):
+                for dragged in ("grpc", "google/protobuf", ".pb.h", f" {ROOT}/"):
                     self.assertNotIn(dragged, made)
 
 

@@ -78,7 +78,7 @@ class EveryCall(SecureTest):
 
     def test_the_protocol_is_known_whole(self):
         protos = glob.glob(os.path.join(os.path.dirname(__file__), "..", "..", "proto", "*.proto"))
-        self.assertEqual({os.path.basename(proto) for proto in protos}, set(MODULES))
+        self.assertEqual({os.path.basename(proto) for proto in protos}, {*MODULES, "health.proto"})  # that has a test of its own
         services = [service for service, _, _ in every_call()]
         self.assertEqual(set(services), set(self.ports))
         self.assertGreaterEqual(len(services), 24)

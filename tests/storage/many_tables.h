@@ -81,6 +81,8 @@ class ManyTables {
     }
     rocksdb::CompactionOptions options;
     options.output_file_size_limit = 8 << 10;
+    options.compression =
+        rocksdb::kSnappyCompression;  // RocksDB 9 has none of its own for a level that is not in use
     EXPECT_TRUE(db.CompactFiles(options, rows, new_ones, level).ok());
   }
 

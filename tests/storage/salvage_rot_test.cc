@@ -90,7 +90,10 @@ class RottingStore {
     for (const rocksdb::LiveFileMetaData& file : Live()) {
       if (file.level < level) above.push_back(file.relative_filename);
     }
-    EXPECT_TRUE(opened_->db->CompactFiles(rocksdb::CompactionOptions(), family(), above, level).ok());
+    rocksdb::CompactionOptions options;
+    options.compression =
+        rocksdb::kSnappyCompression;  // RocksDB 9 has none of its own for a level that is not in use
+    EXPECT_TRUE(opened_->db->CompactFiles(options, family(), above, level).ok());
   }
 
   // From now on it is at rest, and may rot.
