@@ -105,7 +105,8 @@ def all_tests():
     if built.returncode != 0:
         sys.exit("the tree without any of the bugs does not build: " + built.stdout[-2000:])
     listed = subprocess.run(["ctest", "--test-dir", BUILD, "--show-only=json-v1"], capture_output=True, check=True)
-    tests = [Test("simulator", "gyre_sim", "gyre_sim", [os.path.join(BUILD, "tests/sim/gyre_sim"), "--seeds", SEEDS], SIM_SECONDS)]
+    simulate = [os.path.join(BUILD, "tests/sim/gyre_sim"), "--seeds", SEEDS, "--fail-fast"]
+    tests = [Test("simulator", "gyre_sim", "gyre_sim", simulate, SIM_SECONDS)]
     for entry in json.loads(listed.stdout)["tests"]:
         name, target = entry["name"], os.path.basename(entry.get("command", [""])[0])
         if target in targets and name not in NOT_THESE and (target != "tests_storage" or name in MORE_TESTS):

@@ -9,15 +9,17 @@ namespace gyre::sim {
 
 Batch Run(const Campaign& campaign, unsigned threads) {
   std::atomic<uint64_t> next = campaign.first;
+  std::atomic<bool> stop = false;
   std::vector<Batch> batches(threads);
   {
     std::vector<std::jthread> workers;
     for (Batch& batch : batches) {
       workers.emplace_back([&] {
-        while (std::chrono::steady_clock::now() < campaign.end) {
+        while (!stop && std::chrono::steady_clock::now() < campaign.end) {
           const uint64_t seed = next.fetch_add(1);
           if (seed > campaign.last) break;
           batch.Run({.seed = seed, .nodes = campaign.nodes}, seed % 75 == 0);
+          if (campaign.fail_fast && !batch.failed.empty()) stop = true;
         }
       });
     }

@@ -67,6 +67,8 @@ int main(int argc, char** argv) {
       ->excludes(long_one)
       ->excludes(without)
       ->excludes(earlier);
+  bool fail_fast = false;
+  app.add_flag("--fail-fast", fail_fast, "end at the first violation, and do not reduce it")->needs(many);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -97,6 +99,12 @@ int main(int argc, char** argv) {
     return 2;
   }
   std::printf("seeds %llu to %llu\n", first, last);
-  const Batch batch = gyre::sim::Run({.first = first, .last = last, .nodes = options.nodes}, threads);
+  const Batch batch =
+      gyre::sim::Run({.first = first, .last = last, .nodes = options.nodes, .fail_fast = fail_fast}, threads);
+  if (fail_fast && !batch.failed.empty()) {
+    std::printf("replay: %s\n",
+                gyre::sim::CommandOf({.seed = batch.failed[0], .nodes = options.nodes}).c_str());
+    return 1;
+  }
   return Conclude(batch, options.nodes, std::chrono::steady_clock::now() - begun);
 }
