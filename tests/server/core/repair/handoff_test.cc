@@ -144,6 +144,24 @@ TEST_F(HandoffTest, AHintWhoseRowChangedSinceItWasSentStays) {
       << "the next pass";
 }
 
+TEST_F(HandoffTest, AHintThatGrewSinceItWasSentStays) {
+  const auto keep = [&](OpId op, const RecordBytes& record) {
+    Answer(kB, op, peer::StoreRow{.row_key = RowKeyOf("k"), .record = record, .hint_for = kC});
+    Commit();
+  };
+  Step(PeerDown{kC});
+  keep(5, Encoded(RecordOf("v", kB, 7)));
+  Step(PeerUp{kC});
+  TickAfter(Millis(1));
+  const Outbox::Send delivery = Delivery();
+  const RecordBytes newer = Encoded(RecordOf("newer", kB, 8));
+  keep(6, newer);
+  Answer(kC, delivery.message.op, peer::StoreReply{});
+  Commit();
+  ASSERT_EQ(Held(kC), 1u);
+  EXPECT_EQ(*HintFor(kC), *newer);
+}
+
 TEST_F(HandoffTest, ATargetThatRefusesKeepsItsHint) {
   MissC();
   Step(PeerUp{kC});
