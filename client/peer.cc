@@ -164,6 +164,7 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
   answered.reserve(static_cast<size_t>(replies.replies_size()));
   uint64_t epoch = 0;
   Load before;
+  std::vector<Outstanding::Entry> shed;
   bool more = false;
   {
     const std::lock_guard lock(mutex_);
@@ -179,6 +180,7 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
       patience_.NoteAnswered(entry);
       answered.emplace_back(std::move(entry.exchange), &reply);
     }
+    shed = queue_.Shed(now);  // the node answers, so it is busy: another would be no better
     more = !queue_.empty();
   }
   if (more) Cork::Defer(shared_from_this());  // there is room in the window again
@@ -187,6 +189,11 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
     if (before.stalls()) host->OnStall(id_, before.silent);
   }
   for (auto& [exchange, reply] : answered) exchange->Done(FromWire(*reply));
+  if (shed.empty()) return;
+  Fail(shed, Fate::kNotSent,
+       absl::ResourceExhaustedError("the call waited for half of its time behind other large ones for node " +
+                                    address_ +
+                                    ", and was not sent: make fewer at a time, or allow them longer"));
 }
 
 void Peer::OnBroken(uint64_t stream) {

@@ -22,6 +22,17 @@ bool SendQueue::HasNext(Queue& queue) {
 
 bool SendQueue::Ready() { return HasNext(small_) || LargeMayGo(); }
 
+std::vector<Outstanding::Entry> SendQueue::Shed(TimePoint now) {
+  std::vector<Outstanding::Entry> shed;
+  while (HasNext(large_)) {
+    const Outstanding::Entry& oldest = *outstanding_.Find(large_.front());
+    if (now - oldest.added_at <= oldest.last - now) break;
+    shed.push_back(outstanding_.Take(large_.front()));
+    large_.pop_front();
+  }
+  return shed;
+}
+
 std::vector<Outstanding::Id> SendQueue::Take(TimePoint now) {
   assert(Ready());
   const bool small = HasNext(small_);

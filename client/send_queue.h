@@ -36,6 +36,9 @@ class SendQueue {
   bool Ready();
   // Ids of calls that are outstanding, for one batch. REQUIRES: Ready().
   std::vector<Outstanding::Id> Take(TimePoint now);
+  // Takes out the large requests that have waited for half of their time. Sent now, they would be answered
+  // too late, and their outcome be unknown.
+  std::vector<Outstanding::Entry> Shed(TimePoint now);
 
  private:
   using Queue = std::deque<Outstanding::Id>;

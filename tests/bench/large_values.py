@@ -119,8 +119,8 @@ def overload(options):
         print(f"{in_flight:22}  {rate:6.1f}  {json.dumps(done['errors']):36}  {peaks}  {after:6.1f}", flush=True)
         if rate < OVERLOAD_LEAST * usual:
             faults.append(f"{in_flight} at a time do {rate / usual:.2f} times what 16 do")
-        if "UNKNOWN" in done["errors"]:
-            faults.append(f"{in_flight} at a time: {done['errors']['UNKNOWN']} ended as \"outcome unknown\"")
+        if unknown := sum(done["errors"].get(code, 0) for code in ("UNKNOWN", "DEADLINE_EXCEEDED")):
+            faults.append(f"{in_flight} at a time: {unknown} ended as \"outcome unknown\"")
         if max(peaks) > PEAK_MIB_MAX:
             faults.append(f"{in_flight} at a time: a node took {max(peaks)} MiB")
         if after > QUIET_MB:

@@ -100,6 +100,17 @@ TEST_F(SendQueueTest, TheLastGoesFirstWhileTheFirstIsNearlyLate) {
   EXPECT_FALSE(queue_.Ready());
 }
 
+TEST_F(SendQueueTest, LargeRequestsThatWaitedForHalfOfTheirTimeAreShed) {
+  const Outstanding::Id late = Add(0, kLarge);
+  const Outstanding::Id small = Add(0, 100);
+  const Outstanding::Id timely = Add(1, kLarge);
+  EXPECT_TRUE(queue_.Shed(At(4)).empty());
+  EXPECT_EQ(queue_.Shed(At(5)).size(), 1u);
+  EXPECT_EQ(calls_.Find(late), nullptr);
+  EXPECT_EQ(Send(5), Ids{timely});
+  EXPECT_EQ(Send(5), Ids{small});
+}
+
 TEST(PatienceTest, ANodeThatAnswersOthersGetsMoreTime) {
   Patience patience;
   Outstanding::Entry call = QueuedCall(0, 10);
