@@ -31,6 +31,14 @@ std::optional<std::vector<size_t>> Lacking(const std::vector<Value>& found,
   return lacking;
 }
 
+// A large key counts as several, so that some 16 MiB are under way: more would only wait, and be refused.
+int WeightOf(const RestoreWriter::Key& key) {
+  constexpr size_t kBytesOfOne = 64 << 10;
+  size_t bytes = 0;
+  for (const RestoreWriter::Version& version : key.versions) bytes += version.bytes.size();
+  return static_cast<int>(1 + bytes / kBytesOfOne);
+}
+
 }  // namespace
 
 // One key under way.
@@ -49,7 +57,7 @@ bool RestoreWriter::Write(Key key) {
              ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->in_flight_ < kInFlightMax; },
         this));
     if (!failure_.ok()) return false;
-    ++in_flight_;
+    in_flight_ += WeightOf(key);
   }
   auto job = std::make_shared<Job>();
   job->key = std::move(key);
@@ -103,7 +111,7 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
 
 void RestoreWriter::Done(const Job& job, const absl::Status& status, bool written) {
   absl::MutexLock lock(&mutex_);
-  --in_flight_;
+  in_flight_ -= WeightOf(job.key);
   if (!status.ok()) {
     if (!failure_.ok()) return;
     failure_ = absl::Status(status.code(), "key \"" + job.key.key.substr(0, 100) + "\" of keyspace " +
