@@ -3,6 +3,7 @@
 
 #include <absl/synchronization/mutex.h>
 #include <algorithm>
+#include <atomic>
 #include <grpcpp/grpcpp.h>
 #include <map>
 #include <optional>
@@ -143,7 +144,8 @@ class RunningNode : public Gyred {
   NodeStore opened_;  // its engine is engine_
   StoreDamage& damage_;
   HttpServer& http_;
-  std::string obstacle_;  // to rebuilding a damaged store, as last told
+  std::string obstacle_;               // to rebuilding a damaged store, as last told
+  std::atomic<bool> erasing_ = false;  // dropped keyspaces; it stays so after a failure
   bool clock_was_off_ = false;
   MachineClock clock_;
   Inbox<Input> inbox_;
@@ -277,6 +279,7 @@ void RunningNode::LogClock() {
 // Also of what was dropped while this node was away, or shortly before it died. Some rows at a time: what
 // came meanwhile goes first.
 void RunningNode::EraseDropped(const Layouts& layouts) {
+  erasing_ = true;
   disk_.Start([this, layouts](Store& store) {
     for (const uint32_t keyspace : store.keyspaces()) {
       if (!layouts.HasDropped(keyspace)) continue;
@@ -285,6 +288,7 @@ void RunningNode::EraseDropped(const Layouts& layouts) {
       return spdlog::error("{}: rows of keyspaces that were dropped stay until the next start",
                            std::string(status.message()));
     }
+    erasing_ = false;
   });
 }
 
@@ -419,6 +423,8 @@ bool RunningNode::WantsNewStart() {
     return true;
   }
   LetGoOfSetAside();
+  // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.
+  if (const Layouts layouts = state_.layouts(); layouts.view != nullptr && !erasing_) EraseDropped(layouts);
   const absl::Status damage = damage_.first();
   if (damage.ok()) return false;
   const std::shared_ptr<const View> view = state_.view();

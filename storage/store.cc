@@ -73,7 +73,14 @@ absl::Status Store::Commit(std::span<const RowWrite> rows, std::span<const Engin
   }
 
   const std::vector<Delta> deltas = DeltasOf(rows);
-  for (const Delta& delta : deltas) SumsOf(delta.keyspace);
+  for (const Delta& delta : deltas) {
+    SumsOf(delta.keyspace);
+    // The row may lie where a drop has been already.
+    if (const auto drop = dropping_.find(delta.keyspace); drop != dropping_.end()) {
+      drop->second.collect.begin = CollectKeyFloor(delta.keyspace, 0);
+      drop->second.rows.begin = RowKeyFloor(delta.keyspace, 0);
+    }
+  }
   SumsNote note = NoteOf(deltas);
   std::string note_bytes;
   if (!note.keyspaces.empty()) {

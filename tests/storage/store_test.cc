@@ -409,6 +409,16 @@ TEST_F(StoreTest, ADropThatFailsHalfWayLeavesDoubt) {
   EXPECT_EQ(InDoubt(), 0u);
 }
 
+TEST_F(StoreTest, ADropErasesWhatIsCommittedWhereItHasBeen) {
+  CommitMany(200);
+  const KeyRange all = {RowKeyFloor(0, 0), RowKeyCeiling(0, UINT64_MAX)};
+  const size_t rows = Contents(engine_, Table::kRows, all).size();
+  while (Contents(engine_, Table::kRows, all).size() > rows / 2) ASSERT_FALSE(*store_->DropSome(0));
+  ASSERT_TRUE(Put(0, "late").ok());
+  ASSERT_TRUE(store_->DropKeyspace(0).ok());
+  EXPECT_EQ(Contents(engine_, Table::kRows, all).size(), 0u);
+}
+
 TEST_F(StoreTest, ADropLeavesRoomForCommitsAndGoesOnAfterACrash) {
   CommitMany(200);
   ASSERT_TRUE(store_->SaveSums().ok());
