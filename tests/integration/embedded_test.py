@@ -18,7 +18,7 @@ class SdkAlone(ClusterTest):
         self.build = self.directory / "build"
 
     def tool(self, *arguments):
-        result = run(["nice", *arguments], seconds=500)  # tests that look at the clock run beside it
+        result = run(["nice", "-n", "2", *arguments], seconds=500)  # timed tests run beside it; nicer, it would starve
         self.assertEqual(result.code, 0, result)
         return result.stdout.decode()
 
