@@ -27,6 +27,7 @@ struct RocksOptions {
   // Through which RocksDB reaches its files; nullptr: the operating system's. Must outlive what is opened
   // with it.
   rocksdb::Env* env = nullptr;
+  bool auto_compaction = true;  // off for who needs SST files to stay as they are
 };
 
 class RocksEngine {

@@ -59,6 +59,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options,
   // What was just written is soon merged, and so written again.
   family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
   family.level_compaction_dynamic_level_bytes = true;
+  family.disable_auto_compactions = !options.auto_compaction;
   return family;
 }
 

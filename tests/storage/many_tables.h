@@ -32,7 +32,6 @@ class ManyTables {
     const std::shared_ptr<OpenedRocks> opened = *OpenRocks();
     rocksdb::DB& db = *opened->db;
     rocksdb::ColumnFamilyHandle* const rows = opened->Family(gyre::Table::kRows);
-    EXPECT_TRUE(db.SetOptions(rows, {{"disable_auto_compactions", "true"}}).ok());
     std::mt19937_64 random(1);
     // The lowest level has every key, the others some: of each key the newest is in the highest.
     for (const auto& [level, one_of] : {std::pair(6, 1), {5, 3}, {0, 40}, {0, 41}}) {
@@ -48,10 +47,9 @@ class ManyTables {
     Describe(db, rows);
   }
 
-  // Its tables are not merged by themselves: there are few on level 0.
-  absl::StatusOr<std::unique_ptr<Engine>> Open() const { return RocksEngine::Open(path(), {.env = &env_}); }
+  absl::StatusOr<std::unique_ptr<Engine>> Open() const { return RocksEngine::Open(path(), Options()); }
   absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks() const {
-    return gyre::OpenRocks(path(), {.env = &env_});
+    return gyre::OpenRocks(path(), Options());
   }
 
   const std::string& path() const { return files_->store(); }
@@ -71,6 +69,9 @@ class ManyTables {
 
  private:
   static constexpr int kRows = 1000;
+
+  // RocksDB 9 would drain level 5 at once, as one that so few bytes do not need.
+  RocksOptions Options() const { return {.env = &env_, .auto_compaction = false}; }
 
   static void Merge(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* rows, int level) {
     rocksdb::ColumnFamilyMetaData all;
