@@ -33,13 +33,16 @@ gyre_folder(core      server/core DEEP      NEEDS gyre_ring gyre_format absl::fl
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
 gyre_protos(peer      proto/peer.proto proto/health.proto)
 target_link_libraries(gyre_peer PUBLIC gyre_proto)
+gyre_folder(http      proto/http            NEEDS absl::statusor PkgConfig::httplib Threads::Threads)
+gyre_folder(console   proto/console         NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto)
+gyre_embed(gyre_console proto/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(rpc       server/rpc            NEEDS gyre_lane gyre_security gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
 gyre_folder(server    server                NEEDS gyre_rpc gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
-                                                  prometheus-cpp::core PkgConfig::httplib)
+                                                  prometheus-cpp::core gyre_http gyre_console)
 gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format)
 gyre_folder(cli       client/cli            NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB csv
-                                                  tomlplusplus::tomlplusplus)
+                                                  tomlplusplus::tomlplusplus gyre_http gyre_console)
 target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
 target_precompile_headers(gyre_core PRIVATE <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/status/statusor.h>
                                             <algorithm> <deque> <map> <set> <variant>)
@@ -50,7 +53,7 @@ endif()
 gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
 
-gyre_build_fast(gyre_security gyre_backup gyre_cli)
+gyre_build_fast(gyre_http gyre_console gyre_security gyre_backup gyre_cli)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/packages.cmake)

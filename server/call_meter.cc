@@ -11,7 +11,7 @@ constexpr double kValueBounds[] = {1, 2, 3, 4, 8, 16, 32, 64};
 
 }  // namespace
 
-CallMeter::CallMeter(Metrics& metrics) : metrics_(metrics) {
+CallMeter::CallMeter(Metrics& metrics, const ClusterState& state) : metrics_(metrics) {
   for (int i = 0; i < kOperations; ++i) {
     seconds_[static_cast<size_t>(i)] =
         &metrics.AddHistogram("gyre_request_seconds", "Time from a call's arrival to its answer.",
@@ -22,6 +22,25 @@ CallMeter::CallMeter(Metrics& metrics) : metrics_(metrics) {
   get_values_ = &metrics.AddHistogram(
       "gyre_get_values", "Values that a get found, where it found any: more than one are siblings.",
       kValueBounds);
+  metrics.AddFamily(Metrics::Kind::kCounter, "gyre_keyspace_calls_total",
+                    "Calls answered, by their keyspace and what they were.",
+                    [this, &state] { return ByKeyspace(state.layouts()); });
+}
+
+Metrics::Samples CallMeter::ByKeyspace(const Layouts& layouts) {
+  if (layouts.view == nullptr) return {};
+  absl::ReleasableMutexLock lock(&mutex_);
+  absl::erase_if(by_keyspace_, [&](const auto& each) { return layouts.HasDropped(each.first); });
+  auto calls = by_keyspace_;
+  lock.Release();  // the lane waits for it
+  Metrics::Samples samples;
+  for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
+    for (size_t i = 0; i < kOperations; ++i) {
+      samples.push_back({{{"keyspace", keyspace.name}, {"operation", kOperationNames[i]}},
+                         static_cast<double>(calls[keyspace.id][i])});
+    }
+  }
+  return samples;
 }
 
 void CallMeter::Note(std::span<const Outbox::Reply> replies, Micros now) {
@@ -32,6 +51,10 @@ void CallMeter::Note(std::span<const Outbox::Reply> replies, Micros now) {
         static_cast<double>((now - reply.arrived).value) / 1e6);
     const auto* const got = std::get_if<GetResult>(&reply.result.result);
     if (got != nullptr && !got->values.empty()) get_values_->Observe(static_cast<double>(got->values.size()));
+  }
+  const absl::MutexLock lock(&mutex_);
+  for (const Outbox::Reply& reply : replies) {
+    if (reply.operation) ++by_keyspace_[reply.keyspace][static_cast<size_t>(*reply.operation)];
   }
 }
 

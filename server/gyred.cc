@@ -11,7 +11,7 @@
 #include <sys/random.h>
 #include <utility>
 
-#include "server/console.h"
+#include "proto/console/console.h"
 #include "server/core/node.h"
 #include "server/http.h"
 #include "server/identity.h"
@@ -19,9 +19,9 @@
 #include "server/lane/control_thread.h"
 #include "server/lane/lane_thread.h"
 #include "server/lane_network.h"
+#include "server/node_facts.h"
 #include "server/node_metrics.h"
 #include "server/node_store.h"
-#include "server/rpc/cluster_status.h"
 #include "server/rpc/credentials.h"
 #include "server/rpc/peer_links.h"
 #include "server/rpc/servers.h"
@@ -29,7 +29,6 @@
 #include "server/security/certificate_watch.h"
 #include "server/security/permissions.h"
 #include "server/slow_log.h"
-#include "server/write_refusal.h"
 #include "storage/format/meta_codec.h"
 
 namespace gyre {
@@ -99,6 +98,7 @@ class RunningNode : public Gyred {
         opened_(std::move(opened)),
         damage_(lasting.damage),
         http_(*lasting.http),
+        recorder_(lasting.recorder),
         certificate_(std::move(certificate)),
         permissions_(*Permissions::Parse(config.security.permissions)),
         engine_(std::move(opened_.engine)),
@@ -117,6 +117,7 @@ class RunningNode : public Gyred {
   ~RunningNode() override { Drain(); }
 
   absl::Status Serve();
+  void Tend() override;
   bool WantsNewStart() override;
   void Drain() override;
   absl::Status end() const override {
@@ -144,6 +145,7 @@ class RunningNode : public Gyred {
   NodeStore opened_;  // its engine is engine_
   StoreDamage& damage_;
   HttpServer& http_;
+  Recorder& recorder_;
   std::string obstacle_;               // to rebuilding a damaged store, as last told
   std::atomic<bool> erasing_ = false;  // dropped keyspaces; it stays so after a failure
   bool clock_was_off_ = false;
@@ -155,7 +157,8 @@ class RunningNode : public Gyred {
   Credentials credentials_{certificate_.get(), counters_};
   LaneStats lane_stats_;
   Metrics metrics_;
-  CallMeter meter_{metrics_};
+  ClusterState state_;
+  CallMeter meter_{metrics_, state_};
   SlowLog slow_log_{metrics_};
   Histogram& commit_seconds_ = metrics_.AddHistogram(
       "gyre_commit_seconds", "Time to make a batch durable, or to fail to.", LatencyBuckets());
@@ -165,7 +168,6 @@ class RunningNode : public Gyred {
       clock_,
       inbox_,
       calls_};
-  ClusterState state_;
   std::unique_ptr<Engine> engine_;
   Store store_;
   CommitThread disk_;
@@ -176,6 +178,7 @@ class RunningNode : public Gyred {
   std::optional<ControlThread> control_;
   std::optional<Backend> backend_;
   std::unique_ptr<RpcServers> servers_;
+  std::unique_ptr<Console> console_;
   absl::Mutex ready_mutex_;
   bool drained_ = false;
   mutable absl::Mutex end_mutex_;
@@ -228,32 +231,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             if (layouts.view == nullptr) return;
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
-      .facts =
-          [this] {
-            const Engine::Size size = engine_->EstimateSize();
-            std::map<NodeId, uint64_t> hints_for;
-            for (const auto& [node, hints] : lane_stats_.hints()) {
-              if (hints.hints > 0) hints_for[node] = hints.hints;
-            }
-            const std::map<uint32_t, RowTotals> rows = disk_.totals();
-            uint64_t counted = 0;
-            for (const auto& [keyspace, totals] : rows) counted += totals.rows;
-            // Until the lane goes by the newest layouts it does not know what they do not give it. First its
-            // steps, for what it says after them is not older.
-            const bool adopts = lane_stats_.steps().stamp != state_.layouts().stamp;
-            return NodeFactsValue{.keys = rows.empty() ? size.keys : counted,
-                                  .keys_exact = !rows.empty() && disk_.totals_are_exact(),
-                                  .bytes = size.bytes,
-                                  .rows = rows,
-                                  .hints_for = std::move(hints_for),
-                                  .collectible = disk_.collectible(),
-                                  .unequal_ranges = lane_stats_.unequal_ranges,
-                                  .filling = lane_stats_.filling,
-                                  .dropping = adopts || lane_stats_.dropping,
-                                  .refuses_writes = RefusalOf(disk_.health()),
-                                  .compactions_stopped = engine_->WriteBacklog().left,
-                                  .version = std::string(kGyredVersion)};
-          },
+      .facts = [this] { return FactsOfNode(lane_stats_, disk_, *engine_, state_.layouts()); },
       .log = Log,
       .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },
@@ -348,7 +326,12 @@ absl::Status RunningNode::Serve() {
                            .calls_in_flight_max = config_.limits.requests_in_flight,
                            .incoming_link = [this](NodeId from, bool open) { links_.Incoming(from, open); },
                            .liveness = [this](NodeId node) { return links_.LivenessOf(node); },
-                           .stats = [this] { return metrics_.Values(); }});
+                           .stats =
+                               [this](const v1::NodeStatsRequest& request, v1::NodeStatsReply& reply) {
+                                 for (const auto& [name, value] : metrics_.Values())
+                                   (*reply.mutable_counters())[name] = value;
+                                 recorder_.Tell(request, clock_.Read(), reply);
+                               }});
   auto servers = RpcServers::Start(*backend_, {.client_address = config_.listen.client,
                                                .peer_address = config_.listen.peer,
                                                .credentials = credentials_,
@@ -357,13 +340,11 @@ absl::Status RunningNode::Serve() {
                                                .network_bytes = config_.limits.network_bytes});
   if (!servers.ok()) return servers.status();
   servers_ = *std::move(servers);
-  std::function<std::string()> console;
+  recorder_.Restart();
+  HttpListener::Handler console;
   if (certificate_ == nullptr) {  // with TLS only operators are told
-    console = [this] {
-      v1::ClusterStatusReply status;
-      FillClusterStatus(*backend_, status);
-      return ConsolePage(status);
-    };
+    console_ = Console::Make({.endpoints = {config_.listen.client}});
+    console = [this](const HttpRequest& request) { return console_->Serve(request); };
   }
   http_.Ask({.console = console,
              .metrics = [this] { return metrics_.Text(); },
@@ -413,18 +394,22 @@ bool RunningNode::StoreIsLost() {
   return true;
 }
 
+void RunningNode::Tend() {
+  TellReady().IgnoreError();
+  recorder_.Look(metrics_, clock_.Read());
+  LetGoOfSetAside();
+  // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.
+  if (const Layouts layouts = state_.layouts(); layouts.view != nullptr && !erasing_) EraseDropped(layouts);
+}
+
 // Says once why a damaged store is not rebuilt.
 bool RunningNode::WantsNewStart() {
-  TellReady().IgnoreError();
   if (StoreIsLost()) return end().ok();
   if (damage_.behind()) {
     Log("the other process of this node has ended: this one begins anew, and fills from the other replicas, "
         "for its store may lack what that one confirmed");
     return true;
   }
-  LetGoOfSetAside();
-  // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.
-  if (const Layouts layouts = state_.layouts(); layouts.view != nullptr && !erasing_) EraseDropped(layouts);
   const absl::Status damage = damage_.first();
   if (damage.ok()) return false;
   const std::shared_ptr<const View> view = state_.view();
@@ -465,6 +450,7 @@ void RunningNode::LetGoOfSetAside() {
 // From the outside in: no new calls, the last answers, the last batch, the sums, the mark of a clean end.
 void RunningNode::Drain() {
   if (std::exchange(drained_, true)) return;
+  if (console_ != nullptr) console_->Stop();
   http_.Ask(NotReady("this node is going out of service"));
   if (servers_ != nullptr) servers_->SetServing(false);
   admission_.End();

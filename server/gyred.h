@@ -9,6 +9,7 @@
 
 #include "server/config.h"
 #include "server/http.h"
+#include "server/recorder.h"
 #include "server/store_damage.h"
 
 namespace gyre {
@@ -16,6 +17,7 @@ namespace gyre {
 // What outlives a node that begins anew with another store.
 struct Lasting {
   StoreDamage damage;
+  Recorder recorder;
   // Made by the first start. Rebuilding a store may take long, and who probes this process must not take it
   // for dead meanwhile.
   std::unique_ptr<HttpServer> http;
@@ -30,7 +32,10 @@ class Gyred {
                                                       absl::FunctionRef<bool()> go_on);
   virtual ~Gyred() = default;
 
-  // To be called about once a second, on the thread that started it. True: its store is damaged and shall be
+  // Its chores. To be called about twice a second, on the thread that started it.
+  virtual void Tend() = 0;
+
+  // To be asked before each of those calls. True: its store is damaged and shall be
   // rebuilt, or lost, or behind. So this node is to be drained and ended, and started anew.
   virtual bool WantsNewStart() = 0;
 

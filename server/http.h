@@ -7,6 +7,8 @@
 #include <memory>
 #include <string>
 
+#include "proto/http/listener.h"
+
 namespace gyre {
 
 // Serves from its own few threads between Start and its destruction, which waits for requests under way.
@@ -14,7 +16,7 @@ class HttpServer {
  public:
   // Called from any of the server's threads, several at a time; must return quickly.
   struct Hooks {
-    std::function<std::string()> console;  // the page at /, in HTML; nullptr: it is for nobody
+    HttpListener::Handler console;         // all other paths; nullptr: it is for nobody
     std::function<std::string()> metrics;  // the body of /metrics; nullptr: 503, as there is no node to show
     std::function<absl::Status()> ready;   // /readyz says 200 when OK, else 503 and the message
   };

@@ -86,6 +86,7 @@ int main(int argc, char** argv) {
     const timespec look_every = {.tv_sec = 0, .tv_nsec = 500'000'000};
     bool told_to_end = false;
     while (!told_to_end && (*node)->end().ok() && !(*node)->WantsNewStart()) {
+      (*node)->Tend();
       told_to_end = sigtimedwait(&signals, nullptr, &look_every) > 0;
     }
     sd_notify(0, told_to_end ? "STOPPING=1" : "STATUS=beginning anew with another store");

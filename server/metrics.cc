@@ -1,6 +1,7 @@
 // Collects the numbers of a node and writes them as Prometheus text.
 #include "server/metrics.h"
 
+#include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <cassert>
 #include <limits>
@@ -101,27 +102,61 @@ void Metrics::Add(Kind kind, const std::string& name, const std::string& help, S
   family.series.push_back(std::move(series));
 }
 
+void Metrics::AddFamily(Kind kind, const std::string& name, const std::string& help,
+                        std::function<Samples()> read) {
+  assert(kind != Kind::kHistogram);
+  const std::lock_guard lock(mutex_);
+  assert(!families_.contains(name));
+  families_[name] = {.help = help, .kind = kind, .series = {}, .read = std::move(read)};
+}
+
+Metrics::Samples Metrics::Family::Numbers() const {
+  if (read) return read();
+  Samples samples;
+  for (const Series& each : series) {
+    if (each.read) samples.emplace_back(each.labels, each.read());
+  }
+  return samples;
+}
+
+Metrics::Samples Metrics::Read(const std::string& name) const {
+  const std::lock_guard lock(mutex_);
+  const auto family = families_.find(name);
+  if (family == families_.end()) return {};
+  if (family->second.kind != Kind::kHistogram) return family->second.Numbers();
+  Samples samples;
+  for (const Series& series : family->second.series) {
+    const std::span<const double> bounds = series.histogram->bounds();
+    for (size_t i = 0; i <= bounds.size(); ++i) {
+      samples.emplace_back(series.labels, series.histogram->count(i)).first["bucket"] =
+          absl::StrCat(i == 0 ? 0 : bounds[i - 1], ":", bounds[std::min(i, bounds.size() - 1)]);
+    }
+  }
+  return samples;
+}
+
+double Metrics::Sum(const std::string& name) const {
+  double sum = 0;
+  for (const auto& [labels, value] : Read(name)) sum += value;
+  return sum;
+}
+
 std::string Metrics::Text() const {
   std::vector<prometheus::MetricFamily> families;
   const std::lock_guard lock(mutex_);
   for (const auto& [name, family] : families_) {
     prometheus::MetricFamily shown{
         .name = name, .help = family.help, .type = TypeOf(family.kind), .metric = {}};
-    for (const Series& series : family.series) {
+    const auto add = [&](const Labels& labels) -> prometheus::ClientMetric& {
       prometheus::ClientMetric& metric = shown.metric.emplace_back();
-      for (const auto& [label, value] : series.labels)
-        metric.label.push_back({.name = label, .value = value});
-      switch (family.kind) {
-        case Kind::kCounter:
-          metric.counter.value = series.read();
-          break;
-        case Kind::kGauge:
-          metric.gauge.value = series.read();
-          break;
-        case Kind::kHistogram:
-          metric.histogram = Snapshot(*series.histogram);
-          break;
-      }
+      for (const auto& [label, value] : labels) metric.label.push_back({.name = label, .value = value});
+      return metric;
+    };
+    for (const auto& [labels, number] : family.Numbers()) {
+      (family.kind == Kind::kCounter ? add(labels).counter.value : add(labels).gauge.value) = number;
+    }
+    for (const Series& series : family.series) {
+      if (series.histogram != nullptr) add(series.labels).histogram = Snapshot(*series.histogram);
     }
     families.push_back(std::move(shown));
   }
@@ -132,13 +167,12 @@ std::map<std::string, double> Metrics::Values() const {
   std::map<std::string, double> values;
   const std::lock_guard lock(mutex_);
   for (const auto& [name, family] : families_) {
-    for (const Series& series : family.series) {
-      if (!series.read) continue;
+    for (const auto& [labels, number] : family.Numbers()) {
       std::string full = name;
-      for (const auto& [label, value] : series.labels) {
+      for (const auto& [label, value] : labels) {
         full.append(full.back() == '"' ? "," : "{").append(label).append("=\"").append(value).append("\"");
       }
-      values[series.labels.empty() ? full : full + "}"] = series.read();
+      values[labels.empty() ? full : full + "}"] = number;
     }
   }
   return values;

@@ -77,6 +77,16 @@ class Metrics {
   void AddCallback(Kind kind, const std::string& name, const std::string& help, std::function<double()> read,
                    Labels labels = {});
 
+  // The same for series that come and go. Nothing else may have that name; `read` is called by one thread at
+  // a time.
+  using Samples = std::vector<std::pair<Labels, double>>;
+  void AddFamily(Kind kind, const std::string& name, const std::string& help, std::function<Samples()> read);
+
+  // The series of one name; none where there is no such name. Of a histogram each bucket by itself, with a
+  // label "bucket" that says "FROM:TO"; the last is taken to end where it begins.
+  Samples Read(const std::string& name) const;
+  double Sum(const std::string& name) const;
+
   // Everything, in the Prometheus text format, ordered by name.
   std::string Text() const;
   // Counters and gauges as name and value; with labels, the name is followed by {label="value",...}.
@@ -92,6 +102,9 @@ class Metrics {
     std::string help;
     Kind kind = Kind::kGauge;
     std::vector<Series> series;
+    std::function<Samples()> read = {};  // in their place
+
+    Samples Numbers() const;  // none of a histogram
   };
   void Add(Kind kind, const std::string& name, const std::string& help, Series series);
 

@@ -5,6 +5,8 @@
 #include <atomic>
 #include <memory>
 
+#include "server/thread_times.h"
+
 namespace gyre {
 
 void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
@@ -117,6 +119,15 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&disk] { return disk.health().ok() ? 0 : 1; });
 
   Engine& engine = parts.engine;
+  gauge("gyre_disk_free_bytes", "Free space of the store's file system.",
+        [&disk] { return disk.free_bytes(); });
+  gauge("gyre_disk_size_bytes", "Size of the store's file system.", [&disk] { return disk.size_bytes(); });
+  gauge("gyre_disk_is_low",
+        "1 while less than a tenth of it is free, and less than the store's size or 1 GiB.",
+        [&disk, &engine] {
+          const uint64_t enough = std::max<uint64_t>(engine.EstimateSize().bytes, 1 << 30);
+          return disk.free_bytes() < std::min(disk.size_bytes() / 10, enough) ? 1 : 0;
+        });
   gauge("gyre_store_keys", "Rows on disk, an estimate, tombstones included.",
         [&engine] { return engine.EstimateSize().keys; });
   gauge("gyre_store_bytes", "Bytes on disk.", [&engine] { return engine.EstimateSize().bytes; });
@@ -138,6 +149,17 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
     const std::shared_ptr<const View> view = state.view();
     return view ? view->layout.epoch : 0;
   });
+  gauge("gyre_moving", "1 while the newest layout moves data.",
+        [&state] { return state.layouts().moving() ? 1 : 0; });
+  metrics.AddFamily(Metrics::Kind::kCounter, "gyre_thread_busy_seconds_total",
+                    "Processor time by thread. The lane and the commit thread are one each: at a rate of 1 "
+                    "they are the limit.",
+                    [times = ThreadTimes()]() mutable {
+                      Metrics::Samples samples;
+                      for (const auto& [thread, seconds] : times.Read())
+                        samples.push_back({{{"thread", thread}}, seconds});
+                      return samples;
+                    });
   gauge("gyre_nodes_known", "Nodes that were heard of, this one included.",
         [&state] { return state.known()->size(); });
   if (parts.certificate != nullptr) {

@@ -74,6 +74,12 @@ class Store {
     absl::MutexLock lock(&totals_mutex_);
     return inexact_.empty();
   }
+  // Whether a keyspace is missing in totals() because it has no rows, and not for want of a count. Any
+  // thread.
+  bool never_held(uint32_t keyspace) const {
+    absl::MutexLock lock(&totals_mutex_);
+    return all_listed_ && !totals_.contains(keyspace) && !inexact_.contains(keyspace);
+  }
 
   // Recounts leaves in doubt, and after a start what is collectible and how many rows there are, until about
   // `rows_max` rows were read (a leaf is always read whole). True while more are left that can be read: one
@@ -195,12 +201,12 @@ class Store {
   absl::StatusOr<RowHash> SumOfRows(uint32_t keyspace, TokenSpan span);
 
   Engine& engine_;
-  SumsMap sums_;                       // by keyspace
-  std::map<uint32_t, Drop> dropping_;  // by keyspace
-  std::set<uint32_t> may_return_;      // dropped, but rows of a failed commit may turn up
-  bool all_listed_ = true;             // every keyspace with rows was found at the start
-  uint64_t number_ = 0;                // of the last commit, failed or not
-  uint64_t applied_number_ = 0;        // of the last one that did not fail
+  SumsMap sums_;                         // by keyspace
+  std::map<uint32_t, Drop> dropping_;    // by keyspace
+  std::set<uint32_t> may_return_;        // dropped, but rows of a failed commit may turn up
+  std::atomic<bool> all_listed_ = true;  // every keyspace with rows was found at the start
+  uint64_t number_ = 0;                  // of the last commit, failed or not
+  uint64_t applied_number_ = 0;          // of the last one that did not fail
   uint64_t bytes_since_save_ = 0;
   std::atomic<uint64_t> collectible_ = 0;
   bool counting_ = true;    // what is collectible, from disk

@@ -81,6 +81,7 @@ void AddCanRestartCommand(CLI::App& cluster, Session& session);
 void AddBackupCommands(CLI::App& cluster, Session& session);
 void AddKeyspaceCommands(CLI::App& app, Session& session);
 void AddNodeCommands(CLI::App& app, Session& session);
+void AddConsoleCommand(CLI::App& app, Session& session);
 void AddShellCommand(CLI::App& app, Session& session);
 void AddCompletionCommand(CLI::App& app, Session& session);
 

@@ -81,6 +81,17 @@ function(gyre_protos name)
   gyre_use_rpc_pch(gyre_${name})
 endfunction()
 
+# gyre_embed: the files of a folder become a part of `target`.
+function(gyre_embed target folder)
+  gyre_glob(files TRUE ${folder}/*)
+  set(out ${PROJECT_BINARY_DIR}/generated/${target}_files.cc)
+  set(script ${PROJECT_SOURCE_DIR}/deploy/cmake/embed.cmake)
+  add_custom_command(OUTPUT ${out} COMMAND ${CMAKE_COMMAND} -DFOLDER=${PROJECT_SOURCE_DIR}/${folder} -DOUT=${out} -P ${script}
+                     DEPENDS ${files} ${script} VERBATIM)
+  target_sources(${target} PRIVATE ${out})
+  set_source_files_properties(${out} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+endfunction()
+
 # gyre_build_fast: targets that are off the path of a request are compiled to be built fast, rather than to be fast.
 function(gyre_build_fast)
   foreach(target ${ARGN})
@@ -151,7 +162,7 @@ endfunction()
 # The headers of GoogleTest and of the core cost up to a third of a test's compilation. Two precompiled headers share that: one for
 # all, and one for those who link the core. Who links gRPC or spdlog is compiled with another option, and does without.
 function(gyre_use_test_pch name)
-  if(arg_NEEDS MATCHES "gyre_(client|backup|cli|security|rpc|server)")
+  if(arg_NEEDS MATCHES "gyre_(client|console|backup|cli|security|rpc|server)")
     return()
   endif()
   set(pch test_pch)

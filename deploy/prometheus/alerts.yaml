@@ -1,4 +1,5 @@
 # Alerts for a Gyre cluster. Scrape http://NODE:7402/metrics of every node as job "gyre".
+# docs/operations.md leads from each to its screen of `gyre console`, and to its runbook.
 groups:
   - name: gyre
     rules:
@@ -49,6 +50,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes, for its disk takes none"
           action: "gyre cluster status says why. Others keep for it what it misses, up to their limits.hint_bytes."
+      - alert: GyreDiskLow
+        expr: gyre_disk_is_low == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the disk of {{ $labels.instance }} runs out"
+          action: "Make space, or add a node. At limits.disk_reserve_bytes it refuses writes."
       - alert: GyreSlowRequests
         expr: sum by (job, instance) (rate(gyre_slow_requests_total[5m])) > 1
         for: 5m
@@ -96,6 +104,18 @@ groups:
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires in {{ $value | humanizeDuration }}"
           action: "Its log says which of both. Replace it without a restart: docs/security.md, Rotate certificates."
+      - alert: GyreCertificateExpiresSoon
+        expr: gyre_certificate_expiry_seconds - time() < 3 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "the certificate of {{ $labels.instance }}, or its authority, expires within three days"
+          action: "Then nobody can connect to it: docs/security.md, Rotate certificates."
+      - alert: GyreCertificateRefused
+        expr: increase(gyre_certificate_reload_failures_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refused new certificate files, and goes on with those of before"
+          action: "Its log says why. With such files it would not start again."
       - alert: GyreMovementStalled
         expr: gyre_move_ranges_left > 0 and rate(gyre_move_keys_received_total[30m]) == 0 and gyre_moves_paused == 0
         for: 30m

@@ -72,3 +72,39 @@ tests:
             exp_annotations:
               summary: "the nodes have not agreed on one layout for five minutes"
               action: "A node cannot reach the others: see gyre cluster status at each."
+  - interval: 30s
+    input_series:
+      - {series: 'gyre_disk_is_low{job="gyre", instance="a"}', values: "0x4 1x30"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyreDiskLow, exp_alerts: []}
+      - eval_time: 10m
+        alertname: GyreDiskLow
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning, instance: a}
+            exp_annotations:
+              summary: "the disk of a runs out"
+              action: "Make space, or add a node. At limits.disk_reserve_bytes it refuses writes."
+  - interval: 30s
+    input_series:
+      - {series: 'gyre_certificate_expiry_seconds{job="gyre", instance="a"}', values: "259500x30"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyreCertificateExpiresSoon, exp_alerts: []}
+      - eval_time: 10m
+        alertname: GyreCertificateExpiresSoon
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: critical, instance: a}
+            exp_annotations:
+              summary: "the certificate of a, or its authority, expires within three days"
+              action: "Then nobody can connect to it: docs/security.md, Rotate certificates."
+  - interval: 30s
+    input_series:
+      - {series: 'gyre_certificate_reload_failures_total{job="gyre", instance="a"}', values: "0x12 1x30"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyreCertificateRefused, exp_alerts: []}
+      - eval_time: 10m
+        alertname: GyreCertificateRefused
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning, instance: a}
+            exp_annotations:
+              summary: "a refused new certificate files, and goes on with those of before"
+              action: "Its log says why. With such files it would not start again."

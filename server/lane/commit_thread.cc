@@ -154,6 +154,10 @@ void CommitThread::WatchDisk() {
   watch_at_ = absl::Now() + kWatchEvery;
   std::error_code error;
   const std::filesystem::space_info space = std::filesystem::space(options_.path, error);
+  if (!error) {
+    free_bytes_ = space.available;
+    size_bytes_ = space.capacity;
+  }
   if (!error && space.available < options_.disk_reserve_bytes) {
     return SetHealth(absl::ResourceExhaustedError(
         "the disk of " + options_.path + " has only " + std::to_string(space.available >> 20) +

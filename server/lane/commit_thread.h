@@ -64,7 +64,11 @@ class CommitThread : public Disk {
   uint64_t collectible() const { return store_.collectible(); }
   std::map<uint32_t, RowTotals> totals() const { return store_.totals(); }
   bool totals_are_exact() const { return store_.totals_are_exact(); }
+  bool never_held(uint32_t keyspace) const { return store_.never_held(keyspace); }
   uint64_t failures() const { return failures_.load(std::memory_order_relaxed); }
+  // Of the store's file system, a second ago.
+  uint64_t free_bytes() const { return free_bytes_; }
+  uint64_t size_bytes() const { return size_bytes_; }
   // Why the disk takes no writes; OK: it takes them.
   absl::Status health() const {
     const absl::MutexLock lock(&health_mutex_);
@@ -90,6 +94,8 @@ class CommitThread : public Disk {
   std::atomic<uint64_t> batches_ = 0;
   std::atomic<uint64_t> rows_ = 0;
   std::atomic<uint64_t> failures_ = 0;
+  std::atomic<uint64_t> free_bytes_ = 0;
+  std::atomic<uint64_t> size_bytes_ = 0;
   mutable absl::Mutex health_mutex_;
   absl::Status health_ ABSL_GUARDED_BY(health_mutex_);  // as last told to the lane
   bool recounting_ = true;

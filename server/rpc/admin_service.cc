@@ -47,9 +47,9 @@ void FillHints(const LaneStats& stats, v1::HintsReply& reply) {
 }  // namespace
 
 grpc::ServerUnaryReactor* AdminService::ClusterStatus(grpc::CallbackServerContext* context,
-                                                      const v1::ClusterStatusRequest*,
+                                                      const v1::ClusterStatusRequest* request,
                                                       v1::ClusterStatusReply* reply) {
-  FillClusterStatus(backend_, *reply);
+  FillClusterStatus(backend_.outlook(), *reply, request->brief());
   return Finished(context, absl::OkStatus());
 }
 
@@ -69,7 +69,7 @@ grpc::ServerUnaryReactor* AdminService::Locate(grpc::CallbackServerContext* cont
     const Member& member = view->ring.members()[index];
     const auto info = known->find(member.id);
     v1::Node& node = place++ < (*keyspace)->n ? *reply->add_primaries() : *reply->add_fallbacks();
-    FillNode(backend_, member.id, info == known->end() ? nullptr : &info->second, node);
+    FillNode(backend_.outlook(), member.id, info == known->end() ? nullptr : &info->second, node);
     node.set_zone(member.zone);
     node.set_weight(member.weight);
     node.set_member(true);
@@ -265,9 +265,16 @@ grpc::ServerUnaryReactor* AdminService::Hints(grpc::CallbackServerContext* conte
 }
 
 grpc::ServerUnaryReactor* AdminService::NodeStats(grpc::CallbackServerContext* context,
-                                                  const v1::NodeStatsRequest*, v1::NodeStatsReply* reply) {
+                                                  const v1::NodeStatsRequest* request,
+                                                  v1::NodeStatsReply* reply) {
   reply->set_node(ToString(backend_.self));
-  for (const auto& [name, value] : backend_.stats()) (*reply->mutable_counters())[name] = value;
+  backend_.stats(*request, *reply);
+  for (LargeKeys::Large& key : backend_.counters.large_keys.Look(backend_.clock.Read().steady)) {
+    v1::LargeKey& wire = *reply->add_large_keys();
+    wire.set_keyspace(std::move(key.keyspace));
+    wire.set_key(std::move(key.key));
+    wire.set_bytes(key.bytes);
+  }
   HotKeys::Report hot = backend_.counters.hot_keys.Look();
   reply->set_calls(hot.calls);
   for (HotKeys::Hot& key : hot.keys) {

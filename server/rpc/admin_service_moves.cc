@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "ring/ownership.h"
+#include "server/core/movement/movement.h"
 #include "server/rpc/admin_service.h"
 #include "server/rpc/convert_plan.h"
 #include "server/rpc/status.h"
@@ -22,7 +23,7 @@ ClusterStatistics StatisticsOf(const Backend& backend) {
   for (const auto& [id, info] : *known) {
     uint64_t hints = 0;
     for (const auto& [node, count] : info.facts.hints_for) hints += count;
-    statistics[id] = {.up = LivenessOf(backend, id).state == Liveness::State::kUp,
+    statistics[id] = {.up = LivenessOf(backend.outlook(), id).state == Liveness::State::kUp,
                       .filling = info.facts.filling,
                       .dropping = info.facts.dropping,
                       .rows = info.facts.rows,
@@ -88,7 +89,9 @@ class MoveTeller {
     to.set_keys_total(Total(from.keys_done, fraction, estimate.rows));
     to.set_bytes_done(from.bytes_done);
     to.set_state(StateOf(from.state, paused));
-    bytes_ahead_ += static_cast<double>(Total(from.bytes_done, fraction, estimate.bytes) - from.bytes_done);
+    bytes_ahead_ += static_cast<double>(
+        std::max<uint64_t>(Total(from.bytes_done, fraction, estimate.bytes) - from.bytes_done,
+                           (to.keys_total() - from.keys_done) * Movement::kRowBytesMin));
     const auto rate = static_cast<double>(stats_.move_bytes_per_second);
     if (done) {
       to.set_eta_seconds(0);
@@ -225,7 +228,7 @@ grpc::ServerUnaryReactor* AdminService::AbortMove(grpc::CallbackServerContext* c
   LayoutChange::Abort abort;
   for (const Member& member : layouts.view->layout.members) {
     const bool came = layouts.moving() && layouts.other->ring.IndexOf(member.id) < 0;
-    if (came && LivenessOf(backend_, member.id).state != Liveness::State::kUp)
+    if (came && LivenessOf(backend_.outlook(), member.id).state != Liveness::State::kUp)
       abort.lost.push_back(member.id);
   }
   grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();

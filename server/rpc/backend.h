@@ -3,9 +3,8 @@
 
 #include <absl/status/statusor.h>
 #include <functional>
-#include <map>
-#include <string>
 
+#include "proto/admin.pb.h"
 #include "server/core/message/message.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
@@ -19,6 +18,15 @@
 #include "server/rpc/rpc_counters.h"
 
 namespace gyre {
+
+// The part of a Backend from which it tells what the cluster looks like.
+struct Outlook {
+  NodeId self;
+  Clock& clock;
+  const ClusterState& state;
+  const LaneStats& lane_stats;
+  const std::function<Liveness(NodeId)>& liveness;
+};
 
 // All of it outlives the services.
 struct Backend {
@@ -36,7 +44,9 @@ struct Backend {
   size_t calls_in_flight_max = 0;                        // of one session
   std::function<void(NodeId, bool open)> incoming_link;  // a peer's link to this node was opened or ended
   std::function<Liveness(NodeId)> liveness;              // what this node thinks of one
-  std::function<std::map<std::string, double>()> stats;  // counters by their name at /metrics
+  std::function<void(const v1::NodeStatsRequest&, v1::NodeStatsReply&)> stats;  // what comes of the metrics
+
+  Outlook outlook() const { return {self, clock, state, lane_stats, liveness}; }
 };
 
 }  // namespace gyre

@@ -12,11 +12,11 @@
 namespace gyre {
 namespace {
 
-void FillStableCut(const Backend& backend, v1::StableCut& cut) {
-  const uint64_t now_ms = backend.clock.Read().wall_ms;
-  const uint64_t cut_ms = backend.lane_stats.stable_cut_ms;
+void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
+  const uint64_t now_ms = outlook.clock.Read().wall_ms;
+  const uint64_t cut_ms = outlook.lane_stats.stable_cut_ms;
   if (cut_ms > 0) cut.set_lag_ms(now_ms - std::min(now_ms, cut_ms));
-  for (const CutBlockerStats& blocker : backend.lane_stats.cut_blockers()) {
+  for (const CutBlockerStats& blocker : outlook.lane_stats.cut_blockers()) {
     v1::CutBlocker& to = *cut.add_blocked_by();
     to.set_node(ToString(blocker.node));
     to.set_why(blocker.why);
@@ -24,18 +24,18 @@ void FillStableCut(const Backend& backend, v1::StableCut& cut) {
 }
 
 // Who is waited for, and who still runs although it may be stopped.
-void FillLeavers(const Backend& backend, v1::ClusterStatusReply& status) {
-  const Layouts layouts = backend.state.layouts();
-  const std::shared_ptr<const ClusterState::Known> known = backend.state.known();
+void FillLeavers(const Outlook& outlook, v1::ClusterStatusReply& status) {
+  const Layouts layouts = outlook.state.layouts();
+  const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
   std::set<NodeId> leavers(layouts.leaving.begin(), layouts.leaving.end());
   for (const NodeId node : layouts.view->layout.removed) {
-    if (node != backend.self && !layouts.HasMember(node) && known->contains(node)) leavers.insert(node);
+    if (node != outlook.self && !layouts.HasMember(node) && known->contains(node)) leavers.insert(node);
   }
   for (const NodeId node : leavers) {
     v1::Leaver& to = *status.add_leavers();
     to.set_handed_over(!std::ranges::binary_search(layouts.leaving, node));
     const auto info = known->find(node);
-    FillNode(backend, node, info == known->end() ? nullptr : &info->second, *to.mutable_node());
+    FillNode(outlook, node, info == known->end() ? nullptr : &info->second, *to.mutable_node());
     if (info != known->end()) FromFacts(info->second.facts, *to.mutable_node()->mutable_facts());
   }
 }
@@ -52,13 +52,14 @@ bool IsConverged(const v1::Topology& topology) {
   });
 }
 
-void FillClusterStatus(const Backend& backend, v1::ClusterStatusReply& status) {
-  FillTopology(backend, *status.mutable_topology());
-  const std::shared_ptr<const View> view = backend.state.view();
+void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, bool brief) {
+  FillTopology(outlook, *status.mutable_topology(), brief);
+  const std::shared_ptr<const View> view = outlook.state.view();
   status.set_converged(view != nullptr && IsFinished(view->layout) && IsConverged(status.topology()));
-  FillStableCut(backend, *status.mutable_stable_cut());
+  FillStableCut(outlook, *status.mutable_stable_cut());
   if (view == nullptr) return;
-  FillLeavers(backend, status);
+  FillLeavers(outlook, status);
+  if (brief) return;
   const KeyspaceSpec* keyspace = view->Keyspace("default");
   for (const Share& share : SharesOf(view->ring, static_cast<size_t>(keyspace ? keyspace->n : 1))) {
     v1::Share& to = *status.add_shares();

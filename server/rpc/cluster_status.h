@@ -10,6 +10,7 @@ namespace gyre {
 // that they share equal.
 bool IsConverged(const v1::Topology& topology);
 
-void FillClusterStatus(const Backend& backend, v1::ClusterStatusReply& status);
+// `brief`: as in ClusterStatusRequest.
+void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, bool brief = false);
 
 }  // namespace gyre

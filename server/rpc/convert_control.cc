@@ -335,10 +335,11 @@ void FromKeyspace(const KeyspaceSpec& from, v1::Keyspace& to) {
   to.set_strict(from.strict);
 }
 
-void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to) {
+void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_keys(from.keys);
   to.set_bytes(from.bytes);
   for (const auto& [keyspace, totals] : from.rows) {
+    if (!with_rows) break;
     v1::KeyspaceRows& each = *to.add_rows();
     each.set_keyspace(keyspace);
     each.set_rows(totals.rows);

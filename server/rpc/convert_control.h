@@ -16,6 +16,6 @@ void FromControl(const control::Message& from, v1::ControlMessage& to);
 absl::StatusOr<KeyspaceSpec> ToKeyspace(const v1::Keyspace& from);
 void FromKeyspace(const KeyspaceSpec& from, v1::Keyspace& to);
 
-void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to);
+void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows = true);
 
 }  // namespace gyre

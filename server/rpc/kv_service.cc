@@ -100,6 +100,7 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
     return reactor;
   }
   const Micros now = backend_.clock.Read().steady;
+  backend_.counters.large_keys.Note(*call, now);
   std::vector<Input> calls;
   calls.push_back(ClientCall{Calls::TicketFor(unary_number_, *place), *std::move(call), now + timeout, now});
   backend_.admission.Submit(share_, std::move(calls), {&cost, 1});
@@ -129,7 +130,7 @@ grpc::ServerUnaryReactor* KvService::Scan(grpc::CallbackServerContext* context,
 grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context, const grpc::ByteBuffer*,
                                               grpc::ByteBuffer* reply) {
   v1::TopologyReply wire;
-  FillTopology(backend_, *wire.mutable_topology());
+  FillTopology(backend_.outlook(), *wire.mutable_topology());
   *reply = Serialize(wire);
   return Finished(context, absl::OkStatus());
 }

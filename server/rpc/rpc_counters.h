@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "server/rpc/hot_keys.h"
+#include "server/rpc/large_keys.h"
 
 namespace gyre {
 
@@ -22,6 +23,7 @@ struct RpcCounters {
   std::atomic<uint64_t> connections_refused = 0;  // at the limit
   std::atomic<uint64_t> calls_denied = 0;  // because of the certificate or the permissions of who made them
   HotKeys hot_keys;
+  LargeKeys large_keys;
 };
 
 }  // namespace gyre

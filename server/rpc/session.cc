@@ -65,6 +65,7 @@ void Session::OnReadDone(bool ok) {
         continue;
       }
       backend_.counters.hot_keys.Note(*call);
+      backend_.counters.large_keys.Note(*call, now.steady);
       const uint32_t place = next_place_++;
       costs.push_back(backend_.admission.CostOf(*call));
       asked_[place] = {id, costs.back()};

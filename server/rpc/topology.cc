@@ -33,21 +33,21 @@ constexpr Micros kUnheardAfter = Seconds(10);
 
 }  // namespace
 
-Liveness LivenessOf(const Backend& backend, NodeId id) {
-  const Layouts layouts = backend.state.layouts();
+Liveness LivenessOf(const Outlook& outlook, NodeId id) {
+  const Layouts layouts = outlook.state.layouts();
   const auto is_linked = [&] {
     return layouts.HasMember(id) || std::ranges::binary_search(layouts.view->layout.removed, id);
   };
-  if (id == backend.self || (layouts.view != nullptr && is_linked())) return backend.liveness(id);
-  const std::optional<Micros> heard = backend.state.heard(id);
+  if (id == outlook.self || (layouts.view != nullptr && is_linked())) return outlook.liveness(id);
+  const std::optional<Micros> heard = outlook.state.heard(id);
   if (!heard) return {};
-  const Micros age = backend.clock.Read().steady - *heard;
+  const Micros age = outlook.clock.Read().steady - *heard;
   return {.state = age < kUnheardAfter ? Liveness::State::kUp : Liveness::State::kDown, .lasting = age};
 }
 
-void FillNode(const Backend& backend, NodeId id, const NodeInfoValue* info, v1::Node& node) {
+void FillNode(const Outlook& outlook, NodeId id, const NodeInfoValue* info, v1::Node& node) {
   node.set_id(ToString(id));
-  const Liveness liveness = LivenessOf(backend, id);
+  const Liveness liveness = LivenessOf(outlook, id);
   node.set_state(StateOf(liveness.state));
   node.set_state_ms(static_cast<uint64_t>(liveness.lasting.value / 1000));
   if (info == nullptr) return;
@@ -57,17 +57,17 @@ void FillNode(const Backend& backend, NodeId id, const NodeInfoValue* info, v1::
   node.set_weight(info->weight);
 }
 
-void FillTopology(const Backend& backend, v1::Topology& topology) {
-  const Layouts layouts = backend.state.layouts();
+void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
+  const Layouts layouts = outlook.state.layouts();
   const std::shared_ptr<const View>& view = layouts.view;
-  const std::shared_ptr<const ClusterState::Known> known = backend.state.known();
-  const std::vector<control::MemberStep> steps = backend.state.steps();
-  topology.set_answered_by(ToString(backend.self));
+  const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
+  const std::vector<control::MemberStep> steps = outlook.state.steps();
+  topology.set_answered_by(ToString(outlook.self));
   const auto add = [&](NodeId id) -> v1::Node& {
     const NodeInfoValue* info = Find(*known, id);
     v1::Node& node = *topology.add_nodes();
-    FillNode(backend, id, info, node);
-    if (info != nullptr) FromFacts(info->facts, *node.mutable_facts());
+    FillNode(outlook, id, info, node);
+    if (info != nullptr) FromFacts(info->facts, *node.mutable_facts(), /*with_rows=*/!brief);
     return node;
   };
   const auto add_member = [&](const Member& member) -> v1::Node& {
@@ -87,6 +87,7 @@ void FillTopology(const Backend& backend, v1::Topology& topology) {
     topology.set_active_layouts(layouts.moving() ? 2 : 1);
     for (const Member& member : view->layout.members) {
       v1::Node& node = add_member(member);
+      if (brief) continue;
       for (const Token token : member.tokens) node.add_tokens(token.value);
     }
     if (layouts.moving()) {

@@ -8,12 +8,13 @@ namespace gyre {
 
 // Members in the order of the ring's, then those that leave while data moves, then announced nodes that are
 // no members. Before the cluster has formed: all nodes known, and layout_epoch 0.
-void FillTopology(const Backend& backend, v1::Topology& topology);
+// `brief`: as in ClusterStatusRequest.
+void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief = false);
 
 // What this node thinks of another one: a member by its link, another by when it was last heard of.
-Liveness LivenessOf(const Backend& backend, NodeId id);
+Liveness LivenessOf(const Outlook& outlook, NodeId id);
 
 // One node; without tokens. `info` may be nullptr: nothing was heard of it.
-void FillNode(const Backend& backend, NodeId id, const NodeInfoValue* info, v1::Node& node);
+void FillNode(const Outlook& outlook, NodeId id, const NodeInfoValue* info, v1::Node& node);
 
 }  // namespace gyre

@@ -26,6 +26,11 @@ set_source_files_properties(${PROJECT_SOURCE_DIR}/server/rpc/peer_format.cc TARG
 add_executable(gyred_older ${PROJECT_SOURCE_DIR}/server/main.cc older/peer_format.cc)
 target_link_libraries(gyred_older PRIVATE gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
 
+# The answers of a thousand nodes, for console_test.py and tests/bench/console.
+add_executable(large_cluster large/main.cc)
+target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
+gyre_build_fast(large_cluster)
+
 file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)

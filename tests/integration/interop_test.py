@@ -2,45 +2,17 @@
 
 import json
 import os
-import shutil
-import subprocess
 import sys
 import unittest
 
 from cases import ClusterTest
 from cluster import ENVIRONMENT, run
+from npm import install
 from secured import SecuredCluster
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 SOURCE = os.path.join(ROOT, "tests", "interop")
 INSTALLED = os.path.join(os.environ["TEST_STUBS"], "..", "interop")
-INSTALL_SECONDS = 120
-
-
-def install():
-    """What the lock file pins, in the build directory; once."""
-    if shutil.which("node") is None or shutil.which("npm") is None:
-        raise unittest.SkipTest("there is no Node here: apt-get install nodejs npm")
-    os.makedirs(INSTALLED, exist_ok=True)
-    lock = os.path.join(INSTALLED, "package-lock.json")
-    with open(os.path.join(SOURCE, "package-lock.json"), encoding="utf-8") as file:
-        wanted = file.read()
-    if os.path.exists(os.path.join(INSTALLED, "done")):
-        with open(lock, encoding="utf-8") as file:
-            if file.read() == wanted:
-                return
-    for name in ("package.json", "package-lock.json"):
-        shutil.copy(os.path.join(SOURCE, name), INSTALLED)
-    command = ["npm", "ci", "--prefix", INSTALLED, "--ignore-scripts", "--no-audit", "--no-fund"]
-    try:
-        result = subprocess.run(command, capture_output=True, timeout=INSTALL_SECONDS, check=False)
-        said = result.stderr.decode(errors="replace")
-    except subprocess.TimeoutExpired:
-        raise unittest.SkipTest("the registry did not answer in time")
-    if result.returncode != 0:
-        raise unittest.SkipTest("npm could not install: " + said[-500:])
-    with open(os.path.join(INSTALLED, "done"), "w", encoding="utf-8"):
-        pass
 
 
 class Interop(ClusterTest):
@@ -59,7 +31,7 @@ class Interop(ClusterTest):
         self.assertEqual(told["nodes"], [[node_id, "UP"] for node_id in self.ids])
 
     def test_node(self):
-        install()
+        install(SOURCE, INSTALLED)
         authority, user = self.cluster.authority, self.cluster.admin
         for node in self.nodes:
             result = run(["node", os.path.join(SOURCE, "client.js"), node.address, ROOT, authority.path("ca.pem"),

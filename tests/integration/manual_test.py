@@ -84,6 +84,14 @@ class Manual(unittest.TestCase):
                 with self.subTest(page=page, path=path):
                     self.assertTrue(any((folder / (path + end)).exists() for folder in (ROOT, page.parent) for end in ("", ".h", ".cc")))
 
+    def test_every_alert_leads_to_a_screen_and_a_runbook(self):
+        operations = read("docs/operations.md")
+        screens = re.search(r"SCREENS = { (.*) }", read("proto/console/page/app.js"))[1].replace(", ", "|")
+        led = " ".join(re.findall(rf"^\| (.*) \| (?:{screens}) \| \[.*\]\(.*\) \|$", operations, re.MULTILINE))
+        self.assertCountEqual(re.findall(r"\w+", led), re.findall(r"- alert: (\w+)", read("deploy/prometheus/alerts.yaml")))
+        for runbook in re.findall(r'runbook: "(.*?)"', read("proto/console/page/troubles.js")):
+            self.assertIn(f"\n## {runbook}\n", operations)
+
     def test_pages_are_short(self):
         self.assertEqual([page for page in PAGES if read(page).count("\n") > 250], [])
         of_folders = [page for page in PAGES if page.name == "README.md" and page.parent != ROOT]

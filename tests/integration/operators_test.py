@@ -42,7 +42,7 @@ class Operators(ClusterTest):
             self.assert_exit(2, self.cluster.cli("cluster", "repair", "--range", wrong), "16 hexadecimal digits")
 
     def test_console(self):
-        status, page = self.nodes[0].http("/")
+        status, page = self.nodes[0].http("/api/cluster")
         self.assertEqual(status, 200)
         for id in self.ids().values():
             self.assertIn(id, page)

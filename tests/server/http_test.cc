@@ -33,7 +33,10 @@ std::string Answer(const httplib::Result& result) {
 TEST(HttpTest, ServesUntilItIsDestroyed) {
   std::atomic<bool> ready = false;
   const HttpServer::Hooks hooks = {
-      .console = [] { return std::string("<!doctype html>\n"); },
+      .console =
+          [](const HttpRequest& request) {
+            return HttpAnswer{request.path == "/" ? 200 : 404, "<!doctype html>\n"};
+          },
       .metrics = [] { return std::string("gyre_hints 5\n"); },
       .ready =
           [&] {
@@ -121,9 +124,8 @@ TEST(HttpTest, SlowClientsKeepNobodyWaiting) {
 }
 
 TEST(HttpTest, StoppingRightAfterStartingEnds) {
-  const HttpServer::Hooks hooks = {.console = [] { return std::string(); },
-                                   .metrics = [] { return std::string(); },
-                                   .ready = [] { return absl::OkStatus(); }};
+  const HttpServer::Hooks hooks = {
+      .console = nullptr, .metrics = [] { return std::string(); }, .ready = [] { return absl::OkStatus(); }};
   const std::string address = "127.0.0.1:" + std::to_string(FreePort());
   for (int i = 0; i < 50; ++i) {
     const auto server = HttpServer::Start(address, hooks);

@@ -245,7 +245,7 @@ void Coordinator::Reply(const Turn& turn, const Origin& origin, CallResult resul
     turn.Send(origin.forwarded_by, origin.forwarded_op, peer::ForwardReply{std::move(result)});
   } else {
     turn.out.replies.push_back(
-        {origin.ticket, std::move(result), origin.operation, origin.quorum, origin.arrived});
+        {origin.ticket, std::move(result), origin.operation, origin.quorum, origin.arrived, origin.keyspace});
   }
 }
 

@@ -44,6 +44,7 @@ const ReplicaRange& RangeOf(const std::vector<ReplicaRange>& ranges, Token token
 void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micros deadline) {
   const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
   if (!keyspace.ok()) return Fail(turn, origin, keyspace.status());
+  origin.keyspace = (*keyspace)->id;
   if (absl::Status status = CheckKey(call.key); !status.ok()) return Fail(turn, origin, std::move(status));
   const Token token = TokenOf(call.key);
   const ReplicaSet replicas = ReadersOf(turn, **keyspace, token, call.strict);
@@ -168,6 +169,7 @@ void Coordinator::BeginScan(const Turn& turn, Origin origin, ScanCall call, Micr
   const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
   if (!found.ok()) return Fail(turn, origin, found.status());
   const KeyspaceSpec& keyspace = **found;
+  origin.keyspace = keyspace.id;
   RowKeyParts at = {.keyspace = keyspace.id};
   if (!call.cursor.empty() &&
       (!ParseRowKey(call.cursor, at) || at.keyspace != keyspace.id || call.cursor.size() > kRowKeyBytesMax)) {

@@ -37,7 +37,7 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool
                 .call = std::move(call),
                 .deadline = deadline};
   if (absl::Status status = PrepareWrite(turn, op); !status.ok())
-    return Fail(turn, origin, std::move(status));
+    return Fail(turn, op.origin, std::move(status));
   // A primary, or where none is up, who stands in for one.
   const int own = op.replicas.SlotOf(turn.self);
   // Of those that are up, one whose clock is right.
@@ -63,8 +63,8 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool
                   absl::UnavailableError("the nodes disagree on who holds this key or on who is up, "
                                          "which passes. Nothing was changed; try again"));
     }
-    if (!is_delete) return Forward(turn, origin, to, std::move(op.call), deadline);
-    return Forward(turn, origin, to,
+    if (!is_delete) return Forward(turn, op.origin, to, std::move(op.call), deadline);
+    return Forward(turn, op.origin, to,
                    DeleteCall{std::move(op.call.keyspace), std::move(op.call.key), op.call.w, op.call.strict,
                               std::move(op.call.context)},
                    deadline);
@@ -81,6 +81,7 @@ absl::Status Coordinator::PrepareWrite(const Turn& turn, WriteOp& op) const {
   absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), op.call.keyspace);
   if (!keyspace.ok()) return keyspace.status();
   op.keyspace = *keyspace;
+  op.origin.keyspace = op.keyspace->id;
   if (absl::Status status = CheckKey(op.call.key); !status.ok()) return status;
   if (op.call.value.size() > limits_.value_bytes) {
     return absl::InvalidArgumentError("value has " + std::to_string(op.call.value.size()) +

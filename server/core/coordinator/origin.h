@@ -14,6 +14,7 @@ struct Origin {
   OpId forwarded_op = 0;
   Operation operation = Operation::kGet;
   std::optional<ReplicaCount::How> quorum;
+  uint32_t keyspace = 0;  // once it is found
   Micros arrived;
   OpId op = 0;  // what works on it here, once something does
 

@@ -295,6 +295,7 @@ struct Outbox {
     std::optional<Operation> operation = {};
     std::optional<ReplicaCount::How> quorum = {};  // as it asked; nullopt: what the keyspace says
     Micros arrived = {};
+    uint32_t keyspace = 0;  // 0: it named none that there is
   };
   std::vector<Send> sends;              // may leave before the commits are durable
   std::vector<std::string> reads;       // row keys; each answered by a RowRead

@@ -12,7 +12,7 @@
 namespace gyre {
 
 // httplib by itself gives each read a time of its own and a header line all the memory there is. Here the
-// whole request and its answer have one deadline, and a request as many bytes as it may. Does not own the
+// whole request has one deadline, as has its answer, and a request as many bytes as it may. Does not own the
 // socket.
 class HttpStream : public httplib::Stream {
  public:
@@ -46,6 +46,8 @@ class HttpStream : public httplib::Stream {
   void get_local_ip_and_port(std::string&, int&) const override {}
   socket_t socket() const override { return socket_; }
 
+  void WaitFromNow(std::chrono::milliseconds patience) { deadline_ = Clock::now() + patience; }
+
   // The request had more bytes than it may.
   bool too_long() const { return left_ == 0 && next_ == filled_; }
 
@@ -57,7 +59,7 @@ class HttpStream : public httplib::Stream {
   }
 
   const int socket_;
-  const Clock::time_point deadline_;
+  Clock::time_point deadline_;
   size_t left_;
   std::array<char, 4096> buffer_{};
   size_t next_ = 0;

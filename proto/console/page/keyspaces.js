@@ -1,0 +1,33 @@
+// Keyspaces, and the keys that stand out.
+import { Card, Fetched, Table, html, number, text } from "./parts.js";
+import { bytes, duration, keyText, percent, rate } from "./words.js";
+
+function Keys({ keys }) {
+  const ranking = (title, rows, column, about, what = "Key") => html`
+    <${Card} title=${title} wide>
+      <p class="dim">${about}</p>
+      <${Table} rows=${rows} empty="There are none." columns=${[
+        text(what, (row) => keyText(row.key_base64), (row) => html`<code>${keyText(row.key_base64)}</code>`), text("Keyspace", (row) => row.keyspace), column]} />
+    <//>`;
+  const share = number("Of all calls", (row) => row.number / keys.calls, percent);
+  const hot = (rows) => rows.filter((row) => row.number >= Math.max(keys.calls / 100, 100));
+  return html`
+    <div class="columns">
+      ${ranking("Hot keys", hot(keys.hot), share, "Those with a hundredth of the calls or more, by a sample.")}
+      ${ranking("Large keys", keys.large, number("Value", (row) => row.number, bytes), "The largest puts of the last hour, from 16 KiB on.")}
+    </div>`;
+}
+
+export function Keyspaces({ cluster }) {
+  const once = (field) => (keyspace) => keyspace[field] / (cluster.copies[keyspace.n].readable.length - 1);
+  const columns = [
+    text("Keyspace", (each) => each.name),
+    text("N, R, W", (each) => `${each.n}, ${each.r}, ${each.w}${each.strict ? ", strict" : ""}`.toLowerCase()),
+    text("Conflicts", (each) => each.conflict),
+    number("TTL", (each) => each.ttl_ms || NaN, duration),
+    number("Keys, about", once("rows")), number("One copy", once("bytes"), bytes), number("Calls", (each) => each.calls, rate),
+  ];
+  return html`
+    <${Card} title="Keyspaces"><${Table} columns=${columns} rows=${cluster.keyspaces} empty="There are none." /><//>
+    <${Fetched} path="api/keys" version=${cluster.status_ms} show=${(keys) => html`<${Keys} keys=${keys} />`} />`;
+}

@@ -1,0 +1,65 @@
+// The first screen, the table of nodes, and one node.
+import { Charts } from "./charts.js";
+import { Card, Command, Figures, Mark, Table, byName, html, nodeColumn, number, text } from "./parts.js";
+import { isUp } from "./safety.js";
+import { bytes, count, day, duration, nameOf, percent, rate, sum } from "./words.js";
+
+const HOUR = ["calls", "reads", "writes", "errors", "disk", "busy"];
+
+// [level, words]
+function stateOf(node) {
+  if (!node.member) return ["note", isUp(node) ? "no member" : "gone, no member"];
+  if (!isUp(node)) return ["critical", node.state.toLowerCase()];
+  if (node.refuses) return ["warning", "refuses writes"];
+  if (node.filling) return ["warning", "filling"];
+  if (node.silent) return ["warning", "silent"];
+  return ["fine", "up"];
+}
+
+export const stateMark = (node) => html`<${Mark} level=${stateOf(node)[0]}>${stateOf(node)[1]}<//>`;
+export const stateColumn = text("State", (node) => stateOf(node)[1], stateMark);
+export const zoneColumn = text("Zone", (node) => node.zone);
+export const inOrder = (nodes) => [...nodes].sort((a, b) => (stateOf(a)[0] === "fine") - (stateOf(b)[0] === "fine") || byName(a.address, b.address));
+export const membersOf = (cluster) => inOrder(cluster.nodes.filter((node) => node.member));
+
+const callsOf = (node) => node.answered_ms && (node.calls ?? 0);
+const errorsOf = (node) => node.answered_ms && sum(Object.values(node.errors ?? {}));
+
+export function Overview({ cluster }) {
+  const members = cluster.nodes.filter((node) => node.member);
+  return html`
+    <${Figures} of=${{
+      "Nodes up": `${count(members.filter(isUp).length)} of ${count(members.length)}`,
+      Calls: rate(sum(cluster.nodes, callsOf)),
+      Errors: rate(sum(cluster.nodes, errorsOf)),
+      "On disk": bytes(sum(members, (node) => node.bytes)),
+      "Least free disk": bytes(Math.min(...members.flatMap((node) => node.disk_free ?? []))),
+      "Hints owed": count(sum(members, (node) => node.hints_owed)),
+    }} />
+    <${Charts} names=${HOUR} cluster=${cluster} />`;
+}
+
+function OneNode({ cluster, node }) {
+  return html`
+    <h2>Node ${nameOf(node)} <code class="dim">${node.id}</code></h2>
+    <${Figures} of=${{
+      State: stateMark(node), For: duration(node.member ? cluster.status_ms - node.state_since : NaN), Zone: node.zone || "–", Rows: count(node.keys),
+      "On disk": bytes(node.bytes), Version: node.version, ...(node.expires_s && { "Certificate ends": day(node.expires_s * 1000) }),
+    }} />
+    <${Charts} names=${HOUR} cluster=${cluster} node=${node} />
+    <${Card} title="Before you restart it"><${Command} words=${["gyre", "cluster", "can-restart", node.id]} cluster=${cluster} /><//>`;
+}
+
+export function Nodes({ cluster, chosen }) {
+  const node = cluster.nodes.find((each) => each.id === chosen);
+  if (node) return html`<${OneNode} key=${chosen} cluster=${cluster} node=${node} />`;
+  const columns = [
+    nodeColumn, stateColumn, zoneColumn, text("Version", (each) => each.version), number("Owns", (each) => each.owned, percent),
+    number("Rows", (each) => each.keys), number("On disk", (each) => each.bytes, bytes), number("Free disk", (each) => each.disk_free, bytes),
+    number("Calls", callsOf, rate), number("Errors", errorsOf, rate),
+  ];
+  if (cluster.expires_s) columns.push(number("Certificate ends in", (each) => each.expires_s * 1000 - cluster.now_ms, duration));
+  return html`
+    <${Card} title="Nodes"><${Table} columns=${columns} rows=${inOrder(cluster.nodes)} /><//>
+    <${Charts} names=${["stored", "disk", "busy"]} cluster=${cluster} />`;
+}

@@ -1,0 +1,93 @@
+// Who owns what, how even that is, and the way of a key.
+import { inOrder, stateMark, zoneColumn } from "./nodes.js";
+import { Card, Component, Fetched, Figures, Table, byName, html, linkTo, nodeColumn, number, text } from "./parts.js";
+import { isUp } from "./safety.js";
+import { count, many, nameOf, percent, sum } from "./words.js";
+
+const HUES = 8;
+const pointAt = (part, radius) => `${(radius * Math.sin(2 * Math.PI * part)).toFixed(2)} ${(-radius * Math.cos(2 * Math.PI * part)).toFixed(2)}`;
+
+// A track for each node, or where there are more nodes than hues for each zone, or else for up and down.
+function Picture({ ring, owners, token }) {
+  const groupOf = [nameOf, (node) => `zone ${node.zone || "without a name"}`, (node) => (isUp(node) ? "up" : "down")]
+    .find((of) => new Set(owners.map(of)).size <= HUES);
+  const groups = [...new Set(owners.map(groupOf))].sort(byName);
+  const places = ring.owners.map((index) => owners[index] && groupOf(owners[index]));
+  const width = Math.min(44 / groups.length, 14);
+  const track = (group, i) => {
+    const radius = 94 - (i + 0.5) * width;
+    const at = (place) => pointAt(place / places.length, radius);
+    const path = places.map((each, place) => (each === group ? `${places[place - 1] === group ? "" : `M${at(place)}`}L${at(place + 1)}` : ""));
+    return html`
+      <circle r=${radius} fill="none" stroke="var(--page)" stroke-width=${width - 1} />
+      <path d=${path.join("")} fill="none" stroke="var(--hue-${i})" stroke-width=${width - 1} stroke-linejoin="bevel" />`;
+  };
+  const part = token && parseInt(token, 16) / 2 ** 64;
+  return html`
+    <svg class="ring" viewBox="-100 -100 200 200" role="img" aria-label="The ring, with a track for each of: ${groups.join(", ")}">
+      ${groups.map(track)}
+      ${token && html`<path d="M${pointAt(part, 42)}L${pointAt(part, 100)}" stroke="var(--text)" stroke-width="1.5" />`}
+      <text y="3">${many(ring.arcs, "token")}</text>
+    </svg>
+    <p class="row legend">
+      <span class="dim">From outside:</span>
+      ${groups.map((group, i) => html`<span><svg aria-hidden="true"><path d="M0 5H40" stroke="var(--hue-${i})" stroke-width="10" /></svg>${group}</span>`)}
+    </p>`;
+}
+
+function Way({ location, cluster }) {
+  const step = (role) => (id) => {
+    const node = cluster.nodes.find((each) => each.id === id);
+    return node && html`<li>${linkTo(node)} ${role}${node.zone && ` in zone ${node.zone}`}, ${stateMark(node)}</li>`;
+  };
+  return html`
+    <p>Its token is <code>${location.token}</code>. Clockwise from there, each zone once before any twice:</p>
+    <ol>${location.primaries.map(step("holds a copy"))}${location.fallbacks.slice(0, 3).map(step("is a fallback"))}</ol>`;
+}
+
+export class Ring extends Component {
+  state = { key: "" };
+
+  render({ cluster }, { key, keyspace = cluster.keyspaces[0]?.name }) {
+    const owners = cluster.nodes.filter((node) => node.owned !== undefined);
+    const fair = sum(owners, (node) => node.replicated) / sum(owners, (node) => node.weight);
+    const load = (node) => node.replicated / node.weight / fair;
+    const zones = [...new Set(owners.map((node) => node.zone))].sort(byName).map((id) => ({ id, nodes: owners.filter((node) => node.zone === id) }));
+    const ofZone = (field) => (zone) => sum(zone.nodes, (node) => node[field]);
+    const located = (show) => html`<${Fetched} path="api/locate?${new URLSearchParams({ keyspace, key })}" version=${cluster.epoch} show=${show} />`;
+    const picture = (ring) => {
+      const draw = (location) => html`
+        <${Picture} ring=${ring} owners=${owners} token=${location?.token} />
+        <div class="stack" aria-live="polite">${location && html`<${Way} location=${location} cluster=${cluster} />`}</div>`;
+      return key ? located(draw) : draw();
+    };
+    return html`
+      <${Figures} of=${{
+        Members: count(owners.length), Zones: count(zones.length),
+        "Fullest, of its fair share": percent(Math.max(...owners.map(load))), "Emptiest, of its fair share": percent(Math.min(...owners.map(load))),
+      }} />
+      <div class="columns">
+        <${Card} title="Where a key lives">
+          <div class="row">
+            <label>Key <input name="key" value=${key} autocomplete="off" autocapitalize="off" onInput=${({ target }) => this.setState({ key: target.value })} /></label>
+            <label>Keyspace
+              <select value=${keyspace} onChange=${({ target }) => this.setState({ keyspace: target.value })}>
+                ${cluster.keyspaces.map(({ name }) => html`<option>${name}</option>`)}
+              </select>
+            </label>
+          </div>
+          <${Fetched} path="api/ring" version=${cluster.epoch} show=${picture} />
+        <//>
+        <${Card} title="Who owns what" wide>
+          <p class="dim">A node owns the keys of which it is the first replica, and holds all of which it is one (in the keyspace “default”).</p>
+          <${Table} rows=${inOrder(owners)} columns=${[
+            nodeColumn, zoneColumn, number("Weight", (node) => node.weight), number("Owns", (node) => node.owned, percent),
+            number("Holds", (node) => node.replicated, percent), number("Of its fair share", load, percent)]} />
+          <h2>Zones</h2>
+          <${Table} rows=${zones} columns=${[
+            text("Zone", (zone) => zone.id || "without a name"), number("Nodes", (zone) => zone.nodes.length),
+            number("Up", (zone) => zone.nodes.filter(isUp).length), number("Weight", ofZone("weight")), number("Owns", ofZone("owned"), percent)]} />
+        <//>
+      </div>`;
+  }
+}

@@ -1,0 +1,331 @@
+// What is wrong with a cluster: for each trouble its cause, since when, what it means for data, and what helps.
+//
+// A trouble is { level, title, cause, since, data, steps, screens, runbook, nodes }. A step is a sentence and the
+// words of the commands that go with it. `runbook` is a heading of docs/operations.md.
+import { isUp, ofMissingCopies, ofRefusedWrites } from "./safety.js";
+import { bytes, count, day, duration, many, nameOf, percent, rate, some, sum } from "./words.js";
+
+const LEVELS = ["critical", "warning", "note"];
+const MINUTE = 60_000;
+const DAY = 86_400_000;
+
+const hostOf = (node) => node.address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "") || "HOST";
+// An address is what a node says of itself, and must not become an option of ssh.
+const at = (node, ...words) => (/^(127\.|::1$|localhost$)/.test(hostOf(node)) ? words : ["ssh", hostOf(node).replace(/^-+/, ""), ...words]);
+const log = (node) => at(node, "sudo", "journalctl", "-u", "gyred", "-n", "50");
+const plan = (...change) => [["gyre", "cluster", "plan", ...change, "--out", "plan.json"], ["gyre", "cluster", "apply", "plan.json", "--wait"]];
+const lasts = (node, condition, cluster, ms) => cluster.now_ms - node.since?.[condition] > ms;
+const endsSoon = (expires_s, cluster, days) => expires_s > 0 && expires_s * 1000 - cluster.now_ms < days * DAY;
+const ending = (expires_s, cluster) => (endsSoon(expires_s, cluster, 0) ? "has ended" : `ends in ${duration(expires_s * 1000 - cluster.now_ms)}`);
+const newcomers = (cluster) => cluster.nodes.filter((node) => !node.member && isUp(node));
+const spareFor = (node, cluster) => newcomers(cluster).find((each) => each.address === node.address)?.id ?? "NEW_NODE";
+
+// Of nodes. One has it when `has` says so, or else while it tells of `condition`. `tell` is given the first of them.
+const OF_NODES = [
+  {
+    has: (node) => node.member && !isUp(node),
+    says: ["is down", "are down"],
+    tell: (node, cluster, all) => ({
+      ...ofMissingCopies(cluster),
+      cause: `${cluster.endpoint} has lost ${node.state === "DOWN" ? "both its link and its heartbeats" : "its link or its heartbeats"}: ` +
+        "the process, the machine or the network." +
+        (all.length > 1 && node.zone && all.every((each) => each.zone === node.zone) ? ` All are in zone ${node.zone}.` : ""),
+      since: Math.min(...all.map((each) => each.state_since)),
+      steps: [["Start it again; it then gets what it missed:", at(node, "sudo", "systemctl", "restart", "gyred")],
+        ["If it is gone for good, start a new node, and:", ...plan("--replace", `${node.id}=${spareFor(node, cluster)}`)]],
+      screens: ["nodes", "ring", "hints", "deletes"],
+      runbook: "Replace a dead node",
+    }),
+  },
+  {
+    condition: "writes_refused",
+    has: (node) => isUp(node) && node.refuses,
+    says: ["refuses writes", "refuse writes"],
+    tell: (node, cluster) => ({
+      ...ofRefusedWrites(cluster),
+      cause: node.refuses,
+      steps: [["Make space, or mend the file system; writes then go on by themselves:", at(node, "df", "-h"), log(node)]],
+      screens: ["nodes", "hints"],
+      runbook: "Disks",
+    }),
+  },
+  {
+    condition: "filling",
+    has: (node) => isUp(node) && node.filling,
+    says: ["fills a lost store", "fill lost stores"],
+    tell: (node, cluster) => ({
+      ...ofMissingCopies(cluster),
+      cause: "Its store was lost or rebuilt. It answers no reads until it has compared all with the other replicas.",
+      steps: [["Keep all members up, and restart no other until it is done:", ["gyre", "cluster", "status", "--watch"]]],
+      screens: ["nodes", "repair"],
+      runbook: "Disks",
+    }),
+  },
+  {
+    condition: "damage",
+    has: (node) => node.since?.damage || (isUp(node) && node.compactions_stopped),
+    says: ["met damage in its store", "met damage in their stores"],
+    tell: (node) => ({
+      cause: `A file of its store could not be read.${node.compactions_stopped ? " Compactions have stopped, so reads get slower." : ""}`,
+      data: "What cannot be read comes from the other replicas; it rebuilds its store when all of them are up.",
+      steps: [["See whether it waits for you, and replace the disk if it comes again:", log(node)]],
+      runbook: "Disks",
+    }),
+  },
+  {
+    condition: "commit_failures",
+    has: (node) => node.since?.commit_failures && !node.refuses,
+    says: ["failed to write a short while ago", "failed to write a short while ago"],
+    tell: (node) => ({
+      cause: "Its disk refused a batch within the last five minutes, and takes writes again.",
+      data: "It acknowledged none of those writes; hints and repair bring them.",
+      steps: [["See what the disk said:", log(node)]],
+      runbook: "Disks",
+    }),
+  },
+  {
+    condition: "disk_low",
+    has: (node) => node.since?.disk_low && !node.refuses,
+    says: ["runs out of disk", "run out of disk"],
+    tell: (node) => ({
+      cause: `${bytes(node.disk_free)} of ${bytes(node.disk_size)} are free; its store has ${bytes(node.bytes)}.`,
+      data: "Nothing yet. At limits.disk_reserve_bytes it refuses writes.",
+      steps: [["Make space, or add a node:", at(node, "df", "-h")]],
+      runbook: "Disks",
+    }),
+  },
+  {
+    has: (node, cluster) => endsSoon(node.expires_s, cluster, 30),
+    first: (a, b) => a.expires_s - b.expires_s,
+    says: ["has a certificate that", "have certificates of which the first"],
+    tell: (node, cluster) => ({
+      level: endsSoon(node.expires_s, cluster, 3) ? "critical" : "warning",
+      more: ending(node.expires_s, cluster),
+      cause: `Its certificate, or the authority that signed it, is valid until ${day(node.expires_s * 1000)}.`,
+      since: null,
+      data: "No key is lost by it. From then on neither clients nor nodes can connect to it.",
+      steps: [["Where the authority is, make a new one with all the node's names; put both files in place, without a restart:",
+        ["/usr/share/gyre/certs", "certs", "node", node.id, hostOf(node)]]],
+      runbook: "Certificates",
+    }),
+  },
+  {
+    condition: "certificate_refused",
+    says: ["refused a new certificate", "refused new certificates"],
+    tell: (node) => ({
+      cause: "Within the last ten minutes its certificate, key and authority did not fit together.",
+      data: "Nothing while it runs, with the certificate of before. With such files it would not start.",
+      steps: [["See which file it was, and whether it has taken a new one since:", log(node)]],
+      runbook: "Certificates",
+    }),
+  },
+  {
+    condition: "calls_fail",
+    says: ["fails calls", "fail calls"],
+    tell: (node) => ({
+      cause: `More than one call in twenty: ${Object.entries(node.errors ?? {}).map(([code, each]) => `${code} ${rate(each)}`).join(", ")}.`,
+      data: "A write that ended UNKNOWN may have taken effect; the others changed nothing.",
+      steps: [["Mend the other troubles first. Each error tells its client why; the node's side is in:", log(node)]],
+      runbook: "Slow or failing calls",
+    }),
+  },
+  {
+    condition: "slow",
+    says: ["answers slowly", "answer slowly"],
+    tell: (node) => ({
+      cause: "More than one call a second takes longer than log.slow_request_ms.",
+      data: "Nothing is lost; clients may run into their timeouts.",
+      steps: [["See which calls, and which keys are hot:", log(node), ["gyre", "node", "hotkeys"]]],
+      runbook: "Slow or failing calls",
+    }),
+  },
+  {
+    condition: "writes_slowed",
+    says: ["slows writes down", "slow writes down"],
+    tell: (node) => ({
+      cause: "Its compactions cannot follow (a write stall): the disk or the processors are too slow for the load.",
+      data: "Nothing is lost; writes take longer.",
+      steps: [["Send less, or add a node. Who sends most:", ["gyre", "node", "hotkeys", "--node", node.id]]],
+      runbook: "Slow or failing calls",
+    }),
+  },
+  {
+    condition: "clock_off",
+    says: ["has a wrong clock", "have wrong clocks"],
+    tell: (node) => ({
+      cause: `It is ${duration(Math.abs(node.clock_offset_s) * 1000)} ${node.clock_offset_s > 0 ? "ahead of" : "behind"} the others.`,
+      data: "Others coordinate its writes. Through it, values may seem to expire early or late.",
+      steps: [["Set it right:", at(node, "sudo", "timedatectl", "set-ntp", "true")]],
+      runbook: "Clocks and layouts",
+    }),
+  },
+  {
+    condition: "hints_refused",
+    says: ["refuses hints", "refuse hints"],
+    tell: () => ({
+      cause: "It holds all that limits.hint_bytes allows, for a member has been away for long.",
+      data: "No acknowledged write is lost by it: anti-entropy brings what the hints would have, later.",
+      steps: [["Bring back, or replace, who is owed them:", ["gyre", "cluster", "hints"]]],
+      screens: ["hints"],
+      runbook: "Replace a dead node",
+    }),
+  },
+  {
+    condition: "unequal",
+    has: (node, cluster) => lasts(node, "unequal", cluster, 60 * MINUTE),
+    says: ["differs from other replicas", "differ from other replicas"],
+    tell: (node) => ({
+      cause: `No round of anti-entropy has found all equal for an hour; the last left ${many(node.unequal, "range")}.`,
+      data: "Reads with R + W > N are right. Some keys may have fewer current copies than N.",
+      steps: [["Look for damage, then compare again:", ["gyre", "node", "verify"], ["gyre", "cluster", "repair", "--wait"]]],
+      screens: ["repair"],
+      runbook: "Replicas that differ",
+    }),
+  },
+  {
+    has: (node, cluster) => node.member && isUp(node) && node.epoch !== cluster.epoch,
+    after: 30_000,
+    says: ["works by another layout", "work by another layout"],
+    tell: (node, cluster) => ({
+      cause: `It has layout ${node.epoch}, and ${cluster.endpoint} has ${cluster.epoch}: gossip does not get through, or a disk refuses.`,
+      data: "Nothing is lost; calls through the one that is behind may fail.",
+      steps: [["See whom it cannot reach:", log(node)]],
+      runbook: "Clocks and layouts",
+    }),
+  },
+  {
+    has: (node) => node.member && node.silent,
+    says: ["does not answer the console", "do not answer the console"],
+    tell: (node) => ({
+      cause: `The cluster takes it for up, but: ${node.silent}`,
+      data: "Not known: its charts, disk and certificate are missing here. Clients may not reach it either.",
+      steps: [["Try it from here:", ["gyre", "node", "stats", "--node", node.id]]],
+    }),
+  },
+  {
+    has: (node, cluster) => !node.member && isUp(node) && !cluster.moving,
+    says: ["waits to be added", "wait to be added"],
+    tell: (node, cluster, all) => ({
+      level: "note",
+      cause: "It has announced itself, and is no member.",
+      data: "It holds none.",
+      steps: [["See what would move, then do it:", ...plan(...all.slice(0, 16).flatMap((each) => ["--add", each.id]))]],
+      screens: ["nodes", "movement"],
+      runbook: "Add a node, remove a node",
+    }),
+  },
+];
+
+function ofNodes(kind, cluster) {
+  const nodes = cluster.nodes.filter((node) => (kind.has ? kind.has(node, cluster) : node.since?.[kind.condition]));
+  if (nodes.length === 0) return null;
+  if (kind.first) nodes.sort(kind.first);
+  const told = kind.tell(nodes[0], cluster, nodes);
+  const title = nodes.length === 1 ? `Node ${nameOf(nodes[0])} ${kind.says[0]}` : `${count(nodes.length)} nodes ${kind.says[1]}`;
+  const times = nodes.flatMap((node) => node.since?.[kind.condition] ?? []);
+  return {
+    level: "warning", screens: ["nodes"], since: times.length > 0 ? Math.min(...times) : undefined, ...told,
+    title: told.more ? `${title} ${told.more}` : title, nodes, after: kind.after,
+  };
+}
+
+// { part, seconds_left, paused, … } of all that is fetched.
+export function progressOf(cluster) {
+  const all = cluster.nodes.flatMap((node) => (node.moves?.ranges > 0 ? node.moves : []));
+  const total = (field) => sum(all, (moves) => moves[field]);
+  const paused = all.some((moves) => moves.paused && moves.ranges_done < moves.ranges);
+  return {
+    part: total("keys") > 0 ? total("keys_done") / total("keys") : total("ranges_done") / (total("ranges") || 1),
+    keys: total("keys"), keys_done: total("keys_done"), bytes_done: total("bytes_done"), paused,
+    seconds_left: paused || all.length === 0 ? NaN : Math.max(...all.map((moves) => moves.seconds_left)),
+    going_back: cluster.nodes.some((node) => node.moves?.going_back),
+  };
+}
+
+const asked = (cluster) => cluster.nodes.find((node) => node.id === cluster.answered_by) ?? {};
+
+function movement(cluster) {
+  if (!cluster.moving) return null;
+  const { part, seconds_left, paused, going_back } = progressOf(cluster);
+  const common = {
+    since: asked(cluster).since?.moving, screens: ["movement", "ring", "deletes"], runbook: "Plans",
+    data: "Reads and writes go on; old copies stay until the new ones are whole. Deletes are collected after it.",
+  };
+  const moves = ["gyre", "cluster", "moves"];
+  if (paused) {
+    return { ...common, level: "warning", title: `A movement is paused at ${percent(part)}`, cause: "An operator has paused it.",
+      steps: [["Go on:", [...moves, "resume"]]] };
+  }
+  if (lasts(asked(cluster), "moving", cluster, 2 * MINUTE) && !cluster.nodes.some((node) => node.since?.fetching)) {
+    return { ...common, level: "warning", title: `A movement stands still at ${percent(part)}`,
+      cause: "No key was fetched for a minute. It needs every member that stays to be up, and to take writes.",
+      steps: [["See who is waited for:", moves], ["Or go back:", [...moves, "abort"]]] };
+  }
+  return { ...common, level: "note", title: `Data moves: ${percent(part)} done${seconds_left >= 1 ? `, about ${duration(seconds_left * 1000)} left` : ""}`,
+    cause: going_back ? `A movement was aborted: layout ${cluster.epoch} goes back.` : `A plan was applied, as layout ${cluster.epoch}.`,
+    steps: [["Nothing. If clients suffer:", [...moves, "pause"]]] };
+}
+
+function leavers(cluster) {
+  const waited = cluster.leavers.filter((node) => !node.handed_over);
+  return waited.length > 0 && {
+    level: "note", title: `${many(waited.length, "node has", "nodes have")} left, but not handed over`, cause: `Removed: ${some(waited.map(nameOf))}.`,
+    data: "Hints, and writes with W=1, may be only there.", screens: ["movement", "deletes"], runbook: "Add a node, remove a node",
+    steps: [["Let it run, or start it once more, until this says that it may be stopped:", ["gyre", "cluster", "moves"]]],
+  };
+}
+
+function deletes(cluster) {
+  return lasts(asked(cluster), "cut_blocked", cluster, 60 * MINUTE) && {
+    level: "warning", title: "Deletes are not collected", since: asked(cluster).since.cut_blocked,
+    cause: some(Object.entries(cluster.cut_blockers).map(([id, why]) => `${id}: ${why}`)),
+    data: "Deleted keys stay deleted; their tombstones take space.", screens: ["deletes"], runbook: "Replace a dead node",
+    steps: [["Bring back, or remove, who holds the stable cut back:", ["gyre", "cluster", "status"]]],
+  };
+}
+
+function ownCertificate(cluster) {
+  return endsSoon(cluster.expires_s, cluster, 30) && {
+    level: "warning", title: `Your own certificate ${ending(cluster.expires_s, cluster)}`, since: null,
+    cause: `It, or its authority, is valid until ${day(cluster.expires_s * 1000)}.`, data: "Nothing; you will be locked out.",
+    steps: [["Where the authority is:", ["/usr/share/gyre/certs", "certs", "admin", "NAME"]]], screens: [], runbook: "Certificates",
+  };
+}
+
+// What makes all else unknown.
+function blindness(cluster) {
+  const unknown = { level: "critical", since: cluster.status_ms || undefined, data: "Not known. What is shown below is of that time." };
+  if (cluster.lost) return { ...unknown, title: "The console does not answer", cause: cluster.lost, steps: [["Start it again:", ["gyre", "console"]]] };
+  const steps = [["Ask from a terminal:", ["gyre", "cluster", "status"]]];
+  if (cluster.error) return { ...unknown, title: "No node answers", cause: cluster.error, steps };
+  return cluster.epoch === 0 && {
+    level: "critical", title: "The cluster has not formed yet", since: asked(cluster).state_since, data: "No call is served.",
+    cause: `It waits for as many nodes as cluster.bootstrap_expect says, and knows ${count(cluster.nodes.length)}.`,
+    steps: [["Start the others, with the same cluster.seeds. What it waits for:", log(asked(cluster))]],
+  };
+}
+
+const KINDS = [...OF_NODES.map((kind) => (cluster) => ofNodes(kind, cluster)), movement, leavers, deletes, ownCertificate];
+
+// The worst first. `noticed` is kept from call to call: when each was first seen here, for those of which no node says it.
+export function troublesOf(cluster, noticed) {
+  const blind = blindness(cluster);
+  if (blind) return [{ ...blind, key: "blind", noticed: cluster.now_ms }];
+  const troubles = KINDS.flatMap((find, key) => {
+    const trouble = find(cluster);
+    noticed[key] = trouble ? noticed[key] ?? cluster.now_ms : undefined;
+    return trouble && !(cluster.now_ms - noticed[key] < trouble.after) ? { ...trouble, key, noticed: noticed[key] } : [];
+  });
+  return troubles.sort((a, b) => LEVELS.indexOf(a.level) - LEVELS.indexOf(b.level));
+}
+
+// The state in one sentence: { level, text }.
+export function sentenceOf(cluster, troubles) {
+  const [worst, ...others] = troubles;
+  const members = cluster.nodes.filter((node) => node.member).length;
+  const up = members === 1 ? "The only node is up" : `All ${count(members)} nodes are up`;
+  if (!worst) return { level: "fine", text: `${up}, and nothing needs you.` };
+  if (worst.level === "note") return { level: "note", text: `${up}. ${worst.title}.` };
+  const more = others.filter((trouble) => trouble.level !== "note").length;
+  return { level: worst.level, text: `${worst.title}${worst.verdict ? `; ${worst.verdict}` : ""}${more > 0 ? ` (and ${many(more, "more trouble")})` : ""}.` };
+}

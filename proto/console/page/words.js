@@ -1,0 +1,41 @@
+// Numbers, times and names as people read them. What is not known is a dash.
+const digits = (options) => new Intl.NumberFormat("en", options).format;
+const whole = digits({ maximumFractionDigits: 0 });
+const rough = digits({ maximumSignificantDigits: 3 });
+const short = digits({ maximumSignificantDigits: 3, notation: "compact" });
+const known = (format) => (value) => (Number.isFinite(value) ? format(value) : "–");
+
+export const count = known(whole);
+export const compact = known(short);
+export const rate = known((value) => `${short(Math.round(value * 100) / 100)}/s`);
+// Never 100 % of what is less.
+export const percent = known((part) => `${rough(part < 1 - 1e-9 ? Math.min(part * 100, 99.9) : part * 100)}\u00a0%`);
+export const latency = known((seconds) => (seconds < 1 ? `${rough(seconds * 1000)}\u00a0ms` : `${rough(seconds)}\u00a0s`));
+
+export const bytes = known((value) => {
+  const power = Math.min(Math.max(Math.floor(Math.log2(value) / 10), 0), 5);
+  return `${rough(value / 1024 ** power)}\u00a0${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
+});
+
+export const duration = known((ms) => {
+  const units = [[86_400_000, "days"], [3_600_000, "hours"], [60_000, "min"]];
+  const [length, unit] = units.find(([length]) => ms >= 2 * length) ?? [1000, "s"];
+  return `${whole(Math.max(ms, 0) / length)}\u00a0${unit}`;
+});
+
+export const clock = (ms) => new Date(ms).toTimeString().slice(0, 8);
+export const day = known((ms) => `${new Date(ms).toISOString().slice(0, 16).replace("T", " ")} UTC`);
+
+export const many = (number, one, several = `${one}s`) => `${whole(number)} ${number === 1 ? one : several}`;
+export const some = (names) => names.slice(0, 3).join(", ") + (names.length > 3 ? ` and ${whole(names.length - 3)} more` : "");
+export const nameOf = (node) => node.address || node.id;
+export const sum = (items, of = (item) => item) => items.reduce((all, item) => all + (of(item) ?? 0), 0);
+
+// One word of a shell's command, whatever is in it.
+export const quoted = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+// As the command line shows one that is no text.
+export function keyText(base64) {
+  const text = new TextDecoder().decode(Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
+  return /[\p{C}\ufffd]/u.test(text) ? `base64:${base64}` : text;
+}

@@ -1,0 +1,34 @@
+"""Packages of npm that tests need."""
+
+import os
+import shutil
+import subprocess
+import unittest
+
+INSTALL_SECONDS = 120
+
+
+def install(source, installed):
+    """What the lock file in `source` pins, in a folder of the build; once."""
+    if shutil.which("node") is None or shutil.which("npm") is None:
+        raise unittest.SkipTest("there is no Node here: apt-get install nodejs npm")
+    os.makedirs(installed, exist_ok=True)
+    lock = os.path.join(installed, "package-lock.json")
+    with open(os.path.join(source, "package-lock.json"), encoding="utf-8") as file:
+        wanted = file.read()
+    if os.path.exists(os.path.join(installed, "done")):
+        with open(lock, encoding="utf-8") as file:
+            if file.read() == wanted:
+                return
+    for name in ("package.json", "package-lock.json"):
+        shutil.copy(os.path.join(source, name), installed)
+    command = ["npm", "ci", "--prefix", installed, "--ignore-scripts", "--no-audit", "--no-fund"]
+    try:
+        result = subprocess.run(command, capture_output=True, timeout=INSTALL_SECONDS, check=False)
+        said = result.stderr.decode(errors="replace")
+    except subprocess.TimeoutExpired:
+        raise unittest.SkipTest("the registry did not answer in time")
+    if result.returncode != 0:
+        raise unittest.SkipTest("npm could not install: " + said[-500:])
+    with open(os.path.join(installed, "done"), "w", encoding="utf-8"):
+        pass
