@@ -8,6 +8,7 @@
 #include "client/credentials.h"
 #include "client/endpoint.h"
 #include "client/wire.h"
+#include "ring/partition.h"
 #include "ring/token.h"
 
 namespace gyre {
@@ -56,6 +57,22 @@ StableCutInfo StableCutOf(const v1::StableCut& wire) {
   return cut;
 }
 
+// Of the node that is asked, which else would make the keyspace without its rule. One that knows them looks
+// at the others.
+absl::Status CheckKnowsPartitions(const v1::Topology& topology) {
+  std::string too_old;
+  for (const v1::Node& node : topology.nodes()) {
+    const std::string& version = node.facts().version();
+    const bool asked = node.id() == topology.answered_by();
+    if (asked && version.empty()) return absl::UnavailableError("the node has just started; ask again");
+    if (asked && !PredatesPartitions(version)) return absl::OkStatus();
+    if (PredatesPartitions(version))
+      too_old += "node " + node.id() + " at " + node.address() + " runs " + version + "; ";
+  }
+  return absl::FailedPreconditionError("partitions need version 0.2.0 on every member, but " + too_old +
+                                       "nothing was changed: upgrade those first");
+}
+
 std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
   if (wire.how_case() == v1::Replicas::kCount) return Replicas::Count(wire.count());
   switch (wire.name()) {
@@ -80,7 +97,9 @@ KeyspaceInfo KeyspaceOf(const v1::Keyspace& wire) {
           .w = ReplicasOf(wire.w()),
           .conflict = wire.conflict(),
           .ttl_ms = wire.ttl_ms(),
-          .strict = wire.strict()};
+          .strict = wire.strict(),
+          .partition_until = wire.partition_until(),
+          .partition_bytes = wire.partition_bytes()};
 }
 
 AdminClient::AdminClient(std::vector<std::string> endpoints, milliseconds timeout,
@@ -116,8 +135,7 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
         Stubs{channel, v1::Kv::NewStub(channel), v1::Admin::NewStub(channel), deadline});
     grpc::ClientContext context;
     context.set_deadline(std::min(deadline, std::chrono::system_clock::now() + kReachMax));
-    v1::TopologyReply topology;
-    const grpc::Status status = stubs->kv->Topology(&context, {}, &topology);
+    const grpc::Status status = stubs->kv->Topology(&context, {}, &stubs->reached);
     if (status.ok()) return stubs;
     // One that is silent outweighs those that refuse.
     const absl::Status why = NotReached(endpoint, *credentials, status);
@@ -164,6 +182,15 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
   return info;
 }
 
+absl::StatusOr<std::vector<KeyspaceInfo>> AdminClient::Keyspaces() {
+  const auto stubs = Reach();
+  if (!stubs.ok()) return stubs.status();
+  std::vector<KeyspaceInfo> keyspaces;
+  for (const v1::Keyspace& keyspace : (*stubs)->reached.topology().keyspaces())
+    keyspaces.push_back(KeyspaceOf(keyspace));
+  return keyspaces;
+}
+
 absl::StatusOr<Location> AdminClient::Locate(const std::string& keyspace, const std::string& key) {
   const auto stubs = Reach();
   if (!stubs.ok()) return stubs.status();
@@ -172,8 +199,11 @@ absl::StatusOr<Location> AdminClient::Locate(const std::string& keyspace, const 
   request.set_key(key);
   const auto reply = (*stubs)->Call(&v1::Admin::Stub::Locate, request);
   if (!reply.ok()) return reply.status();
-  Location location{
-      .token = reply->token(), .layout_epoch = reply->layout_epoch(), .primaries = {}, .fallbacks = {}};
+  Location location{.token = reply->token(),
+                    .layout_epoch = reply->layout_epoch(),
+                    .primaries = {},
+                    .fallbacks = {},
+                    .partition = reply->partition()};
   for (const v1::Node& node : reply->primaries()) location.primaries.push_back(NodeOf(node));
   for (const v1::Node& node : reply->fallbacks()) location.fallbacks.push_back(NodeOf(node));
   return location;
@@ -191,6 +221,11 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
   wire.set_conflict(keyspace.conflict);
   wire.set_ttl_ms(keyspace.ttl_ms);
   wire.set_strict(keyspace.strict);
+  wire.set_partition_until(keyspace.partition_until);
+  wire.set_partition_bytes(keyspace.partition_bytes);
+  if (PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
+    if (absl::Status known = CheckKnowsPartitions((*stubs)->reached.topology()); !known.ok()) return known;
+  }
   const auto reply = (*stubs)->Call(&v1::Admin::Stub::CreateKeyspace, request);
   if (!reply.ok()) return reply.status();
   return KeyspaceResult{KeyspaceOf(reply->keyspace()), reply->layout_epoch()};
@@ -323,6 +358,10 @@ absl::StatusOr<NodeCounters> AdminClient::NodeStats() {
   for (const v1::HotKey& hot : reply->hot_keys()) {
     counters.hot_keys.push_back(
         {.keyspace = hot.keyspace(), .key = hot.key(), .calls = hot.calls(), .too_many = hot.too_many()});
+  }
+  for (const v1::PartitionStats& each : reply->partitions()) {
+    counters.partitions.push_back(
+        {each.keyspace(), each.name(), each.rows(), each.bytes(), each.fullness(), each.calls_per_second()});
   }
   return counters;
 }

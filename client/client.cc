@@ -188,7 +188,8 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
                      .ttl = options.ttl,
                      .expires_at_ms = options.expires_at_ms,
                      .write_id = options.write_id,
-                     .retry = options.may_have_been_sent};
+                     .retry = options.may_have_been_sent,
+                     .beyond_partition_limit = options.beyond_partition_limit};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<PutResult>(handle_->connection, std::move(request),
                        {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_)},
@@ -241,6 +242,21 @@ void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<
                       .page_rows = options.page_rows,
                       .keys_only = options.keys_only,
                       .r = options.r};
+  StartCall<ScanPage>(handle_->connection, std::move(request),
+                      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_)},
+                      std::move(done));
+}
+
+void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done) {
+  constexpr uint64_t kPageRowsMax = 1000;
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  ScanRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
+                      .prefix = options.prefix,
+                      .cursor = std::move(cursor),
+                      .page_rows = static_cast<uint32_t>(std::min(options.limit, kPageRowsMax)),
+                      .keys_only = options.keys_only,
+                      .r = options.r,
+                      .range = {{options.from, options.to, options.reverse}}};
   StartCall<ScanPage>(handle_->connection, std::move(request),
                       {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_)},
                       std::move(done));
@@ -302,6 +318,21 @@ absl::StatusOr<DeleteResult> Client::Delete(std::string key, const DeleteOptions
 absl::Status Client::Update(std::string key, const Resolver& resolve, const UpdateOptions& options) {
   return Await<absl::Status>(
       [&](auto done) { AsyncUpdate(std::move(key), resolve, options, std::move(done)); });
+}
+
+absl::Status Client::Range(const RangeOptions& options, const std::function<bool(const ScanRow&)>& visit) {
+  RangeOptions rest = options;
+  std::string cursor;
+  do {
+    auto page = Await<absl::StatusOr<ScanPage>>(
+        [&](auto done) { AsyncRange(rest, std::move(cursor), std::move(done)); });
+    if (!page.ok()) return page.status();
+    for (const ScanRow& row : page->rows) {
+      if (!visit(row) || (rest.limit != 0 && --rest.limit == 0)) return absl::OkStatus();
+    }
+    cursor = std::move(page->next_cursor);
+  } while (!cursor.empty());
+  return absl::OkStatus();
 }
 
 absl::Status Client::Scan(const ScanOptions& options, const std::function<bool(const ScanRow&)>& visit) {

@@ -39,6 +39,25 @@ class UnderWay {
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
 };
 
+// Each row that `find` visits, with the context that it was read with.
+absl::StatusOr<uint64_t> DeleteFound(Client& client, const DeleteOptions& options, const auto& find) {
+  uint64_t deleted = 0;
+  UnderWay under_way;
+  absl::Status status = find([&](const ScanRow& row) {
+    if (!under_way.Begin()) return false;
+    DeleteOptions seen = options;
+    seen.context = row.context;
+    client.AsyncDelete(row.key, seen, [&under_way](const absl::StatusOr<DeleteResult>& result) {
+      under_way.End(result.status());
+    });
+    ++deleted;
+    return true;
+  });
+  status.Update(under_way.WaitForAll());
+  if (!status.ok()) return status;
+  return deleted;
+}
+
 }  // namespace
 
 absl::Status Client::DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options) {
@@ -59,20 +78,15 @@ absl::StatusOr<uint64_t> Client::DeletePrefix(const std::string& prefix, const D
   which.prefix = prefix;
   which.keys_only = true;
   which.timeout = options.timeout;
-  uint64_t deleted = 0;
-  UnderWay under_way;
-  absl::Status status = Scan(which, [&](const ScanRow& row) {
-    if (!under_way.Begin()) return false;
-    DeleteOptions seen = options;
-    seen.context = row.context;
-    AsyncDelete(row.key, seen,
-                [&under_way](const absl::StatusOr<DeleteResult>& result) { under_way.End(result.status()); });
-    ++deleted;
-    return true;
-  });
-  status.Update(under_way.WaitForAll());
-  if (!status.ok()) return status;
-  return deleted;
+  return DeleteFound(*this, options, [&](const auto& visit) { return Scan(which, visit); });
+}
+
+absl::StatusOr<uint64_t> Client::DeleteRange(const RangeOptions& which, const DeleteOptions& options) {
+  RangeOptions keys = which;
+  keys.keys_only = true;
+  DeleteOptions each = options;
+  keys.keyspace = each.keyspace = which.keyspace.empty() ? options.keyspace : which.keyspace;
+  return DeleteFound(*this, each, [&](const auto& visit) { return Range(keys, visit); });
 }
 
 }  // namespace sdk_v1

@@ -41,8 +41,11 @@ const std::string& KeyspaceOf(const Request& request) {
 std::string_view KeyOf(const Request& request) {
   return std::visit(
       [](const auto& r) -> std::string_view {
-        if constexpr (requires { r.key; }) return r.key;
-        return {};  // a page may be read by any node
+        if constexpr (requires { r.key; }) {
+          return r.key;
+        } else {  // what names its partition; a page of none may be read by any node
+          return r.prefix.empty() && r.range ? r.range->from : r.prefix;
+        }
       },
       request);
 }
@@ -240,7 +243,11 @@ class GrpcConnection final : public Connection,
 void GrpcConnection::OnTopology(const v1::Topology& topology) {
   if (topology.cluster_id() == 0) return;  // not formed: there is nothing to place keys by
   Routing::Input input{.epoch = topology.layout_epoch(), .nodes = {}, .replicas = {}};
-  for (const v1::Keyspace& keyspace : topology.keyspaces()) input.replicas[keyspace.name()] = keyspace.n();
+  for (const v1::Keyspace& keyspace : topology.keyspaces()) {
+    input.replicas[keyspace.name()] = keyspace.n();
+    if (const PartitionRule rule = {keyspace.partition_until(), keyspace.partition_bytes()})
+      input.partitions[keyspace.name()] = rule;
+  }
   std::set<std::string> read_by_one;
   for (const v1::Keyspace& keyspace : topology.keyspaces()) {
     if (keyspace.r().name() == v1::Replicas::ONE || keyspace.r().count() == 1)

@@ -47,6 +47,7 @@ absl::StatusOr<Routing> Routing::Build(Input input) {
   Routing routing(*std::move(ring));
   routing.epoch_ = input.epoch;
   routing.replicas_ = std::move(input.replicas);
+  routing.partitions_ = std::move(input.partitions);
   routing.hosts_.resize(routing.ring_.members().size());
   for (const Node& node : input.nodes) {
     routing.hosts_[static_cast<size_t>(routing.ring_.IndexOf(node.member.id))] = {node.peer, node.state};
@@ -56,7 +57,9 @@ absl::StatusOr<Routing> Routing::Build(Input input) {
 
 std::optional<PeerId> Routing::Pick(std::string_view keyspace, std::string_view key, TimePoint now,
                                     AvoidUntil health, std::span<const PeerId> avoid, Score score) const {
-  const std::span<const MemberIndex> preferences = ring_.Preferences(TokenOf(key));
+  const auto rule = partitions_.find(keyspace);
+  const std::span<const MemberIndex> preferences =
+      ring_.Preferences(rule == partitions_.end() ? TokenOf(key) : rule->second.TokenOf(key));
   const auto n = replicas_.find(keyspace);
   const size_t primaries = std::min(preferences.size(), n == replicas_.end() ? kReplicasDefault : n->second);
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "gyre/connection.h"
+#include "ring/partition.h"
 #include "ring/ring.h"
 
 namespace gyre {
@@ -67,8 +68,9 @@ class Routing {
   };
   struct Input {
     uint64_t epoch = 0;
-    std::vector<Node> nodes;                              // all members
-    std::map<std::string, size_t, std::less<>> replicas;  // N of each keyspace
+    std::vector<Node> nodes;                                            // all members
+    std::map<std::string, size_t, std::less<>> replicas;                // N of each keyspace
+    std::map<std::string, PartitionRule, std::less<>> partitions = {};  // of those that have them
   };
   // INVALID_ARGUMENT when the nodes make no ring.
   static absl::StatusOr<Routing> Build(Input input);
@@ -92,6 +94,7 @@ class Routing {
   Ring ring_;
   std::vector<Host> hosts_;  // by MemberIndex
   std::map<std::string, size_t, std::less<>> replicas_;
+  std::map<std::string, PartitionRule, std::less<>> partitions_;
 };
 
 // Without a routing: the first of `peers` outside `avoid` that is well, else the first outside it.

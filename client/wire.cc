@@ -28,7 +28,10 @@ size_t PayloadBytes(const GetRequest& r) {
 size_t PayloadBytes(const DeleteRequest& r) {
   return r.keyspace.size() + r.key.size() + (r.context ? r.context->size() : 0);
 }
-size_t PayloadBytes(const ScanRequest& r) { return r.keyspace.size() + r.prefix.size() + r.cursor.size(); }
+size_t PayloadBytes(const ScanRequest& r) {
+  return r.keyspace.size() + r.prefix.size() + r.cursor.size() +
+         (r.range ? r.range->from.size() + r.range->to.size() : 0);
+}
 
 void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   v1::PutRequest& put = *wire.mutable_put();
@@ -42,6 +45,7 @@ void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   if (r.expires_at_ms) put.set_expires_at_ms(*r.expires_at_ms);
   put.set_write_id(r.write_id);
   put.set_retry(r.retry);
+  put.set_beyond_partition_limit(r.beyond_partition_limit);
 }
 
 void Fill(const GetRequest& r, v1::SessionRequest& wire) {
@@ -62,14 +66,22 @@ void Fill(const DeleteRequest& r, v1::SessionRequest& wire) {
   if (r.context) del.set_context(*r.context);
 }
 
-void Fill(const ScanRequest& r, v1::SessionRequest& wire) {
-  v1::ScanRequest& scan = *wire.mutable_scan();
+void FillPage(const ScanRequest& r, auto& scan) {
   scan.set_keyspace(r.keyspace);
   scan.set_prefix(r.prefix);
   scan.set_cursor(r.cursor);
   scan.set_limit(r.page_rows);
   scan.set_keys_only(r.keys_only);
   if (r.r) ToWire(*r.r, *scan.mutable_r());
+}
+
+void Fill(const ScanRequest& r, v1::SessionRequest& wire) {
+  if (!r.range) return FillPage(r, *wire.mutable_scan());
+  v1::RangeRequest& range = *wire.mutable_range();
+  FillPage(r, range);
+  range.set_from(r.range->from);
+  range.set_to(r.range->to);
+  range.set_reverse(r.range->reverse);
 }
 
 template <typename Wires>

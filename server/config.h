@@ -52,6 +52,8 @@ struct Config {
     size_t value_bytes = 0;
     size_t siblings = 0;
     size_t record_bytes = 0;  // at least a value and 64 KiB
+    uint64_t partition_rows = 0;
+    uint64_t partition_bytes = 0;
     size_t requests_in_flight = 0;
     size_t call_bytes = 0;
     uint64_t hint_bytes = 0;

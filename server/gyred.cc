@@ -22,6 +22,7 @@
 #include "server/node_facts.h"
 #include "server/node_metrics.h"
 #include "server/node_store.h"
+#include "server/partition_watch.h"
 #include "server/rpc/credentials.h"
 #include "server/rpc/peer_links.h"
 #include "server/rpc/servers.h"
@@ -160,6 +161,7 @@ class RunningNode : public Gyred {
   ClusterState state_;
   CallMeter meter_{metrics_, state_};
   SlowLog slow_log_{metrics_};
+  PartitionWatch partitions_{metrics_, /*names_in_metrics=*/certificate_ == nullptr};
   Histogram& commit_seconds_ = metrics_.AddHistogram(
       "gyre_commit_seconds", "Time to make a batch durable, or to fail to.", LatencyBuckets());
   Calls calls_;
@@ -275,6 +277,12 @@ void RunningNode::Joined(const Layouts& layouts) {
     spdlog::error("{}", std::string(status.message()));
   }
   EraseDropped(layouts);
+  disk_.Start([view = layouts.view, limits = config_.limits](Store& store) {
+    for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
+      if (keyspace.partition)
+        store.CountPartitions(keyspace.id, {limits.partition_rows, limits.partition_bytes});
+    }
+  });
   inbox_.Push(NewLayouts{layouts});
 }
 
@@ -331,6 +339,7 @@ absl::Status RunningNode::Serve() {
                                  for (const auto& [name, value] : metrics_.Values())
                                    (*reply.mutable_counters())[name] = value;
                                  recorder_.Tell(request, clock_.Read(), reply);
+                                 partitions_.Tell(reply);
                                }});
   auto servers = RpcServers::Start(*backend_, {.client_address = config_.listen.client,
                                                .peer_address = config_.listen.peer,
@@ -396,6 +405,9 @@ bool RunningNode::StoreIsLost() {
 
 void RunningNode::Tend() {
   TellReady().IgnoreError();
+  if (const std::shared_ptr<const View> view = state_.view()) {
+    partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
+  }
   recorder_.Look(metrics_, clock_.Read());
   LetGoOfSetAside();
   // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.

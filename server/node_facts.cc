@@ -31,6 +31,8 @@ NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engi
                           .refuses_writes = RefusalOf(disk.health()),
                           .compactions_stopped = engine.WriteBacklog().left,
                           .version = std::string(kGyredVersion)};
+  for (const LargePartition& partition : disk.largest_partitions())
+    facts.partitions.push_back(partition.place);
   if (layouts.view == nullptr) return facts;
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     if (disk.never_held(keyspace.id)) facts.rows.try_emplace(keyspace.id);

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/partition_watch.h"
+
 namespace gyre {
 namespace {
 
@@ -25,6 +27,7 @@ constexpr Named kStates[] = {
     {"hints_held", "gyre_hints_held"},
     {"moving", "gyre_moving"},
     {"paused", "gyre_moves_paused"},
+    {"partition_hot", "gyre_partition_calls_per_second_max"},
 };
 
 // Conditions that hold for so long after a counter rose.
@@ -79,6 +82,8 @@ float SumOfSeries(const History::Point& point, std::string_view prefix) {
 
 void Recorder::Look(const Metrics& metrics, Now now) {
   for (const auto& [condition, metric] : kStates) Note(condition, metrics.Sum(metric) > 0, now.steady);
+  Note("partition_large", metrics.Sum("gyre_partition_fullness_max") >= PartitionWatch::kNearlyFull,
+       now.steady);
   for (const auto& [event, lasts] : kEvents) {
     Rise& rise = rises_[event.name];
     const double total = metrics.Sum(event.metric);

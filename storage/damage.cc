@@ -7,22 +7,24 @@
 #include <cstdint>
 #include <iterator>
 
+#include "storage/format/row_key.h"
+
 namespace gyre {
 namespace {
 
-// As much of a key as the search for readable rows tells apart: of a hint, up to its row's token.
+// So many bytes of keys a pass of the search tells apart; the first pass, of a hint, up to its row's token.
 constexpr size_t kDigits = 24;
 
-// Halfway between two numbers of kDigits bytes, rounded down.
+// Halfway between two numbers of as many bytes, rounded down.
 std::string Middle(const std::string& low, const std::string& high) {
-  std::string middle(kDigits, '\0');
+  std::string middle(low.size(), '\0');
   unsigned carry = 0;
-  for (size_t i = kDigits; i-- > 0;) {
+  for (size_t i = low.size(); i-- > 0;) {
     const unsigned sum = static_cast<uint8_t>(low[i]) + static_cast<uint8_t>(high[i]) + carry;
     middle[i] = static_cast<char>(sum & 0xff);
     carry = sum >> 8;
   }
-  for (size_t i = 0; i < kDigits; ++i) {  // halve it: `carry` is the bit above
+  for (size_t i = 0; i < low.size(); ++i) {  // halve it: `carry` is the bit above
     const unsigned digit = carry << 8 | static_cast<uint8_t>(middle[i]);
     middle[i] = static_cast<char>(digit >> 1);
     carry = digit & 1;
@@ -30,16 +32,9 @@ std::string Middle(const std::string& low, const std::string& high) {
   return middle;
 }
 
-}  // namespace
-
-// Where the middle cannot be read either, that may be another damaged place, so a few places before it are
-// tried too.
-std::string BehindDamage(Engine& engine, Table table, const KeyRange& range) {
-  assert(!range.end.empty());
-  std::string bad = range.begin;
-  std::string good = range.end;
-  bad.resize(kDigits, '\0');
-  good.resize(kDigits, '\0');
+// Brings `bad` and `good`, which have as many bytes, next to each other. Where the middle cannot be read
+// either, that may be another damaged place, so a few places before it are tried too.
+void CloseIn(Engine& engine, Table table, const KeyRange& range, std::string& bad, std::string& good) {
   const auto readable = [&](const std::string& from) {
     return from > bad &&
            !absl::IsDataLoss(engine.Scan(table, {from, range.end}, [](auto, auto) { return false; }));
@@ -57,7 +52,31 @@ std::string BehindDamage(Engine& engine, Table table, const KeyRange& range) {
       bad = middle;
     }
   }
-  return good;
+}
+
+}  // namespace
+
+// Keys of a partition agree in many bytes: it goes on with the next ones for as long as they make a
+// difference.
+std::string BehindDamage(Engine& engine, Table table, const KeyRange& range) {
+  assert(!range.end.empty());
+  const auto alike =
+      static_cast<size_t>(std::ranges::mismatch(range.begin, range.end).in1 - range.begin.begin());
+  std::string bad;
+  std::string behind = range.end;
+  for (size_t digits = alike - alike % kDigits + kDigits; digits <= kHintKeyBytesMax + kDigits;
+       digits += kDigits) {
+    const bool first = bad.empty();
+    bad = std::max(bad, range.begin);
+    bad.resize(digits, '\0');
+    std::string good = behind;
+    good.resize(digits, '\0');
+    const std::string before = good;
+    CloseIn(engine, table, range, bad, good);
+    if (good == before && !first) break;
+    if (good != before) behind = good;
+  }
+  return behind;
 }
 
 }  // namespace gyre

@@ -29,6 +29,8 @@ enum class Durability : uint8_t {
   kMemory,  // survives a crash of this process, not of the machine
 };
 
+enum class Direction : uint8_t { kForward, kBackward };
+
 // One change. `value` == nullptr erases.
 struct EngineWrite {
   Table table = Table::kRows;
@@ -80,6 +82,11 @@ class Engine {
   // REQUIRES: `visit` does not call the engine.
   virtual absl::Status Scan(Table table, const KeyRange& range,
                             absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) = 0;
+
+  // As Scan of Table::kRows, in either direction, for a client that may ask again: what is read is cached.
+  virtual absl::Status ReadRange(
+      const KeyRange& range, Direction direction,
+      absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) = 0;
 
   // This moment. Cheap, whatever the tables hold.
   virtual absl::StatusOr<std::unique_ptr<EngineSnapshot>> Snapshot() = 0;

@@ -96,6 +96,19 @@ absl::Status MemoryEngine::Scan(Table table, const KeyRange& range,
   return absl::OkStatus();
 }
 
+absl::Status MemoryEngine::ReadRange(
+    const KeyRange& range, Direction direction,
+    absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) {
+  if (direction == Direction::kForward) return Scan(Table::kRows, range, visit);
+  absl::MutexLock lock(&mutex_);
+  for (auto [begin, entry] = Entries(Of(Table::kRows), range); entry != begin;) {
+    --entry;
+    if (corrupt_.contains({Table::kRows, entry->first})) return CorruptValue(Table::kRows);
+    if (!visit(entry->first, *entry->second)) break;
+  }
+  return absl::OkStatus();
+}
+
 // A copy of the tables, which share their values with it.
 class MemoryEngine::Copy final : public EngineSnapshot {
  public:

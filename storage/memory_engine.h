@@ -35,6 +35,9 @@ class MemoryEngine final : public Engine {
   absl::Status Sync() override;
   absl::Status Scan(Table table, const KeyRange& range,
                     absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) override;
+  absl::Status ReadRange(
+      const KeyRange& range, Direction direction,
+      absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) override;
   absl::StatusOr<std::unique_ptr<EngineSnapshot>> Snapshot() override;
   absl::StatusOr<bool> EraseSome(Table table, KeyRange& range) override;
   uint64_t LastSequence() const override;

@@ -93,6 +93,25 @@ class Database final : public Engine {
     return ScanAt(nullptr, table, range, visit);
   }
 
+  absl::Status ReadRange(
+      const KeyRange& range, Direction direction,
+      absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) override {
+    const absl::ReaderMutexLock lock(&mutex_);
+    if (!opened_) return Closed();
+    rocksdb::ReadOptions read = ToRead();
+    const rocksdb::Slice begin(range.begin);
+    const rocksdb::Slice end(range.end);
+    read.iterate_lower_bound = &begin;
+    if (!range.end.empty()) read.iterate_upper_bound = &end;
+    const std::unique_ptr<rocksdb::Iterator> entry(db().NewIterator(read, Family(Table::kRows)));
+    const bool forward = direction == Direction::kForward;
+    for (forward ? entry->SeekToFirst() : entry->SeekToLast(); entry->Valid();
+         forward ? entry->Next() : entry->Prev()) {
+      if (!visit(ViewOf(entry->key()), ViewOf(entry->value()))) break;
+    }
+    return StatusOf(entry->status(), path_);
+  }
+
   absl::StatusOr<std::unique_ptr<EngineSnapshot>> Snapshot() override {
     const absl::MutexLock lock(&mutex_);
     if (!opened_) return Closed();

@@ -11,6 +11,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
 #include <sys/resource.h>
 #include <utility>
 
@@ -60,6 +61,10 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options,
   family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
   family.level_compaction_dynamic_level_bytes = true;
   family.disable_auto_compactions = !options.auto_compaction;
+  // A read steps over every deletion before the first row, as at the head of a queue: an SST file with a long
+  // run of them is compacted although its level has room.
+  family.table_properties_collector_factories.push_back(
+      rocksdb::NewCompactOnDeletionCollectorFactory(/*sliding_window_size=*/8192, /*deletion_trigger=*/4096));
   return family;
 }
 

@@ -102,6 +102,7 @@ absl::Status Store::Commit(std::span<const RowWrite> rows, std::span<const Engin
   }
   bytes_since_save_ += BytesOf(batch) + note_bytes.size();
   CountCollectKeys(batch);
+  KeepCounts(rows);
   Committed(deltas, note);
   return status;
 }
@@ -187,7 +188,7 @@ void Store::Committed(const std::vector<Delta>& deltas, const SumsNote& note) {
 void Store::Failed(const std::vector<Delta>& deltas) {
   for (const Delta& delta : deltas) {
     Sums& sums = *sums_.at(delta.keyspace);
-    sums.tree->Doubt(delta.leaf);
+    sums.Doubt(delta.leaf);
     sums.unannounced.Insert(delta.leaf);
     sums.suspect.Insert(delta.leaf);
   }
@@ -200,9 +201,9 @@ absl::Status Store::Resume() {
     const LeafSet& suspect = sums->suspect;
     if (suspect.empty()) continue;
     for (uint32_t leaf = suspect.Next(0); leaf < kMerkleLeaves; leaf = suspect.Next(leaf + 1)) {
-      sums->tree->Doubt(leaf);
+      sums->Doubt(leaf);
     }
-    sums->census.StartCount();
+    if (sums->partitions == nullptr) sums->census.StartCount();
   }
   CountCollectibleAnew();
   return absl::OkStatus();
@@ -262,8 +263,9 @@ EngineWrite Store::SnapshotOf(uint32_t keyspace, const Sums& sums) const {
 }
 
 absl::Status Store::ForgetSnapshot(uint32_t keyspace, Sums& sums) {
-  const EngineWrite forget{Table::kMeta, SnapshotKey(keyspace), nullptr};
-  absl::Status status = engine_.Apply({&forget, 1}, Durability::kDisk, {});
+  const EngineWrite forget[] = {{Table::kMeta, SnapshotKey(keyspace), nullptr},
+                                {Table::kMeta, CensusKey(keyspace), nullptr}};
+  absl::Status status = engine_.Apply(forget, Durability::kDisk, {});
   if (status.ok()) sums.saved = false;
   return status;
 }
@@ -273,9 +275,13 @@ absl::Status Store::SaveSums() {
   if (absl::Status status = engine_.Sync(); !status.ok()) return status;
   for (auto& [keyspace, sums] : sums_) {
     if (dropping_.contains(keyspace)) continue;
-    const EngineWrite snapshot = SnapshotOf(keyspace, *sums);
-    if (absl::Status status = engine_.Apply({&snapshot, 1}, Durability::kDisk, {}); !status.ok())
-      return status;
+    std::vector<EngineWrite> snapshot = {SnapshotOf(keyspace, *sums)};
+    if (sums->partitions) {
+      snapshot.push_back({Table::kMeta, CensusKey(keyspace),
+                          std::make_shared<const std::string>(sums->partitions->Encode(*sums->tree))});
+      sums->partitions->Retry();
+    }
+    if (absl::Status status = engine_.Apply(snapshot, Durability::kDisk, {}); !status.ok()) return status;
     sums->saved = true;
     sums->unannounced.Clear();
     sums->unreadable.Clear();

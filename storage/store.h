@@ -20,6 +20,7 @@
 
 #include "storage/engine.h"
 #include "storage/merkle.h"
+#include "storage/partition_census.h"
 #include "storage/row_census.h"
 #include "storage/sums_codec.h"
 
@@ -33,6 +34,12 @@ struct RowWrite {
   std::string row_key;
   RecordBytes before;  // nullptr: there was no row
   RecordBytes after;   // nullptr: the row is erased
+};
+
+struct LargePartition {
+  TokenTotals place;
+  std::string key;      // one that it has, or had
+  double fullness = 0;  // 1: at the nearer limit
 };
 
 class Store {
@@ -81,8 +88,17 @@ class Store {
     return all_listed_ && !totals_.contains(keyspace) && !inexact_.contains(keyspace);
   }
 
+  // From now on the partitions of this keyspace are counted (partition_census.h), by RecountSome and by
+  // commits. To be said in each life, any number of times.
+  void CountPartitions(uint32_t keyspace, RowTotals limits);
+  bool CountsPartitions() const;  // RecountSome has some to read
+  // Those at a limit, each as RowKeyFloor of its token, sorted; nullopt: the same as at the last call.
+  std::optional<std::vector<std::string>> TakeFullPartitions();
+  // Up to 16 of the large ones, the fullest first.
+  std::vector<LargePartition> LargestPartitions() const;
+
   // Recounts leaves in doubt, and after a start what is collectible and how many rows there are, until about
-  // `rows_max` rows were read (a leaf is always read whole). True while more are left that can be read: one
+  // `rows_max` rows were read. True while more are left that can be read: one
   // that cannot stays in doubt, and is tried again after the next SaveSums or Verify.
   bool RecountSome(size_t rows_max);
   bool InDoubt(uint32_t keyspace) const;
@@ -110,7 +126,7 @@ class Store {
   };
   absl::StatusOr<Verification> Verify();
   // The same in steps, so that commits may come in between: a leaf is compared as it is at its turn. Each
-  // step reads about `rows_max` rows (a leaf is always read whole) and returns whether more is left. What
+  // step reads about `rows_max` rows and returns whether more is left. What
   // Verify returns is then `first_error` or, without one, `found`.
   struct Verifying {
     Verification found;
@@ -142,6 +158,16 @@ class Store {
         suspect;  // touched by a failed commit, which may turn up after a crash: in doubt for the next life
     LeafSet unreadable;  // could not be recounted
     RowCensus census;
+    std::unique_ptr<PartitionCensus> partitions;  // in its place
+    // Leaves whose count has stopped within them: the sum of what lies before `next`, as commits have left
+    // it.
+    struct Begun {
+      std::string next;
+      RowHash sum;
+    };
+    std::map<uint32_t, Begun> begun;
+
+    void Doubt(uint32_t leaf);
   };
   using SumsMap = std::map<uint32_t, std::unique_ptr<Sums>>;
 
@@ -173,6 +199,8 @@ class Store {
   void CountCollectibleAnew();
   uint64_t CountRows(uint32_t keyspace, Sums& sums, uint64_t cost_max);
   void PublishTotals(uint32_t keyspace);
+  void KeepCounts(std::span<const RowWrite> rows);
+  static std::string CensusKey(uint32_t keyspace);
 
   static std::vector<Delta> DeltasOf(std::span<const RowWrite> rows);
   SumsNote NoteOf(const std::vector<Delta>& deltas) const;
@@ -185,6 +213,7 @@ class Store {
   struct Count {
     absl::Status status;
     uint64_t rows = 0;
+    uint64_t cost = 0;  // CostOfRow of them
     uint32_t next = 0;  // the first leaf that was not counted
   };
   Count CountLeaves(uint32_t keyspace, LeafRange leaves, uint64_t rows_max,

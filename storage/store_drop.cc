@@ -20,6 +20,8 @@ absl::StatusOr<bool> Store::DropSome(uint32_t keyspace) {
     if (absl::Status status = ForgetSnapshot(keyspace, sums); !status.ok()) return status;
     sums.tree->DoubtAll();
     sums.census = RowCensus();
+    sums.partitions.reset();
+    sums.begun.clear();
     PublishTotals(keyspace);
     dropping_[keyspace] = {
         .collect = {.begin = CollectKeyFloor(keyspace, 0), .end = CollectKeyFloor(keyspace + 1, 0)},

@@ -10,13 +10,17 @@
 namespace gyre {
 
 // Calls `counted` with the sum of each leaf of `leaves`, in order, until at least `rows_max` rows were read
-// and the leaf that held the last of them is whole. After an error the leaves before `next` are counted; that
-// one may be unreadable.
+// and the leaf that held the last of them is whole; within a large one it stops, and the next count of that
+// goes on there. After an error the leaves before `next` are counted; that one may be unreadable.
 Store::Count Store::CountLeaves(uint32_t keyspace, LeafRange leaves, uint64_t rows_max,
                                 absl::FunctionRef<void(uint32_t leaf, const RowHash& sum)> counted) {
   assert(leaves.first < leaves.last);
   Count count{.status = absl::OkStatus(), .rows = 0, .next = leaves.first};
-  RowHash sum;
+  constexpr uint64_t kToEndOfLeaf = 1024;
+  auto& begun = sums_.at(keyspace)->begun;
+  Sums::Begun from = {.next = RowKeyFloor(keyspace, MerkleTree::FloorOf(leaves.first))};
+  if (auto before = begun.extract(leaves.first)) from = std::move(before.mapped());
+  RowHash sum = from.sum;
   const auto count_until = [&](uint32_t leaf) {
     for (; count.next < leaf; ++count.next) {
       counted(count.next, sum);
@@ -25,7 +29,7 @@ Store::Count Store::CountLeaves(uint32_t keyspace, LeafRange leaves, uint64_t ro
   };
   bool stopped = false;
   const KeyRange range{
-      .begin = RowKeyFloor(keyspace, MerkleTree::FloorOf(leaves.first)),
+      .begin = from.next,
       .end = RowKeyCeiling(keyspace, MerkleTree::FloorOf(leaves.last - 1) | (UINT64_MAX >> 16))};
   count.status = engine_.Scan(Table::kRows, range, [&](std::string_view key, std::string_view record) {
     RowKeyParts parts;
@@ -33,9 +37,13 @@ Store::Count Store::CountLeaves(uint32_t keyspace, LeafRange leaves, uint64_t ro
     const uint32_t leaf = MerkleTree::LeafOf(parts.token);
     if (leaf != count.next) {
       count_until(leaf);
-      stopped = count.rows >= rows_max;
-      if (stopped) return false;
+      stopped = count.cost >= rows_max || begun.contains(leaf);
+    } else if (count.cost > rows_max && count.cost - rows_max >= kToEndOfLeaf) {
+      begun[leaf] = {std::string(key), sum};
+      stopped = true;
     }
+    if (stopped) return false;
+    count.cost += CostOfRow(record);
     sum += HashRow(key, record);
     ++count.rows;
     return true;
@@ -44,19 +52,18 @@ Store::Count Store::CountLeaves(uint32_t keyspace, LeafRange leaves, uint64_t ro
   return count;
 }
 
-// Recounts the run of leaves in doubt that starts with `first`. Settles at least one leaf, or finds it
-// unreadable. Returns the rows read.
+// Recounts the run of leaves in doubt that starts with `first`. Returns what it cost.
 uint64_t Store::RecountRun(uint32_t keyspace, Sums& sums, uint32_t first, uint64_t rows_max) {
   const auto settle = [&](uint32_t leaf, const RowHash& sum) { sums.tree->Settle(leaf, sum); };
   uint32_t last = first + 1;
   while (last < kMerkleLeaves && sums.tree->in_doubt().Contains(last) && !sums.unreadable.Contains(last))
     ++last;
   const Count run = CountLeaves(keyspace, {.first = first, .last = last}, rows_max, settle);
-  if (run.status.ok()) return run.rows;
+  if (run.status.ok()) return run.cost;
   // The error may lie in a later leaf than the one that was being read.
   const Count single = CountLeaves(keyspace, {.first = run.next, .last = run.next + 1}, rows_max, settle);
   if (!single.status.ok()) sums.unreadable.Insert(run.next);
-  return run.rows + single.rows;
+  return run.cost + single.cost;
 }
 
 bool Store::RecountSome(size_t rows_max) {
@@ -76,6 +83,11 @@ bool Store::RecountSome(size_t rows_max) {
     }
   }
   for (auto& [keyspace, sums] : sums_) {
+    if (sums->partitions && sums->partitions->counting()) {
+      if (cost < rows_max) cost += sums->partitions->CountSome(engine_, *sums->tree, rows_max - cost);
+      PublishTotals(keyspace);
+      if (sums->partitions->counting()) return true;
+    }
     if (!sums->census.counting() || dropping_.contains(keyspace)) continue;
     if (cost >= rows_max) return true;
     cost += CountRows(keyspace, *sums, rows_max - cost);
@@ -111,8 +123,12 @@ uint64_t Store::CountRows(uint32_t keyspace, Sums& sums, uint64_t cost_max) {
 
 void Store::PublishTotals(uint32_t keyspace) {
   const auto sums = sums_.find(keyspace);
-  const std::optional<RowTotals> totals = sums == sums_.end() ? std::nullopt : sums->second->census.totals();
-  const bool exact = sums == sums_.end() || sums->second->census.exact();
+  std::optional<RowTotals> totals = sums == sums_.end() ? std::nullopt : sums->second->census.totals();
+  bool exact = sums == sums_.end() || sums->second->census.exact();
+  if (sums != sums_.end() && sums->second->partitions) {
+    totals = sums->second->partitions->totals();
+    exact = sums->second->partitions->stale().empty();
+  }
   absl::MutexLock lock(&totals_mutex_);
   if (exact) {
     inexact_.erase(keyspace);
@@ -155,7 +171,7 @@ bool Store::VerifySome(Verifying& verifying, uint64_t rows_max) {
   return true;
 }
 
-// Goes on with the keyspace of `verifying`: whole leaves, between which and their sums no commit can come.
+// Goes on with the keyspace of `verifying`.
 void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
   MerkleTree& tree = *sums.tree;
   Verification& found = verifying.found;
@@ -165,6 +181,7 @@ void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
     const std::optional<RowHash> claimed = tree.SumOfLeaf(leaf);
     ++found.leaves;
     if (claimed == exact) return;
+    sums.Doubt(leaf);
     tree.Settle(leaf, exact);
     if (!claimed) return;
     ++found.differences;
@@ -180,7 +197,7 @@ void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
   // The error may lie in a later leaf than the one that was being read.
   if (absl::Status status = count({.first = next, .last = next + 1}); !status.ok()) {
     if (verifying.first_error.ok()) verifying.first_error = std::move(status);
-    tree.Doubt(next);
+    sums.Doubt(next);
     sums.unreadable.Insert(next);
     ++next;
   }
@@ -229,19 +246,6 @@ absl::StatusOr<RowHash> Store::SumOfSpan(uint32_t keyspace, const MerkleTree& tr
     if (!edge.ok()) return edge;
     sum += *edge;
   }
-  return sum;
-}
-
-absl::StatusOr<RowHash> Store::SumOfRows(uint32_t keyspace, TokenSpan span) {
-  RowHash sum;
-  const KeyRange range{.begin = RowKeyFloor(keyspace, span.first), .end = RowKeyCeiling(keyspace, span.last)};
-  const absl::Status status =
-      engine_.Scan(Table::kRows, range, [&](std::string_view key, std::string_view record) {
-        RowKeyParts parts;
-        if (ParseRowKey(key, parts)) sum += HashRow(key, record);
-        return true;
-      });
-  if (!status.ok()) return status;
   return sum;
 }
 

@@ -35,6 +35,11 @@ class WatchedEngine final : public Engine {
                     absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) override {
     return Looked(engine_->Scan(table, range, visit));
   }
+  absl::Status ReadRange(
+      const KeyRange& range, Direction direction,
+      absl::FunctionRef<bool(std::string_view key, std::string_view value)> visit) override {
+    return Looked(engine_->ReadRange(range, direction, visit));
+  }
   absl::StatusOr<std::unique_ptr<EngineSnapshot>> Snapshot() override {
     auto snapshot = engine_->Snapshot();
     if (!snapshot.ok()) return snapshot.status();

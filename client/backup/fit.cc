@@ -35,6 +35,9 @@ absl::Status CheckKeyspaces(const Manifest& manifest, const ClusterInfo& cluster
     } else if (there->conflict != wanted.conflict) {
       AddCause(causes, "keyspace " + wanted.name + " treats conflicts by " + there->conflict +
                            ", and in the backup by " + wanted.conflict);
+    } else if (there->partition_until != wanted.partition_until ||
+               there->partition_bytes != wanted.partition_bytes) {
+      AddCause(causes, "keyspace " + wanted.name + " has another rule of partitions than in the backup");
     }
   }
   const size_t together = cluster.keyspaces.size() + others;

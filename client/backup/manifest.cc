@@ -1,6 +1,7 @@
 // The manifest of a backup as JSON lines.
 #include "client/backup/manifest.h"
 
+#include <absl/strings/escaping.h>
 #include <algorithm>
 #include <charconv>
 #include <cstdio>
@@ -16,6 +17,7 @@ namespace gyre::backup {
 namespace {
 
 constexpr uint64_t kManifestFormat = 1;
+constexpr uint64_t kManifestFormatWithPartitions = 2;  // 0.1 would restore such a keyspace without its rule
 
 std::string Hex(uint64_t value) {
   char digits[17];
@@ -64,18 +66,31 @@ Replicas TakeReplicas(const Json& object, const char* name) {
   throw Wrong{std::string("\"") + name + "\" is no number of replicas"};
 }
 
+bool HasPartitions(const KeyspaceInfo& keyspace) {
+  return !keyspace.partition_until.empty() || keyspace.partition_bytes != 0;
+}
+
 Json KeyspaceJson(const KeyspaceInfo& keyspace) {
-  return {{"id", keyspace.id},
-          {"name", keyspace.name},
-          {"n", keyspace.n},
-          {"r", ReplicasJson(keyspace.r)},
-          {"w", ReplicasJson(keyspace.w)},
-          {"conflict", keyspace.conflict},
-          {"ttl_ms", keyspace.ttl_ms},
-          {"strict", keyspace.strict}};
+  Json json = {{"id", keyspace.id},
+               {"name", keyspace.name},
+               {"n", keyspace.n},
+               {"r", ReplicasJson(keyspace.r)},
+               {"w", ReplicasJson(keyspace.w)},
+               {"conflict", keyspace.conflict},
+               {"ttl_ms", keyspace.ttl_ms},
+               {"strict", keyspace.strict}};
+  if (!keyspace.partition_until.empty())
+    json["partition_until_base64"] = absl::Base64Escape(keyspace.partition_until);
+  if (keyspace.partition_bytes != 0) json["partition_bytes"] = keyspace.partition_bytes;
+  return json;
 }
 
 KeyspaceInfo TakeKeyspace(const Json& json) {
+  std::string until;
+  if (json.contains("partition_until_base64") &&
+      !absl::Base64Unescape(Take<std::string>(json, "partition_until_base64"), &until)) {
+    throw Wrong{"\"partition_until_base64\" is not base64"};
+  }
   return {.id = Take<uint32_t>(json, "id"),
           .name = Take<std::string>(json, "name"),
           .n = Take<uint32_t>(json, "n"),
@@ -83,7 +98,9 @@ KeyspaceInfo TakeKeyspace(const Json& json) {
           .w = TakeReplicas(json, "w"),
           .conflict = Take<std::string>(json, "conflict"),
           .ttl_ms = Take<uint64_t>(json, "ttl_ms"),
-          .strict = Take<bool>(json, "strict")};
+          .strict = Take<bool>(json, "strict"),
+          .partition_until = until,
+          .partition_bytes = json.contains("partition_bytes") ? Take<uint32_t>(json, "partition_bytes") : 0};
 }
 
 // "NAME ROWS BYTES".
@@ -175,7 +192,8 @@ std::string EncodeManifest(const Manifest& manifest) {
   const auto add = [&](const Json& line) { text += line.dump() + "\n"; };
   Json keyspaces = Json::array();
   for (const KeyspaceInfo& keyspace : manifest.keyspaces) keyspaces.push_back(KeyspaceJson(keyspace));
-  add({{"format", kManifestFormat},
+  add({{"format", std::ranges::any_of(manifest.keyspaces, HasPartitions) ? kManifestFormatWithPartitions
+                                                                         : kManifestFormat},
        {"cluster", Hex(manifest.cluster_id)},
        {"made_at_ms", manifest.made_at_ms},
        {"chunk_rows", manifest.chunk_rows},
@@ -208,7 +226,8 @@ absl::StatusOr<Manifest> DecodeManifest(std::string_view text) {
       const Json line = ParseObject(text.substr(0, end));
       text.remove_prefix(end + 1);
       if (!manifest) {
-        if (const auto format = Take<uint64_t>(line, "format"); format != kManifestFormat) {
+        if (const auto format = Take<uint64_t>(line, "format");
+            format != kManifestFormat && format != kManifestFormatWithPartitions) {
           return absl::UnimplementedError("the manifest of the backup has format " + std::to_string(format) +
                                           ", which a later version wrote; use that version");
         }

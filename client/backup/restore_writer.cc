@@ -97,7 +97,8 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
                            .context = context,
                            .expires_at_ms = what.expires_at_ms,
                            .write_id = what.write_id,
-                           .may_have_been_sent = may_have_been_sent};
+                           .may_have_been_sent = may_have_been_sent,
+                           .beyond_partition_limit = true};
   client_.AsyncPut(job->key.key, what.bytes, options, [this, job](const absl::StatusOr<PutResult>& put) {
     absl::Status failure;
     {

@@ -32,13 +32,14 @@ struct BenchFlags {
   bool load = false;
   bool histogram = false;
   uint64_t keys = 100000;
+  uint64_t partition_rows = 0;  // 0: keys have no partitions
   uint64_t value_bytes = 100;
   uint64_t in_flight = 64;
   double seconds = 10;
   double rate = 0;  // calls started a second; 0: as many as in_flight allows
 };
 
-std::string KeyAt(uint64_t index) {
+std::string BenchName(uint64_t index) {
   std::array<char, 32> text;
   const int size = std::snprintf(text.data(), text.size(), "bench-%09lu", static_cast<unsigned long>(index));
   return {text.data(), static_cast<size_t>(size)};
@@ -173,13 +174,16 @@ class Bench {
     Dice dice(started_.fetch_add(1, std::memory_order_relaxed));
     const Operation operation = workload_.Choose(dice);
     const uint64_t newest = newest_.load(std::memory_order_relaxed);
-    const Effect effect = operation == Operation::kRead ? Effect::kRead : Effect::kWrite;
+    const Effect effect =
+        operation == Operation::kRead || operation == Operation::kRange ? Effect::kRead : Effect::kWrite;
     const auto answered = [this, intended, effect](const auto& result) {
       Answered(intended, StatusOf(result), effect);
     };
     switch (operation) {
       case Operation::kRead:
         return client_.AsyncGet(KeyAt(chooser_.Choose(dice, newest)), {}, answered);
+      case Operation::kRange:
+        return client_.AsyncRange(RangeAt(chooser_.Choose(dice, newest), dice), {}, answered);
       case Operation::kUpdate:
         return client_.AsyncPut(KeyAt(chooser_.Choose(dice, newest)), ValueOf(dice.Bits()), {}, answered);
       case Operation::kInsert:
@@ -196,6 +200,17 @@ class Bench {
   template <typename Result>
   static const absl::Status& StatusOf(const absl::StatusOr<Result>& result) {
     return result.status();
+  }
+
+  std::string PartitionAt(uint64_t index) const { return BenchName(index / flags_.partition_rows) + "/"; }
+  std::string KeyAt(uint64_t index) const {
+    return flags_.partition_rows == 0 ? BenchName(index) : PartitionAt(index) + BenchName(index).substr(6);
+  }
+
+  // YCSB's reads up to 100 keys from one on, here within its partition.
+  RangeOptions RangeAt(uint64_t index, Dice& dice) const {
+    if (flags_.op.empty()) return {.from = KeyAt(index), .limit = 1 + dice.Bits() % 100};
+    return {.prefix = PartitionAt(index), .limit = 20, .reverse = true};
   }
 
   std::string ValueOf(uint64_t random) const {
@@ -247,6 +262,15 @@ class Bench {
 };
 
 void RunBench(Session& session, const BenchFlags& flags) {
+  if (flags.partition_rows != 0) {  // before anything is written
+    const auto keyspaces = session.Admin().Keyspaces();
+    if (!keyspaces.ok()) return session.Fail(keyspaces.status(), Effect::kRead);
+    const auto found = std::ranges::find(*keyspaces, session.keyspace, &KeyspaceInfo::name);
+    if (found == keyspaces->end() || found->partition_until != "/") {
+      return session.FailUsage(
+          "this needs a --keyspace that was made by gyre keyspace create NAME --partition-until /");
+    }
+  }
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const auto bench = std::make_unique<Bench>(*client, flags);
@@ -287,14 +311,16 @@ void AddBenchCommand(CLI::App& app, Session& session) {
   auto flags = std::make_shared<BenchFlags>();
   CLI::App* bench =
       app.add_subcommand("bench", "measure reads and writes; keys are bench-000000000 and so on");
-  CLI::Option* op = bench->add_option("--op", flags->op, "put, get or mixed (half each)")
-                        ->check(CLI::IsMember({"put", "get", "mixed"}));
+  CLI::Option* op = bench
+                        ->add_option("--op", flags->op,
+                                     "put, get, mixed (half each) or range (the last 20 keys of a partition)")
+                        ->check(CLI::IsMember({"put", "get", "mixed", "range"}));
   bench
       ->add_option(
           "--workload", flags->workload,
           "of YCSB: a (half updates), b (5 % updates), c (reads), d (reads of the latest, 5 % inserts), "
-          "f (half read-modify-writes)")
-      ->check(CLI::IsMember({"a", "b", "c", "d", "f"}))
+          "e (ranges of up to 100 keys, 5 % inserts), f (half read-modify-writes)")
+      ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}))
       ->excludes(op);
   bench
       ->add_option(
@@ -304,6 +330,11 @@ void AddBenchCommand(CLI::App& app, Session& session) {
   bench->add_flag("--load", flags->load, "write every key once before the measurement");
   bench->add_flag("--histogram", flags->histogram, "also say how many calls took how long");
   bench->add_option("--keys", flags->keys, "how many keys (default 100000)")
+      ->transform(WholeNumber(1, 999999999));
+  bench
+      ->add_option(
+          "--partition-rows", flags->partition_rows,
+          "so many keys share a partition, in a keyspace with --partition-until / (default for ranges: 1000)")
       ->transform(WholeNumber(1, 999999999));
   bench->add_option("--value-bytes", flags->value_bytes, "of each value (default 100)")
       ->transform(WholeNumber(0, 16 << 20));
@@ -316,6 +347,8 @@ void AddBenchCommand(CLI::App& app, Session& session) {
       ->transform(Decimal(.001, 1e7));
   bench->callback([&session, flags] {
     if (flags->op.empty() && flags->workload.empty()) throw CLI::RequiredError("--op or --workload");
+    if (flags->partition_rows == 0 && (flags->op == "range" || flags->workload == "e"))
+      flags->partition_rows = 1000;
     RunBench(session, *flags);
   });
 }

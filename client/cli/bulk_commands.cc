@@ -1,15 +1,16 @@
-// scan, export.
+// scan, range, export.
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <memory>
 #include <unistd.h>
 
+#include "client/cli/many_keys.h"
 #include "client/cli/options.h"
 #include "client/cli/output_file.h"
 #include "client/cli/progress.h"
 #include "client/cli/session.h"
 #include "client/cli/text.h"
-#include "ring/token.h"
+#include "ring/partition.h"
 
 namespace gyre::cli {
 namespace {
@@ -50,6 +51,86 @@ void Scan(Session& session, const ScanFlags& flags) {
   if (!status.ok()) session.Fail(status, Effect::kRead);
 }
 
+struct RangeFlags {
+  RangeOptions options;
+  std::string r;
+  std::string w;
+  bool base64 = false;
+  bool count = false;
+  bool erase = false;
+  bool sure = false;
+};
+
+RangeOptions RangeOptionsOf(const RangeFlags& flags) {
+  RangeOptions options = flags.options;
+  if (flags.base64) {
+    options.prefix = BytesOfBase64("PREFIX", options.prefix);
+    options.from = BytesOfBase64("--from", options.from);
+    options.to = BytesOfBase64("--to", options.to);
+  }
+  if (options.prefix.empty() && options.from.empty()) throw CLI::RequiredError("PREFIX or --from");
+  // Who means the rest of a key would get all of the partition, or nothing; and with --delete lose it.
+  for (const auto& [flag, bound] : {std::pair("--from", options.from), {"--to", options.to}}) {
+    if (bound.empty() || bound.starts_with(options.prefix)) continue;
+    throw CLI::ValidationError(
+        flag, "must be a whole key that begins with PREFIX, as " + ShownKey(options.prefix + bound));
+  }
+  if (!options.to.empty() && options.to < options.from) {
+    throw CLI::ValidationError("--to", "is below --from, which is the lowest key also with --reverse");
+  }
+  options.r = ReplicasOf("-r", flags.r);
+  options.keys_only = options.keys_only || flags.count || flags.erase;
+  return options;
+}
+
+void ReadRange(Session& session, const RangeFlags& flags) {
+  const RangeOptions options = RangeOptionsOf(flags);
+  if (flags.erase) return DeleteRange(session, options, flags.sure, {.w = ReplicasOf("-w", flags.w)});
+  absl::StatusOr<Client> client = session.Connect();
+  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
+  uint64_t rows = 0;
+  const absl::Status status = client->Range(options, [&](const ScanRow& row) {
+    ++rows;
+    if (!flags.count) PrintRow(session, row, options.keys_only);
+    return std::ferror(stdout) == 0;
+  });
+  if (!status.ok()) return session.Fail(status, Effect::kRead);
+  if (flags.count) session.Print(session.json ? Json{{"count", rows}} : Json(rows));
+}
+
+void AddRangeCommand(CLI::App& app, Session& session) {
+  auto flags = std::make_shared<RangeFlags>();
+  RangeOptions& options = flags->options;
+  CLI::App* range = app.add_subcommand(
+      "range", "list keys of one partition, in the order of their bytes: range customer42/");
+  range->add_option("PREFIX", options.prefix, "the partition, or more of the keys' beginning")
+      ->check(NotEmpty());
+  range->add_option("--from", options.from, "the lowest key; without PREFIX it names the partition")
+      ->check(NotEmpty());
+  range->add_option("--to", options.to, "only keys below this one")->check(NotEmpty());
+  range->add_flag("--base64", flags->base64,
+                  "these three are in base64, for bytes that no argument can hold");
+  range->add_option("--limit", options.limit, "at most so many keys")->transform(WholeNumber(1, INT64_MAX));
+  range->add_flag("--reverse", options.reverse, "the highest key first");
+  range->add_option("-r", flags->r, "N, one, quorum or all")->check(NotEmpty());
+  CLI::Option* keys = range->add_flag("--keys-only", options.keys_only, "without values");
+  CLI::Option* count = range->add_flag("--count", flags->count, "say only how many there are");
+  CLI::Option* erase = range->add_flag("--delete", flags->erase, "delete them; says how many, and asks")
+                           ->excludes(keys, count);
+  range->add_flag("--yes", flags->sure, "do not ask")->needs(erase);
+  range->add_option("-w", flags->w, "of the deletes: N, one, quorum or all")->check(NotEmpty())->needs(erase);
+  range->callback([&session, flags] { ReadRange(session, *flags); });
+}
+
+// For showing progress alone: where it cannot be learnt, none.
+PartitionRule RuleOfKeyspace(const Session& session) {
+  if (isatty(STDERR_FILENO) != 1) return {};
+  for (const KeyspaceInfo& each : session.Admin().Keyspaces().value_or(std::vector<KeyspaceInfo>())) {
+    if (each.name == session.keyspace) return {each.partition_until, each.partition_bytes};
+  }
+  return {};
+}
+
 void Export(Session& session, const std::string& path) {
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
@@ -62,6 +143,7 @@ void Export(Session& session, const std::string& path) {
   }
   // Rows come in the order of their tokens, which are spread evenly. A line between them would be in the way.
   ProgressLine progress;
+  const PartitionRule rule = RuleOfKeyspace(session);
   const bool apart = path != "-" || isatty(STDOUT_FILENO) != 1;
   absl::Status status;
   if (written.ok()) {
@@ -73,7 +155,8 @@ void Export(Session& session, const std::string& path) {
         written = file->Write(json.dump() + "\n");
       }
       if (apart)
-        progress.Show("exporting", TokenOf(row.key).value >> kProgressShift, uint64_t{1} << kProgressShift);
+        progress.Show("exporting", rule.TokenOf(row.key).value >> kProgressShift,
+                      uint64_t{1} << kProgressShift);
       return written.ok() && std::ferror(stdout) == 0;
     });
   }
@@ -95,6 +178,7 @@ void AddBulkCommands(CLI::App& app, Session& session) {
     scan->add_flag("--keys-only", flags->keys_only, "without values");
     scan->callback([&session, flags] { Scan(session, *flags); });
   }
+  AddRangeCommand(app, session);
   {
     auto path = std::make_shared<std::string>("-");
     CLI::App* all = app.add_subcommand("export", "write all keys as JSON lines; siblings as \"values\"");

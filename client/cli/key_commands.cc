@@ -65,9 +65,7 @@ void AddReplicas(CLI::App& command, Flags& flags, const std::string& name) {
 // Each throws what becomes exit code 2.
 std::optional<std::string> Base64(const std::string& flag, const std::string& text) {
   if (text.empty()) return std::nullopt;
-  std::optional<std::string> bytes = FromBase64(text);
-  if (!bytes) throw CLI::ValidationError(flag, "is not base64");
-  return bytes;
+  return BytesOfBase64(flag, text);
 }
 
 std::optional<std::chrono::milliseconds> TtlOf(const std::string& text) {
@@ -252,13 +250,15 @@ void Locate(Session& session, const Flags& flags) {
   if (session.json) {
     Json json;
     AddBytes(json, "key", key);
+    if (!location->partition.empty()) AddBytes(json, "partition", location->partition);
     json["token"] = ToHex(location->token);
     json["layout"] = location->layout_epoch;
     json["preference_list"] = NodesJson(location->primaries);
     json["fallbacks"] = NodesJson(location->fallbacks);
     return session.Print(json);
   }
-  session.Print("token " + ToHex(location->token) + "  layout " + std::to_string(location->layout_epoch));
+  session.Print("token " + ToHex(location->token) + "  layout " + std::to_string(location->layout_epoch) +
+                (location->partition.empty() ? "" : "  partition " + ShownKey(location->partition)));
   const auto print = [&](const char* role, const std::vector<NodeStatus>& nodes) {
     for (const NodeStatus& node : nodes) {
       session.Print(std::string(role) + "  " + node.id + "  " + node.address + "  " + node.state +

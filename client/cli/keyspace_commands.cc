@@ -17,6 +17,8 @@ struct KeyspaceFlags {
   std::string conflict = "siblings";
   std::string ttl;
   bool strict = false;
+  std::string partition_until;
+  uint32_t partition_bytes = 0;
 };
 
 std::optional<uint64_t> TtlMsOf(const std::string& text) {
@@ -33,14 +35,17 @@ Json ReplicasJson(const std::optional<Replicas>& replicas) {
 }
 
 Json KeyspaceJson(const KeyspaceInfo& keyspace) {
-  return {{"id", keyspace.id},
-          {"name", keyspace.name},
-          {"n", keyspace.n},
-          {"r", ReplicasJson(keyspace.r)},
-          {"w", ReplicasJson(keyspace.w)},
-          {"conflict", keyspace.conflict},
-          {"ttl_ms", keyspace.ttl_ms},
-          {"strict", keyspace.strict}};
+  Json json = {{"id", keyspace.id},
+               {"name", keyspace.name},
+               {"n", keyspace.n},
+               {"r", ReplicasJson(keyspace.r)},
+               {"w", ReplicasJson(keyspace.w)},
+               {"conflict", keyspace.conflict},
+               {"ttl_ms", keyspace.ttl_ms},
+               {"strict", keyspace.strict}};
+  if (!keyspace.partition_until.empty()) AddBytes(json, "partition_until", keyspace.partition_until);
+  if (keyspace.partition_bytes != 0) json["partition_bytes"] = keyspace.partition_bytes;
+  return json;
 }
 
 std::string KeyspaceText(const KeyspaceInfo& keyspace) {
@@ -48,7 +53,10 @@ std::string KeyspaceText(const KeyspaceInfo& keyspace) {
          ToText(keyspace.r.value_or(Replicas::Quorum())) + "  w " +
          ToText(keyspace.w.value_or(Replicas::Quorum())) + "  " + keyspace.conflict +
          (keyspace.ttl_ms == 0 ? "" : "  ttl " + std::to_string(keyspace.ttl_ms) + "ms") +
-         (keyspace.strict ? "  strict" : "");
+         (keyspace.strict ? "  strict" : "") +
+         (keyspace.partition_until.empty() ? "" : "  partition until " + ShownKey(keyspace.partition_until)) +
+         (keyspace.partition_bytes == 0 ? ""
+                                        : "  partition bytes " + std::to_string(keyspace.partition_bytes));
 }
 
 void Told(Session& session, const absl::StatusOr<KeyspaceResult>& result) {
@@ -94,7 +102,23 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
       ->transform(WholeNumber(0, UINT32_MAX));
   create->add_option("--conflict", flags->conflict, "siblings (default) or last-write-wins")
       ->check(CLI::IsMember({"siblings", "last-write-wins"}));
-  create->callback([&session, flags] {
+  CLI::Option* until =
+      create
+          ->add_option(
+              "--partition-until", flags->partition_until,
+              "keys that agree up to this separator lie together, in order, for gyre range; never changes")
+          ->check(NotEmpty());
+  CLI::Option* encoded = create
+                             ->add_option("--partition-until-base64", flags->partition_until,
+                                          "the separator, for bytes that no argument can hold")
+                             ->check(NotEmpty())
+                             ->excludes(until);
+  create
+      ->add_option("--partition-bytes", flags->partition_bytes,
+                   "instead: keys that agree in so many first bytes")
+      ->transform(WholeNumber(1, 256))
+      ->excludes(until, encoded);
+  create->callback([&session, flags, encoded] {
     KeyspaceInfo made;
     made.name = flags->name;
     made.n = flags->n;
@@ -103,6 +127,10 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
     made.conflict = flags->conflict;
     made.ttl_ms = TtlMsOf(flags->ttl).value_or(0);
     made.strict = flags->strict;
+    made.partition_until = encoded->count() > 0
+                               ? BytesOfBase64("--partition-until-base64", flags->partition_until)
+                               : flags->partition_until;
+    made.partition_bytes = flags->partition_bytes;
     Told(session, session.Admin().CreateKeyspace(made));
   });
   CLI::App* set = keyspace->add_subcommand(

@@ -64,6 +64,29 @@ bool Agrees(const std::string& question) {
   return first == 'y' || first == 'Y';
 }
 
+// `find` visits the keys that `erase` deletes, and `which` says in words.
+void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const auto& find,
+                    const auto& erase) {
+  absl::StatusOr<Client> client = session.Connect();
+  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
+  if (!sure) {
+    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
+      return session.FailUsage("nobody can be asked here whether all keys " + which +
+                               " are to go; --yes says so");
+    }
+    uint64_t count = 0;
+    const absl::Status counted = find(*client, [&](const ScanRow&) { return ++count > 0; });
+    if (!counted.ok()) return session.Fail(counted, Effect::kRead);
+    if (count == 0) return SayDeleted(session, 0, 0);
+    if (!Agrees(absl::StrCat("Delete ", count, count == 1 ? " key" : " keys", " of keyspace \"",
+                             session.keyspace, "\" ", which, "?")))
+      return session.Fail(kOtherFailure, "CANCELLED", "nothing was deleted");
+  }
+  const absl::StatusOr<uint64_t> deleted = erase(*client);
+  if (!deleted.ok()) return session.Fail(deleted.status(), Effect::kWrite);
+  SayDeleted(session, *deleted, 0);
+}
+
 }  // namespace
 
 absl::StatusOr<KeyList> KeyList::Of(const std::string& path) {
@@ -141,26 +164,19 @@ void DeleteMany(Session& session, KeyList keys, const DeleteOptions& options) {
 }
 
 void DeletePrefix(Session& session, const std::string& prefix, bool sure, const DeleteOptions& options) {
-  absl::StatusOr<Client> client = session.Connect();
-  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
-  if (!sure) {
-    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
-      return session.FailUsage("nobody can be asked here whether all keys that begin with \"" + prefix +
-                               "\" are to go; --yes says so");
-    }
-    ScanOptions which;
-    which.prefix = prefix;
-    which.keys_only = true;
-    uint64_t count = 0;
-    const absl::Status counted = client->Scan(which, [&](const ScanRow&) { return ++count > 0; });
-    if (!counted.ok()) return session.Fail(counted, Effect::kRead);
-    if (count > 0 && !Agrees(absl::StrCat("Delete ", count, count == 1 ? " key" : " keys", " of keyspace \"",
-                                          session.keyspace, "\" that begin with \"", prefix, "\"?")))
-      return session.Fail(kOtherFailure, "CANCELLED", "nothing was deleted");
-  }
-  const absl::StatusOr<uint64_t> deleted = client->DeletePrefix(prefix, options);
-  if (!deleted.ok()) return session.Fail(deleted.status(), Effect::kWrite);
-  SayDeleted(session, *deleted, 0);
+  DeleteIfAgreed(
+      session, "that begin with \"" + prefix + "\"", sure,
+      [&](Client& client, const auto& visit) {
+        return client.Scan({.prefix = prefix, .keys_only = true}, visit);
+      },
+      [&](Client& client) { return client.DeletePrefix(prefix, options); });
+}
+
+void DeleteRange(Session& session, const RangeOptions& which, bool sure, const DeleteOptions& options) {
+  DeleteIfAgreed(
+      session, "in that range", sure,
+      [&](Client& client, const auto& visit) { return client.Range(which, visit); },
+      [&](Client& client) { return client.DeleteRange(which, options); });
 }
 
 }  // namespace gyre::cli

@@ -44,5 +44,7 @@ void DeleteMany(Session& session, KeyList keys, const DeleteOptions& options);
 // All keys that begin with `prefix`. Unless `sure`, it says how many there are and asks; where nobody can be
 // asked it refuses.
 void DeletePrefix(Session& session, const std::string& prefix, bool sure, const DeleteOptions& options);
+// The same for a range.
+void DeleteRange(Session& session, const RangeOptions& which, bool sure, const DeleteOptions& options);
 
 }  // namespace gyre::cli

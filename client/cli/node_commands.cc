@@ -13,14 +13,6 @@ namespace {
 
 constexpr size_t kHotKeysShown = 10;
 
-// A key as a column of a table: what would break the line or the terminal is replaced.
-std::string Shown(const std::string& key) {
-  if (!IsUtf8(key)) return "base64:" + ToBase64(key);
-  std::string shown;
-  for (const char c : key) shown += static_cast<unsigned char>(c) < ' ' || c == 0x7f ? '?' : c;
-  return shown;
-}
-
 struct NodeFlags {
   std::string node;  // an id; empty: see each command
   std::string key;
@@ -116,9 +108,27 @@ void Stats(Session& session, const NodeFlags& flags) {
   if (!node.ok()) return session.Fail(node.status(), Effect::kRead);
   const auto stats = node->NodeStats();
   if (!stats.ok()) return session.Fail(stats.status(), Effect::kRead);
-  if (session.json) return session.Print(Json{{"node", stats->node}, {"counters", stats->counters}});
+  Json partitions = Json::array();
+  Table rows = {{"KEYSPACE", "ROWS", "BYTES", "OF THE LIMIT", "CALLS/S", "LARGE OR HOT PARTITION"}};
+  const auto number = [](auto value, const char* unit = "") {
+    return value == 0 ? "-" : std::to_string(static_cast<uint64_t>(value)) + unit;
+  };
+  for (const PartitionStats& each : stats->partitions) {
+    partitions.push_back({{"keyspace", each.keyspace},
+                          {"rows", each.rows},
+                          {"bytes", each.bytes},
+                          {"fullness", each.fullness},
+                          {"calls_per_second", each.calls_per_second}});
+    AddBytes(partitions.back(), "partition", each.name);
+    rows.push_back({each.keyspace, number(each.rows), number(each.bytes), number(100 * each.fullness, "%"),
+                    number(each.calls_per_second), ShownKey(each.name)});
+  }
+  if (session.json)
+    return session.Print(
+        Json{{"node", stats->node}, {"counters", stats->counters}, {"partitions", partitions}});
   session.Print("node " + stats->node);
   for (const auto& [name, value] : stats->counters) session.Print(name + " " + Json(value).dump());
+  if (!partitions.empty()) session.Print(rows);
 }
 
 void PrintHotKeys(Session& session, const NodeFlags& flags) {
@@ -144,7 +154,7 @@ void PrintHotKeys(Session& session, const NodeFlags& flags) {
       json["share"] = share;
       all.push_back(json);
       rows.push_back({node.id, hot.keyspace, std::to_string(hot.calls),
-                      std::to_string(static_cast<int>(100 * share + .5)) + "%", Shown(hot.key)});
+                      std::to_string(static_cast<int>(100 * share + .5)) + "%", ShownKey(hot.key)});
     }
   }
   if (session.json) return session.Print(all);
@@ -177,7 +187,7 @@ void AddNodeCommands(CLI::App& app, Session& session) {
       ->transform(NodeName());
   hot->add_option("--limit", flags->limit, "so many of each node (default 10)")
       ->transform(WholeNumber(1, 256));
-  add("stats", "counters of one node", Stats)
+  add("stats", "counters of one node, and its large or hot partitions", Stats)
       ->add_option("--node", flags->node, first)
       ->transform(NodeName());
 }

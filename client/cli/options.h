@@ -61,6 +61,13 @@ inline CLI::Validator NodeName() {
       "");
 }
 
+// Throws what becomes exit code 2.
+inline std::string BytesOfBase64(const std::string& flag, const std::string& text) {
+  std::optional<std::string> bytes = FromBase64(text);
+  if (!bytes) throw CLI::ValidationError(flag, "is not base64");
+  return *std::move(bytes);
+}
+
 // Nothing when the text is empty. Throws what becomes exit code 2.
 inline std::optional<Replicas> ReplicasOf(const std::string& flag, const std::string& text) {
   if (text.empty()) return std::nullopt;

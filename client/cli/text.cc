@@ -150,4 +150,11 @@ nlohmann::ordered_json RowJson(const std::string& key, const std::vector<std::st
   return json;
 }
 
+std::string ShownKey(const std::string& key) {
+  if (!IsUtf8(key)) return "base64:" + ToBase64(key);
+  std::string shown;
+  for (const char c : key) shown += static_cast<unsigned char>(c) < ' ' || c == 0x7f ? '?' : c;
+  return shown;
+}
+
 }  // namespace gyre::cli

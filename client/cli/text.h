@@ -39,4 +39,7 @@ void AddBytes(nlohmann::ordered_json& object, const std::string& name, const std
 // A line of `gyre export`: {"key","value"}, siblings as "values":[{"value"},...]; no values: the key alone.
 nlohmann::ordered_json RowJson(const std::string& key, const std::vector<std::string>& values);
 
+// A key as a column of a table: what would break the line or the terminal is replaced.
+std::string ShownKey(const std::string& key);
+
 }  // namespace gyre::cli

@@ -42,6 +42,7 @@ Operation Workload::Choose(Dice& dice) const {
   if (at < reads) return Operation::kRead;
   if (at < reads + updates) return Operation::kUpdate;
   if (at < reads + updates + inserts) return Operation::kInsert;
+  if (at < reads + updates + inserts + ranges) return Operation::kRange;
   return Operation::kReadModifyWrite;
 }
 
@@ -49,11 +50,14 @@ Workload WorkloadOf(const std::string& name) {
   if (name == "put") return {.name = name, .updates = 1};
   if (name == "get") return {.name = name, .reads = 1};
   if (name == "mixed") return {.name = name, .reads = .5, .updates = .5};
+  if (name == "range") return {.name = name, .ranges = 1};
   if (name == "a") return {.name = name, .reads = .5, .updates = .5, .distribution = Distribution::kZipfian};
   if (name == "b")
     return {.name = name, .reads = .95, .updates = .05, .distribution = Distribution::kZipfian};
   if (name == "c") return {.name = name, .reads = 1, .distribution = Distribution::kZipfian};
   if (name == "d") return {.name = name, .reads = .95, .inserts = .05, .distribution = Distribution::kLatest};
+  if (name == "e")
+    return {.name = name, .inserts = .05, .ranges = .95, .distribution = Distribution::kZipfian};
   assert(name == "f");
   return {.name = name, .reads = .5, .distribution = Distribution::kZipfian};
 }

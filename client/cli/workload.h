@@ -45,7 +45,7 @@ class Zipf {
   double near_;   // so close to its rank no draw is rejected
 };
 
-enum class Operation : uint8_t { kRead, kUpdate, kInsert, kReadModifyWrite };
+enum class Operation : uint8_t { kRead, kUpdate, kInsert, kReadModifyWrite, kRange };
 enum class Distribution : uint8_t { kUniform, kZipfian, kLatest };
 
 struct Workload {
@@ -53,12 +53,13 @@ struct Workload {
   double reads = 0;  // fractions; the rest are read-modify-writes
   double updates = 0;
   double inserts = 0;
+  double ranges = 0;
   Distribution distribution = Distribution::kUniform;  // which it has by itself
 
   Operation Choose(Dice& dice) const;
 };
 
-// "put", "get" and "mixed" (half each), and YCSB's "a", "b", "c", "d" and "f". REQUIRES: one of these.
+// "put", "get", "mixed" (half each) and "range", and YCSB's "a" to "f". REQUIRES: one of these.
 Workload WorkloadOf(const std::string& name);
 
 // Chooses among the keys 0 to keys-1. Threads: any.

@@ -57,6 +57,12 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.instance }} runs out"
           action: "Make space, or add a node. At limits.disk_reserve_bytes it refuses writes."
+      - alert: GyrePartitionFull
+        expr: gyre_partition_fullness_max >= 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: "a partition on {{ $labels.instance }} is near its limit, where new keys are refused"
+          action: "gyre node stats names it. Delete keys of it, or have the application begin another."
       - alert: GyreSlowRequests
         expr: sum by (job, instance) (rate(gyre_slow_requests_total[5m])) > 1
         for: 5m

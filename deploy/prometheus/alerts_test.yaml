@@ -108,3 +108,15 @@ tests:
             exp_annotations:
               summary: "a refused new certificate files, and goes on with those of before"
               action: "Its log says why. With such files it would not start again."
+  - interval: 30s
+    input_series:
+      - {series: 'gyre_partition_fullness_max{job="gyre", instance="a"}', values: "0.79x12 0.8x30"}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GyrePartitionFull, exp_alerts: []}
+      - eval_time: 10m
+        alertname: GyrePartitionFull
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning, instance: a}
+            exp_annotations:
+              summary: "a partition on a is near its limit, where new keys are refused"
+              action: "gyre node stats names it. Delete keys of it, or have the application begin another."

@@ -17,6 +17,8 @@ constexpr std::pair<const char*, const char*> kCountersShown[] = {
     {"clock_offset_s", "gyre_clock_offset_seconds"},
     {"repair_rounds", "gyre_repair_rounds_total"},
     {"repaired", "gyre_repair_records_sent_total"},
+    {"partition_fullness", "gyre_partition_fullness_max"},
+    {"partition_calls", "gyre_partition_calls_per_second_max"},
 };
 
 std::string TextOf(const Json& document) {
@@ -135,6 +137,8 @@ Json KeyspacesOf(const Survey& survey) {
     json["conflict"] = keyspace.conflict();
     json["ttl_ms"] = keyspace.ttl_ms();
     json["strict"] = keyspace.strict();
+    json["partition_until_base64"] = absl::Base64Escape(keyspace.partition_until());
+    json["partition_bytes"] = keyspace.partition_bytes();
     json["calls"] = calls[keyspace.name()];
     if (const auto rows = survey.rows.find(keyspace.id()); rows != survey.rows.end()) {
       json["rows"] = rows->second.rows();
@@ -173,7 +177,7 @@ class Ranking {
     for (const auto& [name, number] : numbers_) ranked.emplace(number, &name);
     Json keys = Json::array();
     for (const auto& [number, name] : ranked) {
-      if (keys.size() == Survey::kKeysKept) break;
+      if (keys.size() == Survey::kKeysKept || number == 0) break;
       Json& json = keys.emplace_back();
       json["keyspace"] = name->first;
       json["key_base64"] = absl::Base64Escape(name->second);
@@ -234,9 +238,16 @@ std::string RingDocument(const Survey& survey) {
 std::string KeysDocument(const Survey& survey) {
   Ranking hot;
   Ranking large;
+  Ranking hot_partitions;
+  Ranking large_partitions;
   uint64_t calls = 0;
   for (const auto& [node, report] : survey.reports) {
     calls += report.stats.calls();
+    for (const v1::PartitionStats& partition : report.stats.partitions()) {
+      hot_partitions(partition.keyspace(), partition.name()) += partition.calls_per_second();
+      double& fullness = large_partitions(partition.keyspace(), partition.name());
+      fullness = std::max(fullness, partition.fullness());
+    }
     for (const v1::HotKey& key : report.stats.hot_keys()) {
       hot(key.keyspace(), key.key()) += static_cast<double>(key.calls() - key.too_many());
     }
@@ -249,6 +260,8 @@ std::string KeysDocument(const Survey& survey) {
   json["calls"] = calls;
   json["hot"] = hot.Highest();
   json["large"] = large.Highest();
+  json["hot_partitions"] = hot_partitions.Highest();
+  json["large_partitions"] = large_partitions.Highest();
   return TextOf(json);
 }
 
@@ -263,6 +276,7 @@ std::string HistoryDocument(const v1::History& history) {
 std::string LocationDocument(const v1::LocateReply& location) {
   Json json;
   json["token"] = ToString(Token{location.token()});
+  json["partition_base64"] = absl::Base64Escape(location.partition());
   json["primaries"] = json["fallbacks"] = Json::array();
   for (const v1::Node& node : location.primaries()) json["primaries"].push_back(node.id());
   for (const v1::Node& node : location.fallbacks()) json["fallbacks"].push_back(node.id());

@@ -68,6 +68,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                    replica_.SetHealth(std::move(health.status));
                    if (replica_.health().ok()) coordinator_.ClockAdvanced(turn);
                  },
+                 [&](FullPartitions& full) { coordinator_.SetFull(std::move(full)); },
                  [&](Drain&) {
                    draining_ = true;
                    coordinator_.Drain(turn);
@@ -144,7 +145,7 @@ void Node::Expect(std::span<const Input> inputs) {
       const KeyspaceSpec* const keyspace =
           put == nullptr ? nullptr : KeyspaceOfCall(*layouts_.view, put->keyspace);
       if (keyspace == nullptr || !CheckKey(put->key).ok()) continue;
-      put_.push_back(MakeRowKey(keyspace->id, TokenOf(put->key).value, put->key));
+      put_.push_back(MakeRowKey(keyspace->id, keyspace->partition.TokenOf(put->key).value, put->key));
       expected_.push_back(put_.back());
       continue;
     }
@@ -303,6 +304,11 @@ bool Node::WorksByOther(const Turn& turn, FromPeer& input) {
 void Node::StepPageRead(const Turn& turn, PageRead read) {
   switch (read.request.use) {
     case PageRequest::Use::kFetch:
+      // Its rows may have been dropped while it waited for the disk.
+      if (read.request.for_a_client() && (read.request.layout.fence != mark().fence ||
+                                          read.request.layout.reads_other != mark().reads_other)) {
+        read.reply = {.code = kWrongLayout};
+      }
       read.reply.cut = replica_.read_cut(read.request.page.after, read.request.page.end);
       replica_.NoteTime(turn, {read.request.asked_by, read.request.op}, SlowRow::Work::kPage,
                         read.request.page.after, read.request.arrived, read.reply.code);

@@ -1,6 +1,7 @@
 // Answers what the core asks about stored rows.
 #include "server/lane/answers.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -10,12 +11,22 @@
 #include "storage/format/row_key.h"
 
 namespace gyre {
+namespace {
+
+// One that cannot be decoded stays as it is, for its coordinator to say so.
+std::string WithoutValues(std::string_view bytes) {
+  absl::StatusOr<Record> record = DecodeRecord(bytes);
+  if (!record.ok()) return std::string(bytes);
+  for (Version& version : record->versions) version.value.clear();
+  return EncodeRecord(*record);
+}
+
+}  // namespace
 
 peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page) {
   peer::FetchPageReply reply = {.complete = true};
   size_t bytes = 0;
-  // The first key behind `after` is `after` with a NUL.
-  KeyRange range = {.begin = page.after + '\0', .end = page.end};
+  KeyRange range = {.begin = page.first(), .end = page.end};
   const Table table = IsHintKey(page.after)      ? Table::kHints
                       : IsCollectKey(page.after) ? Table::kCollect
                                                  : Table::kRows;
@@ -26,9 +37,18 @@ peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page) {
       return false;
     }
     bytes += row_key.size() + record.size();
-    reply.rows.push_back({std::string(row_key), std::make_shared<const std::string>(record)});
+    reply.rows.push_back({std::string(row_key),
+                          std::make_shared<const std::string>(page.without_values ? WithoutValues(record)
+                                                                                  : std::string(record))});
     return true;
   };
+  if (page.of_partition) {
+    const absl::Status status =
+        engine.ReadRange(range, page.reverse ? Direction::kBackward : Direction::kForward, take);
+    if (!status.ok()) return {.code = status.code()};
+    if (page.reverse) std::ranges::reverse(reply.rows);
+    return reply;
+  }
   for (absl::Status status = engine.Scan(table, range, take); !status.ok();
        status = engine.Scan(table, range, take)) {
     if (!page.skip_damage || !absl::IsDataLoss(status)) return {.code = status.code()};

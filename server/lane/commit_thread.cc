@@ -28,7 +28,8 @@ CommitThread::CommitThread(Store& store, Options options, std::function<void(Inp
       to_lane_(std::move(to_lane)),
       save_at_(absl::Now() + kSaveEvery),
       watch_at_(absl::Now()),
-      thread_([this] { Loop(); }) {}
+      thread_([this] { Loop(); }),
+      pages_thread_([this] { ReadPages(); }) {}
 
 std::vector<absl::StatusOr<RecordBytes>> CommitThread::ReadRows(std::span<const std::string> row_keys) {
   if (row_keys.empty()) return {};
@@ -37,6 +38,25 @@ std::vector<absl::StatusOr<RecordBytes>> CommitThread::ReadRows(std::span<const 
 
 peer::FetchPageReply CommitThread::ReadPage(const peer::FetchPage& page) {
   return PageOf(store_.engine(), page);
+}
+
+bool CommitThread::ReadPageAside(const PageRequest& request) {
+  pages_.Push(request);
+  return true;
+}
+
+void CommitThread::ReadPages() {
+  NameThisThread("pages");
+  for (std::vector<PageRequest> requests; pages_.Drain(absl::InfiniteFuture(), requests); requests.clear()) {
+    for (PageRequest& request : requests) {
+      peer::FetchPageReply page = ReadPage(request.page);
+      to_lane_(PageRead{std::move(request), std::move(page)});
+    }
+  }
+}
+
+void CommitThread::TellFullPartitions() {
+  if (auto floors = store_.TakeFullPartitions()) to_lane_(FullPartitions{*std::move(floors)});
 }
 
 void CommitThread::ReadSums(SumRequest request) {
@@ -68,6 +88,9 @@ void CommitThread::CommitNow(Batch batch) {
     batch.rows[i].before = std::move(rows[i].before);
     batch.rows[i].after = std::move(rows[i].after);
   }
+  rows_since_step_ += rows.size();
+  recounting_ = recounting_ || store_.CountsPartitions();
+  TellFullPartitions();
   to_lane_(
       Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts, batch.moves.has_value()});
 }
@@ -123,6 +146,8 @@ void CommitThread::Stop() {
   if (stopped_.exchange(true)) return;
   jobs_.Close();
   thread_.join();
+  pages_.Close();
+  pages_thread_.join();
 }
 
 void CommitThread::Loop() {
@@ -140,8 +165,16 @@ void CommitThread::Loop() {
 
 void CommitThread::Background() {
   const absl::Time now = absl::Now();
-  if (now >= watch_at_) WatchDisk();
-  if (recounting_) recounting_ = store_.RecountSome(kRecountRowsPerStep);
+  if (now >= watch_at_) {
+    WatchDisk();
+    std::vector<LargePartition> largest = store_.LargestPartitions();
+    const absl::MutexLock lock(&health_mutex_);
+    largest_partitions_ = std::move(largest);
+  }
+  // Faster than rows come, or the count of a partition that is appended to would never reach its end.
+  const size_t rows = std::max(kRecountRowsPerStep, 4 * std::exchange(rows_since_step_, 0));
+  if (recounting_) recounting_ = store_.RecountSome(rows);
+  TellFullPartitions();
   if (now >= save_at_ || store_.bytes_since_save() > kSaveAfterBytes) {
     // A failure is no harm: the next start recounts.
     if (store_.SaveSums().ok()) recounting_ = true;

@@ -1,5 +1,5 @@
 // The commit thread: makes batches durable while the lane goes on, and does everything else that must happen
-// in one order with them: recounts, saved sums, digests.
+// in one order with them: recounts, saved sums, digests. A second thread reads the pages of scans and ranges.
 //
 // Threads: ReadRows and ReadPage from any thread; Commit from the lane's thread; Run from any thread but this
 // one.
@@ -35,12 +35,13 @@ class CommitThread : public Disk {
     // Is told when the disk begins to refuse writes, and with OK when it takes them again.
     std::function<void(const absl::Status&)> turned = {};
   };
-  // `to_lane` is called on this thread, with Committed and StoreHealth inputs.
+  // `to_lane` is called on this object's threads.
   CommitThread(Store& store, Options options, std::function<void(Input)> to_lane);
   ~CommitThread() override { Stop(); }
 
   std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) override;
   peer::FetchPageReply ReadPage(const peer::FetchPage& page) override;
+  bool ReadPageAside(const PageRequest& request) override;
   void ReadSums(SumRequest request) override;
   void Commit(Batch batch) override;
 
@@ -69,6 +70,11 @@ class CommitThread : public Disk {
   // Of the store's file system, a second ago.
   uint64_t free_bytes() const { return free_bytes_; }
   uint64_t size_bytes() const { return size_bytes_; }
+  // As Store::LargestPartitions, a second ago.
+  std::vector<LargePartition> largest_partitions() const {
+    const absl::MutexLock lock(&health_mutex_);
+    return largest_partitions_;
+  }
   // Why the disk takes no writes; OK: it takes them.
   absl::Status health() const {
     const absl::MutexLock lock(&health_mutex_);
@@ -81,6 +87,8 @@ class CommitThread : public Disk {
   struct Verifying;
   void VerifyOn(std::shared_ptr<Verifying> verifying);
   void Loop();
+  void ReadPages();
+  void TellFullPartitions();
   void Background();
   void CommitNow(Batch batch);
   void WatchDisk();
@@ -90,6 +98,7 @@ class CommitThread : public Disk {
   const Options options_;
   const std::function<void(Input)> to_lane_;
   Inbox<Job> jobs_;
+  Inbox<PageRequest> pages_;
   std::atomic<bool> stopped_ = false;
   std::atomic<uint64_t> batches_ = 0;
   std::atomic<uint64_t> rows_ = 0;
@@ -98,10 +107,13 @@ class CommitThread : public Disk {
   std::atomic<uint64_t> size_bytes_ = 0;
   mutable absl::Mutex health_mutex_;
   absl::Status health_ ABSL_GUARDED_BY(health_mutex_);  // as last told to the lane
+  std::vector<LargePartition> largest_partitions_ ABSL_GUARDED_BY(health_mutex_);
+  size_t rows_since_step_ = 0;  // of counting
   bool recounting_ = true;
   absl::Time save_at_;
   absl::Time watch_at_;
   std::thread thread_;
+  std::thread pages_thread_;
 };
 
 }  // namespace gyre

@@ -32,6 +32,7 @@ void Lane::Settle(Now& now, std::vector<Input>& inputs) {
         committing_ = false;
         if (!batch->status.ok()) Rebase(now, batch->rows, again);
       }
+      if (std::holds_alternative<PageRead>(input)) --pages_aside_;
       node_.Step(now, std::move(input), out_);
     }
     inputs.clear();
@@ -58,10 +59,27 @@ void Lane::Rebase(Now now, const std::vector<RowCommit>& failed, std::vector<Inp
 void Lane::Read(Now& now) {
   while (true) {
     std::ranges::move(std::exchange(out_.reads, {}), std::back_inserter(rows_));
-    std::ranges::move(std::exchange(out_.page_reads, {}), std::back_inserter(pages_));
+    SortPages();
     if (!reads() || read_bytes_ >= kReadBytesMax) return;
     if (!rows_.empty()) ReadRows(now);
     if (!pages_.empty()) ReadPage(now);
+  }
+}
+
+void Lane::SortPages() {
+  const auto read_aside = [&] {
+    for (; !clients_pages_.empty() && pages_aside_ < kPagesAsideMax; clients_pages_.pop_front()) {
+      if (runtime_.disk.ReadPageAside(clients_pages_.front())) {
+        ++pages_aside_;
+      } else {
+        pages_.push_back(std::move(clients_pages_.front()));
+      }
+    }
+  };
+  read_aside();
+  for (PageRequest& request : std::exchange(out_.page_reads, {})) {
+    (request.for_a_client() ? clients_pages_ : pages_).push_back(std::move(request));
+    read_aside();
   }
 }
 

@@ -22,6 +22,7 @@ class Lane {
   // A turn reads about so much from the disk. What is left waits for the next one: meanwhile what was read is
   // answered, and lets go of its memory.
   static constexpr size_t kReadBytesMax = 16 << 20;
+  static constexpr size_t kPagesAsideMax = kReadBytesMax / peer::FetchPage::kBytesMax;
   // So many rows are read in one pass, or fewer where the last ones were large.
   static constexpr size_t kRowsPerRead = 32;
   // So many inputs at a time are brought near: more would push each other out of the processor's cache again.
@@ -44,6 +45,7 @@ class Lane {
   void Rebase(Now now, const std::vector<RowCommit>& failed, std::vector<Input>& to_self);
   bool reads() const { return !rows_.empty() || !pages_.empty(); }
   void Read(Now& now);
+  void SortPages();
   void ReadRows(Now& now);
   void ReadPage(Now& now);
   void Collect(Now now, std::vector<Input>& to_self);
@@ -60,11 +62,13 @@ class Lane {
   absl::flat_hash_map<NodeId, std::vector<Message>> to_peers_;
   std::vector<NodeId> peers_;  // keys of to_peers_ with messages, in the order they came
   std::vector<Outbox::Reply> replies_;
-  std::deque<std::string> rows_;   // to be read
-  std::deque<PageRequest> pages_;  // the same
-  size_t read_bytes_ = 0;          // in this turn
-  size_t row_bytes_ = 1;           // the largest row of the last pass
-  Disk::Batch waiting_;            // for the disk
+  std::deque<std::string> rows_;           // to be read
+  std::deque<PageRequest> pages_;          // the same
+  std::deque<PageRequest> clients_pages_;  // the same, beside the lane
+  size_t pages_aside_ = 0;                 // that are being read there
+  size_t read_bytes_ = 0;                  // in this turn
+  size_t row_bytes_ = 1;                   // the largest row of the last pass
+  Disk::Batch waiting_;                    // for the disk
   bool committing_ = false;
   NodeId layout_wanted_from_;
   LaneStats::Hints hints_;                    // as last published

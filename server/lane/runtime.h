@@ -37,6 +37,9 @@ class Disk {
   // As committed, in the order of `row_keys`; nullptr for a row that is not there.
   virtual std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) = 0;
   virtual peer::FetchPageReply ReadPage(const peer::FetchPage& page) = 0;
+  // The same beside the lane, answered by a PageRead input: behind many erased rows a page takes long. False:
+  // this disk does not do that.
+  virtual bool ReadPageAside(const PageRequest& /*request*/) { return false; }
   // Answered by a SumsRead input of the lane, in one order with the batches.
   virtual void ReadSums(SumRequest request) = 0;
 

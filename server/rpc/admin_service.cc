@@ -60,8 +60,9 @@ grpc::ServerUnaryReactor* AdminService::Locate(grpc::CallbackServerContext* cont
   if (absl::Status status = CheckKey(request->key()); !status.ok()) return Finished(context, status);
   const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*view, request->keyspace());
   if (!keyspace.ok()) return Finished(context, keyspace.status());
-  const Token token = TokenOf(request->key());
+  const Token token = (*keyspace)->partition.TokenOf(request->key());
   reply->set_token(token.value);
+  reply->set_partition(std::string((*keyspace)->partition.PartitionOf(request->key())));
   reply->set_layout_epoch(view->layout.epoch);
   const std::shared_ptr<const ClusterState::Known> known = backend_.state.known();
   int place = 0;
@@ -213,7 +214,8 @@ grpc::ServerUnaryReactor* AdminService::NodeDump(grpc::CallbackServerContext* co
   const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*view, request->keyspace());
   if (!keyspace.ok()) return Finished(context, keyspace.status());
   reply->set_node(ToString(backend_.self));
-  const std::string row_key = MakeRowKey((*keyspace)->id, TokenOf(request->key()).value, request->key());
+  const std::string row_key =
+      MakeRowKey((*keyspace)->id, (*keyspace)->partition.TokenOf(request->key()).value, request->key());
   const absl::StatusOr<RecordBytes> row = backend_.disk.ReadRows({&row_key, 1}).front();
   if (!row.ok()) return Finished(context, row.status());
   if (*row == nullptr) return Finished(context, absl::OkStatus());

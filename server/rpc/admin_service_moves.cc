@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "ring/ownership.h"
+#include "server/core/layout/row_spread.h"
 #include "server/core/movement/movement.h"
 #include "server/rpc/admin_service.h"
 #include "server/rpc/convert_plan.h"
@@ -27,7 +28,8 @@ ClusterStatistics StatisticsOf(const Backend& backend) {
                       .filling = info.facts.filling,
                       .dropping = info.facts.dropping,
                       .rows = info.facts.rows,
-                      .hints = hints};
+                      .hints = hints,
+                      .partitions = info.facts.partitions};
   }
   return statistics;
 }
@@ -79,7 +81,9 @@ class MoveTeller {
     const bool paused = stats_.moves_paused;
     const bool done = from.state == MoveStats::State::kDone;
     const KeyspaceSpec* const keyspace = view_.Keyspace(from.keyspace);
-    const double fraction = done ? 1 : from.fraction_done;
+    // How many tokens were passed says nothing of rows that lie in partitions.
+    const bool even = keyspace != nullptr && !keyspace->partition;
+    const double fraction = done || from.fraction_done >= 1 ? 1 : even ? from.fraction_done : 0;
     const RowTotals estimate = done ? RowTotals{} : Estimate(from);
     to.set_from(ToString(from.from));
     to.set_keyspace(keyspace == nullptr ? "" : keyspace->name);
@@ -113,9 +117,9 @@ class MoveTeller {
     if (shares.empty()) shares = SharesOf(giving_.ring, static_cast<size_t>(keyspace->n));
     const Positions has = shares[static_cast<size_t>(giver)].replicated;
     if (has == 0) return {};
-    const double part = FractionOf(move.range.width()) / FractionOf(has);
-    return {.rows = static_cast<uint64_t>(part * static_cast<double>(rows->second.rows)),
-            .bytes = static_cast<uint64_t>(part * static_cast<double>(rows->second.bytes))};
+    const auto held =
+        RowSpread(keyspace->id, rows->second, has, info->second.facts.partitions).In(move.range);
+    return {.rows = static_cast<uint64_t>(held.rows), .bytes = static_cast<uint64_t>(held.bytes)};
   }
 
   const LaneStats& stats_;

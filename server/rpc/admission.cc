@@ -31,7 +31,8 @@ size_t PayloadOf(const Call& call) {
     return std::accumulate(get->contexts.begin(), get->contexts.end(), get->key.size(), add);
   }
   const auto& scan = std::get<ScanCall>(call);
-  return scan.prefix.size() + scan.cursor.size();
+  return scan.prefix.size() + scan.cursor.size() +
+         (scan.range ? scan.range->from.size() + scan.range->to.size() : 0);
 }
 
 absl::Status Full() {

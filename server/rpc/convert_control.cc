@@ -12,11 +12,20 @@ namespace gyre {
 namespace {
 
 constexpr uint32_t kControlFormat = 1;
+// Of a message with such a layout: 0.1 would take it without the rule, and look for keys in the wrong places.
+constexpr uint32_t kControlFormatWithPartitions = 2;
 constexpr char kSiblings[] = "siblings";
 constexpr char kLastWriteWins[] = "last-write-wins";
 
 absl::Status RefusedControl(const char* why) {
   return absl::InvalidArgumentError(std::string("membership message: ") + why);
+}
+
+bool CarriesPartitions(const control::Body& body) {
+  if (const auto* push = std::get_if<control::LayoutPush>(&body)) return HasPartitions(push->layout);
+  if (const auto* accept = std::get_if<control::Accept>(&body)) return HasPartitions(accept->layout);
+  const auto* const prepared = std::get_if<control::Prepared>(&body);
+  return prepared != nullptr && prepared->accepted && HasPartitions(*prepared->accepted);
 }
 
 Ballot ToBallot(const v1::Ballot& from) { return {from.round(), NodeId{from.node()}}; }
@@ -32,6 +41,11 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
   std::map<uint32_t, RowTotals> rows;
   for (const v1::KeyspaceRows& each : from.facts().rows()) {
     rows[each.keyspace()] = {.rows = each.rows(), .bytes = each.bytes()};
+  }
+  std::vector<TokenTotals> partitions;
+  for (const v1::Partition& each : from.facts().partitions()) {
+    if (partitions.size() == NodeFactsValue::kPartitionsMax) break;
+    partitions.push_back({each.keyspace_id(), each.token(), {each.rows(), each.bytes()}});
   }
   return {.id = NodeId{from.id()},
           .address = from.address(),
@@ -52,7 +66,8 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .refuses_writes = from.facts().refuses_writes(),
                     .compactions_stopped = from.facts().compactions_stopped(),
                     .layout_epoch = from.facts().layout_epoch(),
-                    .version = from.facts().version()}};
+                    .version = from.facts().version(),
+                    .partitions = std::move(partitions)}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -283,7 +298,7 @@ struct ToWireControl {
 }  // namespace
 
 absl::StatusOr<control::Message> ToControl(const v1::ControlMessage& from) {
-  if (from.format() != kControlFormat)
+  if (from.format() != kControlFormat && from.format() != kControlFormatWithPartitions)
     return RefusedControl("it has a format that this version does not know");
   if (from.from() == 0) return RefusedControl("it names no sender");
   absl::StatusOr<control::Body> body = ToBody(from);
@@ -295,7 +310,7 @@ void FromControl(const control::Message& from, v1::ControlMessage& to) {
   to.set_cluster_id(from.cluster_id);
   to.set_from(from.from.value);
   to.set_from_address(from.from_address);
-  to.set_format(kControlFormat);
+  to.set_format(CarriesPartitions(from.body) ? kControlFormatWithPartitions : kControlFormat);
   std::visit(ToWireControl{to}, from.body);
 }
 
@@ -304,7 +319,8 @@ absl::StatusOr<KeyspaceSpec> ToKeyspace(const v1::Keyspace& from) {
                      .name = from.name(),
                      .n = static_cast<int>(from.n()),
                      .ttl_ms = from.ttl_ms(),
-                     .strict = from.strict()};
+                     .strict = from.strict(),
+                     .partition = {from.partition_until(), from.partition_bytes()}};
   if (from.n() > KeyspaceSpec::kReplicasMax) {
     return absl::InvalidArgumentError("n is " + std::to_string(from.n()) + "; it must be 1 to " +
                                       std::to_string(KeyspaceSpec::kReplicasMax));
@@ -333,6 +349,8 @@ void FromKeyspace(const KeyspaceSpec& from, v1::Keyspace& to) {
   to.set_conflict(from.conflict == ConflictRule::kSiblings ? kSiblings : kLastWriteWins);
   to.set_ttl_ms(from.ttl_ms);
   to.set_strict(from.strict);
+  to.set_partition_until(from.partition.until);
+  to.set_partition_bytes(from.partition.bytes);
 }
 
 void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
@@ -344,6 +362,14 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
     each.set_keyspace(keyspace);
     each.set_rows(totals.rows);
     each.set_bytes(totals.bytes);
+  }
+  for (const TokenTotals& partition : from.partitions) {
+    if (!with_rows) break;
+    v1::Partition& each = *to.add_partitions();
+    each.set_keyspace_id(partition.keyspace);
+    each.set_token(partition.token);
+    each.set_rows(partition.totals.rows);
+    each.set_bytes(partition.totals.bytes);
   }
   uint64_t held = 0;
   for (const auto& [node, hints] : from.hints_for) {

@@ -43,6 +43,18 @@ void FromValues(std::vector<ReadValue>&& values, google::protobuf::RepeatedPtrFi
   }
 }
 
+absl::StatusOr<Call> ToScan(auto& request, std::optional<ScanCall::Range> range) {
+  auto r = ToReplicaCount("r", request.has_r(), request.r());
+  if (!r.ok()) return r.status();
+  return ScanCall{.keyspace = std::move(*request.mutable_keyspace()),
+                  .prefix = std::move(*request.mutable_prefix()),
+                  .cursor = std::move(*request.mutable_cursor()),
+                  .limit = request.limit(),
+                  .keys_only = request.keys_only(),
+                  .r = *r,
+                  .range = std::move(range)};
+}
+
 void SetCount(const std::optional<ReplicaCount>& count, auto mutable_field) {
   if (count) FromReplicaCount(*count, *mutable_field());
 }
@@ -111,7 +123,8 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .w = *w,
                   .strict = request.strict(),
                   .write_id = *write_id,
-                  .retry = request.retry()};
+                  .retry = request.retry(),
+                  .beyond_partition_limit = request.beyond_partition_limit()};
   if (request.has_context()) call.context = std::move(*request.mutable_context());
   if (request.has_ttl_ms()) call.ttl_ms = request.ttl_ms();
   if (request.has_expires_at_ms()) call.expires_ms = request.expires_at_ms();
@@ -140,15 +153,11 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
   return call;
 }
 
-absl::StatusOr<Call> ToCall(v1::ScanRequest&& request) {
-  auto r = ToReplicaCount("r", request.has_r(), request.r());
-  if (!r.ok()) return r.status();
-  return ScanCall{.keyspace = std::move(*request.mutable_keyspace()),
-                  .prefix = std::move(*request.mutable_prefix()),
-                  .cursor = std::move(*request.mutable_cursor()),
-                  .limit = request.limit(),
-                  .keys_only = request.keys_only(),
-                  .r = *r};
+absl::StatusOr<Call> ToCall(v1::ScanRequest&& request) { return ToScan(request, std::nullopt); }
+
+absl::StatusOr<Call> ToCall(v1::RangeRequest&& request) {
+  return ToScan(request, ScanCall::Range{std::move(*request.mutable_from()), std::move(*request.mutable_to()),
+                                         request.reverse()});
 }
 
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
@@ -161,6 +170,8 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
       return ToCall(std::move(*request.mutable_delete_()));
     case v1::SessionRequest::kScan:
       return ToCall(std::move(*request.mutable_scan()));
+    case v1::SessionRequest::kRange:
+      return ToCall(std::move(*request.mutable_range()));
     case v1::SessionRequest::CALL_NOT_SET:
       break;
   }
@@ -178,6 +189,7 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   if (call.expires_ms) request.set_expires_at_ms(*call.expires_ms);
   request.set_write_id(FromWriteId(call.write_id));
   request.set_retry(call.retry);
+  request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
 
 void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {

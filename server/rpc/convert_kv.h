@@ -15,6 +15,7 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request);
 absl::StatusOr<Call> ToCall(v1::GetRequest&& request);
 absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request);
 absl::StatusOr<Call> ToCall(v1::ScanRequest&& request);
+absl::StatusOr<Call> ToCall(v1::RangeRequest&& request);
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request);
 
 // These take the bytes out of `call`. Only writes are forwarded.

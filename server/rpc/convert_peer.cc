@@ -18,11 +18,10 @@ absl::Status Refused(const char* why) {
   return absl::InvalidArgumentError(std::string("peer message: ") + why);
 }
 
-// A row at a token that is not its key's could never be found again, except by scans.
+// Whether its token is its key's depends on its keyspace, which the core knows.
 bool GoodRowKey(const std::string& row_key) {
   RowKeyParts parts;
-  return row_key.size() <= kRowKeyBytesMax && ParseRowKey(row_key, parts) && !parts.key.empty() &&
-         parts.token == TokenOf(parts.key).value;
+  return row_key.size() <= kRowKeyBytesMax && ParseRowKey(row_key, parts) && !parts.key.empty();
 }
 
 RecordBytes ToRecord(std::string&& bytes) {
@@ -196,6 +195,9 @@ struct ToWire {
     page.set_rows_max(from.rows_max);
     page.set_bytes_max(from.bytes_max);
     page.set_move(from.move);
+    page.set_of_partition(from.of_partition);
+    page.set_reverse(from.reverse);
+    page.set_without_values(from.without_values);
   }
   void operator()(peer::FetchPageReply& from) const {
     v1::FetchPageReply& reply = *to.mutable_fetch_page_reply();
@@ -259,7 +261,10 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                      page.rows_max(),
                                      page.bytes_max(),
                                      /*skip_damage=*/false,
-                                     page.move()};
+                                     page.move(),
+                                     page.of_partition(),
+                                     page.reverse(),
+                                     page.without_values()};
       return message;
     }
     case v1::PeerMessage::kFetchPageReply: {

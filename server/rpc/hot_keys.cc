@@ -16,8 +16,17 @@ bool IsSampled(uint64_t n) {
 
 }  // namespace
 
+bool HotKeys::Samples() { return IsSampled(calls_.fetch_add(1, std::memory_order_relaxed)); }
+
+void HotKeys::Forget() {
+  absl::MutexLock lock(&mutex_);
+  counts_.clear();
+  sampled_ = 0;
+  until_halved_ = kHalveAfter;
+}
+
 void HotKeys::Note(const Call& call) {
-  if (!IsSampled(calls_.fetch_add(1, std::memory_order_relaxed))) return;
+  if (!Samples()) return;
   std::visit(
       [this](const auto& one) {
         if constexpr (requires { one.key; }) Add(one.keyspace, one.key);

@@ -38,6 +38,11 @@ class HotKeys {
 
   // A call with a key is on its way; others are not counted.
   void Note(const Call& call);
+  // For who counts something else of calls: whether the next one is of the sample, and what it counts for.
+  bool Samples();
+  void Add(const std::string& keyspace, const std::string& key);
+  void Forget();
+
   Report Look() const;
 
  private:
@@ -47,7 +52,6 @@ class HotKeys {
   };
   using Key = std::pair<std::string, std::string>;  // keyspace, key
 
-  void Add(const std::string& keyspace, const std::string& key);
   void Halve() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   std::atomic<uint64_t> calls_{0};

@@ -70,7 +70,6 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
     backend_.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
     return Finished(context, status);
   }
-  backend_.counters.hot_keys.Note(*call);
   const Micros timeout = TimeoutOf(*context);
   const size_t cost = backend_.admission.CostOf(*call);
   auto* const reactor = new Answer(backend_.admission, share_);  // deletes itself
@@ -100,7 +99,7 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
     return reactor;
   }
   const Micros now = backend_.clock.Read().steady;
-  backend_.counters.large_keys.Note(*call, now);
+  backend_.counters.NoteKeys(*call, backend_.state, now);
   std::vector<Input> calls;
   calls.push_back(ClientCall{Calls::TicketFor(unary_number_, *place), *std::move(call), now + timeout, now});
   backend_.admission.Submit(share_, std::move(calls), {&cost, 1});
@@ -125,6 +124,11 @@ grpc::ServerUnaryReactor* KvService::Delete(grpc::CallbackServerContext* context
 grpc::ServerUnaryReactor* KvService::Scan(grpc::CallbackServerContext* context,
                                           const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
   return Push<ScanResult, v1::ScanRequest, v1::ScanReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Range(grpc::CallbackServerContext* context,
+                                           const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<ScanResult, v1::RangeRequest, v1::ScanReply>(context, *request, reply);
 }
 
 grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context, const grpc::ByteBuffer*,

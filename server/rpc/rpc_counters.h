@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "server/lane/cluster_state.h"
 #include "server/rpc/hot_keys.h"
 #include "server/rpc/large_keys.h"
 
@@ -24,6 +25,10 @@ struct RpcCounters {
   std::atomic<uint64_t> calls_denied = 0;  // because of the certificate or the permissions of who made them
   HotKeys hot_keys;
   LargeKeys large_keys;
+  HotKeys hot_partitions;  // calls of none count for the one without a name
+
+  // Of a call that is on its way to the lane.
+  void NoteKeys(const Call& call, const ClusterState& state, Micros now);
 };
 
 }  // namespace gyre

@@ -64,8 +64,7 @@ void Session::OnReadDone(bool ok) {
         reply_bytes += AddReply(id, {.status = std::move(status)});
         continue;
       }
-      backend_.counters.hot_keys.Note(*call);
-      backend_.counters.large_keys.Note(*call, now.steady);
+      backend_.counters.NoteKeys(*call, backend_.state, now.steady);
       const uint32_t place = next_place_++;
       costs.push_back(backend_.admission.CostOf(*call));
       asked_[place] = {id, costs.back()};

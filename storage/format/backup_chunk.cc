@@ -2,6 +2,7 @@
 #include "storage/format/backup_chunk.h"
 
 #include <cassert>
+#include <xxhash.h>
 
 #include "storage/format/bytes.h"
 #include "storage/format/row_key.h"
@@ -27,8 +28,9 @@ bool ChunkWriter::EndsBefore(std::string_view row_key) const {
   RowKeyParts parts;
   const bool whole = ParseRowKey(row_key, parts);
   assert(whole);
-  // Rows come in the order of the upper bits of their tokens, so that the lower ones are as good as drawn.
-  return whole && (parts.keyspace != keyspace_ || parts.token % rows_per_chunk_ == 0);
+  // Without partitions this hash is the token; in a partition all rows have the same token.
+  return whole && (parts.keyspace != keyspace_ ||
+                   XXH3_64bits(parts.key.data(), parts.key.size()) % rows_per_chunk_ == 0);
 }
 
 void ChunkWriter::Add(std::string_view row_key, std::string_view record) {

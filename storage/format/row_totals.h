@@ -11,4 +11,12 @@ struct RowTotals {
   bool operator==(const RowTotals&) const = default;
 };
 
+// The rows of one token, where they are many: a large partition.
+struct TokenTotals {
+  uint32_t keyspace = 0;
+  uint64_t token = 0;
+  RowTotals totals;
+  bool operator==(const TokenTotals&) const = default;
+};
+
 }  // namespace gyre

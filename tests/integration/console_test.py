@@ -79,7 +79,7 @@ class InABrowser(unittest.TestCase):
     def test_nodes_that_are_killed_the_asked_one_first(self):
         cluster = self.enterContext(Cluster(3))
         first, second, third = cluster.nodes
-        said = [f"Node {first.address} is down; no key can be lost", "100 % of keys have two copies of 3", "s ago",
+        said = [f"Node {first.address} is down; no key can be lost", "100 % of keys have two copies (N = 3)", "s ago",
                 "sudo systemctl restart gyred", f"gyre cluster plan --replace {id_of(first)}=NEW_NODE"]
         self.watch(cluster)
         first.kill()
@@ -106,6 +106,14 @@ class InABrowser(unittest.TestCase):
         self.watch(cluster)
         cluster.nodes[2].kill()
         self.names("is down; writes are at risk", "100 % of keys in keyspace fast may be only on")
+
+    def test_a_full_partition(self):
+        cluster = self.enterContext(Cluster(3, {"limits": {"partition_rows": 1000}}))
+        cluster.create_keyspace("orders", n=3, partition_until=b":")
+        self.watch(cluster)
+        cluster.nodes[0].session([{"put": kv_pb2.PutRequest(keyspace="orders", key=f"{MARKUP}:{i}".encode())} for i in range(1000)])
+        self.names("a partition that is full", "gyre node stats")
+        self.inspect("partition", "keyspaces", f"{MARKUP}: orders 100 %", "until :")
 
     def test_a_disk_that_refuses(self):
         disks = self.enterContext(SmallDisks(1))

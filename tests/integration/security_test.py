@@ -178,6 +178,7 @@ class WhoMayWhat(SecureTest):
         denied = [
             (shop.Delete, kv_pb2.DeleteRequest(key=b"k"), "delete in keyspace default"),
             (shop.Scan, kv_pb2.ScanRequest(), "scan in keyspace default"),
+            (shop.Range, kv_pb2.RangeRequest(prefix=b"a/"), "scan in keyspace default"),
             (shop.Get, kv_pb2.GetRequest(key=b"k", keyspace="other"), "read in keyspace other"),
             (reports.Put, put, "write in keyspace default"),
             (reports.Delete, kv_pb2.DeleteRequest(key=b"k"), "delete in keyspace default"),

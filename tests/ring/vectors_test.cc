@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "ring/allocator.h"
+#include "ring/partition.h"
 #include "ring/ring.h"
 
 namespace gyre {
@@ -67,6 +68,16 @@ TEST(Vectors, Keys) {
     const std::string key = item.contains("key") ? item.at("key").get<std::string>()
                                                  : FromBase64(item.at("key_base64").get<std::string>());
     EXPECT_EQ(ToString(TokenOf(key)), item.at("token").get<std::string>()) << item;
+  }
+}
+
+TEST(Vectors, Partitions) {
+  const Json vectors = Vectors();
+  ASSERT_EQ(vectors.at("partitions").size(), 8u);
+  for (const Json& item : vectors.at("partitions")) {
+    const PartitionRule rule = {item.value("until", ""), item.value("bytes", 0U)};
+    EXPECT_EQ(ToString(rule.TokenOf(item.at("key").get<std::string>())), item.at("token").get<std::string>())
+        << item;
   }
 }
 

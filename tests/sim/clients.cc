@@ -61,17 +61,9 @@ void Clients::Act(Client& client, Micros end) {
   if (world_.now() >= end) return;
   world_.In(random.Between({0}, world_.Slowly(kThink + kThink)), [this, &client, end] { Act(client, end); });
   if (client.outstanding >= kOutstandingMax) return;
-  const Key key = {keyspaces_[random.Below(keyspaces_.size())],
-                   std::string("k").append(std::to_string(random.Below(keys_)))};
+  const Key key = {keyspaces_[random.Below(keyspaces_.size())], AnyKey()};
   const uint64_t dice = random.Below(100);
-  if (dice < 6) {
-    const auto scan = std::make_shared<Scan>();
-    scan->keyspace = key.keyspace;
-    scan->limit = static_cast<uint32_t>(random.Below(4));
-    scan->start = world_.now();
-    ++client.outstanding;
-    return ScanOn(client, scan);
-  }
+  if (dice < (world_.plain() ? 6 : 10)) return BeginScan(client, key);
   const auto known = client.contexts.find(key);
   if (dice < 40 || (Careful(key) && known == client.contexts.end()))
     return Get(&client, key, MaybeCount(key), nullptr);
@@ -79,6 +71,27 @@ void Clients::Act(Client& client, Micros end) {
   const Claims context = with_context ? known->second : Claims{};
   Write(client, key, dice >= 88, with_context ? &context : nullptr);
   if (random.Chance(0.1)) Write(client, key, false, with_context ? &context : nullptr);
+}
+
+std::string Clients::AnyKey() {
+  const uint64_t number = world_.random().Below(keys_);
+  return (world_.plain() ? "k" : number == 3 ? "b/" : "a/") + std::to_string(number);
+}
+
+// Where there are partitions, mostly a range of the key's.
+void Clients::BeginScan(Client& client, const Key& key) {
+  Random& random = world_.random();
+  const auto scan = std::make_shared<Scan>();
+  scan->call = {.keyspace = key.keyspace, .limit = static_cast<uint32_t>(random.Below(4))};
+  const PartitionRule& rule = (*FindKeyspace(cluster_.view(), key.keyspace))->partition;
+  if (rule && random.Chance(0.8)) {
+    scan->call.prefix = rule.PartitionOf(key.name);
+    scan->call.range = {random.Chance(0.3) ? key.name : "", random.Chance(0.3) ? AnyKey() : "",
+                        random.Chance(0.5)};
+  }
+  scan->start = world_.now();
+  ++client.outstanding;
+  ScanOn(client, scan);
 }
 
 std::optional<ReplicaCount> Clients::MaybeCount(const Key& key) {
@@ -165,10 +178,10 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   const auto answered = [this, id, key, w](const CallResult& result) {
     if (!result.status.ok()) return;
     if (std::get<WriteResult>(result.result).fallbacks > 0) world_.Add(Count::kFallbacks);
-    const uint32_t keyspace = (*FindKeyspace(cluster_.view(), key.keyspace))->id;
+    const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), key.keyspace);
     cluster_.invariants().Acknowledged(
-        history_.event(id), std::get<WriteResult>(result.result), keyspace,
-        MakeRowKey(keyspace, TokenOf(key.name).value, key.name), w,
+        history_.event(id), std::get<WriteResult>(result.result), keyspace.id,
+        MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name), w,
         cluster_.HoldersOf((*FindKeyspace(cluster_.view(), key.keyspace))->name, key.name), cluster_.Nodes());
   };
   const auto done = [this, &client, id, call, key, w, node](const CallResult* result) {
@@ -254,16 +267,22 @@ void Clients::ScanOn(Client& client, const std::shared_ptr<Scan>& scan) {
     for (const ScanRow& row : page.rows) {
       const auto [at, is_new] = scan->rows.try_emplace(row.key);
       if (!is_new) world_.Violated("a scan showed the key " + row.key + " twice");
+      if (!scan->Covers(row.key))
+        world_.Violated("a range showed " + row.key + ", which is out of its bounds");
+      if (scan->call.range &&
+          at != (scan->call.range->reverse ? scan->rows.begin() : std::prev(scan->rows.end()))) {
+        world_.Violated("a range showed " + row.key + " out of order");
+      }
       for (const ReadValue& value : row.values) at->second.push_back(value.value);
     }
-    scan->cursor = page.next_cursor;
-    if (!scan->cursor.empty()) return ScanOn(client, scan);
+    scan->call.cursor = page.next_cursor;
+    if (!scan->call.cursor.empty()) return ScanOn(client, scan);
     --client.outstanding;
-    world_.Add(Count::kScans);
+    world_.Add(scan->call.range ? Count::kRanges : Count::kScans);
     CheckScan(*scan);
   };
   cluster_.Ask({.node = world_.random().Below(cluster_.size()),
-                .call = ScanCall{.keyspace = scan->keyspace, .cursor = scan->cursor, .limit = scan->limit},
+                .call = scan->call,
                 .timeout = Seconds(1),
                 .answered = [](const CallResult&) {},
                 .done = done});
@@ -271,15 +290,15 @@ void Clients::ScanOn(Client& client, const std::shared_ptr<Scan>& scan) {
 
 void Clients::CheckScan(const Scan& scan) {
   for (const Key& key : history_.Keys()) {
-    if (key.keyspace != scan.keyspace) continue;
+    if (key.keyspace != scan.call.keyspace || !scan.Covers(key.name)) continue;
     const auto row = scan.rows.find(key.name);
     Explain({.key = key,
              .values = row == scan.rows.end() ? std::vector<std::string>() : row->second,
              .start = scan.start,
              .end = world_.now(),
-             .r = Promised(Needed(scan.keyspace, std::nullopt, false), false),
-             .n = Replicas(scan.keyspace),
-             .rule = (*FindKeyspace(cluster_.view(), scan.keyspace))->conflict});
+             .r = Promised(Needed(scan.call.keyspace, std::nullopt, false), false),
+             .n = Replicas(scan.call.keyspace),
+             .rule = (*FindKeyspace(cluster_.view(), scan.call.keyspace))->conflict});
   }
 }
 

@@ -33,17 +33,22 @@ class Clients {
     std::map<Key, Claims> contexts;
   };
   struct Scan {
-    std::string keyspace;
-    std::string cursor;
-    uint32_t limit = 0;
+    ScanCall call;
     Micros start;
     std::map<std::string, std::vector<std::string>> rows;
+
+    bool Covers(const std::string& key) const {
+      return key.starts_with(call.prefix) &&
+             (!call.range || (key >= call.range->from && (call.range->to.empty() || key < call.range->to)));
+    }
   };
 
   void Act(Client& client, Micros end);
   void Write(Client& client, const Key& key, bool is_delete, const Claims* context);
   void Attempt(Client& client, EventId event, Call call, size_t node);
   void Get(Client* client, const Key& key, std::optional<ReplicaCount> r, size_t* good);
+  std::string AnyKey();
+  void BeginScan(Client& client, const Key& key);
   void ScanOn(Client& client, const std::shared_ptr<Scan>& scan);
   void CheckScan(const Scan& scan);
   void Explain(const History::Read& read);

@@ -60,6 +60,7 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   layout = *WithKeyspace(layout, DrawKeyspace(random, "other", first, ConflictRule::kSiblings));
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
+  for (KeyspaceSpec& keyspace : layout.keyspaces) keyspace.partition = DrawPartitionRule(world_);
   view_ = *MakeView(std::move(layout));
   SimNode::Host& host = *this;
   SimControl::Host& control_host = *this;

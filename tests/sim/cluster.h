@@ -150,4 +150,10 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::function<void(bool away)> away_;
 };
 
+// Of a keyspace: half of them have none.
+inline PartitionRule DrawPartitionRule(World& world) {
+  if (world.plain() || world.random().Chance(0.5)) return {};
+  return world.random().Chance(0.5) ? PartitionRule{.until = "/"} : PartitionRule{.bytes = 2};
+}
+
 }  // namespace gyre::sim

@@ -55,7 +55,8 @@ std::vector<SimNode*> Cluster::Members() {
 
 std::vector<SimNode*> Cluster::ReplicasOf(const std::string& keyspace, const std::string& key) {
   std::vector<SimNode*> replicas;
-  const ReplicaSet set = ReplicaSet::Of(view(), *view().Keyspace(keyspace), TokenOf(key));
+  const ReplicaSet set =
+      ReplicaSet::Of(view(), *view().Keyspace(keyspace), view().Keyspace(keyspace)->partition.TokenOf(key));
   for (const NodeId id : set.ids()) replicas.push_back(nodes_[IndexOf(id)].get());
   return replicas;
 }
@@ -257,7 +258,8 @@ std::string Cluster::Unsettled() {
       ParseRowKey(key, parts);
       const KeyspaceSpec* const keyspace = newest.Keyspace(parts.keyspace);
       if (keyspace == nullptr ||
-          ReplicaSet::Of(newest, *keyspace, Token{parts.token}).SlotOf(node->id()) >= 0)
+          (parts.token == keyspace->partition.TokenOf(parts.key).value &&
+           ReplicaSet::Of(newest, *keyspace, Token{parts.token}).SlotOf(node->id()) >= 0))
         return true;
       stray = DescribeRowKey(std::string(key));
       return false;

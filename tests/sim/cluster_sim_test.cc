@@ -12,7 +12,7 @@
 namespace gyre::sim {
 namespace {
 
-// Lines of "SEED [NODES]", with comments after '#'.
+// Lines of "SEED [NODES] [plain]", with comments after '#'.
 std::vector<Options> Regressions() {
   std::vector<Options> all;
   std::ifstream file(GYRE_SOURCE_DIR "/tests/sim/regressions.txt");
@@ -22,6 +22,7 @@ std::vector<Options> Regressions() {
     Options options;
     if (!(words >> options.seed)) continue;
     words >> options.nodes;
+    options.plain = words.str().find("plain") != std::string::npos;
     all.push_back(options);
   }
   return all;

@@ -40,6 +40,7 @@ bool SimControl::Start(const std::vector<std::string>& seeds) {
   config.store = node_.stores_lost();
   absl::Status status;
   membership_.emplace(std::move(config), *persisted, &status);
+  membership_->SetFacts({.version = "simulated"});
   assert(status.ok());
   if (!membership_->removed().empty()) {
     membership_.reset();

@@ -48,6 +48,9 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(1, 10'000));
   app.add_option("--nodes", options.nodes, "how many nodes; 0: the seed decides")->check(CLI::Range(0, 16));
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
+  app.add_flag("--plain", options.plain, "without partitions, as regressions.txt says of some seeds")
+      ->excludes(many)
+      ->excludes(long_one);
   std::vector<std::string> kinds;
   for (const gyre::sim::FaultKind& kind : gyre::sim::kFaultKinds) kinds.emplace_back(kind.name);
   double until = 0;

@@ -242,6 +242,14 @@ peer::FetchPageReply SimNode::ReadPage(const peer::FetchPage& page) {
   return PageOf(engine_, page);
 }
 
+bool SimNode::ReadPageAside(const PageRequest& request) {
+  if (world_.plain()) return false;
+  world_.In(world_.random().Skewed({20}, healed_ ? Millis(1) : commit_max_), [this, life = life_, request] {
+    if (life == life_ && alive()) Push(PageRead{request, ReadPage(request.page)});
+  });
+  return true;
+}
+
 // Between two batches, as the real commit thread does.
 void SimNode::ReadSums(SumRequest request) {
   world_.In({100}, [this, life = life_, request = std::move(request)] {

@@ -80,6 +80,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   void Took(std::vector<SlowWork>) override {}  // nobody reads a log here
   std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) override;
   peer::FetchPageReply ReadPage(const peer::FetchPage& page) override;
+  bool ReadPageAside(const PageRequest& request) override;
   void ReadSums(SumRequest request) override;
   void Commit(Batch batch) override;
 

@@ -26,8 +26,9 @@ void CheckConverged(World& world, Cluster& cluster, const History& history) {
   for (const Key& key : history.Keys()) {
     if (!world.ok()) return;
     const KeyspaceSpec& keyspace = **FindKeyspace(cluster.view(), key.keyspace);
-    cluster.invariants().Converged(MakeRowKey(keyspace.id, TokenOf(key.name).value, key.name),
-                                   cluster.ReplicasOf(keyspace.name, key.name));
+    cluster.invariants().Converged(
+        MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name),
+        cluster.ReplicasOf(keyspace.name, key.name));
   }
   for (SimNode* node : cluster.Living()) {
     if (!world.ok()) return;
@@ -114,7 +115,8 @@ Micros Play(World& world, const Options& options) {
   cluster.OnAway([&](bool away) { clients.MemberLeaves(away); });
   cluster.BeginFaults(faults);
   world.At(world.random().Between(Seconds(5), Seconds(15)), [&] {
-    cluster.AddKeyspace({.name = "late", .r = {}, .w = {}}, [&] { clients.AddKeyspace("late"); });
+    cluster.AddKeyspace({.name = "late", .r = {}, .w = {}, .partition = DrawPartitionRule(world)},
+                        [&] { clients.AddKeyspace("late"); });
   });
   world.RunUntil(faults);
 
@@ -152,7 +154,7 @@ Micros Play(World& world, const Options& options) {
 }  // namespace
 
 Report Simulate(const Options& options) {
-  World world(options.seed, options.trace, options.seed % 4 == 0 ? kSlower : 1);
+  World world(options.seed, options.trace, options.seed % 4 == 0 ? kSlower : 1, options.plain);
   const Micros faults = Play(world, options);
   return {world.violations(), world.counts(), world.now(), faults, world.digest()};
 }

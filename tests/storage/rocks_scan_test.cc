@@ -38,6 +38,17 @@ Scanned ScanAll(Source& source, const KeyRange& range = {}) {
   return scanned;
 }
 
+Scanned ReadBackward(Engine& engine) {
+  Scanned scanned;
+  scanned.status =
+      engine.ReadRange({}, Direction::kBackward, [&](std::string_view key, std::string_view value) {
+        EXPECT_TRUE(scanned.rows.empty() || key < scanned.rows.begin()->first);
+        scanned.rows.emplace(key, value);
+        return true;
+      });
+  return scanned;
+}
+
 class RocksScan : public testing::Test {
  protected:
   void ExpectCompleteOrError(const Scanned& scanned) {
@@ -46,6 +57,8 @@ class RocksScan : public testing::Test {
       EXPECT_TRUE(scanned.rows == tables_.content());
     } else {
       EXPECT_TRUE(absl::IsDataLoss(scanned.status)) << scanned.status;
+      // Who stops early never hears of the error.
+      EXPECT_TRUE(std::ranges::includes(tables_.content(), scanned.rows)) << "it showed a row of before";
     }
   }
 
@@ -68,6 +81,7 @@ TEST_F(RocksScan, WhateverIsDamagedOfATable) {
           const Scanned scanned = ScanAll(**engine);
           ExpectCompleteOrError(scanned);
           failed += !scanned.status.ok();
+          ExpectCompleteOrError(ReadBackward(**engine));
           const auto snapshot = (*engine)->Snapshot();
           ASSERT_TRUE(snapshot.ok());
           ExpectCompleteOrError(ScanAll(**snapshot));

@@ -53,6 +53,10 @@ struct KeyspaceInfo {
   std::string conflict = "siblings";  ///< or "last-write-wins"
   uint64_t ttl_ms = 0;                ///< 0: values do not expire by themselves
   bool strict = false;                ///< only primary replicas count, whatever a call says
+  /// Keys that agree up to and including the first occurrence of these 1 to 16 bytes are a partition: they
+  /// lie together, in order. Never changes.
+  std::string partition_until = {};
+  uint32_t partition_bytes = 0;  ///< instead: keys that agree in their first 1 to 256 bytes
 };
 /// The time up to which nobody can bring back what was deleted or superseded; tombstones before it are
 /// collected.
@@ -90,6 +94,7 @@ struct Location {
   uint64_t layout_epoch = 0;
   std::vector<NodeStatus> primaries;  ///< in order of preference, without tokens and sizes
   std::vector<NodeStatus> fallbacks;
+  std::string partition = {};  ///< the beginning of the key that was hashed; empty: it is of no partition
 };
 /// What is to change about a keyspace.
 struct KeyspaceChange {
@@ -146,12 +151,23 @@ struct HotKey {
   uint64_t too_many = 0;  ///< by at most so many it may be too high
 };
 
+/// One that is large on a node, or that its clients ask for much.
+struct PartitionStats {
+  std::string keyspace;
+  std::string name;
+  uint64_t rows = 0;  ///< tombstones included; 0: it is not among the largest
+  uint64_t bytes = 0;
+  double fullness = 0;          ///< of the nearer limit; from 1 on new keys are refused
+  double calls_per_second = 0;  ///< 0: it is not hot
+};
+
 /// What a node counts, by the names of its metrics.
 struct NodeCounters {
   std::string node;
   std::map<std::string, double> counters;
   std::vector<HotKey> hot_keys;  ///< the hottest first
   uint64_t calls = 0;            ///< of all keys, in the same sample
+  std::vector<PartitionStats> partitions = {};
 };
 
 /// What anti-entropy did on one node since it started.
@@ -286,6 +302,8 @@ class GYRE_EXPORT AdminClient {
 
   /// Members, their state and share, and whether all is converged.
   absl::StatusOr<ClusterInfo> ClusterStatus();
+  /// All keyspaces. The certificate of a client will do.
+  absl::StatusOr<std::vector<KeyspaceInfo>> Keyspaces();
   /// Which nodes hold a key.
   absl::StatusOr<Location> Locate(const std::string& keyspace, const std::string& key);
   /// Makes one; needs a majority of the voters, as the two below.

@@ -115,6 +115,13 @@ class GYRE_EXPORT Client {
   /// Calls `visit` for every row, in the order of the keys' tokens, until it returns false. OK means that all
   /// rows were visited or `visit` ended it; after an error some rows may have been visited.
   absl::Status Scan(const ScanOptions& options, const std::function<bool(const ScanRow&)>& visit);
+  /// As Scan, for keys of one partition in their order; it costs what it returns, and the tombstones in
+  /// between. With R + W > N it has every write that primary replicas acknowledged before. It is no snapshot:
+  /// each page of up to 1,000 rows is of a moment of its own. INVALID_ARGUMENT where the bounds name no
+  /// partition.
+  absl::Status Range(const RangeOptions& options, const std::function<bool(const ScanRow&)>& visit);
+  /// As DeletePrefix, for the keys that Range finds. Their keyspace is that of `which`, or else of `options`.
+  absl::StatusOr<uint64_t> DeleteRange(const RangeOptions& which, const DeleteOptions& options = {});
   /// Reads the key, lets `resolve` make one value of what is there, and writes that with the context of the
   /// read. A concurrent write is never lost: it stays as a sibling, which the next Update is given. The read
   /// is retried, the write as any put; nothing is when the outcome of the write is unknown, as `resolve`
@@ -129,6 +136,8 @@ class GYRE_EXPORT Client {
   void AsyncDelete(std::string key, const DeleteOptions& options, Callback<DeleteResult> done);
   /// One page. `cursor` is the next_cursor of the page before; empty: from the start.
   void AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done);
+  /// The same of a range: at most `limit` rows and 1,000, and maybe fewer although there are more.
+  void AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done);
   /// As Update; `resolve` runs on one of the client's threads.
   void AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                    std::function<void(absl::Status)> done);

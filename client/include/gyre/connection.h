@@ -39,6 +39,7 @@ struct PutRequest {
   std::optional<uint64_t> expires_at_ms;
   std::string write_id;  ///< 16 bytes, the same in each attempt; empty: made by the call
   bool retry = false;    ///< an earlier attempt may have been sent
+  bool beyond_partition_limit = false;
 };
 /// One get.
 struct GetRequest {
@@ -56,7 +57,7 @@ struct DeleteRequest {
   bool strict = false;
   std::optional<std::string> context;
 };
-/// One page of a scan.
+/// One page of a scan, or of a range.
 struct ScanRequest {
   std::string keyspace;
   std::string prefix;
@@ -64,6 +65,13 @@ struct ScanRequest {
   uint32_t page_rows = 0;
   bool keys_only = false;
   std::optional<Replicas> r;
+  /// What a range has beside that.
+  struct Range {
+    std::string from;
+    std::string to;
+    bool reverse = false;
+  };
+  std::optional<Range> range = {};
 };
 /// What a node is asked.
 using Request = std::variant<PutRequest, GetRequest, DeleteRequest, ScanRequest>;

@@ -62,6 +62,8 @@ struct PutOptions {
   std::string write_id;
   bool may_have_been_sent = false;  ///< see write_id
   std::optional<std::chrono::milliseconds> timeout;
+  bool beyond_partition_limit =
+      false;  ///< a new key is taken by a full partition: for restoring what was there
 };
 /// Of one get.
 struct GetOptions {
@@ -89,6 +91,19 @@ struct ScanOptions {
   bool keys_only = false;  ///< values come without their bytes
   std::optional<Replicas> r;
   std::optional<std::chrono::milliseconds> timeout;  ///< of each page
+};
+/// Of one range: the keys of one partition that meet all three bounds, of which an empty one is none.
+/// `prefix`, or else `from`, must begin with the name of the partition. Keys are compared by their bytes.
+struct RangeOptions {
+  std::string keyspace = {};
+  std::string prefix = {};
+  std::string from = {};   ///< the lowest key, also in reverse
+  std::string to = {};     ///< all keys are below it
+  uint64_t limit = 0;      ///< at most so many rows; 0: all
+  bool reverse = false;    ///< the highest key first
+  bool keys_only = false;  ///< values come without their bytes
+  std::optional<Replicas> r = {};
+  std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
 };
 /// Of one update.
 struct UpdateOptions {

@@ -6,7 +6,7 @@ import { Ring } from "./ring.js";
 import { sentenceOf, troublesOf } from "./troubles.js";
 import { Deletes, Hints, Movement, Repair } from "./upkeep.js";
 import { render } from "./vendor/preact.mjs";
-import { clock } from "./words.js";
+import { clock, count } from "./words.js";
 
 const SCREENS = { Overview, Nodes, Ring, Keyspaces, Movement, Repair, Hints, Deletes };
 
@@ -17,6 +17,7 @@ function Console({ cluster, troubles }) {
   const here = troubles.filter((trouble, i) => screen === "Overview" || (i === 0 && trouble.level !== "note") ||
     (chosen ? trouble.nodes?.some((node) => node.id === chosen) : trouble.screens.includes(asked)));
   const { level, text } = cluster.now_ms ? sentenceOf(cluster, troubles) : { level: "note", text: "Asking the cluster…" };
+  const awaited = cluster.nodes.filter((node) => node.state === "UP" && !node.answered_ms && !node.silent).length;
   document.title = `${text} ${screen} · Gyre`;
   return html`
     <header>
@@ -27,7 +28,10 @@ function Console({ cluster, troubles }) {
     </header>
     <main tabindex="-1">
       <h1 class="mark ${level}" aria-live=${level === "note" ? "off" : "polite"}>${text}</h1>
-      <div class="columns">${here.map((trouble) => html`<${Trouble} key=${trouble.key} trouble=${trouble} cluster=${cluster} />`)}</div>
+      <div class="columns">
+        ${here.map((trouble) => html`<${Trouble} key=${trouble.key} trouble=${trouble} cluster=${cluster} titled=${troubles.length > 1} />`)}
+      </div>
+      ${awaited > 0 && html`<p class="dim">Rates, disks and certificates lack ${count(awaited)} nodes, which are still to be asked.</p>`}
       ${cluster.epoch > 0 && html`<${SCREENS[screen]} cluster=${cluster} chosen=${chosen} />`}
     </main>
     <footer>

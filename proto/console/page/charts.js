@@ -1,7 +1,7 @@
 // The last hour, drawn by uPlot. Lines differ by their dashes as well as by their hues.
 import { Component, Fetched, html } from "./parts.js";
 import { CHARTS } from "./series.js";
-import { clock, count } from "./words.js";
+import { clock } from "./words.js";
 
 const DASHES = [[], [6, 3], [2, 3], [9, 3, 2, 3]];
 const POWERS_OF_TWO = Array.from({ length: 60 }, (_, power) => 2 ** power);
@@ -36,9 +36,9 @@ class Chart extends Component {
       legend: { show: false }, cursor: { y: false, drag: { x: false } },
       scales: { x: { range: [Math.min(history.at_ms[0], last - 120_000), last] }, y: { range: (_, __, most) => [0, Math.max(most * 1.1, chart.least)] } },
       axes: [
-        { ...axis, size: 1.5 * rem, space: 4.5 * rem, incrs: [1, 2, 5, 10, 15, 30, 60].map((minutes) => minutes * 60_000),
+        { ...axis, size: 1.7 * rem, gap: 0.6 * rem, space: 3.6 * rem, incrs: [1, 2, 5, 10, 15, 30, 60].map((minutes) => minutes * 60_000),
           values: (_, times) => times.map((ms) => clock(ms).slice(0, 5)) },
-        { ...axis, size: 4.6 * rem, space: 1.8 * rem, ...(chart.binary && { incrs: POWERS_OF_TWO }), values: (_, values) => values.map(chart.format) },
+        { ...axis, size: 4.6 * rem, space: 2 * rem, ...(chart.binary && { incrs: POWERS_OF_TWO }), values: (_, values) => values.map(chart.format) },
       ],
       series: [{}, ...lines.map((_, i) => ({ stroke: style(`--hue-${i % 7}`), width: 2, dash: DASHES[i % 4].map((px) => px * devicePixelRatio) }))],
       hooks: { setCursor: [(plot) => this.setState({ at: plot.cursor.idx })] },
@@ -69,12 +69,8 @@ class Chart extends Component {
 
 // Those of CHARTS that `names` says: of one node, or without one of all.
 export function Charts({ names, cluster, node }) {
-  const heard = cluster.nodes.filter((each) => each.answered_ms).length;
   const show = (history) => (history.at_ms.length === 0
     ? html`<p class="dim">There is nothing to draw yet: a node makes a point every ten seconds, from version 0.2.0 on.</p>`
-    : html`
-      <div class="columns">${names.map((name) => html`<${Chart} key=${name} chart=${CHARTS[name]} history=${history} />`)}</div>
-      ${!node && heard < cluster.nodes.length && html`
-        <p class="dim">Charts are of the ${count(heard)} of ${count(cluster.nodes.length)} nodes that have answered.</p>`}`);
+    : html`<div class="columns">${names.map((name) => html`<${Chart} key=${name} chart=${CHARTS[name]} history=${history} />`)}</div>`);
   return html`<${Fetched} path="api/history${node ? `?node=${node.id}` : ""}" version=${Math.floor(cluster.status_ms / 5000)} show=${show} />`;
 }

@@ -2,7 +2,7 @@
 import { Card, Fetched, Table, html, number, text } from "./parts.js";
 import { bytes, duration, keyText, percent, rate } from "./words.js";
 
-function Keys({ keys }) {
+function Keys({ keys, partitions }) {
   const ranking = (title, rows, column, about, what = "Key") => html`
     <${Card} title=${title} wide>
       <p class="dim">${about}</p>
@@ -12,6 +12,11 @@ function Keys({ keys }) {
   const share = number("Of all calls", (row) => row.number / keys.calls, percent);
   const hot = (rows) => rows.filter((row) => row.number >= Math.max(keys.calls / 100, 100));
   return html`
+    ${partitions && html`
+      <div class="columns">
+        ${ranking("Hot partitions", keys.hot_partitions, number("Calls", (row) => row.number, rate), "With 1,000 calls a second at a node, and a quarter of its calls.", "Partition")}
+        ${ranking("Large partitions", keys.large_partitions, number("Of the limit", (row) => row.number, percent), "At 100 % new keys are refused.", "Partition")}
+      </div>`}
     <div class="columns">
       ${ranking("Hot keys", hot(keys.hot), share, "Those with a hundredth of the calls or more, by a sample.")}
       ${ranking("Large keys", keys.large, number("Value", (row) => row.number, bytes), "The largest puts of the last hour, from 16 KiB on.")}
@@ -20,14 +25,17 @@ function Keys({ keys }) {
 
 export function Keyspaces({ cluster }) {
   const once = (field) => (keyspace) => keyspace[field] / (cluster.copies[keyspace.n].readable.length - 1);
+  const rule = (each) => (each.partition_bytes ? `first ${each.partition_bytes} bytes` : each.partition_until_base64 && `until ${keyText(each.partition_until_base64)}`);
+  const partitions = cluster.keyspaces.some(rule);
   const columns = [
     text("Keyspace", (each) => each.name),
     text("N, R, W", (each) => `${each.n}, ${each.r}, ${each.w}${each.strict ? ", strict" : ""}`.toLowerCase()),
     text("Conflicts", (each) => each.conflict),
+    ...(partitions ? [text("Partitions", rule)] : []),
     number("TTL", (each) => each.ttl_ms || NaN, duration),
     number("Keys, about", once("rows")), number("One copy", once("bytes"), bytes), number("Calls", (each) => each.calls, rate),
   ];
   return html`
     <${Card} title="Keyspaces"><${Table} columns=${columns} rows=${cluster.keyspaces} empty="There are none." /><//>
-    <${Fetched} path="api/keys" version=${cluster.status_ms} show=${(keys) => html`<${Keys} keys=${keys} />`} />`;
+    <${Fetched} path="api/keys" version=${cluster.status_ms} show=${(keys) => html`<${Keys} keys=${keys} partitions=${partitions} />`} />`;
 }

@@ -58,7 +58,7 @@ export function Nodes({ cluster, chosen }) {
     number("Rows", (each) => each.keys), number("On disk", (each) => each.bytes, bytes), number("Free disk", (each) => each.disk_free, bytes),
     number("Calls", callsOf, rate), number("Errors", errorsOf, rate),
   ];
-  if (cluster.expires_s) columns.push(number("Certificate ends in", (each) => each.expires_s * 1000 - cluster.now_ms, duration));
+  if (cluster.expires_s) columns.push(number("TLS ends in", (each) => each.expires_s * 1000 - cluster.now_ms, duration));
   return html`
     <${Card} title="Nodes"><${Table} columns=${columns} rows=${inOrder(cluster.nodes)} /><//>
     <${Charts} names=${["stored", "disk", "busy"]} cluster=${cluster} />`;

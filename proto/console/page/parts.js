@@ -55,12 +55,12 @@ export class Command extends Component {
   }
 }
 
-export function Trouble({ trouble, cluster }) {
+export function Trouble({ trouble, cluster, titled }) {
   const { level, title, cause, since, noticed, data, steps, runbook, nodes = [] } = trouble;
   const begun = since ?? noticed;
   return html`
     <section class="card wide trouble ${level}">
-      <h2><span class="mark" role="img" aria-label=${level} />${title}</h2>
+      ${titled && html`<h2><span class="mark" role="img" aria-label=${level} />${title}</h2>`}
       <dl>
         ${nodes.length > 1 && html`<dt>Nodes</dt><dd class="row">${nodes.slice(0, 8).map(linkTo)}${nodes.length > 8 && `and ${count(nodes.length - 8)} more`}</dd>`}
         <dt>Cause</dt><dd>${nodes.length > 1 && `Of ${nameOf(nodes[0])}: `}${cause}</dd>

@@ -2,7 +2,7 @@
 import { inOrder, stateMark, zoneColumn } from "./nodes.js";
 import { Card, Component, Fetched, Figures, Table, byName, html, linkTo, nodeColumn, number, text } from "./parts.js";
 import { isUp } from "./safety.js";
-import { count, many, nameOf, percent, sum } from "./words.js";
+import { count, keyText, many, nameOf, percent, sum } from "./words.js";
 
 const HUES = 8;
 const pointAt = (part, radius) => `${(radius * Math.sin(2 * Math.PI * part)).toFixed(2)} ${(-radius * Math.cos(2 * Math.PI * part)).toFixed(2)}`;
@@ -41,7 +41,7 @@ function Way({ location, cluster }) {
     return node && html`<li>${linkTo(node)} ${role}${node.zone && ` in zone ${node.zone}`}, ${stateMark(node)}</li>`;
   };
   return html`
-    <p>Its token is <code>${location.token}</code>. Clockwise from there, each zone once before any twice:</p>
+    <p>${location.partition_base64 ? `The token of its partition “${keyText(location.partition_base64)}”` : "Its token"} is <code>${location.token}</code>. Clockwise from there, each zone once before any twice:</p>
     <ol>${location.primaries.map(step("holds a copy"))}${location.fallbacks.slice(0, 3).map(step("is a fallback"))}</ol>`;
 }
 

@@ -31,9 +31,9 @@ function below(cluster, keyspaces, enough) {
 function copiesLeft(cluster, keyspaces) {
   const alike = (one) => keyspaces.filter((each) => each.replicas === one.replicas).length;
   const { parts, replicas } = keyspaces.reduce((most, each) => (alike(each) > alike(most) ? each : most));
-  if (cluster.moving) return `While data moves, a key has at worst ${copiesText(parts.indexOf(1))} of ${replicas}.`;
+  if (cluster.moving) return `While data moves, a key has at worst ${copiesText(parts.indexOf(1))} (N = ${replicas}).`;
   const lacking = parts.slice(0, -1).flatMap((part, k) => (part > 0 ? [`${percent(part)} of keys have ${copiesText(k)}`] : []));
-  return lacking.length === 0 ? "" : `${lacking.join(", ")} of ${replicas}.`;
+  return lacking.length === 0 ? "" : `${lacking.join(", ")} (N = ${replicas}).`;
 }
 
 // For members that are away, or have lost their stores: { level, verdict, data }.

@@ -27,8 +27,8 @@ const OF_NODES = [
     says: ["is down", "are down"],
     tell: (node, cluster, all) => ({
       ...ofMissingCopies(cluster),
-      cause: `${cluster.endpoint} has lost ${node.state === "DOWN" ? "both its link and its heartbeats" : "its link or its heartbeats"}: ` +
-        "the process, the machine or the network." +
+      cause: `It ${node.state === "DOWN" ? "is neither linked nor heard of" : "has just lost its link, or is not heard of"}: ` +
+        "its process, its machine or the network has failed." +
         (all.length > 1 && node.zone && all.every((each) => each.zone === node.zone) ? ` All are in zone ${node.zone}.` : ""),
       since: Math.min(...all.map((each) => each.state_since)),
       steps: [["Start it again; it then gets what it missed:", at(node, "sudo", "systemctl", "restart", "gyred")],
@@ -117,6 +117,31 @@ const OF_NODES = [
       data: "Nothing while it runs, with the certificate of before. With such files it would not start.",
       steps: [["See which file it was, and whether it has taken a new one since:", log(node)]],
       runbook: "Certificates",
+    }),
+  },
+  {
+    condition: "partition_large",
+    first: (a, b) => b.partition_fullness - a.partition_fullness,
+    says: ["holds a partition that is", "hold a partition that is"],
+    tell: (node) => ({
+      more: node.partition_fullness >= 1 ? "full" : "nearly full",
+      cause: `It has ${percent(node.partition_fullness)} of limits.partition_rows or limits.partition_bytes. The screen Keyspaces names it.`,
+      data: "Nothing is lost. At the limit new keys of it are refused; overwrites and deletes go on.",
+      steps: [["Delete keys of it, or have the application begin another. Which it is:", ["gyre", "node", "stats", "--node", node.id]]],
+      screens: ["keyspaces"],
+      runbook: "Large or hot partitions",
+    }),
+  },
+  {
+    condition: "partition_hot",
+    says: ["serves a hot partition", "serve a hot partition"],
+    tell: (node) => ({
+      level: "note",
+      cause: `One partition gets ${rate(node.partition_calls)} of its calls. The screen Keyspaces names it.`,
+      data: "Nothing is lost. More nodes do not make one partition faster.",
+      steps: [["Spread its keys over more partitions. Which it is:", ["gyre", "node", "stats", "--node", node.id]]],
+      screens: ["keyspaces"],
+      runbook: "Large or hot partitions",
     }),
   },
   {

@@ -2,14 +2,15 @@
 const digits = (options) => new Intl.NumberFormat("en", options).format;
 const whole = digits({ maximumFractionDigits: 0 });
 const rough = digits({ maximumSignificantDigits: 3 });
+const coarse = digits({ maximumSignificantDigits: 2 });
 const short = digits({ maximumSignificantDigits: 3, notation: "compact" });
 const known = (format) => (value) => (Number.isFinite(value) ? format(value) : "–");
 
 export const count = known(whole);
 export const compact = known(short);
 export const rate = known((value) => `${short(Math.round(value * 100) / 100)}/s`);
-// Never 100 % of what is less.
-export const percent = known((part) => `${rough(part < 1 - 1e-9 ? Math.min(part * 100, 99.9) : part * 100)}\u00a0%`);
+// Never 100 % of what is less, nor 0 % of what is more.
+export const percent = known((part) => `${(part < 0.1 ? coarse : rough)(part < 1 - 1e-9 ? Math.min(part * 100, 99.9) : part * 100)}\u00a0%`);
 export const latency = known((seconds) => (seconds < 1 ? `${rough(seconds * 1000)}\u00a0ms` : `${rough(seconds)}\u00a0s`));
 
 export const bytes = known((value) => {

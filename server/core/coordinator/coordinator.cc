@@ -10,6 +10,11 @@
 namespace gyre {
 namespace {
 
+Operation OperationOf(const Call& call) {
+  const auto* const scan = std::get_if<ScanCall>(&call);
+  return scan != nullptr && scan->range ? Operation::kRange : static_cast<Operation>(call.index());
+}
+
 std::optional<ReplicaCount::How> QuorumOf(const Call& call) {
   const auto how = [](const std::optional<ReplicaCount>& count) {
     return count ? std::optional(count->how) : std::nullopt;
@@ -24,7 +29,7 @@ std::optional<ReplicaCount::How> QuorumOf(const Call& call) {
 
 Origin Origin::OfClient(const ClientCall& call) {
   return {.ticket = call.ticket,
-          .operation = static_cast<Operation>(call.call.index()),
+          .operation = OperationOf(call.call),
           .quorum = QuorumOf(call.call),
           .arrived = call.arrived};
 }
@@ -32,7 +37,7 @@ Origin Origin::OfClient(const ClientCall& call) {
 Origin Origin::OfPeer(const FromPeer& input, const Call& call) {
   return {.forwarded_by = input.from,
           .forwarded_op = input.message.op,
-          .operation = static_cast<Operation>(call.index()),
+          .operation = OperationOf(call),
           .quorum = QuorumOf(call),
           .arrived = input.arrived};
 }
@@ -261,7 +266,7 @@ void Coordinator::NoteSlow(const Turn& turn, const Origin& origin, absl::StatusC
     };
     if (const auto* write = std::get_if<WriteOp>(&op)) say(write->call.keyspace, write->call.key);
     if (const auto* read = std::get_if<ReadOp>(&op)) say(read->call.keyspace, read->call.key);
-    if (const auto* scan = std::get_if<ScanOp>(&op)) say(scan->call.keyspace, scan->call.prefix);
+    if (const auto* scan = std::get_if<ScanOp>(&op)) say(scan->call.keyspace, scan->call.beginning());
     if (const auto* forward = std::get_if<ForwardOp>(&op)) {
       say(forward->keyspace, forward->key);
       slow.forwarded_to = forward->to;

@@ -49,6 +49,7 @@ class Coordinator {
   void Tick(const Turn& turn);
   // While it is, another replica coordinates what this node can hand on.
   void SetClockIsOff(bool off) { clock_is_off_ = off; }
+  void SetFull(FullPartitions full) { full_ = std::move(full); }
   // From now on no late answer is waited for.
   void Drain(const Turn& turn);
 
@@ -87,10 +88,8 @@ class Coordinator {
     const KeyspaceSpec* keyspace = nullptr;
     ScanCall call;
     Micros deadline;
-    bool behind = false;  // as of a read
-    size_t rows_max = 0;
-    std::string range_end;  // row key at which the range that is read ends
-    bool last_range = false;
+    bool behind = false;     // as of a read
+    std::string next_range;  // as of its ScanPlan
     ScanMerge merge;
     HeldBytes held;  // pages
   };
@@ -123,10 +122,9 @@ class Coordinator {
   bool Hold(const Turn& turn, OpId id, AnyOp& op, size_t bytes);
   void FailLost(const Turn& turn, OpId id, Origin origin, const Fanout& fanout);
   void Repair(const Turn& turn, const ReadOp& op, const absl::StatusOr<CutRecord>& merged) const;
-  void BeginScan(const Turn& turn, Origin origin, ScanCall call, Micros deadline);
+  // coordinator_scan.cc. `wide`: replicas are asked for a full page, however few rows the call wants.
+  void BeginScan(const Turn& turn, Origin origin, ScanCall call, Micros deadline, bool wide = false);
   void SettleScan(const Turn& turn, OpId id, ScanOp& op);
-  absl::Status FillPage(const Turn& turn, const ScanOp& op, const std::vector<Row>& rows,
-                        ScanResult& page) const;
   // coordinator_layouts.cc
   template <typename AnyOp>
   void BeginAnewSoon(const Turn& turn, OpId id, AnyOp& op);
@@ -181,6 +179,7 @@ class Coordinator {
   uint64_t forwards_refused_ = 0;
   bool clock_is_off_ = false;
   bool draining_ = false;
+  FullPartitions full_;
   LatencyQuantile fetch_latency_;
   ReplicaRangesCache ranges_;
 };

@@ -65,7 +65,7 @@ void Coordinator::Extend(const Turn& turn, OpId id, WriteOp& op) {
   const Quorum::Slots to_resend = std::exchange(replicating.to_resend, 0);
   op.view = turn.view();
   op.keyspace = keyspace;
-  op.replicas = HoldersOf(turn, *keyspace, TokenOf(op.call.key), op.call.strict);
+  op.replicas = HoldersOf(turn, *keyspace, op.token, op.call.strict);
   // Too few that can be reached are no reason to give up: what was sent takes effect.
   PrepareQuorum(turn, op).IgnoreError();
   if (op.need.slots != op.replicas.first()) {  // there are fewer replicas now than must answer

@@ -104,6 +104,15 @@ ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token
   return holders;
 }
 
+std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_only) {
+  std::vector<ReadValue> values;
+  for (const Version* visible : VisibleVersions(record, now_ms)) {
+    Version& version = record.versions[static_cast<size_t>(visible - record.versions.data())];
+    values.push_back({keys_only ? std::string() : std::move(version.value), version.dot, version.expires_ms});
+  }
+  return values;
+}
+
 absl::Status CheckKey(const std::string& key) {
   if (key.empty()) return absl::InvalidArgumentError("key is empty; it must have 1 to 4096 bytes");
   if (key.size() > kKeyBytesMax) {

@@ -40,6 +40,9 @@ ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token
 // The keyspace as the layout has it that is read by: its n may be another there.
 const KeyspaceSpec& AsRead(const Turn& turn, const KeyspaceSpec& keyspace);
 
+// Those that have not expired, taken out of the record.
+std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_only);
+
 // OK, or INVALID_ARGUMENT: a key must have 1 to kKeyBytesMax bytes.
 absl::Status CheckKey(const std::string& key);
 // The keyspace of a call, or nullptr. The empty name stands for "default".

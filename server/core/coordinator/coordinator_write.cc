@@ -45,7 +45,7 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool
   // And one that holds the key: a new replica, while it fetches, would have to read it from the others.
   const bool moving = turn.layouts.moving();
   const ReplicaSet readers =
-      moving ? ReplicaSet::Of(*turn.reads(), AsRead(turn, *op.keyspace), TokenOf(op.call.key)) : ReplicaSet();
+      moving ? ReplicaSet::Of(*turn.reads(), AsRead(turn, *op.keyspace), op.token) : ReplicaSet();
   const auto rank = [&](int slot) {
     return (op.replicas.hint_for(slot) ? 4 : 0) + (moving && readers.SlotOf(op.replicas[slot]) < 0 ? 2 : 0) +
            (hand_on && slot == own ? 1 : 0);
@@ -117,9 +117,9 @@ absl::Status Coordinator::PrepareWrite(const Turn& turn, WriteOp& op) const {
   } else if (op.call.retry) {
     op.context.emplace();  // a retry supersedes nothing that its first attempt may not have seen
   }
-  const Token token = TokenOf(op.call.key);
-  op.row_key = MakeRowKey(op.keyspace->id, token.value, op.call.key);
-  op.replicas = HoldersOf(turn, *op.keyspace, token, op.call.strict);
+  op.token = op.keyspace->partition.TokenOf(op.call.key);
+  op.row_key = MakeRowKey(op.keyspace->id, op.token.value, op.call.key);
+  op.replicas = HoldersOf(turn, *op.keyspace, op.token, op.call.strict);
   return PrepareQuorum(turn, op);
 }
 
@@ -189,7 +189,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   const bool must_read = from_future || lacks_own || op->call.retry || (op->is_delete && !op->context) ||
                          replica_.filling(op->row_key);
   if (must_read && !found.record) {
-    const ReplicaSet readers = ReadersOf(turn, *op->keyspace, TokenOf(op->call.key), op->call.strict);
+    const ReplicaSet readers = ReadersOf(turn, *op->keyspace, op->token, op->call.strict);
     const bool remembered = op->call.retry && op->keyspace->conflict == ConflictRule::kSiblings;
     auto gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
                                            remembered ? op->call.write_id : WriteId{});
@@ -268,6 +268,15 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
 }
 
 void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
+  if (record.empty() && !op.is_delete && !op.call.beyond_partition_limit &&
+      std::ranges::binary_search(full_.floors, std::string_view(op.row_key).substr(0, kRowKeyPrefixBytes),
+                                 std::less<>())) {
+    return FailWrite(turn, id,
+                     absl::ResourceExhaustedError(
+                         "the partition of this key is full (limits.partition_rows, limits.partition_bytes), "
+                         "and takes no new keys; nothing was changed. Use another partition, or delete keys: "
+                         "they count until their tombstones are collected"));
+  }
   const CausalContext* context = op.context ? &*op.context : nullptr;
   const uint64_t floor = std::max({record.seen.Max(), context ? context->Max() : 0, replica_.mint_floor()});
   if (floor >= kCounterMax) {

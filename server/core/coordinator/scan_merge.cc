@@ -25,7 +25,7 @@ Verdict ScanMerge::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchPag
   // An incomplete page without rows would make no progress, nor would rows of before: its sender is at fault.
   const bool stuck = reply.rows.empty() && !reply.complete;
   const bool strays = !reply.rows.empty() &&
-                      (reply.rows.front().row_key <= page_.after || reply.rows.back().row_key >= page_.end);
+                      (reply.rows.front().row_key < page_.first() || reply.rows.back().row_key >= page_.end);
   if (reply.code != absl::StatusCode::kOk || stuck || strays)
     return fanout_.Failed(turn, slot, Ask(turn, op));
   pages_.push_back(std::move(reply));
@@ -34,14 +34,19 @@ Verdict ScanMerge::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchPag
 
 absl::StatusOr<ScanMerge::Merged> ScanMerge::Take(ConflictRule rule) {
   Merged merged;
-  merged.covered_to = page_.end;
+  const auto covered = [&](const std::string& row_key) {
+    return merged.covered_to.empty() ||
+           (page_.reverse ? row_key >= merged.covered_to : row_key <= merged.covered_to);
+  };
   for (const peer::FetchPageReply& page : pages_) {
-    if (!page.complete) merged.covered_to = std::min(merged.covered_to, page.rows.back().row_key);
+    if (page.complete) continue;
+    const std::string& reached = (page_.reverse ? page.rows.front() : page.rows.back()).row_key;
+    if (covered(reached)) merged.covered_to = reached;
   }
   std::map<std::string, RecordBytes> by_key;
   for (peer::FetchPageReply& page : pages_) {
     for (Row& row : page.rows) {
-      if (row.row_key > merged.covered_to) break;
+      if (!covered(row.row_key)) continue;
       RecordBytes& record = by_key[std::move(row.row_key)];
       absl::StatusOr<RecordBytes> both = MergeBytes(record, row.record, rule);
       if (!both.ok()) return both.status();
@@ -50,6 +55,7 @@ absl::StatusOr<ScanMerge::Merged> ScanMerge::Take(ConflictRule rule) {
   }
   merged.rows.reserve(by_key.size());
   for (auto& [row_key, record] : by_key) merged.rows.push_back({row_key, std::move(record)});
+  if (page_.reverse) std::ranges::reverse(merged.rows);
   return merged;
 }
 

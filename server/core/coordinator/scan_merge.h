@@ -24,10 +24,11 @@ class ScanMerge {
   Verdict Answer(const Turn& turn, OpId op, NodeId from, peer::FetchPageReply reply);
   Verdict Lost(const Turn& turn, OpId op, NodeId node);
   const Fanout& fanout() const { return fanout_; }
+  const peer::FetchPage& page() const { return page_; }
 
   struct Merged {
-    std::vector<Row> rows;   // ordered by row key
-    std::string covered_to;  // row key: everything up to it (inclusive) is in `rows`; page.end when complete
+    std::vector<Row> rows;   // ordered by row key, in the direction of the page
+    std::string covered_to;  // row key: everything up to it (inclusive) is in `rows`; empty when complete
   };
   // Takes the answers out. REQUIRES: fanout().verdict() == kMet. DATA_LOSS when a record cannot be decoded.
   absl::StatusOr<Merged> Take(ConflictRule rule);

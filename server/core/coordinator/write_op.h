@@ -64,6 +64,7 @@ struct WriteOp {
   const KeyspaceSpec* keyspace = nullptr;
   bool is_delete = false;
   PutCall call;  // of a delete: without value
+  Token token;
   std::string row_key;
   std::string own_key;       // of what this node changes: the row, or as a fallback its hint
   ReplicaSet replicas;       // and who stands in for them

@@ -144,6 +144,11 @@ absl::Status CheckKeyspace(const KeyspaceSpec& keyspace) {
   if (keyspace.conflict != ConflictRule::kSiblings && keyspace.conflict != ConflictRule::kLastWriteWins) {
     return Invalid("conflict: unknown rule; choose siblings or last-write-wins");
   }
+  const PartitionRule& rule = keyspace.partition;
+  if (rule.until.size() > PartitionRule::kUntilBytesMax || rule.bytes > PartitionRule::kBytesMax ||
+      (!rule.until.empty() && rule.bytes != 0)) {
+    return Invalid("partition: give either a separator of 1 to 16 bytes, or a length of 1 to 256 bytes");
+  }
   if (keyspace.ttl_ms > KeyspaceSpec::kTtlMsMax) {
     return Invalid("ttl: " + std::to_string(keyspace.ttl_ms) + " ms are too long; at most " +
                    std::to_string(KeyspaceSpec::kTtlMsMax) + " (a hundred years) are allowed");
@@ -169,6 +174,10 @@ absl::Status CheckLayout(const Layout& layout) {
   }
   if (const absl::Status status = CheckMovement(layout); !status.ok()) return status;
   return CheckKeyspaces(layout);
+}
+
+bool HasPartitions(const Layout& layout) {
+  return std::ranges::any_of(layout.keyspaces, [](const KeyspaceSpec& each) { return bool(each.partition); });
 }
 
 uint64_t DigestOf(const Layout& layout) {
@@ -229,6 +238,9 @@ absl::StatusOr<Layout> WithKeyspaceChanged(const Layout& base, const KeyspaceSpe
   }
   if (keyspace.conflict != found->conflict) {
     return Invalid("conflict: the rule of keyspace " + Quoted(keyspace.name) + " cannot be changed");
+  }
+  if (keyspace.partition != found->partition) {
+    return Invalid("partition: the rule of keyspace " + Quoted(keyspace.name) + " cannot be changed");
   }
   const uint32_t id = found->id;
   *found = keyspace;

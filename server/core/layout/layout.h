@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ring/partition.h"
 #include "ring/ring.h"
 #include "storage/causal/record.h"
 
@@ -38,6 +39,7 @@ struct KeyspaceSpec {
   ConflictRule conflict = ConflictRule::kSiblings;
   uint64_t ttl_ms = 0;  // 0: values do not expire by themselves
   bool strict = false;  // only primary replicas count, whatever a call says
+  PartitionRule partition = {};
   bool operator==(const KeyspaceSpec&) const = default;
 };
 
@@ -70,6 +72,9 @@ struct Layout {
 // OK, or INVALID_ARGUMENT saying which rule of the fields above is broken: for layouts from disk or from a
 // peer. Whether the members make a ring is for MakeView to say.
 absl::Status CheckLayout(const Layout& layout);
+
+// Whether a keyspace of it has them: then it is stored and sent in formats that 0.1 refuses.
+bool HasPartitions(const Layout& layout);
 
 // A hash of every field: equal layouts have equal digests. Stable over versions of the software.
 uint64_t DigestOf(const Layout& layout);

@@ -12,6 +12,7 @@ constexpr size_t kKeyspaceBytesMin = 1 + 1 + 1 + 2 * (1 + 8) + 1 + 1;  // id, na
 // The rules of a keyspace, in one byte. One that knows none but the first is written as it always was.
 constexpr uint8_t kLastWriteWinsBit = 1;
 constexpr uint8_t kStrictBit = 2;
+constexpr uint8_t kPartitionBit = 4;  // its rule follows the ttl
 
 uint32_t Read32(ByteReader& in) {
   const uint64_t value = in.Varint();
@@ -56,8 +57,12 @@ void WriteKeyspace(ByteWriter& out, const KeyspaceSpec& keyspace) {
   WriteReplicaCount(out, keyspace.r);
   WriteReplicaCount(out, keyspace.w);
   out.Byte(static_cast<uint8_t>((keyspace.conflict == ConflictRule::kLastWriteWins ? kLastWriteWinsBit : 0) |
-                                (keyspace.strict ? kStrictBit : 0)));
+                                (keyspace.strict ? kStrictBit : 0) |
+                                (keyspace.partition ? kPartitionBit : 0)));
   out.Varint(keyspace.ttl_ms);
+  if (!keyspace.partition) return;
+  out.LengthPrefixed(keyspace.partition.until);
+  out.Varint(keyspace.partition.bytes);
 }
 
 KeyspaceSpec ReadKeyspace(ByteReader& in) {
@@ -68,11 +73,14 @@ KeyspaceSpec ReadKeyspace(ByteReader& in) {
   keyspace.r = ReadReplicaCount(in);
   keyspace.w = ReadReplicaCount(in);
   const uint8_t rules = in.Byte();
-  if ((rules & ~(kLastWriteWinsBit | kStrictBit)) != 0) in.Fail();
+  if ((rules & ~(kLastWriteWinsBit | kStrictBit | kPartitionBit)) != 0) in.Fail();
   keyspace.conflict =
       (rules & kLastWriteWinsBit) != 0 ? ConflictRule::kLastWriteWins : ConflictRule::kSiblings;
   keyspace.strict = (rules & kStrictBit) != 0;
   keyspace.ttl_ms = in.Varint();
+  if ((rules & kPartitionBit) == 0) return keyspace;
+  keyspace.partition = {.until = std::string(in.LengthPrefixed()), .bytes = Read32(in)};
+  if (!keyspace.partition) in.Fail();
   return keyspace;
 }
 

@@ -62,10 +62,11 @@ uint64_t PlanHash(const Layout& next);
 // What is known of a node when a plan is made.
 struct NodeStatistics {
   bool up = false;
-  bool filling = false;                // it has lost its store, and cannot answer reads
-  bool dropping = false;               // `rows` counts some that it is given no more
-  std::map<uint32_t, RowTotals> rows;  // by keyspace, as it last said; estimates
-  uint64_t hints = 0;                  // that it holds for others, as it last said
+  bool filling = false;                      // it has lost its store, and cannot answer reads
+  bool dropping = false;                     // `rows` counts some that it is given no more
+  std::map<uint32_t, RowTotals> rows;        // by keyspace, as it last said; estimates
+  uint64_t hints = 0;                        // that it holds for others, as it last said
+  std::vector<TokenTotals> partitions = {};  // its largest
 };
 using ClusterStatistics = std::map<NodeId, NodeStatistics>;  // a node that is not in it is down
 

@@ -8,6 +8,7 @@
 #include "ring/ownership.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/plan.h"
+#include "server/core/layout/row_spread.h"
 
 namespace gyre {
 namespace {
@@ -35,38 +36,31 @@ class Densities {
  public:
   Densities(const Ring& ring, const KeyspaceSpec& keyspace, const ClusterStatistics& statistics) {
     const std::vector<Share> shares = SharesOf(ring, static_cast<size_t>(keyspace.n));
-    double positions = 0;
-    Density all;
+    Positions positions = 0;
+    RowTotals all;
     for (size_t i = 0; i < shares.size(); ++i) {
       const auto node = statistics.find(ring.members()[i].id);
       if (node == statistics.end() || shares[i].replicated == 0) continue;
       const auto totals = node->second.rows.find(keyspace.id);
       if (totals == node->second.rows.end()) continue;
-      const auto rows = static_cast<double>(totals->second.rows);
-      const auto bytes = static_cast<double>(totals->second.bytes);
-      const auto width = static_cast<double>(shares[i].replicated);
-      of_node_[node->first] = {rows / width, bytes / width};
-      positions += width;
-      all.rows += rows;
-      all.bytes += bytes;
+      of_node_[node->first] = {keyspace.id, totals->second, shares[i].replicated, node->second.partitions};
+      positions += shares[i].replicated;
+      all.rows += totals->second.rows;
+      all.bytes += totals->second.bytes;
     }
-    if (positions > 0) of_all_ = {all.rows / positions, all.bytes / positions};
+    if (positions > 0) of_all_ = {keyspace.id, all, positions, {}};
   }
 
-  struct Density {
-    double rows = 0;  // of one position
-    double bytes = 0;
-  };
   // Of one that says nothing: as thick as with the others.
-  Density Of(NodeId node) const {
+  const RowSpread& Of(NodeId node) const {
     const auto found = of_node_.find(node);
     return found == of_node_.end() ? of_all_ : found->second;
   }
   bool Knows(NodeId node) const { return of_node_.contains(node); }
 
  private:
-  std::map<NodeId, Density> of_node_;
-  Density of_all_;
+  std::map<NodeId, RowSpread> of_node_;
+  RowSpread of_all_;
 };
 
 // The largest share over the one that its weight asks for.
@@ -169,10 +163,10 @@ class Planning {
         if (!replacement.newcomer) continue;
         const NodeId giver = GiverOf(change, replacement.leaver);
         Moved& moved = moves_[{giver, replacement.newcomer}];
-        const Densities::Density density = densities.Of(giver);
+        const RowSpread::Estimate held = densities.Of(giver).In(change);
         ++moved.ranges;
-        moved.rows += density.rows * static_cast<double>(change.width());
-        moved.bytes += density.bytes * static_cast<double>(change.width());
+        moved.rows += held.rows;
+        moved.bytes += held.bytes;
         if (!densities.Knows(giver)) uncounted_.insert(giver);
       }
       Endanger(before, change, densities, endangered);
@@ -193,7 +187,7 @@ class Planning {
     std::ranges::sort(away);
     Endangered& of_them = endangered[away];
     of_them.width += width;
-    of_them.rows += densities.Of(change.before.front()).rows * width;
+    of_them.rows += densities.Of(change.before.front()).In(change).rows;
     of_them.needed = std::max(of_them.needed, needed);
   }
 

@@ -15,6 +15,7 @@ namespace gyre {
 namespace {
 
 constexpr uint8_t kMembershipFormat = 1;
+constexpr uint8_t kFormatWithPartitions = 2;  // of what holds such a layout, and of nothing else
 enum class Kind : uint8_t {
   kLayout = 1,
   kPromise,
@@ -30,10 +31,21 @@ constexpr size_t kStepBytes = 8 + 1;                     // node, step
 constexpr size_t kLeaverBytes = 8 + 1;                   // node, done
 constexpr size_t kNodeBytesMin = 8 + 1 + 1 + 1 + 1 + 1;  // id, three texts, weight, generation
 
+uint8_t FormatOf(const Layout& layout) {
+  return HasPartitions(layout) ? kFormatWithPartitions : kMembershipFormat;
+}
+uint8_t FormatOf(const AcceptorState& state) {
+  return state.accepted ? FormatOf(*state.accepted) : kMembershipFormat;
+}
+uint8_t FormatOf(const StoredOther& other) {
+  return other.other ? FormatOf(*other.other) : kMembershipFormat;
+}
+uint8_t FormatOf(const auto& /*without_layout*/) { return kMembershipFormat; }
+
 template <typename WriteBody>
-std::string Encode(Kind kind, WriteBody write) {
+std::string Encode(Kind kind, WriteBody write, uint8_t format = kMembershipFormat) {
   ByteWriter out(0);
-  out.Byte(kMembershipFormat);
+  out.Byte(format);
   out.Byte(static_cast<uint8_t>(kind));
   write(out);
   return out.Finish();
@@ -45,14 +57,14 @@ absl::StatusOr<Value> Decode(Kind kind, const std::string& what, std::string_vie
   if (!CheckAndStrip(bytes)) return absl::DataLossError(what + " fails its checksum; restore the store");
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
-  if (in.ok() && format > kMembershipFormat) {
+  if (in.ok() && format > kFormatWithPartitions) {
     return absl::UnimplementedError(what + " has format " + std::to_string(format) +
                                     ", which is of a later version; run that version");
   }
-  const bool expected = format == kMembershipFormat && in.Byte() == static_cast<uint8_t>(kind);
-  if (!expected) in.Fail();
+  if (in.Byte() != static_cast<uint8_t>(kind)) in.Fail();
   Value value = read(in);
-  if (!in.AtEnd()) return absl::DataLossError(what + " is garbled; restore the store");
+  if (!in.AtEnd() || format != FormatOf(value))
+    return absl::DataLossError(what + " is garbled; restore the store");
   return value;
 }
 
@@ -122,7 +134,8 @@ AcceptorState ReadAcceptor(ByteReader& in) {
 }  // namespace
 
 std::string EncodeLayout(const Layout& layout) {
-  return Encode(Kind::kLayout, [&](ByteWriter& out) { WriteLayout(out, layout); });
+  return Encode(
+      Kind::kLayout, [&](ByteWriter& out) { WriteLayout(out, layout); }, FormatOf(layout));
 }
 
 absl::StatusOr<Layout> DecodeLayout(std::string_view bytes) {
@@ -145,13 +158,16 @@ absl::StatusOr<control::FormationPromise> DecodePromise(std::string_view bytes) 
 }
 
 std::string EncodeAcceptor(const AcceptorState& state) {
-  return Encode(Kind::kAcceptor, [&](ByteWriter& out) {
-    out.Varint(state.base.epoch);
-    out.Fixed64(state.base.digest);
-    WriteBallot(out, state.promised);
-    WriteBallot(out, state.accepted_ballot);
-    if (state.accepted) WriteLayout(out, *state.accepted);
-  });
+  return Encode(
+      Kind::kAcceptor,
+      [&](ByteWriter& out) {
+        out.Varint(state.base.epoch);
+        out.Fixed64(state.base.digest);
+        WriteBallot(out, state.promised);
+        WriteBallot(out, state.accepted_ballot);
+        if (state.accepted) WriteLayout(out, *state.accepted);
+      },
+      FormatOf(state));
 }
 
 absl::StatusOr<AcceptorState> DecodeAcceptor(std::string_view bytes) {
@@ -167,10 +183,13 @@ absl::StatusOr<std::vector<NodeInfoValue>> DecodeNodes(std::string_view bytes) {
 }
 
 std::string EncodeOther(const StoredOther& other) {
-  return Encode(Kind::kOther, [&](ByteWriter& out) {
-    out.Varint(other.epoch);
-    if (other.other) WriteLayout(out, *other.other);
-  });
+  return Encode(
+      Kind::kOther,
+      [&](ByteWriter& out) {
+        out.Varint(other.epoch);
+        if (other.other) WriteLayout(out, *other.other);
+      },
+      FormatOf(other));
 }
 
 absl::StatusOr<StoredOther> DecodeOther(std::string_view bytes) {

@@ -33,6 +33,8 @@ struct NodeFactsValue {
   bool compactions_stopped = false;  // tables pile up because one that they belong with cannot be read
   uint64_t layout_epoch = 0;
   std::string version;
+  static constexpr size_t kPartitionsMax = 16;
+  std::vector<TokenTotals> partitions = {};  // its largest
   bool operator==(const NodeFactsValue&) const = default;
 };
 

@@ -13,6 +13,27 @@ constexpr Micros kAskAgain = Millis(200);  // voters that have not answered
 constexpr Micros kBackOff = Millis(20);  // the unit of jitter after a refusal; doubles with each one in a row
 constexpr int kDoublingsMax = 5;
 
+// A layout with partitions needs members that know them; those of a base that has some do.
+absl::Status CheckVersions(const View& base, const Layout& next,
+                           const std::map<NodeId, NodeInfoValue>& known) {
+  if (!HasPartitions(next) || next.abort) return absl::OkStatus();
+  const bool had = HasPartitions(base.layout);
+  std::string too_old;
+  for (const Member& member : next.members) {
+    if (had && base.ring.IndexOf(member.id) >= 0) continue;
+    const auto info = known.find(member.id);
+    const std::string version = info == known.end() ? "" : info->second.facts.version;
+    if (!version.empty() && !PredatesPartitions(version)) continue;
+    too_old +=
+        "node " + ToString(member.id) +
+        (version.empty() ? " has not said its version" : " at " + info->second.address + " runs " + version) +
+        "; ";
+  }
+  if (too_old.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError("partitions need version 0.2.0 on every member, but " + too_old +
+                                       "nothing was changed: upgrade or start those first");
+}
+
 }  // namespace
 
 // SplitMix64 (Steele, Lea, Flood, 2014): jitter needs no more.
@@ -31,8 +52,9 @@ void Membership::Propose(Now now, MembershipOutbox& out) {
                              .other = moves_.other().get(),
                              .progress = moves_.moving() ? moves_.Progress() : ""};
     absl::StatusOr<Layout> wanted = Apply(base, changes_.front().change.what);
-    if (!wanted.ok()) {
-      AnswerFirst(wanted.status(), out);
+    if (absl::Status status = wanted.ok() ? CheckVersions(*view(), *wanted, book_.nodes()) : wanted.status();
+        !status.ok()) {
+      AnswerFirst(std::move(status), out);
       continue;
     }
     // Durable before it is used, so that no later life uses this ballot for another layout.

@@ -25,6 +25,7 @@ struct PutCall {
   std::optional<uint64_t> expires_ms = {};  // instead of ttl_ms; milliseconds since 1970, 0: never
   WriteId write_id;
   bool retry = false;
+  bool beyond_partition_limit = false;
 };
 struct DeleteCall {
   std::string keyspace;
@@ -49,6 +50,15 @@ struct ScanCall {
   uint32_t limit = 0;
   bool keys_only = false;
   std::optional<ReplicaCount> r;
+  struct Range {
+    std::string from;
+    std::string to;
+    bool reverse = false;
+  };
+  std::optional<Range> range = {};  // set: it is the call Range
+
+  // What names its partition, if anything does.
+  const std::string& beginning() const { return prefix.empty() && range ? range->from : prefix; }
 };
 using Call = std::variant<PutCall, GetCall, DeleteCall, ScanCall>;
 

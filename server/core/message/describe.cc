@@ -185,6 +185,9 @@ std::string Describe(const Input& input) {
                    (next.layouts.moving() ? ", moving" : "");
           },
           [](const StoreHealth& health) { return "disk: " + DescribeStatus(health.status); },
+          [](const FullPartitions& full) {
+            return std::to_string(full.floors.size()) + " partitions are full";
+          },
           [](const Drain&) { return std::string("drain"); },
           [](const SumsRead& read) { return "read " + std::to_string(read.sums.size()) + " sums"; },
           [](const RepairNow& repair) {

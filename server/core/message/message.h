@@ -83,8 +83,14 @@ struct FetchPage {
   std::string end;    // row key, exclusive
   uint32_t rows_max = 0;
   uint32_t bytes_max = 0;
-  bool skip_damage = false;  // rows that cannot be read are passed over; else they fail the page. Not sent
-  bool move = false;         // for a new replica of what lies between (movement.h)
+  bool skip_damage = false;   // rows that cannot be read are passed over; else they fail the page. Not sent
+  bool move = false;          // for a new replica of what lies between (movement.h)
+  bool of_partition = false;  // `after` is inclusive
+  bool reverse = false;       // the last rows instead of the first; in the reply they ascend all the same
+  bool without_values = false;
+
+  // The lowest row key that it may hold.
+  std::string first() const { return of_partition ? after : after + '\0'; }
 };
 struct FetchPageReply {
   absl::StatusCode code = absl::StatusCode::kOk;
@@ -192,6 +198,10 @@ struct PageRequest {
   peer::FetchPage page;
   peer::CompareRows asked;  // for kCompare: what the peer said of its rows
   Micros arrived = {};      // as of FromPeer
+  LayoutMark layout = {};   // for kFetch: what this node worked by when it was asked
+
+  // No stable cut goes with it that must be of the same moment, so it may be read beside the lane.
+  bool for_a_client() const { return use == Use::kFetch && !page.move; }
 };
 // Answer to Outbox::page_reads.
 struct PageRead {
@@ -230,6 +240,10 @@ struct NewLayouts {
 // Whether the disk takes writes: RESOURCE_EXHAUSTED or UNAVAILABLE with a sentence while it does not.
 struct StoreHealth {
   absl::Status status;
+};
+// The partitions that take no new keys from now on, each as the first row key of its token.
+struct FullPartitions {
+  std::vector<std::string> floors;  // sorted
 };
 // No more calls from clients; finish what is under way.
 struct Drain {};
@@ -280,7 +294,7 @@ struct ControlMoves {
 
 using Input = std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
                            StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint,
-                           ResumeCollect, ResumeDrop, ControlMoves>;
+                           ResumeCollect, ResumeDrop, ControlMoves, FullPartitions>;
 
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {

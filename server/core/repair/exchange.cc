@@ -16,6 +16,11 @@ uint64_t WidthOf(const peer::Slice& slice) {
   return width == 0 ? UINT64_MAX : width;
 }
 
+bool IsPartitioned(const Turn& turn, uint32_t id) {
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(id);
+  return keyspace != nullptr && keyspace->partition;
+}
+
 // Cuts at the edges of the tree's nodes, so that sums of whole nodes are compared wherever possible.
 void Split(const peer::Slice& slice, int bits, std::deque<peer::Slice>& out) {
   const uint64_t step = uint64_t{1} << bits;
@@ -175,11 +180,23 @@ void Exchange::NextQuestion(const Turn& turn) {
     return LookLater(turn);
   }
   if (!work.suspects.empty()) {
+    if (GlanceLater(turn)) return;
     work.leaves.assign(work.suspects.begin(), work.suspects.end());
     work.suspects.clear();
   }
   if (!work.leaves.empty()) return AskRows(turn);
   EndTask(turn, !work.moved && !work.skipped);
+}
+
+bool Exchange::GlanceLater(const Turn& turn) {
+  Work& work = *work_;
+  if (work.task.give_only || !IsPartitioned(turn, work.task.keyspace)) return false;
+  if (std::exchange(work.glanced_at, work.suspects.size()) != work.suspects.size()) {
+    work.glances_allowed = std::min(work.glances + kVainGlancesMax, kGlancesMax);
+  }
+  if (++work.glances > work.glances_allowed) return false;
+  work.look_at = turn.now.steady + kGlance;
+  return true;
 }
 
 void Exchange::LookLater(const Turn& turn) {
@@ -292,8 +309,10 @@ void Exchange::EndTask(const Turn& turn, bool equal) {
     unequal_.erase(key);
     if (filling_) filled_.insert(key);
   } else {
-    unequal_.insert(key);
-    if (!work_->skipped) soon_ = true;  // what cannot be read will not be readable soon
+    const bool again = !unequal_.insert(key).second;
+    // A partition that is written without a pause would be read without one.
+    const bool restless = again && work_->succeeded && IsPartitioned(turn, work_->task.keyspace);
+    if (!work_->skipped && !restless) soon_ = true;  // what cannot be read will not be readable soon
   }
   work_.reset();
   NextTask(turn);

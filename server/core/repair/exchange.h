@@ -111,6 +111,11 @@ class Exchange {
   static constexpr Micros kFillEvery = Seconds(1);
   static constexpr Micros kSoon = Millis(200);
   static constexpr Micros kSecondLook = Millis(500);
+  // A leaf with a partition is dear to compare by rows, and differs whenever a write to it is in flight. So
+  // its sums are glanced at until they are equal once, or so many glances in a row have cleared no leaf.
+  static constexpr Micros kGlance = Millis(10);
+  static constexpr int kVainGlancesMax = 32;
+  static constexpr int kGlancesMax = 256;
   static constexpr Micros kPatience = Seconds(5);
   static constexpr Micros kDiskPause = Millis(50);
   static constexpr Micros kRowsArrive = Millis(500);  // from the last question about rows on
@@ -135,12 +140,15 @@ class Exchange {
   // One task under way.
   struct Work {
     Task task;
-    OpId op = 0;                                    // of the question under way
-    Micros patience;                                // it is given up then
-    std::deque<peer::Slice> frontier;               // to be compared
-    std::vector<peer::Slice> asked;                 // compared now
-    std::vector<peer::Slice> suspects;              // unequal leaves
-    int looks = 0;                                  // at the suspects, after the first
+    OpId op = 0;                        // of the question under way
+    Micros patience;                    // it is given up then
+    std::deque<peer::Slice> frontier;   // to be compared
+    std::vector<peer::Slice> asked;     // compared now
+    std::vector<peer::Slice> suspects;  // unequal leaves
+    int looks = 0;                      // at the suspects, after the first
+    int glances = 0;
+    int glances_allowed = 0;
+    size_t glanced_at = 0;                          // so many suspects, the last time
     bool refused = false;                           // the peer compared rows with another
     bool moved = false;                             // rows were compared one by one
     bool skipped = false;                           // a leaf could not be read, here or there
@@ -192,6 +200,7 @@ class Exchange {
   void SkipLeaf(const Turn& turn);
   void EndTask(const Turn& turn, bool equal);
   void Abandon(const Turn& turn);
+  bool GlanceLater(const Turn& turn);
   void LookLater(const Turn& turn);
   void LookAgain(const Turn& turn);
   bool ComparesRowsWithAnother(const Turn& turn, NodeId than) const;

@@ -35,6 +35,8 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   }
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return absl::StatusCode::kFailedPrecondition;
+  // A row at a token that is not its key's could never be found again.
+  if (parts.token != keyspace->partition.TokenOf(parts.key).value) return absl::StatusCode::kInvalidArgument;
   if (!store.hint_for && !gaining_ready_ && gaining_.Contain(store.row_key)) {
     return absl::StatusCode::kUnavailable;
   }
@@ -204,8 +206,11 @@ void Replica::FetchPage(const Turn& turn, FromPeer input) const {
   page.rows_max = std::clamp<uint32_t>(page.rows_max, 1, ScanCall::kRowsMax);
   page.bytes_max = std::min(page.bytes_max, peer::FetchPage::kBytesMax);
   page.skip_damage = page.move;  // what is passed over comes from others (movement.h); a scan is complete
-  turn.out.page_reads.push_back(
-      {.asked_by = input.from, .op = input.message.op, .page = std::move(page), .arrived = input.arrived});
+  turn.out.page_reads.push_back({.asked_by = input.from,
+                                 .op = input.message.op,
+                                 .page = std::move(page),
+                                 .arrived = input.arrived,
+                                 .layout = turn.layouts.mark()});
 }
 
 void Replica::Commit(const Turn& turn, NodeId asked_by, OpId op, const std::string& row_key,

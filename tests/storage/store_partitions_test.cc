@@ -1,0 +1,156 @@
+// Many rows under one token: counted exactly and in steps, whatever comes between; summed without being read.
+#include <gtest/gtest.h>
+#include <random>
+
+#include "storage/damage.h"
+#include "storage/format/backup_chunk.h"
+#include "storage/format/row_key.h"
+#include "storage/memory_engine.h"
+#include "storage/store.h"
+
+namespace gyre {
+namespace {
+
+class StorePartitions : public testing::Test {
+ protected:
+  static constexpr uint32_t kOrders = 2;
+  static constexpr RowTotals kLimits = {.rows = 160, .bytes = 30'000};
+
+  static std::string RowAt(uint64_t token, uint64_t number) {
+    return MakeRowKey(kOrders, token,
+                      "a-customer-with-a-name-that-is-longer-than-most/" + std::to_string(100'000 + number));
+  }
+
+  void SetUp() override { Open(); }
+  void Open() {
+    store_ = std::make_unique<Store>(engine_);
+    store_->CountPartitions(kOrders, kLimits);
+    full_.clear();
+  }
+  // 0 bytes: it is erased.
+  absl::Status Set(const std::string& row_key, size_t bytes) {
+    const RowWrite write = {row_key, *store_->ReadRows({&row_key, 1})[0],
+                            bytes == 0 ? nullptr : std::make_shared<const std::string>(bytes, 'v')};
+    return store_->Commit({&write, 1}, {}, Durability::kDisk);
+  }
+  void Fill(uint64_t token, uint64_t rows) {
+    for (uint64_t i = 0; i < rows; ++i) ASSERT_TRUE(Set(RowAt(token, i), 10).ok());
+  }
+
+  void ExpectAsOnDisk() {
+    while (store_->RecountSome(1000)) {
+    }
+    std::map<uint64_t, RowTally> tokens;
+    ASSERT_TRUE(engine_
+                    .Scan(Table::kRows, {},
+                          [&](std::string_view row_key, std::string_view record) {
+                            RowKeyParts parts;
+                            ParseRowKey(row_key, parts);
+                            tokens[parts.token] += RowTally::Of(row_key, record);
+                            return true;
+                          })
+                    .ok());
+    RowTally all;
+    std::vector<std::string> full;
+    for (const auto& [token, tally] : tokens) {
+      all += tally;
+      if (tally.rows >= kLimits.rows || tally.bytes >= kLimits.bytes)
+        full.push_back(RowKeyFloor(kOrders, token));
+      ASSERT_EQ(*store_->SumOfRange(kOrders, token - 1, token), tally.sum) << token;
+    }
+    full_ = store_->TakeFullPartitions().value_or(full_);
+    ASSERT_EQ(full_, full);
+    ASSERT_EQ(*store_->SumOfRange(kOrders, 0, 0), all.sum);
+    ASSERT_EQ(store_->totals()[kOrders], (RowTotals{all.rows, all.bytes}));
+    ASSERT_TRUE(store_->totals_are_exact());
+  }
+
+  MemoryEngine engine_;
+  std::unique_ptr<Store> store_;
+  std::vector<std::string> full_;
+};
+
+TEST_F(StorePartitions, AreCountedThroughFailuresAndCrashes) {
+  std::mt19937_64 random(1);
+  std::set<size_t> full_at_once;
+  for (int step = 0; step < 60'000; ++step) {
+    // Three leaves, each with large and small partitions, which grow and shrink by turns.
+    const uint64_t leaf = random() % 3;
+    const uint64_t token = leaf << 48 | (random() % 4 == 0 ? random() % 40 : 7 * (random() % 2));
+    const bool grows = step / 10'000 % 2 == 0 && random() % 8 != 0;
+    const bool fails = random() % 1500 == 0;
+    if (fails)
+      engine_.FailNextWrite(absl::UnavailableError("input/output error"), MemoryEngine::FailedBatch::kInLog);
+    ASSERT_EQ(
+        Set(RowAt(token, random() % 220), grows ? 1 + leaf * 100 + static_cast<size_t>(step % 7) : 0).ok(),
+        !fails);
+    if (random() % 4 == 0) store_->RecountSome(1 + random() % 20);
+    ASSERT_TRUE(random() % 1000 != 0 || store_->SaveSums().ok());
+    if (random() % 1000 == 0) {
+      engine_.Crash(MemoryEngine::CrashKind::kPower);
+      Open();
+    }
+    if (step % 500 != 0) continue;
+    ASSERT_NO_FATAL_FAILURE(ExpectAsOnDisk()) << step;
+    full_at_once.insert(full_.size());
+  }
+  EXPECT_TRUE(full_at_once.contains(0) && full_at_once.contains(6));
+}
+
+TEST_F(StorePartitions, AreNeitherReadForACutLeafNorAfterACleanEnd) {
+  Fill(7, 200);
+  ExpectAsOnDisk();
+  const RowHash sum = *store_->SumOfRange(kOrders, 0, 0);
+  ASSERT_TRUE(store_->SaveSums().ok());
+  engine_.Corrupt(Table::kRows, RowAt(7, 100));  // so that reading would show
+  Open();
+  EXPECT_FALSE(store_->CountsPartitions());
+  EXPECT_EQ(store_->SumOfRange(kOrders, 3, 9).value_or(RowHash{}), sum);
+  EXPECT_EQ(store_->TakeFullPartitions(), std::vector{RowKeyFloor(kOrders, 7)});
+  EXPECT_EQ(store_->LargestPartitions().at(0).fullness, 1.25);
+  ASSERT_TRUE(store_->DropKeyspace(kOrders).ok());
+  EXPECT_TRUE(absl::IsNotFound(engine_.Get(Table::kMeta, "partitions/2").status()));
+}
+
+TEST_F(StorePartitions, ALargeLeafIsRecountedAndVerifiedInStepsWithCommitsBetween) {
+  Fill(7, 20'000);
+  engine_.LoseLog();
+  Open();
+  size_t steps = 0;
+  const auto write_on_both_sides = [&] {
+    for (const uint64_t row : {steps, 2000 * (steps + 1) % 20'000, 19'999 - steps})
+      ASSERT_TRUE(Set(RowAt(7, row), 20 + steps).ok());
+    ++steps;
+  };
+  for (; store_->InDoubt(kOrders); write_on_both_sides()) store_->RecountSome(976);
+  EXPECT_EQ(steps, 10U);
+  Store::Verifying verifying;
+  while (store_->VerifySome(verifying, 976)) write_on_both_sides();
+  EXPECT_EQ(steps, 20U);
+  EXPECT_EQ(verifying.found.rows, 20'000U);
+  EXPECT_EQ(verifying.found.differences, 0U);
+  ExpectAsOnDisk();
+}
+
+TEST_F(StorePartitions, DamageHidesNoMoreThanItself) {
+  Fill(7, 100);
+  engine_.Corrupt(Table::kRows, RowAt(7, 50));
+  for (const std::string& end : {RowKeyCeiling(kOrders, UINT64_MAX), RowAt(7, 60)}) {
+    const std::string behind = BehindDamage(engine_, Table::kRows, {RowAt(7, 49) + '\0', end});
+    EXPECT_GT(behind, RowAt(7, 50));
+    EXPECT_LE(behind, RowAt(7, 51));
+  }
+}
+
+TEST_F(StorePartitions, ChunksOfABackupEndByKeysWhateverTheirToken) {
+  for (const uint64_t token : {64, 65}) {
+    ChunkWriter writer(64);
+    writer.Add(RowAt(token, 0), "v");
+    int ends = 0;
+    for (uint64_t i = 1; i <= 6400; ++i) ends += writer.EndsBefore(RowAt(token, i)) ? 1 : 0;
+    EXPECT_EQ(ends, 107);
+  }
+}
+
+}  // namespace
+}  // namespace gyre
