@@ -143,7 +143,8 @@ class RunningConsole final : public Console {
     return !stopping_;
   }
 
-  // Of the node that told the last one, for as long as it does.
+  // Of the node that told the last one, for as long as it sees most of the cluster: else it may be the one
+  // that is cut off, and of several the one counts that sees most.
   bool AskStatus() {
     std::vector<std::string> others = options_.endpoints;
     absl::ReleasableMutexLock lock(&mutex_);
@@ -152,30 +153,50 @@ class RunningConsole final : public Console {
     }
     const std::string first = survey_.endpoint.empty() ? others.front() : survey_.endpoint;
     const bool brief = survey_.BriefWillDo(NowMs());
-    // One that hangs is soon passed over; where none answered, the way may be a slow one.
-    const std::chrono::seconds patience{survey_.error.empty() ? 1 : 5};
     lock.Release();
-    const grpc::Status status = AskStatusOf(first, brief, patience);
-    if (status.ok()) return true;
     std::erase(others, first);
-    for (size_t i = 1; i < kEndpointsTried && i <= others.size(); ++i) {
-      if (AskStatusOf(others[next_other_++ % others.size()], brief, patience).ok()) return true;
+    Told best = StatusOf(first, brief);
+    for (size_t i = 1; best.up <= 0.5 && i < kEndpointsTried && i <= others.size(); ++i) {
+      Told other = StatusOf(others[next_other_++ % others.size()], brief);
+      if (other.up > best.up) best = std::move(other);
     }
+    if (best.status.ok() && Take(best, brief)) return true;
+    if (best.status.ok()) best = StatusOf(best.address, /*brief=*/false);
+    if (best.status.ok()) return Take(best, /*brief=*/false);
+    if (best.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) patience_ = std::chrono::seconds(5);
     const absl::MutexLock again(&mutex_);
-    survey_.error = first + ": " + status.error_message();
+    survey_.error = best.address + ": " + best.status.error_message();
     return false;
   }
 
-  grpc::Status AskStatusOf(const std::string& address, bool brief, std::chrono::seconds patience) {
-    for (;; brief = false) {  // a whole one is always taken
-      v1::ClusterStatusReply reply;
-      if (const absl::MutexLock lock(&mutex_); stopping_) return grpc::Status::CANCELLED;
-      grpc::Status status = questions_.Status(address, brief, patience, reply);
-      if (!status.ok()) return status;
-      const absl::MutexLock lock(&mutex_);
-      survey_.endpoint = address;
-      if (survey_.TakeStatus(std::move(reply), brief, NowMs())) return status;
+  struct Told {
+    std::string address;
+    grpc::Status status = grpc::Status::CANCELLED;
+    v1::ClusterStatusReply reply;
+    double up = -1;  // the share of the members that it sees; 0: it is of no cluster, or of another one
+  };
+
+  Told StatusOf(const std::string& address, bool brief) {
+    Told told = {.address = address};
+    if (const absl::MutexLock lock(&mutex_); stopping_) return told;
+    told.status = questions_.Status(address, brief, patience_, told.reply);
+    if (!told.status.ok()) return told;
+    double members = 0;
+    double up = 0;
+    for (const v1::Node& node : told.reply.topology().nodes()) {
+      members += node.member() ? 1 : 0;
+      up += node.member() && node.state() == v1::Node::UP ? 1 : 0;
     }
+    const absl::MutexLock lock(&mutex_);
+    const uint64_t cluster = survey_.status.topology().cluster_id();
+    told.up = up > 0 && (cluster == 0 || cluster == told.reply.topology().cluster_id()) ? up / members : 0;
+    return told;
+  }
+
+  bool Take(Told& told, bool brief) {
+    const absl::MutexLock lock(&mutex_);
+    survey_.endpoint = told.address;
+    return survey_.TakeStatus(std::move(told.reply), brief, NowMs());
   }
 
   void AskNodes() {
@@ -203,8 +224,9 @@ class RunningConsole final : public Console {
 
   const Options options_;
   Questions questions_;
-  size_t next_other_ = 0;  // of the thread
-  absl::Mutex mutex_;      // never held while a node is asked
+  size_t next_other_ = 0;             // of the thread
+  std::chrono::seconds patience_{1};  // the same; longer once none has answered within it
+  absl::Mutex mutex_;                 // never held while a node is asked
   Survey survey_ ABSL_GUARDED_BY(mutex_);
   std::string document_ ABSL_GUARDED_BY(mutex_);
   int64_t document_ms_ ABSL_GUARDED_BY(mutex_) = 0;

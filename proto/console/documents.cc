@@ -241,7 +241,9 @@ std::string KeysDocument(const Survey& survey) {
   Ranking hot_partitions;
   Ranking large_partitions;
   uint64_t calls = 0;
-  for (const auto& [node, report] : survey.reports) {
+  for (const v1::Node& node : survey.status.topology().nodes()) {
+    if (node.state() != v1::Node::UP || !survey.reports.contains(node.id())) continue;
+    const NodeReport& report = survey.reports.at(node.id());
     calls += report.stats.calls();
     for (const v1::PartitionStats& partition : report.stats.partitions()) {
       hot_partitions(partition.keyspace(), partition.name()) += partition.calls_per_second();

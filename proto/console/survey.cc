@@ -109,9 +109,11 @@ void Survey::TakeStats(const std::string& node, v1::NodeStatsReply reply, int64_
     reply.mutable_hot_keys()->DeleteSubrange(kKeysKept, reply.hot_keys_size() - kKeysKept);
   report.stats = std::move(reply);
   report.answered_ms = now_ms;
-  if (told.at_ms().empty() || ClockIsOff(report)) return;
-  history.Merge(told);
-  report.last_ms = *told.at_ms().rbegin();
+  if (told.at_ms().empty()) return;
+  if (!ClockIsOff(report)) {
+    history.Merge(told);
+    report.last_ms = *told.at_ms().rbegin();
+  }
   report.last.clear();
   for (const v1::History::Series& series : told.series()) {
     if (!series.values().empty()) report.last[series.name()] = *series.values().rbegin();

@@ -8,15 +8,16 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import time
 import unittest
 import urllib.parse
 
 from browser import SCREENS, Browser, console, large_cluster, running
 from cases import ClusterTest
-from cluster import ENVIRONMENT, GYRE, Cluster, kv_pb2, run, wait_until
+from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, kv_pb2, run, wait_until
 from disk_full_test import SmallDisks
-from moving import add_node, id_of
+from moving import add_node, change, id_of
 from secured import SecuredCluster
 
 SECONDS = float(os.environ.get("CONSOLE_SECONDS", 30))
@@ -94,7 +95,7 @@ class InABrowser(unittest.TestCase):
         self.browser.find(".command button")[0].send_keys("\n")
         self.browser.sees("Copied")
         second.kill()
-        self.names("2 nodes are down; reads can fail", "writes to 100 % of keys in keyspace default may be only on these nodes")
+        self.names("2 nodes are down; reads and writes can fail", "writes to 100 % of keys in keyspace default may be only on these nodes")
         third.kill()
         self.names("No node answers.")
         cluster.start()
@@ -106,6 +107,19 @@ class InABrowser(unittest.TestCase):
         self.watch(cluster)
         cluster.nodes[2].kill()
         self.names("is down; writes are at risk", "100 % of keys in keyspace fast may be only on")
+
+    def test_the_asked_node_is_wiped_and_then_replaced(self):
+        cluster = self.enterContext(Cluster(3))
+        wiped, old = cluster.nodes[0], id_of(cluster.nodes[0])
+        self.watch(cluster)
+        wiped.kill()
+        shutil.rmtree(wiped.data_dir)
+        cluster.start()
+        self.browser.sees("is down; no key can be lost", "waits to be added")
+        wiped.admin.ControlMoves(admin_pb2.ControlMovesRequest(paused=True), timeout=10)
+        change(cluster, "--replace", f"{old}={id_of(wiped)}", flags=())
+        self.names("it is being replaced", "cannot be told while data moves")
+        self.assertNotIn("can be lost", self.browser.text())
 
     def test_a_full_partition(self):
         cluster = self.enterContext(Cluster(3, {"limits": {"partition_rows": 1000}}))
@@ -165,7 +179,7 @@ class InABrowser(unittest.TestCase):
         _, endpoint, _ = self.enterContext(large_cluster())
         with console(endpoint) as address:
             self.browser.open(address)
-            self.inspect("large", "overview", "3 nodes are down; no key can be lost", "All are in zone zone-0", "UNAVAILABLE")
+            self.inspect("large", "overview", "3 nodes are down; every key can be read", "All are in zone zone-0", "UNAVAILABLE")
             self.inspect("large-ring", "ring", "128,000 tokens", "25 of 1,000")
             self.browser.go("keyspaces")
             self.browser.find("input")[0].send_keys("<B")

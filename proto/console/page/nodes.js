@@ -22,8 +22,8 @@ export const zoneColumn = text("Zone", (node) => node.zone);
 export const inOrder = (nodes) => [...nodes].sort((a, b) => (stateOf(a)[0] === "fine") - (stateOf(b)[0] === "fine") || byName(a.address, b.address));
 export const membersOf = (cluster) => inOrder(cluster.nodes.filter((node) => node.member));
 
-const callsOf = (node) => node.answered_ms && (node.calls ?? 0);
-const errorsOf = (node) => node.answered_ms && sum(Object.values(node.errors ?? {}));
+const callsOf = (node) => node.disk_size && (node.calls ?? 0);
+const errorsOf = (node) => node.disk_size && sum(Object.values(node.errors ?? {}));
 
 export function Overview({ cluster }) {
   const members = cluster.nodes.filter((node) => node.member);

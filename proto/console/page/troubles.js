@@ -2,7 +2,7 @@
 //
 // A trouble is { level, title, cause, since, data, steps, screens, runbook, nodes }. A step is a sentence and the
 // words of the commands that go with it. `runbook` is a heading of docs/operations.md.
-import { isUp, ofMissingCopies, ofRefusedWrites } from "./safety.js";
+import { isDamaged, isUp, ofMissingCopies, ofRefusedWrites } from "./safety.js";
 import { bytes, count, day, duration, many, nameOf, percent, rate, some, sum } from "./words.js";
 
 const LEVELS = ["critical", "warning", "note"];
@@ -17,8 +17,15 @@ const plan = (...change) => [["gyre", "cluster", "plan", ...change, "--out", "pl
 const lasts = (node, condition, cluster, ms) => cluster.now_ms - node.since?.[condition] > ms;
 const endsSoon = (expires_s, cluster, days) => expires_s > 0 && expires_s * 1000 - cluster.now_ms < days * DAY;
 const ending = (expires_s, cluster) => (endsSoon(expires_s, cluster, 0) ? "has ended" : `ends in ${duration(expires_s * 1000 - cluster.now_ms)}`);
+const collects = (cluster) => !cluster.moving && cluster.nodes.every((node) => !node.member || (isUp(node) && !node.filling));
 const newcomers = (cluster) => cluster.nodes.filter((node) => !node.member && isUp(node));
 const spareFor = (node, cluster) => newcomers(cluster).find((each) => each.address === node.address)?.id ?? "NEW_NODE";
+
+function stepsForDown(node, cluster) {
+  const start = ["Start it again; it then gets what it missed:", at(node, "sudo", "systemctl", "restart", "gyred")];
+  if (!cluster.moving) return [start, ["If it is gone for good, start a new node, and:", ...plan("--replace", `${node.id}=${spareFor(node, cluster)}`)]];
+  return node.owned === undefined ? [["Nothing: it is being replaced or removed. How far that is:", ["gyre", "cluster", "moves"]]] : [start];
+}
 
 // Of nodes. One has it when `has` says so, or else while it tells of `condition`. `tell` is given the first of them.
 const OF_NODES = [
@@ -28,11 +35,10 @@ const OF_NODES = [
     tell: (node, cluster, all) => ({
       ...ofMissingCopies(cluster),
       cause: `It ${node.state === "DOWN" ? "is neither linked nor heard of" : "has just lost its link, or is not heard of"}: ` +
-        "its process, its machine or the network has failed." +
+        "it was stopped, or its process, its machine or the network has failed." +
         (all.length > 1 && node.zone && all.every((each) => each.zone === node.zone) ? ` All are in zone ${node.zone}.` : ""),
       since: Math.min(...all.map((each) => each.state_since)),
-      steps: [["Start it again; it then gets what it missed:", at(node, "sudo", "systemctl", "restart", "gyred")],
-        ["If it is gone for good, start a new node, and:", ...plan("--replace", `${node.id}=${spareFor(node, cluster)}`)]],
+      steps: stepsForDown(node, cluster),
       screens: ["nodes", "ring", "hints", "deletes"],
       runbook: "Replace a dead node",
     }),
@@ -63,11 +69,11 @@ const OF_NODES = [
   },
   {
     condition: "damage",
-    has: (node) => node.since?.damage || (isUp(node) && node.compactions_stopped),
+    has: isDamaged,
     says: ["met damage in its store", "met damage in their stores"],
     tell: (node) => ({
       cause: `A file of its store could not be read.${node.compactions_stopped ? " Compactions have stopped, so reads get slower." : ""}`,
-      data: "What cannot be read comes from the other replicas; it rebuilds its store when all of them are up.",
+      data: "What cannot be read comes from the other replicas once all are up; with N = 1 only from a backup.",
       steps: [["See whether it waits for you, and replace the disk if it comes again:", log(node)]],
       runbook: "Disks",
     }),
@@ -105,7 +111,8 @@ const OF_NODES = [
       since: null,
       data: "No key is lost by it. From then on neither clients nor nodes can connect to it.",
       steps: [["Where the authority is, make a new one with all the node's names; put both files in place, without a restart:",
-        ["/usr/share/gyre/certs", "certs", "node", node.id, hostOf(node)]]],
+        ["/usr/share/gyre/certs", "certs", "node", node.id, hostOf(node), "OTHER_NAMES"]],
+        ["If this says that the authority is what ends, replace that first, by the runbook:", log(node)]],
       runbook: "Certificates",
     }),
   },
@@ -123,11 +130,12 @@ const OF_NODES = [
     condition: "partition_large",
     first: (a, b) => b.partition_fullness - a.partition_fullness,
     says: ["holds a partition that is", "hold a partition that is"],
-    tell: (node) => ({
+    tell: (node, cluster) => ({
       more: node.partition_fullness >= 1 ? "full" : "nearly full",
-      cause: `It has ${percent(node.partition_fullness)} of limits.partition_rows or limits.partition_bytes. The screen Keyspaces names it.`,
-      data: "Nothing is lost. At the limit new keys of it are refused; overwrites and deletes go on.",
-      steps: [["Delete keys of it, or have the application begin another. Which it is:", ["gyre", "node", "stats", "--node", node.id]]],
+      cause: `Its fullest has ${percent(node.partition_fullness)} of limits.partition_rows or limits.partition_bytes. The screen Keyspaces names it.`,
+      data: "Nothing is lost. At the limit only new keys are refused. Deleted ones count until their tombstones are collected.",
+      steps: [[`${collects(cluster) ? "Delete keys of it, or have" : "Deletes make no room until all members are well and no data moves. Have"} ` +
+        "the application begin another partition. Which it is:", ["gyre", "node", "stats", "--node", node.id]]],
       screens: ["keyspaces"],
       runbook: "Large or hot partitions",
     }),
@@ -281,7 +289,9 @@ function movement(cluster) {
     return { ...common, level: "warning", title: `A movement is paused at ${percent(part)}`, cause: "An operator has paused it.",
       steps: [["Go on:", [...moves, "resume"]]] };
   }
-  if (lasts(asked(cluster), "moving", cluster, 2 * MINUTE) && !cluster.nodes.some((node) => node.since?.fetching)) {
+  // Of one that tells no conditions, or was not asked yet, nothing is known.
+  const stuck = (node) => node.owned !== undefined && (!isUp(node) || (node.since?.moving && node.moves?.ranges_done < node.moves?.ranges));
+  if (lasts(asked(cluster), "moving", cluster, 2 * MINUTE) && cluster.nodes.some(stuck) && !cluster.nodes.some((node) => node.since?.fetching)) {
     return { ...common, level: "warning", title: `A movement stands still at ${percent(part)}`,
       cause: "No key was fetched for a minute. It needs every member that stays to be up, and to take writes.",
       steps: [["See who is waited for:", moves], ["Or go back:", [...moves, "abort"]]] };
@@ -313,15 +323,15 @@ function ownCertificate(cluster) {
   return endsSoon(cluster.expires_s, cluster, 30) && {
     level: "warning", title: `Your own certificate ${ending(cluster.expires_s, cluster)}`, since: null,
     cause: `It, or its authority, is valid until ${day(cluster.expires_s * 1000)}.`, data: "Nothing; you will be locked out.",
-    steps: [["Where the authority is:", ["/usr/share/gyre/certs", "certs", "admin", "NAME"]]], screens: [], runbook: "Certificates",
+    steps: [["Where the authority is, unless that is what ends:", ["/usr/share/gyre/certs", "certs", "admin", "NAME"]]], screens: [], runbook: "Certificates",
   };
 }
 
 // What makes all else unknown.
 function blindness(cluster) {
   const unknown = { level: "critical", since: cluster.status_ms || undefined, data: "Not known. What is shown below is of that time." };
-  if (cluster.lost) return { ...unknown, title: "The console does not answer", cause: cluster.lost, steps: [["Start it again:", ["gyre", "console"]]] };
-  const steps = [["Ask from a terminal:", ["gyre", "cluster", "status"]]];
+  if (cluster.lost) return { ...unknown, title: "The console does not answer", cause: cluster.lost, steps: [["Start it again, with its --port if it had one:", ["gyre", "console"]]] };
+  const steps = [["Start the nodes if they are stopped, or look at the network in between. Then ask:", ["gyre", "cluster", "status"]]];
   if (cluster.error) return { ...unknown, title: "No node answers", cause: cluster.error, steps };
   return cluster.epoch === 0 && {
     level: "critical", title: "The cluster has not formed yet", since: asked(cluster).state_since, data: "No call is served.",
@@ -349,6 +359,8 @@ export function sentenceOf(cluster, troubles) {
   const [worst, ...others] = troubles;
   const members = cluster.nodes.filter((node) => node.member).length;
   const up = members === 1 ? "The only node is up" : `All ${count(members)} nodes are up`;
+  const untold = cluster.nodes.filter((node) => node.member && node.disk_free === undefined).length;
+  if (!worst && untold > 0) return { level: "note", text: `${up}; ${count(untold)} ${untold === 1 ? "has" : "have"} told no more, being too old or not asked yet.` };
   if (!worst) return { level: "fine", text: `${up}, and nothing needs you.` };
   if (worst.level === "note") return { level: "note", text: `${up}. ${worst.title}.` };
   const more = others.filter((trouble) => trouble.level !== "note").length;
