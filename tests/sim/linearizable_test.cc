@@ -1,7 +1,9 @@
 // The check of registers, checked: orders that exist are found, and histories without one are not passed.
 #include "tests/sim/linearizable.h"
 
+#include <algorithm>
 #include <gtest/gtest.h>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -144,6 +146,59 @@ TEST(Linearizable, OneReadThatWasChanged) {
     }
     EXPECT_FALSE(Linearizable(history)) << seed;
   }
+}
+
+// A second judge, from the definition alone. Whether the calls, in this order, are what a register does in
+// time.
+bool HoldsInOrder(const History& history, const std::vector<size_t>& order) {
+  std::optional<std::string> value;
+  Micros last_start = {};
+  for (const size_t index : order) {
+    const RegisterCall& call = history[index];
+    if (call.end && *call.end < last_start) return false;
+    last_start = std::max(last_start, call.start);
+    const bool writes = call.kind == Kind::kWrite || (call.kind == Kind::kReplace && call.expected == value);
+    if (call.end && call.kind == Kind::kRead && call.value != value) return false;
+    if (call.end && call.kind == Kind::kReplace && call.applied != writes) return false;
+    if (writes) value = call.value;
+  }
+  return true;
+}
+
+// A call without an end that never happened is as one that came last.
+bool HoldsInSomeOrder(const History& history) {
+  std::vector<size_t> order(history.size());
+  std::iota(order.begin(), order.end(), 0);
+  do {
+    if (HoldsInOrder(history, order)) return true;
+  } while (std::ranges::next_permutation(order).found);
+  return false;
+}
+
+RegisterCall AnyCall(Random& random) {
+  const std::optional<std::string> values[] = {std::nullopt, "a", "b"};
+  const auto start = static_cast<int64_t>(random.Below(12));
+  RegisterCall call = {.kind = static_cast<Kind>(random.Below(3)),
+                       .expected = values[random.Below(3)],
+                       .value = values[random.Below(3)],
+                       .start = {start},
+                       .end = Micros{start + static_cast<int64_t>(random.Below(8))}};
+  if (random.Chance(0.15)) return Unknown(call);
+  call.applied = call.kind != Kind::kReplace || random.Chance(0.5);
+  return call;
+}
+
+TEST(Linearizable, AgreesWithTryingAllOrders) {
+  int right = 0;
+  for (uint64_t seed = 0; seed < 100'000; ++seed) {
+    Random random(seed);
+    History history(2 + random.Below(5));
+    for (RegisterCall& call : history) call = AnyCall(random);
+    const bool holds = HoldsInSomeOrder(history);
+    ASSERT_EQ(Linearizable(history), holds) << seed;
+    right += holds ? 1 : 0;
+  }
+  EXPECT_GT(std::min(right, 100'000 - right), 30'000) << "too few of one verdict";
 }
 
 }  // namespace
