@@ -32,12 +32,15 @@ std::string Middle(const std::string& low, const std::string& high) {
   return middle;
 }
 
+bool BeginsReadable(Engine& engine, Table table, const KeyRange& range) {
+  return !absl::IsDataLoss(engine.Scan(table, range, [](auto, auto) { return false; }));
+}
+
 // Brings `bad` and `good`, which have as many bytes, next to each other. Where the middle cannot be read
 // either, that may be another damaged place, so a few places before it are tried too.
 void CloseIn(Engine& engine, Table table, const KeyRange& range, std::string& bad, std::string& good) {
   const auto readable = [&](const std::string& from) {
-    return from > bad &&
-           !absl::IsDataLoss(engine.Scan(table, {from, range.end}, [](auto, auto) { return false; }));
+    return from > bad && BeginsReadable(engine, table, {from, range.end});
   };
   for (std::string middle = Middle(bad, good); middle > bad; middle = Middle(bad, good)) {
     const std::string quarter = Middle(bad, middle);
@@ -75,6 +78,9 @@ std::string BehindDamage(Engine& engine, Table table, const KeyRange& range) {
     CloseIn(engine, table, range, bad, good);
     if (good == before && !first) break;
     if (good != before) behind = good;
+    // No key lies between these two, however many bytes are looked at.
+    std::string next = bad + '\0';
+    if (next > range.begin && next < behind && BeginsReadable(engine, table, {next, range.end})) return next;
   }
   return behind;
 }

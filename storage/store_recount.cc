@@ -19,7 +19,8 @@ Store::Count Store::CountLeaves(uint32_t keyspace, LeafRange leaves, uint64_t ro
   constexpr uint64_t kToEndOfLeaf = 1024;
   auto& begun = sums_.at(keyspace)->begun;
   Sums::Begun from = {.next = RowKeyFloor(keyspace, MerkleTree::FloorOf(leaves.first))};
-  if (auto before = begun.extract(leaves.first)) from = std::move(before.mapped());
+  auto before = begun.extract(leaves.first);
+  if (before) from = before.mapped();
   RowHash sum = from.sum;
   const auto count_until = [&](uint32_t leaf) {
     for (; count.next < leaf; ++count.next) {
@@ -49,6 +50,8 @@ Store::Count Store::CountLeaves(uint32_t keyspace, LeafRange leaves, uint64_t ro
     return true;
   });
   if (count.status.ok() && !stopped) count_until(leaves.last);
+  // Who tries again must meet the error again, and not begin the leaf anew for ever.
+  if (!count.status.ok() && count.next == leaves.first) begun.insert(std::move(before));
   return count;
 }
 

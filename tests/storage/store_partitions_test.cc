@@ -132,6 +132,17 @@ TEST_F(StorePartitions, ALargeLeafIsRecountedAndVerifiedInStepsWithCommitsBetwee
   ExpectAsOnDisk();
 }
 
+TEST_F(StorePartitions, DamageDeepInALargeLeafEndsVerifyAndRecount) {
+  Fill(7, 5000);
+  engine_.Corrupt(Table::kRows, RowAt(7, 4500));
+  Store::Verifying verifying;
+  for (int steps = 0; store_->VerifySome(verifying, 976); ++steps) ASSERT_LT(steps, 10);
+  EXPECT_TRUE(absl::IsDataLoss(verifying.first_error));
+  ASSERT_TRUE(store_->SaveSums().ok());
+  for (int steps = 0; store_->RecountSome(976); ++steps) ASSERT_LT(steps, 20);
+  EXPECT_TRUE(store_->InDoubt(kOrders));
+}
+
 TEST_F(StorePartitions, DamageHidesNoMoreThanItself) {
   Fill(7, 100);
   engine_.Corrupt(Table::kRows, RowAt(7, 50));
@@ -139,6 +150,19 @@ TEST_F(StorePartitions, DamageHidesNoMoreThanItself) {
     const std::string behind = BehindDamage(engine_, Table::kRows, {RowAt(7, 49) + '\0', end});
     EXPECT_GT(behind, RowAt(7, 50));
     EXPECT_LE(behind, RowAt(7, 51));
+  }
+}
+
+TEST_F(StorePartitions, TheSearchBehindDamageEndsWithTheBytesOfTheKey) {
+  for (uint64_t bytes = 1; bytes < 60; ++bytes) {
+    const std::string damaged = MakeRowKey(kOrders, bytes, std::string(bytes, 'k'));
+    ASSERT_TRUE(Set(damaged, 10).ok());
+    engine_.Corrupt(Table::kRows, damaged);
+    for (const std::string& begin : {RowKeyFloor(kOrders, bytes), damaged}) {
+      const std::string behind = BehindDamage(engine_, Table::kRows, {begin, RowKeyCeiling(kOrders, bytes)});
+      EXPECT_GT(behind, damaged);
+      EXPECT_LE(behind.size(), damaged.size() + 25) << bytes;
+    }
   }
 }
 
