@@ -53,6 +53,7 @@ void Scan(Session& session, const ScanFlags& flags) {
 
 struct RangeFlags {
   RangeOptions options;
+  std::string after;
   std::string r;
   std::string w;
   bool base64 = false;
@@ -68,16 +69,19 @@ RangeOptions RangeOptionsOf(const RangeFlags& flags) {
     options.from = BytesOfBase64("--from", options.from);
     options.to = BytesOfBase64("--to", options.to);
   }
+  if (!flags.after.empty()) options.from = flags.base64 ? BytesOfBase64("--after", flags.after) : flags.after;
   if (options.prefix.empty() && options.from.empty()) throw CLI::RequiredError("PREFIX or --from");
   // Who means the rest of a key would get all of the partition, or nothing; and with --delete lose it.
-  for (const auto& [flag, bound] : {std::pair("--from", options.from), {"--to", options.to}}) {
+  for (const auto& [flag, bound] :
+       {std::pair(flags.after.empty() ? "--from" : "--after", options.from), {"--to", options.to}}) {
     if (bound.empty() || bound.starts_with(options.prefix)) continue;
-    throw CLI::ValidationError(
-        flag, "must be a whole key that begins with PREFIX, as " + ShownKey(options.prefix + bound));
+    throw CLI::ValidationError(flag,
+                               "must be a whole key that begins with PREFIX, " + ShownKey(options.prefix));
   }
   if (!options.to.empty() && options.to < options.from) {
     throw CLI::ValidationError("--to", "is below --from, which is the lowest key also with --reverse");
   }
+  if (!flags.after.empty()) options.from += '\0';
   options.r = ReplicasOf("-r", flags.r);
   options.keys_only = options.keys_only || flags.count || flags.erase;
   return options;
@@ -107,9 +111,11 @@ void AddRangeCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty());
   range->add_option("--from", options.from, "the lowest key; without PREFIX it names the partition")
       ->check(NotEmpty());
+  range->add_option("--after", flags->after, "the same, but without that key: for the next page")
+      ->check(NotEmpty())
+      ->excludes("--from");
   range->add_option("--to", options.to, "only keys below this one")->check(NotEmpty());
-  range->add_flag("--base64", flags->base64,
-                  "these three are in base64, for bytes that no argument can hold");
+  range->add_flag("--base64", flags->base64, "these four are in base64, for bytes that no argument can hold");
   range->add_option("--limit", options.limit, "at most so many keys")->transform(WholeNumber(1, INT64_MAX));
   range->add_flag("--reverse", options.reverse, "the highest key first");
   range->add_option("-r", flags->r, "N, one, quorum or all")->check(NotEmpty());

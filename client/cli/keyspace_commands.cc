@@ -9,6 +9,11 @@
 namespace gyre::cli {
 namespace {
 
+// So that it can be typed again.
+std::string ShownSeparator(const std::string& bytes) {
+  return ShownKey(bytes) == bytes ? bytes : "base64:" + ToBase64(bytes);
+}
+
 struct KeyspaceFlags {
   std::string name;
   uint32_t n = 3;
@@ -54,7 +59,9 @@ std::string KeyspaceText(const KeyspaceInfo& keyspace) {
          ToText(keyspace.w.value_or(Replicas::Quorum())) + "  " + keyspace.conflict +
          (keyspace.ttl_ms == 0 ? "" : "  ttl " + std::to_string(keyspace.ttl_ms) + "ms") +
          (keyspace.strict ? "  strict" : "") +
-         (keyspace.partition_until.empty() ? "" : "  partition until " + ShownKey(keyspace.partition_until)) +
+         (keyspace.partition_until.empty()
+              ? ""
+              : "  partition until " + ShownSeparator(keyspace.partition_until)) +
          (keyspace.partition_bytes == 0 ? ""
                                         : "  partition bytes " + std::to_string(keyspace.partition_bytes));
 }

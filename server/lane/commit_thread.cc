@@ -88,7 +88,7 @@ void CommitThread::CommitNow(Batch batch) {
     batch.rows[i].before = std::move(rows[i].before);
     batch.rows[i].after = std::move(rows[i].after);
   }
-  rows_since_step_ += rows.size();
+  for (const RowCommit& row : batch.rows) rows_since_step_ += row.after ? CostOfRow(*row.after) : 1;
   recounting_ = recounting_ || store_.CountsPartitions();
   TellFullPartitions();
   to_lane_(

@@ -59,14 +59,20 @@ void Lane::Rebase(Now now, const std::vector<RowCommit>& failed, std::vector<Inp
 void Lane::Read(Now& now) {
   while (true) {
     std::ranges::move(std::exchange(out_.reads, {}), std::back_inserter(rows_));
-    SortPages();
+    SortPages(now);
     if (!reads() || read_bytes_ >= kReadBytesMax) return;
     if (!rows_.empty()) ReadRows(now);
     if (!pages_.empty()) ReadPage(now);
   }
 }
 
-void Lane::SortPages() {
+void Lane::SortPages(Now now) {
+  // Else a backlog would be read for callers that have given up, while their retries add to it.
+  for (; !clients_pages_.empty() && now.steady - clients_pages_.front().arrived > kPageWaitMax;
+       clients_pages_.pop_front()) {
+    node_.Step(now, PageRead{std::move(clients_pages_.front()), {.code = absl::StatusCode::kUnavailable}},
+               out_);
+  }
   const auto read_aside = [&] {
     for (; !clients_pages_.empty() && pages_aside_ < kPagesAsideMax; clients_pages_.pop_front()) {
       if (runtime_.disk.ReadPageAside(clients_pages_.front())) {

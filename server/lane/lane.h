@@ -23,6 +23,7 @@ class Lane {
   // answered, and lets go of its memory.
   static constexpr size_t kReadBytesMax = 16 << 20;
   static constexpr size_t kPagesAsideMax = kReadBytesMax / peer::FetchPage::kBytesMax;
+  static constexpr Micros kPageWaitMax = Seconds(2);  // for a place among those; then a page is refused
   // So many rows are read in one pass, or fewer where the last ones were large.
   static constexpr size_t kRowsPerRead = 32;
   // So many inputs at a time are brought near: more would push each other out of the processor's cache again.
@@ -45,7 +46,7 @@ class Lane {
   void Rebase(Now now, const std::vector<RowCommit>& failed, std::vector<Input>& to_self);
   bool reads() const { return !rows_.empty() || !pages_.empty(); }
   void Read(Now& now);
-  void SortPages();
+  void SortPages(Now now);
   void ReadRows(Now& now);
   void ReadPage(Now& now);
   void Collect(Now now, std::vector<Input>& to_self);

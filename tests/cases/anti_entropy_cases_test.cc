@@ -182,8 +182,17 @@ class OnTheirWay {
 
 // In few leaves of the tree, as where there are very many rows: so the pages of a comparison are full.
 std::string CrowdedRowKey(int i) {
-  const uint64_t leaf = static_cast<uint64_t>(i) / 2000;
-  return MakeRowKey(1, leaf << 48 | static_cast<uint64_t>(i), "k");
+  static const std::vector<std::string> row_keys = [] {
+    std::vector<std::string> found;
+    for (uint64_t number = 0; found.size() < 30'000; ++number) {
+      const std::string_view key(reinterpret_cast<const char*>(&number), sizeof number);
+      if (const uint64_t token = TokenOf(key).value; token >> 48 < 15)
+        found.push_back(MakeRowKey(1, token, key));
+    }
+    std::ranges::sort(found);
+    return found;
+  }();
+  return row_keys.at(static_cast<size_t>(i));
 }
 
 // A long run of tombstones that two replicas lack, both with slow disks: what is on its way is bounded.

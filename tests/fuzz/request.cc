@@ -27,13 +27,22 @@ void FromCall(GetCall&& call, v1::GetRequest& request) {
   for (const std::string& context : call.contexts) request.add_contexts(context);
   SetCount(call.r, [&] { return request.mutable_r(); });
 }
-void FromCall(ScanCall&& call, v1::ScanRequest& request) {
+void FromScan(const ScanCall& call, auto& request) {
   request.set_keyspace(call.keyspace);
   request.set_prefix(call.prefix);
   request.set_cursor(call.cursor);
   request.set_limit(call.limit);
   request.set_keys_only(call.keys_only);
   SetCount(call.r, [&] { return request.mutable_r(); });
+}
+
+void FromCall(const ScanCall& call, v1::SessionRequest& request) {
+  if (!call.range) return FromScan(call, *request.mutable_scan());
+  v1::RangeRequest& range = *request.mutable_range();
+  FromScan(call, range);
+  range.set_from(call.range->from);
+  range.set_to(call.range->to);
+  range.set_reverse(call.range->reverse);
 }
 
 }  // namespace
@@ -52,7 +61,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (auto* put = std::get_if<PutCall>(&*call)) FromCall(std::move(*put), *again.mutable_put());
   if (auto* get = std::get_if<GetCall>(&*call)) FromCall(std::move(*get), *again.mutable_get());
   if (auto* gone = std::get_if<DeleteCall>(&*call)) FromCall(std::move(*gone), *again.mutable_delete_());
-  if (auto* scan = std::get_if<ScanCall>(&*call)) FromCall(std::move(*scan), *again.mutable_scan());
+  if (auto* scan = std::get_if<ScanCall>(&*call)) FromCall(*scan, again);
   assert(Meaning(again) == Meaning(request));
   return 0;
 }

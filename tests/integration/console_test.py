@@ -13,6 +13,8 @@ import time
 import unittest
 import urllib.parse
 
+import grpc
+
 from browser import SCREENS, Browser, console, large_cluster, running
 from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, kv_pb2, run, wait_until
@@ -23,6 +25,13 @@ from secured import SecuredCluster
 SECONDS = float(os.environ.get("CONSOLE_SECONDS", 30))
 QUIET = "All 3 nodes are up, and nothing needs you."
 MARKUP = "<b>x</b>"
+
+
+def answers(node):
+    try:
+        return bool(node.health())
+    except grpc.RpcError:
+        return False
 
 
 class InABrowser(unittest.TestCase):
@@ -75,7 +84,8 @@ class InABrowser(unittest.TestCase):
         self.inspect("quiet-repair", "repair", "Converged yes")
         self.inspect("quiet-node", f"nodes/{id_of(node)}", MARKUP, "p99")
         self.inspect("quiet", "overview", QUIET, "p99", "Errors by code", "Free disk")
-        self.assertGreater(node.metric('gyre_thread_busy_seconds_total{thread="lane"}'), 0)
+        wait_until("the lane has worked for a tick of the kernel", lambda: node.session([{"get": kv_pb2.GetRequest(key=b"k")}] * 2000)
+                   and node.metric('gyre_thread_busy_seconds_total{thread="lane"}') > 0)
 
     def test_nodes_that_are_killed_the_asked_one_first(self):
         cluster = self.enterContext(Cluster(3))
@@ -114,8 +124,10 @@ class InABrowser(unittest.TestCase):
         self.watch(cluster)
         wiped.kill()
         shutil.rmtree(wiped.data_dir)
-        cluster.start()
+        wiped.start()
+        wiped.wait_ready()
         self.browser.sees("is down; no key can be lost", "waits to be added")
+        wait_until("the test's channel is made anew", lambda: answers(wiped))
         wiped.admin.ControlMoves(admin_pb2.ControlMovesRequest(paused=True), timeout=10)
         change(cluster, "--replace", f"{old}={id_of(wiped)}", flags=())
         self.names("it is being replaced", "cannot be told while data moves")

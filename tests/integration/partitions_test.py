@@ -100,7 +100,10 @@ class Partitions(ClusterTest):
         page = self.nodes[0].kv.Scan(kv_pb2.ScanRequest(keyspace="orders", prefix=b"a/"), timeout=CALL_SECONDS)
         self.assertEqual(([row.key for row in page.rows], page.next_cursor), ([b"a/1"], b""))
         self.assertEqual(self.gyre("locate", "a/1")["partition"], "a/")
-        for arguments, words in [("range a", "must name a partition"), ("range a/ --from 1", "as a/1"), ("range a/ --delete", "--yes"),
+        self.assertEqual([self.gyre("range", flag, "a/1", "--count")["count"] for flag in ("--from", "--after")], [1, 0])
+        self.assertIn(b"until base64:AA==", self.cluster.cli("keyspace", "create", "nul", "--partition-until-base64", "AA==").stdout)
+        for arguments, words in [("range a", "must name a partition"), ("range a/ --from 1", "with PREFIX, a/"),
+                                 ("range a/ --delete", "--yes"), ("range --from a/0 --to a:1 --delete --yes", "not in the partition"),
                                  ("range --from a/2 --to a/1", "also with --reverse"), ("range a/ --limit 0", "from 1 to"),
                                  ("keyspace create long --partition-until " + "x" * 17, "1 to 16 bytes")]:
             self.assert_exit(2, self.cluster.cli("--keyspace", "orders", *arguments.split()), words)

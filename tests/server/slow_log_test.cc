@@ -85,7 +85,8 @@ TEST(LineBudget, IsFullAgainEachSecond) {
 
 TEST(CallMeter, CountsByOperationCodeAndQuorum) {
   Metrics metrics;
-  CallMeter meter(metrics);
+  const ClusterState state;
+  CallMeter meter(metrics, state);
   std::vector<Outbox::Reply> replies(4);  // the last: to an operator who waited for a repair
   replies[0].operation = Operation::kPut;
   replies[0].arrived = Millis(10);

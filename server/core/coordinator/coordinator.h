@@ -106,6 +106,7 @@ class Coordinator {
   absl::Status PrepareWrite(const Turn& turn, WriteOp& op) const;
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
+  bool AddsToFullPartition(const WriteOp& op, const Record& record) const;
   void ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);
   void Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record,
              std::string context_after);

@@ -186,8 +186,9 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   const bool from_future = op->context && op->context->Max() > far_ahead && !Knows(record, *op->context);
   // Who has its writer's last write knows what that superseded, which the context need not say.
   const bool lacks_own = op->context && op->context->own && !record.seen.Covers(op->context->own->dot);
+  const bool may_overwrite = op->context && AddsToFullPartition(*op, record);  // a key that this node missed
   const bool must_read = from_future || lacks_own || op->call.retry || (op->is_delete && !op->context) ||
-                         replica_.filling(op->row_key);
+                         replica_.filling(op->row_key) || may_overwrite;
   if (must_read && !found.record) {
     const ReplicaSet readers = ReadersOf(turn, *op->keyspace, op->token, op->call.strict);
     const bool remembered = op->call.retry && op->keyspace->conflict == ConflictRule::kSiblings;
@@ -267,10 +268,14 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
   Resume(turn, id);
 }
 
+bool Coordinator::AddsToFullPartition(const WriteOp& op, const Record& record) const {
+  return record.empty() && !op.is_delete && !op.call.beyond_partition_limit &&
+         std::ranges::binary_search(full_.floors, std::string_view(op.row_key).substr(0, kRowKeyPrefixBytes),
+                                    std::less<>());
+}
+
 void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
-  if (record.empty() && !op.is_delete && !op.call.beyond_partition_limit &&
-      std::ranges::binary_search(full_.floors, std::string_view(op.row_key).substr(0, kRowKeyPrefixBytes),
-                                 std::less<>())) {
+  if (AddsToFullPartition(op, record)) {
     return FailWrite(turn, id,
                      absl::ResourceExhaustedError(
                          "the partition of this key is full (limits.partition_rows, limits.partition_bytes), "

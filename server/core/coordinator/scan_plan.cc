@@ -31,7 +31,7 @@ absl::Status NamesNoPartition(const KeyspaceSpec& keyspace) {
   }
   return absl::InvalidArgumentError(
       "prefix, or else from, must name a partition of keyspace \"" + keyspace.name + "\": " +
-      (rule.until.empty() ? "it needs " + std::to_string(rule.bytes) + " bytes at least"
+      (rule.until.empty() ? "its length must be at least " + std::to_string(rule.bytes)
                           : "it needs the separator, which gyre keyspace list shows"));
 }
 
@@ -40,6 +40,12 @@ absl::StatusOr<ScanPlan> PlanPartition(const ScanCall& call, const KeyspaceSpec&
   const ScanCall::Range range = call.range.value_or(ScanCall::Range{});
   if (std::max({call.prefix.size(), range.from.size(), range.to.size()}) > kKeyBytesMax) {
     return absl::InvalidArgumentError("prefix, from and to may have 4096 bytes at most, as keys do");
+  }
+  // It would mean all the rest of the partition, or nothing: no answer to a slip in what is to be deleted.
+  if (call.prefix.empty() && !range.to.empty() && !range.to.starts_with(partition)) {
+    return absl::InvalidArgumentError(
+        "to is not in the partition of from, and a range is of one partition; without to, it goes to the end "
+        "of that");
   }
   const Token token = TokenOf(partition);
   const auto row_key = [&](std::string_view key) { return MakeRowKey(keyspace.id, token.value, key); };

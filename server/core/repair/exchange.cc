@@ -304,15 +304,18 @@ void Exchange::EndTask(const Turn& turn, bool equal) {
   if (work_->task.errand != 0) return EndErrand(turn, work_->succeeded && !work_->skipped);
   const auto key = work_->task.Key();
   if (!work_->succeeded) proves_ = 0;
-  compared_.insert(key);
+  const bool first = compared_.insert(key).second;
   if (equal) {
     unequal_.erase(key);
     if (filling_) filled_.insert(key);
   } else {
-    const bool again = !unequal_.insert(key).second;
+    const bool again = !unequal_.insert(key).second && !first;
     // A partition that is written without a pause would be read without one.
     const bool restless = again && work_->succeeded && IsPartitioned(turn, work_->task.keyspace);
     if (!work_->skipped && !restless) soon_ = true;  // what cannot be read will not be readable soon
+    // Nor would it ever be equal. All that the peer had when this began is here, and later writes come by
+    // themselves.
+    if (filling_ && restless && !work_->skipped) filled_.insert(key);
   }
   work_.reset();
   NextTask(turn);

@@ -230,7 +230,7 @@ class Exchange {
   bool part_was_last_ = false;  // so that it is the round's turn
   bool filling_;
   std::set<TaskKey> shared_;  // in the last round
-  std::set<TaskKey> filled_;  // while filling: found equal since it began
+  std::set<TaskKey> filled_;  // while filling: found equal since it began; of partitions, or wholly exchanged
   std::set<TaskKey> compared_;
   std::set<TaskKey> unequal_;
   ExchangeCounters counters_;

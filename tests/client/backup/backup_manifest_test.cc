@@ -73,7 +73,7 @@ TEST(BackupManifest, RefusesNamesThatLeadElsewhere) {
 
 TEST(BackupManifest, RefusesWhatIsNotOfTheRightKindOrOfALaterFormat) {
   const std::string text = EncodeManifest(Sample());
-  EXPECT_TRUE(absl::IsUnimplemented(DecodeManifest(Forged(text, "\"format\":1", "\"format\":2")).status()));
+  EXPECT_TRUE(absl::IsUnimplemented(DecodeManifest(Forged(text, "\"format\":1", "\"format\":3")).status()));
   const std::pair<const char*, std::string> kWrong[] = {
       {"\"format\":1", "\"format\":\"1\""},
       {"\"format\":1,", ""},

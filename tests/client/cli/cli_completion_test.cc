@@ -33,7 +33,7 @@ TEST(Completion, Options) {
 }
 
 TEST(Completion, Values) {
-  EXPECT_THAT(After({"bench", "--op", ""}), ElementsAre("get", "mixed", "put"));
+  EXPECT_THAT(After({"bench", "--op", ""}), ElementsAre("get", "mixed", "put", "range"));
   EXPECT_THAT(After({"bench", "--distribution", "z"}), ElementsAre("zipfian"));
   EXPECT_THAT(After({"completion", ""}), ElementsAre("bash", "fish", "zsh"));
   EXPECT_THAT(After({"get", "k", "-r", "q"}), ElementsAre("quorum"));

@@ -33,6 +33,15 @@ TEST_F(NodePartitions, AFullOneRefusesNewKeysAlone) {
   Put({.key = "p/2", .value = "v"});
 }
 
+TEST_F(NodePartitions, AFullOneTakesTheOverwriteOfAKeyThatThisNodeMissed) {
+  const Record theirs = RecordOf("v", kB, 100);
+  Step(FullPartitions{{InPartition("")}});
+  Call(PutCall{.key = "p/1", .value = "w", .context = EncodeContext({.seen = theirs.seen}, kDefault, "p/1")});
+  AnswerFirst(peer::FetchReply{.record = Encoded(theirs)});
+  Commit();
+  EXPECT_EQ(DecodeRecord(*disk.at(InPartition("p/1")))->versions.at(0).value, "w");
+}
+
 TEST_F(NodePartitions, ARowAtTheTokenOfItsWholeKeyIsRefused) {
   Put({.key = "p/1", .value = "v"});
   Answer(kB, 7, peer::StoreRow{.row_key = RowKeyOf("p/1"), .record = disk.at(InPartition("p/1"))});

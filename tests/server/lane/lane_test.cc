@@ -80,7 +80,7 @@ class LaneTest : public testing::Test,
   }
   static Record Value(const RowCommit& row) { return *DecodeRecord(*row.after); }
 
-  Now Read() override { return {.steady = Seconds(1), .wall_ms = kWallMs}; }
+  Now Read() override { return {.steady = now_, .wall_ms = kWallMs}; }
   void Send(NodeId to, LayoutMark, std::vector<Message> batch) override {
     sent_.push_back({to, std::move(batch)});
   }
@@ -99,9 +99,12 @@ class LaneTest : public testing::Test,
     return rows;
   }
   peer::FetchPageReply ReadPage(const peer::FetchPage&) override { return {.complete = true}; }
+  bool ReadPageAside(const PageRequest&) override { return pages_hang_; }
   void ReadSums(SumRequest) override {}
   void Commit(Batch batch) override { commits_.push_back(std::move(batch)); }
 
+  Micros now_ = Seconds(1);
+  bool pages_hang_ = false;
   std::map<std::string, RecordBytes> rows_;
   std::vector<Batch> commits_;  // that have not ended
   std::vector<Sent> sent_;
@@ -263,6 +266,28 @@ TEST_F(LaneTest, ANewerLayoutIsAskedForOnceATurn) {
   fetch.layout.epoch = 2;
   Turn(fetch, fetch);
   EXPECT_EQ(layouts_wanted_, 1);
+}
+
+TEST_F(LaneTest, APageThatHasWaitedTooLongIsRefused) {
+  const auto refused = [&] {
+    std::vector<OpId> ops;
+    for (const Sent& sent : sent_) {
+      for (const Message& message : sent.batch) {
+        const auto* reply = std::get_if<peer::FetchPageReply>(&message.body);
+        if (reply != nullptr && reply->code == absl::StatusCode::kUnavailable) ops.push_back(message.op);
+      }
+    }
+    return ops;
+  };
+  pages_hang_ = true;
+  const peer::FetchPage page = {.after = RowKeyFloor(1, 0), .end = RowKeyFloor(1, 1)};
+  for (OpId op = 1; op <= Lane::kPagesAsideMax + 1; ++op) Turn(FromPeer{kB, {1}, {op, page}, now_});
+  now_ = now_ + Lane::kPageWaitMax;
+  Turn(FetchOf(100, "key"));
+  EXPECT_TRUE(refused().empty());
+  now_ = now_ + Micros{1};
+  Turn(FetchOf(101, "key"));
+  EXPECT_EQ(refused(), std::vector<OpId>{Lane::kPagesAsideMax + 1});
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ TEST_F(ScanMergeTest, AllPagesWholeIsAllOfTheRange) {
   EXPECT_EQ(Answer(kB, {RowOf("c", "1", kB, 1), RowOf("d", "2", kB, 2)}, true), Verdict::kMet);
   const ScanMerge::Merged merged = *merge.Take(ConflictRule::kSiblings);
   EXPECT_EQ(Keys(merged.rows), "bcd");
-  EXPECT_EQ(merged.covered_to, "z");
+  EXPECT_EQ(merged.covered_to, "");
   EXPECT_EQ(DecodeRecord(*merged.rows[2].record)->versions.size(), 2u);
 }
 
@@ -47,7 +47,7 @@ TEST_F(ScanMergeTest, NothingAnywhereIsComplete) {
   Answer(kB, {}, true);
   const ScanMerge::Merged merged = *merge.Take(ConflictRule::kSiblings);
   EXPECT_TRUE(merged.rows.empty());
-  EXPECT_EQ(merged.covered_to, "z");
+  EXPECT_EQ(merged.covered_to, "");
 }
 
 TEST_F(ScanMergeTest, AnErrorOrAPageWithoutProgressIsMadeUpForByAnother) {

@@ -54,6 +54,10 @@ class Replicas {
     return sent;
   }
   void DoubtSums(NodeId id, bool doubt) { sides_[id].in_doubt = doubt; }
+  // As where a write is always in flight: the sums of `id` have a row that no page shows.
+  void KeepInFlight(NodeId id, int key) {
+    sides_[id].in_flight[KeyOf(key, 1)] = Encoded(RecordOf("v", id, 1));
+  }
 
   // Until node A, which compares with all others, ended `rounds` rounds more.
   void Rounds(uint64_t rounds) {
@@ -95,6 +99,7 @@ class Replicas {
   struct Side {
     std::unique_ptr<Node> node;
     Rows rows;
+    Rows in_flight;
     Outbox out;
     bool in_doubt = false;
   };
@@ -132,6 +137,7 @@ class Replicas {
       SumsRead read = {.request = std::move(request)};
       for (const peer::Slice& slice : read.request.slices) {
         read.sums.push_back(side.in_doubt ? std::nullopt : std::optional(SumOf(side.rows, slice)));
+        if (read.sums.back()) *read.sums.back() += SumOf(side.in_flight, slice);
       }
       to_step_.emplace_back(id, std::move(read));
     }
@@ -256,6 +262,17 @@ TEST(Exchange, AFillingReplicaIsSentEachRecordOnce) {
     EXPECT_FALSE(all.exchange(filling).filling()) << ToString(filling);
     for (const NodeId id : {kA, kB, kC}) EXPECT_EQ(all.exchange(id).unequal(), 0u) << ToString(filling);
   }
+}
+
+TEST(Exchange, APartitionThatIsNeverEqualDoesNotKeepAReplicaFilling) {
+  Layout layout = ThreeNodes()->layout;
+  layout.keyspaces.front().partition.until = "/";
+  Replicas all({kA, kB, kC}, kA, *MakeView(layout));
+  all.Put(kB, 1, RecordOf("value", kB, 100));
+  all.KeepInFlight(kA, 1);
+  all.Rounds(3);
+  EXPECT_EQ(all.rows(kA).size(), 1u);
+  EXPECT_FALSE(all.exchange(kA).filling());
 }
 
 // Each of the others must be told, once, whatever it hears from the third.
