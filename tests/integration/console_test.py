@@ -129,7 +129,7 @@ class InABrowser(unittest.TestCase):
         self.browser.sees("is down; no key can be lost", "waits to be added")
         wait_until("the test's channel is made anew", lambda: answers(wiped))
         wiped.admin.ControlMoves(admin_pb2.ControlMovesRequest(paused=True), timeout=10)
-        change(cluster, "--replace", f"{old}={id_of(wiped)}", flags=())
+        change(cluster, "--replace", f"{old}={id_of(wiped)}", nodes=cluster.nodes[1:], flags=())
         self.names("it is being replaced", "cannot be told while data moves")
         self.assertNotIn("can be lost", self.browser.text())
 
