@@ -220,7 +220,7 @@ class Completion(ClusterTest):
             complete_line gyre cluster can
             complete_line gyre bench --workload ''
             complete_line gyre -k def"""
-        self.assertEqual(self.says(["bash", "-c", script]), ["can-restart", "a", "b", "c", "d", "f", "default"])
+        self.assertEqual(self.says(["bash", "-c", script]), ["can-restart", "a", "b", "c", "d", "e", "f", "default"])
 
     def test_zsh(self):
         self.need("zsh")
