@@ -53,7 +53,8 @@ endif()
 gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
 
-gyre_build_fast(gyre_http gyre_console gyre_security gyre_backup gyre_cli)
+# Not who shares the precompiled headers of gRPC: g++ 14 takes those at one level of optimisation only.
+gyre_build_fast(gyre_http gyre_security gyre_backup gyre_cli)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/packages.cmake)
