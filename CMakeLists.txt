@@ -53,7 +53,7 @@ endif()
 gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
 
-# Not who shares the precompiled headers of gRPC: g++ 14 takes those at one level of optimisation only.
+# Not the console: g++ 14 refuses the precompiled headers of gRPC at another level of optimisation.
 gyre_build_fast(gyre_http gyre_security gyre_backup gyre_cli)
 
 if(PROJECT_IS_TOP_LEVEL)
