@@ -4,6 +4,7 @@
 
 #include "server/core/layout/row_spread.h"
 #include "server/core/membership/membership_codec.h"
+#include "storage/format/context_codec.h"
 #include "tests/server/core/driven_node.h"
 
 namespace gyre {
