@@ -51,8 +51,32 @@ uint64_t BytesOf(std::span<const EngineWrite> writes) {
 
 }  // namespace
 
+// A batch that failed may lie in the log, and turn up at a crash long after the stable cut has passed its
+// writes: they would supersede what was acknowledged, and then count as collected. So the next batch writes
+// its rows again, as they are.
 absl::Status Store::Commit(std::span<const RowWrite> rows, std::span<const EngineWrite> others,
                            Durability durability) {
+  std::vector<RowWrite> with_failed;
+  for (const std::string& row_key : failed_rows_) {
+    const absl::StatusOr<std::string> held = engine_.Get(TableOf(row_key), row_key);
+    if (!held.ok() && !absl::IsNotFound(held.status())) continue;
+    const RecordBytes record = held.ok() ? std::make_shared<const std::string>(*held) : nullptr;
+    with_failed.push_back({row_key, record, record});
+  }
+  if (!with_failed.empty()) with_failed.insert(with_failed.end(), rows.begin(), rows.end());
+  absl::Status status = CommitBatch(with_failed.empty() ? rows : with_failed, others, durability);
+  if (status.ok()) {
+    failed_rows_.clear();
+  } else {
+    for (const RowWrite& row : rows) {
+      if (TableOf(row.row_key) == Table::kRows) failed_rows_.insert(row.row_key);
+    }
+  }
+  return status;
+}
+
+absl::Status Store::CommitBatch(std::span<const RowWrite> rows, std::span<const EngineWrite> others,
+                                Durability durability) {
   if (rows.empty() && others.empty()) return absl::OkStatus();
   Expect(rows);
   std::vector<EngineWrite> batch;

@@ -199,6 +199,8 @@ class Store {
   void CountCollectibleAnew();
   uint64_t CountRows(uint32_t keyspace, Sums& sums, uint64_t cost_max);
   void PublishTotals(uint32_t keyspace);
+  absl::Status CommitBatch(std::span<const RowWrite> rows, std::span<const EngineWrite> others,
+                           Durability durability);
   void KeepCounts(std::span<const RowWrite> rows);
   static std::string CensusKey(uint32_t keyspace);
 
@@ -236,6 +238,7 @@ class Store {
   std::atomic<bool> all_listed_ = true;  // every keyspace with rows was found at the start
   uint64_t number_ = 0;                  // of the last commit, failed or not
   uint64_t applied_number_ = 0;          // of the last one that did not fail
+  std::set<std::string> failed_rows_;    // of the batches that failed since the last one that did not
   uint64_t bytes_since_save_ = 0;
   std::atomic<uint64_t> collectible_ = 0;
   bool counting_ = true;    // what is collectible, from disk
