@@ -49,9 +49,9 @@ TEST(ClusterSim, WithoutAnyKindOfFaultNoneHappens) {
   }
 }
 
-TEST(ClusterSim, TwoHundredSeeds) {
+TEST(ClusterSim, TheFirstSeeds) {
   Batch batch;
-  for (uint64_t seed = 1; seed <= 200; ++seed) batch.Run({.seed = seed}, seed % 75 == 0);
+  for (uint64_t seed = 1; seed <= 240; ++seed) batch.Run({.seed = seed}, seed % 75 == 0);
   std::printf("%s\n", batch.Summary().c_str());
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
   EXPECT_EQ(batch.Emptiness(), "");
