@@ -45,7 +45,9 @@ NodeStatus NodeOf(const v1::Node& wire) {
           .refuses_writes = wire.facts().refuses_writes(),
           .compactions_stopped = wire.facts().compactions_stopped(),
           .keys_exact = wire.facts().keys_exact(),
-          .dropping = wire.facts().dropping()};
+          .dropping = wire.facts().dropping(),
+          .abstains = wire.facts().abstains(),
+          .closed = wire.facts().closed()};
 }
 
 StableCutInfo StableCutOf(const v1::StableCut& wire) {
@@ -59,7 +61,7 @@ StableCutInfo StableCutOf(const v1::StableCut& wire) {
 
 // Of the node that is asked, which else would make the keyspace without its rule. One that knows them looks
 // at the others.
-absl::Status CheckKnowsPartitions(const v1::Topology& topology) {
+absl::Status CheckKnows(const std::string& what, const v1::Topology& topology) {
   std::string too_old;
   for (const v1::Node& node : topology.nodes()) {
     const std::string& version = node.facts().version();
@@ -69,7 +71,7 @@ absl::Status CheckKnowsPartitions(const v1::Topology& topology) {
     if (PredatesPartitions(version))
       too_old += "node " + node.id() + " at " + node.address() + " runs " + version + "; ";
   }
-  return absl::FailedPreconditionError("partitions need version 0.2.0 on every member, but " + too_old +
+  return absl::FailedPreconditionError(what + " need version 0.2.0 on every member, but " + too_old +
                                        "nothing was changed: upgrade those first");
 }
 
@@ -223,8 +225,12 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
   wire.set_strict(keyspace.strict);
   wire.set_partition_until(keyspace.partition_until);
   wire.set_partition_bytes(keyspace.partition_bytes);
-  if (PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
-    if (absl::Status known = CheckKnowsPartitions((*stubs)->reached.topology()); !known.ok()) return known;
+  const bool linearizable = keyspace.conflict == "linearizable";
+  if (linearizable || PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
+    if (absl::Status known =
+            CheckKnows(linearizable ? "linearizable keyspaces" : "partitions", (*stubs)->reached.topology());
+        !known.ok())
+      return known;
   }
   const auto reply = (*stubs)->Call(&v1::Admin::Stub::CreateKeyspace, request);
   if (!reply.ok()) return reply.status();
@@ -271,6 +277,12 @@ absl::StatusOr<std::vector<RangeDigest>> AdminClient::Digests(const std::string&
                        .sum = wire.sum()});
   }
   return digests;
+}
+
+absl::Status AdminClient::AcceptLoss() {
+  const auto stubs = Reach();
+  if (!stubs.ok()) return stubs.status();
+  return (*stubs)->Call(&v1::Admin::Stub::AcceptLoss, v1::AcceptLossRequest()).status();
 }
 
 absl::StatusOr<RepairTotals> AdminClient::Repair(Repairing what, const std::optional<RepairRange>& range) {

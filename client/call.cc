@@ -20,6 +20,11 @@ std::string NewWriteId(Connection& connection) {
   return id;
 }
 
+void IfWrite(auto& request, auto visit) {
+  if (auto* put = std::get_if<PutRequest>(&request)) visit(*put);
+  if (auto* del = std::get_if<DeleteRequest>(&request)) visit(*del);
+}
+
 }  // namespace
 
 Call::Call(std::shared_ptr<Connection> connection, Request request, Settings settings)
@@ -28,18 +33,35 @@ Call::Call(std::shared_ptr<Connection> connection, Request request, Settings set
       settings_(settings),
       plan_(settings.kind) {
   assert(settings.timeout.count() > 0);
-  if (auto* put = std::get_if<PutRequest>(&request_); put != nullptr && put->write_id.empty()) {
-    put->write_id = NewWriteId(*connection_);
-  }
+  IfWrite(request_, [&](auto& write) {
+    if (write.write_id.empty()) write.write_id = NewWriteId(*connection_);
+  });
   deadline_ = connection_->Now() + settings.timeout;
   if (settings.not_first) tried_.push_back(*settings.not_first);
 }
 
 void Call::Start() { AttemptElsewhere(); }
 
+// Asked after an attempt, for the first one brings the topology.
+bool Call::IsExactWrite() const {
+  bool exact = false;
+  IfWrite(request_, [&](const auto& write) {
+    exact = write.if_version || connection_->IsLinearizable(write.keyspace);
+  });
+  const auto* const put = std::get_if<PutRequest>(&request_);
+  return exact || (put != nullptr && (put->if_absent || put->delta));
+}
+
 void Call::Done(AttemptResult result) {
-  const NextStep next = plan_.After(result.fate, result.status);
   if (result.fate == Fate::kAnswered && result.status.ok()) return Finish(std::move(result.reply));
+  if (result.refusal && !absl::IsUnavailable(result.status)) {  // the last word on all attempts
+    if (absl::IsAborted(result.status))
+      result.status.SetPayload(kVersionPayload, absl::Cord(std::to_string(result.refusal->version)));
+    return End(std::move(result.status));
+  }
+  if (result.refusal) connection_->CorrectStamp(result.refusal->stamp_ms);
+  if (result.refusal || IsExactWrite()) plan_.Exact();
+  const NextStep next = plan_.After(result.fate, result.status);
   if (next == NextStep::kFinish) return End(plan_.Final());
   if (next == NextStep::kSameNode) return Later(next);
   tried_.push_back(peer_);
@@ -51,9 +73,11 @@ void Call::Done(AttemptResult result) {
 void Call::Attempt(PeerId peer) {
   const TimePoint now = connection_->Now();
   if (now >= deadline_) return End(plan_.AtDeadline());
-  auto* put = std::get_if<PutRequest>(&request_);
-  // Also to the same node: its process may be another by now, and it may forward to any coordinator.
-  if (put != nullptr && plan_.may_have_been_sent()) put->retry = true;
+  IfWrite(request_, [&](auto& write) {
+    // Also to the same node: its process may be another by now, and it may forward to any coordinator.
+    if (plan_.may_have_been_sent()) write.retry = true;
+    if (!write.retry) write.stamp_ms = connection_->Stamp();
+  });
   peer_ = peer;
   if (asked_.size() == kAskedMax) asked_.erase(asked_.begin());
   asked_.push_back(peer);

@@ -16,6 +16,7 @@ inline namespace sdk_v1 {
 
 // The payload of a status that names the nodes which were asked, joined by commas.
 inline constexpr char kAskedPayload[] = "gyre/asked";
+inline constexpr char kVersionPayload[] = "gyre/version";  // decimal
 
 // Threads: attempts follow one another, so no two threads are ever inside one Call.
 class Call : public Exchange, public std::enable_shared_from_this<Call> {
@@ -25,7 +26,7 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
     std::chrono::milliseconds timeout{0};
     std::optional<PeerId> not_first;  // of the first round: this node is asked already
   };
-  // A put that has no write id is given one here.
+  // A write that has no write id is given one here.
   Call(std::shared_ptr<Connection> connection, Request request, Settings settings);
 
   // Makes the first attempt. To be called once.
@@ -46,6 +47,7 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
   static constexpr size_t kRoundMax = 8;
   static constexpr size_t kAskedMax = 8;
 
+  bool IsExactWrite() const;
   void Attempt(PeerId peer);
   void AttemptElsewhere();
   void Later(NextStep next);

@@ -15,6 +15,7 @@
 #include "client/grpc_connection.h"
 #include "client/hedge.h"
 #include "client/session_contexts.h"
+#include "client/update.h"
 #include "client/wire.h"
 
 namespace gyre {
@@ -53,12 +54,6 @@ void StartCall(const std::shared_ptr<Connection>& connection, Request request, C
   std::make_shared<CallOf<Result>>(connection, std::move(request), settings, std::move(done))->Start();
 }
 
-// The status of an update that ended before its write: it must not look like a write of unknown outcome.
-absl::Status NothingWritten(const absl::Status& status, const std::string& why) {
-  if (!OutcomeUnknown(status)) return status;
-  return absl::UnavailableError("nothing was written, as " + why + ": " + std::string(status.message()));
-}
-
 // Waits for the answer of an asynchronous call.
 template <typename Answer>
 Answer Await(const std::function<void(std::function<void(Answer)>)>& start) {
@@ -93,6 +88,12 @@ std::optional<Acknowledgements> AcknowledgementsOf(const absl::Status& status) {
   std::string of;
   text >> acknowledgements.got >> of >> acknowledgements.needed;
   return acknowledgements;
+}
+
+std::optional<uint64_t> VersionFound(const absl::Status& status) {
+  const absl::optional<absl::Cord> payload = status.GetPayload(kVersionPayload);
+  if (!payload) return std::nullopt;
+  return std::stoull(std::string(*payload));
 }
 
 std::vector<std::string> NodesAsked(const absl::Status& status) {
@@ -189,8 +190,22 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
                      .expires_at_ms = options.expires_at_ms,
                      .write_id = options.write_id,
                      .retry = options.may_have_been_sent,
-                     .beyond_partition_limit = options.beyond_partition_limit};
+                     .beyond_partition_limit = options.beyond_partition_limit,
+                     .if_absent = options.if_absent,
+                     .if_version = options.if_version,
+                     .version_above = options.version_above};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
+  StartCall<PutResult>(handle_->connection, std::move(request),
+                       {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_)},
+                       std::move(done));
+}
+
+void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done) {
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  PutRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
+                     .key = std::move(key),
+                     .ttl = options.ttl,
+                     .delta = delta};
   StartCall<PutResult>(handle_->connection, std::move(request),
                        {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_)},
                        std::move(done));
@@ -227,7 +242,8 @@ void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback
                         .key = std::move(key),
                         .w = options.w,
                         .strict = options.strict,
-                        .context = options.context};
+                        .context = options.context,
+                        .if_version = options.if_version};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<DeleteResult>(handle_->connection, std::move(request),
                           {.kind = CallKind::kDelete, .timeout = options.timeout.value_or(timeout_)},
@@ -264,40 +280,15 @@ void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callbac
 
 void Client::AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                          std::function<void(absl::Status)> done) {
-  const GetOptions get{.keyspace = options.keyspace,
-                       .r = options.r,
-                       .strict = options.strict,
-                       .context = {},
-                       .timeout = options.timeout};
-  AsyncGet(key, get,
-           [client = *this, key, resolve = std::move(resolve), options,
-            done = std::move(done)](absl::StatusOr<GetResult> read) mutable {
-             if (!read.ok()) {
-               return done(NothingWritten(read.status(), "the key could not be read"));
-             }
-             std::vector<std::string> values;
-             for (Value& value : read->values) values.push_back(std::move(value.bytes));
-             absl::StatusOr<std::optional<std::string>> made = resolve(values);
-             if (!made.ok()) return done(NothingWritten(made.status(), "the resolver failed"));
-             std::optional<std::string>& resolved = *made;
-             if (!resolved) {
-               const DeleteOptions del{.keyspace = options.keyspace,
-                                       .w = options.w,
-                                       .strict = options.strict,
-                                       .context = std::move(read->context),
-                                       .timeout = options.timeout};
-               return client.AsyncDelete(std::move(key), del,
-                                         [done = std::move(done)](auto result) { done(result.status()); });
-             }
-             const PutOptions put{.keyspace = options.keyspace,
-                                  .w = options.w,
-                                  .strict = options.strict,
-                                  .context = std::move(read->context),
-                                  .ttl = options.ttl,
-                                  .timeout = options.timeout};
-             client.AsyncPut(std::move(key), *std::move(resolved), put,
-                             [done = std::move(done)](auto result) { done(result.status()); });
-           });
+  const TimePoint last_start =
+      handle_->connection->Now() + std::min(options.timeout.value_or(timeout_), kTimeoutMax);
+  StartUpdate(std::make_shared<Updating>(Updating{*this, handle_->connection, std::move(key),
+                                                  std::move(resolve), options, std::move(done), last_start}));
+}
+
+absl::StatusOr<PutResult> Client::Add(std::string key, int64_t delta, const AddOptions& options) {
+  return Await<absl::StatusOr<PutResult>>(
+      [&](auto done) { AsyncAdd(std::move(key), delta, options, std::move(done)); });
 }
 
 absl::StatusOr<PutResult> Client::Put(std::string key, std::string value, const PutOptions& options) {

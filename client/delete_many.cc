@@ -48,7 +48,8 @@ absl::StatusOr<uint64_t> DeleteFound(Client& client, const DeleteOptions& option
     DeleteOptions seen = options;
     seen.context = row.context;
     client.AsyncDelete(row.key, seen, [&under_way](const absl::StatusOr<DeleteResult>& result) {
-      under_way.End(result.status());
+      // Of a linearizable key that was written meanwhile.
+      under_way.End(VersionFound(result.status()) ? absl::OkStatus() : result.status());
     });
     ++deleted;
     return true;
@@ -61,7 +62,8 @@ absl::StatusOr<uint64_t> DeleteFound(Client& client, const DeleteOptions& option
 }  // namespace
 
 absl::Status Client::DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options) {
-  if (options.context) return absl::InvalidArgumentError("a context is of one key: give it to Delete");
+  if (options.context || options.if_version)
+    return absl::InvalidArgumentError("a context or version is of one key: give it to Delete");
   UnderWay under_way;
   for (const std::string& key : keys) {
     if (!under_way.Begin()) break;

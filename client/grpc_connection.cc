@@ -50,6 +50,10 @@ std::string_view KeyOf(const Request& request) {
       request);
 }
 
+uint64_t WallMs() {
+  return static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() / milliseconds(1));
+}
+
 // The rank of a node for FavourAtHome.
 uint64_t RankHere(const std::string& address) {
   static const uint64_t here = [] {
@@ -109,7 +113,9 @@ class GrpcConnection final : public Connection,
       if (routing_) {
         const bool gathers = AsksSeveral(request);
         const size_t in_flight = in_flight_->load(std::memory_order_relaxed);
+        const bool first_coordinates = linearizable_.contains(KeyspaceOf(request));
         const auto score = [&](PeerId id) {
+          if (first_coordinates) return Alike(id);
           const Load load = peers_[id]->load(now);
           return gathers ? Favour(id, load, in_flight, now) : FavourAtHome(ranks_[id], load, in_flight);
         };
@@ -138,6 +144,13 @@ class GrpcConnection final : public Connection,
     const std::lock_guard lock(random_mutex_);
     return random_();
   }
+
+  bool IsLinearizable(const std::string& keyspace) override {
+    const std::lock_guard lock(mutex_);
+    return linearizable_.contains(keyspace);
+  }
+  uint64_t Stamp() override { return WallMs() + stamp_offset_ms_.load(std::memory_order_relaxed); }
+  void CorrectStamp(uint64_t stamp_ms) override { stamp_offset_ms_ = stamp_ms - WallMs(); }
 
   void OnTopology(const v1::Topology& topology) override;
   void OnEpoch(PeerId peer, uint64_t layout_epoch) override {
@@ -217,7 +230,8 @@ class GrpcConnection final : public Connection,
   const std::shared_ptr<Running> running_;
   const Outstanding::Count in_flight_ = std::make_shared<std::atomic<size_t>>(0);
   const std::shared_ptr<Pace> pace_ = std::make_shared<Pace>();
-  std::atomic<uint64_t> epoch_{0};  // of routing_; 0: none
+  std::atomic<uint64_t> epoch_{0};            // of routing_; 0: none
+  std::atomic<uint64_t> stamp_offset_ms_{0};  // modulo 2^64
 
   std::mutex mutex_;                          // guards what follows
   std::vector<std::shared_ptr<Peer>> peers_;  // by PeerId
@@ -228,7 +242,8 @@ class GrpcConnection final : public Connection,
   std::vector<PeerId> endpoints_;
   std::optional<Routing> routing_;
   std::set<std::string> read_by_one_;  // keyspaces of which one replica answers a get
-  std::vector<PeerId> members_;        // of routing_
+  std::set<std::string> linearizable_;
+  std::vector<PeerId> members_;  // of routing_
   TimePoint topology_at_;
   bool all_up_ = true;
   bool ended_ = false;
@@ -249,9 +264,11 @@ void GrpcConnection::OnTopology(const v1::Topology& topology) {
       input.partitions[keyspace.name()] = rule;
   }
   std::set<std::string> read_by_one;
+  std::set<std::string> linearizable;
   for (const v1::Keyspace& keyspace : topology.keyspaces()) {
     if (keyspace.r().name() == v1::Replicas::ONE || keyspace.r().count() == 1)
       read_by_one.insert(keyspace.name());
+    if (keyspace.conflict() == "linearizable") linearizable.insert(keyspace.name());
   }
   const std::lock_guard lock(mutex_);
   if (routing_ && topology.layout_epoch() < routing_->epoch()) return;  // from a node that is behind
@@ -274,6 +291,7 @@ void GrpcConnection::OnTopology(const v1::Topology& topology) {
   if (!routing.ok()) return;  // no ring to route by: any endpoint will do
   routing_ = *std::move(routing);
   read_by_one_ = std::move(read_by_one);
+  linearizable_ = std::move(linearizable);
   members_ = std::move(members);
   all_up_ = all_up;
   topology_at_ = Clock::now();

@@ -17,7 +17,8 @@ constexpr int kAttemptsPerTimeout = 3;
 
 NextStep RetryPlan::After(Fate fate, const absl::Status& status) {
   last_ = status;
-  if (status.code() == absl::StatusCode::kUnavailable) unavailable_ = status;
+  if (absl::IsUnavailable(status) && (fate == Fate::kAnswered || !answered_ || unavailable_.ok()))
+    unavailable_ = status;
   if (fate == Fate::kAnswered) answered_ = true;
   if (fate != Fate::kNotSent) may_have_been_sent_ = true;
   if (fate == Fate::kNotSent && status.code() == absl::StatusCode::kDeadlineExceeded) silent_ = true;
@@ -36,6 +37,10 @@ NextStep RetryPlan::After(Fate fate, const absl::Status& status) {
                  ? NextStep::kOtherNode
                  : NextStep::kFinish;
     case Fate::kAnswered:
+      if (kind_ == CallKind::kExact && absl::IsUnknown(status)) {
+        may_have_effect_ = true;
+        return NextStep::kOtherNode;
+      }
       if (status.code() == absl::StatusCode::kUnavailable) return NextStep::kOtherNode;
       return kind_ == CallKind::kRead && status.code() == absl::StatusCode::kDeadlineExceeded
                  ? NextStep::kOtherNode

@@ -15,6 +15,7 @@ enum class CallKind : uint8_t {
   kRead,    // always
   kPut,     // always, as the nodes know its write id again
   kDelete,  // only when the attempt before certainly had no effect
+  kExact,   // a write to a linearizable key: always, and it is told what became of the attempts before
 };
 
 enum class NextStep : uint8_t { kFinish, kSameNode, kOtherNode };
@@ -26,6 +27,8 @@ class RetryPlan {
   static constexpr int kUnreachedRoundsMax = 2;
 
   explicit RetryPlan(CallKind kind) : kind_(kind) {}
+  // The write has turned out to be one of that kind.
+  void Exact() { kind_ = CallKind::kExact; }
 
   // Takes the result of an attempt (but not its reply).
   NextStep After(Fate fate, const absl::Status& status);
@@ -39,8 +42,9 @@ class RetryPlan {
   // was silent, and UNAVAILABLE if all refused; what a node did answer stays.
   absl::Status AtDeadline() const;
 
-  // True when the next attempt must be marked: a node may have seen an earlier one, whatever it said to it.
-  bool may_have_been_sent() const { return may_have_been_sent_; }
+  // True when the next attempt must be marked: a node may have seen an earlier one; of a kPut, whatever it
+  // said to it.
+  bool may_have_been_sent() const { return kind_ == CallKind::kPut ? may_have_been_sent_ : may_have_effect_; }
   // How long to wait before the next attempt: 20 ms, doubling to a second, of which the lower half is sure
   // and the upper half follows `random`. Nothing before another node is tried because the last could not be
   // reached.
@@ -61,7 +65,7 @@ class RetryPlan {
   int unreached_rounds_ = 0;
   int waits_ = 0;
   absl::Status last_;
-  absl::Status unavailable_;  // the last UNAVAILABLE
+  absl::Status unavailable_;  // the last UNAVAILABLE; a node's own word before that of a connection
 };
 
 }  // namespace sdk_v1

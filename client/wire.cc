@@ -33,8 +33,23 @@ size_t PayloadBytes(const ScanRequest& r) {
          (r.range ? r.range->from.size() + r.range->to.size() : 0);
 }
 
+void FillAttempt(const auto& r, auto& write) {
+  write.set_write_id(r.write_id);
+  write.set_retry(r.retry);
+  write.set_stamp_ms(r.stamp_ms);
+}
+
+void FillAdd(const PutRequest& r, int64_t delta, v1::AddRequest& add) {
+  add.set_keyspace(r.keyspace);
+  add.set_key(r.key);
+  add.set_delta(delta);
+  if (r.ttl) add.set_ttl_ms(r.ttl->count());
+  FillAttempt(r, add);
+}
+
 void Fill(const PutRequest& r, v1::SessionRequest& wire) {
-  v1::PutRequest& put = *wire.mutable_put();
+  if (r.delta) return FillAdd(r, *r.delta, *wire.mutable_add());
+  v1::PutRequest& put = r.if_absent || r.if_version ? *wire.mutable_put_if() : *wire.mutable_put();
   put.set_keyspace(r.keyspace);
   put.set_key(r.key);
   put.set_value(r.value);
@@ -43,8 +58,10 @@ void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   if (r.context) put.set_context(*r.context);
   if (r.ttl) put.set_ttl_ms(r.ttl->count());
   if (r.expires_at_ms) put.set_expires_at_ms(*r.expires_at_ms);
-  put.set_write_id(r.write_id);
-  put.set_retry(r.retry);
+  FillAttempt(r, put);
+  put.set_if_absent(r.if_absent);
+  if (r.if_version) put.set_if_version(*r.if_version);
+  put.set_version_above(r.version_above);
   put.set_beyond_partition_limit(r.beyond_partition_limit);
 }
 
@@ -58,12 +75,14 @@ void Fill(const GetRequest& r, v1::SessionRequest& wire) {
 }
 
 void Fill(const DeleteRequest& r, v1::SessionRequest& wire) {
-  v1::DeleteRequest& del = *wire.mutable_delete_();
+  v1::DeleteRequest& del = r.if_version ? *wire.mutable_delete_if() : *wire.mutable_delete_();
   del.set_keyspace(r.keyspace);
   del.set_key(r.key);
   if (r.w) ToWire(*r.w, *del.mutable_w());
   del.set_strict(r.strict);
   if (r.context) del.set_context(*r.context);
+  if (r.if_version) del.set_if_version(*r.if_version);
+  FillAttempt(r, del);
 }
 
 void FillPage(const ScanRequest& r, auto& scan) {
@@ -91,7 +110,8 @@ std::vector<Value> ValuesOf(Wires& wires) {
   for (v1::Value& wire : wires) {
     values.push_back({.bytes = std::move(*wire.mutable_value()),
                       .dot = std::move(*wire.mutable_dot()),
-                      .expires_at_ms = wire.expires_at_ms()});
+                      .expires_at_ms = wire.expires_at_ms(),
+                      .version = wire.version()});
   }
   return values;
 }
@@ -100,9 +120,16 @@ Reply ReplyOf(v1::SessionReply& wire) {
   switch (wire.result_case()) {
     case v1::SessionReply::kPut: {
       v1::PutReply& put = *wire.mutable_put();
-      return PutResult{
-          .context = std::move(*put.mutable_context()), .acks = put.acks(), .fallbacks = put.fallbacks()};
+      return PutResult{.context = std::move(*put.mutable_context()),
+                       .acks = put.acks(),
+                       .fallbacks = put.fallbacks(),
+                       .version = put.version()};
     }
+    case v1::SessionReply::kAdd:
+      return PutResult{.context = wire.add().context(),
+                       .acks = wire.add().acks(),
+                       .version = wire.add().version(),
+                       .sum = wire.add().value()};
     case v1::SessionReply::kGet: {
       v1::GetReply& get = *wire.mutable_get();
       return GetResult{.values = ValuesOf(*get.mutable_values()),
@@ -110,8 +137,10 @@ Reply ReplyOf(v1::SessionReply& wire) {
     }
     case v1::SessionReply::kDelete: {
       v1::DeleteReply& del = *wire.mutable_delete_();
-      return DeleteResult{
-          .context = std::move(*del.mutable_context()), .acks = del.acks(), .fallbacks = del.fallbacks()};
+      return DeleteResult{.context = std::move(*del.mutable_context()),
+                          .acks = del.acks(),
+                          .fallbacks = del.fallbacks(),
+                          .version = del.version()};
     }
     case v1::SessionReply::kScan: {
       v1::ScanReply& scan = *wire.mutable_scan();
@@ -185,13 +214,17 @@ AttemptResult FromWire(v1::SessionReply& wire) {
     status = WithAcknowledgements(std::move(status),
                                   {wire.acknowledgements().got(), wire.acknowledgements().needed()});
   }
-  return {.fate = Fate::kAnswered, .status = std::move(status), .reply = {}};
+  AttemptResult failed = {.fate = Fate::kAnswered, .status = std::move(status), .reply = {}};
+  if (wire.has_refusal()) failed.refusal = {wire.refusal().version(), wire.refusal().stamp_ms()};
+  return failed;
 }
 
 uint64_t LayoutEpochOf(const v1::SessionReply& wire) {
   switch (wire.result_case()) {
     case v1::SessionReply::kPut:
       return wire.put().layout_epoch();
+    case v1::SessionReply::kAdd:
+      return wire.add().layout_epoch();
     case v1::SessionReply::kGet:
       return wire.get().layout_epoch();
     case v1::SessionReply::kDelete:

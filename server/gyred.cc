@@ -15,6 +15,7 @@
 #include "server/core/node.h"
 #include "server/http.h"
 #include "server/identity.h"
+#include "server/lane/answers.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
 #include "server/lane/lane_thread.h"
@@ -55,29 +56,6 @@ HttpServer::Hooks NotReady(std::string why) {
 uint64_t RandomSeed() {
   uint64_t seed = 0;
   return getrandom(&seed, sizeof seed, 0) == sizeof seed ? seed : 1;
-}
-
-absl::StatusOr<std::optional<ActorState>> LoadActor(Engine& engine) {
-  const absl::StatusOr<std::string> bytes = engine.Get(Table::kMeta, kMetaActor);
-  if (absl::IsNotFound(bytes.status())) return std::nullopt;
-  if (!bytes.ok()) return bytes.status();
-  const absl::StatusOr<ActorState> state = DecodeActorState(*bytes);
-  if (!state.ok()) return state.status();
-  return *state;
-}
-
-absl::StatusOr<CutMarks> LoadCuts(Engine& engine) {
-  const absl::StatusOr<std::string> bytes = engine.Get(Table::kMeta, kMetaStableCut);
-  if (absl::IsNotFound(bytes.status())) return CutMarks{};
-  if (!bytes.ok()) return bytes.status();
-  return DecodeCutMarks(*bytes);
-}
-
-absl::StatusOr<MoveState> LoadMoves(Engine& engine) {
-  const absl::StatusOr<std::string> bytes = engine.Get(Table::kMeta, kMetaMoves);
-  if (absl::IsNotFound(bytes.status())) return MoveState{};
-  if (!bytes.ok()) return bytes.status();
-  return DecodeMoveState(*bytes);
 }
 
 NodeLimits LimitsOf(const Config& config) {
@@ -138,7 +116,6 @@ class RunningNode : public Gyred {
   bool StoreIsLost();
   void Removed(const std::string& why);
   void End(absl::Status why);
-  absl::Status Ready() const;
   absl::Status TellReady();
 
   const Config config_;
@@ -150,6 +127,7 @@ class RunningNode : public Gyred {
   std::string obstacle_;               // to rebuilding a damaged store, as last told
   std::atomic<bool> erasing_ = false;  // dropped keyspaces; it stays so after a failure
   bool clock_was_off_ = false;
+  bool was_closed_ = false;
   MachineClock clock_;
   Inbox<Input> inbox_;
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
@@ -298,23 +276,18 @@ void RunningNode::End(absl::Status why) {
 }
 
 absl::Status RunningNode::Serve() {
-  absl::StatusOr<std::optional<ActorState>> actor = LoadActor(*engine_);
-  if (!actor.ok()) return actor.status();
-  const absl::StatusOr<CutMarks> cuts = LoadCuts(*engine_);
-  if (!cuts.ok()) return cuts.status();
-  const absl::StatusOr<MoveState> moves = LoadMoves(*engine_);
-  if (!moves.ok()) return moves.status();
-  absl::StatusOr<Membership> membership = MakeMembership();
-  if (!membership.ok()) return membership.status();
   const Now now = clock_.Read();
   Node::Config node = {.self = identity_.node(),
                        .limits = LimitsOf(config_),
                        .first_op = now.wall_ms << 20,
-                       .filling = opened_.filling,
-                       .cuts = *cuts,
-                       .moves = *moves};
+                       .filling = opened_.filling};
+  std::optional<ActorState> actor;
+  if (absl::Status status = LoadFacts(*engine_, node, actor); !status.ok()) return status;
+  absl::StatusOr<Membership> membership = MakeMembership();
+  if (!membership.ok()) return membership.status();
+
   lane_stats_.filling = opened_.filling;
-  lane_.emplace(node, ActorClock(identity_.node().value, *actor, now.wall_ms),
+  lane_.emplace(node, ActorClock(identity_.node().value, actor, now.wall_ms),
                 Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, inbox_);
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
   network_.SetControl(&*control_);
@@ -361,27 +334,10 @@ absl::Status RunningNode::Serve() {
   return absl::OkStatus();
 }
 
-absl::Status RunningNode::Ready() const {
-  // The lane serves, and it hears of the layout after the state that all threads see.
-  if (lane_stats_.steps().epoch == 0) return absl::UnavailableError("not in a cluster yet");
-  if (!lane_stats_.confirmed) {
-    return absl::UnavailableError(
-        "no other member has said yet that this process of the node still belongs to the cluster: it has "
-        "just "
-        "started, or another process of the same node runs");
-  }
-  // Whoever restarts nodes one after the other goes on with the next when this one is ready.
-  if (lane_stats_.filling) {
-    return absl::UnavailableError(
-        "this node fills its store, and answers no reads until it has what the other replicas have");
-  }
-  return absl::OkStatus();
-}
-
 // The same at all doors. What changed between two questions is told within half a second.
 absl::Status RunningNode::TellReady() {
   const absl::MutexLock lock(&ready_mutex_);
-  absl::Status ready = Ready();
+  absl::Status ready = ReadinessOf(lane_stats_);
   servers_->SetServing(ready.ok());
   return ready;
 }
@@ -408,6 +364,11 @@ void RunningNode::Tend() {
   if (const std::shared_ptr<const View> view = state_.view()) {
     partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
   }
+  if (const bool closed = lane_stats_.closed; !std::exchange(was_closed_, closed) && closed) {
+    spdlog::error(
+        "linearizable keys are closed: too few of their replicas have their stores to tell what was decided. "
+        "Bring those back, or go on without: gyre cluster accept-loss");
+  }
   recorder_.Look(metrics_, clock_.Read());
   LetGoOfSetAside();
   // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.
@@ -425,8 +386,10 @@ bool RunningNode::WantsNewStart() {
   const absl::Status damage = damage_.first();
   if (damage.ok()) return false;
   const std::shared_ptr<const View> view = state_.view();
-  const std::string obstacle = ObstacleToRebuild(opened_, view.get(), view != nullptr && AllUp(*view),
-                                                 RoomToRebuild(identity_), clock_.Read().wall_ms);
+  std::string obstacle = ObstacleToRebuild(opened_, view.get(), view != nullptr && AllUp(*view),
+                                           RoomToRebuild(identity_), clock_.Read().wall_ms);
+  if (obstacle.empty() && view != nullptr)
+    obstacle = WhoElseAbstains(*view, *state_.known(), identity_.node());
   if (obstacle.empty()) {
     spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from them",
                   std::string(damage.message()));

@@ -30,6 +30,8 @@ NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engi
                           .dropping = adopts || lane.dropping,
                           .refuses_writes = RefusalOf(disk.health()),
                           .compactions_stopped = engine.WriteBacklog().left,
+                          .abstains = lane.abstains,
+                          .closed = lane.closed,
                           .version = std::string(kGyredVersion)};
   for (const LargePartition& partition : disk.largest_partitions())
     facts.partitions.push_back(partition.place);
@@ -38,6 +40,37 @@ NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engi
     if (disk.never_held(keyspace.id)) facts.rows.try_emplace(keyspace.id);
   }
   return facts;
+}
+
+absl::Status ReadinessOf(const LaneStats& lane) {
+  // The lane serves, and it hears of the layout after the state that all threads see.
+  if (lane.steps().epoch == 0) return absl::UnavailableError("not in a cluster yet");
+  if (!lane.confirmed) {
+    return absl::UnavailableError(
+        "no other member has said yet that this process of the node still belongs to the cluster: it has "
+        "just "
+        "started, or another process of the same node runs");
+  }
+  // Whoever restarts nodes one after the other goes on with the next when this one is ready.
+  if (lane.filling) {
+    return absl::UnavailableError(
+        "this node fills its store, and answers no reads until it has what the other replicas have");
+  }
+  if (lane.closed)
+    return absl::UnavailableError(
+        "this node has no vote in linearizable keyspaces, and is closed: see gyre cluster accept-loss");
+  if (lane.abstains)
+    return absl::UnavailableError("this node has no vote in linearizable keyspaces until it has caught up");
+  return absl::OkStatus();
+}
+
+std::string WhoElseAbstains(const View& view, const ClusterState::Known& known, NodeId self) {
+  for (const auto& [node, info] : known) {
+    if (node != self && info.facts.abstains && view.ring.IndexOf(node) >= 0) {
+      return "node " + ToString(node) + " has yet to get back its vote in linearizable keyspaces";
+    }
+  }
+  return {};
 }
 
 }  // namespace gyre

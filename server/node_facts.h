@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/core/membership/membership_messages.h"
+#include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/lane_stats.h"
 
@@ -10,5 +11,12 @@ namespace gyre {
 // Cheap enough for every round. Any thread.
 NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engine& engine,
                            const Layouts& layouts);
+
+// OK, or UNAVAILABLE with why the node is not to be counted on yet.
+absl::Status ReadinessOf(const LaneStats& lane);
+
+// A second member without a vote could close linearizable keyspaces. A clause that names the first; empty:
+// there is none.
+std::string WhoElseAbstains(const View& view, const ClusterState::Known& known, NodeId self);
 
 }  // namespace gyre

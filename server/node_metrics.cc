@@ -55,6 +55,15 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&links = parts.links] { return links.WaitingBytes(); });
   gauge("gyre_filling", "1 while this node fills a store that was lost, and answers no reads.",
         [&lane] { return lane.filling.load() ? 1 : 0; });
+  gauge("gyre_consensus_abstains", "1 while this node has no vote in linearizable keyspaces.",
+        [&lane] { return lane.abstains.load() ? 1 : 0; });
+  gauge("gyre_consensus_closed", "1 while it cannot get its vote without gyre cluster accept-loss.",
+        [&lane] { return lane.closed.load() ? 1 : 0; });
+  count("gyre_consensus_reads_total", "Rounds of linearizable keys that wrote nothing.", lane.rounds_read);
+  count("gyre_consensus_decided_total", "Rounds of linearizable keys that were accepted.",
+        lane.rounds_decided);
+  count("gyre_consensus_failed_total", "Rounds that were outbid, late or without a majority.",
+        lane.rounds_failed);
   gauge("gyre_stable_cut_seconds",
         "Unix time up to which nobody can bring back what was deleted or superseded; 0: not known yet.",
         [&lane] { return lane.stable_cut_ms.load() / 1000; });

@@ -63,7 +63,8 @@ std::map<std::string, double> TotalsOf(const Metrics& metrics) {
   }
   // Buckets and not percentiles, for those of several nodes cannot be combined.
   for (const auto& [labels, value] : metrics.Read("gyre_request_seconds")) {
-    const bool writes = labels.at("operation") == "put" || labels.at("operation") == "delete";
+    const bool writes = labels.at("operation") == "put" || labels.at("operation") == "delete" ||
+                        labels.at("operation") == "add";
     totals[(writes ? "write_seconds/" : "read_seconds/") + labels.at("bucket")] += value;
   }
   for (const auto& [labels, value] : metrics.Read("gyre_thread_busy_seconds_total")) {

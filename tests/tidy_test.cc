@@ -81,10 +81,11 @@ const Floor kFloors[] = {
 
 // The folders of the core, from the bottom: a file may include its own and those before it. The node is above
 // all.
-const std::string_view kRooms[] = {
-    "server/core/base/",       "server/core/layout/",   "server/core/message/",
-    "server/core/membership/", "server/core/replica/",  "server/core/coordinator/",
-    "server/core/repair/",     "server/core/movement/", "server/core/"};
+const std::string_view kRooms[] = {"server/core/base/",        "server/core/layout/",
+                                   "server/core/message/",     "server/core/membership/",
+                                   "server/core/replica/",     "server/core/consensus/",
+                                   "server/core/coordinator/", "server/core/repair/",
+                                   "server/core/movement/",    "server/core/"};
 
 // What the code of files below `folder` must not say.
 struct Ban {

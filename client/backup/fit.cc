@@ -57,12 +57,16 @@ absl::Status CheckMembers(const Manifest& manifest, const std::set<uint32_t>& ke
   for (const KeyspaceInfo& wanted : manifest.keyspaces) {
     if (!keyspaces.contains(wanted.id)) continue;
     const KeyspaceInfo* const there = FindKeyspace(cluster, wanted.name);
+    if (there == nullptr && wanted.conflict == "linearizable" && wanted.n > members) {
+      AddCause(causes, "the linearizable keyspace " + wanted.name + " needs " + std::to_string(wanted.n) +
+                           " nodes (n), and the cluster has " + std::to_string(members));
+    }
     const std::optional<Replicas>& w = there != nullptr ? there->w : wanted.w;
     if (!w || w->kind() != Replicas::Kind::kCount || w->count() <= members) continue;
     AddCause(causes, "a write into keyspace " + wanted.name + " needs " + std::to_string(w->count()) +
                          " nodes (w), and the cluster has " + std::to_string(members));
   }
-  return DoesNotFit(causes, "add nodes, or make those keyspaces before, with another w");
+  return DoesNotFit(causes, "add nodes, or make those keyspaces before, with another w or n");
 }
 
 }  // namespace gyre::backup

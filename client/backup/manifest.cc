@@ -17,7 +17,7 @@ namespace gyre::backup {
 namespace {
 
 constexpr uint64_t kManifestFormat = 1;
-constexpr uint64_t kManifestFormatWithPartitions = 2;  // 0.1 would restore such a keyspace without its rule
+constexpr uint64_t kManifestFormat2 = 2;  // 0.1 would restore such a keyspace without its rule
 
 std::string Hex(uint64_t value) {
   char digits[17];
@@ -66,8 +66,9 @@ Replicas TakeReplicas(const Json& object, const char* name) {
   throw Wrong{std::string("\"") + name + "\" is no number of replicas"};
 }
 
-bool HasPartitions(const KeyspaceInfo& keyspace) {
-  return !keyspace.partition_until.empty() || keyspace.partition_bytes != 0;
+bool NeedsFormat2(const KeyspaceInfo& keyspace) {
+  return !keyspace.partition_until.empty() || keyspace.partition_bytes != 0 ||
+         keyspace.conflict == "linearizable";
 }
 
 Json KeyspaceJson(const KeyspaceInfo& keyspace) {
@@ -192,8 +193,7 @@ std::string EncodeManifest(const Manifest& manifest) {
   const auto add = [&](const Json& line) { text += line.dump() + "\n"; };
   Json keyspaces = Json::array();
   for (const KeyspaceInfo& keyspace : manifest.keyspaces) keyspaces.push_back(KeyspaceJson(keyspace));
-  add({{"format", std::ranges::any_of(manifest.keyspaces, HasPartitions) ? kManifestFormatWithPartitions
-                                                                         : kManifestFormat},
+  add({{"format", std::ranges::any_of(manifest.keyspaces, NeedsFormat2) ? kManifestFormat2 : kManifestFormat},
        {"cluster", Hex(manifest.cluster_id)},
        {"made_at_ms", manifest.made_at_ms},
        {"chunk_rows", manifest.chunk_rows},
@@ -227,7 +227,7 @@ absl::StatusOr<Manifest> DecodeManifest(std::string_view text) {
       text.remove_prefix(end + 1);
       if (!manifest) {
         if (const auto format = Take<uint64_t>(line, "format");
-            format != kManifestFormat && format != kManifestFormatWithPartitions) {
+            format != kManifestFormat && format != kManifestFormat2) {
           return absl::UnimplementedError("the manifest of the backup has format " + std::to_string(format) +
                                           ", which a later version wrote; use that version");
         }

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "storage/format/register_codec.h"
 #include "storage/format/row_key.h"
 
 namespace gyre::backup {
@@ -200,6 +201,7 @@ absl::StatusOr<bool> MergedRows::Next(MergedRow& row) {
       record = merged.status();
     } else if (*merged != nullptr && !IsEmptyRecord(*merged)) {
       record = DecodeRecord(**merged);
+      if (record.ok() && keyspace->second->conflict == "linearizable") record = ShownRecord(*record);
     }
     row.key = std::string(parts.key);
     if (!record.ok()) {

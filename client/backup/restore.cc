@@ -157,6 +157,7 @@ RestoreWriter::Key Restoring::KeyOf(const MergedRow& row, const std::vector<cons
                                     bool done) const {
   RestoreWriter::Key key = {.keyspace = row.keyspace->name, .key = row.key, .versions = {}};
   key.done = done;
+  if (row.keyspace->conflict == "linearizable") key.linearizable_version = versions.front()->dot.counter;
   const std::string& attempt = done ? attempt_ : place_.restore;
   for (const gyre::Version* version : versions) {
     const std::string id = Sha256(attempt + ToString(version->dot) + row.row_key);

@@ -93,13 +93,20 @@ void RestoreWriter::Read(const std::shared_ptr<Job>& job, const GetResult& found
 void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
                         const std::optional<std::string>& context, bool may_have_been_sent) {
   const Version& what = job->key.versions[version];
-  const PutOptions options{.keyspace = job->key.keyspace,
-                           .context = context,
-                           .expires_at_ms = what.expires_at_ms,
-                           .write_id = what.write_id,
-                           .may_have_been_sent = may_have_been_sent,
-                           .beyond_partition_limit = true};
+  PutOptions options{.keyspace = job->key.keyspace,
+                     .context = context,
+                     .expires_at_ms = what.expires_at_ms,
+                     .write_id = what.write_id,
+                     .may_have_been_sent = may_have_been_sent,
+                     .beyond_partition_limit = true};
+  if (job->key.linearizable_version != 0) {  // the read has told what an interrupted attempt did
+    options.write_id.clear();
+    options.may_have_been_sent = false;
+    options.version_above = job->key.linearizable_version;
+  }
   client_.AsyncPut(job->key.key, what.bytes, options, [this, job](const absl::StatusOr<PutResult>& put) {
+    if (VersionFound(put.status()))
+      return Done(*job, absl::OkStatus(), false);  // written meanwhile: that stays
     absl::Status failure;
     {
       absl::MutexLock lock(&job->mutex);

@@ -30,6 +30,7 @@ class RestoreWriter {
     bool begun = false;
     // It has written it whole: it is written again where it is gone, and not counted where it is there.
     bool done = false;
+    uint64_t linearizable_version = 0;  // which the new one has to exceed; 0: another kind of keyspace
   };
   struct Counts {
     uint64_t written = 0;

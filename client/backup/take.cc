@@ -292,6 +292,12 @@ absl::StatusOr<TakeResult> Taking::Run() {
       return absl::InvalidArgumentError("--without " + id + ": there is no such member");
     }
   }
+  for (const NodeStatus& node : cluster->nodes) {
+    if (!node.closed || std::ranges::count(options_.without, node.id) > 0) continue;
+    return absl::FailedPreconditionError("node " + node.id +
+                                         " is closed: linearizable keys may lack writes that the last backup "
+                                         "has. Keep that one, and see gyre cluster accept-loss");
+  }
   absl::Status status = ReadBefore();
   if (status.ok() && before_.cluster_id != 0 && before_.cluster_id != cluster->cluster_id) {
     status = absl::FailedPreconditionError(directory_.path() +

@@ -12,6 +12,7 @@
 
 #include "client/cli/histogram.h"
 #include "client/cli/options.h"
+#include "client/cli/register_load.h"
 #include "client/cli/session.h"
 #include "client/cli/workload.h"
 #include "proto/parked_poller.h"
@@ -29,6 +30,7 @@ struct BenchFlags {
   std::string op;
   std::string workload;
   std::string distribution;
+  std::string history;
   bool load = false;
   bool histogram = false;
   uint64_t keys = 100000;
@@ -37,6 +39,8 @@ struct BenchFlags {
   uint64_t in_flight = 64;
   double seconds = 10;
   double rate = 0;  // calls started a second; 0: as many as in_flight allows
+
+  bool remembers_keys() const { return op == "cas" || op == "register"; }
 };
 
 std::string BenchName(uint64_t index) {
@@ -55,11 +59,12 @@ Distribution DistributionOf(const BenchFlags& flags, const Workload& workload) {
 // Threads: Start on one thread; the answers come on the client's.
 class Bench {
  public:
-  Bench(Client client, const BenchFlags& flags)
+  Bench(Client client, const BenchFlags& flags, OutputFile* history)
       : client_(std::move(client)),
         flags_(flags),
         workload_(WorkloadOf(flags.op.empty() ? flags.workload : flags.op)),
         chooser_(DistributionOf(flags, workload_), flags.keys),
+        registers_(client_, flags.remembers_keys() ? flags.keys : 0, history),
         newest_(flags.keys) {
     // Values are slices of this: random, so that no compression helps, and cheap to make.
     random_bytes_.resize(flags.value_bytes + kSlices);
@@ -67,7 +72,7 @@ class Bench {
     for (char& byte : random_bytes_) byte = static_cast<char>(random());
   }
 
-  // Writes every key once. The first error, if there was one.
+  // Writes every key once; those that are to hold numbers it deletes. The first error, if there was one.
   absl::Status Load() {
     std::unique_lock lock(mutex_);
     absl::Status first;
@@ -75,12 +80,17 @@ class Bench {
       changed_.wait(lock, [&] { return in_flight_ < flags_.in_flight; });
       ++in_flight_;
       lock.unlock();
-      client_.AsyncPut(KeyAt(i), ValueOf(Mix(i)), {}, [this, &first](const absl::StatusOr<PutResult>& put) {
+      const auto done = [this, &first](const auto& result) {
         const std::lock_guard answered(mutex_);
-        first.Update(put.status());
+        first.Update(result.status());
         --in_flight_;
         changed_.notify_one();
-      });
+      };
+      if (flags_.op == "register" || flags_.op == "add") {
+        client_.AsyncDelete(KeyAt(i), {}, done);
+      } else {
+        client_.AsyncPut(KeyAt(i), ValueOf(Mix(i)), {}, done);
+      }
       lock.lock();
     }
     changed_.wait(lock, [&] { return in_flight_ == 0; });
@@ -117,6 +127,7 @@ class Bench {
                      {"p99", latency_.Quantile(.99)},
                      {"p999", latency_.Quantile(.999)},
                      {"max", latency_.max()}}}};
+    if (refused_ > 0) report["refused"] = refused_.load();
     if (flags_.histogram) {
       report["histogram"] = Json::array();
       for (const auto& [most, count] : latency_.Buckets()) {
@@ -189,6 +200,15 @@ class Bench {
       case Operation::kInsert:
         return client_.AsyncPut(KeyAt(newest_.fetch_add(1, std::memory_order_relaxed)), ValueOf(dice.Bits()),
                                 {}, answered);
+      case Operation::kAdd:
+      case Operation::kReplace:
+      case Operation::kRegisterCall: {
+        const uint64_t index = chooser_.Choose(dice, newest);
+        if (operation == Operation::kAdd) return registers_.Add(index, KeyAt(index), answered);
+        if (operation == Operation::kReplace)
+          return registers_.Replace(index, KeyAt(index), ValueOf(dice.Bits()), answered);
+        return registers_.AnyCall(index, KeyAt(index), dice, answered);
+      }
       case Operation::kReadModifyWrite:
         return client_.AsyncUpdate(
             KeyAt(chooser_.Choose(dice, newest)),
@@ -219,13 +239,14 @@ class Bench {
 
   void Answered(Clock::time_point intended, const absl::Status& status, Effect effect) {
     const Clock::time_point now = Clock::now();
-    if (status.ok()) {
+    const bool failed = !status.ok() && !VersionFound(status);
+    if (!failed) {
       latency_.Add(static_cast<uint64_t>(std::chrono::duration_cast<microseconds>(now - intended).count()));
-      operations_.fetch_add(1, std::memory_order_relaxed);
+      (status.ok() ? operations_ : refused_).fetch_add(1, std::memory_order_relaxed);
       if (flags_.rate == 0 && now < end_) return StartOne(now);
     }
     const std::lock_guard lock(mutex_);
-    if (!status.ok()) {
+    if (failed) {
       ++errors_[CodeName(status.code())];
       if (const ExitCode code = ExitCodeOf(status, effect);
           code == kOutcomeUnknown || failed_as_ != kOutcomeUnknown) {
@@ -242,6 +263,7 @@ class Bench {
   const BenchFlags flags_;
   const Workload workload_;
   const KeyChooser chooser_;
+  RegisterLoad registers_;
   std::atomic<uint64_t> newest_;  // keys that there are, those being inserted included
   std::string random_bytes_;
   Clock::time_point start_;
@@ -249,6 +271,7 @@ class Bench {
   double elapsed_ = 0;
   std::atomic<uint64_t> started_{0};
   std::atomic<uint64_t> operations_{0};
+  std::atomic<uint64_t> refused_{0};  // by their conditions
   Histogram latency_;
   std::optional<ParkedPoller> parked_;  // what measures takes no more of the processors than it must
 
@@ -262,22 +285,34 @@ class Bench {
 };
 
 void RunBench(Session& session, const BenchFlags& flags) {
-  if (flags.partition_rows != 0) {  // before anything is written
+  const bool exact = flags.remembers_keys() || flags.op == "add";
+  if (flags.partition_rows != 0 || exact) {  // before anything is written
     const auto keyspaces = session.Admin().Keyspaces();
     if (!keyspaces.ok()) return session.Fail(keyspaces.status(), Effect::kRead);
     const auto found = std::ranges::find(*keyspaces, session.keyspace, &KeyspaceInfo::name);
-    if (found == keyspaces->end() || found->partition_until != "/") {
+    if (exact && (found == keyspaces->end() || found->conflict != "linearizable")) {
+      return session.FailUsage(
+          "this needs a --keyspace that was made by gyre keyspace create NAME --conflict linearizable");
+    }
+    if (flags.partition_rows != 0 && (found == keyspaces->end() || found->partition_until != "/")) {
       return session.FailUsage(
           "this needs a --keyspace that was made by gyre keyspace create NAME --partition-until /");
     }
   }
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
-  const auto bench = std::make_unique<Bench>(*client, flags);
-  if (flags.load) {
+  absl::StatusOr<std::unique_ptr<OutputFile>> history = nullptr;
+  if (!flags.history.empty()) {
+    history = OutputFile::Create(flags.history);
+    if (!history.ok()) return session.FailHere(history.status());
+  }
+  const auto bench = std::make_unique<Bench>(*client, flags, history->get());
+  if (flags.load || flags.op == "register" || !flags.history.empty()) {
     if (const absl::Status loaded = bench->Load(); !loaded.ok()) return session.Fail(loaded, Effect::kWrite);
   }
   bench->Run();
+  if (const absl::Status saved = *history ? (*history)->Finish() : absl::OkStatus(); !saved.ok())
+    return session.FailHere(saved);
   const Json report = bench->Report();
   if (session.json) {
     session.Print(report);
@@ -293,6 +328,7 @@ void RunBench(Session& session, const BenchFlags& flags) {
         latency["p99"].get<unsigned long>(), latency["p999"].get<unsigned long>(),
         latency["max"].get<unsigned long>());
     session.Print(std::string(line.data()));
+    if (report.contains("refused")) session.Print("refused by their conditions: " + report["refused"].dump());
     for (const Json& bucket : report.value("histogram", Json::array())) {
       session.Print("at most " + bucket["at_most_us"].dump() + " us: " + bucket["count"].dump());
     }
@@ -313,8 +349,10 @@ void AddBenchCommand(CLI::App& app, Session& session) {
       app.add_subcommand("bench", "measure reads and writes; keys are bench-000000000 and so on");
   CLI::Option* op = bench
                         ->add_option("--op", flags->op,
-                                     "put, get, mixed (half each) or range (the last 20 keys of a partition)")
-                        ->check(CLI::IsMember({"put", "get", "mixed", "range"}));
+                                     "put, get, mixed (half each), range (the last 20 keys of a partition); "
+                                     "in a linearizable keyspace cas (conditional puts), add, or register "
+                                     "(deletes its keys; then reads, writes and cas of numbers)")
+                        ->check(CLI::IsMember({"put", "get", "mixed", "range", "cas", "add", "register"}));
   bench
       ->add_option(
           "--workload", flags->workload,
@@ -328,6 +366,11 @@ void AddBenchCommand(CLI::App& app, Session& session) {
           "which keys are popular: uniform, zipfian or latest (default: the workload's; uniform for --op)")
       ->check(CLI::IsMember({"uniform", "zipfian", "latest"}));
   bench->add_flag("--load", flags->load, "write every key once before the measurement");
+  bench
+      ->add_option("--history", flags->history,
+                   "write all calls of --op register or add to this file, as EDN for Jepsen's checkers")
+      ->check(NotEmpty())
+      ->excludes("--workload");
   bench->add_flag("--histogram", flags->histogram, "also say how many calls took how long");
   bench->add_option("--keys", flags->keys, "how many keys (default 100000)")
       ->transform(WholeNumber(1, 999999999));
@@ -346,6 +389,12 @@ void AddBenchCommand(CLI::App& app, Session& session) {
                    "start so many calls a second; latency counts from the intended start")
       ->transform(Decimal(.001, 1e7));
   bench->callback([&session, flags] {
+    if (!flags->history.empty() && flags->op.empty()) flags->op = "register";
+    if (!flags->history.empty() && flags->op != "register" && flags->op != "add")
+      throw CLI::ValidationError("--history", "is of --op register or add");
+    if (flags->remembers_keys() && flags->keys > RegisterLoad::kKeysMax)
+      throw CLI::ValidationError(
+          "--keys", "must be at most " + std::to_string(RegisterLoad::kKeysMax) + " for this --op");
     if (flags->op.empty() && flags->workload.empty()) throw CLI::RequiredError("--op or --workload");
     if (flags->partition_rows == 0 && (flags->op == "range" || flags->workload == "e"))
       flags->partition_rows = 1000;

@@ -36,6 +36,7 @@ size_t Needed(const std::optional<Replicas>& replicas, size_t n) {
 std::string Unfit(const NodeStatus& node) {
   if (node.state != "up") return "is " + node.state;
   if (node.filling) return "fills its store and answers no reads";
+  if (node.abstains) return "has no vote in linearizable keyspaces";
   if (!node.refuses_writes.empty()) return "refuses writes";
   if (node.hints_owed > 0)
     return "lacks " + std::to_string(node.hints_owed) + " hints that others hold for it";

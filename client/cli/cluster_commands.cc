@@ -44,6 +44,8 @@ Json NodeJson(const NodeStatus& node) {
                {"hints_owed", node.hints_owed},
                {"refuses_writes", node.refuses_writes},
                {"compactions_stopped", node.compactions_stopped},
+               {"abstains", node.abstains},
+               {"closed", node.closed},
                {"version", node.version}};
   if (!node.step.empty()) json["step"] = node.step;
   return json;
@@ -75,6 +77,7 @@ std::string StateText(const NodeStatus& node) {
   if (node.member && node.state != "up") text += " " + std::to_string(node.state_ms / 1000) + "s";
   if (!node.step.empty()) text += ", step " + node.step;
   if (node.filling) text += ", filling";
+  if (node.abstains || node.closed) text += node.closed ? ", closed" : ", no vote";
   if (node.dropping) text += ", may hold old copies";
   if (!node.refuses_writes.empty()) text += ", refuses writes";
   if (node.compactions_stopped) text += ", compactions stopped";
@@ -113,6 +116,10 @@ void Status(Session& session) {
   for (const NodeStatus& node : info->nodes) {
     if (!node.refuses_writes.empty())
       session.Print("node " + node.id + " refuses writes: " + node.refuses_writes);
+    if (node.closed)
+      session.Print(
+          "node " + node.id +
+          " is closed: too many replicas of linearizable keys are lost; see gyre cluster accept-loss");
   }
   for (const Leaver& leaver : info->leavers) session.Print(LeaverText(leaver));
   PrintStableCut(session, info->stable_cut);
@@ -346,6 +353,7 @@ void AddClusterCommands(CLI::App& app, Session& session) {
   AddPlanCommands(*cluster, session);
   AddMovesCommand(*cluster, session);
   AddCanRestartCommand(*cluster, session);
+  AddAcceptLossCommand(*cluster, session);
   AddBackupCommands(*cluster, session);
 }
 

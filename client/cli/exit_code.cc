@@ -1,9 +1,12 @@
 // The one place that maps statuses to exit codes.
 #include "client/cli/exit_code.h"
 
+#include "gyre/client.h"
+
 namespace gyre::cli {
 
 ExitCode ExitCodeOf(const absl::Status& status, Effect effect) {
+  if (VersionFound(status)) return kConflict;
   switch (status.code()) {
     case absl::StatusCode::kOk:
       return kDone;

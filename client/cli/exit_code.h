@@ -11,7 +11,7 @@ enum ExitCode : int {
   kOtherFailure = 1,
   kUsage = 2,  // or an invalid argument
   kKeyNotFound = 3,
-  kConflict = 4,     // siblings where one value was asked for
+  kConflict = 4,     // siblings where one value was asked for, or a condition that does not hold
   kUnavailable = 5,  // and certainly without effect
   kOutcomeUnknown = 6,
   kPermission = 7,

@@ -1,4 +1,4 @@
-// put, get, delete, locate.
+// put, add, get, delete, locate.
 #include <CLI/CLI.hpp>
 #include <memory>
 
@@ -31,6 +31,9 @@ struct Flags {
   std::string ttl;
   bool strict = false;
   bool siblings = false;
+  bool if_absent = false;
+  std::optional<uint64_t> if_version;
+  int64_t delta = 1;
   CLI::Option* value_base64_given = nullptr;
   CLI::Option* file_given = nullptr;
 };
@@ -60,6 +63,14 @@ void AddKeys(CLI::App& command, Flags& flags) {
 void AddReplicas(CLI::App& command, Flags& flags, const std::string& name) {
   command.add_option(name, flags.replicas, "N, one, quorum or all")->check(NotEmpty());
   command.add_flag("--strict", flags.strict, "count primary replicas only");
+}
+
+CLI::Option* AddIfVersion(CLI::App& command, Flags& flags) {
+  return command
+      .add_option("--if-version", flags.if_version,
+                  "only if the key has this version, as get -o json shows it; else exit 4")
+      ->transform(WholeNumber(0, INT64_MAX))
+      ->excludes("--context");
 }
 
 // Each throws what becomes exit code 2.
@@ -118,9 +129,9 @@ std::string ValueOf(const Flags& flags) {
 }
 
 // Of the flag; else, in a shell, what was last seen of the key there.
-std::optional<std::string> ContextFor(const Session& session, const std::string& key,
-                                      const std::string& flag) {
-  if (!flag.empty()) return Base64("--context", flag);
+std::optional<std::string> ContextFor(const Session& session, const std::string& key, const Flags& flags) {
+  if (!flags.context.empty()) return Base64("--context", flags.context);
+  if (flags.if_absent || flags.if_version) return std::nullopt;
   return session.memory == nullptr ? std::nullopt : session.memory->ContextOf(session.keyspace, key);
 }
 
@@ -141,9 +152,11 @@ void Put(Session& session, const Flags& flags) {
   const PutOptions options{.keyspace = {},
                            .w = ReplicasOf("-w", flags.replicas),
                            .strict = flags.strict,
-                           .context = ContextFor(session, key, flags.context),
+                           .context = ContextFor(session, key, flags),
                            .ttl = TtlOf(flags.ttl),
-                           .timeout = {}};
+                           .timeout = {},
+                           .if_absent = flags.if_absent,
+                           .if_version = flags.if_version};
   std::string value = ValueOf(flags);
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
@@ -156,6 +169,23 @@ void Put(Session& session, const Flags& flags) {
   json["context"] = ToBase64(put->context);
   json["acks"] = put->acks;
   json["fallbacks"] = put->fallbacks;
+  if (put->version != 0) json["version"] = put->version;
+  session.Print(json);
+}
+
+void Add(Session& session, const Flags& flags) {
+  const std::string key = KeyOf(flags);
+  const gyre::AddOptions options{.ttl = TtlOf(flags.ttl)};
+  absl::StatusOr<Client> client = session.Connect();
+  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
+  const auto added = client->Add(key, flags.delta, options);
+  if (!added.ok()) return session.Fail(added.status(), Effect::kWrite);
+  Remember(session, key, added->context);
+  if (!session.json) return session.Print(std::to_string(added->sum));
+  Json json;
+  AddBytes(json, "key", key);
+  json["value"] = added->sum;
+  json["version"] = added->version;
   session.Print(json);
 }
 
@@ -177,6 +207,7 @@ void PrintJson(Session& session, const std::string& key, const GetResult& get) {
   AddBytes(json, "key", key);
   json["context"] = ToBase64(get.context);
   json["found"] = get.found();
+  if (get.version() != 0) json["version"] = get.version();
   json["values"] = Json::array();
   for (const Value& value : get.values) json["values"].push_back(ValueJson(value));
   session.Print(json);
@@ -212,8 +243,8 @@ void Delete(Session& session, Flags& flags) {
                         .context = {},
                         .timeout = {}};
   std::optional<KeyList> keys = KeysOf(flags);
-  if ((keys || !flags.prefix.empty()) && !flags.context.empty())
-    throw CLI::ValidationError("--context", "is of one key");
+  if ((keys || !flags.prefix.empty()) && (!flags.context.empty() || flags.if_version))
+    throw CLI::ValidationError(flags.if_version ? "--if-version" : "--context", "is of one key");
   if (!flags.prefix.empty()) {
     if (keys || !flags.keys.empty() || !flags.key_base64.empty())
       throw CLI::ValidationError("--prefix", "and a key beside it: give one of them");
@@ -221,7 +252,8 @@ void Delete(Session& session, Flags& flags) {
   }
   if (keys) return DeleteMany(session, *std::move(keys), options);
   const std::string key = KeyOf(flags);
-  options.context = ContextFor(session, key, flags.context);
+  options.context = ContextFor(session, key, flags);
+  options.if_version = flags.if_version;
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const auto result = client->Delete(key, options);
@@ -231,6 +263,7 @@ void Delete(Session& session, Flags& flags) {
   Json json;
   AddBytes(json, "key", key);
   json["context"] = ToBase64(result->context);
+  if (result->version != 0) json["version"] = result->version;
   session.Print(json);
 }
 
@@ -286,7 +319,25 @@ void AddKeyCommands(CLI::App& app, Session& session) {
                     "of an earlier get or put of this key: replaces what that saw")
         ->check(NotEmpty());
     put->add_option("--ttl", flags->ttl, "expires after: 30s, 5m, 1h, 7d")->check(NotEmpty());
+    CLI::Option* const if_version = AddIfVersion(*put, *flags);
+    put->add_flag("--if-absent", flags->if_absent, "only if the key is not there; else exit 4")
+        ->excludes("--context")
+        ->excludes(if_version);
     put->callback([&session, flags] { Put(session, *flags); });
+  }
+  {
+    auto flags = std::make_shared<Flags>();
+    CLI::App* add = app.add_subcommand(
+        "add", "add to a counter in a linearizable keyspace, and print the sum: add KEY 5");
+    AddKey(*add, *flags);
+    CLI::Option* number =
+        add->add_option("NUMBER", flags->delta, "may be negative (default 1)")->transform(SignedNumber());
+    add->add_option("--by", flags->delta, "NUMBER, beside --key-base64")
+        ->transform(SignedNumber())
+        ->excludes(number);
+    add->add_option("--ttl", flags->ttl, "a counter that this makes expires after: 30s, 5m, 1h, 7d")
+        ->check(NotEmpty());
+    add->callback([&session, flags] { Add(session, *flags); });
   }
   {
     auto flags = std::make_shared<Flags>();
@@ -307,6 +358,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     AddReplicas(*del, *flags, "-w");
     del->add_option("--context", flags->context, "of an earlier get or put: deletes only what that saw")
         ->check(NotEmpty());
+    AddIfVersion(*del, *flags);
     del->callback([&session, flags] { Delete(session, *flags); });
   }
   {

@@ -107,8 +107,10 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
   add_quorums(create);
   create->add_option("--n", flags->n, "replicas of each key (default 3)")
       ->transform(WholeNumber(0, UINT32_MAX));
-  create->add_option("--conflict", flags->conflict, "siblings (default) or last-write-wins")
-      ->check(CLI::IsMember({"siblings", "last-write-wins"}));
+  create
+      ->add_option("--conflict", flags->conflict,
+                   "siblings (default), last-write-wins, or linearizable: for conditions, locks and counters")
+      ->check(CLI::IsMember({"siblings", "last-write-wins", "linearizable"}));
   CLI::Option* until =
       create
           ->add_option(

@@ -45,6 +45,9 @@ CLI::Validator Within(const char* what, Number least, Number most) {
 inline CLI::Validator WholeNumber(uint64_t least, uint64_t most) {
   return internal::Within("a whole number", least, most);
 }
+inline CLI::Validator SignedNumber() {
+  return internal::Within<int64_t>("a whole number", INT64_MIN, INT64_MAX);
+}
 inline CLI::Validator Decimal(double least, double most) { return internal::Within("a number", least, most); }
 
 // For Option::transform: a node by its id or address; an address is one that a node can have.

@@ -21,7 +21,8 @@ namespace gyre::cli {
 namespace {
 
 constexpr char kFooter[] =
-    "Exit codes: 0 done, 1 other failure, 2 usage, 3 key not found, 4 siblings where one value was asked "
+    "Exit codes: 0 done, 1 other failure, 2 usage, 3 key not found, 4 a condition that does not hold, or "
+    "siblings where one value was asked "
     "for,\n"
     "5 unavailable and certainly without effect, 6 outcome unknown, 7 TLS, authentication, permission.\n"
     "Environment: GYRE_ENDPOINTS, GYRE_PROFILE, GYRE_KEYSPACE, GYRE_OUTPUT, GYRE_TIMEOUT, GYRE_CA, "

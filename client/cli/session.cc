@@ -54,10 +54,12 @@ void Session::Note(const std::string& message) const {
 }
 
 void Session::Fail(const absl::Status& status, Effect effect) {
-  Fail(ExitCodeOf(status, effect), CodeName(status.code()), std::string(status.message()));
+  Fail(ExitCodeOf(status, effect), CodeName(status.code()), std::string(status.message()),
+       VersionFound(status));
 }
 
-void Session::Fail(ExitCode code, const std::string& name, const std::string& what) {
+void Session::Fail(ExitCode code, const std::string& name, const std::string& what,
+                   std::optional<uint64_t> version) {
   constexpr size_t kMessageBytesMax = size_t{64} << 10;  // it may repeat what was typed, however long that is
   const std::string message =
       what.size() <= kMessageBytesMax ? what : what.substr(0, kMessageBytesMax) + "... (cut)";
@@ -69,6 +71,7 @@ void Session::Fail(ExitCode code, const std::string& name, const std::string& wh
     return Write(stderr, "gyre: " + where + message + " (" + name + ")\n");
   }
   Json error = {{"code", name}, {"message", message}};
+  if (version) error["version"] = *version;
   if (line != 0) error["line"] = line;
   Write(stderr, LineOf({{"error", std::move(error)}}));
 }

@@ -60,7 +60,8 @@ struct Session {
 
   // Says the error on stderr, with the line of a shell's script, and sets the exit code.
   void Fail(const absl::Status& status, Effect effect);
-  void Fail(ExitCode code, const std::string& name, const std::string& message);
+  void Fail(ExitCode code, const std::string& name, const std::string& what,
+            std::optional<uint64_t> version = {});
   // What is wrong with a file here, or with what was typed, and not with the cluster.
   void FailHere(const absl::Status& status) {
     Fail(absl::IsInvalidArgument(status) ? kUsage : kOtherFailure, CodeName(status.code()),
@@ -78,6 +79,7 @@ void AddClusterCommands(CLI::App& app, Session& session);
 void AddPlanCommands(CLI::App& cluster, Session& session);  // of `gyre cluster`
 void AddMovesCommand(CLI::App& cluster, Session& session);
 void AddCanRestartCommand(CLI::App& cluster, Session& session);
+void AddAcceptLossCommand(CLI::App& cluster, Session& session);
 void AddBackupCommands(CLI::App& cluster, Session& session);
 void AddKeyspaceCommands(CLI::App& app, Session& session);
 void AddNodeCommands(CLI::App& app, Session& session);

@@ -43,7 +43,7 @@ Operation Workload::Choose(Dice& dice) const {
   if (at < reads + updates) return Operation::kUpdate;
   if (at < reads + updates + inserts) return Operation::kInsert;
   if (at < reads + updates + inserts + ranges) return Operation::kRange;
-  return Operation::kReadModifyWrite;
+  return rest;
 }
 
 Workload WorkloadOf(const std::string& name) {
@@ -51,6 +51,9 @@ Workload WorkloadOf(const std::string& name) {
   if (name == "get") return {.name = name, .reads = 1};
   if (name == "mixed") return {.name = name, .reads = .5, .updates = .5};
   if (name == "range") return {.name = name, .ranges = 1};
+  if (name == "cas") return {.name = name, .rest = Operation::kReplace};
+  if (name == "add") return {.name = name, .rest = Operation::kAdd};
+  if (name == "register") return {.name = name, .rest = Operation::kRegisterCall};
   if (name == "a") return {.name = name, .reads = .5, .updates = .5, .distribution = Distribution::kZipfian};
   if (name == "b")
     return {.name = name, .reads = .95, .updates = .05, .distribution = Distribution::kZipfian};

@@ -45,21 +45,32 @@ class Zipf {
   double near_;   // so close to its rank no draw is rejected
 };
 
-enum class Operation : uint8_t { kRead, kUpdate, kInsert, kReadModifyWrite, kRange };
+enum class Operation : uint8_t {
+  kRead,
+  kUpdate,
+  kInsert,
+  kReadModifyWrite,
+  kRange,
+  kReplace,
+  kAdd,
+  kRegisterCall
+};
 enum class Distribution : uint8_t { kUniform, kZipfian, kLatest };
 
 struct Workload {
   std::string name;
-  double reads = 0;  // fractions; the rest are read-modify-writes
+  double reads = 0;  // fractions; the others are of `rest`
   double updates = 0;
   double inserts = 0;
   double ranges = 0;
   Distribution distribution = Distribution::kUniform;  // which it has by itself
+  Operation rest = Operation::kReadModifyWrite;
 
   Operation Choose(Dice& dice) const;
 };
 
-// "put", "get", "mixed" (half each) and "range", and YCSB's "a" to "f". REQUIRES: one of these.
+// "put", "get", "mixed" (half each), "range", "cas", "add" and "register", and YCSB's "a" to "f". REQUIRES:
+// one of these.
 Workload WorkloadOf(const std::string& name);
 
 // Chooses among the keys 0 to keys-1. Threads: any.

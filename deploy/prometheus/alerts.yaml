@@ -37,6 +37,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has been filling a lost store for an hour and answers no reads"
           action: "It needs all members: is one away? See gyre cluster status."
+      - alert: GyreKeysClosed
+        expr: gyre_consensus_closed == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot vote on linearizable keys: too many replicas have lost their stores"
+          action: "Acknowledged writes may be gone. See gyre cluster accept-loss."
       - alert: GyreCommitFailures
         expr: increase(gyre_commit_failures_total[5m]) > 0
         labels: {severity: critical}

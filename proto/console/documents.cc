@@ -89,6 +89,7 @@ Json NodeOf(const v1::Node& node, int64_t told_ms) {
   json["epoch"] = facts.layout_epoch();
   json["version"] = facts.version();
   if (facts.filling()) json["filling"] = true;
+  if (facts.closed()) json["closed"] = true;
   if (facts.dropping()) json["dropping"] = true;
   if (facts.compactions_stopped()) json["compactions_stopped"] = true;
   if (!facts.refuses_writes().empty()) json["refuses"] = facts.refuses_writes();

@@ -84,8 +84,8 @@ std::vector<v1::Node> Survey::NextToAsk(int64_t now_ms) const {
     if (node.state() != v1::Node::UP || node.address().empty()) continue;
     const auto report = reports.find(node.id());
     const int64_t waited = std::abs(now_ms - (report == reports.end() ? 0 : report->second.asked_ms));
-    const bool urgent =
-        node.facts().filling() || !node.facts().refuses_writes().empty() || node.step() == "ack";
+    const bool urgent = node.facts().filling() || node.facts().closed() ||
+                        !node.facts().refuses_writes().empty() || node.step() == "ack";
     by_wait.emplace(waited * (urgent ? 10 : 1), &node);
   }
   std::vector<v1::Node> next;

@@ -15,14 +15,17 @@ Node::Node(Config config, ActorClock clock)
     : config_(config),
       up_({config.self}),
       replica_(config.limits, std::move(clock), config.filling),
-      coordinator_(config_.limits, replica_, config.first_op),
+      clock_{.drift_ms = config.limits.drift_ms},
+      acceptor_(replica_, config.voter),
+      coordinator_(config_.limits, replica_, acceptor_, clock_, config.first_op),
       exchange_(replica_, config.first_op),
       handoff_(replica_, config.first_op),
       stable_cut_(config.cuts, config.limits.drift_ms, config.first_op,
-                  {replica_, coordinator_, exchange_, handoff_}),
+                  {replica_, coordinator_, exchange_, handoff_, clock_}),
       collector_(replica_, config.first_op),
       dropper_(replica_, exchange_, config.first_op),
-      movement_(replica_, exchange_, dropper_, config.moves) {}
+      movement_(replica_, exchange_, dropper_, config.moves),
+      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}) {}
 
 void Node::Step(Now now, Input&& input, Outbox& out) {
   const Turn turn = TurnAt(now, out);
@@ -41,18 +44,13 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                    exchange_.SumsRead(turn, read.request.op, read.sums);
                  },
                  [&](RepairNow& asked) { exchange_.RepairNow(turn, asked); },
-                 [&](Committed& batch) {
-                   if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
-                   if (!batch.status.ok()) collector_.StartOver();
-                   if (batch.moves) movement_.Committed(turn, batch.status.ok());
-                   replica_.Committed(turn, std::move(batch));
-                   if (replica_.TakeClockAdvanced()) coordinator_.ClockAdvanced(turn);
-                 },
+                 [&](Committed& batch) { StepCommitted(turn, std::move(batch)); },
                  [&](PeerUp& peer) {
                    up_.insert(peer.node);
                    exchange_.Wake(turn);  // it may have missed something
                    handoff_.PeerUp(turn, peer.node);
                    stable_cut_.PeerUp(turn, peer.node);
+                   catch_up_.PeerUp(turn, peer.node);
                  },
                  [&](PeerDown& peer) {
                    if (peer.node == config_.self || up_.erase(peer.node) == 0) return;
@@ -62,6 +60,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                    handoff_.PeerLost(peer.node);
                    movement_.PeerLost(turn, peer.node);
                    giving_.PeerLost(peer.node);
+                   catch_up_.PeerLost(peer.node);
                  },
                  [&](NewLayouts& next) { Adopt(now, out, std::move(next.layouts)); },
                  [&](StoreHealth& health) {
@@ -78,6 +77,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](ResumeHint& resume) { handoff_.Resume(turn, resume.op); },
                  [&](ResumeCollect& resume) { collector_.Resume(turn, resume.op); },
                  [&](ResumeDrop& resume) { dropper_.Resume(turn, resume.op); },
+                 [&](AcceptLoss&) { catch_up_.AcceptLoss(turn); },
                  [&](ControlMoves& control) {
                    movement_.Control(turn, control);
                    giving_.Forgive();
@@ -87,12 +87,25 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
   NoticeFull(turn);
   NoticeMoved(turn);
   if (stable_cut_.LearnMintFloor(turn)) coordinator_.ClockAdvanced(turn);
+  coordinator_.ReplyToEnded(turn);
+}
+
+void Node::StepCommitted(const Turn& turn, Committed&& batch) {
+  std::vector<FromPeer> prepares = acceptor_.Committed(batch);
+  if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
+  if (!batch.status.ok()) collector_.StartOver();
+  if (batch.moves) movement_.Committed(turn, batch.status.ok());
+  replica_.Committed(turn, std::move(batch));
+  if (replica_.TakeClockAdvanced()) coordinator_.ClockAdvanced(turn);
+  for (FromPeer& prepare : prepares) StepFromPeer(turn, std::move(prepare));
 }
 
 void Node::NoticeMoved(const Turn& turn) {
   for (const Exchange::ErrandEnd& end : exchange_.TakeErrandEnds()) {
     if (dropper_.Owns(end.id)) {
       dropper_.ErrandEnded(turn, end.id, end.ok);
+    } else if (catch_up_.Owns(end.id)) {
+      catch_up_.ErrandEnded(turn, end.ok);
     } else {
       movement_.ErrandEnded(turn, end.id, end.ok);
     }
@@ -116,7 +129,7 @@ LaneSteps Node::steps() const {
   return {.stamp = layouts_.stamp,
           .epoch = layouts_.view->layout.epoch,
           .ready = movement_.ready(),
-          .synced = movement_.synced(),
+          .synced = movement_.synced() && catch_up_.synced(),
           .done = !layouts_.moving() && dropper_.done() && !(leaves && OwesOthers()),
           .too_old = exchange_.counters().too_old + handoff_.too_old()};
 }
@@ -129,6 +142,7 @@ bool Node::OwesOthers() const {
 void Node::NoticeFull(const Turn& turn) {
   if (!replica_.filling() || exchange_.filling()) return;
   replica_.Filled();
+  acceptor_.Filled(turn);
   stable_cut_.Filled(turn);
 }
 
@@ -155,6 +169,7 @@ void Node::Expect(std::span<const Input> inputs) {
     if (std::holds_alternative<peer::StoreReply>(body)) answered_.push_back(from_peer->message.op);
     if (const auto* store = std::get_if<peer::StoreRow>(&body)) expected_.push_back(store->row_key);
     if (const auto* fetch = std::get_if<peer::FetchRow>(&body)) expected_.push_back(fetch->row_key);
+    if (const auto* asked = std::get_if<peer::Propose>(&body)) expected_.push_back(asked->row_key);
   }
   replica_.rows().Expect(expected_);
   coordinator_.Expect(answered_);
@@ -169,11 +184,13 @@ void Node::Tick(Now now, Outbox& out) {
   exchange_.Tick(turn);
   handoff_.Tick(turn);
   NoticeFull(turn);
+  stable_cut_.SetHandsOver(mark().fence != 0 && !dropper_.done());
   stable_cut_.Tick(turn);
   coordinator_.SetClockIsOff(stable_cut_.clock_is_off());
   collector_.Tick(turn);
   dropper_.Tick(turn);
   movement_.Tick(turn);
+  catch_up_.Tick(turn);
   NoticeMoved(turn);
   // One at a time: what is in it is known, and charged, when it has been read.
   if (std::optional<FromPeer> request = giving_.TakeDue(turn.now.steady))
@@ -186,119 +203,10 @@ std::optional<Micros> Node::next_deadline() const {
   for (const std::optional<Micros> each :
        {coordinator_.next_deadline(), exchange_.next_deadline(), handoff_.next_deadline(),
         collector_.next_deadline(), dropper_.next_deadline(), movement_.next_deadline(),
-        giving_.next_deadline()}) {
+        giving_.next_deadline(), catch_up_.next_deadline()}) {
     if (each) next = next ? std::min(*next, *each) : *each;
   }
   return next;
-}
-
-void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
-  if (layouts_.view == nullptr) {
-    turn.out.layout_wanted_from = input.from;
-    return;
-  }
-  const uint64_t epoch = layouts_.view->layout.epoch;
-  if (input.layout.epoch > epoch) turn.out.layout_wanted_from = input.from;
-  const NodeId from = input.from;
-  const OpId op = input.message.op;
-  if (WorksByOther(turn, input)) return;
-  std::visit(
-      Overloaded{
-          [&](peer::Forward& forward) {
-            const Origin origin = Origin::OfPeer(input, forward.call);
-            if (draining_)
-              return coordinator_.Refuse(turn, origin, absl::UnavailableError("this node is shutting down"));
-            coordinator_.Begin(turn, origin, std::move(forward.call), turn.now.steady + forward.timeout);
-          },
-          [&](peer::ForwardReply& reply) {
-            coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
-          },
-          [&](peer::StoreRow& store) {
-            RowKeyParts parts;
-            const bool unknown =
-                ParseRowKey(store.row_key, parts) && layouts_.view->Keyspace(parts.keyspace) == nullptr;
-            // The sender knows a layout with this keyspace: it is on its way to us.
-            if (unknown && input.layout.epoch > epoch && ahead_.size() < kAheadMax) {
-              ahead_.push_back(std::move(input));
-            } else {
-              replica_.StoreRow(turn, std::move(input));
-            }
-          },
-          [&](peer::StoreReply& reply) {
-            switch (KindOf(op)) {
-              case OpKind::kCall:
-                return coordinator_.StoreReply(turn, from, op, reply.code);
-              case OpKind::kExchange:
-                return exchange_.StoreReply(turn, from, op, reply);
-              case OpKind::kHandoff:
-                return handoff_.StoreReply(turn, from, op, reply.code);
-              case OpKind::kMovement:
-                if (from != turn.self) return;
-                if (dropper_.Owns(op)) return dropper_.Confirmed(turn, op, reply.code);
-                return movement_.RowStored(turn, op, reply.code);
-            }
-          },
-          [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
-          [&](peer::FetchReply& reply) { coordinator_.FetchReply(turn, from, op, std::move(reply)); },
-          [&](peer::FetchPage& page) {
-            if (page.move && !giving_.Admits(turn.now.steady)) return giving_.Wait(std::move(input));
-            replica_.FetchPage(turn, std::move(input));
-          },
-          [&](peer::FetchPageReply& reply) {
-            if (KindOf(op) == OpKind::kMovement) return movement_.PageReply(turn, from, op, std::move(reply));
-            coordinator_.FetchPageReply(turn, from, op, std::move(reply));
-          },
-          [&](peer::CompareSums& asked) {
-            turn.out.sum_reads.push_back({from, op, std::move(asked.slices), std::move(asked.sums)});
-          },
-          [&](peer::CompareSumsReply& reply) { exchange_.SumsReply(turn, from, op, reply); },
-          [&](peer::CompareRows& asked) {
-            // What is wanted of it would be more to write.
-            if (replica_.disk_is_behind()) {
-              return turn.Send(from, op,
-                               peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
-            }
-            const peer::FetchPage page = {asked.after, asked.end, ScanCall::kRowsMax,
-                                          peer::FetchPage::kBytesMax};
-            turn.out.page_reads.push_back({from, op, PageRequest::Use::kCompare, page, std::move(asked)});
-          },
-          [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
-          [&](peer::CutState& state) { stable_cut_.Receive(turn, from, input.layout.fence, op, state); },
-      },
-      input.message.body);
-}
-
-// Whether an operation on rows comes from a node that works by other layouts than this one, as far as who
-// holds what goes. Who is behind is refused, and learns so; what comes of who is ahead waits until this node
-// has its layout.
-bool Node::WorksByOther(const Turn& turn, FromPeer& input) {
-  const auto& body = input.message.body;
-  const bool fetch = std::holds_alternative<peer::FetchRow>(body);
-  const auto* const page = std::get_if<peer::FetchPage>(&body);
-  const bool store = std::holds_alternative<peer::StoreRow>(body);
-  if (!fetch && page == nullptr && !store) return false;
-  const LayoutMark ours = mark();
-  const LayoutMark& theirs = input.layout;
-  const auto refuse = [&](absl::StatusCode code) {
-    if (store) {
-      turn.Send(input.from, input.message.op, peer::StoreReply{code});
-    } else if (fetch) {
-      turn.Send(input.from, input.message.op, peer::FetchReply{.code = code});
-    } else {
-      turn.Send(input.from, input.message.op, peer::FetchPageReply{.code = code});
-    }
-    return true;
-  };
-  if (theirs.fence > ours.fence) {
-    if (ahead_.size() >= kAheadMax) return refuse(absl::StatusCode::kUnavailable);
-    ahead_.push_back(std::move(input));
-    return true;
-  }
-  if (theirs.fence < ours.fence) return refuse(kWrongLayout);
-  // Once this node reads by the newest layout, writes may reach no quorum of the one before.
-  const bool reads = fetch || (page != nullptr && !page->move);
-  if (reads && theirs.reads_other && !ours.reads_other) return refuse(kWrongLayout);
-  return false;
 }
 
 void Node::StepPageRead(const Turn& turn, PageRead read) {
@@ -374,6 +282,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
     stable_cut_.LayoutsChanged(turn);
   }
   movement_.LayoutsChanged(turn);
+  catch_up_.LayoutsChanged(turn);
   if (others && !first) coordinator_.LayoutsChanged(turn);
   for (FromPeer& input : std::exchange(ahead_, {})) Step(now, std::move(input), out);
 }

@@ -14,6 +14,7 @@
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
+#include "server/core/movement/catch_up.h"
 #include "server/core/movement/dropper.h"
 #include "server/core/movement/giving_pace.h"
 #include "server/core/movement/movement.h"
@@ -30,10 +31,11 @@ class Node {
   struct Config {
     NodeId self;
     NodeLimits limits;
-    OpId first_op = 1;     // above every operation of earlier lives of this node
-    bool filling = false;  // its store was lost, and it has not compared what it has now with all others
-    CutMarks cuts;         // as the last life left them
-    MoveState moves;       // the same
+    OpId first_op = 1;      // above every operation of earlier lives of this node
+    bool filling = false;   // its store was lost, and it has not compared what it has now with all others
+    CutMarks cuts;          // as the last life left them
+    MoveState moves;        // the same
+    VoterState voter = {};  // the same
   };
 
   Node(Config config, ActorClock clock);
@@ -63,6 +65,8 @@ class Node {
   const StableCut& stable_cut() const { return stable_cut_; }
   const Movement& movement() const { return movement_; }
   const Dropper& dropper() const { return dropper_; }
+  const CatchUp& catch_up() const { return catch_up_; }
+  const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
   const Layouts& layouts() const { return layouts_; }
   // What this node has done about its layouts.
   LaneSteps steps() const;
@@ -74,6 +78,7 @@ class Node {
   bool OwesOthers() const;
   Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
   void StepFromPeer(const Turn& turn, FromPeer&& input);
+  void StepCommitted(const Turn& turn, Committed&& batch);
   void StepPageRead(const Turn& turn, PageRead read);
   void StepRowRead(Now now, const Turn& turn, RowRead read);
   void Unreadable(const Turn& turn, Input parked, const absl::Status& status);
@@ -87,6 +92,8 @@ class Node {
   absl::flat_hash_set<NodeId> up_;
   Laggards laggards_;
   Replica replica_;
+  AgreedClock clock_;
+  RegisterAcceptor acceptor_;
   Coordinator coordinator_;
   Exchange exchange_;
   Handoff handoff_;
@@ -94,6 +101,7 @@ class Node {
   Collector collector_;
   Dropper dropper_;
   Movement movement_;
+  CatchUp catch_up_;
   GivingPace giving_;
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts

@@ -21,6 +21,15 @@ std::string WithoutValues(std::string_view bytes) {
   return EncodeRecord(*record);
 }
 
+// `fact` stays as it is where there is none.
+absl::Status LoadFact(Engine& engine, std::string_view key, auto decode, auto& fact) {
+  const absl::StatusOr<std::string> bytes = engine.Get(Table::kMeta, key);
+  if (!bytes.ok()) return absl::IsNotFound(bytes.status()) ? absl::OkStatus() : bytes.status();
+  auto decoded = decode(*bytes);
+  if (decoded.ok()) fact = std::move(*decoded);
+  return decoded.status();
+}
+
 }  // namespace
 
 peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page) {
@@ -80,10 +89,19 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
   };
   if (batch.actor) set(kMetaActor, EncodeActorState(*batch.actor));
   if (batch.moves) set(kMetaMoves, *batch.moves);
+  if (batch.voter) set(kMetaVoter, EncodeVoterState(*batch.voter));
   if (batch.cuts) set(kMetaStableCut, EncodeCutMarks(*batch.cuts));
   for (const std::string& key : batch.stale) facts.push_back({Table::kCollect, key, nullptr});
   if (batch.filled) facts.push_back({Table::kMeta, std::string(kMetaFilling), nullptr});
   return facts;
+}
+
+absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<ActorState>& actor) {
+  absl::Status status = LoadFact(engine, kMetaActor, DecodeActorState, actor);
+  status.Update(LoadFact(engine, kMetaStableCut, DecodeCutMarks, config.cuts));
+  status.Update(LoadFact(engine, kMetaMoves, DecodeMoveState, config.moves));
+  status.Update(LoadFact(engine, kMetaVoter, DecodeVoterState, config.voter));
+  return status;
 }
 
 }  // namespace gyre

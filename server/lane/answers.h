@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/core/message/message.h"
+#include "server/core/node.h"
 #include "server/lane/runtime.h"
 #include "storage/store.h"
 
@@ -16,5 +17,7 @@ SumsRead SumsOf(Store& store, const SumRequest& request);
 
 // What a batch changes beside rows: the small facts of the node.
 std::vector<EngineWrite> FactsOf(const Disk::Batch& batch);
+// Reads them back at a start. The engine's errors, and those of their decoders.
+absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<ActorState>& actor);
 
 }  // namespace gyre

@@ -91,8 +91,8 @@ void CommitThread::CommitNow(Batch batch) {
   for (const RowCommit& row : batch.rows) rows_since_step_ += row.after ? CostOfRow(*row.after) : 1;
   recounting_ = recounting_ || store_.CountsPartitions();
   TellFullPartitions();
-  to_lane_(
-      Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts, batch.moves.has_value()});
+  to_lane_(Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts,
+                     batch.moves.has_value(), std::move(batch.voter)});
 }
 
 bool CommitThread::Start(std::function<void(Store&)> job) {

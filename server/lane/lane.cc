@@ -134,6 +134,7 @@ void Lane::Collect(Now now, std::vector<Input>& to_self) {
   if (out_.actor) waiting_.actor = std::exchange(out_.actor, std::nullopt);
   if (out_.cuts) waiting_.cuts = std::exchange(out_.cuts, std::nullopt);
   if (out_.moves) waiting_.moves = std::exchange(out_.moves, std::nullopt);
+  if (out_.voter) waiting_.voter = std::exchange(out_.voter, std::nullopt);
   std::move(out_.stale.begin(), out_.stale.end(), std::back_inserter(waiting_.stale));
   out_.stale.clear();
   waiting_.filled = waiting_.filled || std::exchange(out_.filled, false);
@@ -153,6 +154,7 @@ void Lane::StartCommit() {
   Disk::Batch batch = {.actor = std::exchange(waiting_.actor, std::nullopt),
                        .cuts = std::exchange(waiting_.cuts, std::nullopt),
                        .moves = std::exchange(waiting_.moves, std::nullopt),
+                       .voter = std::exchange(waiting_.voter, std::nullopt),
                        .stale = std::exchange(waiting_.stale, {}),
                        .filled = std::exchange(waiting_.filled, false)};
   if (end == waiting_.rows.end()) {
@@ -188,6 +190,11 @@ void Lane::Publish() {
   for (const auto& [node, delivered] : node_.replica().hints_delivered()) hints[node].delivered = delivered;
   set(runtime_.stats.hints_held, held);
   set(runtime_.stats.confirmed, node_.layouts().confirmed);
+  set(runtime_.stats.abstains, node_.catch_up().abstains());
+  set(runtime_.stats.closed, node_.catch_up().closed());
+  set(runtime_.stats.rounds_read, node_.consensus().reads);
+  set(runtime_.stats.rounds_decided, node_.consensus().decided);
+  set(runtime_.stats.rounds_failed, node_.consensus().failed);
   set(runtime_.stats.filling, exchange.filling());
   set(runtime_.stats.dropping, !node_.dropper().done());
   set(runtime_.stats.hints_refused, node_.replica().hints_refused());

@@ -101,6 +101,13 @@ struct LaneStats {
   std::atomic<bool> hints_counted = false;  // what was on disk at the start is in hints_held
   std::atomic<uint64_t> calls_in_flight = 0;
   std::atomic<uint64_t> peer_messages_refused = 0;  // well-formed nonsense
+  // Linearizable keyspaces, as in CatchUp and ConsensusCounters.
+  std::atomic<bool> abstains = false;
+  std::atomic<bool> closed = false;
+  std::atomic<uint64_t> rounds_read = 0;
+  std::atomic<uint64_t> rounds_decided = 0;
+  std::atomic<uint64_t> rounds_failed = 0;
+
   // Anti-entropy, as in ExchangeCounters.
   std::atomic<uint64_t> exchange_rounds = 0;
   std::atomic<bool> exchange_busy = false;

@@ -48,9 +48,12 @@ class Disk {
     std::optional<ActorState> actor;
     std::optional<CutMarks> cuts;
     std::optional<std::string> moves;  // storage/format/meta_codec.h, kMetaMoves
-    std::vector<std::string> stale;    // collect keys to be erased
+    std::optional<VoterState> voter;
+    std::vector<std::string> stale;  // collect keys to be erased
     bool filled = false;  // this node is filling no more (storage/format/meta_codec.h, kMetaFilling)
-    bool empty() const { return rows.empty() && !actor && !cuts && !moves && stale.empty() && !filled; }
+    bool empty() const {
+      return rows.empty() && !actor && !cuts && !moves && !voter && stale.empty() && !filled;
+    }
   };
   // Starts to make a batch durable. It ends, well or badly, as a Committed input of the lane. One at a time.
   virtual void Commit(Batch batch) = 0;

@@ -69,9 +69,12 @@ void Access::LogChange(const grpc::ServerContextBase& context,
 
 absl::Status CheckRights(const Rights* rights, const Call& call) {
   if (rights == nullptr) return absl::OkStatus();
-  const VerbOf& verb = kVerbs[call.index()];
   const std::string& keyspace =
       std::visit([](const auto& c) -> const std::string& { return c.keyspace; }, call);
+  const auto* const put = std::get_if<PutCall>(&call);
+  const bool would_read =
+      put != nullptr && put->delta && !rights->May(Verb::kRead, keyspace);  // an add tells the sum
+  const VerbOf& verb = kVerbs[would_read ? 1 : call.index()];
   if (rights->May(verb.verb, keyspace)) return absl::OkStatus();
   return absl::PermissionDeniedError("no permission to " + std::string(verb.name) + " in keyspace " +
                                      (keyspace.empty() ? "default" : keyspace) +

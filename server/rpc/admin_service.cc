@@ -294,4 +294,15 @@ grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply>* AdminService::Backu
   return new BackupSession(backend_, backup_under_way_);  // deletes itself when it is done
 }
 
+grpc::ServerUnaryReactor* AdminService::AcceptLoss(grpc::CallbackServerContext* context,
+                                                   const v1::AcceptLossRequest* request,
+                                                   v1::AcceptLossReply*) {
+  if (!backend_.lane_stats.closed)
+    return Finished(context,
+                    absl::FailedPreconditionError("this node is not closed: it has no loss to accept"));
+  backend_.access.LogChange(*context, *request);
+  backend_.lane.Push(gyre::AcceptLoss{});
+  return Finished(context, absl::OkStatus());
+}
+
 }  // namespace gyre

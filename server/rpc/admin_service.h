@@ -52,6 +52,9 @@ class AdminService : public v1::Admin::CallbackService {
                                     v1::DigestsReply* reply) override;
   grpc::ServerUnaryReactor* Repair(grpc::CallbackServerContext* context, const v1::RepairRequest* request,
                                    v1::RepairReply* reply) override;
+  grpc::ServerUnaryReactor* AcceptLoss(grpc::CallbackServerContext* context,
+                                       const v1::AcceptLossRequest* request,
+                                       v1::AcceptLossReply* reply) override;
   grpc::ServerUnaryReactor* NodeDump(grpc::CallbackServerContext* context, const v1::NodeDumpRequest* request,
                                      v1::NodeDumpReply* reply) override;
   grpc::ServerUnaryReactor* NodeVerify(grpc::CallbackServerContext* context,

@@ -48,7 +48,8 @@ bool IsConverged(const v1::Topology& topology) {
     const v1::NodeFacts& facts = node.facts();
     return !node.member() ||
            (node.state() == v1::Node::UP && facts.layout_epoch() == topology.layout_epoch() &&
-            !facts.filling() && !facts.dropping() && facts.hints_held() == 0 && facts.unequal_ranges() == 0);
+            !facts.filling() && !facts.abstains() && !facts.dropping() && facts.hints_held() == 0 &&
+            facts.unequal_ranges() == 0);
   });
 }
 

@@ -13,19 +13,20 @@ namespace {
 
 constexpr uint32_t kControlFormat = 1;
 // Of a message with such a layout: 0.1 would take it without the rule, and look for keys in the wrong places.
-constexpr uint32_t kControlFormatWithPartitions = 2;
+constexpr uint32_t kControlFormat2 = 2;
 constexpr char kSiblings[] = "siblings";
 constexpr char kLastWriteWins[] = "last-write-wins";
+constexpr char kLinearizable[] = "linearizable";
 
 absl::Status RefusedControl(const char* why) {
   return absl::InvalidArgumentError(std::string("membership message: ") + why);
 }
 
-bool CarriesPartitions(const control::Body& body) {
-  if (const auto* push = std::get_if<control::LayoutPush>(&body)) return HasPartitions(push->layout);
-  if (const auto* accept = std::get_if<control::Accept>(&body)) return HasPartitions(accept->layout);
+bool CarriesFormat2(const control::Body& body) {
+  if (const auto* push = std::get_if<control::LayoutPush>(&body)) return NeedsFormat2(push->layout);
+  if (const auto* accept = std::get_if<control::Accept>(&body)) return NeedsFormat2(accept->layout);
   const auto* const prepared = std::get_if<control::Prepared>(&body);
-  return prepared != nullptr && prepared->accepted && HasPartitions(*prepared->accepted);
+  return prepared != nullptr && prepared->accepted && NeedsFormat2(*prepared->accepted);
 }
 
 Ballot ToBallot(const v1::Ballot& from) { return {from.round(), NodeId{from.node()}}; }
@@ -65,6 +66,8 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .dropping = from.facts().dropping(),
                     .refuses_writes = from.facts().refuses_writes(),
                     .compactions_stopped = from.facts().compactions_stopped(),
+                    .abstains = from.facts().abstains(),
+                    .closed = from.facts().closed(),
                     .layout_epoch = from.facts().layout_epoch(),
                     .version = from.facts().version(),
                     .partitions = std::move(partitions)}};
@@ -298,7 +301,7 @@ struct ToWireControl {
 }  // namespace
 
 absl::StatusOr<control::Message> ToControl(const v1::ControlMessage& from) {
-  if (from.format() != kControlFormat && from.format() != kControlFormatWithPartitions)
+  if (from.format() != kControlFormat && from.format() != kControlFormat2)
     return RefusedControl("it has a format that this version does not know");
   if (from.from() == 0) return RefusedControl("it names no sender");
   absl::StatusOr<control::Body> body = ToBody(from);
@@ -310,7 +313,7 @@ void FromControl(const control::Message& from, v1::ControlMessage& to) {
   to.set_cluster_id(from.cluster_id);
   to.set_from(from.from.value);
   to.set_from_address(from.from_address);
-  to.set_format(CarriesPartitions(from.body) ? kControlFormatWithPartitions : kControlFormat);
+  to.set_format(CarriesFormat2(from.body) ? kControlFormat2 : kControlFormat);
   std::visit(ToWireControl{to}, from.body);
 }
 
@@ -333,9 +336,11 @@ absl::StatusOr<KeyspaceSpec> ToKeyspace(const v1::Keyspace& from) {
   to.w = w->value_or(ReplicaCount{});
   if (from.conflict() == kLastWriteWins) {
     to.conflict = ConflictRule::kLastWriteWins;
+  } else if (from.conflict() == kLinearizable) {
+    to.conflict = ConflictRule::kLinearizable;
   } else if (!from.conflict().empty() && from.conflict() != kSiblings) {
     return absl::InvalidArgumentError("conflict is \"" + from.conflict() + "\"; it must be " + kSiblings +
-                                      " or " + kLastWriteWins);
+                                      ", " + kLastWriteWins + " or " + kLinearizable);
   }
   return to;
 }
@@ -346,7 +351,9 @@ void FromKeyspace(const KeyspaceSpec& from, v1::Keyspace& to) {
   to.set_n(static_cast<uint32_t>(from.n));
   FromReplicaCount(from.r, *to.mutable_r());
   FromReplicaCount(from.w, *to.mutable_w());
-  to.set_conflict(from.conflict == ConflictRule::kSiblings ? kSiblings : kLastWriteWins);
+  to.set_conflict(from.conflict == ConflictRule::kSiblings ? kSiblings
+                  : from.linearizable()                    ? kLinearizable
+                                                           : kLastWriteWins);
   to.set_ttl_ms(from.ttl_ms);
   to.set_strict(from.strict);
   to.set_partition_until(from.partition.until);
@@ -384,6 +391,8 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_dropping(from.dropping);
   to.set_refuses_writes(from.refuses_writes);
   to.set_compactions_stopped(from.compactions_stopped);
+  to.set_abstains(from.abstains);
+  to.set_closed(from.closed);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }

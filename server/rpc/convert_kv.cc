@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "storage/format/register_codec.h"
+
 namespace gyre {
 namespace {
 
@@ -22,6 +24,7 @@ void FromWrite(WriteResult&& result, uint64_t layout_epoch, Reply& reply) {
   reply.set_context(std::move(result.context));
   reply.set_acks(static_cast<uint32_t>(result.acks));
   reply.set_fallbacks(static_cast<uint32_t>(result.fallbacks));
+  reply.set_version(result.version);
   reply.set_layout_epoch(layout_epoch);
 }
 
@@ -30,7 +33,8 @@ WriteResult ToWrite(Reply& reply, bool is_delete) {
   return {.context = std::move(*reply.mutable_context()),
           .acks = static_cast<int>(reply.acks()),
           .fallbacks = static_cast<int>(reply.fallbacks()),
-          .is_delete = is_delete};
+          .is_delete = is_delete,
+          .version = reply.version()};
 }
 
 void FromValues(std::vector<ReadValue>&& values, google::protobuf::RepeatedPtrField<v1::Value>& out) {
@@ -40,6 +44,7 @@ void FromValues(std::vector<ReadValue>&& values, google::protobuf::RepeatedPtrFi
     to.set_value(std::move(value.value));
     to.set_dot(ToString(value.dot));
     to.set_expires_at_ms(value.expires_ms);
+    if (value.dot.actor == kRegisterActor) to.set_version(value.dot.counter);
   }
 }
 
@@ -53,6 +58,31 @@ absl::StatusOr<Call> ToScan(auto& request, std::optional<ScanCall::Range> range)
                   .keys_only = request.keys_only(),
                   .r = *r,
                   .range = std::move(range)};
+}
+
+// By which a write is known again.
+absl::Status ToAttempt(const auto& request, auto& call) {
+  const absl::StatusOr<WriteId> write_id = ToWriteId(request.write_id());
+  call.write_id = write_id.value_or(WriteId{});
+  call.retry = request.retry();
+  call.stamp_ms = request.stamp_ms();
+  return write_id.status();
+}
+
+void FromAttempt(const auto& call, auto& request) {
+  request.set_write_id(FromWriteId(call.write_id));
+  request.set_retry(call.retry);
+  request.set_stamp_ms(call.stamp_ms);
+}
+
+// Only those of linearizable keys are forwarded.
+GetResult ToGet(v1::GetReply& reply) {
+  GetResult get = {.context = std::move(*reply.mutable_context())};
+  for (v1::Value& value : *reply.mutable_values()) {
+    get.values.push_back(
+        {std::move(*value.mutable_value()), {kRegisterActor, value.version()}, value.expires_at_ms()});
+  }
+  return get;
 }
 
 void SetCount(const std::optional<ReplicaCount>& count, auto mutable_field) {
@@ -115,16 +145,17 @@ void FromReplicaCount(const ReplicaCount& count, v1::Replicas& replicas) {
 absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
   auto w = ToReplicaCount("w", request.has_w(), request.w());
   if (!w.ok()) return w.status();
-  auto write_id = ToWriteId(request.write_id());
-  if (!write_id.ok()) return write_id.status();
+  if (request.if_absent() && request.has_if_version())
+    return absl::InvalidArgumentError("if_absent and if_version exclude each other");
   PutCall call = {.keyspace = std::move(*request.mutable_keyspace()),
                   .key = std::move(*request.mutable_key()),
                   .value = std::move(*request.mutable_value()),
                   .w = *w,
                   .strict = request.strict(),
-                  .write_id = *write_id,
-                  .retry = request.retry(),
-                  .beyond_partition_limit = request.beyond_partition_limit()};
+                  .beyond_partition_limit = request.beyond_partition_limit(),
+                  .version_above = request.version_above()};
+  if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
+  if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
   if (request.has_ttl_ms()) call.ttl_ms = request.ttl_ms();
   if (request.has_expires_at_ms()) call.expires_ms = request.expires_at_ms();
@@ -149,7 +180,18 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
                      .key = std::move(*request.mutable_key()),
                      .w = *w,
                      .strict = request.strict()};
+  if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
+  if (request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
+  return call;
+}
+
+absl::StatusOr<Call> ToCall(v1::AddRequest&& request) {
+  PutCall call = {.keyspace = std::move(*request.mutable_keyspace()),
+                  .key = std::move(*request.mutable_key()),
+                  .delta = request.delta()};
+  if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
+  if (request.has_ttl_ms()) call.ttl_ms = request.ttl_ms();
   return call;
 }
 
@@ -172,6 +214,12 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
       return ToCall(std::move(*request.mutable_scan()));
     case v1::SessionRequest::kRange:
       return ToCall(std::move(*request.mutable_range()));
+    case v1::SessionRequest::kAdd:
+      return ToCall(std::move(*request.mutable_add()));
+    case v1::SessionRequest::kPutIf:
+      return ToCall(std::move(*request.mutable_put_if()));
+    case v1::SessionRequest::kDeleteIf:
+      return ToCall(std::move(*request.mutable_delete_if()));
     case v1::SessionRequest::CALL_NOT_SET:
       break;
   }
@@ -187,8 +235,9 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   if (call.context) request.set_context(*std::move(call.context));
   if (call.ttl_ms) request.set_ttl_ms(*call.ttl_ms);
   if (call.expires_ms) request.set_expires_at_ms(*call.expires_ms);
-  request.set_write_id(FromWriteId(call.write_id));
-  request.set_retry(call.retry);
+  FromAttempt(call, request);
+  if (call.if_version) request.set_if_version(*call.if_version);
+  request.set_version_above(call.version_above);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
 
@@ -198,6 +247,29 @@ void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {
   SetCount(call.w, [&] { return request.mutable_w(); });
   request.set_strict(call.strict);
   if (call.context) request.set_context(*std::move(call.context));
+  FromAttempt(call, request);
+  if (call.if_version) request.set_if_version(*call.if_version);
+}
+
+void FromCall(PutCall&& call, v1::AddRequest& request) {
+  request.set_keyspace(std::move(call.keyspace));
+  request.set_key(std::move(call.key));
+  request.set_delta(call.delta.value_or(0));
+  if (call.ttl_ms) request.set_ttl_ms(*call.ttl_ms);
+  FromAttempt(call, request);
+}
+
+void FromCall(GetCall&& call, v1::GetRequest& request) {
+  request.set_keyspace(std::move(call.keyspace));
+  request.set_key(std::move(call.key));
+}
+
+void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::AddReply& reply) {
+  reply.set_value(result.sum.value_or(0));
+  reply.set_acks(static_cast<uint32_t>(result.acks));
+  reply.set_version(result.version);
+  reply.set_context(std::move(result.context));
+  reply.set_layout_epoch(layout_epoch);
 }
 
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::PutReply& reply) {
@@ -226,6 +298,11 @@ void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply
   reply.set_layout_epoch(layout_epoch);
 }
 
+void FromRefusal(const KeyRefusal& refusal, v1::Refusal& wire) {
+  wire.set_version(refusal.version);
+  wire.set_stamp_ms(refusal.stamp_ms);
+}
+
 void FromAcks(const Acks& acks, v1::Acknowledgements& wire) {
   wire.set_got(static_cast<uint32_t>(acks.got));
   wire.set_needed(static_cast<uint32_t>(acks.needed));
@@ -236,9 +313,11 @@ void FromResult(CallResult&& result, v1::SessionReply& reply) {
   if (!result.status.ok()) {
     reply.set_code(static_cast<uint32_t>(result.status.code()));
     reply.set_message(std::string(result.status.message()));
+    if (result.refusal) FromRefusal(*result.refusal, *reply.mutable_refusal());
     if (const std::optional<Acks> acks = AcksOf(result.status))
       FromAcks(*acks, *reply.mutable_acknowledgements());
   } else if (auto* write = std::get_if<WriteResult>(&result.result)) {
+    if (write->sum) return FromResult(std::move(*write), epoch, *reply.mutable_add());
     if (write->is_delete) return FromResult(std::move(*write), epoch, *reply.mutable_delete_());
     FromResult(std::move(*write), epoch, *reply.mutable_put());
   } else if (auto* get = std::get_if<GetResult>(&result.result)) {
@@ -250,11 +329,21 @@ void FromResult(CallResult&& result, v1::SessionReply& reply) {
 
 CallResult ToResult(v1::SessionReply&& reply) {
   if (reply.code() != 0) {
-    absl::Status status(static_cast<absl::StatusCode>(reply.code()), reply.message());
-    if (!reply.has_acknowledgements()) return {.status = std::move(status)};
+    CallResult failed = {.status =
+                             absl::Status(static_cast<absl::StatusCode>(reply.code()), reply.message())};
+    if (reply.has_refusal()) failed.refusal = {reply.refusal().version(), reply.refusal().stamp_ms()};
+    if (!reply.has_acknowledgements()) return failed;
     const v1::Acknowledgements& acks = reply.acknowledgements();
-    return {.status =
-                WithAcks(std::move(status), {static_cast<int>(acks.got()), static_cast<int>(acks.needed())})};
+    failed.status =
+        WithAcks(std::move(failed.status), {static_cast<int>(acks.got()), static_cast<int>(acks.needed())});
+    return failed;
+  }
+  if (reply.has_get()) return {.result = ToGet(*reply.mutable_get())};
+  if (const v1::AddReply& add = reply.add(); reply.has_add()) {
+    return {.result = WriteResult{.context = add.context(),
+                                  .acks = static_cast<int>(add.acks()),
+                                  .version = add.version(),
+                                  .sum = add.value()}};
   }
   if (reply.has_delete_()) return {.result = ToWrite(*reply.mutable_delete_(), true)};
   return {.result = ToWrite(*reply.mutable_put(), false)};

@@ -14,22 +14,27 @@ namespace gyre {
 absl::StatusOr<Call> ToCall(v1::PutRequest&& request);
 absl::StatusOr<Call> ToCall(v1::GetRequest&& request);
 absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request);
+absl::StatusOr<Call> ToCall(v1::AddRequest&& request);
 absl::StatusOr<Call> ToCall(v1::ScanRequest&& request);
 absl::StatusOr<Call> ToCall(v1::RangeRequest&& request);
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request);
 
-// These take the bytes out of `call`. Only writes are forwarded.
+// These take the bytes out of `call`. Of a get only the key is forwarded.
 void FromCall(PutCall&& call, v1::PutRequest& request);
 void FromCall(DeleteCall&& call, v1::DeleteRequest& request);
+void FromCall(PutCall&& call, v1::AddRequest& request);
+void FromCall(GetCall&& call, v1::GetRequest& request);
 
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::PutReply& reply);
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::DeleteReply& reply);
+void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::AddReply& reply);
 void FromResult(GetResult&& result, uint64_t layout_epoch, v1::GetReply& reply);
 void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply);
+void FromRefusal(const KeyRefusal& refusal, v1::Refusal& wire);
 void FromAcks(const Acks& acks, v1::Acknowledgements& wire);
 // Into a session's reply, all but its id.
 void FromResult(CallResult&& result, v1::SessionReply& reply);
-// From the reply to a forwarded write.
+// From the reply to a forwarded call.
 CallResult ToResult(v1::SessionReply&& reply);
 
 absl::StatusOr<std::optional<ReplicaCount>> ToReplicaCount(const char* field, bool set,

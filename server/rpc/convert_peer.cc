@@ -1,4 +1,4 @@
-// Between the peers' protocol and the core's messages.
+// From the peers' protocol to the core's messages.
 #include "server/rpc/convert_peer.h"
 
 #include <algorithm>
@@ -28,19 +28,6 @@ RecordBytes ToRecord(std::string&& bytes) {
   return bytes.empty() ? nullptr : std::make_shared<const std::string>(std::move(bytes));
 }
 
-void FromRecord(const RecordBytes& record, std::string& to) {
-  if (record) to = *record;
-}
-
-void FromRows(std::vector<Row>& rows, google::protobuf::RepeatedPtrField<v1::Row>& to) {
-  to.Reserve(static_cast<int>(rows.size()));
-  for (Row& row : rows) {
-    v1::Row& out = *to.Add();
-    out.set_row_key(std::move(row.row_key));
-    FromRecord(row.record, *out.mutable_record());
-  }
-}
-
 absl::Status ToRows(google::protobuf::RepeatedPtrField<v1::Row>& from, std::vector<Row>& to) {
   to.reserve(static_cast<size_t>(from.size()));
   for (v1::Row& row : from) {
@@ -54,8 +41,10 @@ absl::Status ToRows(google::protobuf::RepeatedPtrField<v1::Row>& from, std::vect
 
 absl::StatusOr<peer::Forward> ToForward(v1::ForwardCall&& from) {
   if (from.call_case() == v1::ForwardCall::CALL_NOT_SET) return Refused("a forwarded call is empty");
-  absl::StatusOr<Call> call =
-      from.has_put() ? ToCall(std::move(*from.mutable_put())) : ToCall(std::move(*from.mutable_delete_()));
+  absl::StatusOr<Call> call = from.has_put()   ? ToCall(std::move(*from.mutable_put()))
+                              : from.has_add() ? ToCall(std::move(*from.mutable_add()))
+                              : from.has_get() ? ToCall(std::move(*from.mutable_get()))
+                                               : ToCall(std::move(*from.mutable_delete_()));
   if (!call.ok()) return call.status();
   return peer::Forward{*std::move(call), Millis(from.timeout_ms())};
 }
@@ -102,112 +91,6 @@ absl::StatusOr<peer::CompareRows> ToCompareRows(v1::CompareRows&& from) {
   }
   return to;
 }
-
-struct ToWire {
-  v1::PeerMessage& to;
-
-  void operator()(peer::CompareSums& from) const {
-    v1::CompareSums& question = *to.mutable_compare_sums();
-    for (size_t i = 0; i < from.slices.size(); ++i) {
-      v1::Slice& slice = *question.add_slices();
-      slice.set_keyspace_id(from.slices[i].keyspace);
-      slice.set_begin(from.slices[i].begin.value);
-      slice.set_end(from.slices[i].end.value);
-      slice.set_sum_high(from.sums[i].high);
-      slice.set_sum_low(from.sums[i].low);
-    }
-  }
-  void operator()(peer::CompareSumsReply& from) const {
-    v1::CompareSumsReply& reply = *to.mutable_compare_sums_reply();
-    reply.mutable_unequal()->Assign(from.unequal.begin(), from.unequal.end());
-    reply.set_in_doubt(from.in_doubt);
-    reply.set_filling(from.filling);
-  }
-  void operator()(peer::CompareRows& from) const {
-    v1::CompareRows& question = *to.mutable_compare_rows();
-    question.set_after(std::move(from.after));
-    question.set_end(std::move(from.end));
-    question.set_give_only(from.give_only);
-    for (peer::RowDigest& row : from.rows) {
-      v1::RowDigest& out = *question.add_rows();
-      out.set_row_key(std::move(row.row_key));
-      out.set_hash_high(row.hash.high);
-      out.set_hash_low(row.hash.low);
-      out.set_newest(row.newest);
-    }
-  }
-  void operator()(peer::CompareRowsReply& from) const {
-    v1::CompareRowsReply& reply = *to.mutable_compare_rows_reply();
-    reply.set_code(static_cast<uint32_t>(from.code));
-    reply.set_covered_to(std::move(from.covered_to));
-    for (std::string& row_key : from.wanted) reply.add_wanted(std::move(row_key));
-    FromRows(from.rows, *reply.mutable_rows());
-    reply.set_cut(from.cut);
-  }
-  void operator()(peer::CutState& from) const {
-    v1::CutState& state = *to.mutable_cut_state();
-    state.set_wall_ms(from.wall_ms);
-    state.set_ready(from.ready);
-    state.set_confirmed(from.confirmed);
-    state.set_exchanged(from.exchanged);
-    state.set_cut(from.cut);
-    state.set_all(from.all);
-    state.set_filling(from.filling);
-  }
-
-  void operator()(peer::Forward& from) const {
-    v1::ForwardCall& call = *to.mutable_forward();
-    call.set_timeout_ms(static_cast<uint32_t>(std::max<int64_t>(from.timeout.value / 1000, 1)));
-    if (auto* put = std::get_if<PutCall>(&from.call)) return FromCall(std::move(*put), *call.mutable_put());
-    FromCall(std::get<DeleteCall>(std::move(from.call)), *call.mutable_delete_());
-  }
-  void operator()(peer::ForwardReply& from) const {
-    FromResult(std::move(from.result), *to.mutable_forward_reply()->mutable_reply());
-  }
-  void operator()(peer::StoreRow& from) const {
-    v1::StoreRow& store = *to.mutable_store();
-    store.set_row_key(std::move(from.row_key));
-    FromRecord(from.record, *store.mutable_record());
-    store.set_cut(from.cut);
-    store.set_hint_for(from.hint_for.value);
-    store.set_repair(from.repair);
-    store.set_return_more(from.return_more);
-  }
-  void operator()(peer::StoreReply& from) const {
-    to.mutable_store_reply()->set_code(static_cast<uint32_t>(from.code));
-    to.mutable_store_reply()->set_more(from.more);
-  }
-  void operator()(peer::FetchRow& from) const {
-    to.mutable_fetch()->set_row_key(std::move(from.row_key));
-    to.mutable_fetch()->set_hint_for(from.hint_for.value);
-    to.mutable_fetch()->set_write_id(FromWriteId(from.write_id));
-  }
-  void operator()(peer::FetchReply& from) const {
-    v1::FetchReply& reply = *to.mutable_fetch_reply();
-    reply.set_code(static_cast<uint32_t>(from.code));
-    FromRecord(from.record, *reply.mutable_record());
-    reply.set_cut(from.cut);
-  }
-  void operator()(peer::FetchPage& from) const {
-    v1::FetchPage& page = *to.mutable_fetch_page();
-    page.set_after(std::move(from.after));
-    page.set_end(std::move(from.end));
-    page.set_rows_max(from.rows_max);
-    page.set_bytes_max(from.bytes_max);
-    page.set_move(from.move);
-    page.set_of_partition(from.of_partition);
-    page.set_reverse(from.reverse);
-    page.set_without_values(from.without_values);
-  }
-  void operator()(peer::FetchPageReply& from) const {
-    v1::FetchPageReply& reply = *to.mutable_fetch_page_reply();
-    reply.set_code(static_cast<uint32_t>(from.code));
-    reply.set_complete(from.complete);
-    reply.set_skipped(from.skipped);
-    reply.set_cut(from.cut);
-    FromRows(from.rows, *reply.mutable_rows());
-  }
-};
 
 }  // namespace
 
@@ -324,57 +207,30 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     .filling = state.filling()};
       return message;
     }
+    case v1::PeerMessage::kPropose: {
+      v1::Propose& asked = *from.mutable_propose();
+      if (!GoodRowKey(asked.row_key()) || asked.ballot() > kBallotMax)
+        return Refused("a proposal has no row key, or a ballot beyond all time");
+      message.body = peer::Propose{std::move(*asked.mutable_row_key()), asked.ballot(), asked.known(),
+                                   ToRecord(std::move(*asked.mutable_record()))};
+      return message;
+    }
+    case v1::PeerMessage::kVote: {
+      v1::Vote& vote = *from.mutable_vote();
+      message.body = peer::Vote{static_cast<absl::StatusCode>(vote.code()), vote.ballot(),
+                                ToRecord(std::move(*vote.mutable_record())), vote.cut(), vote.counts()};
+      return message;
+    }
+    case v1::PeerMessage::kReach: {
+      const v1::Reach& said = from.reach();
+      if (std::max(said.reach(), said.of_you()) > kBallotMax) return Refused("a reach is beyond all time");
+      message.body = peer::Reach{said.reach(), said.of_you(), said.votes(), said.asks(), said.answers()};
+      return message;
+    }
     case v1::PeerMessage::BODY_NOT_SET:
       break;
   }
   return Refused("it is of a kind that this version does not know");
-}
-
-void FromMessage(Message&& from, v1::PeerMessage& to) {
-  to.set_op(from.op);
-  std::visit(ToWire{to}, from.body);
-}
-
-bool IsPlainConfirmation(const Message& message) {
-  const auto* const reply = std::get_if<peer::StoreReply>(&message.body);
-  return reply != nullptr && reply->code == absl::StatusCode::kOk && !reply->more;
-}
-
-LayoutMark LayoutOf(const v1::Frame& frame) {
-  return {frame.layout_epoch(), frame.fence(), frame.reads_other()};
-}
-
-size_t WireBytes(const Message& message) {
-  constexpr size_t kSmall = 64;
-  if (const auto* store = std::get_if<peer::StoreRow>(&message.body)) {
-    return kSmall + store->row_key.size() + (store->record ? store->record->size() : 0);
-  }
-  if (const auto* reply = std::get_if<peer::FetchReply>(&message.body)) {
-    return kSmall + (reply->record ? reply->record->size() : 0);
-  }
-  if (const auto* forward = std::get_if<peer::Forward>(&message.body)) {
-    const auto* put = std::get_if<PutCall>(&forward->call);
-    return kSmall + kKeyBytesMax + (put ? put->value.size() : 0);
-  }
-  const auto rows_bytes = [](const std::vector<Row>& rows) {
-    size_t bytes = kSmall;
-    for (const Row& row : rows) bytes += kSmall + row.row_key.size() + (row.record ? row.record->size() : 0);
-    return bytes;
-  };
-  if (const auto* page = std::get_if<peer::FetchPageReply>(&message.body)) return rows_bytes(page->rows);
-  if (const auto* compared = std::get_if<peer::CompareRowsReply>(&message.body)) {
-    size_t bytes = rows_bytes(compared->rows) + kRowKeyBytesMax;
-    for (const std::string& row_key : compared->wanted) bytes += kSmall + row_key.size();
-    return bytes;
-  }
-  if (const auto* compare = std::get_if<peer::CompareRows>(&message.body)) {
-    size_t bytes = kSmall + 2 * kRowKeyBytesMax;
-    for (const peer::RowDigest& row : compare->rows) bytes += kSmall + row.row_key.size();
-    return bytes;
-  }
-  if (const auto* sums = std::get_if<peer::CompareSums>(&message.body))
-    return kSmall * (1 + sums->slices.size());
-  return kSmall + kRowKeyBytesMax;
 }
 
 }  // namespace gyre

@@ -18,6 +18,7 @@ namespace gyre {
 namespace {
 
 constexpr char kAcksTrailer[] = "gyre-acknowledgements-bin";
+constexpr char kRefusalTrailer[] = "gyre-refusal-bin";
 
 // A reply on its way: what it takes is given back when it has left.
 class Answer : public grpc::ServerUnaryReactor {
@@ -85,6 +86,11 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
       if constexpr (std::is_same_v<Result, GetResult>) backend_.admission.NoteGets(reply->Length(), 1);
     } else {
       backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
+      if (result.refusal) {
+        v1::Refusal wire;
+        FromRefusal(*result.refusal, wire);
+        context->AddTrailingMetadata(kRefusalTrailer, wire.SerializeAsString());
+      }
       if (const std::optional<Acks> acks = AcksOf(result.status)) {
         v1::Acknowledgements wire;
         FromAcks(*acks, wire);
@@ -119,6 +125,11 @@ grpc::ServerUnaryReactor* KvService::Get(grpc::CallbackServerContext* context,
 grpc::ServerUnaryReactor* KvService::Delete(grpc::CallbackServerContext* context,
                                             const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
   return Push<WriteResult, v1::DeleteRequest, v1::DeleteReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Add(grpc::CallbackServerContext* context,
+                                         const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<WriteResult, v1::AddRequest, v1::AddReply>(context, *request, reply);
 }
 
 grpc::ServerUnaryReactor* KvService::Scan(grpc::CallbackServerContext* context,

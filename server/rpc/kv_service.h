@@ -13,10 +13,10 @@ namespace gyre {
 Micros TimeoutOf(const grpc::CallbackServerContext& context);
 
 // Calls come as bytes, so that they are parsed with a bound.
-using KvMethods =
-    v1::Kv::WithRawCallbackMethod_Put<v1::Kv::WithRawCallbackMethod_Get<v1::Kv::WithRawCallbackMethod_Delete<
-        v1::Kv::WithRawCallbackMethod_Scan<v1::Kv::WithRawCallbackMethod_Topology<
-            v1::Kv::WithRawCallbackMethod_Session<v1::Kv::WithRawCallbackMethod_Range<v1::Kv::Service>>>>>>>;
+using KvMethods = v1::Kv::WithRawCallbackMethod_Put<
+    v1::Kv::WithRawCallbackMethod_Get<v1::Kv::WithRawCallbackMethod_Delete<v1::Kv::WithRawCallbackMethod_Scan<
+        v1::Kv::WithRawCallbackMethod_Topology<v1::Kv::WithRawCallbackMethod_Session<
+            v1::Kv::WithRawCallbackMethod_Range<v1::Kv::WithRawCallbackMethod_Add<v1::Kv::Service>>>>>>>>;
 
 class KvService : public KvMethods {
  public:
@@ -33,6 +33,8 @@ class KvService : public KvMethods {
                                 grpc::ByteBuffer* reply) override;
   grpc::ServerUnaryReactor* Delete(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
                                    grpc::ByteBuffer* reply) override;
+  grpc::ServerUnaryReactor* Add(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
+                                grpc::ByteBuffer* reply) override;
   grpc::ServerUnaryReactor* Scan(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
                                  grpc::ByteBuffer* reply) override;
   grpc::ServerUnaryReactor* Range(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,

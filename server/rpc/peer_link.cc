@@ -16,7 +16,8 @@ namespace {
 std::optional<Message> RefusalOf(const Message& message) {
   constexpr absl::StatusCode kFull = absl::StatusCode::kResourceExhausted;
   if (message.op == 0) return std::nullopt;
-  if (std::holds_alternative<peer::StoreRow>(message.body))
+  if (std::holds_alternative<peer::StoreRow>(message.body) ||
+      std::holds_alternative<peer::Propose>(message.body))
     return Message{message.op, peer::StoreReply{kFull}};
   if (!std::holds_alternative<peer::Forward>(message.body)) return std::nullopt;
   return Message{message.op,
@@ -30,6 +31,8 @@ bool LeaveOutRows(Message& message) {
   constexpr absl::StatusCode kFull = absl::StatusCode::kResourceExhausted;
   if (std::holds_alternative<peer::FetchReply>(message.body)) {
     message.body = peer::FetchReply{.code = kFull};
+  } else if (std::holds_alternative<peer::Vote>(message.body)) {
+    message.body = peer::Vote{.code = kFull};
   } else if (std::holds_alternative<peer::FetchPageReply>(message.body)) {
     message.body = peer::FetchPageReply{.code = kFull};
   } else if (std::holds_alternative<peer::CompareRowsReply>(message.body)) {

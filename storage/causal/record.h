@@ -59,6 +59,7 @@ struct Record {
 enum class ConflictRule : uint8_t {
   kSiblings = 0,       // keep every version that no other supersedes
   kLastWriteWins = 1,  // keep only what has the highest dot
+  kLinearizable = 2,   // all dots are of one actor, so none are concurrent (storage/format/register_codec.h)
 };
 
 // A write by its two names: replicas know what they have by the dot, and by the id what they have yet to

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "storage/causal/dot.h"
 
@@ -32,6 +33,8 @@ class ByteWriter {
   void Vector(const VersionVector& vector);
   // Adds the checksum of all written so far. The writer is empty afterwards.
   std::string Finish();
+  // The same without one, for what lies within something that has it.
+  std::string Take() { return std::move(out_); }
 
  private:
   std::string out_;

@@ -23,6 +23,7 @@ inline std::string MembershipKey(std::string_view name) { return std::string(kMe
 
 constexpr std::string_view kMetaStableCut = "stable-cut";  // CutMarks
 constexpr std::string_view kMetaMoves = "moves";           // MoveState (server/core/movement/movement_task.h)
+constexpr std::string_view kMetaVoter = "voter";           // VoterState (register_codec.h)
 
 std::string EncodeActorState(const ActorState& state);
 absl::StatusOr<ActorState> DecodeActorState(std::string_view bytes);

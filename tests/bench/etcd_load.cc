@@ -1,6 +1,6 @@
 // Loads etcd as `gyre bench` loads Gyre; prints one JSON document.
 //
-// Usage: etcd_load put|get IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES ENDPOINT...
+// Usage: etcd_load put|get|cas IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES ENDPOINT...
 // RATE 0: each of the calls in flight is followed by the next at once. Else so many begin in a second, at
 // most IN_FLIGHT at a time, and a call's latency counts from when it was to begin.
 #include <algorithm>
@@ -14,6 +14,7 @@
 #include <mutex>
 #include <random>
 #include <string>
+#include <unistd.h>
 #include <vector>
 
 #include "tests/bench/etcd.grpc.pb.h"
@@ -24,6 +25,7 @@ using Clock = std::chrono::steady_clock;
 
 struct Load {
   bool put = true;
+  std::vector<std::atomic<int64_t>> revisions;  // for cas: the last seen of each key
   int in_flight = 0;
   int keys = 0;
   std::string value;
@@ -49,16 +51,20 @@ class Caller {
   void Begin(Clock::time_point intended) {
     context_ = std::make_unique<grpc::ClientContext>();
     char key[32];
-    std::snprintf(key, sizeof key, "bench-%012d",
-                  static_cast<int>(random_() % static_cast<uint64_t>(load_.keys)));
+    const size_t index = random_() % static_cast<uint64_t>(load_.keys);
+    std::snprintf(key, sizeof key, "bench-%012zu", index);
     started_ = intended;
-    const auto ended = [this](const grpc::Status& status) {
-      (status.ok() ? load_.done : load_.failed).fetch_add(1);
+    const auto ended = [this, index](const grpc::Status& status) {
+      if (!status.ok()) ++load_.failed;
+      if (status.ok() && (load_.revisions.empty() || Replaced(index))) ++load_.done;
       latencies.push_back(
           std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - started_).count());
       Ended();
     };
-    if (load_.put) {
+    if (!load_.revisions.empty()) {
+      FillTxn(key + run_, load_.revisions[index]);
+      stub_.async()->Txn(context_.get(), &txn_, &txn_reply_, ended);
+    } else if (load_.put) {
       put_.set_key(key);
       put_.set_value(load_.value);
       stub_.async()->Put(context_.get(), &put_, &put_reply_, ended);
@@ -71,6 +77,22 @@ class Caller {
   std::vector<int64_t> latencies;
 
  private:
+  void FillTxn(const std::string& key, int64_t revision) {
+    txn_.mutable_compare()->set_target(2);
+    txn_.mutable_compare()->set_key(key);
+    txn_.mutable_compare()->set_mod_revision(revision);
+    txn_.mutable_success()->mutable_put()->set_key(key);
+    txn_.mutable_success()->mutable_put()->set_value(load_.value);
+    txn_.mutable_failure()->mutable_range()->set_key(key);
+  }
+
+  bool Replaced(size_t index) {
+    const int64_t revision =
+        (txn_reply_.succeeded() ? txn_reply_.header() : txn_reply_.response().range().key()).revision();
+    if (revision > load_.revisions[index]) load_.revisions[index] = revision;
+    return txn_reply_.succeeded();
+  }
+
   void Ended() {
     const Clock::time_point now = Clock::now();
     if (load_.rate == 0 && now < load_.end) return Begin(now);
@@ -89,6 +111,9 @@ class Caller {
   etcdserverpb::PutResponse put_reply_;
   etcdserverpb::RangeRequest range_;
   etcdserverpb::RangeResponse range_reply_;
+  etcdserverpb::TxnRequest txn_;
+  etcdserverpb::TxnResponse txn_reply_;
+  const std::string run_ = std::to_string(getpid());  // keys of cas are absent at first
 };
 
 // Each call at its time, or when one of those before it has ended.
@@ -116,7 +141,7 @@ void Pace(Load& load) {
 
 int main(int argc, char** argv) {
   if (argc < 8)
-    return std::fputs("usage: etcd_load put|get IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES ENDPOINT...\n",
+    return std::fputs("usage: etcd_load put|get|cas IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES ENDPOINT...\n",
                       stderr),
            2;
   Load load;
@@ -125,6 +150,8 @@ int main(int argc, char** argv) {
   const int seconds = std::atoi(argv[3]);
   load.rate = std::atof(argv[4]);
   load.keys = std::atoi(argv[5]);
+  if (std::string(argv[1]) == "cas")
+    load.revisions = std::vector<std::atomic<int64_t>>(static_cast<size_t>(load.keys));
   load.value.assign(static_cast<size_t>(std::atoi(argv[6])), 'v');
   for (int i = 7; i < argc; ++i) {
     load.stubs.push_back(

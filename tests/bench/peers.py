@@ -6,6 +6,7 @@ disk, or "memory", where nobody waits for a disk.
 
 import csv
 import io
+import itertools
 import json
 import os
 import resource
@@ -20,6 +21,11 @@ from usage import processor_seconds, resident_mib  # noqa: E402
 KEYS = 100_000
 VALUE_BYTES = 100
 PATIENCE = 120.0  # seconds beyond those of a measurement
+
+
+def op_and_keys(op):
+    """The operation hot is conditional puts of one key."""
+    return ("cas", "1") if op == "hot" else (op, str(KEYS))
 
 
 def checked(arguments, seconds=PATIENCE):
@@ -86,6 +92,7 @@ class Gyre(System):
     def __init__(self, directory, durability):
         super().__init__(directory)
         self.cluster = Cluster(3, settings={"storage": {"durability": durability}})
+        self.runs = itertools.count()
 
     def __enter__(self):
         self.cluster.__enter__()
@@ -99,11 +106,26 @@ class Gyre(System):
 
     def load(self, op, in_flight, seconds, rate=0):
         pace = ["--rate", str(rate)] if rate else []
-        result = json.loads(checked([GYRE, "--endpoints", self.cluster.endpoints(), "-o", "json", "bench", "--op", op,
-                                     "--keys", str(KEYS), "--value-bytes", str(VALUE_BYTES), "--in-flight", str(in_flight),
+        op, keys = op_and_keys(op)
+        keyspace = f"exact{next(self.runs)}" if op == "cas" else "default"
+        if op == "cas":  # keys are absent at first
+            self.cluster.create_keyspace(keyspace, n=3, conflict="linearizable")
+        result = json.loads(checked([GYRE, "--endpoints", self.cluster.endpoints(), "-k", keyspace, "-o", "json", "bench", "--op", op,
+                                     "--keys", keys, "--value-bytes", str(VALUE_BYTES), "--in-flight", str(in_flight),
                                      "--seconds", str(seconds), *pace], seconds + PATIENCE))
         result["errors"] = sum(result["errors"].values())
         return result
+
+
+class Before(Gyre):
+    """Another gyred, which GYRED_BEFORE names."""
+
+    name = "before"
+
+    def __enter__(self):
+        for node in self.cluster.nodes:
+            node.program = os.environ["GYRED_BEFORE"]
+        return super().__enter__()
 
 
 class Etcd(System):
@@ -125,7 +147,8 @@ class Etcd(System):
         return self
 
     def load(self, op, in_flight, seconds, rate=0):
-        return json.loads(checked([os.environ["ETCD_LOAD"], op, str(in_flight), str(seconds), str(rate), str(KEYS),
+        op, keys = op_and_keys(op)
+        return json.loads(checked([os.environ["ETCD_LOAD"], op, str(in_flight), str(seconds), str(rate), keys,
                                    str(VALUE_BYTES), *self.endpoints], seconds + PATIENCE))
 
 
@@ -169,3 +192,5 @@ class Redis(System):
 
 
 PEERS = {"etcd": lambda directory, durability: Etcd(directory), "redis": Redis}
+if "GYRED_BEFORE" in os.environ:
+    PEERS["before"] = Before

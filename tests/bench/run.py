@@ -30,7 +30,7 @@ def report(op, in_flight, runs):
     """`runs`: by system those of the rounds; those of one round were measured one after the other."""
     for name, own in runs.items():
         latency = [show(median(own, lambda run: run["latency_us"].get(p)), 7) for p in ("p50", "p99", "p999")]
-        line = (f"{op:3} {in_flight:9}  {name:5} {median(own, lambda run: run['ops_per_second']):8.0f} {' '.join(latency)}"
+        line = (f"{op:3} {in_flight:9}  {name:6} {median(own, lambda run: run['ops_per_second']):8.0f} {' '.join(latency)}"
                 f" {median(own, lambda run: run['processor_us']):7.1f} {median(own, lambda run: run['written']):7.1f}"
                 f" {median(own, lambda run: run['resident_mib']):7.0f}")
         if name != Gyre.name:
@@ -64,7 +64,7 @@ def half_rate(op, systems, best, options):
         if name != Gyre.name:
             ratios = [a["latency_us"]["p99"] / b["latency_us"]["p99"] for a, b in zip(runs[Gyre.name], own)]
             ratio = f"   p99 of gyre {statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f}) times that"
-        print(f"{op:3} at half    {name:5} {int(best[name] / 2):8} {' '.join(latency)}{ratio}", flush=True)
+        print(f"{op:3} at half    {name:6} {int(best[name] / 2):8} {' '.join(latency)}{ratio}", flush=True)
 
 
 def main():
@@ -72,7 +72,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=5, help="of each measurement")
     parser.add_argument("--in-flight", default="64 256")
-    parser.add_argument("--ops", default="put get")
+    parser.add_argument("--ops", default="put get cas hot", help="cas: conditional puts that succeed; hot: those of 8 clients on one key")
     parser.add_argument("--durability", choices=PROMISES, default="disk")
     parser.add_argument("--peers", help="default: all that have the durability", default="")
     options = parser.parse_args()
@@ -83,21 +83,24 @@ def main():
         systems += [stack.enter_context(PEERS[name](directory, options.durability)) for name in names]
         for system in systems:
             system.load("put", 256, options.seconds)  # the keys are there, from here on they are replaced
-        print("op  in flight  system     op/s   p50 us  p99 us  p99.9  cpu us  disk x     MiB   gyre to it (spread)", flush=True)
+        print("op  in flight  system      op/s   p50 us  p99 us  p99.9  cpu us  disk x     MiB   gyre to it (spread)", flush=True)
         puts = {}
         for op in options.ops.split():
             best = collections.Counter()
-            for in_flight in map(int, options.in_flight.split()):
+            conditional = op in ("cas", "hot")
+            able = [system for system in systems if not conditional or system.name in ("gyre", "etcd")]
+            for in_flight in [8] if op == "hot" else map(int, options.in_flight.split()):
                 runs = collections.defaultdict(list)
                 for _ in range(options.rounds):
-                    for system in systems:
+                    for system in able:
                         runs[system.name].append(system.measure(op, in_flight, options.seconds))
                 report(op, in_flight, runs)
                 for name, own in runs.items():
                     best[name] = max(best[name], median(own, lambda run: run["ops_per_second"]))
                 if op == "put":
                     puts[in_flight] = runs[Gyre.name]
-            half_rate(op, [system for system in systems if system.name != "redis"], best, options)
+            if not conditional:
+                half_rate(op, [system for system in systems if system.name != "redis"], best, options)
         if puts and options.durability == "disk":
             ceiling(directory, puts)
     print(f"{KEYS:,} keys, values of {VALUE_BYTES} bytes, three copies of each; {PROMISES[options.durability]}.\n"

@@ -49,6 +49,8 @@ class MockConnection final : public Connection {
   }
   uint64_t Random() override { return ++random_; }
   void Shutdown() override { ended = true; }
+  uint64_t Stamp() override { return stamp_ms_++; }
+  void CorrectStamp(uint64_t stamp_ms) override { stamp_ms_ = stamp_ms; }
 
   std::deque<AttemptResult> script;
   AttemptResult when_unscripted = {
@@ -66,6 +68,7 @@ class MockConnection final : public Connection {
   const PeerId peers_;
   TimePoint now_{std::chrono::seconds(1)};
   uint64_t random_ = 0;
+  uint64_t stamp_ms_ = 1;
 };
 
 }  // namespace sdk_v1

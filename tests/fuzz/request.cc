@@ -9,9 +9,17 @@ std::string Meaning(v1::SessionRequest request) {
   request.DiscardUnknownFields();
   request.clear_id();
   request.clear_timeout_ms();
-  if (request.has_put() && request.put().write_id() == std::string(16, '\0')) {
-    request.mutable_put()->clear_write_id();
+  if (const v1::PutRequest put = request.put_if(); request.has_put_if()) *request.mutable_put() = put;
+  if (const v1::DeleteRequest del = request.delete_if(); request.has_delete_if())
+    *request.mutable_delete_() = del;
+  if (request.put().if_absent()) {
+    request.mutable_put()->clear_if_absent();
+    request.mutable_put()->set_if_version(0);
   }
+  const std::string no_id(16, '\0');
+  if (request.put().write_id() == no_id) request.mutable_put()->clear_write_id();
+  if (request.delete_().write_id() == no_id) request.mutable_delete_()->clear_write_id();
+  if (request.add().write_id() == no_id) request.mutable_add()->clear_write_id();
   return request.SerializeAsString();
 }
 
@@ -20,7 +28,7 @@ void SetCount(const std::optional<ReplicaCount>& count, auto mutable_field) {
 }
 
 // The server never sends these: a client's own conversion is not part of it.
-void FromCall(GetCall&& call, v1::GetRequest& request) {
+void FromGet(const GetCall& call, v1::GetRequest& request) {
   request.set_keyspace(call.keyspace);
   request.set_key(call.key);
   request.set_strict(call.strict);
@@ -58,8 +66,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return 0;
   }
   v1::SessionRequest again;
-  if (auto* put = std::get_if<PutCall>(&*call)) FromCall(std::move(*put), *again.mutable_put());
-  if (auto* get = std::get_if<GetCall>(&*call)) FromCall(std::move(*get), *again.mutable_get());
+  if (auto* put = std::get_if<PutCall>(&*call)) {
+    put->delta ? FromCall(std::move(*put), *again.mutable_add())
+               : FromCall(std::move(*put), *again.mutable_put());
+  }
+  if (auto* get = std::get_if<GetCall>(&*call)) FromGet(*get, *again.mutable_get());
   if (auto* gone = std::get_if<DeleteCall>(&*call)) FromCall(std::move(*gone), *again.mutable_delete_());
   if (auto* scan = std::get_if<ScanCall>(&*call)) FromCall(*scan, again);
   assert(Meaning(again) == Meaning(request));

@@ -181,6 +181,8 @@ class WhoMayWhat(SecureTest):
             (shop.Range, kv_pb2.RangeRequest(prefix=b"a/"), "scan in keyspace default"),
             (shop.Get, kv_pb2.GetRequest(key=b"k", keyspace="other"), "read in keyspace other"),
             (reports.Put, put, "write in keyspace default"),
+            (reports.Add, kv_pb2.AddRequest(key=b"k"), "write in keyspace default"),
+            (stranger.Add, kv_pb2.AddRequest(key=b"k"), "read in keyspace default"),
             (reports.Delete, kv_pb2.DeleteRequest(key=b"k"), "delete in keyspace default"),
             (stranger.Put, put, "write in keyspace default"),
             (stranger.Get, get, "read in keyspace default"),

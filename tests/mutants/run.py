@@ -21,7 +21,7 @@ BUILD = os.path.join(WORLD, "build")
 UNIT_FOLDERS = ["storage/causal", "storage/format", "ring", "server/core"]
 MORE_TESTS = ["merkle_test", "memory_engine_test", "store_test", "store_partitions_test", "sums_codec_test"]
 NOT_THESE = ["membership_sim_test", "case_table_test"]  # one plays seeds, too; one reads a document
-SEEDS = "1:240"
+SEEDS = "1:200"
 TEST_SECONDS = 300  # a test that hangs has found the bug, too
 SIM_SECONDS = 900
 

@@ -46,6 +46,8 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   constexpr int kUsualSizes[] = {3, 3, 4, 5, 5, 6, 2, 1};
   if (nodes == 0) nodes = kUsualSizes[random.Below(std::size(kUsualSizes))];
   const int first = nodes;
+  if (world_.registers() && random.Chance(0.4))
+    weather_.layout_change = random.Between(Seconds(1), Seconds(3));
   if (first < 3) weather_.layout_change = {};
   if (weather_.layout_change != Micros{})
     nodes += 1 + static_cast<int>(random.Below(3));  // that are no members yet
@@ -58,6 +60,13 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   Layout layout = FirstLayout(std::move(members));
   layout = *WithKeyspace(layout, DrawKeyspace(random, "lww", first, ConflictRule::kLastWriteWins));
   layout = *WithKeyspace(layout, DrawKeyspace(random, "other", first, ConflictRule::kSiblings));
+  if (world_.registers()) {
+    constexpr int kUsualReplicas[] = {3, 3, 3, 3, 5, 5, 4, 2, 1};
+    registers_n_min_ = std::min(first, kUsualReplicas[random.Below(std::size(kUsualReplicas))]);
+    layout = *WithKeyspace(
+        layout, {.name = kRegisters, .n = registers_n_min_, .conflict = ConflictRule::kLinearizable});
+    weather_.rot = weather_.rot || random.Chance(0.5);
+  }
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
   for (KeyspaceSpec& keyspace : layout.keyspaces) keyspace.partition = DrawPartitionRule(world_);
@@ -237,6 +246,7 @@ void Cluster::Stop(size_t index, Store store) {
   SimNode& node = *nodes_[index];
   controls_[index]->Stop();
   if (store != Store::kStays) forgetful_.insert(index);
+  if (store == Store::kIsLost) ++stores_lost_;
   switch (store) {
     case Store::kStays:
       node.Crash();
@@ -268,7 +278,8 @@ bool Cluster::AllKnowTheirVotes() {
 // Once.
 void Cluster::LoseStore(size_t index) {
   if (healed_ || !store_to_lose_) return;
-  if (!AllKnowTheirVotes()) return world_.In(kForgetfulRetry, [this, index] { LoseStore(index); });
+  if (!AllKnowTheirVotes() || (world_.registers() && !nodes_[index]->alive()))
+    return world_.In(kForgetfulRetry, [this, index] { LoseStore(index); });
   if (!nodes_[index]->alive()) return;
   store_to_lose_ = false;
   Crash(index, Store::kIsLost);
@@ -281,6 +292,7 @@ void Cluster::Rot(size_t index) {
   if (!AllKnowTheirVotes()) return world_.In(kForgetfulRetry, [this, index] { Rot(index); });
   if (!node.alive()) return;
   disk_lost_();
+  ++stores_lost_;
   node.Rot();
   world_.In(world_.random().Skewed(Millis(5), world_.Slowly(Seconds(3))), [this, index] {
     if (nodes_[index]->rotten()) Crash(index, Store::kIsRebuilt);
@@ -331,7 +343,9 @@ void Cluster::BeginFaults(Micros end) {
   Repeat(weather_.crash, end, [this] { Crash(AnyNode()); });
   if (weather_.disk_lost && nodes_.size() > 1) {
     store_to_lose_ = true;  // then, or earlier while data moves (ChangeMembers)
-    world_.At(random.Between({0}, end), [this] { LoseStore(AnyNode()); });
+                            // Early, for it may have to wait its turn.
+    world_.At(random.Between({0}, {world_.registers() ? end.value / 2 : end.value}),
+              [this] { LoseStore(AnyNode()); });
   }
   if (weather_.rot && nodes_.size() > 1) {
     world_.At(random.Between({0}, end), [this] { Rot(AnyNode()); });

@@ -15,6 +15,8 @@
 
 namespace gyre::sim {
 
+inline constexpr char kRegisters[] = "registers";  // the linearizable keyspace
+
 class Cluster final : private SimNode::Host, private SimControl::Host {
  public:
   // `nodes` == 0: chance decides.
@@ -38,6 +40,9 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void OnAway(std::function<void(bool away)> told) { away_ = std::move(told); }
   void BeginFaults(Micros end);
   void Heal();
+  // As an operator would, where a node is closed. Whether one is; a violation unless a majority of stores may
+  // be lost.
+  bool AcceptLosses();
   // Until it is there; then `done`.
   void AddKeyspace(KeyspaceSpec keyspace, std::function<void()> done);
   // Every node knows the newest layout, no data moves, and nothing is left where it does not belong. Else a
@@ -141,6 +146,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::set<size_t> leaving_;
   std::set<size_t> stop_asked_;  // whether it is stopped when it may be is decided
   bool store_to_lose_ = false;
+  int stores_lost_ = 0;  // or rebuilt, or given up
+  int registers_n_min_ = 0;
   std::set<size_t> forgetful_;  // lost a store, and may not have their votes back
   std::map<NodeId, size_t> by_id_;
   std::vector<Link> links_;

@@ -145,6 +145,7 @@ bool Cluster::MayChange(const View& base, MemberChanges& changes) {
   if (LosesNothing(base, changes)) return true;
   if (healed_ || nodes_[leaver]->alive()) return false;
   changes.lost = leavers;
+  ++stores_lost_;
   disk_lost_();
   return true;
 }
@@ -161,6 +162,13 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
   }
   const NodeId member = layout.members[random.Below(layout.members.size())].id;
   MemberChanges changes;
+  if (world_.registers() && random.Chance(0.15)) {
+    const int n = std::min(2 + static_cast<int>(random.Below(4)), static_cast<int>(layout.members.size()));
+    registers_n_min_ = std::min(registers_n_min_, n);
+    replicas_max_ = std::max(replicas_max_, static_cast<size_t>(n));
+    changes.keyspace_n[kRegisters] = n;
+    return changes;
+  }
   switch (random.Below(6)) {
     case 0:
       if (spare.empty()) return std::nullopt;
@@ -237,6 +245,18 @@ void Cluster::AbortMove(int attempts) {
   });
 }
 
+bool Cluster::AcceptLosses() {
+  bool closed = false;
+  for (SimNode* node : Living()) {
+    if (!node->alive() || !node->lane().node().catch_up().closed()) continue;
+    if (stores_lost_ <= registers_n_min_ / 2)
+      world_.Violated(node->name() + " is closed, although no majority was lost");
+    node->Push(AcceptLoss{});
+    closed = true;
+  }
+  return closed;
+}
+
 std::string Cluster::Unsettled() {
   const View& newest = view();
   std::vector<NodeId> members;
@@ -252,6 +272,8 @@ std::string Cluster::Unsettled() {
     const LaneSteps steps = node->lane().node().steps();
     if (steps.epoch != newest.layout.epoch || !steps.done)
       return node->name() + " still holds what is not its own";
+    if (layouts.HasMember(node->id()) && node->lane().node().catch_up().abstains())
+      return node->name() + " has no vote";
     std::string stray;
     (void)node->engine().Scan(Table::kRows, {}, [&](std::string_view key, std::string_view) {
       RowKeyParts parts;

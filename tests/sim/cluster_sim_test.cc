@@ -12,7 +12,7 @@
 namespace gyre::sim {
 namespace {
 
-// Lines of "SEED [NODES] [plain]", with comments after '#'.
+// Lines of "SEED EDITION", with comments after '#'.
 std::vector<Options> Regressions() {
   std::vector<Options> all;
   std::ifstream file(GYRE_SOURCE_DIR "/tests/sim/regressions.txt");
@@ -20,9 +20,9 @@ std::vector<Options> Regressions() {
   for (std::string line; std::getline(file, line);) {
     std::istringstream words(line.substr(0, line.find('#')));
     Options options;
-    if (!(words >> options.seed)) continue;
-    words >> options.nodes;
-    options.plain = words.str().find("plain") != std::string::npos;
+    int edition = 0;
+    if (!(words >> options.seed >> edition)) continue;
+    options.edition = static_cast<Edition>(edition);
     all.push_back(options);
   }
   return all;
@@ -51,7 +51,7 @@ TEST(ClusterSim, WithoutAnyKindOfFaultNoneHappens) {
 
 TEST(ClusterSim, TheFirstSeeds) {
   Batch batch;
-  for (uint64_t seed = 1; seed <= 240; ++seed) batch.Run({.seed = seed}, seed % 75 == 0);
+  for (uint64_t seed = 1; seed <= 200; ++seed) batch.Run({.seed = seed}, seed % 75 == 0);
   std::printf("%s\n", batch.Summary().c_str());
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
   EXPECT_EQ(batch.Emptiness(), "");

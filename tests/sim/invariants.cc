@@ -44,6 +44,7 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
   if (EncodeRecord(*record) != *bytes)
     return Fail(node, "made bytes that are not canonical, of " + DescribeRowKey(row_key));
   for (const Version& version : record->versions) {
+    if (version.dot.actor == kRegisterActor) return RegisterSeen(node, row_key, bytes);
     const auto [known, is_new] =
         written_.try_emplace(version.dot, Written{row_key, version.value, version.write_id});
     if (is_new) {
@@ -58,6 +59,20 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
                      DescribeRowKey(row_key) + ", but it is that of " + known->second.value + " of " +
                      DescribeRowKey(known->second.row_key));
     }
+  }
+}
+
+void Invariants::RegisterSeen(const SimNode& node, const std::string& row_key, const RecordBytes& bytes) {
+  const auto [known, is_new] = ballots_.try_emplace({row_key, BallotOf(bytes)}, bytes);
+  if (!SameRecord(known->second, bytes))
+    Fail(node, "shows a second row under one ballot, of " + DescribeRowKey(row_key));
+  if (!is_new) return;
+  const Register state = DecodeRegister(bytes)->value_or(Register{});
+  for (const RememberedWrite& write : state.remembered) {
+    if (write.outcome.kind != WriteOutcome::Kind::kDone ||
+        write.outcome.version < FirstVersionOf(known->first.second))
+      continue;
+    proposed_[{row_key.substr(kRowKeyPrefixBytes), write.outcome.version}] = write;
   }
 }
 

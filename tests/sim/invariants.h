@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/format/register_codec.h"
 #include "tests/sim/history.h"
 #include "tests/sim/node.h"
 
@@ -29,7 +30,11 @@ class Invariants {
   void Converged(const std::string& row_key, const std::vector<SimNode*>& replicas);
   void SumsAreRight(SimNode& node);
 
+  // Every write that a register was proposed with, by key and version.
+  const auto& proposed() const { return proposed_; }
+
  private:
+  void RegisterSeen(const SimNode& node, const std::string& row_key, const RecordBytes& bytes);
   struct Written {
     std::string row_key;
     std::string value;
@@ -38,6 +43,8 @@ class Invariants {
   void Fail(const SimNode& node, const std::string& sentence);
 
   World& world_;
+  std::map<std::pair<std::string, uint64_t>, RememberedWrite> proposed_;
+  std::map<std::pair<std::string, uint64_t>, RecordBytes> ballots_;
   std::map<Dot, Written> written_;                              // whatever was ever given this dot
   absl::flat_hash_map<std::string, std::vector<Dot>> dots_of_;  // by value
   std::map<Actor, uint64_t> highest_;                           // counter minted, at the ends of turns

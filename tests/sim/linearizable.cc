@@ -59,10 +59,16 @@ class Search {
     return false;
   }
 
+  std::string Sum(const RegisterCall& add) const {
+    return std::to_string(std::stoll(value_.value_or("0")) + add.delta);
+  }
+
   bool Fits(const RegisterCall& call) const {
     switch (call.kind) {
       case RegisterCall::Kind::kRead:
         return call.value == value_;
+      case RegisterCall::Kind::kAdd:
+        return !call.end || call.value == Sum(call);
       case RegisterCall::Kind::kWrite:
         return true;
       case RegisterCall::Kind::kReplace:
@@ -77,7 +83,8 @@ class Search {
     order_.push_back({i, value_});
     placed_[i] = true;
     if (call.end) --open_;
-    if (call.kind != RegisterCall::Kind::kRead && call.applied) value_ = call.value;
+    if (call.kind != RegisterCall::Kind::kRead && call.applied)
+      value_ = call.kind == RegisterCall::Kind::kAdd ? Sum(call) : call.value;
   }
 
   size_t TakeBack() {

@@ -15,7 +15,12 @@
 namespace gyre::sim {
 
 struct RegisterCall {
-  enum class Kind : uint8_t { kRead, kWrite, kReplace };  // kReplace: writes if it finds what it expects
+  enum class Kind : uint8_t {
+    kRead,
+    kWrite,
+    kReplace,
+    kAdd
+  };  // kReplace: writes if it finds what it expects
 
   Kind kind = Kind::kRead;
   std::optional<std::string> expected;  // of kReplace; nullopt: no value
@@ -23,6 +28,7 @@ struct RegisterCall {
   Micros start;
   std::optional<Micros> end;  // nullopt: nobody knows whether it happened, or ever will
   bool applied = true;        // of a kReplace that ended: whether it found what it expected
+  int64_t delta = 0;  // of kAdd, whose `value` is the sum; the register holds numbers then, and none is 0
 };
 
 // There is an order of `history` in which every call happens once, between its start and its end, and sees

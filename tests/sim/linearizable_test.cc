@@ -161,6 +161,9 @@ bool HoldsInOrder(const History& history, const std::vector<size_t>& order) {
     if (call.end && call.kind == Kind::kRead && call.value != value) return false;
     if (call.end && call.kind == Kind::kReplace && call.applied != writes) return false;
     if (writes) value = call.value;
+    if (call.kind != Kind::kAdd) continue;
+    value = std::to_string((value ? std::stoi(*value) : 0) + call.delta);
+    if (call.end && call.value != value) return false;
   }
   return true;
 }
@@ -176,13 +179,17 @@ bool HoldsInSomeOrder(const History& history) {
 }
 
 RegisterCall AnyCall(Random& random) {
-  const std::optional<std::string> values[] = {std::nullopt, "a", "b"};
+  const std::optional<std::string> values[] = {std::nullopt, "1", "2"};
   const auto start = static_cast<int64_t>(random.Below(12));
   RegisterCall call = {.kind = static_cast<Kind>(random.Below(3)),
                        .expected = values[random.Below(3)],
                        .value = values[random.Below(3)],
                        .start = {start},
                        .end = Micros{start + static_cast<int64_t>(random.Below(8))}};
+  if (call.value && random.Chance(0.2)) {
+    call.kind = Kind::kAdd;
+    call.delta = 1;
+  }
   if (random.Chance(0.15)) return Unknown(call);
   call.applied = call.kind != Kind::kReplace || random.Chance(0.5);
   return call;

@@ -1,5 +1,6 @@
 // gyre_sim: plays simulations of a cluster from their seeds.
 #include <CLI/CLI.hpp>
+#include <absl/synchronization/mutex.h>
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -33,6 +34,8 @@ int Conclude(const Batch& batch, int nodes, std::chrono::duration<double> took) 
 }  // namespace
 
 int main(int argc, char** argv) {
+  absl::SetMutexDeadlockDetectionMode(
+      absl::OnDeadlockCycle::kIgnore);  // a lock that all simulations would share
   CLI::App app("Plays simulations of a cluster. The same seed plays the same, always.");
   Options options;
   std::string range;
@@ -48,7 +51,10 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(1, 10'000));
   app.add_option("--nodes", options.nodes, "how many nodes; 0: the seed decides")->check(CLI::Range(0, 16));
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
-  app.add_flag("--plain", options.plain, "without partitions, as regressions.txt says of some seeds")
+  app.add_option_function<int>(
+         "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },
+         "as regressions.txt says: 1 draws no partitions, 2 no linearizable keyspace")
+      ->check(CLI::Range(1, 3))
       ->excludes(many)
       ->excludes(long_one);
   std::vector<std::string> kinds;

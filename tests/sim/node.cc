@@ -13,7 +13,6 @@
 namespace gyre::sim {
 namespace {
 
-constexpr int64_t kYear2023Ms = 1'700'000'000'000;
 constexpr Micros kForever = {INT64_MAX / 2};
 constexpr int kIdleTurnsMax = 10'000;  // one after the other, each without an input
 
@@ -39,32 +38,14 @@ void SimNode::Start(Layouts layouts) {
   ++life_;
   steady_offset_ = Micros{static_cast<int64_t>(world_.random().Below(1'000'000'000))};
   OpenStore();
+  Node::Config config = {.self = id_,
+                         .limits = limits_,
+                         .first_op = life_ << 40,
+                         .filling = engine_.Get(Table::kMeta, kMetaFilling).ok()};
   std::optional<ActorState> actor;
-  if (absl::StatusOr<std::string> bytes = engine_.Get(Table::kMeta, kMetaActor); bytes.ok()) {
-    absl::StatusOr<ActorState> state = DecodeActorState(*bytes);
-    assert(state.ok());
-    actor = *state;
-  }
-  CutMarks cuts;
-  if (absl::StatusOr<std::string> bytes = engine_.Get(Table::kMeta, kMetaStableCut); bytes.ok()) {
-    absl::StatusOr<CutMarks> marks = DecodeCutMarks(*bytes);
-    assert(marks.ok());
-    cuts = *marks;
-  }
-  MoveState moves;
-  if (absl::StatusOr<std::string> bytes = engine_.Get(Table::kMeta, kMetaMoves); bytes.ok()) {
-    absl::StatusOr<MoveState> state = DecodeMoveState(*bytes);
-    assert(state.ok());
-    moves = *std::move(state);
-  }
-  const bool filling = engine_.Get(Table::kMeta, kMetaFilling).ok();
-  lane_ = std::make_unique<Lane>(Node::Config{.self = id_,
-                                              .limits = limits_,
-                                              .first_op = life_ << 40,
-                                              .filling = filling,
-                                              .cuts = cuts,
-                                              .moves = moves},
-                                 ActorClock(id_.value, actor, Read().wall_ms),
+  if (const absl::Status status = LoadFacts(engine_, config, actor); !status.ok())
+    world_.Violated(status.ToString());
+  lane_ = std::make_unique<Lane>(config, ActorClock(id_.value, actor, Read().wall_ms),
                                  Runtime{*this, *this, *this, stats_, *this});
   world_.Trace(name_, [&] { return "starts life " + std::to_string(life_); });
   if (layouts.view != nullptr) Push(NewLayouts{std::move(layouts)});
@@ -209,13 +190,16 @@ void SimNode::Turn() {
 
 Now SimNode::Read() {
   const int64_t steady_ms = world_.now().value / 1000;
-  const int64_t wall = kYear2023Ms + steady_ms + steady_ms * drift_ppm_ / 1'000'000 + wall_offset_ms_;
+  const int64_t wall = world_.wall_ms() + steady_ms * drift_ppm_ / 1'000'000 + wall_offset_ms_;
   return {.steady = Steady(), .wall_ms = static_cast<uint64_t>(wall)};
 }
 
 void SimNode::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {
   for (const Message& message : batch) {
     world_.Trace(name_, [&] { return "-> " + ToString(to).substr(12) + " " + Describe(message); });
+    if (const auto* asked = std::get_if<peer::Propose>(&message.body); asked != nullptr && asked->record) {
+      host_.RecordSeen(*this, asked->row_key, asked->record);
+    }
     if (const auto* store = std::get_if<peer::StoreRow>(&message.body)) {
       host_.RecordSeen(*this, store->row_key, store->record);
     }
@@ -284,7 +268,8 @@ void SimNode::EndCommit() {
   }
   absl::Status status = Write(batch);
   if (world_.random().Chance(0.1)) store_->RecountSome(1'000'000);
-  Push(Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts, batch.moves.has_value()});
+  Push(Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts, batch.moves.has_value(),
+                 std::move(batch.voter)});
 }
 
 absl::Status SimNode::Write(const Batch& batch) {

@@ -9,6 +9,7 @@
 #include "storage/format/row_key.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/register_clients.h"
 
 namespace gyre::sim {
 namespace {
@@ -23,7 +24,12 @@ constexpr Micros kConverges = Seconds(30);  // in which anti-entropy makes all r
 constexpr Micros kCalm = Seconds(6);  // longer than any timeout of a client, and than any message is late
 
 void CheckConverged(World& world, Cluster& cluster, const History& history) {
-  for (const Key& key : history.Keys()) {
+  const auto written = history.Keys();
+  std::vector<Key> keys(written.begin(), written.end());
+  for (const char* name : RegisterClients::kKeys) {
+    if (world.registers()) keys.push_back({kRegisters, name});
+  }
+  for (const Key& key : keys) {
     if (!world.ok()) return;
     const KeyspaceSpec& keyspace = **FindKeyspace(cluster.view(), key.keyspace);
     cluster.invariants().Converged(
@@ -81,11 +87,12 @@ void AwaitCollection(World& world, Cluster& cluster) {
 }
 
 // Whatever change was under way comes to its end.
-void AwaitSettled(World& world, Cluster& cluster) {
+void AwaitSettled(World& world, Cluster& cluster, RegisterClients& registers) {
   constexpr Micros kEach = Seconds(1);
   constexpr int kMost = 120;
   for (int i = 0; i < kMost && world.ok(); ++i) {
     if (cluster.Unsettled().empty()) return;
+    if (cluster.AcceptLosses()) registers.LossAccepted();
     world.RunUntil(world.now() + kEach);
   }
   if (world.ok()) world.Violated("the layouts do not settle: " + cluster.Unsettled());
@@ -111,6 +118,8 @@ Micros Play(World& world, const Options& options) {
   const Micros drawn = world.Slowly(world.random().Chance(0.2) ? kFaultsLong : kFaults);
   const Micros faults = std::min(drawn, options.until.value_or(drawn));
   clients.Begin(faults);
+  RegisterClients registers(world, cluster);
+  if (world.registers()) registers.Begin(faults);
   cluster.OnDiskLost([&] { clients.DiskLost(); });
   cluster.OnAway([&](bool away) { clients.MemberLeaves(away); });
   cluster.BeginFaults(faults);
@@ -122,8 +131,14 @@ Micros Play(World& world, const Options& options) {
 
   cluster.Heal();
   world.RunUntil(world.now() + kCalm);
-  AwaitSettled(world, cluster);
+  AwaitSettled(world, cluster, registers);
+  for (const bool deletes : {false, true}) {
+    if (!world.registers() || !world.ok()) break;
+    world.RunUntil(world.now() + kCalm);
+    registers.AskAll(deletes);
+  }
   world.RunUntil(world.now() + kConverges);
+  registers.Judge();
   // Without a single read all replicas have become equal, and from then on nothing is sent any more.
   CheckConverged(world, cluster, clients.history());
   AwaitCollection(world, cluster);
@@ -154,7 +169,7 @@ Micros Play(World& world, const Options& options) {
 }  // namespace
 
 Report Simulate(const Options& options) {
-  World world(options.seed, options.trace, options.seed % 4 == 0 ? kSlower : 1, options.plain);
+  World world(options.seed, options.trace, options.seed % 4 == 0 ? kSlower : 1, options.edition);
   const Micros faults = Play(world, options);
   return {world.violations(), world.counts(), world.now(), faults, world.digest()};
 }

@@ -18,8 +18,7 @@ struct Options {
   // To make a failure small.
   std::vector<std::string> without;  // names of kFaultKinds
   std::optional<Micros> until;       // when calls and faults end, earlier than chance would end them
-  bool plain =
-      false;  // no keyspace has partitions, and pages are read at once: as the seeds that say so were found
+  Edition edition = Edition::kRegisters;
 };
 
 struct Report {

@@ -235,6 +235,15 @@ TEST_F(StoreTest, AFailedFirstCommitOfAKeyspaceIsNoTrap) {
   EXPECT_EQ(InDoubt(), 0u);
 }
 
+TEST_F(StoreTest, AFailedCommitStaysUndoneOnceAnotherHasSucceeded) {
+  ASSERT_TRUE(Put(1, "one").ok());
+  engine_.FailNextWrite(kRefused, FailedBatch::kInLog);
+  EXPECT_EQ(Put(1, "two"), kRefused);
+  ASSERT_TRUE(Put(2, "another row").ok());
+  Restart(CrashKind::kPower);
+  EXPECT_EQ(*engine_.Get(Table::kRows, MakeRowKey(0, 1, "k")), "one");
+}
+
 // The failed commit turns up in the log, before commits that did not know of it.
 TEST_F(StoreTest, AFailedCommitThatTurnsUpAfterACrashIsDoubted) {
   for (const bool save : {false, true}) {

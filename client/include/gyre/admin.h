@@ -42,6 +42,8 @@ struct NodeStatus {
   bool compactions_stopped = false;  ///< its reads get slower, until a damaged store is rebuilt
   bool keys_exact = false;           ///< `keys` is right to the row
   bool dropping = false;             ///< it may hold rows that the layout gives it no more
+  bool abstains = false;             ///< it has no vote in linearizable keyspaces until it has caught up
+  bool closed = false;               ///< and gets none without AdminClient::AcceptLoss
 };
 /// A keyspace and its rules.
 struct KeyspaceInfo {
@@ -50,7 +52,7 @@ struct KeyspaceInfo {
   uint32_t n = 3;
   std::optional<Replicas> r;  ///< unset when creating: quorum
   std::optional<Replicas> w;
-  std::string conflict = "siblings";  ///< or "last-write-wins"
+  std::string conflict = "siblings";  ///< or "last-write-wins", or "linearizable"
   uint64_t ttl_ms = 0;                ///< 0: values do not expire by themselves
   bool strict = false;                ///< only primary replicas count, whatever a call says
   /// Keys that agree up to and including the first occurrence of these 1 to 16 bytes are a partition: they
@@ -334,6 +336,9 @@ class GYRE_EXPORT AdminClient {
   enum class Repairing { kLook, kStart, kStartAndWait };
   /// Compares the node with its peers, and makes equal what differs: all that they share, or of that a range.
   absl::StatusOr<RepairTotals> Repair(Repairing what, const std::optional<RepairRange>& range = std::nullopt);
+  /// The node that is asked, which is closed, goes on with what is left of linearizable keys: acknowledged
+  /// writes may be undone. FAILED_PRECONDITION when it is not closed.
+  absl::Status AcceptLoss();
   /// With `wait`, when all hints of now are delivered or the time is nearly over.
   absl::StatusOr<HolderHints> Hints(bool wait);
   /// The record of a key as it is on the node.

@@ -52,6 +52,9 @@ GYRE_EXPORT std::vector<std::string> NodesAsked(const absl::Status& status);
 /// or was lost itself.
 GYRE_EXPORT std::optional<Acknowledgements> AcknowledgementsOf(const absl::Status& status);
 
+/// Of a write whose condition did not hold: the version that the key had, 0 when it was absent. Else nothing.
+GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
+
 /// Reads and writes keys.
 ///
 ///     absl::StatusOr<gyre::Client> client = gyre::Client::Connect({.endpoints = {"127.0.0.1:7400"}});
@@ -71,6 +74,7 @@ GYRE_EXPORT std::optional<Acknowledgements> AcknowledgementsOf(const absl::Statu
 /// - INVALID_ARGUMENT, NOT_FOUND (keyspace): the request is wrong; nothing changed.
 /// - RESOURCE_EXHAUSTED: a limit, here or at the server; nothing changed.
 /// - UNAVAILABLE: no node, or too few replicas, reached; certainly without effect.
+/// - ABORTED: a condition does not hold; nothing changed. See VersionFound.
 /// - UNKNOWN, DEADLINE_EXCEEDED: for a write, OutcomeUnknown(status) is true.
 ///
 /// A key that is not there is no error: GetResult::found() is false. NodesAsked and AcknowledgementsOf say
@@ -104,6 +108,9 @@ class GYRE_EXPORT Client {
   absl::StatusOr<GetResult> Get(std::string key, const GetOptions& options = {});
   /// Without a context what a quorum finds is deleted; a concurrent write stays.
   absl::StatusOr<DeleteResult> Delete(std::string key, const DeleteOptions& options = {});
+  /// Adds to a decimal number of 64 bits in a linearizable keyspace, once, also when it is retried. An absent
+  /// key is 0. FAILED_PRECONDITION when the value is no such number, OUT_OF_RANGE when the sum is none.
+  absl::StatusOr<PutResult> Add(std::string key, int64_t delta, const AddOptions& options = {});
   /// Deletes each of `keys` as Delete does, many at a time, and not atomically: after an error, of which the
   /// first is returned, some are deleted. A context is of one key, so that one in `options` is
   /// INVALID_ARGUMENT.
@@ -126,6 +133,9 @@ class GYRE_EXPORT Client {
   /// read. A concurrent write is never lost: it stays as a sibling, which the next Update is given. The read
   /// is retried, the write as any put; nothing is when the outcome of the write is unknown, as `resolve`
   /// might then count twice.
+  ///
+  /// In a linearizable keyspace it is atomic: when another write came between, it reads and calls `resolve`
+  /// again, until the timeout; then ABORTED.
   absl::Status Update(std::string key, const Resolver& resolve, const UpdateOptions& options = {});
 
   /// As Put, answered by a callback exactly once, possibly before the call returns.
@@ -134,6 +144,8 @@ class GYRE_EXPORT Client {
   void AsyncGet(std::string key, const GetOptions& options, Callback<GetResult> done);
   /// As Delete.
   void AsyncDelete(std::string key, const DeleteOptions& options, Callback<DeleteResult> done);
+  /// As Add.
+  void AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done);
   /// One page. `cursor` is the next_cursor of the page before; empty: from the start.
   void AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done);
   /// The same of a range: at most `limit` rows and 1,000, and maybe fewer although there are more.

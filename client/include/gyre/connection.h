@@ -40,6 +40,11 @@ struct PutRequest {
   std::string write_id;  ///< 16 bytes, the same in each attempt; empty: made by the call
   bool retry = false;    ///< an earlier attempt may have been sent
   bool beyond_partition_limit = false;
+  bool if_absent = false;
+  std::optional<uint64_t> if_version = {};
+  uint64_t version_above = 0;
+  std::optional<int64_t> delta = {};  ///< set: it is an add
+  uint64_t stamp_ms = 0;              ///< Connection::Stamp of the first attempt that may have an effect
 };
 /// One get.
 struct GetRequest {
@@ -56,6 +61,10 @@ struct DeleteRequest {
   std::optional<Replicas> w;
   bool strict = false;
   std::optional<std::string> context;
+  std::optional<uint64_t> if_version = {};
+  std::string write_id = {};  ///< these three as of a put; linearizable keyspaces heed them
+  bool retry = false;
+  uint64_t stamp_ms = 0;
 };
 /// One page of a scan, or of a range.
 struct ScanRequest {
@@ -92,6 +101,12 @@ struct AttemptResult {
   Fate fate = Fate::kAnswered;
   absl::Status status;
   Reply reply;  ///< of the request's kind, when `status` is OK
+  /// That a linearizable key itself has refused a write; kv.proto says what follows from it.
+  struct Refusal {
+    uint64_t version = 0;
+    uint64_t stamp_ms = 0;
+  };
+  std::optional<Refusal> refusal = {};
 };
 
 /// One call that attempts are made for. It lives while an attempt is outstanding.
@@ -140,6 +155,13 @@ class GYRE_EXPORT Connection {
   /// Answers what is outstanding with CANCELLED and ends the connection's threads, within two seconds. Later
   /// attempts are refused with CANCELLED. May be called more than once.
   virtual void Shutdown() = 0;
+
+  /// Whether a keyspace is known to be linearizable.
+  virtual bool IsLinearizable(const std::string& /*keyspace*/) { return false; }
+  /// The cluster's time in milliseconds since 1970, as far as it is known; 0: not at all.
+  virtual uint64_t Stamp() { return 0; }
+  /// A node found a stamp wrong, and says this one instead.
+  virtual void CorrectStamp(uint64_t /*stamp_ms*/) {}
 };
 
 }  // namespace sdk_v1

@@ -64,6 +64,11 @@ struct PutOptions {
   std::optional<std::chrono::milliseconds> timeout;
   bool beyond_partition_limit =
       false;  ///< a new key is taken by a full partition: for restoring what was there
+  /// Conditions, in linearizable keyspaces, where a context is one, too: at most one of the three. ABORTED
+  /// when it does not hold.
+  bool if_absent = false;
+  std::optional<uint64_t> if_version = {};  ///< 0: if absent
+  uint64_t version_above = 0;  ///< the new version is above this one, of another cluster: for restoring
 };
 /// Of one get.
 struct GetOptions {
@@ -82,6 +87,15 @@ struct DeleteOptions {
   bool strict = false;
   std::optional<std::string> context;  ///< unset: what a quorum finds is deleted
   std::optional<std::chrono::milliseconds> timeout;
+  std::optional<uint64_t> if_version = {};  ///< as of a put
+};
+
+/// Of one add.
+struct AddOptions {
+  std::string keyspace = {};
+  std::optional<std::chrono::milliseconds> ttl =
+      {};  ///< of a key that it makes; one that is there keeps its expiry
+  std::optional<std::chrono::milliseconds> timeout = {};
 };
 /// Of one scan.
 struct ScanOptions {
@@ -122,24 +136,28 @@ struct Acknowledgements {
   bool operator==(const Acknowledgements&) const = default;
 };
 
-/// What a put did. A context is opaque bytes: keep it, and give it back with the write that builds on what
-/// was seen.
+/// What a put or an add did. A context is opaque bytes: keep it, and give it back with the write that builds
+/// on what was seen.
 struct PutResult {
   std::string context;
   uint32_t acks = 0;       ///< replicas that hold the write durably, fallbacks included
   uint32_t fallbacks = 0;  ///< how many of those are fallbacks
+  uint64_t version = 0;    ///< in a linearizable keyspace: above all that the key ever had, a fencing number
+  int64_t sum = 0;         ///< of an add
 };
 /// What a delete did.
 struct DeleteResult {
   std::string context;
   uint32_t acks = 0;
   uint32_t fallbacks = 0;
+  uint64_t version = 0;  ///< as of a put
 };
 /// One version of a key.
 struct Value {
   std::string bytes;
   std::string dot;             ///< names the write, for people
   uint64_t expires_at_ms = 0;  ///< milliseconds since 1970; 0: never
+  uint64_t version = 0;        ///< in a linearizable keyspace
 };
 /// What a get found.
 struct GetResult {
@@ -147,6 +165,8 @@ struct GetResult {
   std::string context;        ///< also when nothing was found
   /// False when there is no such key, also after a delete or an expiry.
   bool found() const { return !values.empty(); }
+  /// In a linearizable keyspace, for `if_version`; 0 when not found.
+  uint64_t version() const { return found() ? values.front().version : 0; }
 };
 /// One key of a scan.
 struct ScanRow {

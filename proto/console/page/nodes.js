@@ -11,6 +11,7 @@ function stateOf(node) {
   if (!node.member) return ["note", isUp(node) ? "no member" : "gone, no member"];
   if (!isUp(node)) return ["critical", node.state.toLowerCase()];
   if (node.refuses) return ["warning", "refuses writes"];
+  if (node.closed) return ["critical", "closed"];
   if (node.filling) return ["warning", "filling"];
   if (node.silent) return ["warning", "silent"];
   return ["fine", "up"];

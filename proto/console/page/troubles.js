@@ -68,6 +68,17 @@ const OF_NODES = [
     }),
   },
   {
+    has: (node) => isUp(node) && node.closed,
+    says: ["is closed to linearizable keys", "are closed to linearizable keys"],
+    tell: () => ({
+      level: "critical",
+      cause: "Too many replicas have lost their stores to tell what was decided.",
+      data: "Linearizable keys that need its vote are unavailable, and may have lost their last writes.",
+      steps: [["See what is at stake:", ["gyre", "cluster", "accept-loss"]]],
+      runbook: "Closed linearizable keys",
+    }),
+  },
+  {
     condition: "damage",
     has: isDamaged,
     says: ["met damage in its store", "met damage in their stores"],

@@ -11,6 +11,7 @@ namespace gyre {
 namespace {
 
 Operation OperationOf(const Call& call) {
+  if (const auto* put = std::get_if<PutCall>(&call); put != nullptr && put->delta) return Operation::kAdd;
   const auto* const scan = std::get_if<ScanCall>(&call);
   return scan != nullptr && scan->range ? Operation::kRange : static_cast<Operation>(call.index());
 }
@@ -60,7 +61,11 @@ void Coordinator::Begin(const Turn& turn, Origin origin, Call call, Micros deadl
                      .key = std::move(del->key),
                      .w = del->w,
                      .strict = del->strict,
-                     .context = std::move(del->context)};
+                     .context = std::move(del->context),
+                     .write_id = del->write_id,
+                     .retry = del->retry,
+                     .if_version = del->if_version,
+                     .stamp_ms = del->stamp_ms};
     return BeginWrite(turn, origin, std::move(write), true, deadline);
   }
   if (auto* get = std::get_if<GetCall>(&call)) return BeginRead(turn, origin, std::move(*get), deadline);
@@ -107,6 +112,7 @@ void Coordinator::Forward(const Turn& turn, Origin origin, NodeId to, Call call,
   std::visit([&](const auto& each) { op.keyspace = each.keyspace; }, call);
   if (const auto* put = std::get_if<PutCall>(&call)) op.key = put->key;
   if (const auto* del = std::get_if<DeleteCall>(&call)) op.key = del->key;
+  if (const auto* get = std::get_if<GetCall>(&call)) op.key = get->key;
   Add(id, std::move(op), deadline);
   // Its word of what it lacked is to come before this node waits no more.
   const Micros left = deadline - turn.now.steady;
@@ -132,6 +138,7 @@ void Coordinator::ForwardReply(const Turn& turn, NodeId from, OpId id, CallResul
 }
 
 void Coordinator::PeerLost(const Turn& turn, NodeId node) {
+  proposer_.PeerLost(turn, node);
   std::vector<OpId> ids;
   ids.reserve(ops_.size());
   for (const auto& [id, op] : ops_) ids.push_back(id);
@@ -170,6 +177,8 @@ void Coordinator::AlarmAt(Micros when, OpId id) {
 }
 
 void Coordinator::Tick(const Turn& turn) {
+  proposer_.Tick(turn);
+  ReplyToEnded(turn);
   while (!alarms_.empty() && alarms_.front().when <= turn.now.steady) {
     const OpId id = alarms_.front().id;
     std::pop_heap(alarms_.begin(), alarms_.end(), std::greater<>());
@@ -179,11 +188,18 @@ void Coordinator::Tick(const Turn& turn) {
 }
 
 std::optional<Micros> Coordinator::next_deadline() const {
-  if (alarms_.empty()) return std::nullopt;
-  return alarms_.front().when;
+  const std::optional<Micros> round = proposer_.next_deadline();
+  if (alarms_.empty()) return round;
+  return round ? std::min(*round, alarms_.front().when) : alarms_.front().when;
 }
 
 void Coordinator::OnTimer(const Turn& turn, OpId id) {
+  if (const auto* call = Find<RegisterOp>(id)) {
+    return EndRegister(turn,
+                       {.id = id,
+                        .status = absl::UnavailableError("no majority of the key's replicas agreed in time"),
+                        .proposed = proposer_.Withdraw(id, call->row_key)});
+  }
   if (auto* read = Find<ReadOp>(id); read != nullptr && turn.now.steady < read->deadline) {
     if (read->behind && !read->replied) return BeginAnew(turn, id);
     if (!read->replied) read->gather.AskNext(turn, id);
@@ -211,8 +227,9 @@ void Coordinator::OnTimer(const Turn& turn, OpId id) {
   } else if (auto* scan = Find<ScanOp>(id)) {
     Fail(turn, scan->origin, ReadTimedOut(scan->merge.fanout().quorum()));
   } else if (auto* forward = Find<ForwardOp>(id)) {
-    Fail(turn, forward->origin,
-         OutcomeUnknown("node " + ToString(forward->to) + ", which coordinates this key, did not answer"));
+    const std::string why = "node " + ToString(forward->to) + ", which coordinates this key, did not answer";
+    const bool reads = forward->origin.operation == Operation::kGet;
+    Fail(turn, forward->origin, reads ? absl::UnavailableError(why) : OutcomeUnknown(why));
   }
   ops_.erase(id);
 }
@@ -267,6 +284,7 @@ void Coordinator::NoteSlow(const Turn& turn, const Origin& origin, absl::StatusC
     if (const auto* write = std::get_if<WriteOp>(&op)) say(write->call.keyspace, write->call.key);
     if (const auto* read = std::get_if<ReadOp>(&op)) say(read->call.keyspace, read->call.key);
     if (const auto* scan = std::get_if<ScanOp>(&op)) say(scan->call.keyspace, scan->call.beginning());
+    if (const auto* call = std::get_if<RegisterOp>(&op)) say(call->keyspace, call->key);
     if (const auto* forward = std::get_if<ForwardOp>(&op)) {
       say(forward->keyspace, forward->key);
       slow.forwarded_to = forward->to;

@@ -2,7 +2,8 @@
 //
 // A put or delete is coordinated by a primary replica of its key: it changes its own row and sends the whole
 // record to the others. Where no primary can be reached a fallback does the same with its hint. Whoever did
-// not confirm is owed a hint. A get or scan is coordinated by any node.
+// not confirm is owed a hint. A get or scan is coordinated by any node. Calls in linearizable keyspaces go to
+// the proposer.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -13,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "server/core/consensus/register_proposer.h"
 #include "server/core/coordinator/gather.h"
 #include "server/core/coordinator/held_bytes.h"
 #include "server/core/coordinator/latency.h"
@@ -29,8 +31,12 @@ namespace gyre {
 class Coordinator {
  public:
   // `first_op` is above every operation of earlier lives of this node.
-  Coordinator(const NodeLimits& limits, Replica& replica, OpId first_op)
-      : limits_(limits), replica_(replica), next_op_(first_op) {}
+  Coordinator(const NodeLimits& limits, Replica& replica, const RegisterAcceptor& acceptor,
+              const AgreedClock& clock, OpId first_op)
+      : limits_(limits),
+        replica_(replica),
+        next_op_(first_op),
+        proposer_(replica, acceptor, clock, next_op_) {}
 
   void Begin(const Turn& turn, Origin origin, Call call, Micros deadline);
   void Refuse(const Turn& turn, const Origin& origin, absl::Status status) {
@@ -52,6 +58,11 @@ class Coordinator {
   void SetFull(FullPartitions full) { full_ = std::move(full); }
   // From now on no late answer is waited for.
   void Drain(const Turn& turn);
+
+  RegisterProposer& proposer() { return proposer_; }
+  const RegisterProposer& proposer() const { return proposer_; }
+  // After each input: the calls whose commands have ended.
+  void ReplyToEnded(const Turn& turn);
 
   // Changes nothing but how long answers to these operations will take.
   void Expect(const std::vector<OpId>& ops) const;
@@ -99,13 +110,21 @@ class Coordinator {
     std::string keyspace;
     std::string key;
   };
-  using Op = std::variant<WriteOp, ReadOp, ScanOp, ForwardOp>;
+  struct RegisterOp {
+    Origin origin;
+    std::string keyspace;
+    std::string key;
+    std::string row_key;
+    int majority = 0;
+  };
+  using Op = std::variant<WriteOp, ReadOp, ScanOp, ForwardOp, RegisterOp>;
 
   // coordinator_write.cc
   void BeginWrite(const Turn& turn, Origin origin, PutCall call, bool is_delete, Micros deadline);
   absl::Status PrepareWrite(const Turn& turn, WriteOp& op) const;
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
+  bool InFullPartition(std::string_view row_key) const;
   bool AddsToFullPartition(const WriteOp& op, const Record& record) const;
   void ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);
   void Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record,
@@ -126,6 +145,13 @@ class Coordinator {
   // coordinator_scan.cc. `wide`: replicas are asked for a full page, however few rows the call wants.
   void BeginScan(const Turn& turn, Origin origin, ScanCall call, Micros deadline, bool wide = false);
   void SettleScan(const Turn& turn, OpId id, ScanOp& op);
+  // coordinator_register.cc
+  void BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, PutCall call,
+                     Micros deadline);
+  absl::StatusOr<RegisterCommand> CommandOf(const Turn& turn, Operation operation,
+                                            const KeyspaceSpec& keyspace, const PutCall& call) const;
+  void EndRegister(const Turn& turn, const RegisterProposer::Ended& ended);
+
   // coordinator_layouts.cc
   template <typename AnyOp>
   void BeginAnewSoon(const Turn& turn, OpId id, AnyOp& op);
@@ -170,6 +196,7 @@ class Coordinator {
   const NodeLimits limits_;
   Replica& replica_;
   OpId next_op_;
+  RegisterProposer proposer_;
   size_t answer_bytes_ = 0;  // of replicas, held for what has no reply yet; outlives ops_
   absl::flat_hash_map<OpId, std::unique_ptr<Op>> ops_;
   std::vector<Alarm> alarms_;  // a heap, the earliest first; some of operations that ended

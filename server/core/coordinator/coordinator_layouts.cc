@@ -11,6 +11,7 @@ namespace gyre {
 // Writes that were sent reach out to whoever else holds the key now, and need a quorum by each layout. Those
 // that were not begin anew. Reads go on: replicas that read by another layout refuse them.
 void Coordinator::LayoutsChanged(const Turn& turn) {
+  proposer_.StartOver(turn);
   std::vector<OpId> ids;
   for (const auto& [id, op] : ops_) {
     auto* const write = std::get_if<WriteOp>(op.get());

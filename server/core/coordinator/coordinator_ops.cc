@@ -10,6 +10,8 @@ namespace gyre {
 namespace {
 
 const std::string kDefaultKeyspace = "default";
+constexpr int64_t kTtlMillisMin = 1000;
+constexpr int64_t kTtlMillisMax = int64_t{100} * 365 * 24 * 3600 * 1000;
 
 Acks CountsOf(const Quorum& quorum) { return {quorum.acks(), quorum.need()}; }
 
@@ -120,6 +122,58 @@ absl::Status CheckKey(const std::string& key) {
                                       std::to_string(kKeyBytesMax));
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t now_ms) {
+  if (absl::Status status = CheckKey(call.key); !status.ok()) return status;
+  if (call.value.size() > limits.value_bytes) {
+    return absl::InvalidArgumentError("value has " + std::to_string(call.value.size()) +
+                                      " bytes; the limit is " + std::to_string(limits.value_bytes) +
+                                      " (limits.value_bytes)");
+  }
+  if (call.ttl_ms && (*call.ttl_ms < kTtlMillisMin || *call.ttl_ms > kTtlMillisMax)) {
+    return absl::InvalidArgumentError("ttl is " + std::to_string(*call.ttl_ms) +
+                                      " ms; it must be from 1 second to 100 years");
+  }
+  if (call.expires_ms) {
+    if (call.ttl_ms) return absl::InvalidArgumentError("ttl and expires_at exclude each other");
+    if (*call.expires_ms > now_ms + kTtlMillisMax) {
+      return absl::InvalidArgumentError("expires_at is " + std::to_string(*call.expires_ms) +
+                                        " ms since 1970; it must be at most 100 years ahead");
+    }
+  }
+  if (call.retry && call.write_id.empty()) {
+    return absl::InvalidArgumentError(
+        "write_id is empty; a retry must carry the write_id of the first attempt");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<ReplicaCount>& asked) {
+  if (!keyspace.linearizable() || !asked || asked->how == ReplicaCount::How::kQuorum) return absl::OkStatus();
+  return absl::InvalidArgumentError("keyspace \"" + keyspace.name +
+                                    "\" is linearizable and always asks a majority; leave out r and w");
+}
+
+uint64_t ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace, uint64_t now_ms) {
+  const uint64_t ttl_ms = call.ttl_ms ? static_cast<uint64_t>(*call.ttl_ms) : keyspace.ttl_ms;
+  return call.expires_ms.value_or(ttl_ms == 0 ? 0 : now_ms + ttl_ms);
+}
+
+Call AsCall(Operation operation, PutCall&& call) {
+  if (operation == Operation::kGet)
+    return GetCall{.keyspace = std::move(call.keyspace), .key = std::move(call.key)};
+  if (operation != Operation::kDelete) return std::move(call);
+  return DeleteCall{
+      std::move(call.keyspace), std::move(call.key), call.w,     call.strict,  std::move(call.context),
+      call.if_version,          call.write_id,       call.retry, call.stamp_ms};
+}
+
+absl::Status PartitionIsFull() {
+  return absl::ResourceExhaustedError(
+      "the partition of this key is full (limits.partition_rows, limits.partition_bytes), "
+      "and takes no new keys; nothing was changed. Use another partition, or delete keys: "
+      "they count until their tombstones are collected");
 }
 
 const KeyspaceSpec* KeyspaceOfCall(const View& view, const std::string& name) {

@@ -45,6 +45,15 @@ std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_onl
 
 // OK, or INVALID_ARGUMENT: a key must have 1 to kKeyBytesMax bytes.
 absl::Status CheckKey(const std::string& key);
+// The same of its key, value, expiry and write id. Times are milliseconds since 1970.
+absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t now_ms);
+uint64_t ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace, uint64_t now_ms);  // 0: never
+// INVALID_ARGUMENT where a linearizable keyspace is asked for anything else.
+absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<ReplicaCount>& asked);
+// The call of which `call` holds the fields, to be forwarded.
+Call AsCall(Operation operation, PutCall&& call);
+// RESOURCE_EXHAUSTED.
+absl::Status PartitionIsFull();
 // The keyspace of a call, or nullptr. The empty name stands for "default".
 const KeyspaceSpec* KeyspaceOfCall(const View& view, const std::string& name);
 // As KeyspaceOfCall, or INVALID_ARGUMENT.

@@ -23,6 +23,7 @@ absl::StatusOr<ScanResult> ResultOfScan(const ScanCall& call, const KeyspaceSpec
     if (!ParseRowKey(row.row_key, parts) || !parts.key.starts_with(call.prefix)) continue;
     if (parts.token != keyspace.partition.TokenOf(parts.key).value) continue;  // no get would find it
     absl::StatusOr<Record> record = DecodeRecord(*row.record);
+    if (record.ok() && keyspace.linearizable()) record = ShownRecord(*record);
     if (!record.ok()) return record.status();
     std::vector<ReadValue> values = TakeValues(*record, now_ms, call.keys_only);
     if (values.empty()) continue;  // deleted or expired
@@ -43,6 +44,8 @@ void Coordinator::BeginScan(const Turn& turn, Origin origin, ScanCall call, Micr
   if (!found.ok()) return Fail(turn, origin, found.status());
   const KeyspaceSpec& keyspace = **found;
   origin.keyspace = keyspace.id;
+  if (absl::Status status = CheckMajority(keyspace, call.r); !status.ok())
+    return Fail(turn, origin, std::move(status));
   const KeyspaceSpec& read = AsRead(turn, keyspace);
   absl::StatusOr<ScanPlan> plan = PlanScan(call, read, turn.reads(), ranges_);
   if (!plan.ok()) return Fail(turn, origin, plan.status());
@@ -51,6 +54,7 @@ void Coordinator::BeginScan(const Turn& turn, Origin origin, ScanCall call, Micr
   if (plan->page.after >= plan->page.end) return Reply(turn, origin, {.result = ScanResult{}});
   plan->page.rows_max = wide ? ScanCall::kRowsMax : RowsWanted(call);
   plan->page.bytes_max = peer::FetchPage::kBytesMax;
+  if (keyspace.linearizable()) plan->page.without_values = false;  // they say whether the key is there
   const OpId id = origin.op = next_op_++;
   ScanOp& op = Add(id,
                    ScanOp{.origin = origin,
@@ -72,8 +76,9 @@ void Coordinator::SettleScan(const Turn& turn, OpId id, ScanOp& op) {
   if (fanout.verdict() == Verdict::kLost) return FailLost(turn, id, op.origin, fanout);
   if (fanout.verdict() == Verdict::kPending) return;
   const absl::StatusOr<ScanMerge::Merged> merged = op.merge.Take(op.keyspace->conflict);
+  const uint64_t now_ms = op.keyspace->linearizable() ? proposer_.NowMs(turn) : turn.now.wall_ms;
   absl::StatusOr<ScanResult> page =
-      merged.ok() ? ResultOfScan(op.call, *op.keyspace, *merged, turn.now.wall_ms) : merged.status();
+      merged.ok() ? ResultOfScan(op.call, *op.keyspace, *merged, now_ms) : merged.status();
   const bool narrow = op.merge.page().of_partition && op.merge.page().rows_max < ScanCall::kRowsMax;
   if (!page.ok()) {
     Fail(turn, op.origin, page.status());

@@ -13,9 +13,6 @@
 namespace gyre {
 namespace {
 
-constexpr int64_t kTtlMillisMin = 1000;
-constexpr int64_t kTtlMillisMax = int64_t{100} * 365 * 24 * 3600 * 1000;
-
 const Version* FindWrite(const Record& record, const WriteId& id) {
   if (id.empty()) return nullptr;
   for (const Version& version : record.versions) {
@@ -31,8 +28,13 @@ bool Knows(const Record& record, const CausalContext& context) {
 }  // namespace
 
 void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool is_delete, Micros deadline) {
+  const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
+  if (!keyspace.ok()) return Fail(turn, origin, keyspace.status());
+  origin.keyspace = (*keyspace)->id;
+  if ((*keyspace)->linearizable()) return BeginRegister(turn, origin, **keyspace, std::move(call), deadline);
   WriteOp op = {.origin = origin,
                 .view = turn.view(),
+                .keyspace = *keyspace,
                 .is_delete = is_delete,
                 .call = std::move(call),
                 .deadline = deadline};
@@ -63,11 +65,7 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool
                   absl::UnavailableError("the nodes disagree on who holds this key or on who is up, "
                                          "which passes. Nothing was changed; try again"));
     }
-    if (!is_delete) return Forward(turn, op.origin, to, std::move(op.call), deadline);
-    return Forward(turn, op.origin, to,
-                   DeleteCall{std::move(op.call.keyspace), std::move(op.call.key), op.call.w, op.call.strict,
-                              std::move(op.call.context)},
-                   deadline);
+    return Forward(turn, op.origin, to, AsCall(origin.operation, std::move(op.call)), deadline);
   }
   const NodeId hint_for = op.replicas.hint_for(own);
   op.own_key = hint_for ? MakeHintKey(hint_for.value, op.row_key) : op.row_key;
@@ -78,33 +76,17 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool
 
 // Everything that can be said about a write before its row is read.
 absl::Status Coordinator::PrepareWrite(const Turn& turn, WriteOp& op) const {
-  absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), op.call.keyspace);
-  if (!keyspace.ok()) return keyspace.status();
-  op.keyspace = *keyspace;
-  op.origin.keyspace = op.keyspace->id;
-  if (absl::Status status = CheckKey(op.call.key); !status.ok()) return status;
-  if (op.call.value.size() > limits_.value_bytes) {
-    return absl::InvalidArgumentError("value has " + std::to_string(op.call.value.size()) +
-                                      " bytes; the limit is " + std::to_string(limits_.value_bytes) +
-                                      " (limits.value_bytes)");
+  if (absl::Status status = CheckWrite(op.call, limits_, turn.now.wall_ms); !status.ok()) return status;
+  if (op.call.if_version || op.call.delta || op.call.version_above != 0) {
+    return absl::InvalidArgumentError("keyspace \"" + op.keyspace->name +
+                                      "\" knows no conditions and no add; make one that does with: gyre "
+                                      "keyspace create NAME --conflict linearizable");
   }
-  if (op.call.ttl_ms && (*op.call.ttl_ms < kTtlMillisMin || *op.call.ttl_ms > kTtlMillisMax)) {
-    return absl::InvalidArgumentError("ttl is " + std::to_string(*op.call.ttl_ms) +
-                                      " ms; it must be from 1 second to 100 years");
+  if (op.is_delete) {  // which is known again in linearizable keyspaces only
+    op.call.write_id = {};
+    op.call.retry = false;
   }
-  if (op.call.expires_ms) {
-    if (op.call.ttl_ms) return absl::InvalidArgumentError("ttl and expires_at exclude each other");
-    if (*op.call.expires_ms > turn.now.wall_ms + kTtlMillisMax) {
-      return absl::InvalidArgumentError("expires_at is " + std::to_string(*op.call.expires_ms) +
-                                        " ms since 1970; it must be at most 100 years ahead");
-    }
-  }
-  const uint64_t ttl_ms = op.call.ttl_ms ? static_cast<uint64_t>(*op.call.ttl_ms) : op.keyspace->ttl_ms;
-  op.expires_ms = op.call.expires_ms ? *op.call.expires_ms : ttl_ms == 0 ? 0 : turn.now.wall_ms + ttl_ms;
-  if (op.call.retry && op.call.write_id.empty()) {
-    return absl::InvalidArgumentError(
-        "write_id is empty; a retry must carry the write_id of the first attempt");
-  }
+  op.expires_ms = ExpiryOf(op.call, *op.keyspace, turn.now.wall_ms);
   if (op.call.context) {
     absl::StatusOr<CausalContext> context = DecodeContext(*op.call.context, op.keyspace->id, op.call.key);
     if (!context.ok()) return context.status();
@@ -268,20 +250,16 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
   Resume(turn, id);
 }
 
+bool Coordinator::InFullPartition(std::string_view row_key) const {
+  return std::ranges::binary_search(full_.floors, row_key.substr(0, kRowKeyPrefixBytes), std::less<>());
+}
+
 bool Coordinator::AddsToFullPartition(const WriteOp& op, const Record& record) const {
-  return record.empty() && !op.is_delete && !op.call.beyond_partition_limit &&
-         std::ranges::binary_search(full_.floors, std::string_view(op.row_key).substr(0, kRowKeyPrefixBytes),
-                                    std::less<>());
+  return record.empty() && !op.is_delete && !op.call.beyond_partition_limit && InFullPartition(op.row_key);
 }
 
 void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
-  if (AddsToFullPartition(op, record)) {
-    return FailWrite(turn, id,
-                     absl::ResourceExhaustedError(
-                         "the partition of this key is full (limits.partition_rows, limits.partition_bytes), "
-                         "and takes no new keys; nothing was changed. Use another partition, or delete keys: "
-                         "they count until their tombstones are collected"));
-  }
+  if (AddsToFullPartition(op, record)) return FailWrite(turn, id, PartitionIsFull());
   const CausalContext* context = op.context ? &*op.context : nullptr;
   const uint64_t floor = std::max({record.seen.Max(), context ? context->Max() : 0, replica_.mint_floor()});
   if (floor >= kCounterMax) {

@@ -141,8 +141,11 @@ absl::Status CheckKeyspace(const KeyspaceSpec& keyspace) {
   }
   if (const absl::Status status = CheckCount("r", keyspace, keyspace.r); !status.ok()) return status;
   if (const absl::Status status = CheckCount("w", keyspace, keyspace.w); !status.ok()) return status;
-  if (keyspace.conflict != ConflictRule::kSiblings && keyspace.conflict != ConflictRule::kLastWriteWins) {
-    return Invalid("conflict: unknown rule; choose siblings or last-write-wins");
+  if (keyspace.conflict > ConflictRule::kLinearizable) {
+    return Invalid("conflict: unknown rule; choose siblings, last-write-wins or linearizable");
+  }
+  if (keyspace.linearizable() && (keyspace.r != ReplicaCount{} || keyspace.w != ReplicaCount{})) {
+    return Invalid("r, w: a linearizable keyspace always asks a majority; leave them out");
   }
   const PartitionRule& rule = keyspace.partition;
   if (rule.until.size() > PartitionRule::kUntilBytesMax || rule.bytes > PartitionRule::kBytesMax ||
@@ -176,8 +179,24 @@ absl::Status CheckLayout(const Layout& layout) {
   return CheckKeyspaces(layout);
 }
 
-bool HasPartitions(const Layout& layout) {
-  return std::ranges::any_of(layout.keyspaces, [](const KeyspaceSpec& each) { return bool(each.partition); });
+bool HasRegisters(const Layout& layout) {
+  return std::ranges::any_of(layout.keyspaces, &KeyspaceSpec::linearizable);
+}
+
+bool NeedsFormat2(const Layout& layout) {
+  return HasRegisters(layout) ||
+         std::ranges::any_of(layout.keyspaces, [](const KeyspaceSpec& each) { return bool(each.partition); });
+}
+
+absl::Status CheckMajorities(const Layout& layout) {
+  for (const KeyspaceSpec& keyspace : layout.keyspaces) {
+    if (!keyspace.linearizable() || static_cast<size_t>(keyspace.n) <= layout.members.size()) continue;
+    return absl::FailedPreconditionError(
+        "the linearizable keyspace " + Quoted(keyspace.name) + " needs a member for each of its " +
+        std::to_string(keyspace.n) + " replicas, and would have " + std::to_string(layout.members.size()) +
+        "; add nodes, or give it a lower n");
+  }
+  return absl::OkStatus();
 }
 
 uint64_t DigestOf(const Layout& layout) {
@@ -224,6 +243,7 @@ absl::StatusOr<Layout> WithKeyspace(const Layout& base, KeyspaceSpec keyspace) {
   }
   keyspace.id = ++next.keyspace_ids_used;
   next.keyspaces.push_back(std::move(keyspace));
+  if (absl::Status status = CheckMajorities(next); !status.ok()) return status;
   return next;
 }
 

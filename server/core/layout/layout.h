@@ -40,6 +40,7 @@ struct KeyspaceSpec {
   uint64_t ttl_ms = 0;  // 0: values do not expire by themselves
   bool strict = false;  // only primary replicas count, whatever a call says
   PartitionRule partition = {};
+  bool linearizable() const { return conflict == ConflictRule::kLinearizable; }
   bool operator==(const KeyspaceSpec&) const = default;
 };
 
@@ -73,8 +74,13 @@ struct Layout {
 // peer. Whether the members make a ring is for MakeView to say.
 absl::Status CheckLayout(const Layout& layout);
 
-// Whether a keyspace of it has them: then it is stored and sent in formats that 0.1 refuses.
-bool HasPartitions(const Layout& layout);
+// Whether a keyspace of it is linearizable.
+bool HasRegisters(const Layout& layout);
+// That, or has partitions: then it is stored and sent in formats that 0.1 refuses.
+bool NeedsFormat2(const Layout& layout);
+// FAILED_PRECONDITION where a linearizable keyspace would have fewer members than replicas: their number
+// would change without a movement, and majorities of before and after need not meet.
+absl::Status CheckMajorities(const Layout& layout);
 
 // A hash of every field: equal layouts have equal digests. Stable over versions of the software.
 uint64_t DigestOf(const Layout& layout);

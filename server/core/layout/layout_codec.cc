@@ -13,6 +13,7 @@ constexpr size_t kKeyspaceBytesMin = 1 + 1 + 1 + 2 * (1 + 8) + 1 + 1;  // id, na
 constexpr uint8_t kLastWriteWinsBit = 1;
 constexpr uint8_t kStrictBit = 2;
 constexpr uint8_t kPartitionBit = 4;  // its rule follows the ttl
+constexpr uint8_t kLinearizableBit = 8;
 
 uint32_t Read32(ByteReader& in) {
   const uint64_t value = in.Varint();
@@ -58,6 +59,7 @@ void WriteKeyspace(ByteWriter& out, const KeyspaceSpec& keyspace) {
   WriteReplicaCount(out, keyspace.w);
   out.Byte(static_cast<uint8_t>((keyspace.conflict == ConflictRule::kLastWriteWins ? kLastWriteWinsBit : 0) |
                                 (keyspace.strict ? kStrictBit : 0) |
+                                (keyspace.linearizable() ? kLinearizableBit : 0) |
                                 (keyspace.partition ? kPartitionBit : 0)));
   out.Varint(keyspace.ttl_ms);
   if (!keyspace.partition) return;
@@ -73,9 +75,14 @@ KeyspaceSpec ReadKeyspace(ByteReader& in) {
   keyspace.r = ReadReplicaCount(in);
   keyspace.w = ReadReplicaCount(in);
   const uint8_t rules = in.Byte();
-  if ((rules & ~(kLastWriteWinsBit | kStrictBit | kPartitionBit)) != 0) in.Fail();
-  keyspace.conflict =
-      (rules & kLastWriteWinsBit) != 0 ? ConflictRule::kLastWriteWins : ConflictRule::kSiblings;
+  const int conflict = rules & ~(kStrictBit | kPartitionBit);
+  if (conflict == kLastWriteWinsBit) {
+    keyspace.conflict = ConflictRule::kLastWriteWins;
+  } else if (conflict == kLinearizableBit) {
+    keyspace.conflict = ConflictRule::kLinearizable;
+  } else if (conflict != 0) {
+    in.Fail();
+  }
   keyspace.strict = (rules & kStrictBit) != 0;
   keyspace.ttl_ms = in.Varint();
   if ((rules & kPartitionBit) == 0) return keyspace;

@@ -320,7 +320,9 @@ bool IsFinished(const Layout& layout) {
 }
 
 absl::StatusOr<Layout> WithMembers(const Layout& base, const MemberChanges& changes) {
-  return Changing(base, changes).Run();
+  absl::StatusOr<Layout> next = Changing(base, changes).Run();
+  if (absl::Status status = next.ok() ? CheckMajorities(*next) : next.status(); !status.ok()) return status;
+  return next;
 }
 
 uint64_t PlanHash(const Layout& next) {

@@ -15,7 +15,7 @@ namespace gyre {
 namespace {
 
 constexpr uint8_t kMembershipFormat = 1;
-constexpr uint8_t kFormatWithPartitions = 2;  // of what holds such a layout, and of nothing else
+constexpr uint8_t kMembershipFormat2 = 2;  // of what holds such a layout, and of nothing else
 enum class Kind : uint8_t {
   kLayout = 1,
   kPromise,
@@ -32,7 +32,7 @@ constexpr size_t kLeaverBytes = 8 + 1;                   // node, done
 constexpr size_t kNodeBytesMin = 8 + 1 + 1 + 1 + 1 + 1;  // id, three texts, weight, generation
 
 uint8_t FormatOf(const Layout& layout) {
-  return HasPartitions(layout) ? kFormatWithPartitions : kMembershipFormat;
+  return NeedsFormat2(layout) ? kMembershipFormat2 : kMembershipFormat;
 }
 uint8_t FormatOf(const AcceptorState& state) {
   return state.accepted ? FormatOf(*state.accepted) : kMembershipFormat;
@@ -57,7 +57,7 @@ absl::StatusOr<Value> Decode(Kind kind, const std::string& what, std::string_vie
   if (!CheckAndStrip(bytes)) return absl::DataLossError(what + " fails its checksum; restore the store");
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
-  if (in.ok() && format > kFormatWithPartitions) {
+  if (in.ok() && format > kMembershipFormat2) {
     return absl::UnimplementedError(what + " has format " + std::to_string(format) +
                                     ", which is of a later version; run that version");
   }

@@ -13,11 +13,11 @@ constexpr Micros kAskAgain = Millis(200);  // voters that have not answered
 constexpr Micros kBackOff = Millis(20);  // the unit of jitter after a refusal; doubles with each one in a row
 constexpr int kDoublingsMax = 5;
 
-// A layout with partitions needs members that know them; those of a base that has some do.
+// A layout of format 2 needs members that know it; those of such a base do.
 absl::Status CheckVersions(const View& base, const Layout& next,
                            const std::map<NodeId, NodeInfoValue>& known) {
-  if (!HasPartitions(next) || next.abort) return absl::OkStatus();
-  const bool had = HasPartitions(base.layout);
+  if (!NeedsFormat2(next) || next.abort) return absl::OkStatus();
+  const bool had = NeedsFormat2(base.layout);
   std::string too_old;
   for (const Member& member : next.members) {
     if (had && base.ring.IndexOf(member.id) >= 0) continue;
@@ -30,8 +30,10 @@ absl::Status CheckVersions(const View& base, const Layout& next,
         "; ";
   }
   if (too_old.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError("partitions need version 0.2.0 on every member, but " + too_old +
-                                       "nothing was changed: upgrade or start those first");
+  return absl::FailedPreconditionError(
+      std::string(HasRegisters(next) ? "linearizable keyspaces" : "partitions") +
+      " need version 0.2.0 on every member, but " + too_old +
+      "nothing was changed: upgrade or start those first");
 }
 
 }  // namespace

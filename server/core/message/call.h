@@ -26,6 +26,11 @@ struct PutCall {
   WriteId write_id;
   bool retry = false;
   bool beyond_partition_limit = false;
+  // For linearizable keyspaces.
+  std::optional<uint64_t> if_version = {};  // 0: if absent
+  std::optional<int64_t> delta = {};        // set: it is the call Add
+  uint64_t stamp_ms = 0;
+  uint64_t version_above = 0;
 };
 struct DeleteCall {
   std::string keyspace;
@@ -33,6 +38,11 @@ struct DeleteCall {
   std::optional<ReplicaCount> w;
   bool strict = false;
   std::optional<std::string> context;
+  // For linearizable keyspaces.
+  std::optional<uint64_t> if_version = {};
+  WriteId write_id = {};
+  bool retry = false;
+  uint64_t stamp_ms = 0;
 };
 struct GetCall {
   static constexpr size_t kContextsMax = 64;
@@ -67,6 +77,8 @@ struct WriteResult {
   int acks = 0;
   int fallbacks = 0;
   bool is_delete = false;
+  uint64_t version = 0;             // in a linearizable keyspace
+  std::optional<int64_t> sum = {};  // of an add
 };
 struct ReadValue {
   std::string value;
@@ -87,11 +99,18 @@ struct ScanResult {
   std::string next_cursor;  // empty: complete
 };
 
+// That a linearizable key itself has refused a write, as in proto/kv.proto.
+struct KeyRefusal {
+  uint64_t version = 0;
+  uint64_t stamp_ms = 0;
+};
+
 // `status` uses the codes that proto/kv.proto names; only with OK is there a result.
 struct CallResult {
   absl::Status status;
   std::variant<std::monostate, WriteResult, GetResult, ScanResult> result;
   uint64_t layout_epoch = 0;
+  std::optional<KeyRefusal> refusal = {};
 };
 
 }  // namespace gyre

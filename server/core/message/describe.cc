@@ -68,6 +68,8 @@ std::string Describe(const Call& call) {
                         [](const PutCall& put) {
                           return "put " + KeyOf(put.keyspace, put.key) + "=" + Excerpt(put.value) +
                                  DescribeCount("w", put.w) + (put.context ? " with context" : "") +
+                                 (put.if_version ? " if " + std::to_string(*put.if_version) : "") +
+                                 (put.delta ? " plus " + std::to_string(*put.delta) : "") +
                                  (put.retry ? " again" : "");
                         },
                         [](const GetCall& get) {
@@ -149,6 +151,21 @@ std::string Describe(const Message& message) {
                           std::to_string(reply.wanted.size()) + " wanted, " +
                           std::to_string(reply.rows.size()) + " sent";
                  },
+                 [](const peer::Propose& asked) {
+                   if (asked.record)
+                     return "accept " + DescribeRowKey(asked.row_key) + " at " +
+                            std::to_string(BallotOf(asked.record));
+                   return (asked.ballot == 0 ? "read " : "prepare " + std::to_string(asked.ballot) + " of ") +
+                          DescribeRowKey(asked.row_key);
+                 },
+                 [](const peer::Vote& vote) {
+                   return "voted: " + DescribeCode(vote.code) + " " + std::to_string(vote.ballot) +
+                          (vote.counts ? ", counts" : "");
+                 },
+                 [](const peer::Reach& said) {
+                   return "reaches " + std::to_string(said.reach) + (said.votes ? "" : ", abstains") +
+                          (said.asks == 0 ? "" : ", catches up");
+                 },
                  [](const peer::CutState& state) {
                    return "ready to " + std::to_string(state.ready) + ", confirmed " +
                           std::to_string(state.confirmed) + ", exchanged " + std::to_string(state.exchanged) +
@@ -198,6 +215,7 @@ std::string Describe(const Input& input) {
           [](const AwaitHints&) { return std::string("tell when all hints are delivered"); },
           [](const ResumeHint& resume) { return "resume hint " + std::to_string(resume.op); },
           [](const ResumeDrop& resume) { return "resume drop " + std::to_string(resume.op); },
+          [](const AcceptLoss&) { return std::string("accept the loss"); },
           [](const ControlMoves&) { return std::string("control movement"); },
           [](const ResumeCollect& resume) { return "resume collection " + std::to_string(resume.op); },
       },

@@ -18,6 +18,7 @@
 #include "server/core/message/slow.h"
 #include "storage/causal/actor_clock.h"
 #include "storage/format/record_codec.h"
+#include "storage/format/register_codec.h"
 
 namespace gyre {
 
@@ -147,13 +148,39 @@ struct CutState {
   uint64_t all = 0;        // it knows that all members held this
   bool filling = false;
 };
+// Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
+struct Propose {
+  std::string row_key;
+  uint64_t ballot = 0;
+  uint64_t known = 0;  // the sender has the row of this ballot
+  RecordBytes record;
+};
+struct Vote {
+  static constexpr absl::StatusCode kOutbid = absl::StatusCode::kAlreadyExists;
+  static constexpr absl::StatusCode kAbstains = absl::StatusCode::kUnauthenticated;
+  absl::StatusCode code = absl::StatusCode::kOk;
+  uint64_t ballot = 0;  // of its row, 0: none; with kOutbid, what the next has to exceed
+  RecordBytes record;   // unless it is known
+  uint64_t cut = 0;     // nothing above this was collected
+  bool counts = false;  // of a read: it is as good as accepted
+};
+// What a node says of its vote (movement/catch_up.h).
+struct Reach {
+  uint64_t reach = 0;   // no promise of it is above this
+  uint64_t of_you = 0;  // the highest that it heard of the receiver
+  bool votes = false;
+  OpId asks = 0;     // set: it catches up
+  OpId answers = 0;  // it says this after that question of the receiver
+};
+
 }  // namespace peer
 
 struct Message {
   OpId op = 0;
   std::variant<peer::Forward, peer::ForwardReply, peer::StoreRow, peer::StoreReply, peer::FetchRow,
                peer::FetchReply, peer::FetchPage, peer::FetchPageReply, peer::CompareSums,
-               peer::CompareSumsReply, peer::CompareRows, peer::CompareRowsReply, peer::CutState>
+               peer::CompareSumsReply, peer::CompareRows, peer::CompareRowsReply, peer::CutState,
+               peer::Propose, peer::Vote, peer::Reach>
       body;
 };
 
@@ -227,6 +254,7 @@ struct Committed {
   std::optional<ActorState> actor;
   std::optional<CutMarks> cuts;
   bool moves = false;  // it held Outbox::moves
+  std::optional<VoterState> voter = {};
 };
 struct PeerUp {
   NodeId node;
@@ -292,9 +320,12 @@ struct ControlMoves {
   std::optional<uint64_t> bytes_per_second;
 };
 
+// An operator's word: a node that is closed goes on without what too many replicas have lost.
+struct AcceptLoss {};
+
 using Input = std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
                            StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint,
-                           ResumeCollect, ResumeDrop, ControlMoves, FullPartitions>;
+                           ResumeCollect, ResumeDrop, ControlMoves, FullPartitions, AcceptLoss>;
 
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {
@@ -319,6 +350,7 @@ struct Outbox {
   std::optional<ActorState> actor;      // to be made durable with the next batch
   std::optional<CutMarks> cuts;         // the same
   std::optional<std::string> moves;     // the same (movement_codec.h)
+  std::optional<VoterState> voter;      // the same
   std::vector<std::string> stale;       // collect keys of no row, to be erased with the next batch
   std::vector<Reply> replies;
   std::vector<SlowWork> slow;  // what took longer than NodeLimits::slow

@@ -12,10 +12,10 @@
 
 namespace gyre {
 
-// In the order of the alternatives of Call, of which the last may be a range.
-enum class Operation : uint8_t { kPut, kGet, kDelete, kScan, kRange };
-inline constexpr int kOperations = 5;
-inline constexpr const char* kOperationNames[kOperations] = {"put", "get", "delete", "scan", "range"};
+// In the order of the alternatives of Call, of which a scan may be a range, and a put an add.
+enum class Operation : uint8_t { kPut, kGet, kDelete, kScan, kRange, kAdd };
+inline constexpr int kOperations = 6;
+inline constexpr const char* kOperationNames[kOperations] = {"put", "get", "delete", "scan", "range", "add"};
 
 // A call, from its arrival at this node to the answer. Two nodes tell of one that was forwarded.
 struct SlowCall {

@@ -21,6 +21,12 @@ bool IsPartitioned(const Turn& turn, uint32_t id) {
   return keyspace != nullptr && keyspace->partition;
 }
 
+// Partitions and counters, which may be written without a pause.
+bool HasBusyLeaves(const Turn& turn, uint32_t id) {
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(id);
+  return keyspace != nullptr && (keyspace->partition || keyspace->linearizable());
+}
+
 // Cuts at the edges of the tree's nodes, so that sums of whole nodes are compared wherever possible.
 void Split(const peer::Slice& slice, int bits, std::deque<peer::Slice>& out) {
   const uint64_t step = uint64_t{1} << bits;
@@ -310,8 +316,8 @@ void Exchange::EndTask(const Turn& turn, bool equal) {
     if (filling_) filled_.insert(key);
   } else {
     const bool again = !unequal_.insert(key).second && !first;
-    // A partition that is written without a pause would be read without one.
-    const bool restless = again && work_->succeeded && IsPartitioned(turn, work_->task.keyspace);
+    // A leaf that is written without a pause would be read without one.
+    const bool restless = again && work_->succeeded && HasBusyLeaves(turn, work_->task.keyspace);
     if (!work_->skipped && !restless) soon_ = true;  // what cannot be read will not be readable soon
     // Nor would it ever be equal. All that the peer had when this began is here, and later writes come by
     // themselves.

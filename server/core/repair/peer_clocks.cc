@@ -2,11 +2,12 @@
 #include "server/core/repair/peer_clocks.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <vector>
 
 namespace gyre {
 
-int64_t PeerClocks::OffsetMs(const Turn& turn) const {
+int64_t PeerClocks::OffsetMs(const Turn& turn, std::optional<int64_t> expected) const {
   // As offsets to this node's own clock, which is one of them.
   std::vector<int64_t> offsets = {0};
   for (const auto& [node, clock] : clocks_) {
@@ -17,7 +18,9 @@ int64_t PeerClocks::OffsetMs(const Turn& turn) const {
   }
   const auto median = offsets.begin() + static_cast<ptrdiff_t>((offsets.size() - 1) / 2);
   std::nth_element(offsets.begin(), median, offsets.end());
-  return -*median;
+  if (!expected || offsets.size() % 2 == 1) return -*median;
+  const int64_t faster = *std::min_element(median + 1, offsets.end());
+  return std::abs(faster + *expected) < std::abs(*median + *expected) ? -faster : -*median;
 }
 
 }  // namespace gyre

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "server/core/base/time.h"
 #include "server/core/message/turn.h"
@@ -19,7 +20,8 @@ class PeerClocks {
 
   // How many milliseconds this node's clock is ahead of the median of the members' clocks (of two, of the
   // slower one); negative: behind. 0 while no other clock is known.
-  int64_t OffsetMs(const Turn& turn) const;
+  // With `expected`, of two the one by which the offset is nearer to that.
+  int64_t OffsetMs(const Turn& turn, std::optional<int64_t> expected = {}) const;
 
  private:
   // A clock that was not heard of for so long is not known any more.

@@ -51,7 +51,7 @@ void StableCut::Tick(const Turn& turn) {
   self_.all = parts_.replica.cuts().all;
   if (turn.now.steady >= publish_at_) {
     self_.ready = std::max(self_.ready, Ready(turn.now.wall_ms, drift_ms_));
-    if (turn.layouts.cut_rests()) {
+    if (turn.layouts.cut_rests() || hands_over_) {
       candidate_ = 0;
     } else {
       Confirm(turn);
@@ -74,7 +74,14 @@ void StableCut::Tick(const Turn& turn) {
   if (turn.now.steady >= publish_at_ || !SameNews(self_, published_)) Publish(turn);
   blockers_ = FindBlockers(turn);
   clock_offset_ms_ = clocks_.OffsetMs(turn);
+  AgreeOnTime(turn);
   next_at_ = publish_at_;
+}
+
+void StableCut::AgreeOnTime(const Turn& turn) {
+  const auto before = static_cast<int64_t>(turn.now.wall_ms - parts_.clock.Ms(turn.now));
+  parts_.clock.median = {turn.now.steady,
+                         turn.now.wall_ms - static_cast<uint64_t>(clocks_.OffsetMs(turn, before))};
 }
 
 // The promise is kept from the moment it is decided, and told once it is durable.
@@ -111,6 +118,7 @@ void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, 
   if (op <= member.op) return;
   member = {op, fence, state};
   clocks_.Heard(turn, from, state.wall_ms);
+  AgreeOnTime(turn);
   HearCuts(turn);
   next_at_ = std::min(next_at_, turn.now.steady + kSoon);
 }

@@ -29,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "server/core/base/agreed_clock.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
@@ -48,6 +49,7 @@ class StableCut {
     const Coordinator& coordinator;
     Exchange& exchange;
     const Handoff& handoff;
+    AgreedClock& clock;
   };
 
   // `marks`: what the last life left on disk. `drift_ms`: how far apart clocks may be.
@@ -65,6 +67,9 @@ class StableCut {
   void Committed(const CutMarks& marks, bool ok);
   // The members are others. A new one mints nothing before it knows what they have promised.
   void LayoutsChanged(const Turn& turn);
+  // While this node may hold rows that it has to give to their new replicas, it confirms nothing: under a cut
+  // that has passed them, some would take them and others would not.
+  void SetHandsOver(bool hands_over) { hands_over_ = hands_over; }
   // True once when a node that is new, or lost its store, has learnt above what it must mint.
   bool LearnMintFloor(const Turn& turn);
   // This node has just become full: it holds the cut of the replicas it filled from. (A new member that has
@@ -102,6 +107,7 @@ class StableCut {
   // on its old promise is above what such a member has confirmed.
   bool KnowsWhatWasPromised(const Turn& turn) const;
   std::vector<Blocker> FindBlockers(const Turn& turn) const;
+  void AgreeOnTime(const Turn& turn);
   void Confirm(const Turn& turn);
   void Persist(const Turn& turn);
   void Publish(const Turn& turn);
@@ -118,6 +124,7 @@ class StableCut {
   uint64_t candidate_ = 0;  // to be confirmed, once what was begun before `begun_before_` has ended
   OpId begun_before_ = 0;
   bool was_filling_ = false;
+  bool hands_over_ = false;
   peer::CutState self_;
   peer::CutState published_;
   Micros publish_at_;

@@ -37,7 +37,7 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   if (keyspace == nullptr) return absl::StatusCode::kFailedPrecondition;
   // A row at a token that is not its key's could never be found again.
   if (parts.token != keyspace->partition.TokenOf(parts.key).value) return absl::StatusCode::kInvalidArgument;
-  if (!store.hint_for && !gaining_ready_ && gaining_.Contain(store.row_key)) {
+  if (!store.hint_for && clears(store.row_key)) {
     return absl::StatusCode::kUnavailable;
   }
   if (!store.hint_for && dropping_ && !turn.layouts.moving() &&

@@ -110,6 +110,7 @@ class Replica {
     gaining_ready_ = ready;
   }
   bool gaining() const { return !gaining_.empty(); }
+  bool clears(std::string_view row_key) const { return !gaining_ready_ && gaining_.Contain(row_key); }
   bool filling(std::string_view row_key) const {
     return filling_ || (gaining() && gaining_.Contain(row_key));
   }

@@ -33,7 +33,8 @@ TEST(Completion, Options) {
 }
 
 TEST(Completion, Values) {
-  EXPECT_THAT(After({"bench", "--op", ""}), ElementsAre("get", "mixed", "put", "range"));
+  EXPECT_THAT(After({"bench", "--op", ""}),
+              ElementsAre("add", "cas", "get", "mixed", "put", "range", "register"));
   EXPECT_THAT(After({"bench", "--distribution", "z"}), ElementsAre("zipfian"));
   EXPECT_THAT(After({"completion", ""}), ElementsAre("bash", "fish", "zsh"));
   EXPECT_THAT(After({"get", "k", "-r", "q"}), ElementsAre("quorum"));

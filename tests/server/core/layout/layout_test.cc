@@ -88,7 +88,7 @@ TEST(CheckKeyspace, NamesTheField) {
   EXPECT_EQ(field([](auto& k) { k.r = {How::kCount, 4}; }), "r");
   EXPECT_EQ(field([](auto& k) { k.w = {How::kCount, 0}; }), "w");
   EXPECT_EQ(field([](auto& k) { k.w = {How::kCount, 3}; }), "");
-  EXPECT_EQ(field([](auto& k) { k.conflict = static_cast<ConflictRule>(2); }), "conflict");
+  EXPECT_EQ(field([](auto& k) { k.conflict = static_cast<ConflictRule>(3); }), "conflict");
   EXPECT_EQ(field([](auto& k) { k.ttl_ms = KeyspaceSpec::kTtlMsMax; }), "");
   EXPECT_EQ(field([](auto& k) { k.ttl_ms = KeyspaceSpec::kTtlMsMax + 1; }), "ttl");
 }

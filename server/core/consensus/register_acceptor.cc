@@ -1,0 +1,175 @@
+// Reads, promises and accepts.
+#include "server/core/consensus/register_acceptor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/format/bytes.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+namespace {
+
+size_t BytesOfPromise(const std::string& row_key) { return 64 + row_key.size(); }
+
+}  // namespace
+
+RegisterAcceptor::RegisterAcceptor(Replica& replica, VoterState stored)
+    : replica_(replica), state_(std::move(stored)), floor_(state_.reach), reach_at_start_(state_.reach) {
+  if (replica.filling()) state_.forgot = true;
+  durable_ = state_;
+}
+
+absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& asked) const {
+  RowKeyParts parts;
+  ParseRowKey(asked.row_key, parts);
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
+  if (keyspace == nullptr) return kWrongLayout;
+  if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
+  if (replica_.clears(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
+  if (asked.record == nullptr && !votes()) return peer::Vote::kAbstains;
+  return absl::StatusCode::kOk;
+}
+
+bool RegisterAcceptor::Shows(const Turn& turn, const peer::FetchPage& page) const {
+  if (!forgot()) return true;
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(ByteReader(page.after).Fixed32());
+  return keyspace == nullptr || !keyspace->linearizable();
+}
+
+void RegisterAcceptor::Answer(const Turn& turn, FromPeer input) {
+  const auto& asked = std::get<peer::Propose>(input.message.body);
+  if (const absl::StatusCode code = Check(turn, asked); code != absl::StatusCode::kOk) {
+    return turn.Send(input.from, input.message.op, peer::Vote{.code = code});
+  }
+  const RowTable::Entry* const row = replica_.rows().Find(asked.row_key);
+  if (row == nullptr) {
+    const std::string row_key = asked.row_key;
+    return replica_.rows().Park(row_key, std::move(input), turn.out);
+  }
+  if (asked.record != nullptr) return Accept(turn, std::move(input), row->latest);
+  if (asked.ballot != 0) return Prepare(turn, std::move(input), row->latest);
+
+  // The row may be a copy, which is as good as an accept only where that would not be refused. A promise that
+  // the stable cut has passed forbids nothing: what was proposed under it is with all replicas, or never will
+  // be.
+  peer::Vote vote = Showing(asked, row->committed);
+  vote.counts = Promised(asked.row_key) <= std::max(vote.ballot, replica_.cuts().all);
+  turn.Send(input.from, input.message.op, std::move(vote));
+}
+
+// Strictly above: so no two proposers get a majority for one ballot, which names no node.
+void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordBytes& row) {
+  const auto& asked = std::get<peer::Propose>(input.message.body);
+  const auto answer = [&](peer::Vote vote) { turn.Send(input.from, input.message.op, std::move(vote)); };
+  const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
+  if (asked.ballot <= bar) return answer({.code = peer::Vote::kOutbid, .ballot = bar});
+  if (!replica_.health().ok()) return answer({.code = replica_.health().code()});
+  if (asked.ballot + kLease / 2 > (on_its_way_ ? state_ : durable_).reach) {
+    state_.reach = std::max(state_.reach, asked.ballot + kLease);
+    Persist(turn);
+  }
+  if (asked.ballot > durable_.reach) {
+    if (waiting_.size() >= kWaitingMax) return answer({.code = absl::StatusCode::kResourceExhausted});
+    return waiting_.push_back(std::move(input));
+  }
+  Promise(asked.row_key, asked.ballot);
+  answer(Showing(asked, row));
+}
+
+void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordBytes& row) {
+  auto& asked = std::get<peer::Propose>(input.message.body);
+  const uint64_t ballot = BallotOf(asked.record);
+  const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
+  const bool below_cut = ballot <= replica_.mint_floor();
+  if (!votes() || ballot < bar || below_cut) {
+    turn.Send(input.from, input.message.op,
+              peer::Vote{.code = votes() ? peer::Vote::kOutbid : peer::Vote::kAbstains, .ballot = bar});
+    if (below_cut) return;
+    input.message.op = 0;  // it may be decided by others: a copy saves its repair
+  }
+  const uint64_t cut = replica_.read_cut(asked.row_key);
+  input.message.body = peer::StoreRow{std::move(asked.row_key), std::move(asked.record), cut};
+  replica_.StoreRow(turn, std::move(input));
+}
+
+peer::Vote RegisterAcceptor::Showing(const peer::Propose& asked, const RecordBytes& row) const {
+  const uint64_t ballot = BallotOf(row);
+  return {.ballot = ballot, .record = ballot == asked.known ? nullptr : row, .cut = replica_.mint_floor()};
+}
+
+uint64_t RegisterAcceptor::Promised(const std::string& row_key) const {
+  const auto promise = promises_.find(row_key);
+  return std::max(floor_, promise == promises_.end() ? 0 : promise->second);
+}
+
+uint64_t RegisterAcceptor::Bar(const std::string& row_key) const {
+  return std::max(Promised(row_key), replica_.mint_floor());
+}
+
+void RegisterAcceptor::Promise(const std::string& row_key, uint64_t ballot) {
+  if (promise_bytes_ > kPromiseBytesMax) {  // as at a start
+    floor_ = std::max(floor_, durable_.reach);
+    promises_.clear();
+    promise_bytes_ = 0;
+  }
+  if (promises_.insert_or_assign(row_key, ballot).second) promise_bytes_ += BytesOfPromise(row_key);
+}
+
+std::vector<FromPeer> RegisterAcceptor::Committed(const gyre::Committed& batch) {
+  for (const RowCommit& row : batch.rows) {
+    if (promises_.empty() || !batch.status.ok()) break;
+    const auto promise = promises_.find(row.row_key);
+    if (promise == promises_.end() || promise->second > BallotOf(row.after)) continue;
+    promise_bytes_ -= BytesOfPromise(row.row_key);
+    promises_.erase(promise);
+  }
+  if (!batch.voter) return {};
+  if (batch.status.ok()) durable_ = *batch.voter;
+  if (*batch.voter == state_) on_its_way_ = false;
+  return std::exchange(waiting_, {});
+}
+
+void RegisterAcceptor::Tidy(const Turn& turn) {
+  absl::erase_if(promises_, [&](const auto& promise) {
+    if (promise.second > replica_.cuts().all) return false;
+    promise_bytes_ -= BytesOfPromise(promise.first);
+    return true;
+  });
+  if (!on_its_way_ && state_ != durable_ && replica_.health().ok()) Persist(turn);
+}
+
+bool RegisterAcceptor::Heard(const Turn& turn, NodeId member, const peer::Reach& said) {
+  const bool older =
+      !forgot() && said.of_you > reach_at_start_ && said.of_you < first_raised_to_.value_or(UINT64_MAX);
+  const auto heard = state_.heard.find(member.value);
+  const bool news = said.reach > (heard == state_.heard.end() ? 0 : heard->second);
+  if (older) state_.forgot = durable_.forgot = true;
+  if (news) state_.heard[member.value] = said.reach;
+  if (older || news) Persist(turn);
+  return older;
+}
+
+void RegisterAcceptor::CaughtUp(const Turn& turn, uint64_t floor) {
+  floor_ = std::max(floor_, floor);
+  state_.reach = std::max(state_.reach, floor);
+  if (std::exchange(state_.forgot, false)) first_raised_to_ = 0;  // the members know of its lost store
+  if (replica_.filling()) {
+    durable_.forgot = false;  // there are no registers, and a start would ask again
+  } else {
+    Persist(turn);
+  }
+}
+
+void RegisterAcceptor::Filled(const Turn& turn) {
+  if (forgot()) Persist(turn);
+}
+
+void RegisterAcceptor::Persist(const Turn& turn) {
+  if (!first_raised_to_ && state_.reach > reach_at_start_) first_raised_to_ = state_.reach;
+  std::erase_if(state_.heard, [&](const auto& each) { return !turn.layouts.HasMember(NodeId{each.first}); });
+  on_its_way_ = true;
+  turn.out.voter = state_;
+}
+
+}  // namespace gyre

@@ -1,0 +1,67 @@
+// What commands make of a register under one ballot. Pure: the same register, time and commands give the same
+// row and outcomes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "storage/format/register_codec.h"
+
+namespace gyre {
+
+struct RegisterCommand {
+  enum class Kind : uint8_t { kGet, kPut, kDelete, kAdd };
+  Kind kind = Kind::kGet;
+  std::string value;
+  int64_t delta = 0;
+  std::optional<uint64_t> if_version;  // 0: if absent
+  uint64_t version_above = 0;
+  uint64_t expires_ms = 0;
+  bool keeps_expiry = false;  // of a value that is there
+  bool may_create = true;     // its partition has room
+
+  WriteId id;
+  uint64_t stamp_ms = 0;  // the same on all attempts; 0: its client gives none
+  bool retry = false;
+  uint64_t proposed_ms = 0;  // set: a row went out that remembers it with this stamp, and may be decided
+};
+
+// The lowest stamp that a first attempt may have, and the time.
+inline uint64_t FreshStamp(const Register& state, uint64_t now_ms) {
+  return state.forgotten_retry_ms < now_ms ? now_ms : state.forgotten_retry_ms + 1;
+}
+
+inline bool HasExpired(const Register& state, uint64_t now_ms) {
+  return state.expires_ms != 0 && state.expires_ms <= now_ms;
+}
+
+class RegisterDraft {
+ public:
+  struct Moment {
+    uint64_t ballot = 0;
+    uint64_t now_ms = 0;
+    uint64_t cut_ms = 0;    // up to which a replica may have collected the row
+    uint64_t drift_ms = 0;  // how far a stamp may be ahead
+  };
+  // `base`: of the highest row that the promises showed.
+  RegisterDraft(std::optional<Register> base, Moment moment);
+
+  // Sets `proposed_ms` of a write that the row now remembers. REQUIRES: no get; at most kWritesPerBallot
+  // times.
+  WriteOutcome Write(RegisterCommand& command);
+  // The register to be accepted. Nothing is written after it.
+  Register Finish();
+
+ private:
+  std::optional<WriteOutcome> Recall(const RegisterCommand& command) const;
+  WriteOutcome Carry(const RegisterCommand& command);
+  void Erase();
+
+  const Moment moment_;
+  Register state_;
+  size_t remembered_before_;
+  uint64_t next_version_;
+};
+
+}  // namespace gyre

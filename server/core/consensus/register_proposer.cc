@@ -1,0 +1,291 @@
+// From commands to decided rows.
+#include "server/core/consensus/register_proposer.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "ring/rendezvous.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+namespace {
+
+// By each active layout; none when the keyspace was dropped. What an abort goes back to was part of every
+// majority, so it decides alone.
+ReplicaSet VotersOf(const Layouts& layouts, const std::string& row_key) {
+  RowKeyParts parts;
+  ParseRowKey(row_key, parts);
+  const auto by = [&](const View& view) {
+    const KeyspaceSpec* const keyspace = view.Keyspace(parts.keyspace);
+    return keyspace == nullptr ? ReplicaSet() : ReplicaSet::Of(view, *keyspace, Token{parts.token});
+  };
+  ReplicaSet voters = by(*layouts.view);
+  if (layouts.moving() && !layouts.view->layout.abort) voters.Join(by(*layouts.other));
+  return voters;
+}
+
+Quorum MajoritiesOf(const ReplicaSet& voters) {
+  const auto majority = [](Quorum::Slots slots) {
+    return Quorum::Group{slots, static_cast<uint8_t>(slots == 0 ? 0 : std::popcount(slots) / 2 + 1)};
+  };
+  return {voters.size(), majority(voters.first()), majority(voters.second())};
+}
+
+bool MayPass(absl::StatusCode refusal) { return refusal == peer::Vote::kOutbid || refusal == kWrongLayout; }
+
+const char* WhyNoVote(const Turn& turn, NodeId node, absl::StatusCode code) {
+  if (!turn.Up(node)) return " is down";
+  return code == peer::Vote::kAbstains ? " has lost its store and not caught up"
+                                       : " has a disk that is full, behind or failing";
+}
+
+}  // namespace
+
+uint64_t RegisterProposer::NowMs(const Turn& turn) const {
+  return std::max(clock_.Ms(turn.now), MillisOfCounter(replica_.mint_floor()));
+}
+
+void RegisterProposer::Submit(const Turn& turn, OpId id, const std::string& row_key,
+                              RegisterCommand command) {
+  if (const WriteOutcome* outcome = command.retry ? decided_.Find(row_key, command.id) : nullptr) {
+    return ended_.push_back(
+        {.id = id, .outcome = *outcome, .acks = MajoritiesOf(VotersOf(turn.layouts, row_key)).need()});
+  }
+  if (const auto busy = by_key_.find(row_key); busy != by_key_.end()) {
+    return busy->second->waiting.push_back({id, std::move(command)});
+  }
+  Round& round = rounds_[id];
+  round.op = id;
+  round.row_key = row_key;
+  round.waiting.push_back({id, std::move(command)});
+  by_key_[round.row_key] = &round;
+  Begin(turn, round, /*may_read=*/true);
+}
+
+bool RegisterProposer::Withdraw(OpId id, const std::string& row_key) {
+  Round& round = *by_key_.at(row_key);
+  const auto waiting = std::ranges::find(round.waiting, id, &Waiting::id);
+  const bool proposed = waiting->command.proposed_ms != 0;
+  round.waiting.erase(waiting);
+  if (round.waiting.empty()) Remove(round);
+  return proposed;
+}
+
+void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
+  round.replicas = VotersOf(turn.layouts, round.row_key);
+  // Who has forgotten makes all members of the newest layout start over, and nobody else.
+  if (const int own = round.replicas.SlotOf(turn.self); own < 0 || !round.replicas.InFirst(own)) {
+    return GiveUp(round,
+                  absl::UnavailableError("the key has moved to other nodes, or its keyspace was dropped"));
+  }
+  const RowTable::Entry* const row = replica_.rows().Find(round.row_key);
+  round.tally = {.own = row == nullptr ? nullptr : row->latest};
+  const uint64_t known = BallotOf(round.tally.own);
+  for (Waiting& waiting : round.waiting) {
+    waiting.in_round = true;
+    may_read = may_read && waiting.command.kind == RegisterCommand::Kind::kGet;
+    round.bar = std::max(round.bar, CounterOfVersion(waiting.command.version_above));
+  }
+  if (may_read) return Ask(turn, round, Stage::kReading, {.row_key = round.row_key, .known = known});
+
+  round.bar =
+      std::max({round.bar, round.ballot, known, acceptor_.Bar(round.row_key), CounterOfMillis(NowMs(turn))});
+  if (round.bar >= kBallotMax)
+    return GiveUp(round, absl::DataLossError("the key has the last ballot there is"));
+  round.ballot = BallotAbove(round.bar);
+  Ask(turn, round, Stage::kPreparing, {.row_key = round.row_key, .ballot = round.ballot, .known = known});
+}
+
+// Under a new name, so that answers to the stage before find nobody.
+void RegisterProposer::Enter(const Turn& turn, Round& round, Stage stage, Micros patience) {
+  auto entry = rounds_.extract(round.op);
+  entry.key() = next_op_;
+  rounds_.insert(rounds_.end(), std::move(entry));
+  round.op = next_op_++;
+  round.stage = stage;
+  round.until = turn.now.steady + patience;
+  WakeBy(round, round.until);
+}
+
+void RegisterProposer::WakeBy(Round& round, Micros when) {
+  round.until = std::min(round.until, when);
+  wake_ = std::min(wake_.value_or(when), when);
+}
+
+void RegisterProposer::Ask(const Turn& turn, Round& round, Stage stage, const peer::Propose& question) {
+  Enter(turn, round, stage, Micros{kPatience.value * (1 + round.failures)});
+  Quorum& quorum = round.tally.quorum = MajoritiesOf(round.replicas);
+  for (int slot = 0; slot < round.replicas.size(); ++slot) {
+    if (!turn.Up(round.replicas[slot])) quorum.No(slot);
+  }
+  if (quorum.verdict() == Verdict::kLost) return Lost(turn, round);
+  for (const NodeId node : round.replicas.ids()) {
+    if (turn.Up(node)) turn.Send(node, round.op, question);
+  }
+}
+
+void RegisterProposer::Answered(const Turn& turn, FromPeer&& answer) {
+  const auto round = rounds_.find(answer.message.op);
+  if (round == rounds_.end()) return;
+  auto& body = answer.message.body;
+  const auto* const stored = std::get_if<peer::StoreReply>(&body);
+  peer::Vote vote =
+      stored == nullptr ? std::get<peer::Vote>(std::move(body)) : peer::Vote{.code = stored->code};
+  // It learnt a layout while the row waited for its disk: a new replica may have copied from it before.
+  if (answer.layout.fence != turn.layouts.mark().fence) vote = {.code = kWrongLayout};
+  Count(turn, round->second, answer.from, std::move(vote));
+}
+
+void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote) {
+  Tally& tally = round.tally;
+  const int slot = round.replicas.SlotOf(from);
+  if (round.stage == Stage::kPausing || slot < 0 || tally.quorum.Answered(slot)) return;
+  if (vote.record == nullptr && vote.ballot != 0) vote.record = tally.own;
+  round.bar = std::max(round.bar, vote.ballot);
+  tally.cut = std::max(tally.cut, vote.cut);
+  tally.codes[static_cast<size_t>(slot)] = vote.code;
+  if (round.stage == Stage::kReading) return CountRead(turn, round, slot, vote);
+
+  if (vote.code != absl::StatusCode::kOk) {
+    if (tally.quorum.No(slot) == Verdict::kLost) return Lost(turn, round);
+    const bool outbid = vote.code == peer::Vote::kOutbid && round.stage == Stage::kPreparing;
+    if (outbid) WakeBy(round, turn.now.steady + kStragglers);
+    return;
+  }
+  if (vote.ballot > BallotOf(tally.highest)) tally.highest = std::move(vote.record);
+  if (tally.quorum.Yes(slot) != Verdict::kMet) return;
+  if (round.stage == Stage::kPreparing) return Propose(turn, round);
+
+  ++counters_.decided;
+  for (const NodeId node : round.replicas.ids()) {
+    if (!turn.Up(node)) replica_.Owe(turn, node, round.row_key, EmptyRecord());
+  }
+  Conclude(turn, round, std::exchange(round.proposed, nullptr));
+}
+
+// A row that counts with each majority is decided. Anything else, and that a value has expired, has to be
+// decided before it is told.
+void RegisterProposer::CountRead(const Turn& turn, Round& round, int slot, const peer::Vote& vote) {
+  Tally& tally = round.tally;
+  tally.rows[static_cast<size_t>(slot)] = vote.ballot;
+  const Verdict verdict = vote.counts ? tally.quorum.Yes(slot) : tally.quorum.No(slot);
+  Quorum same = MajoritiesOf(round.replicas);
+  Quorum heard = same;
+  for (int other = 0; other < round.replicas.size(); ++other) {
+    if (tally.quorum.SaidYes(other) && tally.rows[static_cast<size_t>(other)] == vote.ballot) same.Yes(other);
+    if (tally.quorum.Answered(other) && tally.codes[static_cast<size_t>(other)] == absl::StatusCode::kOk &&
+        turn.Up(round.replicas[other])) {
+      heard.Yes(other);
+    }
+  }
+  if (same.verdict() != Verdict::kMet) {
+    if (verdict == Verdict::kLost || tally.quorum.all_answered())
+      return Begin(turn, round, /*may_read=*/false);
+    if (heard.verdict() == Verdict::kMet) WakeBy(round, turn.now.steady + kStragglers);
+    return;
+  }
+  absl::StatusOr<std::optional<Register>> found = DecodeRegister(vote.record);
+  if (!found.ok()) return GiveUp(round, found.status());
+  const auto state = std::make_shared<const Register>(std::move(*found).value_or(Register{}));
+  if (HasExpired(*state, NowMs(turn))) return Begin(turn, round, /*may_read=*/false);
+  ++counters_.reads;
+  Conclude(turn, round, state);
+}
+
+// What came during the prepare goes along: it takes effect with the accept, and that is still to be sent.
+void RegisterProposer::Propose(const Turn& turn, Round& round) {
+  absl::StatusOr<std::optional<Register>> base = DecodeRegister(round.tally.highest);
+  if (!base.ok()) return GiveUp(round, base.status());
+  const uint64_t cut_ms = MillisOfCounter(round.tally.cut);
+  RegisterDraft draft(*std::move(base),
+                      {round.ballot, std::max(NowMs(turn), cut_ms), cut_ms, clock_.drift_ms});
+  uint64_t writes = 0;
+  for (Waiting& waiting : round.waiting) {
+    const bool is_get = waiting.command.kind == RegisterCommand::Kind::kGet;
+    waiting.in_round = is_get || (waiting.command.version_above < FirstVersionOf(round.ballot) &&
+                                  ++writes <= kWritesPerBallot);
+    if (waiting.in_round && !is_get) waiting.outcome = draft.Write(waiting.command);
+  }
+  round.proposed = std::make_shared<const Register>(draft.Finish());
+  round.tally = {};
+  Ask(turn, round, Stage::kAccepting,
+      {.row_key = round.row_key, .record = EncodeRegister(*round.proposed, round.ballot)});
+}
+
+void RegisterProposer::Conclude(const Turn& turn, Round& round,
+                                const std::shared_ptr<const Register>& state) {
+  for (const Waiting& waiting : round.waiting) {
+    if (!waiting.in_round) continue;
+    ended_.push_back(
+        {.id = waiting.id, .outcome = waiting.outcome, .state = state, .acks = round.tally.quorum.acks()});
+    if (waiting.command.proposed_ms != 0 && waiting.outcome.kind == WriteOutcome::Kind::kDone) {
+      decided_.Add(round.row_key, waiting.command.id, waiting.outcome);
+    }
+  }
+  std::erase_if(round.waiting, [](const Waiting& waiting) { return waiting.in_round; });
+  if (round.waiting.empty()) return Remove(round);
+  round.failures = 0;
+  Begin(turn, round, /*may_read=*/true);
+}
+
+// Two that compete for a key pause for different times, and longer each time.
+void RegisterProposer::Lost(const Turn& turn, Round& round) {
+  ++counters_.failed;
+  const Tally& tally = round.tally;
+  const bool hopeless =
+      tally.quorum.verdict() == Verdict::kLost && std::ranges::none_of(tally.codes, MayPass);
+  if (++round.failures >= kRefusalsMax && hopeless) {
+    std::string why = "a majority of the key's replicas is needed, but";
+    for (int slot = 0; slot < round.replicas.size(); ++slot) {
+      if (!tally.quorum.Answered(slot) || tally.quorum.SaidYes(slot)) continue;
+      const NodeId node = round.replicas[slot];
+      why += " " + ToString(node) + WhyNoVote(turn, node, tally.codes[static_cast<size_t>(slot)]) + ",";
+    }
+    return GiveUp(round, absl::UnavailableError(why + " see gyre cluster status"));
+  }
+  const auto most = static_cast<uint64_t>(kPauseFirst.value) << std::min(round.failures - 1, kDoublingsMax);
+  Enter(turn, round, Stage::kPausing,
+        Micros{static_cast<int64_t>(PlaceInRound(turn.self.value, round.op) % most)});
+}
+
+void RegisterProposer::GiveUp(Round& round, const absl::Status& why) {
+  for (const Waiting& waiting : round.waiting) {
+    ended_.push_back({.id = waiting.id, .status = why, .proposed = waiting.command.proposed_ms != 0});
+  }
+  Remove(round);
+}
+
+void RegisterProposer::Remove(Round& round) {
+  const OpId op = round.op;
+  by_key_.erase(round.row_key);
+  rounds_.erase(op);
+}
+
+// `visit` may rename or remove the round that it is given.
+template <typename Visit>
+void RegisterProposer::ForEachRound(Visit visit) {
+  const OpId end = next_op_;
+  for (auto next = rounds_.begin(); next != rounds_.end() && next->first < end;) visit((next++)->second);
+}
+
+void RegisterProposer::PeerLost(const Turn& turn, NodeId node) {
+  ForEachRound([&](Round& round) { Count(turn, round, node, {.code = absl::StatusCode::kUnavailable}); });
+}
+
+void RegisterProposer::StartOver(const Turn& turn) {
+  ForEachRound([&](Round& round) { Begin(turn, round, /*may_read=*/true); });
+}
+
+void RegisterProposer::Tick(const Turn& turn) {
+  if (!wake_ || turn.now.steady < *wake_) return;
+  wake_.reset();
+  ForEachRound([&](Round& round) {
+    // Not more often than each millisecond, for all rounds are looked at.
+    if (turn.now.steady < round.until)
+      return WakeBy(round, std::max(round.until, turn.now.steady + Millis(1)));
+    if (round.stage == Stage::kPreparing || round.stage == Stage::kAccepting) return Lost(turn, round);
+    Begin(turn, round, /*may_read=*/round.stage == Stage::kPausing);
+  });
+}
+
+}  // namespace gyre

@@ -1,0 +1,158 @@
+// Calls in linearizable keyspaces: from the call to the proposer's command, and from its end to the reply.
+#include <algorithm>
+#include <utility>
+
+#include "server/core/coordinator/acks.h"
+#include "server/core/coordinator/coordinator.h"
+#include "server/core/coordinator/coordinator_ops.h"
+#include "storage/format/context_codec.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+namespace {
+
+constexpr uint64_t kVersionAheadMsMax = 60'000;  // the reach of all its replicas follows it
+
+std::string ContextOfVersion(uint64_t version, uint32_t keyspace, const std::string& key) {
+  CausalContext context;
+  if (version != 0) context.seen.Add({kRegisterActor, version});
+  return EncodeContext(context, keyspace, key);
+}
+
+// The version that the key must have, 0 for none.
+absl::StatusOr<std::optional<uint64_t>> ConditionOf(const PutCall& call, const KeyspaceSpec& keyspace) {
+  if (!call.context) return call.if_version;
+  if (call.if_version)
+    return absl::InvalidArgumentError("a context is a condition here; give it, or if_absent or if_version");
+  const absl::StatusOr<CausalContext> context = DecodeContext(*call.context, keyspace.id, call.key);
+  if (!context.ok()) return context.status();
+  return context->Max();
+}
+
+absl::Status StatusOf(const WriteOutcome& outcome) {
+  switch (outcome.kind) {
+    case WriteOutcome::Kind::kDone:
+      break;
+    case WriteOutcome::Kind::kNotSo:
+      return absl::AbortedError(
+          "the condition does not hold: the key " +
+          (outcome.version == 0 ? "is absent" : "has version " + std::to_string(outcome.version)) +
+          "; nothing was changed");
+    case WriteOutcome::Kind::kNoNumber:
+      return absl::FailedPreconditionError(
+          "the value of the key is no decimal number of 64 bits, without spaces or a line end; nothing was "
+          "changed. Put one, or delete the "
+          "key");
+    case WriteOutcome::Kind::kOverflow:
+      return absl::OutOfRangeError(
+          "the sum does not fit into a signed number of 64 bits; nothing was changed");
+    case WriteOutcome::Kind::kPartitionFull:
+      return PartitionIsFull();
+    case WriteOutcome::Kind::kForgotten:
+      return OutcomeUnknown("the key does not remember whether an earlier attempt of this write was done");
+    case WriteOutcome::Kind::kWrongStamp:
+      return absl::UnavailableError(
+          "stamp_ms is too far from the cluster's time; nothing was changed. If no other attempt was sent, "
+          "try "
+          "again with the stamp that comes with this error");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+// A get comes as a PutCall without a value, as a delete does.
+void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, PutCall call,
+                                Micros deadline) {
+  absl::StatusOr<RegisterCommand> command = CommandOf(turn, origin.operation, keyspace, call);
+  if (!command.ok()) return Fail(turn, origin, command.status());
+
+  // All go to the first replica that is up, so that two compete only while they disagree on who that is.
+  const Token token = keyspace.partition.TokenOf(call.key);
+  const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
+  const int majority = replicas.size() / 2 + 1;
+  const auto first = std::ranges::find_if(replicas.ids(), [&](NodeId node) { return turn.Up(node); });
+  if (first == replicas.ids().end()) {
+    return Fail(turn, origin,
+                WithAcks(absl::UnavailableError(DescribeMissing(turn, replicas, majority)), {0, majority}));
+  }
+  if (*first != turn.self && !origin.forwarded_by) {
+    return Forward(turn, origin, *first, AsCall(origin.operation, std::move(call)), deadline);
+  }
+
+  const OpId id = origin.op = next_op_++;
+  std::string row_key = MakeRowKey(keyspace.id, token.value, call.key);
+  command->value = std::move(call.value);
+  command->may_create = call.beyond_partition_limit || !InFullPartition(row_key);
+  if (command->id.empty()) command->id = {turn.self.value, id};  // its rounds may be several
+  const RegisterOp& op =
+      Add(id, RegisterOp{origin, std::move(call.keyspace), std::move(call.key), std::move(row_key), majority},
+          deadline);
+  proposer_.Submit(turn, id, op.row_key, *std::move(command));
+}
+
+absl::StatusOr<RegisterCommand> Coordinator::CommandOf(const Turn& turn, Operation operation,
+                                                       const KeyspaceSpec& keyspace,
+                                                       const PutCall& call) const {
+  const uint64_t now_ms = proposer_.NowMs(turn);
+  if (absl::Status status = CheckWrite(call, limits_, now_ms); !status.ok()) return status;
+  if (absl::Status status = CheckMajority(keyspace, call.w); !status.ok()) return status;
+  if (call.version_above > FirstVersionOf(CounterOfMillis(now_ms + kVersionAheadMsMax))) {
+    return absl::FailedPreconditionError(
+        "version " + std::to_string(call.version_above) +
+        " is more than a minute ahead of this cluster's clocks; set them right, or wait");
+  }
+  const absl::StatusOr<std::optional<uint64_t>> condition = ConditionOf(call, keyspace);
+  if (!condition.ok()) return condition.status();
+  using enum RegisterCommand::Kind;
+  return RegisterCommand{.kind = operation == Operation::kGet      ? kGet
+                                 : operation == Operation::kDelete ? kDelete
+                                 : call.delta                      ? kAdd
+                                                                   : kPut,
+                         .delta = call.delta.value_or(0),
+                         .if_version = *condition,
+                         .version_above = call.version_above,
+                         .expires_ms = ExpiryOf(call, keyspace, now_ms),
+                         .keeps_expiry = call.delta.has_value(),
+                         .id = call.write_id,
+                         .stamp_ms = call.stamp_ms,
+                         .retry = call.retry};
+}
+
+void Coordinator::ReplyToEnded(const Turn& turn) {
+  if (!proposer_.has_ended()) return;
+  for (const RegisterProposer::Ended& ended : proposer_.TakeEnded()) EndRegister(turn, ended);
+}
+
+void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& ended) {
+  const RegisterOp& op = *Find<RegisterOp>(ended.id);
+  const Operation operation = op.origin.operation;
+  const WriteOutcome& outcome = ended.outcome;
+  CallResult reply = {.status = StatusOf(outcome)};
+  if (!ended.status.ok()) {
+    const std::string why(ended.status.message());
+    reply.status = ended.proposed ? OutcomeUnknown(why)
+                                  : absl::Status(ended.status.code(), why + "; nothing was changed");
+  } else if (operation == Operation::kGet) {
+    const Register& state = *ended.state;
+    auto& got = reply.result.emplace<GetResult>();
+    if (state.version != 0)
+      got.values.push_back({state.value, {kRegisterActor, state.version}, state.expires_ms});
+    got.context = ContextOfVersion(state.version, op.origin.keyspace, op.key);
+  } else if (reply.status.ok()) {
+    const bool is_delete = operation == Operation::kDelete;
+    reply.result =
+        WriteResult{.context = ContextOfVersion(is_delete ? 0 : outcome.version, op.origin.keyspace, op.key),
+                    .acks = ended.acks,
+                    .is_delete = is_delete,
+                    .version = outcome.version,
+                    .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt};
+  } else {
+    reply.refusal = {outcome.version, FreshStamp(*ended.state, proposer_.NowMs(turn))};
+  }
+  if (absl::IsUnavailable(reply.status)) reply.status = WithAcks(std::move(reply.status), {0, op.majority});
+  Reply(turn, op.origin, std::move(reply));
+  ops_.erase(ended.id);
+}
+
+}  // namespace gyre

@@ -1,0 +1,228 @@
+// From no vote to a vote.
+#include "server/core/movement/catch_up.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "ring/replica_ranges.h"
+
+namespace gyre {
+namespace {
+
+// So many of n replicas have one in common with every majority.
+size_t MeetingEveryMajority(int n) { return static_cast<size_t>(n - n / 2); }
+
+}  // namespace
+
+void CatchUp::LayoutsChanged(const Turn& turn) {
+  if (epoch_ != turn.view()->layout.epoch || moving_ != turn.layouts.moving()) return Plan(turn);
+  if (errand_ && !moving_) parts_.exchange.Ask(turn, *errand_);  // Movement has cancelled it, if it waited
+}
+
+void CatchUp::Plan(const Turn& turn) {
+  const View& view = *turn.view();
+  epoch_ = view.layout.epoch;
+  moving_ = turn.layouts.moving();
+  registers_ = HasRegisters(view.layout);
+  duties_.clear();
+  errand_.reset();
+  question_ = 0;
+  closed_ = false;
+  if (!parts_.acceptor.forgot()) {
+    for (const MoveTask& task : parts_.movement.tasks()) {
+      const KeyspaceSpec& before = *turn.layouts.other->Keyspace(task.keyspace);
+      if (!before.linearizable()) continue;
+      duties_.push_back(
+          {task.keyspace, task.range, task.before, MeetingEveryMajority(before.n) - (task.stays ? 1 : 0)});
+    }
+    stage_ = duties_.empty() ? Stage::kDone : Stage::kWaiting;
+    return;
+  }
+  // While data moves it cannot tell which of the two layouts is complete.
+  stage_ = registers_ && !moving_ && view.ring.IndexOf(turn.self) >= 0 ? Stage::kWaiting : Stage::kDone;
+  for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
+    if (!keyspace.linearizable()) continue;
+    for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
+      Duty duty = {.keyspace = keyspace.id, .range = range, .need = MeetingEveryMajority(keyspace.n)};
+      for (const MemberIndex member : range.members) duty.others.push_back(view.ring.members()[member].id);
+      if (std::erase(duty.others, turn.self) > 0) duties_.push_back(std::move(duty));
+    }
+  }
+}
+
+bool CatchUp::synced() const {
+  return !moving_ || (stage_ == Stage::kDone && parts_.acceptor.durable().reach >= floor_);
+}
+
+void CatchUp::Tick(const Turn& turn) {
+  if (!registers_) return NoticeNothingForgotten(turn);
+  if (stage_ != Stage::kDone && turn.now.steady >= advance_at_) Advance(turn);
+  // After a long rest at once, or a copy of the disk from any time of it would pass for the newest.
+  const bool leapt = parts_.acceptor.durable().reach > reach_told_ + CounterOfMillis(1500);
+  if (turn.now.steady < tell_at_ && !leapt) return;
+  parts_.acceptor.Tidy(turn);
+  tell_at_ = turn.now.steady + kEvery;
+  const bool news =
+      std::exchange(was_asked_, false) || question_ != 0 || parts_.acceptor.durable().reach != reach_told_;
+  if (news) TellAll(turn);
+}
+
+// For the rest the ticks of the stable cut will do.
+std::optional<Micros> CatchUp::next_deadline() const {
+  return stage_ == Stage::kDone ? std::nullopt : std::optional(advance_at_);
+}
+
+void CatchUp::Advance(const Turn& turn) {
+  advance_at_ = turn.now.steady + kRetryAfter;
+  if (stage_ == Stage::kWaiting) {  // the bulk of the rows comes faster that way
+    if (moving_ ? parts_.movement.synced() : !parts_.replica.filling()) Ask(turn, Stage::kAsking);
+    return;
+  }
+  if (errand_ || !AllAnswered(turn)) return;
+  closed_ = std::ranges::any_of(duties_, [&](const Duty& duty) { return IsHopeless(turn, duty); });
+  if (!std::ranges::all_of(duties_, [&](const Duty& duty) { return IsMet(duty); })) {
+    stage_ = Stage::kComparing;
+    CompareNext(turn);
+    return;
+  }
+  if (stage_ != Stage::kChecking) return Ask(turn, Stage::kChecking);
+  for (const auto& [node, peer] : peers_) {
+    if (peer.answer) floor_ = std::max({floor_, peer.answer->reach, peer.answer->of_you});
+  }
+  parts_.acceptor.CaughtUp(turn, floor_);
+  stage_ = Stage::kDone;
+  question_ = 0;
+}
+
+void CatchUp::Ask(const Turn& turn, Stage stage) {
+  stage_ = stage;
+  question_ = parts_.dropper.NewOp();
+  for (auto& [node, peer] : peers_) peer.answer.reset();
+  TellAll(turn);
+}
+
+// Any member may have a round under way that counts on the lost store. A new replica needs only its sources.
+bool CatchUp::AllAnswered(const Turn& turn) {
+  return std::ranges::all_of(
+      (moving_ ? turn.layouts.other : turn.view())->layout.members, [&](const Member& member) {
+        return member.id == turn.self || peers_[member.id].answer || (moving_ && !turn.Up(member.id));
+      });
+}
+
+bool CatchUp::IsSource(const Duty& duty, NodeId node) {
+  const std::optional<peer::Reach>& answer = peers_[node].answer;
+  return answer && (answer->votes || duty.loss_accepted);
+}
+
+// Where a loss is accepted, nothing more is lost than has to be.
+bool CatchUp::IsMet(const Duty& duty) {
+  if (!duty.loss_accepted) return duty.compared.size() >= duty.need;
+  return std::ranges::all_of(
+      duty.others, [&](NodeId node) { return !IsSource(duty, node) || IsAmong(duty.compared, node); });
+}
+
+// A member that is away is expected back; one that leaves may be dead.
+bool CatchUp::IsHopeless(const Turn& turn, const Duty& duty) {
+  const auto may_vote = [&](NodeId node) {
+    return peers_[node].answer ? IsSource(duty, node) : turn.view()->ring.IndexOf(node) >= 0;
+  };
+  return !duty.loss_accepted && std::cmp_less(std::ranges::count_if(duty.others, may_vote), duty.need);
+}
+
+void CatchUp::AcceptLoss(const Turn& turn) {
+  for (Duty& duty : duties_) {
+    if (closed_ && IsHopeless(turn, duty)) duty.loss_accepted = true;
+  }
+}
+
+bool CatchUp::CompareNext(const Turn& turn) {
+  for (errand_duty_ = 0; errand_duty_ < duties_.size(); ++errand_duty_) {
+    const Duty& duty = duties_[errand_duty_];
+    if (IsMet(duty)) continue;
+    for (const NodeId node : duty.others) {
+      if (!IsSource(duty, node) || IsAmong(duty.compared, node)) continue;
+      errand_ = {parts_.dropper.NewOp(), node, duty.keyspace, duty.range};
+      parts_.exchange.Ask(turn, *errand_);
+      return true;
+    }
+  }
+  return false;
+}
+
+void CatchUp::ErrandEnded(const Turn& turn, bool ok) {
+  const NodeId node = std::exchange(errand_, std::nullopt)->peer;
+  Duty& duty = duties_[errand_duty_];
+  if (!ok) {
+    std::ranges::rotate(duty.others, duty.others.begin() + 1);  // another may do
+    return;
+  }
+  duty.compared.push_back(node);
+  if (!CompareNext(turn)) advance_at_ = {};
+}
+
+void CatchUp::Receive(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& said) {
+  if (!registers_ || !turn.layouts.HasMember(from)) return;
+  if (parts_.acceptor.Heard(turn, from, said)) {
+    parts_.proposer.StartOver(turn);
+    Plan(turn);
+  }
+  Peer& peer = peers_[from];
+  if (question_ != 0 && said.answers == question_ && epoch == epoch_ && turn.Up(from)) {
+    if (!peer.answer) advance_at_ = {};
+    peer.answer = said;
+    Distrust(from);
+  }
+  was_asked_ = was_asked_ || said.asks != 0;  // its answer may be lost, or change
+  if (said.asks == 0 || std::exchange(peer.asks, said.asks) == said.asks) return;
+  if (!said.votes) parts_.proposer.StartOver(turn);
+  Tell(turn, from);
+}
+
+// Without linearizable keyspaces there is nothing to forget, if no member knows a later layout.
+void CatchUp::NoticeNothingForgotten(const Turn& turn) {
+  if (turn.view() == nullptr || !parts_.acceptor.forgot()) return;
+  const auto agrees = [&](const Member& member) {
+    return member.id == turn.self || peers_[member.id].epoch == epoch_;
+  };
+  if (std::ranges::all_of(turn.view()->layout.members, agrees)) parts_.acceptor.CaughtUp(turn, 0);
+}
+
+// Before any proposal, so that an older copy of a disk is noticed before it votes.
+void CatchUp::PeerUp(const Turn& turn, NodeId node) {
+  if (registers_) Tell(turn, node);
+}
+
+void CatchUp::PeerLost(NodeId node) {
+  peers_.erase(node);
+  Distrust(node);
+}
+
+// Where it is no source now, it may have lost its store between saying that it votes and showing its rows.
+void CatchUp::Distrust(NodeId node) {
+  for (Duty& duty : duties_) {
+    if (!IsSource(duty, node)) std::erase(duty.compared, node);
+  }
+  if (errand_ && !IsSource(duties_[errand_duty_], errand_->peer)) errand_.reset();
+}
+
+void CatchUp::Tell(const Turn& turn, NodeId node) {
+  const VoterState& durable = parts_.acceptor.durable();
+  const auto heard = durable.heard.find(node.value);
+  turn.Send(node, 0,
+            peer::Reach{.reach = durable.reach,
+                        .of_you = heard == durable.heard.end() ? 0 : heard->second,
+                        .votes = parts_.acceptor.votes(),
+                        .asks = question_,
+                        .answers = peers_[node].asks});
+}
+
+void CatchUp::TellAll(const Turn& turn) {
+  reach_told_ = parts_.acceptor.durable().reach;
+  std::vector<NodeId> nodes(turn.up.begin(), turn.up.end());
+  std::ranges::sort(nodes);  // the set's order is no one's business
+  for (const NodeId node : nodes) {
+    if (node != turn.self && turn.layouts.HasMember(node)) Tell(turn, node);
+  }
+}
+
+}  // namespace gyre

@@ -1,0 +1,108 @@
+// How a node gets its vote in linearizable keyspaces: after it lost its store, and for ranges that a layout
+// gives it. It needs the rows and the promises of enough voters to meet every majority of before.
+//
+//   Asking      the others say who votes. For a node that forgot they begin their rounds anew, so that no
+//               answer of its lost store counts from then on; a new layout has that effect by itself
+//   Comparing   it takes the rows of the voters, by errands of anti-entropy
+//   Checking    they say again that they vote, and their reach, of which the highest becomes its floor
+//
+// Where too few voters are left, decided values may be gone. It then waits for an operator to accept that.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "server/core/consensus/register_acceptor.h"
+#include "server/core/consensus/register_proposer.h"
+#include "server/core/movement/dropper.h"
+#include "server/core/movement/movement.h"
+#include "server/core/repair/exchange.h"
+
+namespace gyre {
+
+class CatchUp {
+ public:
+  // They outlive this.
+  struct Parts {
+    const Replica& replica;
+    RegisterAcceptor& acceptor;
+    RegisterProposer& proposer;
+    Exchange& exchange;
+    Dropper& dropper;  // names operations
+    const Movement& movement;
+  };
+  explicit CatchUp(const Parts& parts) : parts_(parts) {}
+
+  // After Movement was told.
+  void LayoutsChanged(const Turn& turn);
+  void Tick(const Turn& turn);
+  std::optional<Micros> next_deadline() const;
+  // `epoch`: of the sender's newest layout.
+  void Receive(const Turn& turn, NodeId from, uint64_t epoch, const peer::Reach& said);
+  void HeardOfEpoch(NodeId from, uint64_t epoch) { peers_[from].epoch = epoch; }
+  void PeerUp(const Turn& turn, NodeId node);
+  void PeerLost(NodeId node);
+  bool Owns(OpId errand) const { return errand_ && errand_->id == errand; }
+  void ErrandEnded(const Turn& turn, bool ok);
+  // While closed: go on with what the replicas have that are left.
+  void AcceptLoss(const Turn& turn);
+
+  // The layout before may retire, as far as registers go. Who forgot is not waited for: it has no vote by
+  // either.
+  bool synced() const;
+  bool abstains() const { return registers_ && !parts_.acceptor.votes(); }
+  bool closed() const { return closed_; }
+
+ private:
+  static constexpr Micros kEvery = Seconds(1);
+  static constexpr Micros kRetryAfter = Millis(200);
+
+  enum class Stage : uint8_t { kDone, kWaiting, kAsking, kComparing, kChecking };
+  struct Duty {
+    uint32_t keyspace = 0;
+    TokenRange range;
+    std::vector<NodeId> others;  // who had it
+    size_t need = 0;             // voters among them
+    std::vector<NodeId> compared;
+    bool loss_accepted = false;
+  };
+  struct Peer {
+    std::optional<uint64_t> epoch;
+    OpId asks = 0;                      // its last question
+    std::optional<peer::Reach> answer;  // to this node's
+  };
+
+  void Plan(const Turn& turn);
+  void Advance(const Turn& turn);
+  void Ask(const Turn& turn, Stage stage);
+  void Tell(const Turn& turn, NodeId node);
+  void TellAll(const Turn& turn);
+  bool AllAnswered(const Turn& turn);
+  bool IsSource(const Duty& duty, NodeId node);
+  bool IsMet(const Duty& duty);
+  bool IsHopeless(const Turn& turn, const Duty& duty);
+  bool CompareNext(const Turn& turn);
+  void Distrust(NodeId node);
+  void NoticeNothingForgotten(const Turn& turn);
+
+  const Parts parts_;
+  bool registers_ = false;  // the layout has a linearizable keyspace, so all members know peer::Reach
+  uint64_t epoch_ = 0;      // by which the duties were planned
+  bool moving_ = false;
+  Stage stage_ = Stage::kDone;
+  std::vector<Duty> duties_;
+  OpId question_ = 0;
+  std::map<NodeId, Peer> peers_;
+  std::optional<Exchange::Errand> errand_;
+  size_t errand_duty_ = 0;
+  uint64_t floor_ = 0;
+  bool closed_ = false;
+  bool was_asked_ = false;
+  uint64_t reach_told_ = 0;
+  Micros tell_at_;
+  Micros advance_at_;
+};
+
+}  // namespace gyre

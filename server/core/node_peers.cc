@@ -1,0 +1,131 @@
+// A Node: which part a message of a peer is for, and whether both work by the same layouts.
+#include <utility>
+#include <variant>
+
+#include "server/core/base/overloaded.h"
+#include "server/core/node.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+
+void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
+  if (layouts_.view == nullptr) {
+    turn.out.layout_wanted_from = input.from;
+    return;
+  }
+  const uint64_t epoch = layouts_.view->layout.epoch;
+  if (input.layout.epoch > epoch) turn.out.layout_wanted_from = input.from;
+  const NodeId from = input.from;
+  const OpId op = input.message.op;
+  if (WorksByOther(turn, input)) return;
+  std::visit(
+      Overloaded{
+          [&](peer::Forward& forward) {
+            const Origin origin = Origin::OfPeer(input, forward.call);
+            if (draining_)
+              return coordinator_.Refuse(turn, origin, absl::UnavailableError("this node is shutting down"));
+            coordinator_.Begin(turn, origin, std::move(forward.call), turn.now.steady + forward.timeout);
+          },
+          [&](peer::ForwardReply& reply) {
+            coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
+          },
+          [&](peer::StoreRow& store) {
+            RowKeyParts parts;
+            const bool unknown =
+                ParseRowKey(store.row_key, parts) && layouts_.view->Keyspace(parts.keyspace) == nullptr;
+            // The sender knows a layout with this keyspace: it is on its way to us.
+            if (unknown && input.layout.epoch > epoch && ahead_.size() < kAheadMax) {
+              ahead_.push_back(std::move(input));
+            } else {
+              replica_.StoreRow(turn, std::move(input));
+            }
+          },
+          [&](peer::StoreReply& reply) {
+            switch (KindOf(op)) {
+              case OpKind::kCall:
+                if (coordinator_.proposer().Owns(op))
+                  return coordinator_.proposer().Answered(turn, std::move(input));
+                return coordinator_.StoreReply(turn, from, op, reply.code);
+              case OpKind::kExchange:
+                return exchange_.StoreReply(turn, from, op, reply);
+              case OpKind::kHandoff:
+                return handoff_.StoreReply(turn, from, op, reply.code);
+              case OpKind::kMovement:
+                if (from != turn.self) return;
+                if (dropper_.Owns(op)) return dropper_.Confirmed(turn, op, reply.code);
+                return movement_.RowStored(turn, op, reply.code);
+            }
+          },
+          [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
+          [&](peer::FetchReply& reply) { coordinator_.FetchReply(turn, from, op, std::move(reply)); },
+          [&](peer::FetchPage& page) {
+            if (page.move && !giving_.Admits(turn.now.steady)) return giving_.Wait(std::move(input));
+            if (!page.move && !acceptor_.Shows(turn, page))
+              return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
+            replica_.FetchPage(turn, std::move(input));
+          },
+          [&](peer::FetchPageReply& reply) {
+            if (KindOf(op) == OpKind::kMovement) return movement_.PageReply(turn, from, op, std::move(reply));
+            coordinator_.FetchPageReply(turn, from, op, std::move(reply));
+          },
+          [&](peer::CompareSums& asked) {
+            turn.out.sum_reads.push_back({from, op, std::move(asked.slices), std::move(asked.sums)});
+          },
+          [&](peer::CompareSumsReply& reply) { exchange_.SumsReply(turn, from, op, reply); },
+          [&](peer::CompareRows& asked) {
+            // What is wanted of it would be more to write.
+            if (replica_.disk_is_behind()) {
+              return turn.Send(from, op,
+                               peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
+            }
+            const peer::FetchPage page = {asked.after, asked.end, ScanCall::kRowsMax,
+                                          peer::FetchPage::kBytesMax};
+            turn.out.page_reads.push_back({from, op, PageRequest::Use::kCompare, page, std::move(asked)});
+          },
+          [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
+          [&](peer::CutState& state) {
+            stable_cut_.Receive(turn, from, input.layout.fence, op, state);
+            catch_up_.HeardOfEpoch(from, input.layout.epoch);
+          },
+          [&](peer::Propose&) { acceptor_.Answer(turn, std::move(input)); },
+          [&](peer::Vote&) { coordinator_.proposer().Answered(turn, std::move(input)); },
+          [&](peer::Reach& said) { catch_up_.Receive(turn, from, input.layout.epoch, said); },
+      },
+      input.message.body);
+}
+
+// Whether an operation on rows comes from a node that works by other layouts than this one, as far as who
+// holds what goes. Who is behind is refused, and learns so; what comes of who is ahead waits until this node
+// has its layout.
+bool Node::WorksByOther(const Turn& turn, FromPeer& input) {
+  const auto& body = input.message.body;
+  const bool fetch = std::holds_alternative<peer::FetchRow>(body);
+  const auto* const page = std::get_if<peer::FetchPage>(&body);
+  const bool store =
+      std::holds_alternative<peer::StoreRow>(body) || std::holds_alternative<peer::Propose>(body);
+  if (!fetch && page == nullptr && !store) return false;
+  const LayoutMark ours = mark();
+  const LayoutMark& theirs = input.layout;
+  const auto refuse = [&](absl::StatusCode code) {
+    if (store) {
+      turn.Send(input.from, input.message.op, peer::StoreReply{code});
+    } else if (fetch) {
+      turn.Send(input.from, input.message.op, peer::FetchReply{.code = code});
+    } else {
+      turn.Send(input.from, input.message.op, peer::FetchPageReply{.code = code});
+    }
+    return true;
+  };
+  if (theirs.fence > ours.fence) {
+    if (ahead_.size() >= kAheadMax) return refuse(absl::StatusCode::kUnavailable);
+    ahead_.push_back(std::move(input));
+    return true;
+  }
+  if (theirs.fence < ours.fence) return refuse(kWrongLayout);
+  // Once this node reads by the newest layout, writes may reach no quorum of the one before.
+  const bool reads = fetch || (page != nullptr && !page->move);
+  if (reads && theirs.reads_other && !ours.reads_other) return refuse(kWrongLayout);
+  return false;
+}
+
+}  // namespace gyre

@@ -1,0 +1,328 @@
+// The rules of linearizable keys, each by the trace that breaks without it.
+#include "tests/cases/registers.h"
+
+namespace gyre::cases {
+namespace {
+
+struct RegisterTraces : testing::Test, Registers {};
+
+TEST_F(RegisterTraces, ABallotIsPromisedOnce) {
+  const uint64_t ballot = BallotIn(0);
+  EXPECT_TRUE(Promises(b, ballot));
+  EXPECT_FALSE(Promises(b, ballot));
+  EXPECT_TRUE(Accepts(b, ballot, "x"));
+  EXPECT_FALSE(Promises(b, ballot));
+}
+
+TEST_F(RegisterTraces, ACopyBelowAPromiseIsNoAccept) {
+  const uint64_t high = BallotIn(9);
+  const uint64_t low = BallotIn(5);
+  ASSERT_TRUE(Promises(b, high) && Promises(c, high));
+  EXPECT_FALSE(Accepts(b, low, "low") || Accepts(c, low, "low"));
+  cluster.Run(Millis(50));
+  EXPECT_EQ(Get(a), "low");
+  EXPECT_FALSE(Accepts(b, high, "made without it"));
+}
+
+TEST_F(RegisterTraces, AReadShowsOnlyWhatIsDecided) {
+  Put(a, "old");
+  ASSERT_TRUE(Accepts(b, BallotIn(1), "new"));
+  CutOff(c);
+  EXPECT_EQ(Get(a), "new");
+  hold = [](size_t, size_t, const Message& message) { return KindOf(message.op) != OpKind::kCall; };
+  cluster.Mend();
+  CutOff(b);
+  EXPECT_EQ(Get(a), "new");
+}
+
+TEST_F(RegisterTraces, ReadsBesideWritesCostNoRoundOfTheirOwn) {
+  for (uint64_t i = 1; i <= 20; ++i) {
+    cluster.AskLater(a, AddOf(i), [](const CallResult&) {});
+    EXPECT_EQ(Get(a), std::to_string(i));
+    EXPECT_EQ(Get(b), std::to_string(i));
+  }
+  EXPECT_EQ(cluster.core(a).consensus().decided, 20U);
+}
+
+TEST_F(RegisterTraces, APromiseOutlivesACrash) {
+  cluster.node(b).SetCommitMax(Seconds(1));
+  for (uint64_t seconds = 100; seconds < 1000; seconds += 100) {
+    const uint64_t ballot = BallotIn(seconds);
+    ASSERT_TRUE(Promises(b, ballot));
+    Restart(b);
+    EXPECT_FALSE(Accepts(b, ballot - kBallotStep, "x"));
+  }
+}
+
+TEST_F(RegisterTraces, AFloorEndsWithTheStableCut) {
+  Put(a, "x");
+  for (const size_t node : replicas) Restart(node);
+  EXPECT_FALSE(Ask(b, {}).counts);
+  cluster.Run(Seconds(40));
+  EXPECT_EQ(Get(a), "x");
+  EXPECT_EQ(cluster.core(a).consensus().decided, 0U);
+}
+
+TEST_F(RegisterTraces, WhatWasCollectedStaysDeleted) {
+  const uint64_t before = BallotIn(0);
+  const uint64_t version = Put(a, "x");
+  cluster.Delete(a, {.keyspace = "r", .key = "k"});
+  ASSERT_TRUE(cluster.RunUntilCollected());
+  EXPECT_FALSE(Accepts(b, before, "late"));
+  cluster.Run(Millis(50));
+  EXPECT_EQ(cluster.RowsOnDisk(b), 0U);
+  EXPECT_EQ(Get(a), "absent");
+  EXPECT_GT(Put(a, "y"), version);
+}
+
+TEST_F(RegisterTraces, OneClockThatJumpsEndsNoLockAndClosesNoKey) {
+  PutCall lock = PutOf("mine");
+  lock.ttl_ms = 60'000;
+  cluster.Put(a, lock);
+  cluster.node(a).JumpWallClock(3'600'000);
+  EXPECT_EQ(Get(a), "mine");
+  EXPECT_LT(Put(a, "x"), FirstVersionOf(BallotIn(1)));
+}
+
+TEST_F(RegisterTraces, OfTwoClocksTheOneThatJumpedIsWrong) {
+  cluster.Kill(c);
+  cluster.Run(Seconds(100));
+  cluster.node(b).JumpWallClock(-3'600'000);
+  cluster.Run(Seconds(2));
+  const uint64_t now = FirstVersionOf(BallotIn(0));
+  EXPECT_GT(Put(a, "x"), now);
+}
+
+TEST_F(RegisterTraces, NoSlowerClockBringsBackWhatExpired) {
+  PutCall lock = PutOf("mine");
+  lock.ttl_ms = 1000;
+  cluster.Put(a, lock);
+  cluster.node(a).JumpWallClock(400);
+  cluster.Run(Millis(700));
+  EXPECT_EQ(Get(a), "absent");
+  CutOff(a);
+  EXPECT_EQ(Get(b), "absent");
+}
+
+TEST_F(RegisterTraces, TheCoordinatorRemembersWhatABusyRowForgets) {
+  PutCall first = AddOf(1);
+  cluster.Put(a, first);
+  for (uint64_t id = 2; id <= 200; ++id) cluster.AskLater(a, AddOf(id), [](const CallResult&) {});
+  cluster.Run(Seconds(1));
+  first.retry = true;
+  EXPECT_EQ(std::get<WriteResult>(cluster.Ask(b, first).result).sum, 1);
+  CutOff(a);
+  EXPECT_TRUE(absl::IsUnknown(cluster.Ask(b, first).status));
+  EXPECT_EQ(Get(b), "200");
+}
+
+TEST_F(RegisterTraces, TheOutcomeIsUnknownOnlyOnceAnAcceptHasLeft) {
+  hold = [](size_t, size_t, const Message&) { return true; };
+  EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(a, PutOf("x")).status));
+  hold = [](size_t, size_t, const Message& message) { return IsAccept(message); };
+  EXPECT_TRUE(absl::IsUnknown(cluster.Ask(a, AddOf(1)).status));
+  hold = nullptr;
+  EXPECT_EQ(Get(a), "1");
+}
+
+TEST_F(RegisterTraces, APromiseOutlivesAllStoresThatMadeIt) {
+  const uint64_t ballot = BallotIn(1000);
+  hold = [&](size_t, size_t, const Message& message) {
+    return std::holds_alternative<peer::Reach>(message.body);
+  };
+  ASSERT_TRUE(Promises(b, ballot) && Promises(c, ballot));
+  for (const size_t node : {b, c, a}) {
+    LoseStore(node);
+    hold = nullptr;
+    EXPECT_EQ(Ask(node, {}).code, peer::Vote::kAbstains);
+    ASSERT_TRUE(GetsVote(node));
+    Restart(node);
+    EXPECT_FALSE(Promises(node, ballot));
+  }
+}
+
+TEST_F(RegisterTraces, AnswersOfALostStoreDoNotCount) {
+  hold = [&](size_t from, size_t to, const Message& message) {
+    return (to == b && IsAccept(message)) ||
+           (from == c && std::holds_alternative<peer::StoreReply>(message.body));
+  };
+  PutLater(a, "x");
+  cluster.Run(Millis(50));
+  std::erase_if(held, [&](const auto& each) { return each.first != a; });
+  ASSERT_EQ(held.size(), 1U);
+  cluster.node(a).Push(
+      FromPeer{cluster.node(c).id(), cluster.core(c).mark(), {0, peer::Reach{.votes = false, .asks = 1}}});
+  Release();
+  cluster.Run(Millis(50));
+  EXPECT_EQ(late, std::nullopt);
+}
+
+TEST_F(RegisterTraces, WhoForgotWaitsForEveryMemberThatMayPropose) {
+  Registers five(5);
+  five.hold = [&](size_t, size_t to, const Message& message) {
+    return to == five.a && std::holds_alternative<peer::Reach>(message.body);
+  };
+  five.LoseStore(five.c);
+  EXPECT_FALSE(five.GetsVote(five.c));
+  five.hold = nullptr;
+  EXPECT_TRUE(five.GetsVote(five.c));
+}
+
+TEST_F(RegisterTraces, TwoOfFiveCatchUpTogether) {
+  Registers five(5);
+  five.Put(five.a, "x");
+  five.LoseStore(five.a);
+  five.LoseStore(five.b);
+  EXPECT_EQ(five.Get(five.a), "x");
+  EXPECT_TRUE(five.GetsVote(five.a) && five.GetsVote(five.b));
+}
+
+TEST_F(RegisterTraces, AMajorityOfLostStoresClosesUntilThatIsAccepted) {
+  const uint64_t version = Put(a, "x");
+  cluster.Run(Seconds(1));
+  LoseStore(a);
+  LoseStore(b);
+  EXPECT_FALSE(GetsVote(a));
+  Restart(a);
+  EXPECT_FALSE(GetsVote(a));
+  EXPECT_TRUE(cluster.core(a).catch_up().closed());
+  EXPECT_EQ(Get(c), "UNAVAILABLE");
+  EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(c, ScanCall{.keyspace = "r"}).status));
+  cluster.node(a).Push(AcceptLoss{});
+  ASSERT_TRUE(GetsVote(a) && GetsVote(b));
+  EXPECT_EQ(Get(c), "x");
+  EXPECT_GT(Put(c, "y"), version);
+}
+
+TEST_F(RegisterTraces, AnOlderCopyOfADiskIsNoticed) {
+  Put(a, "old");
+  cluster.Run(Seconds(2));
+  Engine& disk = cluster.node(b).engine();
+  const EngineWrite voter = {Table::kMeta, "voter",
+                             std::make_shared<const std::string>(*disk.Get(Table::kMeta, "voter"))};
+  Put(a, "new");
+  cluster.Run(Millis(50));
+  cluster.Kill(b);
+  ASSERT_TRUE(disk.Apply({&voter, 1}, Durability::kDisk, "").ok());
+  cluster.Kill(a);
+  cluster.Start(b);
+  cluster.Run(Millis(50));
+  EXPECT_EQ(Get(b), "UNAVAILABLE");
+  cluster.Start(a);
+  EXPECT_TRUE(GetsVote(b));
+}
+
+// The spare node takes the place of C, and stays at the beginning of its fetching.
+struct MovingRegisters : RegisterTraces {
+  void BeginMove(bool paused = true) {
+    Layout next = cluster.view().layout;
+    next.members[c].id = cluster.node(spare).id();
+    std::ranges::sort(next.members, {}, &Member::id);
+    cluster.node(spare).Push(ControlMoves{.paused = paused});
+    cluster.BeginMove(next);
+    cluster.Run(Millis(50));
+  }
+};
+
+TEST_F(MovingRegisters, EachLayoutNeedsItsMajority) {
+  BeginMove();
+  Put(a, "x");
+  for (const size_t away : {c, spare}) {
+    hold = [&](size_t, size_t to, const Message&) { return to == b || to == away; };
+    EXPECT_EQ(Get(a), "UNAVAILABLE");
+    EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(a, PutOf("y")).status));
+  }
+}
+
+TEST_F(MovingRegisters, WhoIsBehindIsRefused) {
+  const LayoutMark before = cluster.core(a).mark();
+  BeginMove();
+  EXPECT_EQ(Ask(b, {.ballot = BallotIn(1)}, before).code, kWrongLayout);
+}
+
+TEST_F(MovingRegisters, ARoundUnderWayBeginsAnew) {
+  hold = [](size_t, size_t, const Message& message) {
+    return std::holds_alternative<peer::Propose>(message.body);
+  };
+  PutLater(a, "x");
+  cluster.Run(Millis(50));
+  hold = nullptr;
+  BeginMove();
+  cluster.Run(Millis(100));
+  EXPECT_EQ(late, absl::OkStatus());
+}
+
+TEST_F(MovingRegisters, AConfirmationFromUnderALaterLayoutDoesNotCount) {
+  hold = [](size_t, size_t, const Message& message) {
+    return std::holds_alternative<peer::StoreReply>(message.body);
+  };
+  PutLater(a, "x");
+  cluster.Run(Millis(50));
+  ASSERT_EQ(held.size(), 2U);
+  for (auto& [to, input] : held) ++input.layout.fence;
+  Release();
+  cluster.Run(Millis(50));
+  EXPECT_EQ(late, std::nullopt);
+}
+
+TEST_F(MovingRegisters, ANewReplicaInheritsPromises) {
+  const uint64_t ballot = BallotIn(1000);
+  ASSERT_TRUE(Promises(b, ballot) && Promises(c, ballot));
+  BeginMove(/*paused=*/false);
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.moving(); }));
+  EXPECT_FALSE(Promises(spare, ballot));
+}
+
+TEST_F(MovingRegisters, SoDoesWhoStaysWhenReplicasGetFewer) {
+  const uint64_t ballot = BallotIn(1000);
+  ASSERT_TRUE(Promises(b, ballot) && Promises(c, ballot));
+  Layout next = cluster.view().layout;
+  next.keyspaces.back().n = 1;
+  cluster.BeginMove(next);
+  ASSERT_TRUE(cluster.RunUntilMoved());
+  EXPECT_FALSE(Promises(a, ballot));
+}
+
+TEST_F(MovingRegisters, TheStableCutWaitsForAMemberThatHandsOver) {
+  Put(a, "x");
+  Layout next = cluster.view().layout;
+  next.keyspaces.back().n = 2;
+  cluster.BeginMove(next);
+  cluster.Run(Millis(5));
+  ASSERT_TRUE(
+      cluster.RunUntil([&] { return cluster.core(a).steps().synced && cluster.core(b).steps().synced; }));
+  const uint64_t undecided = BallotIn(1);
+  ASSERT_TRUE(Accepts(c, undecided, "only here"));
+  hold = [](size_t, size_t, const Message& message) {
+    const auto* const rows = std::get_if<peer::CompareRows>(&message.body);
+    return rows != nullptr && rows->give_only;
+  };
+  cluster.Run(Seconds(60));
+  EXPECT_LT(cluster.CutOfAll(a), undecided);
+  hold = nullptr;
+  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(a) > undecided; }));
+}
+
+TEST_F(MovingRegisters, ANewReplicaThatLosesItsStoreHasNoVote) {
+  Put(a, "x");
+  BeginMove(/*paused=*/false);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(spare).steps().synced; }));
+  LoseStore(spare);
+  EXPECT_NE(Ask(spare, {}).code, absl::StatusCode::kOk);
+  ASSERT_TRUE(cluster.RunUntilMoved() && GetsVote(spare));
+  CutOff(a);
+  EXPECT_EQ(Get(b), "x");
+}
+
+TEST_F(MovingRegisters, AnAbortKeepsWhatWasDecidedBesideALostStore) {
+  BeginMove();
+  Put(a, "x");
+  LoseStore(a);
+  cluster.AbortMove();
+  ASSERT_TRUE(cluster.RunUntilMoved() && GetsVote(a));
+  CutOff(b);
+  EXPECT_EQ(Get(a), "x");
+}
+
+}  // namespace
+}  // namespace gyre::cases
