@@ -37,6 +37,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                    coordinator_.Begin(turn, origin, std::move(call.call), call.deadline);
                  },
                  [&](FromPeer& message) { StepFromPeer(turn, std::move(message)); },
+                 [&](Confirmations& stored) { StepConfirmations(turn, stored); },
                  [&](RowRead& read) { StepRowRead(now, turn, std::move(read)); },
                  [&](PageRead& read) { StepPageRead(turn, std::move(read)); },
                  [&](SumsRead& read) {
@@ -150,7 +151,6 @@ void Node::Expect(std::span<const Input> inputs) {
   if (layouts_.view == nullptr) return;
   expected_.clear();
   put_.clear();
-  answered_.clear();
   put_.reserve(inputs.size());  // they stay where they are
   for (const Input& input : inputs) {
     if (const auto* const client = std::get_if<ClientCall>(&input)) {
@@ -166,13 +166,11 @@ void Node::Expect(std::span<const Input> inputs) {
     const auto* const from_peer = std::get_if<FromPeer>(&input);
     if (from_peer == nullptr) continue;
     const auto& body = from_peer->message.body;
-    if (std::holds_alternative<peer::StoreReply>(body)) answered_.push_back(from_peer->message.op);
     if (const auto* store = std::get_if<peer::StoreRow>(&body)) expected_.push_back(store->row_key);
     if (const auto* fetch = std::get_if<peer::FetchRow>(&body)) expected_.push_back(fetch->row_key);
     if (const auto* asked = std::get_if<peer::Propose>(&body)) expected_.push_back(asked->row_key);
   }
   replica_.rows().Expect(expected_);
-  coordinator_.Expect(answered_);
 }
 
 void Node::Tick(Now now, Outbox& out) {

@@ -78,6 +78,8 @@ class Node {
   bool OwesOthers() const;
   Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
   void StepFromPeer(const Turn& turn, FromPeer&& input);
+  void StepConfirmations(const Turn& turn, const Confirmations& stored);
+  void StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply);
   void StepCommitted(const Turn& turn, Committed&& batch);
   void StepPageRead(const Turn& turn, PageRead read);
   void StepRowRead(Now now, const Turn& turn, RowRead read);
@@ -105,9 +107,8 @@ class Node {
   GivingPace giving_;
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts
-  std::vector<OpId> answered_;
-  std::vector<FromPeer> ahead_;  // stores from peers whose layout is newer, until this node has it
-  OpId adopted_before_ = 0;      // the first call by the replicas of now
+  std::vector<FromPeer> ahead_;             // stores from peers whose layout is newer, until this node has it
+  OpId adopted_before_ = 0;                 // the first call by the replicas of now
   bool draining_ = false;
 };
 

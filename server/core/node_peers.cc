@@ -1,4 +1,5 @@
 // A Node: which part a message of a peer is for, and whether both work by the same layouts.
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -40,22 +41,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
               replica_.StoreRow(turn, std::move(input));
             }
           },
-          [&](peer::StoreReply& reply) {
-            switch (KindOf(op)) {
-              case OpKind::kCall:
-                if (coordinator_.proposer().Owns(op))
-                  return coordinator_.proposer().Answered(turn, std::move(input));
-                return coordinator_.StoreReply(turn, from, op, reply.code);
-              case OpKind::kExchange:
-                return exchange_.StoreReply(turn, from, op, reply);
-              case OpKind::kHandoff:
-                return handoff_.StoreReply(turn, from, op, reply.code);
-              case OpKind::kMovement:
-                if (from != turn.self) return;
-                if (dropper_.Owns(op)) return dropper_.Confirmed(turn, op, reply.code);
-                return movement_.RowStored(turn, op, reply.code);
-            }
-          },
+          [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
           [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
           [&](peer::FetchReply& reply) { coordinator_.FetchReply(turn, from, op, std::move(reply)); },
           [&](peer::FetchPage& page) {
@@ -88,10 +74,40 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
             catch_up_.HeardOfEpoch(from, input.layout.epoch);
           },
           [&](peer::Propose&) { acceptor_.Answer(turn, std::move(input)); },
-          [&](peer::Vote&) { coordinator_.proposer().Answered(turn, std::move(input)); },
+          [&](peer::Vote& vote) {
+            coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
+          },
           [&](peer::Reach& said) { catch_up_.Receive(turn, from, input.layout.epoch, said); },
       },
       input.message.body);
+}
+
+void Node::StepConfirmations(const Turn& turn, const Confirmations& stored) {
+  constexpr size_t kExpected = 16;  // operations are large
+  if (stored.layout.epoch > mark().epoch) turn.out.layout_wanted_from = stored.from;
+  if (layouts_.view == nullptr) return;
+  const std::span<const OpId> ops = stored.ops;
+  for (size_t i = 0; i < ops.size(); ++i) {
+    if (i % kExpected == 0) coordinator_.Expect(ops.subspan(i, std::min(kExpected, ops.size() - i)));
+    StepStoreReply(turn, stored.from, stored.layout.fence, ops[i], {});
+  }
+}
+
+void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply) {
+  switch (KindOf(op)) {
+    case OpKind::kCall:
+      if (coordinator_.proposer().Owns(op))
+        return coordinator_.proposer().Answered(turn, from, fence, op, {.code = reply.code});
+      return coordinator_.StoreReply(turn, from, op, reply.code);
+    case OpKind::kExchange:
+      return exchange_.StoreReply(turn, from, op, reply);
+    case OpKind::kHandoff:
+      return handoff_.StoreReply(turn, from, op, reply.code);
+    case OpKind::kMovement:
+      if (from != turn.self) return;
+      if (dropper_.Owns(op)) return dropper_.Confirmed(turn, op, reply.code);
+      return movement_.RowStored(turn, op, reply.code);
+  }
 }
 
 // Whether an operation on rows comes from a node that works by other layouts than this one, as far as who

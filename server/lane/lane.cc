@@ -118,6 +118,13 @@ void Lane::ReadPage(Now& now) {
 // Sorts the outbox by where things go. What is addressed to this node comes back as its own input.
 void Lane::Collect(Now now, std::vector<Input>& to_self) {
   for (Outbox::Send& send : out_.sends) {
+    if (send.to == self_ && IsPlainConfirmation(send.message)) {
+      const auto* const last = to_self.empty() ? nullptr : std::get_if<Confirmations>(&to_self.back());
+      if (last == nullptr || last->layout != node_.mark())
+        to_self.push_back(Confirmations{self_, node_.mark()});
+      std::get<Confirmations>(to_self.back()).ops.push_back(send.message.op);
+      continue;
+    }
     if (send.to == self_) {
       to_self.push_back(FromPeer{self_, node_.mark(), std::move(send.message), now.steady});
       continue;

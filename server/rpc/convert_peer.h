@@ -13,9 +13,6 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from);
 // Takes the bytes out of `from`; records, which others share, are copied.
 void FromMessage(Message&& from, v1::PeerMessage& to);
 
-// A StoreReply that says no more than that all went well.
-bool IsPlainConfirmation(const Message& message);
-
 // What the sender of a frame works by.
 LayoutMark LayoutOf(const v1::Frame& frame);
 

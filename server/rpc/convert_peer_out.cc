@@ -162,11 +162,6 @@ void FromMessage(Message&& from, v1::PeerMessage& to) {
   std::visit(ToWire{to}, from.body);
 }
 
-bool IsPlainConfirmation(const Message& message) {
-  const auto* const reply = std::get_if<peer::StoreReply>(&message.body);
-  return reply != nullptr && reply->code == absl::StatusCode::kOk && !reply->more;
-}
-
 LayoutMark LayoutOf(const v1::Frame& frame) {
   return {frame.layout_epoch(), frame.fence(), frame.reads_other()};
 }

@@ -110,21 +110,23 @@ class Incoming : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome> {
 
   void Deliver() {
     std::vector<Input> inputs;
-    inputs.reserve(static_cast<size_t>(frame_->messages_size() + frame_->stored_size()));
+    inputs.reserve(static_cast<size_t>(frame_->messages_size()) + 1);
     const Micros now = backend_.clock.Read().steady;
-    for (const uint64_t op : frame_->stored()) {
-      inputs.push_back(FromPeer{from_, LayoutOf(*frame_), {op, peer::StoreReply{}}, now});
-    }
+    const auto& stored = frame_->stored();
+    if (!stored.empty())
+      inputs.push_back(Confirmations{from_, LayoutOf(*frame_), {stored.begin(), stored.end()}});
+    auto received = static_cast<size_t>(stored.size());
     for (v1::PeerMessage& wire : *frame_->mutable_messages()) {
       absl::StatusOr<Message> message = ToMessage(std::move(wire));
       if (message.ok()) {
         inputs.push_back(FromPeer{from_, LayoutOf(*frame_), *std::move(message), now});
+        ++received;
       } else {
         backend_.counters.peer_messages_refused.fetch_add(1, std::memory_order_relaxed);
       }
     }
     backend_.counters.peer_frames_received.fetch_add(1, std::memory_order_relaxed);
-    backend_.counters.peer_messages_received.fetch_add(inputs.size(), std::memory_order_relaxed);
+    backend_.counters.peer_messages_received.fetch_add(received, std::memory_order_relaxed);
     backend_.lane.PushAll(std::move(inputs));
   }
 

@@ -25,6 +25,9 @@ add_executable(ceiling ceiling.cc)
 bench_proto(ceiling ceiling)
 target_link_libraries(ceiling PRIVATE gyre_storage)
 
+add_executable(lanes lanes.cc)
+target_link_libraries(lanes PRIVATE gyre_lane ${GYRE_ALLOCATOR})
+
 add_executable(store_load store_load.cc)
 target_link_libraries(store_load PRIVATE gyre_storage ${GYRE_ALLOCATOR})
 

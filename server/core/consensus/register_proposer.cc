@@ -124,16 +124,12 @@ void RegisterProposer::Ask(const Turn& turn, Round& round, Stage stage, const pe
   }
 }
 
-void RegisterProposer::Answered(const Turn& turn, FromPeer&& answer) {
-  const auto round = rounds_.find(answer.message.op);
+void RegisterProposer::Answered(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::Vote vote) {
+  const auto round = rounds_.find(op);
   if (round == rounds_.end()) return;
-  auto& body = answer.message.body;
-  const auto* const stored = std::get_if<peer::StoreReply>(&body);
-  peer::Vote vote =
-      stored == nullptr ? std::get<peer::Vote>(std::move(body)) : peer::Vote{.code = stored->code};
   // It learnt a layout while the row waited for its disk: a new replica may have copied from it before.
-  if (answer.layout.fence != turn.layouts.mark().fence) vote = {.code = kWrongLayout};
-  Count(turn, round->second, answer.from, std::move(vote));
+  if (fence != turn.layouts.mark().fence) vote = {.code = kWrongLayout};
+  Count(turn, round->second, from, std::move(vote));
 }
 
 void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote) {

@@ -58,8 +58,8 @@ class RegisterProposer {
   std::vector<Ended> TakeEnded() { return std::exchange(ended_, {}); }
 
   bool Owns(OpId op) const { return rounds_.contains(op); }
-  // `answer` holds a peer::Vote or a peer::StoreReply.
-  void Answered(const Turn& turn, FromPeer&& answer);
+  // `fence`: of the sender's layouts. A StoreReply is a vote with its code.
+  void Answered(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::Vote vote);
   void PeerLost(const Turn& turn, NodeId node);
   // No answer of before counts: the replicas are others, or one has forgotten what it said.
   void StartOver(const Turn& turn);

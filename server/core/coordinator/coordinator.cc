@@ -119,7 +119,7 @@ void Coordinator::Forward(const Turn& turn, Origin origin, NodeId to, Call call,
   turn.Send(to, id, peer::Forward{std::move(call), Micros{left.value - left.value / 10}});
 }
 
-void Coordinator::Expect(const std::vector<OpId>& ops) const {
+void Coordinator::Expect(std::span<const OpId> ops) const {
   for (const OpId id : ops) ops_.prefetch(id);
   for (const OpId id : ops) {
     if (const auto op = ops_.find(id); op != ops_.end()) Prefetch(op->second.get(), sizeof(Op));

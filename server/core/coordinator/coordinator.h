@@ -10,6 +10,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -65,7 +66,7 @@ class Coordinator {
   void ReplyToEnded(const Turn& turn);
 
   // Changes nothing but how long answers to these operations will take.
-  void Expect(const std::vector<OpId>& ops) const;
+  void Expect(std::span<const OpId> ops) const;
 
   std::optional<Micros> next_deadline() const;
   // Operations begun from now on have this number or a higher one.

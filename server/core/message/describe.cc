@@ -215,6 +215,9 @@ std::string Describe(const Input& input) {
           [](const AwaitHints&) { return std::string("tell when all hints are delivered"); },
           [](const ResumeHint& resume) { return "resume hint " + std::to_string(resume.op); },
           [](const ResumeDrop& resume) { return "resume drop " + std::to_string(resume.op); },
+          [](const Confirmations& stored) {
+            return "from " + ToString(stored.from) + " stored " + std::to_string(stored.ops.size()) + " rows";
+          },
           [](const AcceptLoss&) { return std::string("accept the loss"); },
           [](const ControlMoves&) { return std::string("control movement"); },
           [](const ResumeCollect& resume) { return "resume collection " + std::to_string(resume.op); },

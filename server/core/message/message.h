@@ -184,6 +184,12 @@ struct Message {
       body;
 };
 
+// A StoreReply that says nothing but "stored".
+inline bool IsPlainConfirmation(const Message& message) {
+  const auto* const reply = std::get_if<peer::StoreReply>(&message.body);
+  return reply != nullptr && reply->code == absl::StatusCode::kOk && !reply->more;
+}
+
 struct RowEntry;
 
 // One change of one row, to be made durable. The lane hands it back in Committed.
@@ -210,6 +216,12 @@ struct FromPeer {
   LayoutMark layout;
   Message message;
   Micros arrived = {};  // zero: nobody knows
+};
+// So many messages of a peer that are plain confirmations: the most common of all, at eight bytes each.
+struct Confirmations {
+  NodeId from;
+  LayoutMark layout;
+  std::vector<OpId> ops;
 };
 // Answers to Outbox::reads.
 struct RowRead {
@@ -323,9 +335,10 @@ struct ControlMoves {
 // An operator's word: a node that is closed goes on without what too many replicas have lost.
 struct AcceptLoss {};
 
-using Input = std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
-                           StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint,
-                           ResumeCollect, ResumeDrop, ControlMoves, FullPartitions, AcceptLoss>;
+using Input =
+    std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
+                 StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint, ResumeCollect,
+                 ResumeDrop, ControlMoves, FullPartitions, AcceptLoss, Confirmations>;
 
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {
