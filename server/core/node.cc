@@ -151,6 +151,7 @@ void Node::Expect(std::span<const Input> inputs) {
   if (layouts_.view == nullptr) return;
   expected_.clear();
   put_.clear();
+  answered_.clear();
   put_.reserve(inputs.size());  // they stay where they are
   for (const Input& input : inputs) {
     if (const auto* const client = std::get_if<ClientCall>(&input)) {
@@ -166,11 +167,13 @@ void Node::Expect(std::span<const Input> inputs) {
     const auto* const from_peer = std::get_if<FromPeer>(&input);
     if (from_peer == nullptr) continue;
     const auto& body = from_peer->message.body;
+    if (std::holds_alternative<peer::FetchReply>(body)) answered_.push_back(from_peer->message.op);
     if (const auto* store = std::get_if<peer::StoreRow>(&body)) expected_.push_back(store->row_key);
     if (const auto* fetch = std::get_if<peer::FetchRow>(&body)) expected_.push_back(fetch->row_key);
     if (const auto* asked = std::get_if<peer::Propose>(&body)) expected_.push_back(asked->row_key);
   }
   replica_.rows().Expect(expected_);
+  coordinator_.Expect(answered_);
 }
 
 void Node::Tick(Now now, Outbox& out) {

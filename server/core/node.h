@@ -107,8 +107,9 @@ class Node {
   GivingPace giving_;
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts
-  std::vector<FromPeer> ahead_;             // stores from peers whose layout is newer, until this node has it
-  OpId adopted_before_ = 0;                 // the first call by the replicas of now
+  std::vector<OpId> answered_;
+  std::vector<FromPeer> ahead_;  // stores from peers whose layout is newer, until this node has it
+  OpId adopted_before_ = 0;      // the first call by the replicas of now
   bool draining_ = false;
 };
 

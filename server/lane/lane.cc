@@ -7,6 +7,21 @@
 #include <utility>
 
 namespace gyre {
+namespace {
+
+// Leaves `from` empty. It is handed over whole where that can be, and gets room for as much again.
+template <typename T>
+void Append(std::vector<T>& from, std::vector<T>& to) {
+  if (!to.empty()) {
+    to.insert(to.end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
+    from.clear();
+  } else if (!from.empty()) {
+    to.swap(from);
+    from.reserve(to.size());
+  }
+}
+
+}  // namespace
 
 void Lane::Turn(std::vector<Input>& inputs) {
   Now now = runtime_.clock.Read();
@@ -22,7 +37,6 @@ void Lane::Turn(std::vector<Input>& inputs) {
 
 // Steps the core until nothing that it can do by itself is left.
 void Lane::Settle(Now& now, std::vector<Input>& inputs) {
-  std::vector<Input> again;
   do {
     for (size_t i = 0; i < inputs.size(); ++i) {
       if (i % kExpected == 0)
@@ -30,15 +44,15 @@ void Lane::Settle(Now& now, std::vector<Input>& inputs) {
       Input& input = inputs[i];
       if (const auto* batch = std::get_if<Committed>(&input)) {
         committing_ = false;
-        if (!batch->status.ok()) Rebase(now, batch->rows, again);
+        if (!batch->status.ok()) Rebase(now, batch->rows, again_);
       }
       if (std::holds_alternative<PageRead>(input)) --pages_aside_;
       node_.Step(now, std::move(input), out_);
     }
     inputs.clear();
     Read(now);
-    Collect(now, again);
-    inputs.swap(again);
+    Collect(now, again_);
+    inputs.swap(again_);
   } while (!inputs.empty());
 }
 
@@ -130,14 +144,15 @@ void Lane::Collect(Now now, std::vector<Input>& to_self) {
       continue;
     }
     std::vector<Message>& batch = to_peers_[send.to];
-    if (batch.empty()) peers_.push_back(send.to);
+    if (batch.empty()) {
+      peers_.push_back(send.to);
+      batch.reserve(out_.sends.size() / 2);  // most often they are for two
+    }
     batch.push_back(std::move(send.message));
   }
   out_.sends.clear();
-  std::move(out_.replies.begin(), out_.replies.end(), std::back_inserter(replies_));
-  out_.replies.clear();
-  std::move(out_.commits.begin(), out_.commits.end(), std::back_inserter(waiting_.rows));
-  out_.commits.clear();
+  Append(out_.replies, replies_);
+  Append(out_.commits, waiting_.rows);
   if (out_.actor) waiting_.actor = std::exchange(out_.actor, std::nullopt);
   if (out_.cuts) waiting_.cuts = std::exchange(out_.cuts, std::nullopt);
   if (out_.moves) waiting_.moves = std::exchange(out_.moves, std::nullopt);

@@ -60,6 +60,7 @@ class Lane {
   Runtime runtime_;
   Outbox out_;
   std::vector<Input> to_self_;
+  std::vector<Input> again_;  // of Settle, kept for its room
   absl::flat_hash_map<NodeId, std::vector<Message>> to_peers_;
   std::vector<NodeId> peers_;  // keys of to_peers_ with messages, in the order they came
   std::vector<Outbox::Reply> replies_;

@@ -35,8 +35,7 @@ void Calls::GiveUpStalled() {
 
 void Calls::Answer(std::vector<Outbox::Reply> replies) {
   const auto number = [](const Outbox::Reply& reply) { return reply.ticket.value >> kPlaceBits; };
-  std::stable_sort(replies.begin(), replies.end(),
-                   [&](const Outbox::Reply& a, const Outbox::Reply& b) { return number(a) < number(b); });
+  if (!std::ranges::is_sorted(replies, {}, number)) std::ranges::stable_sort(replies, {}, number);
   for (auto begin = replies.begin(); begin != replies.end();) {
     const auto end = std::find_if(begin, replies.end(),
                                   [&](const Outbox::Reply& r) { return number(r) != number(*begin); });
@@ -46,6 +45,8 @@ void Calls::Answer(std::vector<Outbox::Reply> replies) {
       const auto it = waiters_.find(number(*begin));
       if (it != waiters_.end()) waiter = it->second;
     }
+    if (waiter && begin == replies.begin() && end == replies.end())
+      return waiter->Answered(std::move(replies));
     if (waiter) waiter->Answered({std::make_move_iterator(begin), std::make_move_iterator(end)});
     begin = end;
   }

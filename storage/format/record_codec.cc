@@ -156,6 +156,18 @@ absl::StatusOr<Record> Decode(std::string_view bytes, Values values) {
   return record;
 }
 
+// Of the vector that `in` is at, or of one actor in it, without making the vector: each put asks several
+// times.
+uint64_t HighestCounter(ByteReader& in, const Actor* of = nullptr) {
+  uint64_t highest = 0;
+  for (size_t left = in.Count(kActorEntryBytesMin); left > 0; --left) {
+    const Actor actor = {in.Fixed64(), static_cast<uint32_t>(in.Varint())};
+    const uint64_t counter = in.Counter();
+    if (of == nullptr || actor == *of) highest = std::max(highest, counter);
+  }
+  return in.ok() ? highest : 0;
+}
+
 bool ShareVersion(const Record& a, const Record& b) {
   auto x = a.versions.begin();
   auto y = b.versions.begin();
@@ -237,15 +249,13 @@ bool IsEmptyRecord(const RecordBytes& record) { return record && *record == *Emp
 uint64_t SeenCounter(std::string_view record, const Actor& actor) {
   ByteReader in(record);
   if (in.Byte() != kRecordFormat) return 0;
-  const VersionVector seen = in.Vector();
-  return in.ok() ? seen.CounterOf(actor) : 0;
+  return HighestCounter(in, &actor);
 }
 
 uint64_t NewestCounter(std::string_view record) {
   ByteReader in(record);
   if (in.Byte() != kRecordFormat) return 0;
-  const VersionVector seen = in.Vector();
-  return in.ok() ? seen.Max() : 0;
+  return HighestCounter(in);
 }
 
 uint64_t OldestCounter(std::string_view record) {
@@ -280,9 +290,9 @@ RecordBytes WithSuperseded(const RecordBytes& record, const NamedWrite& write) {
 uint64_t CollectibleFrom(std::string_view record) {
   ByteReader in(record);
   if (in.Byte() != kRecordFormat) return kNeverCollectible;
-  const VersionVector seen = in.Vector();
+  const uint64_t newest = HighestCounter(in);
   const size_t versions = in.Count(kVersionBytesMin);
-  uint64_t from = versions == 0 && !seen.empty() ? seen.Max() : kNeverCollectible;
+  uint64_t from = versions == 0 && newest != 0 ? newest : kNeverCollectible;
   for (size_t i = 0; i < versions && in.ok(); ++i) {
     in.Varint();
     const uint64_t counter = in.Counter();

@@ -7,7 +7,9 @@ namespace gyre {
 namespace {
 
 void AppendBigEndian(std::string& out, uint64_t value, int bytes) {
-  for (int shift = 8 * (bytes - 1); shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
+  char all[8];
+  for (int i = 0; i < 8; ++i) all[i] = static_cast<char>(value >> (56 - 8 * i));
+  out.append(all + 8 - bytes, static_cast<size_t>(bytes));
 }
 
 uint64_t ReadBigEndian(std::string_view bytes) {

@@ -43,7 +43,7 @@ Origin Origin::OfPeer(const FromPeer& input, const Call& call) {
           .arrived = input.arrived};
 }
 
-void Coordinator::Begin(const Turn& turn, Origin origin, Call call, Micros deadline) {
+void Coordinator::Begin(const Turn& turn, Origin origin, Call&& call, Micros deadline) {
   if (turn.view() == nullptr) {
     return Fail(
         turn, origin,

@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "server/core/base/pool.h"
 #include "server/core/consensus/register_proposer.h"
 #include "server/core/coordinator/gather.h"
 #include "server/core/coordinator/held_bytes.h"
@@ -39,7 +40,7 @@ class Coordinator {
         next_op_(first_op),
         proposer_(replica, acceptor, clock, next_op_) {}
 
-  void Begin(const Turn& turn, Origin origin, Call call, Micros deadline);
+  void Begin(const Turn& turn, Origin origin, Call&& call, Micros deadline);
   void Refuse(const Turn& turn, const Origin& origin, absl::Status status) {
     Fail(turn, origin, std::move(status));
   }
@@ -121,7 +122,7 @@ class Coordinator {
   using Op = std::variant<WriteOp, ReadOp, ScanOp, ForwardOp, RegisterOp>;
 
   // coordinator_write.cc
-  void BeginWrite(const Turn& turn, Origin origin, PutCall call, bool is_delete, Micros deadline);
+  void BeginWrite(const Turn& turn, Origin origin, PutCall&& call, bool is_delete, Micros deadline);
   absl::Status PrepareWrite(const Turn& turn, WriteOp& op) const;
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
@@ -177,8 +178,11 @@ class Coordinator {
   }
   template <typename T>
   T& Add(OpId id, T&& op, Micros deadline) {
+    return std::get<T>(Keep(id, pool_.Make(std::forward<T>(op)), deadline));
+  }
+  Op& Keep(OpId id, Pool<Op>::Pointer op, Micros deadline) {
     AlarmAt(deadline, id);
-    return std::get<T>(*(ops_[id] = std::make_unique<Op>(std::move(op))));
+    return *(ops_[id] = std::move(op));
   }
   void AlarmAt(Micros when, OpId id);
 
@@ -199,7 +203,8 @@ class Coordinator {
   OpId next_op_;
   RegisterProposer proposer_;
   size_t answer_bytes_ = 0;  // of replicas, held for what has no reply yet; outlives ops_
-  absl::flat_hash_map<OpId, std::unique_ptr<Op>> ops_;
+  Pool<Op> pool_;
+  absl::flat_hash_map<OpId, Pool<Op>::Pointer> ops_;
   std::vector<Alarm> alarms_;  // a heap, the earliest first; some of operations that ended
   std::vector<OpId> waiting_for_clock_;
   std::deque<OpId> lingerers_;  // in the order of their replies; some ended

@@ -44,7 +44,7 @@ void Coordinator::BeginAnewSoon(const Turn& turn, OpId id, WriteOp& op) {
 // REQUIRES: nothing of it was stored or sent.
 void Coordinator::BeginAnew(const Turn& turn, OpId id) {
   const auto found = ops_.find(id);
-  const std::unique_ptr<Op> op = std::move(found->second);
+  const Pool<Op>::Pointer op = std::move(found->second);
   ops_.erase(found);
   if (auto* write = std::get_if<WriteOp>(op.get())) {
     return BeginWrite(turn, write->origin, std::move(write->call), write->is_delete, write->deadline);

@@ -27,17 +27,15 @@ bool Knows(const Record& record, const CausalContext& context) {
 
 }  // namespace
 
-void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool is_delete, Micros deadline) {
+void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall&& call, bool is_delete,
+                             Micros deadline) {
   const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
   if (!keyspace.ok()) return Fail(turn, origin, keyspace.status());
   origin.keyspace = (*keyspace)->id;
   if ((*keyspace)->linearizable()) return BeginRegister(turn, origin, **keyspace, std::move(call), deadline);
-  WriteOp op = {.origin = origin,
-                .view = turn.view(),
-                .keyspace = *keyspace,
-                .is_delete = is_delete,
-                .call = std::move(call),
-                .deadline = deadline};
+  Pool<Op>::Pointer made = pool_.Make(std::in_place_type<WriteOp>, origin, turn.view(), **keyspace, is_delete,
+                                      std::move(call), deadline);
+  auto& op = std::get<WriteOp>(*made);
   if (absl::Status status = PrepareWrite(turn, op); !status.ok())
     return Fail(turn, op.origin, std::move(status));
   // A primary, or where none is up, who stands in for one.
@@ -70,7 +68,7 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall call, bool
   const NodeId hint_for = op.replicas.hint_for(own);
   op.own_key = hint_for ? MakeHintKey(hint_for.value, op.row_key) : op.row_key;
   const OpId id = op.origin.op = next_op_++;
-  Add(id, std::move(op), deadline);
+  Keep(id, std::move(made), deadline);
   Resume(turn, id);
 }
 

@@ -47,6 +47,15 @@ struct WriteOp {
     Sent sent;
   };
 
+  WriteOp(const Origin& from, std::shared_ptr<const View> layout, const KeyspaceSpec& in, bool deletes,
+          PutCall&& asked, Micros until)
+      : origin(from),
+        view(std::move(layout)),
+        keyspace(&in),
+        is_delete(deletes),
+        call(std::move(asked)),
+        deadline(until) {}
+
   // The stage, or nullptr while it is in another.
   template <typename Stage>
   Stage* In() {

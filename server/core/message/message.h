@@ -343,6 +343,9 @@ using Input =
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {
   struct Send {
+    template <typename Body>
+    Send(NodeId receiver, OpId op, Body&& body) : to(receiver), message{op, std::forward<Body>(body)} {}
+
     NodeId to;
     Message message;
   };

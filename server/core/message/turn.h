@@ -23,7 +23,7 @@ struct Turn {
   // By which rows are read and compared.
   const std::shared_ptr<const View>& reads() const { return layouts.reads(); }
   bool Up(NodeId node) const { return up.contains(node); }
-  void Send(NodeId to, OpId op, auto body) const { out.sends.push_back({to, {op, std::move(body)}}); }
+  void Send(NodeId to, OpId op, auto body) const { out.sends.emplace_back(to, op, std::move(body)); }
 };
 
 // Limits that a node enforces at clients' calls, never at merges.

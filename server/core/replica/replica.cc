@@ -65,7 +65,7 @@ bool Replica::IsBelowCut(const peer::StoreRow& store) const {
   return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
 }
 
-void Replica::StoreRow(const Turn& turn, FromPeer input) {
+void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   const auto& store = std::get<peer::StoreRow>(input.message.body);
   const auto answer = [&](absl::StatusCode code, bool more = false) {
     NoteTime(turn, {input.from, input.message.op}, SlowRow::Work::kStore, store.row_key, input.arrived, code);
@@ -175,7 +175,7 @@ void Replica::NoticeOwnDots(const RecordBytes& ours, const CausalContext& claime
   if (shown > std::max(ours ? SeenCounter(*ours, self) : 0, cuts_.all)) clock_.Retire();
 }
 
-void Replica::FetchRow(const Turn& turn, FromPeer input) {
+void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   const auto& fetch = std::get<peer::FetchRow>(input.message.body);
   const auto answer = [&](peer::FetchReply reply) {
     NoteTime(turn, {input.from, input.message.op}, SlowRow::Work::kFetch, fetch.row_key, input.arrived,

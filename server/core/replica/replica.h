@@ -50,8 +50,8 @@ class Replica {
         clock_(std::move(clock)) {}
 
   // `input` holds the message of the type that the name says.
-  void StoreRow(const Turn& turn, FromPeer input);
-  void FetchRow(const Turn& turn, FromPeer input);
+  void StoreRow(const Turn& turn, FromPeer&& input);
+  void FetchRow(const Turn& turn, FromPeer&& input);
   void FetchPage(const Turn& turn, FromPeer input) const;
 
   // To be told of each part in a client's call that this node answers: `since`, as FromPeer::arrived.

@@ -39,7 +39,7 @@ struct HandoffTest : NodeTest {
       if (send.to == kC && KindOf(send.message.op) == OpKind::kHandoff) return send;
     }
     ADD_FAILURE() << "nothing was delivered";
-    return {};
+    return {NodeId{}, 0, peer::StoreRow{}};
   }
 };
 
