@@ -47,8 +47,9 @@ bool LeaveOutRows(Message& message) {
 
 std::shared_ptr<PeerLink> PeerLink::Open(Ends ends, std::function<void()> changed, const World& world) {
   std::shared_ptr<PeerLink> link(new PeerLink(std::move(ends), std::move(changed), world));
-  link->stub_ = v1::Peer::NewStub(OpenChannel(link->ends_.address, world.credentials.ForChannels()));
-  link->stub_->async()->Link(&link->context_, link.get());
+  static const auto* const method = new std::string("/gyre.v1.Peer/Link");
+  link->stub_.emplace(OpenChannel(link->ends_.address, world.credentials.ForChannels()));
+  link->stub_->PrepareBidiStreamingCall(&link->context_, *method, {}, link.get());
   link->AddHold();  // writes start outside of reactions
   absl::MutexLock lock(&link->mutex_);
   link->AddFrame({});
@@ -59,7 +60,7 @@ std::shared_ptr<PeerLink> PeerLink::Open(Ends ends, std::function<void()> change
 }
 
 void PeerLink::AddFrame(LayoutMark layout) {
-  v1::Frame& frame = *outgoing_.emplace_back().frame;
+  v1::Frame& frame = outgoing_.emplace_back().frame.head();
   frame.set_cluster_id(ends_.cluster_id);
   frame.set_from(ends_.self.value);
   frame.set_layout_epoch(layout.epoch);
@@ -87,16 +88,18 @@ std::vector<Message> PeerLink::Send(LayoutMark layout, std::vector<Message> batc
     }
     const bool being_written = outgoing_.size() == 1 && writing_;
     if (outgoing_.empty() || being_written || outgoing_.back().bytes + bytes > kFrameBytesMax ||
-        LayoutOf(*outgoing_.back().frame) != layout) {
+        LayoutOf(outgoing_.back().frame.head()) != layout) {
       AddFrame(layout);
+      outgoing_.back().frame.Reserve(kSmallBytes +
+                                     std::max(bytes, std::min(bytes * batch.size(), kFrameBytesMax / 4)));
     }
     outgoing_.back().bytes += bytes;
     waiting_bytes_ += bytes;
-    v1::Frame& frame = *outgoing_.back().frame;
+    FrameWriter& frame = outgoing_.back().frame;
     if (format_ >= kPeerFormatWithStored && IsPlainConfirmation(message)) {
-      frame.add_stored(message.op);
+      frame.head().add_stored(message.op);
     } else {
-      FromMessage(std::move(message), *frame.add_messages());
+      frame.Add(std::move(message));
     }
   }
   WriteNext();
@@ -106,7 +109,9 @@ std::vector<Message> PeerLink::Send(LayoutMark layout, std::vector<Message> batc
 void PeerLink::WriteNext() {
   if (writing_ || !held_ || outgoing_.empty()) return;
   writing_ = true;
-  StartWrite(outgoing_.front().frame.get());
+  Outgoing& next = outgoing_.front();
+  next.written = next.frame.Finish();
+  StartWrite(&next.written);
 }
 
 void PeerLink::OnWriteDone(bool ok) {

@@ -9,21 +9,23 @@
 #include <atomic>
 #include <deque>
 #include <functional>
+#include <grpcpp/generic/generic_stub.h>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include "proto/arena_message.h"
 #include "proto/peer.grpc.pb.h"
 #include "server/core/message/message.h"
 #include "server/rpc/access.h"
 #include "server/rpc/credentials.h"
+#include "server/rpc/frame_writer.h"
 #include "server/rpc/peer_format.h"
 #include "server/rpc/rpc_counters.h"
 
 namespace gyre {
 
-class PeerLink : public grpc::ClientBidiReactor<v1::Frame, v1::LinkWelcome> {
+class PeerLink : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::LinkWelcome> {
  public:
   struct Ends {
     uint64_t cluster_id = 0;
@@ -72,7 +74,8 @@ class PeerLink : public grpc::ClientBidiReactor<v1::Frame, v1::LinkWelcome> {
   void Close() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   struct Outgoing {
-    ArenaMessage<v1::Frame> frame;
+    FrameWriter frame;
+    grpc::ByteBuffer written;  // made of it
     size_t bytes = 0;
   };
 
@@ -81,7 +84,7 @@ class PeerLink : public grpc::ClientBidiReactor<v1::Frame, v1::LinkWelcome> {
   const World& world_;
   RpcCounters& counters_;
   grpc::ClientContext context_;
-  std::unique_ptr<v1::Peer::Stub> stub_;
+  std::optional<grpc::TemplatedGenericStub<grpc::ByteBuffer, v1::LinkWelcome>> stub_;
   v1::LinkWelcome welcome_;
   std::atomic<bool> up_ = false;
   std::atomic<uint32_t> format_ = kPeerFormatOldest;  // that both ends speak

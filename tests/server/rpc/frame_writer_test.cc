@@ -1,0 +1,34 @@
+// A frame that is written by hand is the one that protobuf would make.
+#include "server/rpc/frame_writer.h"
+
+#include <gtest/gtest.h>
+#include <random>
+
+#include "server/rpc/convert_peer.h"
+#include "server/rpc/parse.h"
+
+namespace gyre {
+namespace {
+
+TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
+  std::mt19937_64 random(1);
+  const auto any = [&](uint64_t bits) { return random() >> (63 - random() % bits); };
+  FrameWriter writer;
+  writer.head().set_fence(7);
+  writer.head().add_stored(9);
+  v1::Frame expected = writer.head();
+  for (int i = 0; i < 1000; ++i) {
+    Message message = {
+        any(64), peer::StoreRow{std::string(any(12), 'k'), std::make_shared<const std::string>(any(16), 'v'),
+                                any(64), NodeId{i % 11 == 0 ? 5U : 0U}, i % 7 == 0, i % 13 == 0}};
+    if (i % 5 == 0) message.body = peer::FetchRow{"key"};
+    FromMessage(Message(message), *expected.add_messages());
+    writer.Add(std::move(message));
+  }
+  v1::Frame written;
+  ASSERT_TRUE(Parse(writer.Finish(), written).ok());
+  EXPECT_TRUE(written.SerializeAsString() == expected.SerializeAsString());
+}
+
+}  // namespace
+}  // namespace gyre
