@@ -178,7 +178,10 @@ OpenedRocks::~OpenedRocks() {
 
 absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, const RocksOptions& options,
                                                        bool damaged) {
-  rocksdb::ColumnFamilyOptions family = FamilyOptions(options, rocksdb::NewLRUCache(options.cache_bytes));
+  // RocksDB would make shards of a MiB, in which two filters of large SST files drive each other out: then a
+  // look-up reads half a MiB. Few threads read here.
+  rocksdb::ColumnFamilyOptions family =
+      FamilyOptions(options, rocksdb::NewLRUCache(options.cache_bytes, /*num_shard_bits=*/1));
   rocksdb::DBOptions database = DatabaseOptions(path, options);
   if (damaged) {
     family.disable_auto_compactions = true;
