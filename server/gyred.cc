@@ -432,6 +432,7 @@ void RunningNode::Drain() {
   inbox_.Close();
   std::optional<ActorState> clean;
   if (lane_) clean = lane_->Join();
+  network_.Flush();
   if (servers_ != nullptr) servers_->Stop();
   network_.SetControl(nullptr);
   if (control_) control_->Stop();

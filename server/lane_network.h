@@ -1,13 +1,16 @@
 // The lane's network: messages to links, replies to whoever waits.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
+#include <functional>
 #include <utility>
 #include <vector>
 
 #include "server/call_meter.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/control_thread.h"
+#include "server/lane/courier.h"
 #include "server/lane/runtime.h"
 #include "server/rpc/calls.h"
 #include "server/rpc/peer_links.h"
@@ -22,19 +25,28 @@ class LaneNetwork : public Network {
       : links_(links), calls_(calls), meter_(meter), clock_(clock), state_(state) {}
 
   void Send(NodeId to, LayoutMark layout, std::vector<Message> batch) override {
-    links_.Send(to, layout, std::move(batch));
+    // Confirmations cost next to nothing.
+    const auto work = static_cast<size_t>(std::ranges::count_if(batch, std::not_fn(IsPlainConfirmation)));
+    courier_.Run(work, [this, to, layout, batch = std::move(batch)]() mutable {
+      links_.Send(to, layout, std::move(batch));
+    });
   }
   void Reply(std::vector<Outbox::Reply> replies) override {
-    meter_.Note(replies, clock_.Read().steady);
-    for (Outbox::Reply& reply : replies) {
-      if (!reply.result.status.ok()) NameWhoRefuses(*state_.known(), reply);
-    }
-    calls_.Answer(std::move(replies));
+    const size_t work = replies.size();
+    courier_.Run(work, [this, replies = std::move(replies)]() mutable {
+      meter_.Note(replies, clock_.Read().steady);
+      for (Outbox::Reply& reply : replies) {
+        if (!reply.result.status.ok()) NameWhoRefuses(*state_.known(), reply);
+      }
+      calls_.Answer(std::move(replies));
+    });
   }
   void WantLayout(NodeId from) override {
     if (ControlThread* control = control_.load()) control->WantLayout(from);
   }
   void SetControl(ControlThread* control) { control_ = control; }
+  // After the lane has ended: returns when all that it said is handed on.
+  void Flush() { courier_.Stop(); }
 
  private:
   PeerLinks& links_;
@@ -43,6 +55,7 @@ class LaneNetwork : public Network {
   Clock& clock_;
   const ClusterState& state_;
   std::atomic<ControlThread*> control_ = nullptr;
+  Courier courier_;
 };
 
 }  // namespace gyre
