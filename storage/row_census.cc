@@ -13,9 +13,10 @@ static_assert(kMerkleLeaves == 1u << kLeafBits);
 
 // The bits of a number of 16 bits in reverse: counting up goes through all leaves, ever halfway between.
 uint32_t Reversed(uint32_t number) {
-  uint32_t reversed = 0;
-  for (int bit = 0; bit < kLeafBits; ++bit) reversed |= ((number >> bit) & 1) << (kLeafBits - 1 - bit);
-  return reversed;
+  number = (number & 0x55555555) << 1 | (number >> 1 & 0x55555555);
+  number = (number & 0x33333333) << 2 | (number >> 2 & 0x33333333);
+  number = (number & 0x0f0f0f0f) << 4 | (number >> 4 & 0x0f0f0f0f);
+  return __builtin_bswap32(number) >> (32 - kLeafBits);
 }
 
 uint64_t NotNegative(int64_t number) { return static_cast<uint64_t>(std::max<int64_t>(number, 0)); }
