@@ -54,7 +54,7 @@ gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsyst
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
 
 # Not the console: g++ 14 refuses the precompiled headers of gRPC at another level of optimisation.
-gyre_build_fast(gyre_http gyre_security gyre_backup gyre_cli)
+gyre_build_fast(gyre_http gyre_security gyre_server gyre_backup gyre_cli)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/packages.cmake)
