@@ -47,6 +47,7 @@ struct Config {
   } cluster;
   struct {
     Durability durability = Durability::kDisk;
+    bool blob_files = false;
   } storage;
   struct {
     size_t value_bytes = 0;

@@ -475,7 +475,8 @@ absl::StatusOr<std::unique_ptr<Gyred>> Gyred::Start(const Config& config, Lastin
   } else {
     lasting.http->Ask(std::move(opening));
   }
-  absl::StatusOr<NodeStore> store = OpenNodeStore(*identity, lasting.damage, go_on);
+  absl::StatusOr<NodeStore> store =
+      OpenNodeStore(*identity, lasting.damage, go_on, config.storage.blob_files);
   if (!store.ok()) return store.status();
   const NodeId self = identity->node();
   auto node = std::make_unique<RunningNode>(config, *std::move(identity), *std::move(store), lasting,

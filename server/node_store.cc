@@ -251,10 +251,12 @@ absl::Status Rebuild(const char* from, Identity& identity, absl::FunctionRef<boo
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::unique_ptr<Engine>> OpenEngine(const Identity& identity, StoreDamage& damage) {
+absl::StatusOr<std::unique_ptr<Engine>> OpenEngine(const Identity& identity, StoreDamage& damage,
+                                                   bool blob_files) {
   const auto met = [&damage](const absl::Status& what) { damage.Met(what); };
   RocksOptions options;
   options.met_damage = met;
+  options.blob_files = blob_files;
   absl::StatusOr<std::unique_ptr<Engine>> engine = RocksEngine::Open(identity.store_dir(), options);
   if (!engine.ok()) return engine.status();
   return std::make_unique<WatchedEngine>(*std::move(engine), met);
@@ -283,7 +285,7 @@ std::string NoOtherReplica(const View& view) {
 }
 
 absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
-                                        absl::FunctionRef<bool()> go_on) {
+                                        absl::FunctionRef<bool()> go_on, bool blob_files) {
   for (const char* const left_over : {kDiscarded, kReading}) {
     if (absl::Status status = Remove(identity, left_over); !status.ok()) return status;
   }
@@ -310,7 +312,7 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
   } else if (!store.set_aside && !damage.first().ok() && NoRoom(RoomToRebuild(identity)).empty()) {
     if (absl::Status status = set_aside_and_rebuild(); !status.ok()) return status;
   }
-  absl::StatusOr<std::unique_ptr<Engine>> engine = OpenEngine(identity, damage);
+  absl::StatusOr<std::unique_ptr<Engine>> engine = OpenEngine(identity, damage, blob_files);
   if (absl::IsDataLoss(engine.status())) {
     damage.Met(engine.status());
     if (store.set_aside) {
@@ -321,7 +323,7 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
           "its directory store, and start again");
     }
     if (absl::Status status = set_aside_and_rebuild(); !status.ok()) return status;
-    engine = OpenEngine(identity, damage);
+    engine = OpenEngine(identity, damage, blob_files);
   }
   if (!engine.ok()) return engine.status();
   const auto facts = ReadFacts(**engine);

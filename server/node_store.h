@@ -35,7 +35,7 @@ struct NodeStore {
 // - CANCELLED: `go_on` said no; the next start goes on.
 // - UNAVAILABLE: the disk refuses.
 absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
-                                        absl::FunctionRef<bool()> go_on);
+                                        absl::FunctionRef<bool()> go_on, bool blob_files = false);
 
 // What a second store beside the first takes on the disk, and what there is.
 struct DiskRoom {

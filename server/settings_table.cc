@@ -119,6 +119,14 @@ std::span<const Setting> Settings() {
        [](Config& c, const Value& v) {
          c.storage.durability = v.number == 0 ? Durability::kDisk : Durability::kMemory;
        }},
+      {"storage.blob_files",
+       Kind::kSwitch,
+       "false",
+       0,
+       0,
+       {},
+       "whether rows of 64 KiB and more are kept in blob files, which compactions do not rewrite",
+       [](Config& c, const Value& v) { c.storage.blob_files = v.number == 1; }},
 
       {"limits.value_bytes",
        Kind::kBytes,

@@ -196,7 +196,7 @@ absl::Status CheckFiles(const std::string& path) {
   fs::path written;
   for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {
     const std::string extension = entry->path().extension();
-    if (extension != ".log" && extension != ".sst") continue;
+    if (extension != ".log" && extension != ".sst" && extension != ".blob") continue;
     written = entry->path();
     if (extension != ".log") continue;
     if (absl::Status status = CheckLog(written); !status.ok()) return status;
@@ -221,7 +221,7 @@ absl::Status LinkDamaged(const std::string& path, const std::string& scratch) {
     const std::string extension = entry->path().extension();
     if (extension == ".log") {
       if (absl::Status status = CopyBatches(entry->path(), to); !status.ok()) return status;
-    } else if (extension == ".sst") {
+    } else if (extension == ".sst" || extension == ".blob") {
       fs::create_hard_link(entry->path(), to, error);  // never written to again
       if (error) fs::copy_file(entry->path(), to, error);
     } else {

@@ -123,24 +123,34 @@ class Database final : public Engine {
   // First the files that hold nothing else. What was hidden below one that goes is still to be erased.
   absl::StatusOr<bool> EraseSome(Table table, KeyRange& range) override {
     constexpr size_t kErasedMax = 4096;
+    constexpr uint64_t kReadBytesMax = 16 << 20;
     const absl::ReaderMutexLock lock(&mutex_);
     if (!opened_) return Closed();
     if (!range.end.empty() && range.end <= range.begin) return true;
     const rocksdb::Slice first(range.begin);
     const rocksdb::Slice behind(range.end);
-    const rocksdb::Status status = rocksdb::DeleteFilesInRange(
-        &db(), Family(table), &first, range.end.empty() ? nullptr : &behind, /*include_end=*/false);
+    // Nobody would count the blobs of such a file as garbage.
+    const bool blobs = table == Table::kRows && opened_->blobs->running();
+    const rocksdb::Status status =
+        blobs ? rocksdb::Status()
+              : rocksdb::DeleteFilesInRange(&db(), Family(table), &first,
+                                            range.end.empty() ? nullptr : &behind, /*include_end=*/false);
     if (!status.ok()) return StatusOf(status, path_);
     std::vector<EngineWrite> erased;
-    const absl::Status scanned = ScanAt(nullptr, table, range, [&](std::string_view key, std::string_view) {
-      erased.push_back({table, std::string(key), nullptr});
-      return erased.size() < kErasedMax;
-    });
+    uint64_t bytes = 0;
+    const auto has_room = [&] { return erased.size() < kErasedMax && bytes < kReadBytesMax; };
+    const absl::Status scanned =
+        ScanAt(nullptr, table, range, [&](std::string_view key, std::string_view value) {
+          erased.push_back({table, std::string(key), nullptr});
+          bytes += value.size();
+          return has_room();
+        });
     if (!scanned.ok()) return scanned;
     if (erased.empty()) return true;
     if (absl::Status applied = ApplyNow(erased, Durability::kDisk, {}); !applied.ok()) return applied;
     range.begin = erased.back().key + '\0';
-    return erased.size() < kErasedMax;
+    if (blobs) opened_->blobs->Erased(bytes);
+    return has_room();
   }
 
   uint64_t LastSequence() const override {
@@ -179,6 +189,7 @@ class Database final : public Engine {
     const absl::ReaderMutexLock lock(&mutex_);
     if (!opened_) return size;
     db().GetIntProperty(Family(Table::kRows), rocksdb::DB::Properties::kEstimateNumKeys, &size.keys);
+    size.bytes = BlobBytes(db(), Family(Table::kRows));
     for (rocksdb::ColumnFamilyHandle* family : opened_->families) {
       for (const std::string& property :
            {rocksdb::DB::Properties::kTotalSstFilesSize, rocksdb::DB::Properties::kCurSizeAllMemTables}) {

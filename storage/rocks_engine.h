@@ -28,6 +28,8 @@ struct RocksOptions {
   // with it.
   rocksdb::Env* env = nullptr;
   bool auto_compaction = true;  // off for who needs SST files to stay as they are
+  bool blob_files =
+      false;  // rows of 64 KiB and more lie beside the SST files, and compactions leave them there
 };
 
 class RocksEngine {

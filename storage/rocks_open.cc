@@ -170,6 +170,7 @@ rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& 
 }  // namespace
 
 OpenedRocks::~OpenedRocks() {
+  blobs->Stop();
   if (merging) merging->Stop();
   for (const rocksdb::Snapshot* snapshot : snapshots) db->ReleaseSnapshot(snapshot);
   for (rocksdb::ColumnFamilyHandle* family : families)
@@ -193,16 +194,21 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (int table = 0; table < kTables; ++table)
     descriptors.emplace_back(FamilyOf(static_cast<Table>(table)), family);
-  descriptors[static_cast<size_t>(Table::kRows)].options.memtable_insert_with_hint_prefix_extractor =
-      RowsFollowRows();
+  rocksdb::ColumnFamilyOptions& rows = descriptors[static_cast<size_t>(Table::kRows)].options;
+  rows.memtable_insert_with_hint_prefix_extractor = RowsFollowRows();
+  rows.enable_blob_files = options.blob_files;
+  rows.min_blob_size = 64 << 10;
+  rows.blob_compression_type = rocksdb::kLZ4Compression;
   auto opened = std::make_shared<OpenedRocks>();
   opened->merging = std::make_shared<Merging>();
   database.listeners.push_back(opened->merging);
+  database.listeners.push_back(opened->blobs);
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(database, path, descriptors, &opened->families, &db);
   if (!status.ok()) return StatusOf(status, path);
   opened->db.reset(db);
   if (!damaged) opened->merging->Start(*db, opened->families);
+  if (!damaged) opened->blobs->Start(*db, opened->Family(Table::kRows));
   return opened;
 }
 

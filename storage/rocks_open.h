@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "storage/rocks_blobs.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_merging.h"
 
@@ -25,6 +26,7 @@ struct OpenedRocks {
   rocksdb::ColumnFamilyHandle* Family(Table table) const { return families[static_cast<size_t>(table)]; }
 
   std::shared_ptr<Merging> merging;
+  std::shared_ptr<BlobSweeper> blobs = std::make_shared<BlobSweeper>();
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;
   std::set<const rocksdb::Snapshot*> snapshots;  // that are not released yet

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "storage/file_check.h"
+#include "storage/format/bytes.h"
 #include "storage/remains.h"
 #include "storage/rocks_open.h"
 
@@ -29,6 +30,13 @@ struct File {
   std::string largest;
   std::string damaged_to;  // up to where the place that was met last cannot be read
 };
+
+// What a file that is read on its own shows for a value in a blob file: 1, then file, offset and size, and
+// how it is compressed. No record is that short.
+bool IsPlaceOfBlob(std::string_view value) {
+  ByteReader in(value);
+  return in.Byte() == 1 && in.Varint() > 0 && in.Varint() > 0 && in.Varint() > 0 && in.left() == 1;
+}
 
 // Reads the files one by one from where they cannot be merged to where they can again.
 class Detour {
@@ -62,7 +70,7 @@ class Detour {
       if (newest == nullptr) return end_;
       if (mergeable_from_ > range.begin && newest->key() >= mergeable_from_) return mergeable_from_;
       const std::string key(newest->key());
-      if (absl::Status status = Tell(key, ViewOf(newest->entry->value())); !status.ok()) return status;
+      if (absl::Status status = Tell(key); !status.ok()) return status;
       for (Cursor& cursor : cursors_) {
         if (!cursor.AtEntry() || cursor.key() != key) continue;
         cursor.entry->Next();
@@ -153,13 +161,22 @@ class Detour {
 
   // Files that are read on their own do not show what was erased in them. RocksDB's look-up of one key does,
   // and it ends at the newest file that has something to say of the key: so it meets damage only where
-  // that may hide something newer than `value`, the newest that can be read.
-  absl::Status Tell(const std::string& key, std::string_view value) {
+  // that may hide something newer than the newest that can be read, or in a blob.
+  absl::Status Tell(const std::string& key) {
     rocksdb::PinnableSlice found;
     const absl::Status status = StatusOf(db_.Get(read_, family_, key, &found), path_);
     if (absl::IsNotFound(status)) return absl::OkStatus();
     if (!status.ok() && !absl::IsDataLoss(status)) return status;
-    more_ = reader_.Entry(key, status.ok() ? ViewOf(found) : value);
+    for (const Cursor& cursor : cursors_) {
+      if (!cursor.AtEntry() || cursor.key() != key) continue;
+      const std::string_view value = status.ok() ? ViewOf(found) : ViewOf(cursor.entry->value());
+      if (!status.ok() && IsPlaceOfBlob(value)) continue;
+      more_ = reader_.Entry(key, value);
+      return absl::OkStatus();
+    }
+    reader_.Damage(status);
+    mergeable_from_ = std::max(mergeable_from_, key + '\0');
+    more_ = reader_.GoOn();
     return absl::OkStatus();
   }
 

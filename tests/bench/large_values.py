@@ -28,6 +28,10 @@ QUIET_MB = 5  # a second, from all nodes
 LEAD_SECONDS = 2  # so much earlier a stream of large values begins, and so much later it ends
 
 
+def cluster_of(blob_files):
+    return Cluster(3, {"storage": {"blob_files": blob_files}})
+
+
 def command(cluster, op, **flags):
     words = [word for name, value in flags.items() for word in (f"--{name.replace('_', '-')}", str(value))]
     return [GYRE, "--endpoints", cluster.endpoints(), "-o", "json", "bench", "--op", op, *words]
@@ -102,7 +106,7 @@ def overload(options):
     faults = []
     usual = None
     for in_flight in (16, 64, 256):
-        with Cluster(3) as cluster:  # a new one each time: merges of what the last one wrote would take the disk
+        with cluster_of(options.blob_files) as cluster:  # a new one each time: merges of what the last one wrote would take the disk
             flags = {"keys": 1_000_000, "value_bytes": 1_000_000, "in_flight": in_flight, "seconds": options.seconds}
             process = begin(command(cluster, "put", **flags))
             stdout, stderr = process.communicate(timeout=options.seconds + 60)
@@ -129,6 +133,20 @@ def overload(options):
         sys.exit("; ".join(faults))
 
 
+def amplification(options):
+    """Puts of 1 MB to new keys, beside what the disk does alone. Of the bytes that the log has, some are not flushed at the end."""
+    print("blob files  puts/s  bytes written a byte  dd, MB/s  puts/s over dd / 6", flush=True)
+    for blob_files in [False, True] * options.rounds:
+        with cluster_of(blob_files) as cluster:
+            begun = time.monotonic()
+            subprocess.run(["dd", "if=/dev/zero", f"of={cluster.directory}/dd", "bs=1MB", "count=1000", "conv=fdatasync", "status=none"], check=True)
+            disk, before = 1000 / (time.monotonic() - begun), written(cluster)
+            done = run(command(cluster, "put", keys=1_000_000, value_bytes=1_000_000, in_flight=16, seconds=options.seconds), options.seconds)
+            time.sleep(REST_SECONDS)
+            times, rate = (written(cluster) - before) / 1e6 / done["operations"], done["ops_per_second"]
+        print(f"{blob_files!s:10}  {rate:6.1f}  {times:20.2f}  {disk:8.0f}  {6 * rate / disk:18.2f}", flush=True)
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--rate", type=int, default=1000, help="small reads a second")
@@ -137,10 +155,14 @@ def main():
     parser.add_argument("--seconds", type=int, default=10, help="of each measurement")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--overload", action="store_true", help="puts of large values, more than the disk can take")
+    parser.add_argument("--amplification", action="store_true", help="what puts of 1 MB write, with and without blob files")
+    parser.add_argument("--blob-files", action="store_true")
     options = parser.parse_args()
+    if options.amplification:
+        return amplification(options)
     if options.overload:
         return overload(options)
-    with Cluster(3) as cluster:
+    with cluster_of(options.blob_files) as cluster:
         cluster.create_keyspace("large", n=3)
         fill = {"seconds": 0.01, "in_flight": 64}
         run(command(cluster, "get", keys=SMALL_KEYS, value_bytes=SMALL_BYTES, **fill) + ["--load"], 60)

@@ -135,5 +135,25 @@ class Damage(RottingTest):
         self.check_all_equal(keys)
 
 
+class BlobFiles(RottingTest):
+    SETTINGS = {"storage": {"blob_files": True}}
+    VALUE_BYTES = 100_000
+
+    def test_they_are_backed_up_and_a_rotten_one_costs_one_row(self):
+        self.put_all(100)
+        for node in self.nodes:
+            self.into_tables(node)
+        self.assertEqual(self.cli_json("cluster", "backup", f"{self.cluster.directory}/backup", "--verify")["keys"], 100)
+        sick = self.nodes[2]
+        flip(largest(sick, ".blob"), 0.505)
+        self.assert_status(grpc.StatusCode.DATA_LOSS, "damaged", sick.admin.NodeVerify, admin_pb2.NodeVerifyRequest(), timeout=60)
+        wait_until("it has rebuilt its store", lambda: "was rebuilt: 99 rows" in sick.log())
+        self.wait_full(sick)
+        self.nodes[1].program = os.environ.get("GYRED_RELEASED", sick.program)  # which reads them, too
+        self.nodes[1].write_config(3, [node.peer_address for node in self.nodes], {})
+        self.into_tables(self.nodes[1])
+        self.check_all_equal(100)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -107,7 +107,7 @@ class RottingTest(ClusterTest):
         pass  # each test has a cluster of its own: a store is not rebuilt twice in an hour
 
     def setUp(self):
-        self.cluster = self.enterContext(Cluster(3))
+        self.cluster = self.enterContext(Cluster(3, self.SETTINGS))
         self.nodes = self.cluster.nodes
         self.cluster.start()
 
