@@ -51,9 +51,6 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   if (first < 3) weather_.layout_change = {};
   if (weather_.layout_change != Micros{})
     nodes += 1 + static_cast<int>(random.Below(3));  // that are no members yet
-  for (const FaultKind& kind : kFaultKinds) {
-    if (std::ranges::find(without, kind.name) != without.end()) kind.end(weather_);
-  }
   first_members_ = static_cast<size_t>(first);
   std::vector<FirstMember> members;
   for (int i = 1; i <= first; ++i) members.push_back({.id = NodeId{static_cast<uint64_t>(i)}, .zone = ""});
@@ -70,6 +67,9 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
   for (KeyspaceSpec& keyspace : layout.keyspaces) keyspace.partition = DrawPartitionRule(world_);
+  for (const FaultKind& kind : kFaultKinds) {
+    if (std::ranges::find(without, kind.name) != without.end()) kind.end(weather_);
+  }
   view_ = *MakeView(std::move(layout));
   SimNode::Host& host = *this;
   SimControl::Host& control_host = *this;
