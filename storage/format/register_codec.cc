@@ -109,7 +109,7 @@ std::string EncodeVoterState(const VoterState& state) {
 }
 
 absl::StatusOr<VoterState> DecodeVoterState(std::string_view bytes) {
-  const absl::Status garbled = absl::DataLossError(
+  absl::Status garbled = absl::DataLossError(
       "What is stored of this node's votes is garbled; remove its store and let it fill from the others.");
   if (!CheckAndStrip(bytes)) return garbled;
   ByteReader in(bytes);

@@ -125,6 +125,18 @@ TEST_F(RegisterTraces, TheOutcomeIsUnknownOnlyOnceAnAcceptHasLeft) {
   EXPECT_EQ(Get(a), "1");
 }
 
+TEST_F(RegisterTraces, AnAnswerOfAnotherKindIsNone) {
+  hold = [](size_t, size_t, const Message& message) {
+    return std::holds_alternative<peer::ForwardReply>(message.body);
+  };
+  PutLater(b, "x");
+  cluster.Run(Millis(50));
+  held.at(0).second.message.body = peer::ForwardReply{{.result = GetResult{}}};
+  Release();
+  cluster.Run(Millis(50));
+  EXPECT_TRUE(late && absl::IsUnknown(*late));
+}
+
 TEST_F(RegisterTraces, APromiseOutlivesAllStoresThatMadeIt) {
   const uint64_t ballot = BallotIn(1000);
   hold = [&](size_t, size_t, const Message& message) {
@@ -298,7 +310,7 @@ TEST_F(MovingRegisters, TheStableCutWaitsForAMemberThatHandsOver) {
     return rows != nullptr && rows->give_only;
   };
   cluster.Run(Seconds(60));
-  EXPECT_LT(cluster.CutOfAll(a), undecided);
+  EXPECT_LT(cluster.core(c).replica().cuts().promised, undecided);
   hold = nullptr;
   EXPECT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(a) > undecided; }));
 }

@@ -95,7 +95,8 @@ class Counters(unittest.TestCase):
         self.kill(node)
         cluster.nodes.remove(node)
         index = cluster.made = cluster.made + 1
-        new = Node(f"{cluster.directory}/node-{index}", index, free_ports(3), host=self.network.address(index), through=self.network.on(index))
+        new = Node(f"{cluster.directory}/node-{index}", index, free_ports(3), host=self.network.address(index),
+                   through=self.network.on(index))
         new.write_config(3, [other.peer_address for other in cluster.nodes], SETTINGS)
         new.start()
         new.wait_ready()

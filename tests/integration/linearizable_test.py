@@ -30,7 +30,8 @@ class Linearizable(ClusterTest):
     def test_a_condition_says_what_is_there_instead(self):
         first = self.gyre("put ada 1 --if-absent")["version"]
         self.assertEqual(self.gyre("put ada 2 --if-absent", 4)["error"], {
-            "code": "ABORTED", "version": first, "message": f"the condition does not hold: the key has version {first}; nothing was changed"})
+            "code": "ABORTED", "version": first,
+            "message": f"the condition does not hold: the key has version {first}; nothing was changed"})
         second = self.gyre(f"put ada 3 --if-version {first}")["version"]
         self.assertEqual(self.gyre(f"delete ada --if-version {first}", 4)["error"]["version"], second)
         self.assertEqual(self.gyre("get ada")["version"], second)

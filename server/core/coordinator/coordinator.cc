@@ -132,6 +132,9 @@ bool Coordinator::AnyBefore(OpId op) const {
 
 void Coordinator::ForwardReply(const Turn& turn, NodeId from, OpId id, CallResult result) {
   if (auto* forward = Find<ForwardOp>(id); forward != nullptr && forward->to == from) {
+    const bool reads = forward->origin.operation == Operation::kGet;
+    if (result.status.ok() && reads != std::holds_alternative<GetResult>(result.result))
+      return OnTimer(turn, id);  // nonsense
     Reply(turn, forward->origin, std::move(result));
     ops_.erase(id);
   }
