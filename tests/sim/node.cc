@@ -28,7 +28,7 @@ SimNode::SimNode(World& world, Host& host, const Weather& weather, NodeId id, in
   wall_offset_ms_ = static_cast<int64_t>(random.Below(100)) - 50;
   drift_ppm_ = static_cast<int64_t>(random.Below(400)) - 200;
   constexpr size_t kRowCacheBytes[] = {0, 2000, 16 << 20};
-  commit_max_ = random.Chance(0.3) ? Millis(300) : weather_.commit_max;  // some disks are slow
+  commit_max_ = random.Chance(0.3) ? weather_.slow_commit_max : weather_.commit_max;
   limits_.row_cache_bytes = kRowCacheBytes[random.Below(3)];
   if (random.Chance(0.2)) limits_.hint_bytes = random.Below(400);
 }

@@ -29,6 +29,7 @@ struct Weather {
 
   Micros slow_max = Millis(800);
   Micros commit_max = Millis(8);
+  Micros slow_commit_max = Millis(300);  // of some disks
   int64_t clock_jump_ms_max = 200;
 
   // Each kind is absent in about half of all simulations, so that each also meets the others' absence.
@@ -82,6 +83,7 @@ inline constexpr FaultKind kFaultKinds[] = {
     {"layout_change", [](Weather& w) { w.layout_change = {}; }},
     {"disk_lost", [](Weather& w) { w.disk_lost = false; }},
     {"rot", [](Weather& w) { w.rot = false; }},
+    {"slow_disks", [](Weather& w) { w.commit_max = w.slow_commit_max = Weather().commit_max; }},
 };
 
 }  // namespace gyre::sim
