@@ -22,9 +22,11 @@ class Courier {
 
   // A small job runs at once on the caller's thread, unless it would overtake.
   void Run(size_t messages, auto job) {
-    absl::ReleasableMutexLock lock(&mutex_, absl::Condition(this, &Courier::HasRoom));
-    if (!jobs_.empty() || (messages >= kWorthAWakeUp && !stopping_)) return jobs_.push_back(std::move(job));
-    lock.Release();
+    {
+      const absl::MutexLock lock(&mutex_);
+      mutex_.Await(absl::Condition(this, &Courier::HasRoom));
+      if (!jobs_.empty() || (messages >= kWorthAWakeUp && !stopping_)) return jobs_.push_back(std::move(job));
+    }
     job();
   }
 
