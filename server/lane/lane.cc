@@ -146,7 +146,7 @@ void Lane::Collect(Now now, std::vector<Input>& to_self) {
     std::vector<Message>& batch = to_peers_[send.to];
     if (batch.empty()) {
       peers_.push_back(send.to);
-      batch.reserve(out_.sends.size() / 2);  // most often they are for two
+      batch.reserve(out_.sends.size() / to_peers_.size());
     }
     batch.push_back(std::move(send.message));
   }
