@@ -19,7 +19,7 @@ BUILD = os.path.join(WORLD, "build")
 
 # What links neither gRPC nor RocksDB.
 UNIT_FOLDERS = ["storage/causal", "storage/format", "ring", "server/core"]
-MORE_TESTS = ["merkle_test", "memory_engine_test", "store_test", "store_partitions_test", "sums_codec_test"]
+MORE_TESTS = ["merkle_test", "memory_engine_test", "node_facts_test", "store_test", "store_partitions_test", "sums_codec_test"]
 NOT_THESE = ["membership_sim_test", "case_table_test"]  # one plays seeds, too; one reads a document
 SEEDS = "1:200"
 TEST_SECONDS = 300  # a test that hangs has found the bug, too
@@ -100,7 +100,7 @@ class Test(typing.NamedTuple):
 
 def all_tests():
     """Built, and tried on the tree without bugs; the quickest first, and at last the simulator."""
-    targets = ["tests_" + folder.replace("/", "_") for folder in [*UNIT_FOLDERS, "storage", "cases"]]
+    targets = ["tests_" + folder.replace("/", "_") for folder in [*UNIT_FOLDERS, "storage", "server", "cases"]]
     built = build([*targets, "gyre_sim"])
     if built.returncode != 0:
         sys.exit("the tree without any of the bugs does not build: " + built.stdout[-2000:])
@@ -109,7 +109,7 @@ def all_tests():
     tests = [Test("simulator", "gyre_sim", "gyre_sim", simulate, SIM_SECONDS)]
     for entry in json.loads(listed.stdout)["tests"]:
         name, target = entry["name"], os.path.basename(entry.get("command", [""])[0])
-        if target in targets and name not in NOT_THESE and (target != "tests_storage" or name in MORE_TESTS):
+        if target in targets and name not in NOT_THESE and (target not in ("tests_storage", "tests_server") or name in MORE_TESTS):
             tests.append(Test("case" if target == "tests_cases" else "unit", name, target, [*entry["command"], "--gtest_fail_fast"]))
 
     def seconds(test):

@@ -1,0 +1,35 @@
+// What keeps a rolling restart or a rebuild from taking a second vote out of linearizable keyspaces.
+#include "server/node_facts.h"
+
+#include <gtest/gtest.h>
+
+#include "server/core/layout/layout.h"
+
+namespace gyre {
+namespace {
+
+TEST(NodeFacts, ANodeWithoutItsVoteIsNotReady) {
+  LaneStats lane;
+  lane.SetSteps({.epoch = 1});
+  lane.confirmed = true;
+  lane.abstains = true;
+  EXPECT_EQ(ReadinessOf(lane).message(),
+            "this node has no vote in linearizable keyspaces until it has caught up");
+  lane.abstains = false;
+  EXPECT_TRUE(ReadinessOf(lane).ok());
+}
+
+TEST(NodeFacts, OnlyAnotherMemberWithoutItsVoteHoldsUpARebuild) {
+  const auto view = *MakeView(FirstLayout({{NodeId{1}}, {NodeId{2}}, {NodeId{3}}}));
+  ClusterState::Known known;
+  known[NodeId{1}].facts.abstains = true;
+  known[NodeId{2}].facts.abstains = false;
+  known[NodeId{4}].facts.abstains = true;
+  EXPECT_EQ(WhoElseAbstains(*view, known, NodeId{1}), "");
+  known[NodeId{3}].facts.abstains = true;
+  EXPECT_EQ(WhoElseAbstains(*view, known, NodeId{1}),
+            "node 0000000000000003 has yet to get back its vote in linearizable keyspaces");
+}
+
+}  // namespace
+}  // namespace gyre
