@@ -69,7 +69,8 @@ void BlobSweeper::Loop(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
   const bool wanted = db.GetOptions(family).enable_blob_files;
   for (bool first = true;; first = false) {
     {
-      const absl::MutexLock lock(&mutex_, absl::Condition(&due_));
+      const absl::MutexLock lock(&mutex_);
+      mutex_.Await(absl::Condition(&due_));
       due_ = false;
     }
     if (stopping_) return;
