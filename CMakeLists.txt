@@ -38,7 +38,7 @@ gyre_folder(console   proto/console         NEEDS gyre_proto gyre_ring absl::syn
 gyre_embed(gyre_console proto/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(rpc       server/rpc            NEEDS gyre_lane gyre_security gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
-gyre_folder(server    server                NEEDS gyre_rpc gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
+gyre_folder(server    server                NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console)
 gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format)
 gyre_folder(cli       client/cli            NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB csv
@@ -53,8 +53,7 @@ endif()
 gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
 
-# Not the console: g++ 14 refuses the precompiled headers of gRPC at another level of optimisation.
-gyre_build_fast(gyre_http gyre_security gyre_server gyre_backup gyre_cli)
+gyre_build_fast(gyred gyre gyre_console gyre_http gyre_security gyre_server gyre_backup gyre_cli)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/packages.cmake)

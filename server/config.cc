@@ -6,7 +6,7 @@
 #include <fstream>
 #include <map>
 #include <optional>
-#include <regex>
+#include <regex.h>
 #include <sstream>
 #include <toml++/toml.h>
 
@@ -149,12 +149,17 @@ absl::Status ReadFile(const std::string& file, GivenSettings& given) {
 // Variables that start with GYRE_ and are not ours: those of the command line `gyre`, and those that
 // Kubernetes puts beside a service called gyre or gyre-….
 bool BelongsToOthers(const std::string& variable) {
-  constexpr size_t kNameBytesMax = 256;  // bounds the stack that the expression takes
+  constexpr size_t kNameBytesMax = 256;  // bounds the time that the expression takes
   if (variable.size() > kNameBytesMax) return false;
-  static const std::regex others(
-      "GYRE_(ENDPOINTS|PROFILE|KEYSPACE|OUTPUT|TIMEOUT|CA|CERT|KEY)|"
-      "GYRE_(.*_)?(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT|PORT_[0-9]+_(TCP|UDP)(_.*)?)");
-  return std::regex_match(variable, others);
+  regex_t others;  // std::regex takes seconds to compile
+  if (regcomp(&others,
+              "^GYRE_(ENDPOINTS|PROFILE|KEYSPACE|OUTPUT|TIMEOUT|CA|CERT|KEY)$|"
+              "^GYRE_(.*_)?(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT|PORT_[0-9]+_(TCP|UDP)(_.*)?)$",
+              REG_EXTENDED | REG_NOSUB) != 0)
+    return false;
+  const bool matches = regexec(&others, variable.c_str(), 0, nullptr, 0) == 0;
+  regfree(&others);
+  return matches;
 }
 
 absl::Status ReadEnvironment(std::span<const std::string> environment, GivenSettings& given) {

@@ -62,7 +62,7 @@ const Floor kFloors[] = {
     {"server/",
      {"server/", "ring/", "storage/", "proto/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "spdlog/", "toml++/", "prometheus/", "nlohmann/",
-      "systemd/", "sys/", "fcntl.h", "poll.h", "signal.h", "unistd.h"}},
+      "systemd/", "sys/", "fcntl.h", "poll.h", "regex.h", "signal.h", "unistd.h"}},
     {"client/examples/", {}, {"absl/", "gyre/"}},
     // What is installed must not drag gRPC or the protocol into the builds of the SDK's users.
     {"client/include/gyre/mocks/", {"gyre/"}, {"absl/status/", "gmock/"}},

@@ -94,8 +94,12 @@ endfunction()
 
 # gyre_build_fast: targets that are off the path of a request are compiled to be built fast, rather than to be fast.
 function(gyre_build_fast)
+  set(options -O1)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    list(APPEND options -munroll-only-small-loops -mvzeroupper)  # as at -O3, or it refuses gRPC's precompiled header
+  endif()
   foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+    target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:${options}>")
   endforeach()
 endfunction()
 
@@ -105,10 +109,14 @@ function(gyre_use_rpc_pch target)
     file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/rpc_pch.cc CONTENT "// Carrier of the precompiled header.\n")
     add_library(gyre_rpc_pch STATIC ${PROJECT_BINARY_DIR}/rpc_pch.cc)
     target_precompile_headers(gyre_rpc_pch PRIVATE <grpcpp/grpcpp.h> <google/protobuf/message.h> <absl/status/statusor.h>
-                              <memory> <string> <vector>)
+                              <grpcpp/generic/async_generic_service.h> <grpcpp/impl/codegen/proto_utils.h>
+                              <google/protobuf/generated_message_reflection.h> <google/protobuf/map_field_inl.h>
+                              <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h>
+                              <deque> <filesystem> <fstream> <future> <memory> <random> <span> <string> <variant> <vector>)
     target_link_libraries(gyre_rpc_pch PRIVATE gRPC::grpc++ protobuf::libprotobuf absl::statusor)
   endif()
   target_precompile_headers(${target} REUSE_FROM gyre_rpc_pch)
+  target_compile_options(${target} PRIVATE -Wno-error=invalid-pch)  # a compiler that refuses it only takes longer
 endfunction()
 
 # gyre_tests: each *_test.cc of a test folder is one ctest entry of its name, and one program. In a unity build the folder is
