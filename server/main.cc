@@ -12,15 +12,13 @@
 #include "server/config.h"
 #include "server/gyred.h"
 #include "server/identity.h"
+#include "server/lane/allocator.h"
 #include "server/log.h"
 
 extern char** environ;
 
-// jemalloc's settings, read by it at start: large pages, kept for a while. Page faults are dear on virtual
-// machines.
 extern "C" const char* malloc_conf;
-const char* malloc_conf =
-    "thp:always,metadata_thp:always,dirty_decay_ms:30000,muzzy_decay_ms:30000,narenas:4";
+const char* malloc_conf = gyre::kAllocatorSettings;
 
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);

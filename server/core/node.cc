@@ -167,7 +167,10 @@ void Node::Expect(std::span<const Input> inputs) {
     const auto* const from_peer = std::get_if<FromPeer>(&input);
     if (from_peer == nullptr) continue;
     const auto& body = from_peer->message.body;
-    if (std::holds_alternative<peer::FetchReply>(body)) answered_.push_back(from_peer->message.op);
+    if (const auto* reply = std::get_if<peer::FetchReply>(&body)) {
+      answered_.push_back(from_peer->message.op);
+      if (reply->record != nullptr) PrefetchRecord(*reply->record);
+    }
     if (const auto* store = std::get_if<peer::StoreRow>(&body)) expected_.push_back(store->row_key);
     if (const auto* fetch = std::get_if<peer::FetchRow>(&body)) expected_.push_back(fetch->row_key);
     if (const auto* asked = std::get_if<peer::Propose>(&body)) expected_.push_back(asked->row_key);

@@ -6,15 +6,6 @@
 #include <xxhash.h>
 
 namespace gyre {
-namespace {
-
-// Written as shifts: compilers make one byte swap of it, on any machine.
-template <typename T>
-void Store(T value, char* out) {
-  for (size_t i = 0; i < sizeof(T); ++i) out[i] = static_cast<char>(value >> (8 * (sizeof(T) - 1 - i)));
-}
-
-}  // namespace
 
 size_t VarintBytes(uint64_t value) { return (static_cast<size_t>(std::bit_width(value | 1)) + 6) / 7; }
 
@@ -27,15 +18,13 @@ size_t VectorBytes(const VersionVector& vector) {
 }
 
 void ByteWriter::Fixed32(uint32_t value) {
-  char bytes[sizeof value];
-  Store(value, bytes);
-  out_.append(bytes, sizeof bytes);
+  value = BigEndian(value);
+  out_.append(reinterpret_cast<const char*>(&value), sizeof value);
 }
 
 void ByteWriter::Fixed64(uint64_t value) {
-  char bytes[sizeof value];
-  Store(value, bytes);
-  out_.append(bytes, sizeof bytes);
+  value = BigEndian(value);
+  out_.append(reinterpret_cast<const char*>(&value), sizeof value);
 }
 
 void ByteWriter::Varint(uint64_t value) {

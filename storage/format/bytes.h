@@ -4,6 +4,8 @@
 #include <cassert>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
+#include <endian.h>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +18,10 @@ constexpr size_t kChecksumBytes = 8;
 constexpr size_t kActorEntryBytesMin = 8 + 1 + 8;  // node, incarnation, counter
 
 size_t VarintBytes(uint64_t value);
+
+// To and from the order of the formats. Of a loop of shifts g++ does not make this one instruction.
+inline uint32_t BigEndian(uint32_t value) { return htobe32(value); }
+inline uint64_t BigEndian(uint64_t value) { return htobe64(value); }
 
 // Appends to a string that it reserves once.
 class ByteWriter {
@@ -83,15 +89,13 @@ class ByteReader {
     rest_.remove_prefix(size);
     return true;
   }
-  // Written as shifts: compilers make one byte swap of it, on any machine.
   template <typename T>
   T Fixed() {
     std::string_view bytes;
     if (!Take(sizeof(T), bytes)) return 0;
     T value = 0;
-    for (size_t i = 0; i < sizeof(T); ++i)
-      value = static_cast<T>(value << 8) | static_cast<uint8_t>(bytes[i]);
-    return value;
+    std::memcpy(&value, bytes.data(), sizeof value);
+    return BigEndian(value);
   }
   uint64_t LongVarint(uint8_t first);
 

@@ -310,7 +310,7 @@ uint64_t CollectibleFrom(std::string_view record) {
   return in.ok() ? from : kNeverCollectible;
 }
 
-RecordBytes Collected(const RecordBytes& record, uint64_t cut) {
+RecordBytes Collected(RecordBytes record, uint64_t cut) {
   if (record == nullptr || CollectibleFrom(*record) > cut) return record;
   absl::StatusOr<Record> decoded = DecodeRecord(*record);
   if (!decoded.ok() || !Collect(*decoded, cut)) return record;

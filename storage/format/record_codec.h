@@ -27,6 +27,13 @@ std::string EncodeRecord(const Record& record);
 // they hold.
 absl::StatusOr<Record> DecodeRecord(std::string_view bytes);
 
+// What a copy of `record` touches: make_shared puts the count of references just before the string.
+inline void PrefetchHandle(const RecordBytes& record) {
+  constexpr size_t kCountBytes = 8;
+  if (record != nullptr)
+    Prefetch(reinterpret_cast<const char*>(record.get()) - kCountBytes, kCountBytes + sizeof *record);
+}
+
 // Of a long record only the begin: the processor sees by itself that it is read on.
 inline void PrefetchRecord(const std::string& record) {
   Prefetch(record.data(), std::min<size_t>(record.size(), 256));
@@ -64,7 +71,7 @@ uint64_t CollectibleFrom(std::string_view record);
 // What Collect leaves of an encoded record under `cut`: `record` itself when there is nothing to collect,
 // nullptr when nothing is left. Bytes that cannot be decoded stay as they are: they are for repair, not for
 // collection.
-RecordBytes Collected(const RecordBytes& record, uint64_t cut);
+RecordBytes Collected(RecordBytes record, uint64_t cut);
 
 // Merges two encoded records. Returns `ours` or `theirs` itself (no new bytes) when the merge equals it; an
 // absent side (nullptr) is the empty record. DATA_LOSS when a side that is looked at cannot be decoded:

@@ -3,28 +3,17 @@
 
 #include <cassert>
 
+#include "storage/format/bytes.h"
+
 namespace gyre {
 namespace {
 
-void AppendBigEndian(std::string& out, uint64_t value, int bytes) {
-  char all[8];
-  for (int i = 0; i < 8; ++i) all[i] = static_cast<char>(value >> (56 - 8 * i));
-  out.append(all + 8 - bytes, static_cast<size_t>(bytes));
-}
-
-uint64_t ReadBigEndian(std::string_view bytes) {
-  uint64_t value = 0;
-  for (const char byte : bytes) value = value << 8 | static_cast<uint8_t>(byte);
-  return value;
-}
-
 std::string Join(uint32_t keyspace, uint64_t token, std::string_view key) {
-  std::string row_key;
-  row_key.reserve(kRowKeyPrefixBytes + key.size());
-  AppendBigEndian(row_key, keyspace, 4);
-  AppendBigEndian(row_key, token, 8);
-  row_key.append(key);
-  return row_key;
+  ByteWriter out(kRowKeyPrefixBytes + key.size());
+  out.Fixed32(keyspace);
+  out.Fixed64(token);
+  out.Bytes(key);
+  return out.Take();
 }
 
 }  // namespace
@@ -36,8 +25,9 @@ std::string MakeRowKey(uint32_t keyspace, uint64_t token, std::string_view key) 
 
 bool ParseRowKey(std::string_view row_key, RowKeyParts& parts) {
   if (row_key.size() < kRowKeyPrefixBytes) return false;
-  parts.keyspace = static_cast<uint32_t>(ReadBigEndian(row_key.substr(0, 4)));
-  parts.token = ReadBigEndian(row_key.substr(4, 8));
+  ByteReader in(row_key);
+  parts.keyspace = in.Fixed32();
+  parts.token = in.Fixed64();
   parts.key = row_key.substr(kRowKeyPrefixBytes);
   return true;
 }
@@ -70,11 +60,11 @@ std::string_view HintedRowKey(std::string_view key) {
 }
 
 std::string CollectKeyFloor(uint32_t keyspace, uint64_t cut) {
-  std::string key;
-  AppendBigEndian(key, kCollectKeyspace, 4);
-  AppendBigEndian(key, keyspace, 4);
-  AppendBigEndian(key, cut, 8);
-  return key;
+  ByteWriter out(4 + 4 + 8);
+  out.Fixed32(kCollectKeyspace);
+  out.Fixed32(keyspace);
+  out.Fixed64(cut);
+  return out.Take();
 }
 
 std::string MakeCollectKey(std::string_view row_key, uint64_t cut) {

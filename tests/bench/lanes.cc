@@ -8,6 +8,7 @@
 #include <future>
 #include <random>
 
+#include "server/lane/allocator.h"
 #include "server/lane/lane.h"
 
 namespace gyre {
@@ -130,6 +131,9 @@ class BareCluster {
 
 }  // namespace
 }  // namespace gyre
+
+extern "C" const char* malloc_conf;
+const char* malloc_conf = gyre::kAllocatorSettings;
 
 int main(int argc, char** argv) {
   using namespace gyre;

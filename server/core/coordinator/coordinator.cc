@@ -74,14 +74,15 @@ void Coordinator::Begin(const Turn& turn, Origin origin, Call&& call, Micros dea
 
 void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::FetchReply reply) {
   // What may go is gone on some replicas and not yet on others: that is no difference.
-  reply.record = Collected(reply.record, replica_.cuts().all);
-  if (auto* write = Find<WriteOp>(id)) {
+  reply.record = Collected(std::move(reply.record), replica_.cuts().all);
+  Op* const op = FindAny(id);
+  if (auto* write = std::get_if<WriteOp>(op)) {
     const auto* const reading = write->In<WriteOp::Reading>();
     if (reading == nullptr) return;
     if (reply.code == kWrongLayout) return BeginAnewSoon(turn, id, *write);
     reading->gather->Answer(turn, id, from, reply);
     SettleGather(turn, id, *write);
-  } else if (auto* read = Find<ReadOp>(id)) {
+  } else if (auto* read = std::get_if<ReadOp>(op)) {
     if (!read->replied && (reply.code == kWrongLayout || read->behind)) {
       return BeginAnewSoon(turn, id, *read);
     }
@@ -90,7 +91,7 @@ void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::Fetch
       fetch_latency_.Add(turn.now.steady - read->started);
       if (!Hold(turn, id, *read, reply.record ? reply.record->size() : 0)) return;
     }
-    read->gather.Answer(turn, id, from, reply);
+    read->gather.Answer(turn, id, from, std::move(reply));
     SettleRead(turn, id, *read);
   }
 }
@@ -186,7 +187,7 @@ void Coordinator::Tick(const Turn& turn) {
     const OpId id = alarms_.front().id;
     std::pop_heap(alarms_.begin(), alarms_.end(), std::greater<>());
     alarms_.pop_back();
-    OnTimer(turn, id);
+    if (ops_.contains(id)) OnTimer(turn, id);
   }
 }
 
@@ -206,7 +207,7 @@ void Coordinator::OnTimer(const Turn& turn, OpId id) {
   if (auto* read = Find<ReadOp>(id); read != nullptr && turn.now.steady < read->deadline) {
     if (read->behind && !read->replied) return BeginAnew(turn, id);
     if (!read->replied) read->gather.AskNext(turn, id);
-    return;
+    return AlarmAt(read->deadline, id);
   }
   if (auto* scan = Find<ScanOp>(id); scan != nullptr && turn.now.steady < scan->deadline) {
     if (scan->behind) return BeginAnew(turn, id);

@@ -171,10 +171,13 @@ class Coordinator {
   void Linger(const Turn& turn, OpId id, size_t bytes);
   void EndOldest(const Turn& turn);
   void Forget(size_t bytes);  // of one that lingered
+  Op* FindAny(OpId id) {
+    const auto op = ops_.find(id);
+    return op == ops_.end() ? nullptr : op->second.get();
+  }
   template <typename T>
   T* Find(OpId id) {
-    const auto op = ops_.find(id);
-    return op == ops_.end() ? nullptr : std::get_if<T>(op->second.get());
+    return std::get_if<T>(FindAny(id));
   }
   template <typename T>
   T& Add(OpId id, T&& op, Micros deadline) {

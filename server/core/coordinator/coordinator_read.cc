@@ -52,6 +52,9 @@ void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micro
   }
   const OpId id = origin.op = next_op_++;
   std::string row_key = MakeRowKey((*keyspace)->id, token.value, call.key);
+  // Most end before their hedge: only that sets the alarm of the deadline.
+  const Micros alarm =
+      *need < replicas.size() ? std::min(turn.now.steady + fetch_latency_.p95(), deadline) : deadline;
   ReadOp& op = Add(id,
                    ReadOp{.origin = origin,
                           .view = turn.view(),
@@ -62,8 +65,7 @@ void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micro
                           .deadline = deadline,
                           .floor = std::move(floor),
                           .held = HeldBytes(&answer_bytes_)},
-                   deadline);
-  if (*need < replicas.size()) AlarmAt(turn.now.steady + fetch_latency_.p95(), id);
+                   alarm);
   op.gather.Start(turn, id);
   SettleRead(turn, id, op);
 }

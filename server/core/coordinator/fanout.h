@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <tuple>
+#include <utility>
 
 #include "ring/rendezvous.h"
 #include "server/core/layout/quorum.h"
@@ -38,9 +39,11 @@ class Fanout {
       return std::tuple(kind, turn.laggards.Has(node, turn.now.steady), PlaceAt(turn.now.steady, node));
     };
     int next = -1;
+    decltype(rank(0)) best;
     for (int slot = 0; slot < replicas_.size(); ++slot) {
       if (Asked(slot) || quorum_.Answered(slot)) continue;
-      if (next < 0 || rank(slot) < rank(next)) next = slot;
+      const auto its = rank(slot);
+      if (next < 0 || its < best) std::tie(next, best) = std::pair(slot, its);
     }
     if (next < 0) return;
     asked_ = static_cast<Quorum::Slots>(asked_ | 1u << next);

@@ -18,11 +18,11 @@ Verdict Gather::Lost(const Turn& turn, OpId op, NodeId node) {
   return fanout_.Lost(turn, node, Ask(turn, op));
 }
 
-Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, const peer::FetchReply& reply) {
+Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply reply) {
   const int slot = fanout_.Awaited(from);
   if (slot < 0) return fanout_.verdict();
   if (reply.code != absl::StatusCode::kOk) return fanout_.Failed(turn, slot, Ask(turn, op));
-  records_[static_cast<size_t>(slot)] = {reply.record, reply.cut};
+  records_[static_cast<size_t>(slot)] = {std::move(reply.record), reply.cut};
   good_ = static_cast<uint8_t>(good_ | 1u << slot);
   return fanout_.Yes(turn, slot);
 }

@@ -24,7 +24,7 @@ class Gather {
   void AskNext(const Turn& turn, OpId op);
   // An answer; one that failed is made up for by the next replica. Answers of nodes that were not asked are
   // ignored.
-  Verdict Answer(const Turn& turn, OpId op, NodeId from, const peer::FetchReply& reply);
+  Verdict Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply reply);
   Verdict Lost(const Turn& turn, OpId op, NodeId node);
 
   const Fanout& fanout() const { return fanout_; }

@@ -185,9 +185,14 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   if (filling_ || (!fetch.hint_for && filling(fetch.row_key))) {
     return answer({.code = absl::StatusCode::kUnavailable});
   }
-  const std::string key = fetch.hint_for ? MakeHintKey(fetch.hint_for.value, fetch.row_key) : fetch.row_key;
+  const std::string hint_key =
+      fetch.hint_for ? MakeHintKey(fetch.hint_for.value, fetch.row_key) : std::string();
+  const std::string& key = fetch.hint_for ? hint_key : fetch.row_key;
   const RowTable::Entry* row = rows_.Find(key);
-  if (row == nullptr) return rows_.Park(key, std::move(input), turn.out);
+  if (row == nullptr) {
+    const std::string wanted = key;  // it may lie in `input`
+    return rows_.Park(wanted, std::move(input), turn.out);
+  }
   // A fallback that holds nothing knows nothing: it must not be taken for a replica that has no such row.
   if (fetch.hint_for && (row->committed == nullptr || IsEmptyRecord(row->committed))) {
     return answer({.code = absl::StatusCode::kNotFound});
@@ -228,10 +233,14 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
   const bool ok = batch.status.ok();
   for (const RowCommit& row : batch.rows) {  // as RowTable::Expect does
     Prefetch(row.row, sizeof(RowEntry));
-    Prefetch(row.after.get(), sizeof(std::string));
+    PrefetchHandle(row.before);
+    PrefetchHandle(row.after);
   }
   for (const RowCommit& row : batch.rows) {
     if (row.after != nullptr) PrefetchRecord(*row.after);
+  }
+  for (const RowCommit& row : batch.rows) {  // by itself: a count of references would wait for each store
+    if (ok && row.after != nullptr) recent_.Add(NewestPut(*row.after));
   }
   for (const RowCommit& row : batch.rows) {
     bytes_on_the_way_ -= BytesOf(row.row_key, row.after);
@@ -242,7 +251,6 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
     }
     if (ok) {
       rows_.ChangeCommitted(*row.row, row.after);
-      if (row.after) recent_.Add(NewestPut(*row.after));
       if (is_hint) Count(row.row_key, row.before, row.after);
     } else {
       rows_.ChangeFailed(*row.row);

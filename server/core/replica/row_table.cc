@@ -43,15 +43,21 @@ void RowTable::Expect(const std::vector<std::string_view>& row_keys) {
   constexpr size_t kKeyBytes = 32;  // as far as keys mostly differ
   expected_.clear();
   for (const std::string_view row_key : row_keys) {
-    expected_.push_back(absl::HashOf(row_key));
-    Prefetch(&BucketOf(expected_.back()), sizeof(Entry*));
+    expected_.push_back({absl::HashOf(row_key), nullptr});
+    Prefetch(&BucketOf(expected_.back().first), sizeof(Entry*));
   }
-  for (const size_t hash : expected_) Prefetch(BucketOf(hash), sizeof(Entry) + kKeyBytes);
-  for (const size_t hash : expected_) {
-    if (const Entry* row = BucketOf(hash)) Prefetch(row->committed.get(), sizeof(std::string));
+  for (auto& [hash, row] : expected_) Prefetch(row = BucketOf(hash), sizeof(Entry) + kKeyBytes);
+  for (bool further = true; std::exchange(further, false);) {  // up to a third are not first in their bucket
+    for (auto& [hash, row] : expected_) {
+      if (row == nullptr || row->hash == hash) continue;
+      Prefetch(row = row->next, sizeof(Entry) + kKeyBytes);
+      further = true;
+    }
   }
-  for (const size_t hash : expected_) {
-    const Entry* const row = BucketOf(hash);
+  for (const auto& [hash, row] : expected_) {
+    if (row != nullptr) PrefetchHandle(row->committed);
+  }
+  for (const auto& [hash, row] : expected_) {
     if (row != nullptr && row->committed != nullptr) PrefetchRecord(*row->committed);
   }
 }

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/core/message/message.h"
@@ -111,8 +112,8 @@ class RowTable {
   Ring small_;
   Ring large_;
   size_t size_ = 0;
-  std::vector<Entry*> buckets_;   // a power of two of them; at most one row a bucket on average
-  std::vector<size_t> expected_;  // hashes, for Expect
+  std::vector<Entry*> buckets_;  // a power of two of them; at most one row a bucket on average
+  std::vector<std::pair<size_t, const Entry*>> expected_;  // for Expect: a hash, and how far its search is
 };
 
 }  // namespace gyre
