@@ -37,7 +37,7 @@ const Floor kFloors[] = {
     {"storage/causal/", {"storage/causal/"}, {"absl/container/"}},
     {"storage/format/",
      {"storage/format/", "storage/causal/"},
-     {"absl/status/", "xxhash.h", "endian.h", "openssl/sha.h"}},
+     {"absl/status/", "xxhash.h", "xxh_x86dispatch.h", "endian.h", "openssl/sha.h"}},
     {"storage/rocks_",
      {"storage/"},
      {"absl/", "isa-l/crc.h", "rocksdb/", "fcntl.h", "pwd.h", "sys/", "unistd.h"}},

@@ -2,10 +2,10 @@
 #include "storage/format/backup_chunk.h"
 
 #include <cassert>
-#include <xxhash.h>
 
 #include "storage/format/bytes.h"
 #include "storage/format/row_key.h"
+#include "storage/format/xxh3.h"
 
 namespace gyre {
 namespace {

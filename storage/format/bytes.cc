@@ -3,7 +3,8 @@
 
 #include <bit>
 #include <utility>
-#include <xxhash.h>
+
+#include "storage/format/xxh3.h"
 
 namespace gyre {
 

@@ -3,10 +3,10 @@
 
 #include <absl/status/status.h>
 #include <cassert>
-#include <xxhash.h>
 
 #include "storage/format/bytes.h"
 #include "storage/format/row_key.h"
+#include "storage/format/xxh3.h"
 
 namespace gyre {
 namespace {

@@ -1,11 +1,10 @@
 // The hash of one row, and sums of such hashes.
-#define XXH_STATIC_LINKING_ONLY  // for a hash state on the stack
 #include <algorithm>
 #include <cassert>
 #include <cstdio>
-#include <xxhash.h>
 
 #include "storage/format/record_codec.h"
+#include "storage/format/xxh3.h"
 
 namespace gyre {
 namespace {
