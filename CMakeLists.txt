@@ -26,7 +26,8 @@ endif()
 
 gyre_folder(causal    storage/causal        NEEDS absl::inlined_vector)
 gyre_folder(format    storage/format        NEEDS gyre_causal absl::status absl::statusor PkgConfig::xxhash OpenSSL::Crypto)
-gyre_folder(storage   storage               NEEDS gyre_format absl::flat_hash_map absl::synchronization RocksDB::rocksdb PkgConfig::isal)
+gyre_folder(storage   storage               NEEDS gyre_format absl::btree absl::flat_hash_map absl::synchronization RocksDB::rocksdb
+                                                  PkgConfig::isal)
 set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks_checksum.cc has ours
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
 gyre_folder(core      server/core DEEP      NEEDS gyre_ring gyre_format absl::flat_hash_map absl::flat_hash_set)

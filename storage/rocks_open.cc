@@ -15,6 +15,7 @@
 #include <sys/resource.h>
 #include <utility>
 
+#include "storage/rocks_memtable.h"
 #include "storage/rocks_order.h"
 #include "storage/rocks_owner.h"
 
@@ -48,11 +49,11 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options,
   rocksdb::ColumnFamilyOptions family;
   family.comparator = KeyOrder();
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  // A put of a new key first looks for it: a filter over the newest rows answers without walking their list.
+  // A put of a new key first looks for it: a filter over the newest rows answers without a search.
   family.memtable_whole_key_filtering = true;
   family.memtable_prefix_bloom_size_ratio = 0.02;
-  // What is written goes into a list that fits into the processor's caches. Half of the room is filled by
-  // such lists before they are written as one table; the other half is for what comes meanwhile.
+  // What is written goes into a memtable that fits into the processor's caches. Half of the room is filled by
+  // such before they are flushed as one SST file; the other half is for what comes meanwhile.
   constexpr int kLists = 16;
   family.write_buffer_size = options.write_buffer_bytes / (2 * kLists);
   family.min_write_buffer_number_to_merge = kLists;
@@ -195,7 +196,7 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   for (int table = 0; table < kTables; ++table)
     descriptors.emplace_back(FamilyOf(static_cast<Table>(table)), family);
   rocksdb::ColumnFamilyOptions& rows = descriptors[static_cast<size_t>(Table::kRows)].options;
-  rows.memtable_insert_with_hint_prefix_extractor = RowsFollowRows();
+  rows.memtable_factory = BTreeMemtables();
   rows.enable_blob_files = options.blob_files;
   rows.min_blob_size = 64 << 10;
   rows.blob_compression_type = rocksdb::kLZ4Compression;

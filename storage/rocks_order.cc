@@ -5,8 +5,6 @@
 #include <cstring>
 #include <string>
 
-#include "storage/format/row_key.h"
-
 namespace gyre {
 namespace {
 
@@ -43,21 +41,11 @@ class Order final : public rocksdb::Comparator {
   const rocksdb::Comparator& bytewise_ = *rocksdb::BytewiseComparator();
 };
 
-// All rows have one prefix, the empty one, and so one remembered place in each list.
-class RowsAlike final : public rocksdb::SliceTransform {
- public:
-  const char* Name() const override { return "gyre.RowsAlike"; }
-  Slice Transform(const Slice&) const override { return {}; }
-  bool InDomain(const Slice& key) const override { return key.size() > kRowKeyPrefixBytes; }
-};
-
 }  // namespace
 
 const rocksdb::Comparator* KeyOrder() {
   static const auto* const order = new Order;
   return order;
 }
-
-std::shared_ptr<const rocksdb::SliceTransform> RowsFollowRows() { return std::make_shared<RowsAlike>(); }
 
 }  // namespace gyre

@@ -81,14 +81,7 @@ absl::Status Store::CommitBatch(std::span<const RowWrite> rows, std::span<const 
   Expect(rows);
   std::vector<EngineWrite> batch;
   batch.reserve(rows.size() + others.size() + 1);
-  // One after the other they go where much of the engine's list was just looked at. Changes of one row stay
-  // in their order.
-  std::vector<const RowWrite*> in_order;
-  in_order.reserve(rows.size());
-  for (const RowWrite& row : rows) in_order.push_back(&row);
-  std::ranges::stable_sort(in_order, {},
-                           [](const RowWrite* row) -> const std::string& { return row->row_key; });
-  for (const RowWrite* row : in_order) batch.push_back({TableOf(row->row_key), row->row_key, row->after});
+  for (const RowWrite& row : rows) batch.push_back({TableOf(row.row_key), row.row_key, row.after});
   AddCollectKeys(rows, batch);
   for (const EngineWrite& other : others) {
     assert(other.table != Table::kRows);
