@@ -3,7 +3,6 @@
 
 #include <absl/synchronization/mutex.h>
 #include <algorithm>
-#include <atomic>
 #include <cassert>
 #include <filesystem>
 #include <memory>
@@ -16,6 +15,7 @@
 #include <utility>
 
 #include "storage/file_check.h"
+#include "storage/rocks_logs.h"
 #include "storage/rocks_open.h"
 #include "storage/rocks_place.h"
 
@@ -241,8 +241,6 @@ class Database final : public Engine {
   }
 
  private:
-  static constexpr uint64_t kBytesBetweenPrunes = 64 << 20;
-
   class Moment final : public EngineSnapshot {
    public:
     Moment(Database& database, uint64_t opening, const rocksdb::Snapshot* snapshot)
@@ -372,10 +370,7 @@ class Database final : public Engine {
     rocksdb::WriteOptions write;
     write.sync = durability == Durability::kDisk;
     absl::Status status = Logged(db().Write(write, &batch));
-    if (bytes_since_prune_.fetch_add(batch.GetDataSize()) + batch.GetDataSize() >= kBytesBetweenPrunes) {
-      bytes_since_prune_ = 0;
-      PruneLog();
-    }
+    closed_logs_.Written(db(), batch.GetDataSize(), durability);
     return status.ok() ? CheckPlace() : status;
   }
 
@@ -393,19 +388,6 @@ class Database final : public Engine {
     return log_failure_;
   }
 
-  // Deletes the oldest archived logs beyond the limit. What cannot be deleted now is tried again, and
-  // RocksDB's own purge comes by every ten minutes: so errors are of no consequence.
-  void PruneLog() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
-    rocksdb::VectorLogPtr logs;  // the oldest first
-    if (!db().GetSortedWalFiles(logs).ok()) return;
-    uint64_t bytes = 0;
-    for (auto log = logs.rbegin(); log != logs.rend(); ++log) {
-      if ((*log)->Type() != rocksdb::kArchivedLogFile) continue;
-      bytes += (*log)->SizeFileBytes();
-      if (bytes > options_.log_bytes_max) db().DeleteFile((*log)->PathName()).PermitUncheckedError();
-    }
-  }
-
   const std::string path_;
   const RocksOptions options_;
   const StorePlace place_;
@@ -414,7 +396,7 @@ class Database final : public Engine {
   uint64_t opening_ ABSL_GUARDED_BY(mutex_) = 0;                 // counts them: snapshots die with theirs
   mutable absl::Mutex failure_mutex_;
   absl::Status log_failure_ ABSL_GUARDED_BY(failure_mutex_);  // the first since Resume; OK: none
-  std::atomic<uint64_t> bytes_since_prune_ = 0;
+  ClosedLogs closed_logs_{options_.log_bytes_max};
 };
 
 }  // namespace

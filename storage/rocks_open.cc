@@ -152,8 +152,7 @@ rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& 
   db.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   // A synced log that went missing or lost its end is noticed too.
   db.track_and_verify_wals_in_manifest = true;
-  // Old logs go to an archive, where ReplayNotes finds them. RocksDB looks at its size only every ten
-  // minutes, so PruneLog does so in between.
+  // Old logs go to an archive, where ReplayNotes finds them. ClosedLogs keeps it within this size.
   db.WAL_size_limit_MB = std::max<uint64_t>(options.log_bytes_max >> 20, 1);
   db.max_total_wal_size = options.write_buffer_bytes;  // bounds how long opening takes
   db.db_write_buffer_size = options.write_buffer_bytes;

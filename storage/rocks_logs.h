@@ -1,0 +1,33 @@
+// What becomes of write-ahead logs that are closed: for storage/rocks_*.cc only.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <rocksdb/db.h>
+
+#include "storage/engine.h"
+
+namespace gyre {
+
+// Bounds their archive, at which RocksDB looks only every ten minutes, and where batches are synced takes
+// them out of the page cache: only a start reads them, and they are up to half of all that is written. What
+// fails here is of no consequence. Threads: any.
+class ClosedLogs {
+ public:
+  static constexpr uint64_t kBytesBetweenLooks = 64 << 20;
+
+  explicit ClosedLogs(uint64_t archive_bytes_max) : archive_bytes_max_(archive_bytes_max) {}
+
+  // After each batch, of so many bytes.
+  void Written(rocksdb::DB& db, uint64_t bytes, Durability durability);
+
+ private:
+  void Uncache(rocksdb::DB& db, const rocksdb::VectorLogPtr& logs);
+  void Prune(rocksdb::DB& db, const rocksdb::VectorLogPtr& logs) const;
+
+  const uint64_t archive_bytes_max_;
+  std::atomic<uint64_t> bytes_since_look_ = 0;
+  std::atomic<uint64_t> last_uncached_ = 0;  // the number of a log
+};
+
+}  // namespace gyre
