@@ -81,6 +81,7 @@ gyre_debian(library libgyre${GYRE_SOVERSION} "The shared library of the C++ clie
 gyre_debian(dev libgyre-dev "The C++ client, for development.\nHeaders, CMake package and pkg-config file of the client library;\nthe .proto files for clients in other languages; examples.")
 set(CPACK_DEBIAN_CLI_PACKAGE_RECOMMENDS openssl)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_SERVER_PACKAGE_SUGGESTS gyre-cli)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libgyre${GYRE_SOVERSION} (= ${PROJECT_VERSION}-1), libabsl-dev")

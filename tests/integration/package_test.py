@@ -69,6 +69,7 @@ class Package(ClusterTest):
         for name in ("certs", "rolling-restart"):
             script = os.path.join(self.prefix, "share/gyre", name)
             self.assert_exit(2, run([script]), f"usage: {script} ")
+            self.assertTrue(self.tool(script, "--help").startswith(f"usage: {script} "))
 
     def test_by_cmake(self):
         build = self.built(APPLICATION)
