@@ -11,6 +11,7 @@ import tempfile
 from peers import KEYS, PEERS, VALUE_BYTES, Gyre, checked
 
 HALF_IN_FLIGHT = 1024  # at most, where calls begin by the clock
+LANE_SECONDS = 'gyre_thread_busy_seconds_total{thread="lane"}'
 PROMISES = {
     "disk": "synced before the acknowledgement: Gyre by W=2 of N=3 nodes, etcd by a majority, Redis by the master alone",
     "memory": "acknowledged before any disk has it: Gyre by W=2 of N=3 nodes, Redis (appendfsync everysec) by the master alone",
@@ -26,6 +27,16 @@ def show(value, width):
     return f"{value:{width}.0f}" if value is not None else " " * (width - 1) + "-"
 
 
+def measure(system, op, in_flight, seconds):
+    """One run; of Gyre also what an operation cost each node's lane, the busiest first."""
+    nodes = system.cluster.nodes if system.name == Gyre.name else []
+    before = [node.metric(LANE_SECONDS) for node in nodes]
+    run = system.measure(op, in_flight, seconds)
+    spent = [node.metric(LANE_SECONDS) - then for node, then in zip(nodes, before)]
+    run["lanes_us"] = sorted((1e6 * each / run["operations"] for each in spent), reverse=True)
+    return run
+
+
 def report(op, in_flight, runs):
     """`runs`: by system those of the rounds; those of one round were measured one after the other."""
     for name, own in runs.items():
@@ -36,6 +47,8 @@ def report(op, in_flight, runs):
         if name != Gyre.name:
             ratios = [a["ops_per_second"] / b["ops_per_second"] for a, b in zip(runs[Gyre.name], own)]
             line += f"   {statistics.median(ratios):5.2f} ({min(ratios):.2f}-{max(ratios):.2f})"
+        else:
+            line += "   lanes " + " ".join(f"{statistics.median(lane):.2f}" for lane in zip(*(run["lanes_us"] for run in own)))
         failed = sum(run["errors"] for run in own)
         print(line + (f"   {failed} calls failed" if failed else ""), flush=True)
 
@@ -93,7 +106,7 @@ def main():
                 runs = collections.defaultdict(list)
                 for _ in range(options.rounds):
                     for system in able:
-                        runs[system.name].append(system.measure(op, in_flight, options.seconds))
+                        runs[system.name].append(measure(system, op, in_flight, options.seconds))
                 report(op, in_flight, runs)
                 for name, own in runs.items():
                     best[name] = max(best[name], median(own, lambda run: run["ops_per_second"]))
@@ -105,7 +118,8 @@ def main():
             ceiling(directory, puts)
     print(f"{KEYS:,} keys, values of {VALUE_BYTES} bytes, three copies of each; {PROMISES[options.durability]}.\n"
           "gets: Gyre R=2, etcd linearizable, Redis from the master's memory. cpu: of servers and load generator, for one\n"
-          "operation. disk x: bytes written to disk for one byte of value. MiB: resident, of all servers together.")
+          "operation. disk x: bytes written to disk for one byte of value. MiB: resident, of all servers together.\n"
+          "lanes: us of each node's lane for one operation of the cluster, the busiest first.")
 
 
 if __name__ == "__main__":
