@@ -15,7 +15,7 @@ namespace gyre {
 // For one caller. Jobs run in the order in which they are given.
 class Courier {
  public:
-  static constexpr size_t kWorthAWakeUp = 128;  // messages
+  static constexpr size_t kWorthAWakeUp = 400;  // messages
   static constexpr size_t kJobsMax = 8;         // then the caller waits
 
   ~Courier() { Stop(); }
