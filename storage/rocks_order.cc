@@ -5,6 +5,8 @@
 #include <cstring>
 #include <string>
 
+#include "storage/format/bytes.h"
+
 namespace gyre {
 namespace {
 
@@ -13,7 +15,7 @@ using rocksdb::Slice;
 uint64_t FirstBytes(const Slice& key) {
   uint64_t bytes = 0;
   std::memcpy(&bytes, key.data(), sizeof bytes);
-  return __builtin_bswap64(bytes);
+  return BigEndian(bytes);
 }
 
 class Order final : public rocksdb::Comparator {
