@@ -1,5 +1,5 @@
 // xxHash, by the widest vector instructions that the processor has, where the library was built to choose at
-// run time. The hashes are the same; those of large values take a third of the time.
+// run time. The hashes are the same; it matters for large values.
 #pragma once
 
 #define XXH_STATIC_LINKING_ONLY  // for a state on the stack
