@@ -25,8 +25,8 @@ add_compile_options(-Wall -Wextra -Werror
                     # Designated initialisers leave out what has a default, on purpose.
                     -Wno-missing-field-initializers
                     # g++ 12 misreads moves of std::variant at -O2 as uses of uninitialised memory, and a literal that is put
-                    # before a string as overlapping copies. In a unity build it takes every source for a header.
-                    "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized;-Wno-restrict;-Wno-subobject-linkage>"
+                    # before a string as overlapping or overflowing copies. In a unity build it takes every source for a header.
+                    "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized;-Wno-restrict;-Wno-stringop-overflow;-Wno-subobject-linkage>"
                     # libstdc++'s stable_sort calls what it deprecates itself.
                     $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>
                     # Locks that an annotation asks for and the code does not take; g++ does not know of them.
