@@ -1,39 +1,71 @@
 // Closed write-ahead logs leave the page cache, and the oldest the disk.
 #include "storage/rocks_logs.h"
 
-#include <cstddef>
+#include <charconv>
+#include <map>
 #include <memory>
 #include <rocksdb/env.h>
-#include <rocksdb/transaction_log.h>
+#include <string>
+#include <string_view>
+#include <vector>
 
 namespace gyre {
+namespace {
+
+// The paths of the logs in one directory, by their numbers. RocksDB names a log like 000123.log.
+//
+// DB::GetSortedWalFiles would list them too, but it first waits until no thread is deleting obsolete files.
+// Before RocksDB 10.9 an iterator that ends can fail to signal that, and the wait then never ends.
+std::map<uint64_t, std::string> LogsIn(rocksdb::Env& env, const std::string& directory) {
+  std::map<uint64_t, std::string> logs;
+  std::vector<std::string> names;
+  if (!env.GetChildren(directory, &names).ok()) return logs;
+  const std::string prefix = directory + "/";
+  for (const std::string& name : names) {
+    uint64_t number = 0;
+    const char* const end = name.data() + name.size();
+    const auto [suffix, error] = std::from_chars(name.data(), end, number);
+    if (error == std::errc() && std::string_view(suffix, end) == ".log") logs[number] = prefix + name;
+  }
+  return logs;
+}
+
+}  // namespace
 
 void ClosedLogs::Written(rocksdb::DB& db, uint64_t bytes, Durability durability) {
   if (bytes_since_look_.fetch_add(bytes) + bytes < kBytesBetweenLooks) return;
   bytes_since_look_ = 0;
-  rocksdb::VectorLogPtr logs;  // the oldest first
-  if (!db.GetSortedWalFiles(logs).ok()) return;
+  rocksdb::Env& env = *db.GetEnv();
+  // In this order, so that a log which is archived between the two listings is not missed.
+  Logs live = LogsIn(env, db.GetName());
+  const Logs archived = LogsIn(env, db.GetName() + "/archive");
   // Pages that are not synced would be written out now, while the next batch waits.
-  if (durability == Durability::kDisk) Uncache(db, logs);
-  Prune(db, logs);
+  if (durability == Durability::kDisk && !live.empty()) {
+    live.erase(live.rbegin()->first);  // the newest is in use
+    Logs closed = archived;
+    closed.merge(live);
+    Uncache(env, closed);
+  }
+  Prune(env, archived);
 }
 
-void ClosedLogs::Uncache(rocksdb::DB& db, const rocksdb::VectorLogPtr& logs) {
-  for (size_t i = 0; i + 1 < logs.size(); ++i) {  // the last one is in use
-    if (logs[i]->LogNumber() <= last_uncached_) continue;
-    last_uncached_ = logs[i]->LogNumber();
+void ClosedLogs::Uncache(rocksdb::Env& env, const Logs& closed) {
+  for (const auto& [number, path] : closed) {
+    if (number <= last_uncached_) continue;
+    last_uncached_ = number;
     std::unique_ptr<rocksdb::SequentialFile> file;
-    if (db.GetEnv()->NewSequentialFile(db.GetName() + logs[i]->PathName(), &file, {}).ok())
+    if (env.NewSequentialFile(path, &file, {}).ok())
       file->InvalidateCache(0, /*length=*/0).PermitUncheckedError();  // 0: to its end
   }
 }
 
-void ClosedLogs::Prune(rocksdb::DB& db, const rocksdb::VectorLogPtr& logs) const {
+// RocksDB keeps no list of archived logs, so their files can be deleted without telling it.
+void ClosedLogs::Prune(rocksdb::Env& env, const Logs& archived) const {
   uint64_t bytes = 0;
-  for (auto log = logs.rbegin(); log != logs.rend(); ++log) {
-    if ((*log)->Type() != rocksdb::kArchivedLogFile) continue;
-    bytes += (*log)->SizeFileBytes();
-    if (bytes > archive_bytes_max_) db.DeleteFile((*log)->PathName()).PermitUncheckedError();
+  for (auto log = archived.rbegin(); log != archived.rend(); ++log) {
+    uint64_t size = 0;
+    if (env.GetFileSize(log->second, &size).ok()) bytes += size;
+    if (bytes > archive_bytes_max_) env.DeleteFile(log->second).PermitUncheckedError();
   }
 }
 

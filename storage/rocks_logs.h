@@ -3,7 +3,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <rocksdb/db.h>
+#include <string>
 
 #include "storage/engine.h"
 
@@ -22,8 +24,10 @@ class ClosedLogs {
   void Written(rocksdb::DB& db, uint64_t bytes, Durability durability);
 
  private:
-  void Uncache(rocksdb::DB& db, const rocksdb::VectorLogPtr& logs);
-  void Prune(rocksdb::DB& db, const rocksdb::VectorLogPtr& logs) const;
+  using Logs = std::map<uint64_t, std::string>;  // paths, by the number of the log
+
+  void Uncache(rocksdb::Env& env, const Logs& closed);
+  void Prune(rocksdb::Env& env, const Logs& archived) const;
 
   const uint64_t archive_bytes_max_;
   std::atomic<uint64_t> bytes_since_look_ = 0;

@@ -105,6 +105,9 @@ const Ban kBans[] = {
     {"storage/format/", kImpure, "arguments"},
     // g++ 12 destroys a temporary twice that is an argument inside a co_await expression.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
+    // Before RocksDB 10.9 they can wait for ever beside an iterator that ends.
+    {"", std::regex("\\b(GetSortedWalFiles|GetLiveFilesStorageInfo|CreateCheckpoint)\\b"),
+     "a listing of the directory, as storage/rocks_logs.cc does"},
     {"", std::regex("\\bsleep_(for|until)\\b"), "a deadline"},
 };
 

@@ -1,15 +1,23 @@
 // Which write-ahead logs leave the page cache, and which the disk.
 #include "storage/rocks_logs.h"
 
+#include <absl/synchronization/notification.h>
+#include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
+#include <future>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <memory>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/transaction_log.h>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -47,6 +55,25 @@ class UncacheWatch final : public rocksdb::FileSystemWrapper {
   };
 };
 
+// Once it is armed, stops the thread that deletes an SST file until it is released.
+class DeletionGate final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+  const char* Name() const override { return "DeletionGate"; }
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    if (path.ends_with(".sst") && armed.exchange(false)) {
+      reached.Notify();
+      released.WaitForNotification();
+    }
+    return target()->DeleteFile(path, options, debug);
+  }
+
+  std::atomic<bool> armed = false;
+  absl::Notification reached;
+  absl::Notification released;
+};
+
 class ClosedLogsTest : public testing::Test {
  protected:
   static constexpr uint64_t kValueBytes = 100'000;
@@ -78,16 +105,18 @@ class ClosedLogsTest : public testing::Test {
     return number;
   }
   std::vector<uint64_t> Logs() {
-    rocksdb::VectorLogPtr logs;
-    EXPECT_TRUE(db_->GetSortedWalFiles(logs).ok());
     std::vector<uint64_t> numbers;
-    for (const auto& log : logs) numbers.push_back(log->LogNumber());
+    for (const auto& file : std::filesystem::recursive_directory_iterator(directory_.path())) {
+      if (file.path().extension() == ".log") numbers.push_back(std::stoull(file.path().stem()));
+    }
+    std::ranges::sort(numbers);
     return numbers;
   }
 
   TemporaryDirectory directory_;
   const std::shared_ptr<UncacheWatch> watch_ = std::make_shared<UncacheWatch>();
-  const std::unique_ptr<rocksdb::Env> env_ = rocksdb::NewCompositeEnv(watch_);
+  const std::shared_ptr<DeletionGate> gate_ = std::make_shared<DeletionGate>(watch_);
+  const std::unique_ptr<rocksdb::Env> env_ = rocksdb::NewCompositeEnv(gate_);
   std::unique_ptr<rocksdb::DB> db_;
 };
 
@@ -113,6 +142,45 @@ TEST_F(ClosedLogsTest, TheOldestLeaveAnArchiveThatIsTooLarge) {
   const std::vector<uint64_t> written = {ArchivedLog(), ArchivedLog(), ArchivedLog(), Log()};
   logs.Written(*db_, kLook, Durability::kMemory);
   EXPECT_THAT(Logs(), testing::ElementsAre(written[1], written[2], written[3]));
+}
+
+TEST_F(ClosedLogsTest, OnlyArchivedLogsAreDeleted) {
+  ClosedLogs logs(/*archive_bytes_max=*/0);
+  ArchivedLog();
+  const uint64_t in_use = Log();
+  const std::string other = directory_.path() + "/archive/000001.log.copy";
+  std::ofstream(other) << "an operator's file";
+  logs.Written(*db_, kLook, Durability::kDisk);
+  EXPECT_THAT(Logs(), testing::ElementsAre(in_use));
+  EXPECT_TRUE(std::filesystem::exists(other));
+}
+
+// RocksDB may never wake a thread that waits for an ending iterator. So neither trimming nor reading the logs
+// may wait for one at all.
+TEST_F(ClosedLogsTest, NothingWaitsForAnIteratorThatEnds) {
+  ClosedLogs logs(/*archive_bytes_max=*/3 * kValueBytes / 2);
+  ArchivedLog();
+  const uint64_t kept = ArchivedLog();
+  // The compaction leaves the iterator as the last user of two SST files, so its end deletes them.
+  std::unique_ptr<rocksdb::Iterator> iterator(db_->NewIterator({}));
+  rocksdb::CompactRangeOptions rewrite;
+  rewrite.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+  ASSERT_TRUE(db_->CompactRange(rewrite, nullptr, nullptr).ok());
+  const uint64_t in_use = Log();
+  gate_->armed = true;
+  std::thread ending([&] { iterator.reset(); });
+  EXPECT_TRUE(gate_->reached.WaitForNotificationWithTimeout(absl::Seconds(30)));
+
+  std::future<bool> replayed = std::async(std::launch::async, [&] {
+    logs.Written(*db_, kLook, Durability::kDisk);
+    std::unique_ptr<rocksdb::TransactionLogIterator> updates;
+    return db_->GetUpdatesSince(db_->GetLatestSequenceNumber(), &updates).ok() && updates->Valid();
+  });
+  EXPECT_EQ(replayed.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+  gate_->released.Notify();
+  ending.join();
+  EXPECT_TRUE(replayed.get());
+  EXPECT_THAT(Logs(), testing::ElementsAre(kept, in_use));
 }
 
 }  // namespace
