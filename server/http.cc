@@ -3,6 +3,7 @@
 
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
+#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "proto/typed/host_port.h"
@@ -22,8 +23,9 @@ class Server : public HttpServer {
   absl::Status Listen(const std::string& address) {
     const auto where = ParseHostPort(address);
     if (!where.ok()) return where.status();
-    auto listener = HttpListener::Start(where->host, where->port,
-                                        [this](const HttpRequest& request) { return Route(request); });
+    auto listener = HttpListener::Start(
+        where->host, where->port, [this](const HttpRequest& request) { return Route(request); },
+        [](const std::string& sentence) { spdlog::warn("{}", sentence); });
     if (!listener.ok()) {
       return absl::UnavailableError("HTTP cannot be served at " + address + ": " +
                                     std::string(listener.status().message()));

@@ -92,11 +92,13 @@ void ServeConsole(Session& session, const ConsoleFlags& flags) {
   const std::unique_ptr<Console> console = Console::Make(*options);
   absl::Notification opened;
   std::once_flag once;
-  const auto listener = HttpListener::Start("127.0.0.1", flags.port, [&](const HttpRequest& request) {
+  const auto serve = [&](const HttpRequest& request) {
     HttpAnswer answer = console->Serve(request);
     if (answer.status == 200) std::call_once(once, [&] { opened.Notify(); });
     return answer;
-  });
+  };
+  const auto listener = HttpListener::Start("127.0.0.1", flags.port, serve,
+                                            [&](const std::string& sentence) { session.Note(sentence); });
   if (!listener.ok()) {
     return session.FailHere(absl::UnavailableError(
         "the console cannot listen at 127.0.0.1:" + std::to_string(flags.port) + ": " +

@@ -2,12 +2,8 @@
 #pragma once
 
 #include <httplib.h>
-#include <utility>
 
 namespace gyre {
-
-// What TaskQueue::enqueue returns: nothing in 0.11, in 0.18 whether it took the task.
-using Enqueued = decltype(std::declval<httplib::TaskQueue>().enqueue({}));
 
 class StreamServer : public httplib::Server {
  protected:

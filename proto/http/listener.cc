@@ -1,9 +1,9 @@
 // cpp-httplib with a bounded pool of threads, and one request a connection.
 #include "proto/http/listener.h"
 
+#include <atomic>
 #include <chrono>
 #include <cstring>
-#include <future>
 #include <httplib.h>
 #include <semaphore>
 #include <sys/socket.h>
@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "proto/accept_failures.h"
 #include "proto/http/http_stream.h"
 #include "proto/http/httplib_versions.h"
 
@@ -21,23 +22,6 @@ namespace {
 constexpr ptrdiff_t kConnectionsMax = 64;
 constexpr std::chrono::seconds kPatience{2};  // with a request, and again with its answer
 constexpr size_t kRequestBytesMax = 16 * 1024;
-
-// A pool that stops taking connections instead of letting them queue up without end.
-class BoundedPool : public httplib::TaskQueue {
- public:
-  Enqueued enqueue(std::function<void()> serve) override {
-    room_.acquire();
-    return pool_.enqueue([this, serve = std::move(serve)] {
-      serve();
-      room_.release();
-    });
-  }
-  void shutdown() override { pool_.shutdown(); }
-
- private:
-  std::counting_semaphore<kConnectionsMax> room_{kConnectionsMax};
-  httplib::ThreadPool pool_{kConnectionsMax};
-};
 
 // httplib's own choice adds SO_REUSEPORT, with which a second node would share our port instead of failing.
 void SetSocketOptions(socket_t socket) {
@@ -53,10 +37,38 @@ class BoundedServer : public StreamServer {
       if (serving != nullptr && serving->too_long()) response.status = 431;
     });
   }
+  ~BoundedServer() override {
+    if (svr_sock_ != INVALID_SOCKET) close(svr_sock_.exchange(INVALID_SOCKET));
+  }
 
   // httplib's backlog is 5: fewer than a browser opens at once, and who is dropped waits for a second.
   void LetMoreWait() { ::listen(svr_sock_, SOMAXCONN); }
   static void BeginAnswer() { serving->WaitFromNow(kPatience); }
+
+  // Takes connections until Stop, and returns when their requests are answered. httplib has such a loop too,
+  // but that one closes the port at the first accept that fails.
+  void Serve(AcceptFailures failures) {
+    std::counting_semaphore<kConnectionsMax> room(kConnectionsMax);
+    httplib::ThreadPool pool(kConnectionsMax);
+    while (!stopping_) {
+      const int socket = accept4(svr_sock_, nullptr, nullptr, SOCK_CLOEXEC);
+      if (socket < 0) {
+        if (!stopping_) failures.Note(errno);
+        continue;
+      }
+      room.acquire();
+      pool.enqueue([this, socket, &room] {
+        process_and_close_socket(socket);
+        room.release();
+      });
+    }
+    pool.shutdown();
+  }
+
+  void Stop() {
+    stopping_ = true;
+    if (svr_sock_ != INVALID_SOCKET) shutdown(svr_sock_, SHUT_RDWR);  // wakes accept4
+  }
 
  private:
   bool process_and_close_socket(socket_t socket) override {
@@ -69,6 +81,7 @@ class BoundedServer : public StreamServer {
     return served;
   }
 
+  std::atomic<bool> stopping_ = false;
   static thread_local HttpStream* serving;  // httplib does not tell its handlers
 };
 thread_local HttpStream* BoundedServer::serving = nullptr;
@@ -100,26 +113,21 @@ class Listener : public HttpListener {
   }
 
   ~Listener() override {
-    server_.stop();
+    server_.Stop();
     if (thread_.joinable()) thread_.join();
   }
 
   uint16_t port() const override { return static_cast<uint16_t>(port_); }
 
-  absl::Status Listen(const std::string& host, uint16_t port) {
+  absl::Status Listen(const std::string& host, uint16_t port, Warn warn) {
     errno = 0;
     if (port == 0) port_ = server_.bind_to_any_port(host);
     if (port != 0 && server_.bind_to_port(host, port)) port_ = port;
     if (port_ < 0) return absl::UnavailableError(errno != 0 ? std::strerror(errno) : "no such address here");
     server_.LetMoreWait();
-    // httplib ignores a stop() that comes before it runs; it makes its pool as soon as it does.
-    std::promise<void> running;
-    server_.new_task_queue = [&running] {
-      running.set_value();
-      return new BoundedPool();
-    };
-    thread_ = std::thread([this] { server_.listen_after_bind(); });
-    running.get_future().wait();
+    const std::string name = host.find(':') == std::string::npos ? host : "[" + host + "]";
+    thread_ = std::thread(&BoundedServer::Serve, &server_,
+                          AcceptFailures(name + ":" + std::to_string(port_), std::move(warn)));
     return absl::OkStatus();
   }
 
@@ -139,9 +147,9 @@ class Listener : public HttpListener {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<HttpListener>> HttpListener::Start(const std::string& host, uint16_t port,
-                                                                  Handler handler) {
+                                                                  Handler handler, Warn warn) {
   auto listener = std::make_unique<Listener>(std::move(handler));
-  if (absl::Status status = listener->Listen(host, port); !status.ok()) return status;
+  if (absl::Status status = listener->Listen(host, port, std::move(warn)); !status.ok()) return status;
   return listener;
 }
 

@@ -29,10 +29,12 @@ class HttpListener {
  public:
   // Called from up to 64 threads at a time.
   using Handler = std::function<HttpAnswer(const HttpRequest&)>;
+  // Is told, at most once a minute, that a connection could not be accepted. The listener goes on.
+  using Warn = std::function<void(const std::string& sentence)>;
 
   // Port 0: any that is free. UNAVAILABLE, with the system's words, when it cannot be listened on.
   static absl::StatusOr<std::unique_ptr<HttpListener>> Start(const std::string& host, uint16_t port,
-                                                             Handler handler);
+                                                             Handler handler, Warn warn);
   virtual ~HttpListener() = default;
 
   virtual uint16_t port() const = 0;

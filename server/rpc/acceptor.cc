@@ -9,6 +9,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <spdlog/spdlog.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -20,7 +21,7 @@ namespace gyre {
 namespace {
 
 constexpr int kBacklog = 1024;
-constexpr int kPauseMs = 100;  // after a failure, and between two looks at which connections have ended
+constexpr int kPauseMs = 100;  // between two looks at which connections have ended
 
 absl::Status CannotListen(const std::string& address, const std::string& why) {
   return absl::UnavailableError("cannot listen on " + address + ": " + why +
@@ -57,7 +58,7 @@ int ListenAt(const addrinfo& where) {
 
 absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const std::string& address, size_t connections_max,
                                                            std::atomic<uint64_t>& refused) {
-  std::unique_ptr<Acceptor> acceptor(new Acceptor(connections_max, refused));
+  std::unique_ptr<Acceptor> acceptor(new Acceptor(address, connections_max, refused));
   const auto [host, port] = Split(address);
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
@@ -80,6 +81,11 @@ absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Listen(const std::string& ad
   return acceptor;
 }
 
+Acceptor::Acceptor(const std::string& address, size_t connections_max, std::atomic<uint64_t>& refused)
+    : connections_max_(connections_max),
+      refused_(refused),
+      failures_(address, [](const std::string& sentence) { spdlog::warn("{}", sentence); }) {}
+
 void Acceptor::Start(Handler handler) {
   handler_ = std::move(handler);
   thread_ = std::thread([this] { Run(); });
@@ -87,6 +93,7 @@ void Acceptor::Start(Handler handler) {
 
 void Acceptor::Stop() {
   if (thread_.joinable()) {
+    stopping_ = true;
     const uint64_t one = 1;
     [[maybe_unused]] const ssize_t written = write(wake_, &one, sizeof one);
     thread_.join();
@@ -99,8 +106,11 @@ void Acceptor::Run() {
   NameThisThread("accept");
   std::vector<pollfd> waiting = {{.fd = wake_, .events = POLLIN, .revents = 0}};
   for (const int fd : listeners_) waiting.push_back({.fd = fd, .events = POLLIN, .revents = 0});
-  while (poll(waiting.data(), waiting.size(), -1) >= 0 || errno == EINTR) {
-    if (waiting[0].revents != 0) return;
+  while (!stopping_) {
+    if (poll(waiting.data(), waiting.size(), -1) < 0) {
+      failures_.Note(errno);
+      continue;
+    }
     for (size_t i = 1; i < waiting.size(); ++i) {
       if (waiting[i].revents != 0) Take(waiting[i].fd);
     }
@@ -109,13 +119,7 @@ void Acceptor::Run() {
 
 void Acceptor::Take(int listener) {
   const int fd = accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-  if (fd < 0) {
-    // Without descriptors or memory it would fail again at once; the connection waits in the kernel.
-    const bool passing = errno == EAGAIN || errno == EINTR || errno == ECONNABORTED;
-    pollfd end = {.fd = wake_, .events = POLLIN, .revents = 0};
-    if (!passing) poll(&end, 1, kPauseMs);
-    return;
-  }
+  if (fd < 0) return failures_.Note(errno);
   struct stat facts {};
   if (!HasRoom() || fstat(fd, &facts) != 0) {
     refused_.fetch_add(1, std::memory_order_relaxed);

@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include "proto/accept_failures.h"
+
 namespace gyre {
 
 class Acceptor {
@@ -38,8 +40,7 @@ class Acceptor {
     uint64_t device = 0;
     uint64_t inode = 0;
   };
-  Acceptor(size_t connections_max, std::atomic<uint64_t>& refused)
-      : connections_max_(connections_max), refused_(refused) {}
+  Acceptor(const std::string& address, size_t connections_max, std::atomic<uint64_t>& refused);
   void Run();
   void Take(int listener);
   bool HasRoom();
@@ -47,7 +48,9 @@ class Acceptor {
   const size_t connections_max_;
   std::atomic<uint64_t>& refused_;
   std::vector<int> listeners_;
-  int wake_ = -1;  // readable: end
+  AcceptFailures failures_;
+  std::atomic<bool> stopping_ = false;
+  int wake_ = -1;  // readable: look at stopping_
   Handler handler_;
   std::vector<Connection> open_;  // some may have ended since
   std::chrono::steady_clock::time_point look_after_;

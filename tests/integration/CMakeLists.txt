@@ -1,6 +1,6 @@
 # Tests of real processes: each *_test.py is one ctest entry of the same name. One runs at a time, for their clusters share the
 # machine's two cores; beside it one of those that wait for most of their time, and look at no clock. They have other ports.
-set(patient backup campaign collect counters documents embedded linearizable local machines manual moves package packages partitions ranges)
+set(patient accept backup campaign collect counters documents embedded linearizable local machines manual moves package packages partitions ranges)
 set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})
@@ -30,6 +30,9 @@ target_link_libraries(gyred_older PRIVATE gyre_server PkgConfig::libsystemd ${GY
 add_executable(large_cluster large/main.cc)
 target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
 gyre_build_fast(large_cluster)
+
+# Makes listeners fail, for accept_test.py.
+add_library(failing_accept MODULE failing_accept.cc)
 
 file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
 foreach(test ${tests})

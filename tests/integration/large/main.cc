@@ -113,9 +113,10 @@ int main(int argc, char** argv) {
   } kv;
   const auto server = builder.RegisterService(&kv).BuildAndStart();
   const auto console = gyre::Console::Make({.endpoints = {"127.0.0.1:" + port}});
-  const auto http =
-      gyre::HttpListener::Start("127.0.0.1", static_cast<uint16_t>(std::stoi(argv[3])),
-                                [&](const gyre::HttpRequest& request) { return console->Serve(request); });
+  const auto http = gyre::HttpListener::Start(
+      "127.0.0.1", static_cast<uint16_t>(std::stoi(argv[3])),
+      [&](const gyre::HttpRequest& request) { return console->Serve(request); },
+      [](const std::string& sentence) { std::fprintf(stderr, "%s\n", sentence.c_str()); });
   if (server == nullptr || !http.ok()) return 1;
   std::puts("serving");
   std::fflush(stdout);
