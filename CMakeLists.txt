@@ -40,7 +40,7 @@ gyre_embed(gyre_console proto/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(rpc       server/rpc            NEEDS gyre_lane gyre_security gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
 gyre_folder(server    server                NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
-                                                  prometheus-cpp::core gyre_http gyre_console)
+                                                  prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
 gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format)
 gyre_folder(cli       client/cli            NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB csv
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console)

@@ -62,6 +62,7 @@ struct Config {
     size_t connections = 0;    // of each port
     size_t network_bytes = 0;  // of each port
     std::chrono::milliseconds clock_drift{0};
+    std::chrono::milliseconds thread_stall{0};
   } limits;
   struct {
     std::string ca;  // files; all three, or none

@@ -75,6 +75,7 @@ class RunningNode : public Gyred {
       : config_(config),
         identity_(std::move(identity)),
         opened_(std::move(opened)),
+        watchdog_(lasting.watchdog),
         damage_(lasting.damage),
         http_(*lasting.http),
         recorder_(lasting.recorder),
@@ -87,7 +88,8 @@ class RunningNode : public Gyred {
                .path = identity_.store_dir(),
                .disk_reserve_bytes = config.limits.disk_reserve_bytes,
                .took = [this](absl::Duration time) { commit_seconds_.Observe(absl::ToDoubleSeconds(time)); },
-               .turned = LogDisk},
+               .turned = LogDisk,
+               .pulse = watchdog_.commit()},
               [this](Input input) { inbox_.Push(std::move(input)); }),
         links_(identity_.node(), clock_, inbox_, {counters_, credentials_, access()}),
         teller_(credentials_),
@@ -121,6 +123,7 @@ class RunningNode : public Gyred {
   const Config config_;
   Identity identity_;
   NodeStore opened_;  // its engine is engine_
+  const Watchdog& watchdog_;
   StoreDamage& damage_;
   HttpServer& http_;
   Recorder& recorder_;
@@ -216,6 +219,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },
       .outlived = [this](uint64_t generation) { damage_.Outlived(generation); },
+      .pulse = watchdog_.control(),
   };
 }
 
@@ -288,11 +292,12 @@ absl::Status RunningNode::Serve() {
 
   lane_stats_.filling = opened_.filling;
   lane_.emplace(node, ActorClock(identity_.node().value, actor, now.wall_ms),
-                Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, inbox_);
+                Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, inbox_, watchdog_.lane());
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
   network_.SetControl(&*control_);
   AddNodeMetrics(metrics_, {counters_, lane_stats_, disk_, *engine_, state_, inbox_, admission_, links_,
                             damage_, certificate_.get()});
+  watchdog_.AddMetrics(metrics_);
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
                            .lane = inbox_,
@@ -337,7 +342,8 @@ absl::Status RunningNode::Serve() {
 // The same at all doors. What changed between two questions is told within half a second.
 absl::Status RunningNode::TellReady() {
   const absl::MutexLock lock(&ready_mutex_);
-  absl::Status ready = ReadinessOf(lane_stats_);
+  absl::Status ready = watchdog_.alive();
+  ready.Update(ReadinessOf(lane_stats_));
   servers_->SetServing(ready.ok());
   return ready;
 }
@@ -469,7 +475,8 @@ absl::StatusOr<std::unique_ptr<Gyred>> Gyred::Start(const Config& config, Lastin
   }
   HttpServer::Hooks opening = NotReady("this node opens its store, and rebuilds it first if it is damaged");
   if (lasting.http == nullptr) {
-    auto http = HttpServer::Start(config.listen.http, std::move(opening));
+    auto http = HttpServer::Start(config.listen.http, std::move(opening),
+                                  [&lasting] { return lasting.watchdog.alive(); });
     if (!http.ok()) return http.status();
     lasting.http = *std::move(http);
   } else {

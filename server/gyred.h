@@ -11,11 +11,13 @@
 #include "server/http.h"
 #include "server/recorder.h"
 #include "server/store_damage.h"
+#include "server/watchdog.h"
 
 namespace gyre {
 
 // What outlives a node that begins anew with another store.
 struct Lasting {
+  Watchdog watchdog;
   StoreDamage damage;
   Recorder recorder;
   // Made by the first start. Rebuilding a store may take long, and who probes this process must not take it

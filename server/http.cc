@@ -13,7 +13,8 @@ namespace {
 
 class Server : public HttpServer {
  public:
-  explicit Server(Hooks hooks) : hooks_(std::move(hooks)) {}
+  Server(Hooks hooks, std::function<absl::Status()> alive)
+      : alive_(std::move(alive)), hooks_(std::move(hooks)) {}
 
   void Ask(Hooks hooks) override {
     const absl::MutexLock lock(&mutex_);
@@ -37,13 +38,14 @@ class Server : public HttpServer {
  private:
   static HttpAnswer Refusal(const absl::Status& why) { return {503, std::string(why.message()) + "\n"}; }
 
+  static HttpAnswer Probe(const absl::Status& status) {
+    return status.ok() ? HttpAnswer{200, "ok\n"} : Refusal(status);
+  }
+
   HttpAnswer Route(const HttpRequest& request) {
-    if (request.path == "/livez") return {200, "ok\n"};
+    if (request.path == "/livez") return Probe(alive_());
     const absl::ReaderMutexLock lock(&mutex_);
-    if (request.path == "/readyz") {
-      const absl::Status ready = hooks_.ready();
-      return ready.ok() ? HttpAnswer{200, "ok\n"} : Refusal(ready);
-    }
+    if (request.path == "/readyz") return Probe(hooks_.ready());
     if (!hooks_.metrics) return Refusal(hooks_.ready());
     if (request.path == "/metrics")
       return {200, hooks_.metrics(), "text/plain; version=0.0.4; charset=utf-8"};
@@ -52,6 +54,7 @@ class Server : public HttpServer {
             "With TLS the cluster is shown to who has a certificate: gyre console\n"};
   }
 
+  const std::function<absl::Status()> alive_;
   absl::Mutex mutex_;  // shared by requests while they ask
   Hooks hooks_ ABSL_GUARDED_BY(mutex_);
   std::unique_ptr<HttpListener> listener_;
@@ -59,8 +62,9 @@ class Server : public HttpServer {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const std::string& address, Hooks hooks) {
-  auto server = std::make_unique<Server>(std::move(hooks));
+absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Start(const std::string& address, Hooks hooks,
+                                                              std::function<absl::Status()> alive) {
+  auto server = std::make_unique<Server>(std::move(hooks), std::move(alive));
   if (auto status = server->Listen(address); !status.ok()) return status;
   return server;
 }

@@ -22,7 +22,10 @@ class HttpServer {
   };
 
   // INVALID_ARGUMENT when `address` is no HOST:PORT; UNAVAILABLE when it cannot be listened on.
-  static absl::StatusOr<std::unique_ptr<HttpServer>> Start(const std::string& address, Hooks hooks);
+  // /livez says 200 when `alive` is OK, else 503 and the message. It is called like a hook, but never
+  // replaced.
+  static absl::StatusOr<std::unique_ptr<HttpServer>> Start(
+      const std::string& address, Hooks hooks, std::function<absl::Status()> alive = absl::OkStatus);
 
   virtual ~HttpServer() = default;
 

@@ -71,7 +71,7 @@ int main(int argc, char** argv) {
     sigpending(&pending);
     return !sigismember(&pending, SIGTERM) && !sigismember(&pending, SIGINT);
   };
-  gyre::Lasting lasting;
+  gyre::Lasting lasting = {.watchdog = {invocation->config.limits.thread_stall, go_on}};
   for (;;) {
     absl::StatusOr<std::unique_ptr<gyre::Gyred>> node =
         gyre::Gyred::Start(invocation->config, lasting, go_on);
@@ -87,6 +87,7 @@ int main(int argc, char** argv) {
       (*node)->Tend();
       told_to_end = sigtimedwait(&signals, nullptr, &look_every) > 0;
     }
+    if (told_to_end) lasting.watchdog.ProcessEnds();
     sd_notify(0, told_to_end ? "STOPPING=1" : "STATUS=beginning anew with another store");
     (*node)->Drain();
     if (const absl::Status end = (*node)->end(); !end.ok()) {

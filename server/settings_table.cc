@@ -227,6 +227,16 @@ std::span<const Setting> Settings() {
        {},
        "how far the clocks of two nodes may be apart, in milliseconds",
        [](Config& c, const Value& v) { c.limits.clock_drift = std::chrono::milliseconds(v.number); }},
+      {"limits.thread_stall_ms",
+       Kind::kMillis,
+       "60000",
+       5000,
+       86'400'000,
+       {},
+       "milliseconds without progress after which a thread counts as hung and /livez fails; waits for the "
+       "disk "
+       "do not count",
+       [](Config& c, const Value& v) { c.limits.thread_stall = std::chrono::milliseconds(v.number); }},
 
       {"security.ca",
        Kind::kText,

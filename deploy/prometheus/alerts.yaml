@@ -56,6 +56,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes, for its disk takes none"
           action: "gyre cluster status says why. Others keep for it what it misses, up to their limits.hint_bytes."
+      - alert: GyreThreadStalled
+        expr: gyre_thread_stalled_seconds >= 60
+        labels: {severity: critical}
+        annotations:
+          summary: "the {{ $labels.thread }} thread of {{ $labels.instance }} has made no progress for a minute"
+          action: "Its log says whether the disk is the cause. If so, check the disk; if not, restart the node."
       - alert: GyreDiskLow
         expr: gyre_disk_is_low == 1
         for: 5m

@@ -110,6 +110,18 @@ tests:
               action: "Its log says why. With such files it would not start again."
   - interval: 30s
     input_series:
+      - {series: 'gyre_thread_stalled_seconds{job="gyre", instance="a", thread="commit"}', values: "0 30 60"}
+    alert_rule_test:
+      - {eval_time: 30s, alertname: GyreThreadStalled, exp_alerts: []}
+      - eval_time: 1m
+        alertname: GyreThreadStalled
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: critical, instance: a, thread: commit}
+            exp_annotations:
+              summary: "the commit thread of a has made no progress for a minute"
+              action: "Its log says whether the disk is the cause. If so, check the disk; if not, restart the node."
+  - interval: 30s
+    input_series:
       - {series: 'gyre_partition_fullness_max{job="gyre", instance="a"}', values: "0.79x12 0.8x30"}
     alert_rule_test:
       - {eval_time: 4m, alertname: GyrePartitionFull, exp_alerts: []}

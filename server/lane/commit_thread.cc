@@ -156,11 +156,16 @@ void CommitThread::Loop() {
   bool open = true;
   while (open) {
     const absl::Time wake = recounting_ ? absl::Now() : std::min(save_at_, watch_at_);
+    options_.pulse->Beat();
     open = jobs_.Drain(wake, jobs);
-    for (Job& job : jobs) job();
+    for (Job& job : jobs) {
+      job();
+      options_.pulse->Beat();
+    }
     jobs.clear();
     if (open) Background();
   }
+  options_.pulse->Pause();
 }
 
 void CommitThread::Background() {

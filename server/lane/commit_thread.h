@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "server/lane/inbox.h"
+#include "server/lane/pulse.h"
 #include "server/lane/runtime.h"
 #include "storage/store.h"
 
@@ -34,6 +35,7 @@ class CommitThread : public Disk {
     std::function<void(absl::Duration)> took = {};  // is told how long each batch took
     // Is told when the disk begins to refuse writes, and with OK when it takes them again.
     std::function<void(const absl::Status&)> turned = {};
+    std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
   };
   // `to_lane` is called on this object's threads.
   CommitThread(Store& store, Options options, std::function<void(Input)> to_lane);

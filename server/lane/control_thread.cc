@@ -55,6 +55,7 @@ void ControlThread::Loop() {
   std::vector<Item> items;
   bool open = true;
   while (open) {
+    hooks_.pulse->Beat();
     const Micros wait = membership_.next_deadline() - clock_.Read().steady;
     open = inbox_.Drain(absl::Now() + absl::Microseconds(std::max<int64_t>(wait.value, 0)), items);
     for (Item& item : items) {
@@ -73,6 +74,7 @@ void ControlThread::Loop() {
   }
   for (auto& [ticket, done] : waiting_)
     done(absl::UnknownError("outcome unknown: this node is shutting down"));
+  hooks_.pulse->Pause();
 }
 
 void ControlThread::Step(Now now, Item item) {
@@ -109,7 +111,10 @@ void ControlThread::Persist(const std::vector<MembershipOutbox::Persist>& persis
   while (!stopping_) {
     absl::Status status;
     const auto commit = [&](Store& store) { status = store.Commit({}, writes, Durability::kDisk); };
-    if (disk_.Run(commit).ok() && status.ok()) return notes_.clear();
+    hooks_.pulse->Pause();  // the commit thread answers for this wait
+    const bool ran = disk_.Run(commit).ok();
+    hooks_.pulse->Beat();
+    if (ran && status.ok()) return notes_.clear();
     if (!decides) {
       notes_at_ = now + Seconds(1);
       return;

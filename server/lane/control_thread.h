@@ -18,6 +18,7 @@
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/inbox.h"
+#include "server/lane/pulse.h"
 #include "server/lane/runtime.h"
 #include "server/lane/stop_flag.h"
 
@@ -38,6 +39,7 @@ class ControlThread {
     std::function<void(const std::string& sentence)> removed;  // this node must end, and why; called once
     std::function<void(uint64_t generation)>
         outlived;  // MembershipOutbox::outlived, each time that it is said
+    std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
   };
   // What membership persisted in earlier lives must have been given to `membership` already.
   ControlThread(Membership membership, Clock& clock, CommitThread& disk, ClusterState& state, Hooks hooks);

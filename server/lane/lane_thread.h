@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "server/lane/inbox.h"
 #include "server/lane/lane.h"
+#include "server/lane/pulse.h"
 #include "server/lane/thread_name.h"
 
 namespace gyre {
@@ -30,9 +32,11 @@ class MachineClock : public Clock {
 class LaneThread {
  public:
   // The runtime's parts must outlive this.
-  LaneThread(Node::Config config, ActorClock clock, Runtime runtime, Inbox<Input>& inbox)
+  LaneThread(Node::Config config, ActorClock clock, Runtime runtime, Inbox<Input>& inbox,
+             std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>())
       : runtime_(runtime),
         inbox_(inbox),
+        pulse_(std::move(pulse)),
         lane_(std::move(config), std::move(clock), runtime),
         thread_([this] { Loop(); }) {}
   ~LaneThread() { Join(); }
@@ -53,14 +57,21 @@ class LaneThread {
   void Loop() {
     NameThisThread("lane");
     std::vector<Input> inputs;
-    while (inbox_.Drain(NextTurn(), inputs)) lane_.Turn(inputs);
+    pulse_->Beat();
+    while (inbox_.Drain(NextTurn(), inputs)) Turn(inputs);
     inputs.push_back(Drain{});
     const absl::Time give_up = absl::Now() + kPatience;
-    lane_.Turn(inputs);
+    Turn(inputs);
     while (!lane_.idle() && absl::Now() < give_up) {
       inbox_.DrainLate(std::min(NextTurn(), give_up), inputs);
-      lane_.Turn(inputs);
+      Turn(inputs);
     }
+    pulse_->Pause();
+  }
+
+  void Turn(std::vector<Input>& inputs) {
+    lane_.Turn(inputs);
+    pulse_->Beat();
   }
 
   absl::Time NextTurn() {
@@ -72,6 +83,7 @@ class LaneThread {
 
   Runtime runtime_;
   Inbox<Input>& inbox_;
+  const std::shared_ptr<Pulse> pulse_;
   Lane lane_;
   std::thread thread_;
 };

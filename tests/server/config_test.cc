@@ -74,6 +74,7 @@ TEST_F(ConfigTest, WithoutAnythingTheDefaultsHold) {
   EXPECT_EQ(c.limits.requests_in_flight, 16384u);
   EXPECT_EQ(c.limits.disk_reserve_bytes, 67108864u);
   EXPECT_EQ(c.limits.clock_drift, std::chrono::milliseconds(2000));
+  EXPECT_EQ(c.limits.thread_stall, std::chrono::minutes(1));
   EXPECT_EQ(c.log.level, LogLevel::kInfo);
   EXPECT_EQ(c.log.format, LogFormat::kText);
 }
