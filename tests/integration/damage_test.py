@@ -149,7 +149,7 @@ class BlobFiles(RottingTest):
         self.assert_status(grpc.StatusCode.DATA_LOSS, "damaged", sick.admin.NodeVerify, admin_pb2.NodeVerifyRequest(), timeout=60)
         wait_until("it has rebuilt its store", lambda: "was rebuilt: 99 rows" in sick.log())
         self.wait_full(sick)
-        self.nodes[1].program = os.environ.get("GYRED_RELEASED", sick.program)  # which reads them, too
+        self.nodes[1].program = os.environ.get("GYRED_RELEASED", sick.program)  # the last release reads them, too
         self.nodes[1].write_config(3, [node.peer_address for node in self.nodes], {})
         self.into_tables(self.nodes[1])
         self.check_all_equal(100)

@@ -126,11 +126,11 @@ class Operators(unittest.TestCase):
         cluster.start()
         self.assertEqual(cluster.cli(*"-k names add n".split()).stdout, b"6\n")
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of 0.1")
-    def test_the_release_before_gets_no_such_keyspace_and_ignores_no_condition(self):
+    @unittest.skipUnless("GYRED_0_1" in os.environ, "GYRED_0_1 names no gyred of 0.1.0")
+    def test_version_0_1_gets_no_such_keyspace_and_ignores_no_condition(self):
         cluster = Cluster(2)
         old, new = cluster.nodes
-        old.program = os.environ["GYRED_RELEASED"]
+        old.program = os.environ["GYRED_0_1"]
         self.enterContext(cluster)
         for asked in (old, new):
             refused = cluster.cli(*"keyspace create names --conflict linearizable --n 2".split(), nodes=[asked])
