@@ -71,6 +71,8 @@ function(gyre_protos name)
     set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # all have the same static names
     if(NOT stem MATCHES admin)  # messages of data are made and parsed for every request
       set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O3>)
+      # g++ 12 crashes at -O3 on a header that was precompiled at -O1.
+      set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
     endif()
   endforeach()
   add_library(gyre_${name} STATIC ${sources})
