@@ -183,11 +183,15 @@ absl::StatusOr<Membership> RunningNode::MakeMembership() {
   config.random_seed = RandomSeed();
   config.auto_join = config_.cluster.auto_join;
   config.store = identity_.stores();
+  config.cluster_id = identity_.cluster();
+  config.filling = opened_.filling;
   absl::Status status;
   Membership membership(std::move(config), *persisted, &status);
   if (!status.ok()) return status;
   const uint64_t recorded = identity_.cluster();
-  if (membership.view() != nullptr && recorded != 0 && recorded != membership.view()->layout.cluster_id) {
+  // A take-over reaches the store first. If the node ended before it reached the identity, Joined does that.
+  if (membership.view() != nullptr && recorded != 0 && recorded != membership.view()->layout.cluster_id &&
+      !membership.view()->layout.Succeeds(recorded)) {
     return absl::FailedPreconditionError("the store in " + identity_.store_dir() + " is of cluster " +
                                          ToString(Token{membership.view()->layout.cluster_id}) +
                                          " but the identity beside it is of cluster " +
@@ -219,6 +223,12 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },
       .outlived = [this](uint64_t generation) { damage_.Outlived(generation); },
+      .older_copy =
+          [this](const std::string& how) {
+            if (!damage_.OlderCopy()) return;
+            Warn("this node was started from an older copy of its disk: " + how +
+                 ". Its rows may hold values that were deleted since. Next time remove the store instead");
+          },
       .pulse = watchdog_.control(),
   };
 }
@@ -255,7 +265,9 @@ void RunningNode::EraseDropped(const Layouts& layouts) {
 }
 
 void RunningNode::Joined(const Layouts& layouts) {
-  if (absl::Status status = identity_.SetCluster(layouts.view->layout.cluster_id); !status.ok()) {
+  if (absl::Status status =
+          identity_.SetCluster(layouts.view->layout.cluster_id, layouts.view->layout.former_ids);
+      !status.ok()) {
     spdlog::error("{}", std::string(status.message()));
   }
   EraseDropped(layouts);
@@ -296,7 +308,7 @@ absl::Status RunningNode::Serve() {
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
   network_.SetControl(&*control_);
   AddNodeMetrics(metrics_, {counters_, lane_stats_, disk_, *engine_, state_, inbox_, admission_, links_,
-                            damage_, certificate_.get()});
+                            damage_, certificate_.get(), [this] { return backend_->outlook(); }});
   watchdog_.AddMetrics(metrics_);
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
@@ -385,8 +397,9 @@ void RunningNode::Tend() {
 bool RunningNode::WantsNewStart() {
   if (StoreIsLost()) return end().ok();
   if (damage_.behind()) {
-    Log("the other process of this node has ended: this one begins anew, and fills from the other replicas, "
-        "for its store may lack what that one confirmed");
+    Log("this node begins anew, and fills from the other replicas: its store may lack what it confirmed, "
+        "because "
+        "it is an older copy, or another process of this node ran meanwhile");
     return true;
   }
   const absl::Status damage = damage_.first();
@@ -412,7 +425,8 @@ bool RunningNode::WantsNewStart() {
 
 bool RunningNode::AllUp(const View& view) const {
   return std::ranges::all_of(view.layout.members, [&](const Member& member) {
-    return member.id == identity_.node() || links_.LivenessOf(member.id).state == Liveness::State::kUp;
+    return member.id == identity_.node() || view.layout.GaveUp(member.id) ||
+           links_.LivenessOf(member.id).state == Liveness::State::kUp;
   });
 }
 

@@ -1,6 +1,7 @@
 // Reads, makes and keeps the identity file, and holds the lock of the data directory.
 #include "server/identity.h"
 
+#include <algorithm>
 #include <cassert>
 #include <cerrno>
 #include <charconv>
@@ -17,6 +18,7 @@
 
 #include "proto/typed/toml_text.h"
 #include "server/files.h"
+#include "storage/causal/actor_clock.h"
 
 namespace gyre {
 namespace {
@@ -115,24 +117,24 @@ Identity::~Identity() {
   if (lock_ >= 0) close(lock_);  // which unlocks it
 }
 
-absl::Status Identity::SetCluster(uint64_t cluster) {
+absl::Status Identity::SetCluster(uint64_t cluster, std::span<const uint64_t> former_ids) {
   assert(cluster != 0);
   if (cluster_ == cluster) return absl::OkStatus();
-  if (cluster_ != 0) {
+  if (cluster_ != 0 && std::ranges::find(former_ids, cluster_) == former_ids.end()) {
     return absl::FailedPreconditionError("this node belongs to cluster " + ToString(NodeId{cluster_}) +
                                          " and not to " + ToString(NodeId{cluster}) +
                                          "; to move it, wipe its data directory with its identity");
   }
-  cluster_ = cluster;
+  const uint64_t before = std::exchange(cluster_, cluster);
   const auto status = Save();
-  if (!status.ok()) cluster_ = 0;
+  if (!status.ok()) cluster_ = before;
   return status;
 }
 
-absl::Status Identity::CountStore() {
-  ++stores_;
+absl::Status Identity::CountStore(bool set_back, uint64_t wall_ms) {
+  const uint64_t before = std::exchange(stores_, NextStoreNumber(stores_, set_back, wall_ms));
   absl::Status status = Save();
-  if (!status.ok()) --stores_;
+  if (!status.ok()) stores_ = before;
   return status;
 }
 

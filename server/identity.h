@@ -7,6 +7,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -23,15 +24,17 @@ class Identity {
 
   NodeId node() const { return node_; }
   uint64_t cluster() const { return cluster_; }  // 0: belongs to no cluster yet
-  uint64_t stores() const { return stores_; }    // that were made after the first one was lost
+  uint64_t stores() const { return stores_; }    // the number of its store: 0 for the first
   const std::string& data_dir() const { return data_dir_; }
   std::string store_dir() const { return data_dir_ + "/store"; }
 
-  // Records, durably and for ever, the cluster this node belongs to. FAILED_PRECONDITION when that is another
-  // one already; UNAVAILABLE when it cannot be written. REQUIRES: cluster != 0.
-  absl::Status SetCluster(uint64_t cluster);
+  // Records durably the cluster that this node belongs to. FAILED_PRECONDITION when that is another one
+  // already, unless that one is among `former_ids`, which the cluster had before a take-over; UNAVAILABLE
+  // when it cannot be written. REQUIRES: cluster != 0.
+  absl::Status SetCluster(uint64_t cluster, std::span<const uint64_t> former_ids = {});
   // Counts one more store, durably: what names writes must differ from what earlier stores used.
-  absl::Status CountStore();
+  // `set_back`, `wall_ms`: as NextStoreNumber takes them.
+  absl::Status CountStore(bool set_back = false, uint64_t wall_ms = 0);
 
  private:
   friend absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known);

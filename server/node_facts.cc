@@ -66,7 +66,7 @@ absl::Status ReadinessOf(const LaneStats& lane) {
 
 std::string WhoElseAbstains(const View& view, const ClusterState::Known& known, NodeId self) {
   for (const auto& [node, info] : known) {
-    if (node != self && info.facts.abstains && view.ring.IndexOf(node) >= 0) {
+    if (node != self && info.facts.abstains && view.ring.IndexOf(node) >= 0 && !view.layout.GaveUp(node)) {
       return "node " + ToString(node) + " has yet to get back its vote in linearizable keyspaces";
     }
   }

@@ -5,6 +5,9 @@
 #include <atomic>
 #include <memory>
 
+#include "server/config.h"
+#include "server/core/layout/layout_line.h"
+#include "server/rpc/cluster_status.h"
 #include "server/thread_times.h"
 
 namespace gyre {
@@ -153,6 +156,11 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_store_damage_total", "Times that damage was met in the store, since the process started.",
         [&damage = parts.damage] { return damage.met(); });
 
+  metrics
+      .AddGauge("gyre_build_info", "Always 1; its label says which version the node runs.",
+                {{"version", std::string(kGyredVersion)}})
+      .Set(1);
+
   ClusterState& state = parts.state;
   gauge("gyre_layout_epoch", "The epoch of the active layout; 0 before the cluster has formed.", [&state] {
     const std::shared_ptr<const View> view = state.view();
@@ -160,6 +168,15 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   });
   gauge("gyre_moving", "1 while the newest layout moves data.",
         [&state] { return state.layouts().moving() ? 1 : 0; });
+  gauge("gyre_rebalance_blocked", "1 while a rebalance waits for a node that this node cannot reach.",
+        [outlook = parts.outlook] { return RebalanceIsBlocked(outlook(), DiagnosisOf(outlook())) ? 1 : 0; });
+  gauge("gyre_layout_changes_blocked", "1 while too few voters can vote to change members or keyspaces.",
+        [outlook = parts.outlook] { return DiagnosisOf(outlook()).layout_blocked.empty() ? 0 : 1; });
+  gauge("gyre_members_given_up", "Members that are given up, and have yet to be replaced or removed.",
+        [&state] {
+          const std::shared_ptr<const View> view = state.view();
+          return view ? view->layout.members.size() - RemainingOf(view->layout).size() : 0;
+        });
   metrics.AddFamily(Metrics::Kind::kCounter, "gyre_thread_busy_seconds_total",
                     "Processor time by thread. The lane and the commit thread are one each: at a rate of 1 "
                     "they are the limit.",

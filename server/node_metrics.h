@@ -7,6 +7,7 @@
 #include "server/lane/lane_stats.h"
 #include "server/metrics.h"
 #include "server/rpc/admission.h"
+#include "server/rpc/backend.h"
 #include "server/rpc/peer_links.h"
 #include "server/rpc/rpc_counters.h"
 #include "server/security/certificate_watch.h"
@@ -27,6 +28,7 @@ struct MeasuredParts {
   const PeerLinks& links;
   const StoreDamage& damage;
   const CertificateWatch* certificate;  // nullptr: TLS is off
+  std::function<Outlook()> outlook;
 };
 void AddNodeMetrics(Metrics& metrics, MeasuredParts parts);
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/layout/layout_line.h"
 #include "server/core/membership/membership.h"
 #include "server/files.h"
 #include "storage/format/meta_codec.h"
@@ -75,11 +76,9 @@ EngineWrite Fact(std::string_view name, std::string value) {
 
 // What makes a store, which may lack what its node confirmed, one that fills. It writes under other names
 // than those before it did, as nobody knows what they wrote last.
-absl::StatusOr<std::vector<EngineWrite>> ClaimToFill(Identity& identity) {
-  constexpr int kIncarnationsOfAStore = 20;  // bits
-  if (absl::Status status = identity.CountStore(); !status.ok()) return status;
-  const ActorState actor = {.incarnation = static_cast<uint32_t>(identity.stores() << kIncarnationsOfAStore),
-                            .clean = true};
+absl::StatusOr<std::vector<EngineWrite>> ClaimToFill(Identity& identity, bool set_back = false) {
+  if (absl::Status status = identity.CountStore(set_back, WallMs()); !status.ok()) return status;
+  const ActorState actor = {.incarnation = FirstIncarnationOf(identity.stores()), .clean = true};
   const auto [votes, forgotten] = Membership::VotesForgotten();
   return std::vector<EngineWrite>{Fact(kMetaOwner, Bytes64(identity.node().value)),
                                   Fact(kMetaActor, EncodeActorState(actor)), Fact(kMetaFilling, ""),
@@ -123,7 +122,7 @@ absl::StatusOr<bool> ClaimStore(Engine& engine, Identity& identity) {
 // Makes a whole store one that fills, and forget what rests on all rows being there: the stable cut that it
 // held, and how far it had fetched what a new layout gives it.
 absl::Status FillAnew(Engine& engine, Identity& identity) {
-  absl::StatusOr<std::vector<EngineWrite>> claim = ClaimToFill(identity);
+  absl::StatusOr<std::vector<EngineWrite>> claim = ClaimToFill(identity, /*set_back=*/true);
   if (!claim.ok()) return claim.status();
   claim->push_back({Table::kMeta, std::string(kMetaMoves), nullptr});
   const absl::StatusOr<std::string> cuts = engine.Get(Table::kMeta, kMetaStableCut);
@@ -278,7 +277,7 @@ absl::Status ClearPlace(const Identity& identity) {
 
 std::string NoOtherReplica(const View& view) {
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
-    if (std::min<size_t>(static_cast<size_t>(keyspace.n), view.layout.members.size()) > 1) continue;
+    if (std::min<size_t>(static_cast<size_t>(keyspace.n), RemainingOf(view.layout).size()) > 1) continue;
     return "keyspace '" + keyspace.name + "' has no second replica to fill from";
   }
   return "";

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <utility>
 
 namespace gyre {
 
@@ -48,6 +49,11 @@ class StoreDamage {
   uint64_t outlived() const {
     const absl::MutexLock lock(&mutex_);
     return outlived_;
+  }
+  // The store that is in use is an older copy. True the first time.
+  bool OlderCopy() {
+    const absl::MutexLock lock(&mutex_);
+    return !std::exchange(behind_, true);
   }
   bool behind() const {
     const absl::MutexLock lock(&mutex_);

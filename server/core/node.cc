@@ -7,6 +7,7 @@
 
 #include "server/core/base/overloaded.h"
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/layout/layout_line.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -47,22 +48,14 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](RepairNow& asked) { exchange_.RepairNow(turn, asked); },
                  [&](Committed& batch) { StepCommitted(turn, std::move(batch)); },
                  [&](PeerUp& peer) {
+                   if (layouts_.GaveUp(peer.node)) return;
                    up_.insert(peer.node);
                    exchange_.Wake(turn);  // it may have missed something
                    handoff_.PeerUp(turn, peer.node);
                    stable_cut_.PeerUp(turn, peer.node);
                    catch_up_.PeerUp(turn, peer.node);
                  },
-                 [&](PeerDown& peer) {
-                   if (peer.node == config_.self || up_.erase(peer.node) == 0) return;
-                   stable_cut_.PeerLost(peer.node);
-                   coordinator_.PeerLost(turn, peer.node);
-                   exchange_.PeerLost(turn, peer.node);
-                   handoff_.PeerLost(peer.node);
-                   movement_.PeerLost(turn, peer.node);
-                   giving_.PeerLost(peer.node);
-                   catch_up_.PeerLost(peer.node);
-                 },
+                 [&](PeerDown& peer) { StepPeerDown(turn, peer.node); },
                  [&](NewLayouts& next) { Adopt(now, out, std::move(next.layouts)); },
                  [&](StoreHealth& health) {
                    replica_.SetHealth(std::move(health.status));
@@ -91,6 +84,17 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
   coordinator_.ReplyToEnded(turn);
 }
 
+void Node::StepPeerDown(const Turn& turn, NodeId node) {
+  if (node == config_.self || up_.erase(node) == 0) return;
+  stable_cut_.PeerLost(node);
+  coordinator_.PeerLost(turn, node);
+  exchange_.PeerLost(turn, node);
+  handoff_.PeerLost(node);
+  movement_.PeerLost(turn, node);
+  giving_.PeerLost(node);
+  catch_up_.PeerLost(node);
+}
+
 void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   std::vector<FromPeer> prepares = acceptor_.Committed(batch);
   if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
@@ -115,7 +119,10 @@ void Node::NoticeMoved(const Turn& turn) {
 
 absl::Status Node::ServesClients() const {
   if (draining_) return absl::UnavailableError("this node is shutting down");
-  if (layouts_.confirmed) return absl::OkStatus();
+  if (confirmed()) return absl::OkStatus();
+  if (older_copy_)
+    return absl::UnavailableError(
+        "this node's store is an older copy, and is about to be refilled; ask another node");
   return absl::UnavailableError(
       layouts_.HasMember(config_.self)
           ? "no other member has said yet that this process of the node still "
@@ -130,9 +137,11 @@ LaneSteps Node::steps() const {
   return {.stamp = layouts_.stamp,
           .epoch = layouts_.view->layout.epoch,
           .ready = movement_.ready(),
-          .synced = movement_.synced() && catch_up_.synced(),
+          .synced = movement_.synced() && catch_up_.synced() && stable_cut_.excuse_is_durable(),
           .done = !layouts_.moving() && dropper_.done() && !(leaves && OwesOthers()),
-          .too_old = exchange_.counters().too_old + handoff_.too_old()};
+          .too_old = exchange_.counters().too_old + handoff_.too_old(),
+          .filling = exchange_.filling(),
+          .older_copy = older_copy_};
 }
 
 // Hints, or calls from before the newest layout, which may leave some.
@@ -184,7 +193,8 @@ void Node::Tick(Now now, Outbox& out) {
   replica_.rows().Evict();
   if (!draining_) replica_.PersistClock(turn);
   coordinator_.Tick(turn);
-  if (draining_) return;
+  if (draining_ || older_copy_) return;
+  if (turn.now.steady >= check_until_) unchecked_ = false;
   exchange_.Tick(turn);
   handoff_.Tick(turn);
   NoticeFull(turn);
@@ -202,7 +212,7 @@ void Node::Tick(Now now, Outbox& out) {
 }
 
 std::optional<Micros> Node::next_deadline() const {
-  if (draining_) return coordinator_.next_deadline();
+  if (draining_ || older_copy_) return coordinator_.next_deadline();
   std::optional<Micros> next = stable_cut_.next_deadline();
   for (const std::optional<Micros> each :
        {coordinator_.next_deadline(), exchange_.next_deadline(), handoff_.next_deadline(),
@@ -274,10 +284,20 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   // Where a member leaves and no data moves, as all others had it, the replicas are others, too.
   const bool others = first || layouts.view->layout.fence != layouts_.view->layout.fence ||
                       layouts.moving() != layouts_.moving() ||
-                      layouts.view->layout.removed != layouts_.view->layout.removed;
+                      layouts.view->layout.removed != layouts_.view->layout.removed ||
+                      layouts.view->layout.given_up != layouts_.view->layout.given_up;
   if (layouts.view != layouts_.view) replica_.rows().DropIdle();
   layouts_ = std::move(layouts);
   const Turn turn = TurnAt(now, out);
+  for (const NodeId node : layouts_.view->layout.given_up) StepPeerDown(turn, node);
+  const auto is_other = [&](NodeId node) { return node != config_.self; };
+  const bool has_peers =
+      layouts_.HasMember(config_.self) && std::ranges::any_of(RemainingOf(layouts_.view->layout), is_other);
+  if (first && config_.restarted && !replica_.filling()) {
+    unheard_ = unchecked_ = true;
+    check_until_ = now.steady + kUncheckedMax;
+  }
+  if (!has_peers) unheard_ = unchecked_ = false;
   if (others) adopted_before_ = coordinator_.next_op();
   if (first) exchange_.Wake(turn);
   if (others) {

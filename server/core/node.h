@@ -31,11 +31,12 @@ class Node {
   struct Config {
     NodeId self;
     NodeLimits limits;
-    OpId first_op = 1;      // above every operation of earlier lives of this node
-    bool filling = false;   // its store was lost, and it has not compared what it has now with all others
-    CutMarks cuts;          // as the last life left them
-    MoveState moves;        // the same
-    VoterState voter = {};  // the same
+    OpId first_op = 1;       // above every operation of earlier lives of this node
+    bool filling = false;    // its store was lost, and it has not compared what it has now with all others
+    CutMarks cuts;           // as the last life left them
+    MoveState moves;         // the same
+    VoterState voter = {};   // the same
+    bool restarted = false;  // the store was used before, so it may be an older copy
   };
 
   Node(Config config, ActorClock clock);
@@ -68,15 +69,21 @@ class Node {
   const CatchUp& catch_up() const { return catch_up_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
   const Layouts& layouts() const { return layouts_; }
+  // False after a start, until the node knows that it belongs to the cluster and that its store is no older
+  // copy, or nobody could be asked.
+  bool confirmed() const { return layouts_.confirmed && !unchecked_ && !older_copy_; }
   // What this node has done about its layouts.
   LaneSteps steps() const;
 
  private:
   static constexpr size_t kAheadMax = 1024;
+  static constexpr Micros kUncheckedMax = Seconds(5);  // a node that hears nobody serves clients after this
 
   absl::Status ServesClients() const;
   bool OwesOthers() const;
   Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
+  bool Hears(const Turn& turn, const FromPeer& input);
+  void StepPeerDown(const Turn& turn, NodeId node);
   void StepFromPeer(const Turn& turn, FromPeer&& input);
   void StepConfirmations(const Turn& turn, const Confirmations& stored);
   void StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply);
@@ -111,6 +118,11 @@ class Node {
   std::vector<FromPeer> ahead_;  // stores from peers whose layout is newer, until this node has it
   OpId adopted_before_ = 0;      // the first call by the replicas of now
   bool draining_ = false;
+  // No member has told its stable cut in this life, which would show the store to be an older copy.
+  bool unheard_ = false;
+  bool unchecked_ = false;  // and clients wait for that, until `check_until_`
+  Micros check_until_;
+  bool older_copy_ = false;  // it does nothing more with this store
 };
 
 }  // namespace gyre

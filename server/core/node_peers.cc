@@ -9,6 +9,22 @@
 
 namespace gyre {
 
+// A peer's first message on a link is its stable cut, so a node that starts loses nothing by waiting for one.
+bool Node::Hears(const Turn& turn, const FromPeer& input) {
+  if (input.from == config_.self) return true;
+  if (older_copy_ || layouts_.GaveUp(input.from)) return false;
+  const auto* const state = std::get_if<peer::CutState>(&input.message.body);
+  if (state == nullptr) return !unheard_;
+  if (stable_cut_.ShowsOlderCopy(turn, *state)) {
+    // The later layout may say that this node has left, and the cut went on without it.
+    if (input.layout.epoch > mark().epoch) return false;
+    older_copy_ = !stable_cut_.joins();
+    if (older_copy_) return false;
+  }
+  unheard_ = unchecked_ = false;
+  return stable_cut_.Hears(input.layout.epoch);
+}
+
 void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
   if (layouts_.view == nullptr) {
     turn.out.layout_wanted_from = input.from;
@@ -18,7 +34,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
   if (input.layout.epoch > epoch) turn.out.layout_wanted_from = input.from;
   const NodeId from = input.from;
   const OpId op = input.message.op;
-  if (WorksByOther(turn, input)) return;
+  if (!Hears(turn, input) || WorksByOther(turn, input)) return;
   std::visit(
       Overloaded{
           [&](peer::Forward& forward) {
@@ -85,7 +101,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
 void Node::StepConfirmations(const Turn& turn, const Confirmations& stored) {
   constexpr size_t kExpected = 16;  // operations are large
   if (stored.layout.epoch > mark().epoch) turn.out.layout_wanted_from = stored.from;
-  if (layouts_.view == nullptr) return;
+  if (layouts_.view == nullptr || layouts_.GaveUp(stored.from)) return;
   const std::span<const OpId> ops = stored.ops;
   for (size_t i = 0; i < ops.size(); ++i) {
     if (i % kExpected == 0) coordinator_.Expect(ops.subspan(i, std::min(kExpected, ops.size() - i)));

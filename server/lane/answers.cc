@@ -91,6 +91,7 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
   if (batch.moves) set(kMetaMoves, *batch.moves);
   if (batch.voter) set(kMetaVoter, EncodeVoterState(*batch.voter));
   if (batch.cuts) set(kMetaStableCut, EncodeCutMarks(*batch.cuts));
+  if (batch.cuts) set(kMetaCutOfAll, EncodeCutOfAll(*batch.cuts));
   for (const std::string& key : batch.stale) facts.push_back({Table::kCollect, key, nullptr});
   if (batch.filled) facts.push_back({Table::kMeta, std::string(kMetaFilling), nullptr});
   return facts;
@@ -99,6 +100,11 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
 absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<ActorState>& actor) {
   absl::Status status = LoadFact(engine, kMetaActor, DecodeActorState, actor);
   status.Update(LoadFact(engine, kMetaStableCut, DecodeCutMarks, config.cuts));
+  CutMarks of_all;
+  status.Update(LoadFact(engine, kMetaCutOfAll, DecodeCutOfAll, of_all));
+  config.cuts.all = of_all.all;
+  config.cuts.excused = of_all.excused;
+  config.restarted = actor.has_value();
   status.Update(LoadFact(engine, kMetaMoves, DecodeMoveState, config.moves));
   status.Update(LoadFact(engine, kMetaVoter, DecodeVoterState, config.voter));
   return status;

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -46,6 +47,20 @@ class ClusterState {
     if (found == heard_.end()) return std::nullopt;
     return found->second;
   }
+  // As Membership says.
+  struct Standing {
+    std::string progress;
+    std::vector<NodeId> awaited;
+    bool taking_over = false;
+  };
+  Standing standing() const {
+    absl::MutexLock lock(&mutex_);
+    return standing_;
+  }
+  void SetStanding(Standing standing) {
+    absl::MutexLock lock(&mutex_);
+    standing_ = std::move(standing);
+  }
   void SetHeard(Heard heard) {
     absl::MutexLock lock(&mutex_);
     heard_ = std::move(heard);
@@ -68,6 +83,7 @@ class ClusterState {
   mutable absl::Mutex mutex_;
   Layouts layouts_ ABSL_GUARDED_BY(mutex_);
   std::vector<control::MemberStep> steps_ ABSL_GUARDED_BY(mutex_);
+  Standing standing_ ABSL_GUARDED_BY(mutex_);
   Heard heard_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const Known> known_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const Known>();
 };

@@ -69,6 +69,9 @@ void ControlThread::Loop() {
     Carry(out_);
     state_.SetKnown(membership_.known());
     state_.SetSteps(membership_.steps());
+    state_.SetStanding({.progress = membership_.progress(),
+                        .awaited = membership_.awaited(),
+                        .taking_over = membership_.taking_over()});
     state_.SetHeard(HeardOf(membership_));
     hooks_.known(membership_.known(), membership_.detector().suspects());
   }
@@ -149,6 +152,7 @@ void ControlThread::Carry(MembershipOutbox& out) {
   }
   if (!out.removed.empty()) hooks_.removed(out.removed);
   if (out.outlived != 0) hooks_.outlived(out.outlived);
+  if (!out.older_copy.empty()) hooks_.older_copy(out.older_copy);
   out = {};
 }
 

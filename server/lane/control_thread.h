@@ -39,6 +39,7 @@ class ControlThread {
     std::function<void(const std::string& sentence)> removed;  // this node must end, and why; called once
     std::function<void(uint64_t generation)>
         outlived;  // MembershipOutbox::outlived, each time that it is said
+    std::function<void(const std::string& how)> older_copy;  // MembershipOutbox::older_copy, the same
     std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
   };
   // What membership persisted in earlier lives must have been given to `membership` already.

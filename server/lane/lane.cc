@@ -211,7 +211,7 @@ void Lane::Publish() {
   }
   for (const auto& [node, delivered] : node_.replica().hints_delivered()) hints[node].delivered = delivered;
   set(runtime_.stats.hints_held, held);
-  set(runtime_.stats.confirmed, node_.layouts().confirmed);
+  set(runtime_.stats.confirmed, node_.confirmed());
   set(runtime_.stats.abstains, node_.catch_up().abstains());
   set(runtime_.stats.closed, node_.catch_up().closed());
   set(runtime_.stats.rounds_read, node_.consensus().reads);
@@ -243,6 +243,7 @@ void Lane::PublishMoves() {
   const Movement& movement = node_.movement();
   runtime_.stats.move_keys_received.store(movement.keys_received(), std::memory_order_relaxed);
   runtime_.stats.move_bytes_received.store(movement.bytes_received(), std::memory_order_relaxed);
+  runtime_.stats.moves_advance.store(movement.advances(), std::memory_order_relaxed);
   runtime_.stats.moves_paused.store(movement.control().paused, std::memory_order_relaxed);
   runtime_.stats.move_bytes_per_second.store(movement.bytes_per_second(), std::memory_order_relaxed);
   if (movement.tasks().empty() && !moves_published_) return;

@@ -89,6 +89,7 @@ struct LaneStats {
   std::atomic<uint64_t> move_keys_received = 0;
   std::atomic<uint64_t> move_bytes_per_second = 0;
   std::atomic<bool> moves_paused = false;
+  std::atomic<bool> moves_advance = false;   // nothing that is away keeps this node from fetching
   std::atomic<uint64_t> stable_cut_ms = 0;   // since 1970; what all members hold
   std::atomic<int64_t> clock_offset_ms = 0;  // ahead of the median of the members' clocks
   std::atomic<bool> clock_is_off = false;    // by more than clocks may be apart

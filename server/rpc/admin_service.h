@@ -48,6 +48,12 @@ class AdminService : public v1::Admin::CallbackService {
   grpc::ServerUnaryReactor* ControlMoves(grpc::CallbackServerContext* context,
                                          const v1::ControlMovesRequest* request,
                                          v1::ControlMovesReply* reply) override;
+  // admin_service_losses.cc
+  grpc::ServerUnaryReactor* GiveUp(grpc::CallbackServerContext* context, const v1::GiveUpRequest* request,
+                                   v1::GiveUpReply* reply) override;
+  grpc::ServerUnaryReactor* TakeOver(grpc::CallbackServerContext* context, const v1::TakeOverRequest* request,
+                                     v1::GiveUpReply* reply) override;
+  // admin_service.cc
   grpc::ServerUnaryReactor* Digests(grpc::CallbackServerContext* context, const v1::DigestsRequest* request,
                                     v1::DigestsReply* reply) override;
   grpc::ServerUnaryReactor* Repair(grpc::CallbackServerContext* context, const v1::RepairRequest* request,
@@ -73,6 +79,8 @@ class AdminService : public v1::Admin::CallbackService {
                                       std::function<void(grpc::ServerUnaryReactor*)> job);
   absl::StatusOr<LayoutChange::Members> PlannedAnew(const Layouts& layouts, const v1::ApplyRequest& request);
   void ChangeMembers(grpc::ServerUnaryReactor* reactor, LayoutChange::What what, v1::ApplyReply* reply);
+  grpc::ServerUnaryReactor* PartWith(grpc::CallbackServerContext* context, LayoutChange::What what,
+                                     v1::GiveUpReply* reply);
   template <typename What>
   grpc::ServerUnaryReactor* Change(grpc::CallbackServerContext* context, What what, std::string keyspace,
                                    v1::KeyspaceReply* reply);

@@ -9,6 +9,7 @@
 #include "server/core/layout/row_spread.h"
 #include "server/core/movement/movement.h"
 #include "server/rpc/admin_service.h"
+#include "server/rpc/cluster_status.h"
 #include "server/rpc/convert_plan.h"
 #include "server/rpc/status.h"
 #include "server/rpc/topology.h"
@@ -17,22 +18,6 @@ namespace gyre {
 namespace {
 
 constexpr double kFractionTelling = .05;  // of a range that was fetched, from which the rest can be told
-
-ClusterStatistics StatisticsOf(const Backend& backend) {
-  ClusterStatistics statistics;
-  const std::shared_ptr<const ClusterState::Known> known = backend.state.known();
-  for (const auto& [id, info] : *known) {
-    uint64_t hints = 0;
-    for (const auto& [node, count] : info.facts.hints_for) hints += count;
-    statistics[id] = {.up = LivenessOf(backend.outlook(), id).state == Liveness::State::kUp,
-                      .filling = info.facts.filling,
-                      .dropping = info.facts.dropping,
-                      .rows = info.facts.rows,
-                      .hints = hints,
-                      .partitions = info.facts.partitions};
-  }
-  return statistics;
-}
 
 std::string ProgressOf(const Layouts& layouts, const std::vector<control::MemberStep>& steps) {
   const auto synced =
@@ -71,8 +56,9 @@ v1::Move::State StateOf(MoveStats::State state, bool paused) {
 // The moves of this node, in the order in which they are made.
 class MoveTeller {
  public:
-  MoveTeller(const Backend& backend, const Layouts& layouts)
-      : stats_(backend.lane_stats),
+  MoveTeller(const Backend& backend, const Layouts& layouts, bool stands_still)
+      : stands_still_(stands_still),
+        stats_(backend.lane_stats),
         view_(*layouts.view),
         giving_(layouts.moving() ? *layouts.other : *layouts.view),
         known_(backend.state.known()) {}
@@ -92,14 +78,14 @@ class MoveTeller {
     to.set_keys_done(from.keys_done);
     to.set_keys_total(Total(from.keys_done, fraction, estimate.rows));
     to.set_bytes_done(from.bytes_done);
-    to.set_state(StateOf(from.state, paused));
+    to.set_state(StateOf(stands_still_ && !done ? MoveStats::State::kWaiting : from.state, paused));
     bytes_ahead_ += static_cast<double>(
         std::max<uint64_t>(Total(from.bytes_done, fraction, estimate.bytes) - from.bytes_done,
                            (to.keys_total() - from.keys_done) * Movement::kRowBytesMin));
     const auto rate = static_cast<double>(stats_.move_bytes_per_second);
     if (done) {
       to.set_eta_seconds(0);
-    } else if (!paused && rate > 0) {
+    } else if (!paused && !stands_still_ && rate > 0) {
       to.set_eta_seconds(bytes_ahead_ / rate);
     }
   }
@@ -122,6 +108,7 @@ class MoveTeller {
     return {.rows = static_cast<uint64_t>(held.rows), .bytes = static_cast<uint64_t>(held.bytes)};
   }
 
+  const bool stands_still_;  // for a node that is away
   const LaneStats& stats_;
   const View& view_;
   const View& giving_;
@@ -141,13 +128,14 @@ grpc::ServerUnaryReactor* AdminService::Plan(grpc::CallbackServerContext* contex
                     absl::FailedPreconditionError(
                         ProgressOf(layouts, backend_.state.steps()) +
                         ", and a plan is for the layout after that; plan when it is over (gyre cluster "
-                        "moves)"));
+                        "moves). If a node that it waits for never returns: gyre cluster give-up"));
   }
   const absl::StatusOr<MemberChanges> changes =
       ToMemberChanges(*layouts.view, *backend_.state.known(), request->changes());
   if (!changes.ok()) return Finished(context, changes.status());
   return OnPlanner(context, [this, layouts, changes, reply](grpc::ServerUnaryReactor* reactor) {
-    const absl::StatusOr<gyre::Plan> plan = MakePlan(*layouts.view, *changes, StatisticsOf(backend_));
+    const absl::StatusOr<gyre::Plan> plan =
+        MakePlan(*layouts.view, *changes, StatisticsOf(backend_.outlook()));
     if (plan.ok()) FromPlan(*plan, *reply);
     reactor->Finish(ToGrpc(plan.status()));
   });
@@ -201,13 +189,19 @@ absl::StatusOr<LayoutChange::Members> AdminService::PlannedAnew(const Layouts& l
   absl::StatusOr<MemberChanges> changes =
       ToMemberChanges(*layouts.view, *backend_.state.known(), request.changes());
   if (!changes.ok()) return changes.status();
-  absl::StatusOr<gyre::Plan> plan = MakePlan(*layouts.view, *changes, StatisticsOf(backend_));
+  absl::StatusOr<gyre::Plan> plan = MakePlan(*layouts.view, *changes, StatisticsOf(backend_.outlook()));
   if (!plan.ok()) return plan.status();
   if (plan->hash != request.hash()) {
     return absl::FailedPreconditionError(
         "the changes do not lead here to what was planned: a new node says something else of its zone or "
         "weight by now, or the plan was made by a node of another version, which may choose other tokens; "
         "nothing was applied; plan again and apply that at the same node (--endpoints)");
+  }
+  // Those that force does not remove come first, so that force is never advised in vain.
+  const bool by_force = request.force() || !plan->obstacles_by_force.empty() || !plan->loss.empty();
+  if (const std::vector<std::string>& obstacles = by_force ? plan->obstacles_by_force : plan->obstacles;
+      !obstacles.empty()) {
+    return absl::FailedPreconditionError("nothing was applied: " + Joined(obstacles));
   }
   if (!plan->loss.empty() && !request.force()) {
     return absl::FailedPreconditionError(
@@ -261,7 +255,10 @@ grpc::ServerUnaryReactor* AdminService::Moves(grpc::CallbackServerContext* conte
   reply->set_finished(!layouts.moving() && IsFinished(layouts.view->layout));
   reply->set_paused(backend_.lane_stats.moves_paused);
   reply->set_bytes_per_second(backend_.lane_stats.move_bytes_per_second);
-  MoveTeller teller(backend_, layouts);
+  const Diagnosis diagnosis = DiagnosisOf(backend_.outlook());
+  reply->set_waits_for(RebalanceWaitsFor(backend_.outlook(), diagnosis));
+  MoveTeller teller(backend_, layouts, /*stands_still=*/layouts.moving() && !diagnosis.away.empty() &&
+                                           !backend_.lane_stats.moves_advance);
   for (const MoveStats& move : backend_.lane_stats.moves()) teller.Tell(move, *reply->add_moves());
   return Finished(context, absl::OkStatus());
 }

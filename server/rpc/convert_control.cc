@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/rpc/convert_kv.h"
+#include "server/core/base/overloaded.h"
 
 namespace gyre {
 namespace {
@@ -14,19 +14,34 @@ namespace {
 constexpr uint32_t kControlFormat = 1;
 // Of a message with such a layout: 0.1 would take it without the rule, and look for keys in the wrong places.
 constexpr uint32_t kControlFormat2 = 2;
-constexpr char kSiblings[] = "siblings";
-constexpr char kLastWriteWins[] = "last-write-wins";
-constexpr char kLinearizable[] = "linearizable";
+// Of what 0.2 would misread: a layout that gives up nodes, a unanimous round, a take-over.
+constexpr uint32_t kControlFormat3 = 3;
 
 absl::Status RefusedControl(const char* why) {
   return absl::InvalidArgumentError(std::string("membership message: ") + why);
 }
 
-bool CarriesFormat2(const control::Body& body) {
-  if (const auto* push = std::get_if<control::LayoutPush>(&body)) return NeedsFormat2(push->layout);
-  if (const auto* accept = std::get_if<control::Accept>(&body)) return NeedsFormat2(accept->layout);
-  const auto* const prepared = std::get_if<control::Prepared>(&body);
-  return prepared != nullptr && prepared->accepted && NeedsFormat2(*prepared->accepted);
+uint32_t ControlFormatOf(const Layout& layout) {
+  return NeedsFormat3(layout) ? kControlFormat3 : NeedsFormat2(layout) ? kControlFormat2 : kControlFormat;
+}
+
+uint32_t ControlFormatOf(const control::Body& body) {
+  return std::visit(Overloaded{
+                        [](const control::LayoutPush& push) { return ControlFormatOf(push.layout); },
+                        [](const control::Prepare& prepare) {
+                          return prepare.unanimous ? kControlFormat3 : kControlFormat;
+                        },
+                        [](const control::Prepared& prepared) {
+                          return prepared.accepted ? ControlFormatOf(*prepared.accepted) : kControlFormat;
+                        },
+                        [](const control::Accept& accept) {
+                          return accept.unanimous ? kControlFormat3 : ControlFormatOf(accept.layout);
+                        },
+                        [](const control::TakeOverProposal&) { return kControlFormat3; },
+                        [](const control::TakeOverPromise&) { return kControlFormat3; },
+                        [](const auto&) { return kControlFormat; },
+                    },
+                    body);
 }
 
 Ballot ToBallot(const v1::Ballot& from) { return {from.round(), NodeId{from.node()}}; }
@@ -70,7 +85,8 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .closed = from.facts().closed(),
                     .layout_epoch = from.facts().layout_epoch(),
                     .version = from.facts().version(),
-                    .partitions = std::move(partitions)}};
+                    .partitions = std::move(partitions),
+                    .layout_vote_lost = from.facts().layout_vote_lost()}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -82,50 +98,6 @@ void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
   to.set_generation(from.generation);
   to.set_heartbeat(from.heartbeat);
   FromFacts(from.facts, *to.mutable_facts());
-}
-
-absl::StatusOr<Layout> ToLayout(const v1::Layout& from) {
-  Layout layout = {.cluster_id = from.cluster_id(),
-                   .epoch = from.epoch(),
-                   .base_digest = from.base_digest(),
-                   .keyspace_ids_used = from.keyspace_ids_used(),
-                   .fence = from.fence(),
-                   .abort = from.abort()};
-  for (const v1::LayoutMember& member : from.members()) {
-    Member to = {.id = NodeId{member.id()}, .zone = member.zone(), .weight = member.weight()};
-    to.tokens.reserve(static_cast<size_t>(member.tokens_size()));
-    for (const uint64_t token : member.tokens()) to.tokens.push_back(Token{token});
-    layout.members.push_back(std::move(to));
-  }
-  for (const v1::Keyspace& keyspace : from.keyspaces()) {
-    absl::StatusOr<KeyspaceSpec> to = ToKeyspace(keyspace);
-    if (!to.ok()) return to.status();
-    layout.keyspaces.push_back(*std::move(to));
-  }
-  for (const uint64_t voter : from.voters()) layout.voters.push_back(NodeId{voter});
-  for (const uint64_t node : from.lost()) layout.lost.push_back(NodeId{node});
-  for (const uint64_t node : from.removed()) layout.removed.push_back(NodeId{node});
-  return layout;
-}
-
-void FromLayout(const Layout& from, v1::Layout& to) {
-  to.set_cluster_id(from.cluster_id);
-  to.set_epoch(from.epoch);
-  to.set_base_digest(from.base_digest);
-  to.set_keyspace_ids_used(from.keyspace_ids_used);
-  for (const Member& member : from.members) {
-    v1::LayoutMember& out = *to.add_members();
-    out.set_id(member.id.value);
-    out.set_zone(member.zone);
-    out.set_weight(member.weight);
-    for (const Token token : member.tokens) out.add_tokens(token.value);
-  }
-  for (const KeyspaceSpec& keyspace : from.keyspaces) FromKeyspace(keyspace, *to.add_keyspaces());
-  for (const NodeId voter : from.voters) to.add_voters(voter.value);
-  to.set_fence(from.fence);
-  to.set_abort(from.abort);
-  for (const NodeId node : from.lost) to.add_lost(node.value);
-  for (const NodeId node : from.removed) to.add_removed(node.value);
 }
 
 // Unknown steps are of a version that comes later: the highest that this one knows is true of them, too.
@@ -147,6 +119,23 @@ void FromSteps(const std::vector<control::MemberStep>& from,
     out.set_step(static_cast<uint32_t>(each.step));
     out.set_store(each.store);
   }
+}
+
+absl::StatusOr<control::LayoutPush> ToPush(const v1::LayoutPush& from) {
+  absl::StatusOr<Layout> layout = ToLayout(from.layout());
+  if (!layout.ok()) return layout.status();
+  control::LayoutPush push = {.layout = *std::move(layout), .steps = ToSteps(from.steps())};
+  if (!from.has_other()) return push;
+  absl::StatusOr<Layout> other = ToLayout(from.other());
+  if (!other.ok()) return other.status();
+  push.other = *std::move(other);
+  return push;
+}
+
+void FromPush(const control::LayoutPush& from, v1::LayoutPush& to) {
+  FromLayout(from.layout, *to.mutable_layout());
+  if (from.other) FromLayout(*from.other, *to.mutable_other());
+  FromSteps(from.steps, *to.mutable_steps());
 }
 
 // Round 0 stands for "none": a vote under it would be forgotten, and its store be taken for damaged.
@@ -198,12 +187,17 @@ absl::StatusOr<control::Body> ToBody(const v1::ControlMessage& from) {
       for (const v1::NodeInfo& info : from.promise().nodes()) promise.nodes.push_back(ToInfo(info));
       return promise;
     }
-    case M::kPrepare:
+    case M::kPrepare: {
       if (!HasBallot(from.prepare())) return RefusedControl("it asks for a promise under no ballot");
-      return ToPaxos<control::Prepare>(from.prepare());
+      auto prepare = ToPaxos<control::Prepare>(from.prepare());
+      prepare.unanimous = from.prepare().unanimous();
+      prepare.carries_on = from.prepare().carries_on();
+      return prepare;
+    }
     case M::kPrepared: {
       auto prepared = ToPaxos<control::Prepared>(from.prepared());
       prepared.promised = from.prepared().promised();
+      prepared.remembers = from.prepared().remembers();
       prepared.highest = ToBallot(from.prepared().highest());
       prepared.accepted_ballot = ToBallot(from.prepared().accepted_ballot());
       if (from.prepared().has_accepted()) {
@@ -219,6 +213,7 @@ absl::StatusOr<control::Body> ToBody(const v1::ControlMessage& from) {
       if (!layout.ok()) return layout.status();
       auto accept = ToPaxos<control::Accept>(from.accept());
       accept.layout = *std::move(layout);
+      accept.unanimous = from.accept().unanimous();
       return accept;
     }
     case M::kAccepted: {
@@ -227,16 +222,18 @@ absl::StatusOr<control::Body> ToBody(const v1::ControlMessage& from) {
       accepted.highest = ToBallot(from.accepted().highest());
       return accepted;
     }
-    case M::kLayout: {
-      absl::StatusOr<Layout> layout = ToLayout(from.layout().layout());
-      if (!layout.ok()) return layout.status();
-      control::LayoutPush push = {.layout = *std::move(layout), .steps = ToSteps(from.layout().steps())};
-      if (from.layout().has_other()) {
-        absl::StatusOr<Layout> other = ToLayout(from.layout().other());
-        if (!other.ok()) return other.status();
-        push.other = *std::move(other);
-      }
-      return push;
+    case M::kLayout:
+      return ToPush(from.layout());
+    case M::kTakeOver: {
+      control::TakeOverProposal proposal = {ToBallot(from.take_over().ballot()),
+                                            from.take_over().cluster_id()};
+      for (const uint64_t node : from.take_over().kept()) proposal.kept.push_back(NodeId{node});
+      return proposal;
+    }
+    case M::kTakeOverPromise: {
+      absl::StatusOr<control::LayoutPush> layouts = ToPush(from.take_over_promise().layouts());
+      if (!layouts.ok()) return layouts.status();
+      return control::TakeOverPromise{ToBallot(from.take_over_promise().promised()), *std::move(layouts)};
     }
     case M::kLayoutWanted:
       return control::LayoutWanted{};
@@ -270,17 +267,23 @@ struct ToWireControl {
     to.mutable_promise()->set_bootstrap_expect(static_cast<uint32_t>(from.bootstrap_expect));
     for (const NodeInfoValue& info : from.nodes) FromInfo(info, *to.mutable_promise()->add_nodes());
   }
-  void operator()(const control::Prepare& from) const { FromPaxos(from, *to.mutable_prepare()); }
+  void operator()(const control::Prepare& from) const {
+    FromPaxos(from, *to.mutable_prepare());
+    to.mutable_prepare()->set_unanimous(from.unanimous);
+    to.mutable_prepare()->set_carries_on(from.carries_on);
+  }
   void operator()(const control::Prepared& from) const {
     v1::Prepared& prepared = *to.mutable_prepared();
     FromPaxos(from, prepared);
     prepared.set_promised(from.promised);
+    prepared.set_remembers(from.remembers);
     FromBallot(from.highest, *prepared.mutable_highest());
     FromBallot(from.accepted_ballot, *prepared.mutable_accepted_ballot());
     if (from.accepted) FromLayout(*from.accepted, *prepared.mutable_accepted());
   }
   void operator()(const control::Accept& from) const {
     FromPaxos(from, *to.mutable_accept());
+    to.mutable_accept()->set_unanimous(from.unanimous);
     FromLayout(from.layout, *to.mutable_accept()->mutable_layout());
   }
   void operator()(const control::Accepted& from) const {
@@ -289,11 +292,16 @@ struct ToWireControl {
     accepted.set_accepted(from.accepted);
     FromBallot(from.highest, *accepted.mutable_highest());
   }
-  void operator()(const control::LayoutPush& from) const {
-    v1::LayoutPush& push = *to.mutable_layout();
-    FromLayout(from.layout, *push.mutable_layout());
-    if (from.other) FromLayout(*from.other, *push.mutable_other());
-    FromSteps(from.steps, *push.mutable_steps());
+  void operator()(const control::LayoutPush& from) const { FromPush(from, *to.mutable_layout()); }
+  void operator()(const control::TakeOverProposal& from) const {
+    v1::TakeOverProposal& proposal = *to.mutable_take_over();
+    FromBallot(from.ballot, *proposal.mutable_ballot());
+    proposal.set_cluster_id(from.cluster_id);
+    for (const NodeId node : from.kept) proposal.add_kept(node.value);
+  }
+  void operator()(const control::TakeOverPromise& from) const {
+    FromBallot(from.promised, *to.mutable_take_over_promise()->mutable_promised());
+    FromPush(from.layouts, *to.mutable_take_over_promise()->mutable_layouts());
   }
   void operator()(const control::LayoutWanted&) const { to.mutable_layout_wanted(); }
 };
@@ -301,7 +309,7 @@ struct ToWireControl {
 }  // namespace
 
 absl::StatusOr<control::Message> ToControl(const v1::ControlMessage& from) {
-  if (from.format() != kControlFormat && from.format() != kControlFormat2)
+  if (from.format() < kControlFormat || from.format() > kControlFormat3)
     return RefusedControl("it has a format that this version does not know");
   if (from.from() == 0) return RefusedControl("it names no sender");
   absl::StatusOr<control::Body> body = ToBody(from);
@@ -313,51 +321,8 @@ void FromControl(const control::Message& from, v1::ControlMessage& to) {
   to.set_cluster_id(from.cluster_id);
   to.set_from(from.from.value);
   to.set_from_address(from.from_address);
-  to.set_format(CarriesFormat2(from.body) ? kControlFormat2 : kControlFormat);
+  to.set_format(ControlFormatOf(from.body));
   std::visit(ToWireControl{to}, from.body);
-}
-
-absl::StatusOr<KeyspaceSpec> ToKeyspace(const v1::Keyspace& from) {
-  KeyspaceSpec to = {.id = from.id(),
-                     .name = from.name(),
-                     .n = static_cast<int>(from.n()),
-                     .ttl_ms = from.ttl_ms(),
-                     .strict = from.strict(),
-                     .partition = {from.partition_until(), from.partition_bytes()}};
-  if (from.n() > KeyspaceSpec::kReplicasMax) {
-    return absl::InvalidArgumentError("n is " + std::to_string(from.n()) + "; it must be 1 to " +
-                                      std::to_string(KeyspaceSpec::kReplicasMax));
-  }
-  absl::StatusOr<std::optional<ReplicaCount>> r = ToReplicaCount("r", from.has_r(), from.r());
-  if (!r.ok()) return r.status();
-  absl::StatusOr<std::optional<ReplicaCount>> w = ToReplicaCount("w", from.has_w(), from.w());
-  if (!w.ok()) return w.status();
-  to.r = r->value_or(ReplicaCount{});
-  to.w = w->value_or(ReplicaCount{});
-  if (from.conflict() == kLastWriteWins) {
-    to.conflict = ConflictRule::kLastWriteWins;
-  } else if (from.conflict() == kLinearizable) {
-    to.conflict = ConflictRule::kLinearizable;
-  } else if (!from.conflict().empty() && from.conflict() != kSiblings) {
-    return absl::InvalidArgumentError("conflict is \"" + from.conflict() + "\"; it must be " + kSiblings +
-                                      ", " + kLastWriteWins + " or " + kLinearizable);
-  }
-  return to;
-}
-
-void FromKeyspace(const KeyspaceSpec& from, v1::Keyspace& to) {
-  to.set_id(from.id);
-  to.set_name(from.name);
-  to.set_n(static_cast<uint32_t>(from.n));
-  FromReplicaCount(from.r, *to.mutable_r());
-  FromReplicaCount(from.w, *to.mutable_w());
-  to.set_conflict(from.conflict == ConflictRule::kSiblings ? kSiblings
-                  : from.linearizable()                    ? kLinearizable
-                                                           : kLastWriteWins);
-  to.set_ttl_ms(from.ttl_ms);
-  to.set_strict(from.strict);
-  to.set_partition_until(from.partition.until);
-  to.set_partition_bytes(from.partition.bytes);
 }
 
 void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
@@ -393,6 +358,7 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_compactions_stopped(from.compactions_stopped);
   to.set_abstains(from.abstains);
   to.set_closed(from.closed);
+  to.set_layout_vote_lost(from.layout_vote_lost);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }

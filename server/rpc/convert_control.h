@@ -5,16 +5,13 @@
 
 #include "proto/peer.grpc.pb.h"
 #include "server/core/membership/membership_messages.h"
+#include "server/rpc/convert_layout.h"
 
 namespace gyre {
 
 // INVALID_ARGUMENT for a message that no node sends.
 absl::StatusOr<control::Message> ToControl(const v1::ControlMessage& from);
 void FromControl(const control::Message& from, v1::ControlMessage& to);
-
-// A keyspace as clients and layouts carry it.
-absl::StatusOr<KeyspaceSpec> ToKeyspace(const v1::Keyspace& from);
-void FromKeyspace(const KeyspaceSpec& from, v1::Keyspace& to);
 
 void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows = true);
 

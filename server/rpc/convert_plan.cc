@@ -16,6 +16,10 @@ class Resolver {
     for (const auto& [id, info] : known) ids_.insert(ToString(id));
   }
 
+  void Add(const std::vector<NodeId>& nodes) {
+    for (const NodeId node : nodes) ids_.insert(ToString(node));
+  }
+
   absl::StatusOr<NodeId> Find(const std::string& name) const {
     const auto first = ids_.lower_bound(name);
     if (name.empty() || first == ids_.end() || !first->starts_with(name)) {
@@ -100,6 +104,20 @@ absl::StatusOr<MemberChanges> ToMemberChanges(const View& view, const ClusterSta
   return to;
 }
 
+absl::StatusOr<std::vector<NodeId>> ToNodes(const Layouts& layouts, const ClusterState::Known& known,
+                                            const google::protobuf::RepeatedPtrField<std::string>& names) {
+  Resolver resolver(*layouts.view, known);
+  resolver.Add(layouts.view->layout.removed);
+  resolver.Add(layouts.view->layout.given_up);
+  std::set<NodeId> nodes;
+  for (const std::string& name : names) {
+    const absl::StatusOr<NodeId> node = resolver.Find(name);
+    if (!node.ok()) return node.status();
+    nodes.insert(*node);
+  }
+  return std::vector<NodeId>(nodes.begin(), nodes.end());
+}
+
 void FromMemberChanges(const MemberChanges& from, v1::MemberChanges& to) {
   for (const MemberChanges::Newcomer& node : from.add) to.add_add(ToString(node.node));
   for (const NodeId node : from.remove) to.add_remove(ToString(node));
@@ -150,6 +168,9 @@ void FromPlan(const Plan& from, v1::PlanReply& to) {
   fill(from.after, *to.mutable_after());
   for (const std::string& sentence : from.warnings) to.add_warnings(sentence);
   for (const std::string& sentence : from.loss) to.add_loss(sentence);
+  // A plan that may lose data is applied by force anyway.
+  for (const std::string& sentence : from.loss.empty() ? from.obstacles : from.obstacles_by_force)
+    to.add_obstacles(sentence);
 }
 
 }  // namespace gyre

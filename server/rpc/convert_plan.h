@@ -14,6 +14,9 @@ namespace gyre {
 // or one thing is said twice.
 absl::StatusOr<MemberChanges> ToMemberChanges(const View& view, const ClusterState::Known& known,
                                               const v1::MemberChanges& from);
+// The same for a list of names; sorted, each once. Nodes that have left or are given up may be named, too.
+absl::StatusOr<std::vector<NodeId>> ToNodes(const Layouts& layouts, const ClusterState::Known& known,
+                                            const google::protobuf::RepeatedPtrField<std::string>& names);
 void FromMemberChanges(const MemberChanges& from, v1::MemberChanges& to);
 
 void FromPlan(const Plan& from, v1::PlanReply& to);

@@ -18,6 +18,7 @@ Micros RetryAfter(int failures) {
 }  // namespace
 
 bool MayLink(const Layouts& layouts, NodeId node) {
+  if (layouts.GaveUp(node)) return false;
   return layouts.HasMember(node) || std::ranges::binary_search(layouts.view->layout.removed, node);
 }
 
@@ -31,6 +32,7 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
   absl::MutexLock lock(&mutex_);
   if (stopped_) return log;
   cluster_id_ = layouts.view->layout.cluster_id;
+  outsider_ = !MayLink(layouts, self_);
   std::erase_if(ending_, [](const auto& link) { return link->ended(); });
   for (const auto& [id, info] : known) {
     if (id == self_ || !MayLink(layouts, id) || info.peer_address.empty()) continue;
@@ -42,14 +44,14 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
       peer.retry_at = now + RetryAfter(peer.failures++);
     }
     peer.address = info.peer_address;
-    if (peer.link == nullptr && now >= peer.retry_at) OpenLink(id, peer);
+    if (peer.link == nullptr && now >= peer.retry_at && !outsider_) OpenLink(id, peer);
     peer.suspected = std::ranges::binary_search(suspects, id);
     TellLane(id, peer);
     if (std::exchange(peer.logged, peer.state) != peer.state) log.push_back(Sentence(id, peer));
   }
   absl::erase_if(peers_, [&](auto& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     auto& [id, peer] = entry;
-    if (layouts.HasMember(id) || (MayLink(layouts, id) && known.contains(id))) return false;
+    if (MayLink(layouts, id) && (layouts.HasMember(id) || known.contains(id))) return false;
     End(std::move(peer.link));
     TellLane(id, peer);
     peer.address.clear();
@@ -98,14 +100,14 @@ void PeerLinks::Settle(NodeId node) {
 void PeerLinks::TellLane(NodeId node, Peer& peer) {
   const bool linked = peer.incoming > 0 && peer.link != nullptr && peer.link->up();
   const bool was_up = peer.state == Liveness::State::kUp;
-  if (linked && !peer.suspected) {
+  if ((linked || (outsider_ && !peer.address.empty())) && !peer.suspected) {
     peer.state = Liveness::State::kUp;
   } else {
     peer.state = linked || !peer.suspected ? Liveness::State::kSuspect : Liveness::State::kDown;
   }
-  const bool up = peer.state == Liveness::State::kUp;
-  if (up == was_up) return;
-  peer.since = clock_.Read().steady;
+  if ((peer.state == Liveness::State::kUp) != was_up) peer.since = clock_.Read().steady;
+  const bool up = linked && !peer.suspected;
+  if (std::exchange(peer.asked, up) == up) return;
   if (up) {
     lane_.Push(PeerUp{node});
   } else {

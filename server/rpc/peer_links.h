@@ -64,7 +64,8 @@ class PeerLinks {
     int failures = 0;  // in a row
     int incoming = 0;  // links of the peer to this node; for a moment there may be two
     bool suspected = false;
-    Liveness::State state = Liveness::State::kSuspect;  // the lane was told whether that is kUp
+    Liveness::State state = Liveness::State::kSuspect;
+    bool asked = false;  // the lane was told that it is up
     Liveness::State logged = Liveness::State::kSuspect;
     Micros since;  // it is up, or is not
   };
@@ -78,6 +79,8 @@ class PeerLinks {
 
   mutable absl::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  // This node is no member yet, so members refuse its links. It judges them by their heartbeats alone.
+  bool outsider_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t cluster_id_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::flat_hash_map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<PeerLink>> ending_ ABSL_GUARDED_BY(mutex_);  // cancelled; kept until they ended

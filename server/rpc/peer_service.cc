@@ -95,6 +95,9 @@ class Incoming : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome> {
           "the peer speaks formats from " + std::to_string(frame_->format()) + " on, this node up to " +
           std::to_string(PeerFormatNewest()) + ": upgrade this node, to a version between theirs first");
     }
+    if (layouts.GaveUp(from)) {
+      return absl::FailedPreconditionError("node " + ToString(from) + " was given up, and never joins again");
+    }
     // One that has left is heard while it hands over what is left with it.
     const bool member = layouts.HasMember(from);
     const bool leaver = !member && MayLink(layouts, from) && backend_.state.known()->contains(from);
@@ -154,7 +157,8 @@ grpc::ServerUnaryReactor* PeerService::Tell(grpc::CallbackServerContext* context
   absl::Status status = backend_.access.SpeaksFor(*context->auth_context(), message->from);
   if (!status.ok()) return Finished(context, Denied(backend_, std::move(status)));
   const std::shared_ptr<const View> view = backend_.state.view();
-  if (view != nullptr && message->cluster_id != 0 && message->cluster_id != view->layout.cluster_id) {
+  if (view != nullptr && message->cluster_id != 0 && message->cluster_id != view->layout.cluster_id &&
+      !view->layout.Succeeds(message->cluster_id)) {
     backend_.counters.peer_messages_refused.fetch_add(1, std::memory_order_relaxed);
     status = OtherCluster(message->from, message->cluster_id, *view);
   }

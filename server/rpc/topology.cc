@@ -38,6 +38,7 @@ Liveness LivenessOf(const Outlook& outlook, NodeId id) {
   const auto is_linked = [&] {
     return layouts.HasMember(id) || std::ranges::binary_search(layouts.view->layout.removed, id);
   };
+  if (layouts.GaveUp(id)) return {};
   if (id == outlook.self || (layouts.view != nullptr && is_linked())) return outlook.liveness(id);
   const std::optional<Micros> heard = outlook.state.heard(id);
   if (!heard) return {};
@@ -75,6 +76,7 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
     node.set_zone(member.zone);
     node.set_weight(member.weight);
     node.set_member(true);
+    node.set_given_up(layouts.GaveUp(member.id));
     const auto step = std::ranges::find(steps, member.id, &control::MemberStep::node);
     if (layouts.moving())
       node.set_step(std::string(NameOf(step == steps.end() ? MoveStep::kNone : step->step)));
@@ -82,6 +84,7 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
   };
   if (view != nullptr) {
     topology.set_cluster_id(view->layout.cluster_id);
+    for (const uint64_t id : view->layout.former_ids) topology.add_former_cluster_ids(id);
     topology.set_layout_epoch(view->layout.epoch);
     topology.set_layout_digest(ToString(Token{view->digest}));
     topology.set_active_layouts(layouts.moving() ? 2 : 1);
@@ -99,7 +102,7 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
       FromKeyspace(keyspace, *topology.add_keyspaces());
   }
   for (const auto& [id, info] : *known) {
-    if (view != nullptr && layouts.HasMember(id)) continue;
+    if (view != nullptr && (layouts.HasMember(id) || layouts.GaveUp(id))) continue;
     // One that has left is known only while it hands over what is left with it.
     if (view == nullptr || !std::ranges::binary_search(view->layout.removed, id)) add(id);
   }

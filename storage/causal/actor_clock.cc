@@ -5,6 +5,21 @@
 #include <cassert>
 
 namespace gyre {
+namespace {
+
+constexpr uint64_t kCountedStoresMax = uint64_t{1} << 32;  // no clock gives less
+
+}  // namespace
+
+uint64_t NextStoreNumber(uint64_t stores, bool set_back, uint64_t wall_ms) {
+  return set_back || stores >= kCountedStoresMax ? std::max({stores + 1, wall_ms, kCountedStoresMax})
+                                                 : stores + 1;
+}
+
+uint32_t FirstIncarnationOf(uint64_t store) {
+  if (store < kCountedStoresMax) return static_cast<uint32_t>(store << 20);
+  return static_cast<uint32_t>((uint64_t{1} << 31) + store % (uint64_t{1} << 30));
+}
 
 ActorClock::ActorClock(uint64_t node, std::optional<ActorState> persisted, uint64_t wall_ms)
     : node_(node), start_(CounterOfMillis(wall_ms)) {

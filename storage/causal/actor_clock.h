@@ -21,6 +21,15 @@ struct ActorState {
   bool operator==(const ActorState&) const = default;
 };
 
+// The number of a node's next store, after `stores` were lost. Mostly the next number. But where the data
+// directory was `set_back`, the count went back with it, and later numbers may have been used. From then on
+// the clock gives the numbers.
+uint64_t NextStoreNumber(uint64_t stores, bool set_back, uint64_t wall_ms);
+// The first incarnation of that store. A counted store has 2^20 of its own. One that the clock numbered
+// begins at its millisecond, in a range that no counted store uses and that repeats after twelve days. An
+// incarnation lasts at least one sync of the disk, so earlier stores have not got that far.
+uint32_t FirstIncarnationOf(uint64_t store);
+
 class ActorClock {
  public:
   static constexpr uint64_t kLeaseMillis = 1000;

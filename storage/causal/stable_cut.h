@@ -29,6 +29,10 @@ uint64_t CollectibleFrom(const Record& record);
 struct CutMarks {
   uint64_t confirmed = 0;  // it has promised to take and make nothing at or below this, but from replicas
   uint64_t cut = 0;        // the stable cut that it holds
+  uint64_t all = 0;        // it knows that all members have held this
+  // While it filled or fetched, others held cuts up to this without it. So only an `all` above both this and
+  // `cut` shows that its store is an older copy.
+  uint64_t excused = 0;
   bool operator==(const CutMarks&) const = default;
 };
 

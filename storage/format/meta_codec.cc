@@ -76,4 +76,12 @@ absl::StatusOr<CutMarks> DecodeCutMarks(std::string_view bytes) {
   return marks;
 }
 
+std::string EncodeCutOfAll(const CutMarks& marks) { return EncodeCutMarks({marks.all, marks.excused}); }
+
+absl::StatusOr<CutMarks> DecodeCutOfAll(std::string_view bytes) {
+  const absl::StatusOr<CutMarks> two = DecodeCutMarks(bytes);
+  if (!two.ok()) return two.status();
+  return CutMarks{.all = two->confirmed, .excused = two->cut};
+}
+
 }  // namespace gyre

@@ -73,16 +73,6 @@ absl::Status CheckKeyspaces(const Layout& layout) {
   return absl::OkStatus();
 }
 
-// Of a change that moves no data: what was said of the last movement ends with it.
-Layout SuccessorOf(const Layout& base) {
-  Layout next = base;
-  next.epoch = base.epoch + 1;
-  next.base_digest = DigestOf(base);
-  next.abort = false;
-  next.lost.clear();
-  return next;
-}
-
 // Sorted ids of nodes, none of which is a member.
 bool AreNoMembers(const std::vector<NodeId>& nodes, const Layout& layout) {
   const auto is_member = [&](NodeId node) {
@@ -104,6 +94,23 @@ absl::Status CheckMovement(const Layout& layout) {
   }
   if (layout.removed.size() > Layout::kRemovedMax || !AreNoMembers(layout.removed, layout)) {
     return Invalid("layout: who left is not sorted by id, or a member again");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckLosses(const Layout& layout) {
+  const std::vector<NodeId>& nodes = layout.given_up;
+  if (nodes.size() > Layout::kRemovedMax || layout.GaveUp(NodeId{}) ||
+      !StrictlyAscending(nodes, std::less<>())) {
+    return Invalid("layout: the nodes that never return are too many, or not sorted by id");
+  }
+  if (layout.former_ids.size() > Layout::kFormerIdsMax || layout.Succeeds(layout.cluster_id) ||
+      layout.Succeeds(0)) {
+    return Invalid("layout: its former cluster ids are too many, or one of them cannot be one");
+  }
+  const bool carries_on = layout.move_digest != 0;
+  if (carries_on ? layout.fence == 0 || layout.begins_move() : layout.move_base_digest != 0) {
+    return Invalid("layout: it carries on a movement that no earlier layout began");
   }
   return absl::OkStatus();
 }
@@ -176,6 +183,7 @@ absl::Status CheckLayout(const Layout& layout) {
     return Invalid("layout: voters are missing, or not sorted by id");
   }
   if (const absl::Status status = CheckMovement(layout); !status.ok()) return status;
+  if (const absl::Status status = CheckLosses(layout); !status.ok()) return status;
   return CheckKeyspaces(layout);
 }
 
@@ -186,6 +194,10 @@ bool HasRegisters(const Layout& layout) {
 bool NeedsFormat2(const Layout& layout) {
   return HasRegisters(layout) ||
          std::ranges::any_of(layout.keyspaces, [](const KeyspaceSpec& each) { return bool(each.partition); });
+}
+
+bool NeedsFormat3(const Layout& layout) {
+  return !layout.given_up.empty() || !layout.former_ids.empty() || layout.move_digest != 0;
 }
 
 absl::Status CheckMajorities(const Layout& layout) {
@@ -228,6 +240,16 @@ Layout FirstLayout(std::vector<FirstMember> nodes) {
   layout.keyspaces.push_back({.id = 1, .name = "default", .r = {}, .w = {}});
   layout.members = BalancedTokens({}, std::move(layout.members), static_cast<size_t>(layout.keyspaces[0].n));
   return layout;
+}
+
+Layout SuccessorOf(const Layout& base) {
+  Layout next = base;
+  next.epoch = base.epoch + 1;
+  next.base_digest = DigestOf(base);
+  next.abort = false;
+  next.lost.clear();
+  next.move_digest = next.move_base_digest = 0;
+  return next;
 }
 
 absl::StatusOr<Layout> WithKeyspace(const Layout& base, KeyspaceSpec keyspace) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -50,13 +51,14 @@ absl::Status CheckKeyspace(const KeyspaceSpec& keyspace);
 struct Layout {
   static constexpr size_t kKeyspacesMax = 256;
   static constexpr size_t kRemovedMax = size_t{1} << 16;
-  uint64_t cluster_id = 0;      // the hash of the first members' ids; the same in all layouts of a cluster
-  uint64_t epoch = 0;           // 1 for the first; the base's + 1
-  uint64_t base_digest = 0;     // DigestOf(base); 0 for the first
-  std::vector<Member> members;  // sorted by id
-  std::vector<KeyspaceSpec> keyspaces;  // sorted by id
-  uint32_t keyspace_ids_used = 0;       // the highest id ever given
-  std::vector<NodeId> voters;           // sorted; who chooses the successor
+  static constexpr size_t kFormerIdsMax = 64;  // beyond, the oldest are forgotten
+  uint64_t cluster_id = 0;                     // the hash of the first members' ids; random after a take-over
+  uint64_t epoch = 0;                          // 1 for the first; the base's + 1
+  uint64_t base_digest = 0;                    // DigestOf(base); 0 for the first
+  std::vector<Member> members;                 // sorted by id
+  std::vector<KeyspaceSpec> keyspaces;         // sorted by id
+  uint32_t keyspace_ids_used = 0;              // the highest id ever given
+  std::vector<NodeId> voters;                  // sorted; who chooses the successor
   // The epoch of the newest layout of the line that moves data, this one included; 0: none did. Whoever works
   // by a layout with a lower one is refused (replica.h).
   uint64_t fence = 0;
@@ -64,10 +66,25 @@ struct Layout {
   bool abort = false;
   std::vector<NodeId> lost;     // sorted; members of the base that are given up, with what only they hold
   std::vector<NodeId> removed;  // sorted; were members once, and never are again
+  // Sorted. An operator has said that these nodes never return, so everybody refuses them and nobody waits
+  // for them. One that is still a member keeps its tokens, and counts as a replica that is down.
+  std::vector<NodeId> given_up = {};
+  std::vector<uint64_t> former_ids = {};  // of this cluster before its take-overs, oldest first
+  // Set where this layout carries on the movement of an earlier one, as when a node is given up meanwhile:
+  // the digests of the layout that began the movement, and of that one's base.
+  uint64_t move_digest = 0;
+  uint64_t move_base_digest = 0;
   bool operator==(const Layout&) const = default;
 
-  // Rows change hands: its base stays active beside it until they have.
-  bool moves() const { return fence == epoch; }
+  // Rows change hands: the layout before the movement stays active beside this one until they have.
+  bool moves() const { return begins_move() || move_digest != 0; }
+  bool begins_move() const { return fence == epoch; }
+  bool begins_abort() const { return abort && begins_move(); }
+  // The digest of the layout that the rows move from. REQUIRES: moves().
+  uint64_t moves_from() const { return begins_move() ? base_digest : move_base_digest; }
+  bool GaveUp(NodeId node) const { return std::ranges::binary_search(given_up, node); }
+  // Whether this cluster had that id before a take-over.
+  bool Succeeds(uint64_t id) const { return std::ranges::find(former_ids, id) != former_ids.end(); }
 };
 
 // OK, or INVALID_ARGUMENT saying which rule of the fields above is broken: for layouts from disk or from a
@@ -78,6 +95,12 @@ absl::Status CheckLayout(const Layout& layout);
 bool HasRegisters(const Layout& layout);
 // That, or has partitions: then it is stored and sent in formats that 0.1 refuses.
 bool NeedsFormat2(const Layout& layout);
+// Whether it has given up a node, was taken over, or carries on a movement. 0.2 refuses such a layout.
+bool NeedsFormat3(const Layout& layout);
+// Whether a node of this version of the software refuses those.
+inline bool PredatesGiveUp(std::string_view version) {
+  return PredatesPartitions(version) || version.starts_with("0.2.");
+}
 // FAILED_PRECONDITION where a linearizable keyspace would have fewer members than replicas: their number
 // would change without a movement, and majorities of before and after need not meet.
 absl::Status CheckMajorities(const Layout& layout);
@@ -94,6 +117,9 @@ struct FirstMember {
 };
 Layout FirstLayout(std::vector<FirstMember> nodes);
 uint64_t ClusterIdOf(std::vector<NodeId> nodes);  // order does not matter
+
+// What every successor of `base` starts from: the next epoch, and nothing left of the last movement.
+Layout SuccessorOf(const Layout& base);
 
 // The successor of `base` with one keyspace more, changed, or less. INVALID_ARGUMENT names the field;
 // ALREADY_EXISTS, NOT_FOUND for names; RESOURCE_EXHAUSTED at kKeyspacesMax.

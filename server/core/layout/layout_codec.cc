@@ -103,7 +103,25 @@ std::vector<NodeId> ReadNodeIds(ByteReader& in) {
 }
 
 bool SaysOfMovement(const Layout& layout) {
-  return layout.fence != 0 || layout.abort || !layout.lost.empty() || !layout.removed.empty();
+  return layout.fence != 0 || layout.abort || !layout.lost.empty() || !layout.removed.empty() ||
+         NeedsFormat3(layout);
+}
+
+void WriteLosses(ByteWriter& out, const Layout& layout) {
+  WriteNodeIds(out, layout.given_up);
+  out.Varint(layout.former_ids.size());
+  for (const uint64_t id : layout.former_ids) out.Fixed64(id);
+  out.Fixed64(layout.move_digest);
+  out.Fixed64(layout.move_base_digest);
+}
+
+// Only layouts of format 3 go on with this.
+void ReadLosses(ByteReader& in, Layout& layout) {
+  layout.given_up = ReadNodeIds(in);
+  for (size_t left = in.Count(8); left > 0 && in.ok(); --left) layout.former_ids.push_back(in.Fixed64());
+  layout.move_digest = in.Fixed64();
+  layout.move_base_digest = in.Fixed64();
+  if (!NeedsFormat3(layout)) in.Fail();
 }
 
 // Layouts of clusters that never moved data end before this, as they always did.
@@ -113,6 +131,7 @@ void ReadMovement(ByteReader& in, Layout& layout) {
   layout.abort = abort == 1;
   layout.lost = ReadNodeIds(in);
   layout.removed = ReadNodeIds(in);
+  if (in.ok() && in.left() > 0) ReadLosses(in, layout);
   if (abort > 1 || !SaysOfMovement(layout)) in.Fail();
 }
 
@@ -133,6 +152,7 @@ void WriteLayout(ByteWriter& out, const Layout& layout) {
   out.Byte(layout.abort ? 1 : 0);
   WriteNodeIds(out, layout.lost);
   WriteNodeIds(out, layout.removed);
+  if (NeedsFormat3(layout)) WriteLosses(out, layout);
 }
 
 Layout ReadLayout(ByteReader& in) {

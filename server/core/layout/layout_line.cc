@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "server/core/layout/plan.h"
+
 namespace gyre {
 namespace {
 
@@ -13,12 +15,18 @@ absl::Status InvalidLine(const char* why) {
   return absl::InvalidArgumentError(std::string("layout: ") + why);
 }
 
+void AddSorted(std::vector<NodeId>& nodes, const std::vector<NodeId>& more) {
+  nodes.insert(nodes.end(), more.begin(), more.end());
+  std::ranges::sort(nodes);
+  nodes.erase(std::ranges::unique(nodes).begin(), nodes.end());
+}
+
 absl::Status CheckMoving(const Layout& base, const Layout& next) {
   if (next.voters != base.voters) return InvalidLine("it moves data and has other voters than its base");
   if (next.abort) {
     return base.moves() && !base.abort ? absl::OkStatus() : InvalidLine("it goes back from nothing");
   }
-  if (base.voters != MembersOf(base)) return InvalidLine("the change before it is not finished");
+  if (!IsFinished(base)) return InvalidLine("the change before it is not finished");
   if (!std::ranges::includes(next.removed, base.removed)) return InvalidLine("it forgets who left");
   if (!std::ranges::includes(MembersOf(base), next.lost)) return InvalidLine("it gives up who is no member");
   return absl::OkStatus();
@@ -33,15 +41,27 @@ std::vector<NodeId> MembersOf(const Layout& layout) {
   return members;
 }
 
+std::vector<NodeId> RemainingOf(const Layout& layout) {
+  std::vector<NodeId> members = MembersOf(layout);
+  std::erase_if(members, [&](NodeId node) { return layout.GaveUp(node); });
+  return members;
+}
+
 absl::Status CheckSuccessor(const Layout& base, const Layout& next) {
   if (absl::Status status = CheckLayout(next); !status.ok()) return status;
   if (next.epoch != base.epoch + 1 || next.base_digest != DigestOf(base))
     return InvalidLine("of another base");
-  if (next.cluster_id != base.cluster_id) return InvalidLine("of another cluster");
+  if (next.cluster_id != base.cluster_id || next.former_ids != base.former_ids)
+    return InvalidLine("of another cluster");
+  if (!std::ranges::includes(next.given_up, base.given_up)) return InvalidLine("it forgets who was given up");
   if (next.keyspace_ids_used < base.keyspace_ids_used) return InvalidLine("it forgets which ids were used");
-  if (next.moves()) return CheckMoving(base, next);
+  if (next.begins_move()) return CheckMoving(base, next);
+  if (next.moves()) {
+    return next == GivenUp(base, next.given_up) ? absl::OkStatus()
+                                                : InvalidLine("it changes the movement that it carries on");
+  }
   if (next.fence != base.fence) return InvalidLine("it forgets which layout moved data");
-  if (next.voters != base.voters && next.voters != MembersOf(next))
+  if (next.voters != base.voters && next.voters != RemainingOf(next))
     return InvalidLine("its voters are strangers");
   if (!std::ranges::includes(next.removed, base.removed)) return InvalidLine("it forgets who left");
   return absl::OkStatus();
@@ -57,6 +77,10 @@ Layout AbortOf(const Layout& aborted, const Layout& before, std::vector<NodeId> 
   next.voters = aborted.voters;
   next.abort = true;
   next.lost = std::move(lost);
+  next.cluster_id = aborted.cluster_id;
+  next.former_ids = aborted.former_ids;
+  next.given_up = aborted.given_up;
+  next.move_digest = next.move_base_digest = 0;
   return next;
 }
 
@@ -65,16 +89,60 @@ bool IsAbortOf(const Layout& aborted, const Layout& before, const Layout& next) 
          next == AbortOf(aborted, before, next.lost) && CheckSuccessor(aborted, next).ok();
 }
 
+bool HasMajorityLeft(const Layout& layout) {
+  const auto left = std::ranges::count_if(layout.voters, [&](NodeId node) { return !layout.GaveUp(node); });
+  return static_cast<size_t>(left) > layout.voters.size() / 2;
+}
+
+Layout GivenUp(const Layout& base, const std::vector<NodeId>& nodes) {
+  Layout next = SuccessorOf(base);
+  AddSorted(next.given_up, nodes);
+  if (!base.moves()) return next;
+  next.abort = base.abort;
+  next.lost = base.lost;
+  next.move_digest = base.begins_move() ? next.base_digest : base.move_digest;
+  next.move_base_digest = base.moves_from();
+  return next;
+}
+
+absl::StatusOr<Layout> TakenOver(const Layout& base, const Layout* other, const std::vector<NodeId>& kept,
+                                 uint64_t cluster_id) {
+  for (const NodeId node : kept) {
+    if (!base.GaveUp(node)) continue;
+    return absl::FailedPreconditionError(NodeName(node) +
+                                         " was given up before, and cannot be kept; leave it out");
+  }
+  std::vector<NodeId> voters;
+  std::vector<NodeId> lost;
+  for (const NodeId node : ParticipantsOf(base, other)) {
+    (std::ranges::binary_search(kept, node) ? voters : lost).push_back(node);
+  }
+  if (voters.empty()) {
+    return absl::FailedPreconditionError(
+        "none of the kept nodes is a member; gyre cluster status lists the members");
+  }
+  Layout next = GivenUp(base, lost);
+  next.voters = std::move(voters);
+  next.cluster_id = cluster_id;
+  if (next.former_ids.size() == Layout::kFormerIdsMax) next.former_ids.erase(next.former_ids.begin());
+  next.former_ids.push_back(base.cluster_id);
+  return next;
+}
+
+std::vector<NodeId> ParticipantsOf(const Layout& newest, const Layout* other) {
+  std::vector<NodeId> nodes = MembersOf(newest);
+  AddSorted(nodes, newest.voters);
+  if (other != nullptr) AddSorted(nodes, MembersOf(*other));
+  std::erase_if(nodes, [&](NodeId node) { return newest.GaveUp(node); });
+  return nodes;
+}
+
 absl::StatusOr<Layout> Finished(const Layout& base, bool renew) {
-  Layout next = base;
-  next.epoch = base.epoch + 1;
-  next.base_digest = DigestOf(base);
-  next.abort = false;
-  next.lost.clear();
-  next.voters = MembersOf(base);
-  if (next.voters == base.voters && !renew) {
+  if (IsFinished(base) && !renew) {
     return absl::FailedPreconditionError("the members are the voters already: nothing is to be finished");
   }
+  Layout next = SuccessorOf(base);
+  if (!IsFinished(base)) next.voters = RemainingOf(base);
   return next;
 }
 

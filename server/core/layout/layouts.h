@@ -59,6 +59,8 @@ struct Layouts {
     return view != nullptr && keyspace != 0 && keyspace <= view->layout.keyspace_ids_used &&
            !has(view.get()) && !has(other.get());
   }
+  // It never returns (Layout::given_up).
+  bool GaveUp(NodeId node) const { return view != nullptr && view->layout.GaveUp(node); }
   // A member of either.
   bool HasMember(NodeId node) const {
     return view->ring.IndexOf(node) >= 0 || (other != nullptr && other->ring.IndexOf(node) >= 0);
@@ -73,6 +75,8 @@ struct LaneSteps {
   bool synced = false;   // it got all that it is given
   bool done = false;     // and dropped what it is given no more
   uint64_t too_old = 0;  // records that it offered and nobody took: from before the others' stable cut
+  bool filling = false;  // its store was lost, and it has not compared it with all replicas yet
+  bool older_copy = false;  // the members' stable cut shows that its store was set back (stable_cut.h)
 };
 
 }  // namespace gyre

@@ -10,6 +10,7 @@
 #include "ring/balanced.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/layout_codec.h"
+#include "server/core/layout/layout_line.h"
 #include "storage/format/bytes.h"
 
 namespace gyre {
@@ -44,10 +45,8 @@ void SetTokenCount(Member& member, size_t count) {
 // Applies changes to a layout, one kind after the other.
 class Changing {
  public:
-  Changing(const Layout& base, const MemberChanges& changes) : base_(base), changes_(changes), next_(base) {
-    next_.epoch = base.epoch + 1;
-    next_.base_digest = DigestOf(base);
-    next_.abort = false;
+  Changing(const Layout& base, const MemberChanges& changes)
+      : base_(base), changes_(changes), next_(SuccessorOf(base)) {
     next_.lost = changes.lost;
   }
 
@@ -118,7 +117,7 @@ class Changing {
   }
 
   absl::Status CheckMembers() {
-    if (next_.members.empty()) {
+    if (RemainingOf(next_).empty()) {
       return absl::InvalidArgumentError("the plan removes the last node; a cluster must keep at least one");
     }
     if (next_.members.size() > Ring::kMembersMax) {
@@ -211,9 +210,7 @@ class Changing {
     const absl::StatusOr<bool> moves = RowsChangeHands();
     if (!moves.ok()) return moves.status();
     next_.fence = *moves ? next_.epoch : base_.fence;
-    if (*moves) return absl::OkStatus();
-    next_.voters.clear();
-    for (const Member& member : next_.members) next_.voters.push_back(member.id);
+    if (!*moves) next_.voters = RemainingOf(next_);
     return absl::OkStatus();
   }
 
@@ -232,7 +229,7 @@ class Changing {
     if (std::ranges::find(base_.members, node.node, &Member::id) != base_.members.end()) {
       return absl::InvalidArgumentError(NodeName(node.node) + " cannot be added, as it is a member already");
     }
-    if (std::ranges::binary_search(base_.removed, node.node)) {
+    if (std::ranges::binary_search(base_.removed, node.node) || base_.GaveUp(node.node)) {
       return absl::InvalidArgumentError(
           NodeName(node.node) +
           " was a member once and has left, and an id is never used again: give the node a new data "
@@ -315,8 +312,20 @@ class Changing {
 
 }  // namespace
 
+std::string NodeNames(const std::vector<NodeId>& nodes) {
+  constexpr size_t kNamesMax = 8;
+  std::string text = nodes.size() == 1 ? "node " : "nodes ";
+  for (size_t i = 0; i < std::min(nodes.size(), kNamesMax); ++i)
+    text += (i == 0 ? "" : ", ") + ToString(nodes[i]);
+  if (nodes.size() > kNamesMax) text += " and " + std::to_string(nodes.size() - kNamesMax) + " more";
+  return text;
+}
+
 bool IsFinished(const Layout& layout) {
-  return std::ranges::equal(layout.members, layout.voters, {}, &Member::id);
+  const std::vector<NodeId> remaining = RemainingOf(layout);
+  // Where all members are given up, those who leave go on voting until a plan has brought new ones.
+  return remaining.empty() || (std::ranges::includes(layout.voters, remaining) &&
+                               std::ranges::includes(MembersOf(layout), layout.voters));
 }
 
 absl::StatusOr<Layout> WithMembers(const Layout& base, const MemberChanges& changes) {
@@ -328,6 +337,7 @@ absl::StatusOr<Layout> WithMembers(const Layout& base, const MemberChanges& chan
 uint64_t PlanHash(const Layout& next) {
   Layout planned = next;
   planned.lost.clear();
+  planned.given_up.clear();
   return DigestOf(planned);
 }
 

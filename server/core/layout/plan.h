@@ -18,6 +18,8 @@
 namespace gyre {
 
 inline std::string NodeName(NodeId node) { return "node " + ToString(node); }  // as sentences say it
+// "node A" or "nodes A, B", and of many how many more there are. REQUIRES: not empty.
+std::string NodeNames(const std::vector<NodeId>& nodes);
 
 struct MemberChanges {
   struct Newcomer {
@@ -48,7 +50,7 @@ constexpr uint32_t kWeightMax = 1000;
 constexpr size_t kZoneBytesMax = 64;
 
 // Whether the members are the voters, so that members may be changed: after a movement, with the layout
-// after.
+// after. A member that is given up need not be a voter.
 bool IsFinished(const Layout& layout);
 
 // The successor of `base` with these changes. INVALID_ARGUMENT names the node or field that is wrong, and
@@ -67,8 +69,15 @@ struct NodeStatistics {
   std::map<uint32_t, RowTotals> rows;        // by keyspace, as it last said; estimates
   uint64_t hints = 0;                        // that it holds for others, as it last said
   std::vector<TokenTotals> partitions = {};  // its largest
+  bool vote_lost = false;                    // it may not vote about the next layout
+  bool closed = false;                       // its linearizable keys wait for an accepted loss
+  std::string version = {};                  // of its software
 };
 using ClusterStatistics = std::map<NodeId, NodeStatistics>;  // a node that is not in it is down
+inline bool IsUp(const ClusterStatistics& statistics, NodeId node) {
+  const auto found = statistics.find(node);
+  return found != statistics.end() && found->second.up;
+}
 
 // The largest share that a member has of what all have, over its share by weight: 1 is even.
 struct Balance {
@@ -99,6 +108,9 @@ struct Plan {
   // Not empty: only to be applied by force.
   std::vector<std::string> loss;
   std::vector<NodeId> leaving_down;  // sorted; who leaves and cannot be asked: given up by force
+  // Sentences: why the rebalance would stand still, and what would work. Not empty: not to be applied.
+  std::vector<std::string> obstacles;
+  std::vector<std::string> obstacles_by_force;  // those that stay when `leaving_down` are given up
 };
 
 // Errors as of WithMembers. A pure function.

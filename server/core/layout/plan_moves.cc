@@ -7,6 +7,7 @@
 
 #include "ring/ownership.h"
 #include "ring/ring_diff.h"
+#include "server/core/layout/losses.h"
 #include "server/core/layout/plan.h"
 #include "server/core/layout/row_spread.h"
 
@@ -118,8 +119,10 @@ class Planning {
                                      .bytes = static_cast<uint64_t>(std::llround(move.bytes))}});
     }
     for (const NodeId node : leaving_) {
-      if (!Up(node)) plan.leaving_down.push_back(node);
+      if (!Up(node) && !GaveUp(node)) plan.leaving_down.push_back(node);
     }
+    plan.obstacles = ObstaclesTo(base_, next_, {}, statistics_);
+    plan.obstacles_by_force = ObstaclesTo(base_, next_, plan.leaving_down, statistics_);
     plan.before = BalanceOf(base_);
     plan.after = BalanceOf(next_);
     WarnOfNodes(plan);
@@ -139,10 +142,8 @@ class Planning {
     size_t needed = 0;
   };
 
-  bool Up(NodeId node) const {
-    const auto found = statistics_.find(node);
-    return found != statistics_.end() && found->second.up;
-  }
+  bool GaveUp(NodeId node) const { return base_.layout.GaveUp(node); }
+  bool Up(NodeId node) const { return IsUp(statistics_, node) && !GaveUp(node); }
   bool Readable(NodeId node) const { return Up(node) && !statistics_.at(node).filling; }
 
   // Whom a newcomer asks for the rows: whom it replaces, or else the first replica that can be asked.
@@ -180,7 +181,9 @@ class Planning {
     for (const NodeId node : change.before) {
       if (!Readable(node)) away.push_back(node);
     }
-    if (std::ranges::none_of(change.before, [&](NodeId node) { return leaving_.contains(node); })) return;
+    // What a given-up node held is lost already, and the operator was told so then.
+    const auto leaves = [&](NodeId node) { return leaving_.contains(node) && !GaveUp(node); };
+    if (std::ranges::none_of(change.before, leaves)) return;
     const size_t needed = ReadersNeeded(keyspace, change.before.size());
     if (change.before.size() - away.size() >= needed) return;
     const auto width = static_cast<double>(change.width());
@@ -222,15 +225,16 @@ class Planning {
           "writes that it alone acknowledged, is lost unless it is started again within an "
           "hour after this: it then hands that over, and ends");
     }
-    for (const NodeId node : coming) {
-      if (!Up(node))
-        plan.warnings.push_back(NodeName(node) + " is not heard of: nothing moves to it until it is");
-    }
     for (const Member& member : next_.layout.members) {
       if (coming.contains(member.id)) continue;
-      if (!Up(member.id)) {
-        plan.warnings.push_back(NodeName(member.id) +
-                                " is down and stays a member: data moves only when it is back");
+      if (GaveUp(member.id)) {
+        plan.warnings.push_back(
+            NodeName(member.id) +
+            " is given up and stays a member: its keys lack a replica until it is replaced");
+      } else if (!Up(member.id)) {
+        plan.warnings.push_back(
+            NodeName(member.id) +
+            " is down and stays a member: old copies of moved rows are dropped only when it is back");
       } else if (!Readable(member.id)) {
         plan.warnings.push_back(NodeName(member.id) +
                                 " has lost its store and is still filling: data moves only when it is full");
@@ -242,7 +246,7 @@ class Planning {
                               "rest on the other nodes");
     }
     for (const auto& [node, statistics] : statistics_) {
-      if (!statistics.dropping || base_.ring.IndexOf(node) < 0) continue;
+      if (!statistics.dropping || base_.ring.IndexOf(node) < 0 || GaveUp(node)) continue;
       plan.warnings.push_back(
           NodeName(node) +
           " may still hold copies that a change before took from it: until it has looked for "

@@ -1,4 +1,4 @@
-// Membership: what is admitted, what each message does, and layouts becoming active.
+// Membership: what each message does, and layouts becoming active.
 #include "server/core/membership/membership.h"
 
 #include <algorithm>
@@ -11,9 +11,7 @@
 namespace gyre {
 namespace {
 
-constexpr Micros kMinute = Seconds(60);
 constexpr Micros kLookAtMoves = Millis(50);
-constexpr size_t kSaidMax = 1024;  // senders that the log may be told about in one minute
 
 std::string ClusterName(uint64_t id) { return ToString(Token{id}); }
 
@@ -49,6 +47,7 @@ Membership::Membership(Config config, const std::map<std::string, std::string>& 
       detector_(config_.self.id, config_.random_seed),
       moves_(config_.self.id, config_.store),
       random_state_(config_.random_seed ^ config_.self.id.value) {
+  filling_ = config_.filling;
   assert(config_.bootstrap_expect >= 1);
   *status = Load(persisted);
 }
@@ -65,7 +64,8 @@ absl::Status Membership::LoadLayouts(const std::map<std::string, std::string>& p
   absl::Status status = LoadOne(persisted, "layout", DecodeLayout,
                                 [&](Layout layout) { return make(std::move(layout), view); });
   if (!status.ok() || view == nullptr) return status;
-  const uint64_t epoch = view->layout.epoch;
+  // A movement is stored under the epoch of the layout that began it.
+  const uint64_t epoch = view->layout.moves() ? view->layout.fence : view->layout.epoch;
   // What belongs to an older layout is settled. That of one which moves data must be there: without it an
   // unfinished movement would look like one that is over.
   bool complete = !view->layout.moves();
@@ -74,7 +74,7 @@ absl::Status Membership::LoadLayouts(const std::map<std::string, std::string>& p
     complete = true;
     if (!stored.other) return true;
     return view->layout.moves() && make(*std::move(stored.other), other) &&
-           other->digest == view->layout.base_digest;
+           other->digest == view->layout.moves_from();
   });
   if (!status.ok()) return status;
   status = LoadOne(persisted, "steps", DecodeSteps, [&](StoredSteps stored) {
@@ -87,9 +87,10 @@ absl::Status Membership::LoadLayouts(const std::map<std::string, std::string>& p
                                std::to_string(epoch) + " is missing; restore the store");
   }
   moves_.Begin(std::move(view), std::move(other));
-  if (steps) moves_.Remember(steps->steps);
+  if (steps) moves_.Remember(steps->steps, filling_);
   handed_out_ = moves_.layouts().stamp;
-  acceptor_.base = {epoch, moves_.view()->digest};
+  acceptor_.base = {this->epoch(), moves_.view()->digest};
+  CheckStore();
   return absl::OkStatus();
 }
 
@@ -125,6 +126,11 @@ absl::Status Membership::Load(const std::map<std::string, std::string>& persiste
                 leavers_.Remember(leavers);
                 return true;
               }),
+      LoadOne(persisted, "take-over", DecodeTakeOver,
+              [&](control::TakeOverProposal promised) {
+                take_over_ = std::move(promised);
+                return view() != nullptr;
+              }),
       LoadOne(persisted, "left", DecodeRound,
               [&](uint64_t epoch) {
                 handed_over_ = true;
@@ -134,7 +140,10 @@ absl::Status Membership::Load(const std::map<std::string, std::string>& persiste
   for (const absl::Status& status : statuses) {
     if (!status.ok()) return status;
   }
-  if (view()) moves_.SetLeaving(leavers_.leaving());
+  if (view()) {
+    for (const NodeId node : view()->layout.given_up) leavers_.GivenUp(node);
+    moves_.SetLeaving(leavers_.leaving());
+  }
   DoubtThatItBelongs();
   return absl::OkStatus();
 }
@@ -144,7 +153,7 @@ std::pair<std::string, std::string> Membership::VotesForgotten() {
 }
 
 void Membership::Step(Now now, const control::Message& message, MembershipOutbox& out) {
-  if (!Admit(now, message, out)) return;
+  if (StopsAsOlderCopy(out) || !Admit(now, message, out)) return;
   const Sender from{message.from, message.from_address};
   std::visit([&](const auto& body) { Receive(now, from, body, out); }, message.body);
   Settle(now, out);
@@ -154,6 +163,15 @@ void Membership::Change(Now now, LayoutChange change, MembershipOutbox& out) {
   if (!view()) {
     out.answers.push_back(
         {change.ticket, absl::UnavailableError("the cluster has not formed yet. " + obstacle()), nullptr});
+  } else if (StopsAsOlderCopy(out)) {
+    out.answers.push_back({change.ticket,
+                           absl::UnavailableError("this node is about to refill its store; ask another one"),
+                           nullptr});
+  } else if (const auto* const take_over = std::get_if<LayoutChange::TakeOver>(&change.what)) {
+    AnswerTakeOver(absl::UnknownError("outcome unknown: another take-over was asked for meanwhile"), out);
+    take_over_asked_ = change;
+    BeginTakeOver(now, take_over->kept, /*above_round=*/0, out);
+    Settle(now, out);
   } else if (changes_.size() >= kChangesMax) {
     out.answers.push_back(
         {change.ticket,
@@ -161,22 +179,27 @@ void Membership::Change(Now now, LayoutChange change, MembershipOutbox& out) {
                                       " changes wait at this node already; try again later"),
          nullptr});
   } else {
-    changes_.push_back({.change = std::move(change)});
+    // What nobody asked for may be waiting for the very node that the operator gives up. It is begun again.
+    if (!changes_.empty() && changes_.front().unasked) changes_.pop_front();
+    changes_.push_back({.change = std::move(change), .since = now.steady});
     if (changes_.size() == 1) Propose(now, out);
     Settle(now, out);
   }
 }
 
 void Membership::Tick(Now now, MembershipOutbox& out) {
+  moves_at_ = now.steady + kLookAtMoves;
+  if (StopsAsOlderCopy(out)) return;
   Expire(now, out);
   AwaitWhoKnows(now, out);
-  moves_at_ = now.steady + kLookAtMoves;
   if (now.steady >= gossip_at_) {
     Gossip(now, out);
     DoUnasked(now, out);
+    TendTakeOver(now, out);
+    WarnOfIgnoredSettings(out);
   }
   if (proposer_ && now.steady >= retry_at_) {
-    if (proposer_->refused()) {
+    if (proposer_->refused() || proposer_->unanimous() != IsTimeForUnanimity(now, proposer_->wanted())) {
       Propose(now, out);
     } else {
       AskVoters(now, out);
@@ -186,38 +209,12 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
 }
 
 Micros Membership::next_deadline() const {
+  if (!older_copy_.empty()) return moves_at_;
   Micros next = gossip_at_;
   if (proposer_) next = std::min(next, retry_at_);
   if (moves_.moving()) next = std::min(next, moves_at_);
   for (const Pending& pending : changes_) next = std::min(next, pending.change.deadline);
   return next;
-}
-
-// Whether a message may be taken in at all.
-bool Membership::Admit(Now now, const control::Message& message, MembershipOutbox& out) {
-  const NodeInfoValue& me = book_.self();
-  if (!message.from || message.from_address.empty()) return false;
-  if (message.from == me.id) {
-    // From our own address it is what we sent to a seed that is this node under another name.
-    if (message.from_address != me.peer_address) {
-      WarnOncePerMinute(now, message.from,
-                        "Dropped a message from " + message.from_address +
-                            ", whose sender says that it is this node (" + ToString(me.id) +
-                            "): if it goes on, two processes have the same data; stop one of them.",
-                        out);
-    }
-    return false;
-  }
-  const uint64_t ours = view() ? view()->layout.cluster_id : formation_.cluster_id();
-  if (message.cluster_id == 0 || ours == 0 || message.cluster_id == ours) return true;
-  WarnOncePerMinute(
-      now, message.from,
-      "Dropped a message of node " + ToString(message.from) + " at " + message.from_address +
-          ": it belongs to cluster " + ClusterName(message.cluster_id) + ", this node " +
-          (view() ? "to " : "has promised to form ") + ClusterName(ours) +
-          "; check the seeds of both, or remove the data directory of the one that is wrong here.",
-      out);
-  return false;
 }
 
 // Handles what this node said to itself, and what may have become possible.
@@ -232,6 +229,8 @@ void Membership::Settle(Now now, MembershipOutbox& out) {
     }
     Advance(now, out);
   } while (!to_self_.empty());
+  CheckStore();
+  if (StopsAsOlderCopy(out)) return;
   NoticeRemoval(now, out);
   if (layouts().stamp != handed_out_) {
     handed_out_ = layouts().stamp;
@@ -282,11 +281,11 @@ void Membership::Receive(Now now, Sender from, const control::LayoutPush& push, 
 // The view of the layout that is active beside a pushed one; nullptr without one.
 absl::StatusOr<std::shared_ptr<const View>> Membership::CheckOther(const control::LayoutPush& push) const {
   if (!push.other) return nullptr;
-  if (!push.layout.moves() || push.other->epoch + 1 != push.layout.epoch ||
-      DigestOf(*push.other) != push.layout.base_digest) {
+  if (!push.layout.moves() || push.other->epoch + 1 != push.layout.fence ||
+      DigestOf(*push.other) != push.layout.moves_from()) {
     return absl::InvalidArgumentError("it came with a layout that is not its base");
   }
-  if (view() && view()->digest == push.layout.base_digest) return view();
+  if (view() && view()->digest == push.layout.moves_from()) return view();
   if (absl::Status status = CheckLayout(*push.other); !status.ok()) return status;
   return MakeView(*push.other);
 }
@@ -294,9 +293,10 @@ absl::StatusOr<std::shared_ptr<const View>> Membership::CheckOther(const control
 // Makes a chosen layout active, if it is one of this node's cluster and follows what this node has.
 bool Membership::Install(Now now, Sender from, const control::LayoutPush& push, MembershipOutbox& out) {
   const Layout& layout = push.layout;
-  const uint64_t ours = view() ? view()->layout.cluster_id : formation_.cluster_id();
-  const bool same_cluster = ours == 0 || layout.cluster_id == ours;
-  const bool same_line = !view() || layout.epoch != epoch() + 1 || layout.base_digest == view()->digest;
+  const bool taken_over = layout.Succeeds(cluster_id()) && !layout.GaveUp(self());
+  const bool same_cluster = cluster_id() == 0 || layout.cluster_id == cluster_id() || taken_over;
+  const bool same_line =
+      !view() || taken_over || layout.epoch != epoch() + 1 || layout.base_digest == view()->digest;
   absl::Status status = CheckLayout(layout);
   if (!same_cluster) status = absl::InvalidArgumentError("it is of another cluster");
   if (!same_line)
@@ -315,7 +315,14 @@ bool Membership::Install(Now now, Sender from, const control::LayoutPush& push, 
   const bool follows =
       this->view() && layouts().confirmed && layout.base_digest == this->view()->digest && !layout.moves();
   if (follows && Contains(this->view()->layout, self())) left_in_order_ = true;
-  moves_.Begin(*std::move(view), *std::move(other));
+  const bool was_taking_over = taking_over();
+  if (layout.moves() && this->view() && this->view()->layout.moves() &&
+      this->view()->layout.fence == layout.fence) {
+    moves_.CarryOn(*std::move(view));
+    if (!push.other) moves_.Retire();
+  } else {
+    moves_.Begin(*std::move(view), *std::move(other));
+  }
   agreeing_.clear();
   NoteLeavers(now);
   LearnSteps(push.steps);
@@ -327,6 +334,9 @@ bool Membership::Install(Now now, Sender from, const control::LayoutPush& push, 
     PersistSteps(out);
   }
   NoteWhatVotersKnow(self(), epoch(), out);
+  // Under the new id nobody has voted yet.
+  if (was_taking_over && layout.cluster_id == take_over_->cluster_id && Abstains())
+    VotesReturn(layout.epoch - 1, out);
   if (abstention_) out.persists.push_back({MembershipKey("abstains"), EncodeAbstention(*abstention_)});
   out.persists.push_back({MembershipKey("layout"), EncodeLayout(layout)});
   out.log.push_back(
@@ -336,9 +346,20 @@ bool Membership::Install(Now now, Sender from, const control::LayoutPush& push, 
       (moves_.moving()
            ? " Data moves to it from that of epoch " + std::to_string(moves_.other()->layout.epoch) + "."
            : ""));
+  if (!layout.given_up.empty()) out.log.back() += " Given up for good: " + NodeNames(layout.given_up) + ".";
+  if (was_taking_over && !taking_over()) AnswerTakeOver(absl::OkStatus(), out);
   JudgeOffer(out);
+  // A new layout renews the votes, whoever had it chosen.
+  if (!changes_.empty() && changes_.front().unasked &&
+      std::holds_alternative<LayoutChange::GiveUp>(changes_.front().change.what))
+    changes_.pop_front();
   Propose(now, out);
   return true;
+}
+
+uint64_t Membership::cluster_id() const {
+  if (view()) return view()->layout.cluster_id;
+  return formation_.cluster_id() != 0 ? formation_.cluster_id() : config_.cluster_id;
 }
 
 control::LayoutPush Membership::MakePush() const {
@@ -365,17 +386,6 @@ void Membership::SendTo(Sender to, control::Body body, MembershipOutbox& out) {
                         .from = self(),
                         .from_address = book_.self().peer_address,
                         .body = std::move(body)}});
-}
-
-void Membership::WarnOncePerMinute(Now now, NodeId sender, std::string sentence, MembershipOutbox& out) {
-  if (said_at_.size() >= kSaidMax) {
-    absl::erase_if(said_at_, [&](const auto& said) { return now.steady - said.second >= kMinute; });
-    if (said_at_.size() >= kSaidMax) return;
-  }
-  const auto [said, first] = said_at_.try_emplace(sender, now.steady);
-  if (!first && now.steady - said->second < kMinute) return;
-  said->second = now.steady;
-  out.warnings.push_back(std::move(sentence));
 }
 
 }  // namespace gyre

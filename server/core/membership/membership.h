@@ -9,7 +9,8 @@
 // promises of all K the first layout is a pure function of them. So two clusters never form out of
 // overlapping nodes. Changing: a layout's successor is chosen by a single-decree Paxos among its voters
 // (Lamport, "Paxos Made Simple"). Moving: a layout that moves data is active beside its base until enough
-// members have taken their steps (membership_moves.h).
+// members have taken their steps (membership_moves.h). Lasting losses: nodes that never return are given up
+// by such a successor; where a majority is gone, the others take over (membership_take_over.cc).
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -68,6 +69,9 @@ struct MembershipOutbox {
   // confirmed, so this node must begin anew: with a store that fills, and a later generation. Said until
   // then.
   uint64_t outlived = 0;
+  // Not empty: the store is an older copy, and this is how that showed. This node must begin anew with a
+  // store that fills. Until then membership does nothing.
+  std::string older_copy;
 };
 
 class Membership {
@@ -81,6 +85,8 @@ class Membership {
     uint64_t random_seed = 0;        // jitter of ballots, and whom to gossip to
     uint64_t store = 0;              // how many stores this node has lost
     bool auto_join = false;          // nodes that are no members are added by themselves
+    uint64_t cluster_id = 0;         // that this node belonged to, also if its store is lost; 0: none
+    bool filling = false;            // its store was lost, and the lane has yet to fill it
   };
   // `persisted`: what Persist wrote in earlier lives, by key. When that cannot be read `*status` is DATA_LOSS
   // (or UNIMPLEMENTED, if a later version wrote it), and this object is good for nothing.
@@ -108,8 +114,13 @@ class Membership {
   const Layouts& layouts() const { return moves_.layouts(); }
   // How far the members are known to be with the newest layout, if it moves data.
   std::vector<control::MemberStep> steps() const { return moves_.steps(); }
-  // Not empty: this node was a member, has handed over all it had, and has no part in the cluster any more. A
-  // sentence for the operator.
+  // While data moves, one sentence: who is waited for, with which step. Otherwise empty.
+  std::string progress() const { return moves_.moving() ? moves_.Progress() : ""; }
+  std::vector<NodeId> awaited() const { return moves_.Awaited(); }  // the nodes that it names
+  // This node has promised a take-over that has not ended. Meanwhile it hears only the kept nodes.
+  bool taking_over() const { return view() && take_over_ && !HasEnded(*take_over_); }
+  // Not empty: this node was given up, or has left and handed over all it had. It has no part in the cluster
+  // any more. A sentence for the operator.
   std::string removed() const;
   // This node has left, and may be stopped.
   bool may_be_stopped() const { return removal_said_ && left_in_order_; }
@@ -135,6 +146,7 @@ class Membership {
     LayoutChange change;
     std::optional<Offer> offer;
     bool unasked = false;  // nobody waits for an answer
+    Micros since = {};     // when it was asked for
   };
   // Something this node would do by itself, if nobody else does.
   struct Intent {
@@ -150,7 +162,7 @@ class Membership {
   absl::Status Load(const std::map<std::string, std::string>& persisted);
   NodeId self() const { return book_.self().id; }
   uint64_t epoch() const { return view() ? view()->layout.epoch : 0; }
-  bool Admit(Now now, const control::Message& message, MembershipOutbox& out);
+  uint64_t cluster_id() const;
   void Settle(Now now, MembershipOutbox& out);
   void Form(Now now, MembershipOutbox& out);
   absl::Status LoadLayouts(const std::map<std::string, std::string>& persisted);
@@ -170,8 +182,32 @@ class Membership {
   void Receive(Now now, Sender from, const control::LayoutPush& push, MembershipOutbox& out);
   void Receive(Now now, Sender from, const control::LayoutWanted& wanted, MembershipOutbox& out);
 
+  void Receive(Now now, Sender from, const control::TakeOverProposal& proposal, MembershipOutbox& out);
+  void Receive(Now now, Sender from, const control::TakeOverPromise& promise, MembershipOutbox& out);
+
+  // Whose messages are taken in (membership_admit.cc).
+  bool Admit(Now now, const control::Message& message, MembershipOutbox& out);
+  bool AdmitOtherCluster(Now now, const control::Message& message, MembershipOutbox& out);
+  bool Shuns(const control::Message& message) const;
+
+  // Going on without a majority (membership_take_over.cc).
+  void BeginTakeOver(Now now, std::vector<NodeId> kept, uint64_t above_round, MembershipOutbox& out);
+  void AskKept(MembershipOutbox& out);
+  void TendTakeOver(Now now, MembershipOutbox& out);
+  void AnswerTakeOver(absl::Status status, MembershipOutbox& out);
+  bool HasEnded(const control::TakeOverProposal& proposal) const;
+
+  // Whether the store has what the layouts give this node (membership_store.cc).
+  void CheckStore();
+  bool StopsAsOlderCopy(MembershipOutbox& out);
+  void WarnOfIgnoredSettings(MembershipOutbox& out);
+
   // Votes (membership_votes.cc).
-  bool IsMyVote(Now now, Sender from, LayoutBase base, MembershipOutbox& out);
+  bool IsMyVote(Now now, Sender from, LayoutBase base, bool unanimous, MembershipOutbox& out);
+  bool IsVoter() const;
+  bool HasRunFor(Micros time) const;
+  bool MayAbort() const;
+  void VotesReturn(uint64_t after_epoch, MembershipOutbox& out);
   bool IsSuccessor(const Layout& layout) const;
   bool MayAccept(const Layout& layout) const;
   bool IsBound(Now now) const;
@@ -218,6 +254,9 @@ class Membership {
 
   // Proposing (membership_propose.cc).
   void Propose(Now now, MembershipOutbox& out);
+  absl::StatusOr<Layout> Wanted(const LayoutChange::What& what) const;
+  std::vector<NodeId> AskedUnanimously(const Layout& wanted) const;
+  bool IsTimeForUnanimity(Now now, const Layout& wanted) const;
   void AskVoters(Now now, MembershipOutbox& out);
   void Heed(Now now, Proposer::Verdict verdict, MembershipOutbox& out);
   void AnswerFirst(absl::Status status, MembershipOutbox& out);
@@ -238,6 +277,7 @@ class Membership {
   uint64_t handed_out_ = 0;                  // the stamp of the layouts that were last handed out
   AcceptorState acceptor_;                   // for the newest layout's successor
   std::optional<Micros> abort_promised_at_;  // an abort of the newest layout asked for this node's promise
+  std::optional<Micros> bound_since_;        // it would have committed itself to the newest layout since then
   std::optional<Abstention> abstention_;     // since its store was lost
   std::set<NodeId> heard_voters_;            // that said in this life which layout they know
   Leavers leavers_;
@@ -250,6 +290,17 @@ class Membership {
   std::optional<Micros> confirm_at_;  // when this node answers clients though nobody said that it belongs
   std::set<NodeId> agreeing_;         // who knows no later layout, in this life
   Twin twin_;
+
+  std::optional<control::TakeOverProposal> take_over_;  // the last one that this node promised; durable
+  std::map<NodeId, uint64_t> kept_epochs_;  // where this node collects promises: who gave one, and its epoch
+  std::optional<Micros> take_over_at_;      // when it asks again, or begins an attempt of its own
+  std::optional<LayoutChange> take_over_asked_;  // the operator's, until it is answered
+
+  std::vector<std::shared_ptr<const View>> held_;  // one or two layouts by which the store has all its rows
+  uint64_t checked_stamp_ = 0;                     // of the layouts that held_ was last compared with
+  bool filling_ = false;
+  std::string older_copy_;  // as in the outbox
+  bool settings_compared_ = false;
 
   std::deque<Pending> changes_;       // the first is being worked on
   std::optional<Proposer> proposer_;  // of the first change

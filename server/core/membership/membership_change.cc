@@ -20,7 +20,7 @@ std::string LayoutNameOf(uint64_t epoch, uint64_t digest) {
   return (epoch == 0 ? "" : "epoch " + std::to_string(epoch) + ", ") + "digest " + ToString(Token{digest});
 }
 
-// REQUIRES: no data moves, or the change is an abort.
+// REQUIRES: no data moves, or the change is an abort or a give-up.
 struct Applier {
   const ChangeBase& base;
   const Layout& newest = base.newest.layout;
@@ -38,7 +38,7 @@ struct Applier {
     return WithoutKeyspace(newest, drop.name);
   }
   absl::StatusOr<Layout> operator()(const LayoutChange::Members& members) const {
-    if (newest.voters != MembersOf(newest)) {
+    if (!IsFinished(newest)) {
       return absl::FailedPreconditionError("the last change is just being finished, try again");
     }
     absl::StatusOr<Layout> next =
@@ -59,6 +59,16 @@ struct Applier {
   }
   absl::StatusOr<Layout> operator()(const LayoutChange::Finish& finish) const {
     return Finished(newest, finish.renew);
+  }
+  absl::StatusOr<Layout> operator()(const LayoutChange::GiveUp& give_up) const {
+    Layout next = GivenUp(newest, give_up.nodes);
+    if (absl::Status status = CheckLayout(next); !status.ok()) return status;
+    if (HasMajorityLeft(next)) return next;
+    return absl::FailedPreconditionError(
+        "no majority of the voters would be left, and nothing was changed; see gyre cluster take-over");
+  }
+  absl::StatusOr<Layout> operator()(const LayoutChange::TakeOver&) const {
+    return absl::InternalError("the voters do not choose a take-over");
   }
 };
 
@@ -81,6 +91,10 @@ struct Shower {
   bool operator()(const LayoutChange::Members&) const { return false; }
   bool operator()(const LayoutChange::Abort&) const { return false; }
   bool operator()(const LayoutChange::Finish&) const { return false; }
+  bool operator()(const LayoutChange::TakeOver&) const { return false; }
+  bool operator()(const LayoutChange::GiveUp& give_up) const {
+    return !give_up.nodes.empty() && std::ranges::includes(view.layout.given_up, give_up.nodes);
+  }
 };
 
 }  // namespace
@@ -93,9 +107,12 @@ absl::StatusOr<Layout> Apply(const ChangeBase& base, const LayoutChange::What& w
                                          LayoutNameOf(base.newest.layout.epoch, base.newest.digest) +
                                          "): plan again");
   }
-  if (base.other != nullptr && !std::holds_alternative<LayoutChange::Abort>(what)) {
-    return absl::FailedPreconditionError(base.progress + "; until that is over nothing can be changed, but " +
-                                         "gyre cluster moves abort goes back");
+  if (base.other != nullptr && !std::holds_alternative<LayoutChange::Abort>(what) &&
+      !std::holds_alternative<LayoutChange::GiveUp>(what)) {
+    return absl::FailedPreconditionError(
+        base.progress + "; until that is over nothing can be changed, but " +
+        "gyre cluster moves abort goes back, and gyre cluster give-up ends the wait "
+        "for a node that never returns");
   }
   return std::visit(Applier{base}, what);
 }

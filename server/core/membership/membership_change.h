@@ -50,7 +50,15 @@ struct LayoutChange {
     bool renew =
         false;  // also when they are already: with a new layout voters that lost their store vote again
   };
-  using What = std::variant<Create, Set, Drop, Members, Abort, Finish>;
+  // These nodes never return. Possible also while data moves. Without nodes it only renews the votes.
+  struct GiveUp {
+    std::vector<NodeId> nodes;  // sorted
+  };
+  // Needs no majority, but the promise of each kept node (membership_take_over.cc).
+  struct TakeOver {
+    std::vector<NodeId> kept;  // sorted
+  };
+  using What = std::variant<Create, Set, Drop, Members, Abort, Finish, GiveUp, TakeOver>;
   uint64_t ticket = 0;
   Micros deadline;
   What what;
@@ -64,7 +72,7 @@ struct ChangeBase {
 };
 
 // The successor of the newest layout with that change, or why there is none. While data moves that is
-// FAILED_PRECONDITION for everything but an abort.
+// FAILED_PRECONDITION for everything but an abort and a give-up. REQUIRES: it is no take-over.
 absl::StatusOr<Layout> Apply(const ChangeBase& base, const LayoutChange::What& what);
 
 // Whether a layout shows what the change asked for, whoever made it so.

@@ -3,6 +3,7 @@
 
 #include <absl/status/status.h>
 #include <algorithm>
+#include <functional>
 #include <limits>
 #include <utility>
 
@@ -16,6 +17,7 @@ namespace {
 
 constexpr uint8_t kMembershipFormat = 1;
 constexpr uint8_t kMembershipFormat2 = 2;  // of what holds such a layout, and of nothing else
+constexpr uint8_t kMembershipFormat3 = 3;  // the same
 enum class Kind : uint8_t {
   kLayout = 1,
   kPromise,
@@ -25,13 +27,15 @@ enum class Kind : uint8_t {
   kOther,
   kSteps,
   kAbstention,
-  kLeavers
+  kLeavers,
+  kTakeOver
 };
 constexpr size_t kStepBytes = 8 + 1;                     // node, step
 constexpr size_t kLeaverBytes = 8 + 1;                   // node, done
 constexpr size_t kNodeBytesMin = 8 + 1 + 1 + 1 + 1 + 1;  // id, three texts, weight, generation
 
 uint8_t FormatOf(const Layout& layout) {
+  if (NeedsFormat3(layout)) return kMembershipFormat3;
   return NeedsFormat2(layout) ? kMembershipFormat2 : kMembershipFormat;
 }
 uint8_t FormatOf(const AcceptorState& state) {
@@ -57,7 +61,7 @@ absl::StatusOr<Value> Decode(Kind kind, const std::string& what, std::string_vie
   if (!CheckAndStrip(bytes)) return absl::DataLossError(what + " fails its checksum; restore the store");
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
-  if (in.ok() && format > kMembershipFormat2) {
+  if (in.ok() && format > kMembershipFormat3) {
     return absl::UnimplementedError(what + " has format " + std::to_string(format) +
                                     ", which is of a later version; run that version");
   }
@@ -269,6 +273,35 @@ absl::StatusOr<std::vector<StoredLeaver>> DecodeLeavers(std::string_view bytes) 
         }
         return leavers;
       });
+}
+
+std::string EncodeTakeOver(const control::TakeOverProposal& promised) {
+  return Encode(Kind::kTakeOver, [&](ByteWriter& out) {
+    WriteBallot(out, promised.ballot);
+    out.Fixed64(promised.cluster_id);
+    out.Varint(promised.kept.size());
+    for (const NodeId node : promised.kept) out.Fixed64(node.value);
+  });
+}
+
+absl::StatusOr<control::TakeOverProposal> DecodeTakeOver(std::string_view bytes) {
+  return Decode<control::TakeOverProposal>(Kind::kTakeOver, "the stored promise of a take-over", bytes,
+                                           [](ByteReader& in) {
+                                             control::TakeOverProposal promised;
+                                             promised.ballot = ReadBallot(in);
+                                             promised.cluster_id = in.Fixed64();
+                                             for (size_t left = in.Count(8); left > 0 && in.ok(); --left)
+                                               promised.kept.push_back(NodeId{in.Fixed64()});
+                                             if (!IsWellFormed(promised)) in.Fail();
+                                             return promised;
+                                           });
+}
+
+bool IsWellFormed(const control::TakeOverProposal& proposal) {
+  const std::vector<NodeId>& kept = proposal.kept;
+  return proposal.ballot.round > 0 && proposal.cluster_id != 0 && kept.size() <= control::kStepsMax &&
+         std::ranges::adjacent_find(kept, std::greater_equal<>()) == kept.end() &&
+         std::ranges::binary_search(kept, proposal.ballot.node);
 }
 
 std::string EncodeRound(uint64_t round) {

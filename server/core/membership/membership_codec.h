@@ -30,7 +30,7 @@ absl::StatusOr<AcceptorState> DecodeAcceptor(std::string_view bytes);
 std::string EncodeNodes(const std::vector<NodeInfoValue>& nodes);
 absl::StatusOr<std::vector<NodeInfoValue>> DecodeNodes(std::string_view bytes);
 
-// The layout that is active beside that of `epoch`, if one is.
+// The layout that is active during the movement which the layout of `epoch` began, if one still is.
 struct StoredOther {
   uint64_t epoch = 0;
   std::optional<Layout> other;
@@ -61,6 +61,12 @@ absl::StatusOr<Abstention> DecodeAbstention(std::string_view bytes);
 // REQUIRES: sorted by node; at most Leavers::kMax.
 std::string EncodeLeavers(const std::vector<StoredLeaver>& leavers);
 absl::StatusOr<std::vector<StoredLeaver>> DecodeLeavers(std::string_view bytes);
+
+// False unless it has a ballot and a cluster id, and keeps sorted nodes, the ballot's among them.
+bool IsWellFormed(const control::TakeOverProposal& proposal);
+// REQUIRES: well formed.
+std::string EncodeTakeOver(const control::TakeOverProposal& promised);
+absl::StatusOr<control::TakeOverProposal> DecodeTakeOver(std::string_view bytes);
 
 std::string EncodeRound(uint64_t round);
 absl::StatusOr<uint64_t> DecodeRound(std::string_view bytes);

@@ -38,6 +38,7 @@ control::Hello Membership::MakeHello(bool answer_wanted) {
 void Membership::Gossip(Now now, MembershipOutbox& out) {
   gossip_at_ = now.steady + (view() ? FailureDetector::kRound : kGreetEvery);
   facts_.layout_epoch = epoch();
+  facts_.layout_vote_lost = view() && IsVoter() && Abstains();
   if (HasLeft(self())) facts_.dropping = !handed_over_;
   book_.Beat(now.steady, facts_);
   if (view()) ForgetLeavers(now);

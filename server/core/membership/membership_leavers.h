@@ -44,6 +44,8 @@ class Leavers {
   void Heard(Micros now, NodeId node, bool dropping);
   // It, or somebody who knows, said that it has handed over all.
   void HandedOver(Micros now, NodeId node);
+  // An operator has said that it never returns.
+  void GivenUp(NodeId node) { changed_ |= leavers_.erase(node) > 0; }
   // Gives up waiting for whom nobody has heard of for kPatience.
   void Tick(Micros now);
 

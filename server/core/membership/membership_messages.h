@@ -37,6 +37,7 @@ struct NodeFactsValue {
   std::string version;
   static constexpr size_t kPartitionsMax = 16;
   std::vector<TokenTotals> partitions = {};  // its largest
+  bool layout_vote_lost = false;             // a voter that may not vote about the next layout
   bool operator==(const NodeFactsValue&) const = default;
 };
 
@@ -101,6 +102,8 @@ struct Prepare {
   uint64_t base_epoch = 0;
   uint64_t base_digest = 0;
   Ballot ballot;
+  bool unanimous = false;   // all participants are asked, also those without a vote (membership_paxos.h)
+  bool carries_on = false;  // the proposer wants to carry a movement on, and not to abort it
 };
 struct Prepared {
   uint64_t base_epoch = 0;
@@ -110,12 +113,14 @@ struct Prepared {
   Ballot highest;
   Ballot accepted_ballot;  // round 0: nothing accepted yet
   std::optional<Layout> accepted;
+  bool remembers = false;  // of a unanimous round: the sender is a voter that has not lost its votes
 };
 struct Accept {
   uint64_t base_epoch = 0;
   uint64_t base_digest = 0;
   Ballot ballot;
   Layout layout;
+  bool unanimous = false;
 };
 struct Accepted {
   uint64_t base_epoch = 0;
@@ -125,13 +130,24 @@ struct Accepted {
   Ballot highest;
 };
 struct LayoutPush {
-  Layout layout;                  // chosen: final
-  std::optional<Layout> other;    // its base, if that is active beside it. Without: it has retired
+  Layout layout;                // chosen: final
+  std::optional<Layout> other;  // the layout that data moves from, if that is active. Without: it has retired
   std::vector<MemberStep> steps;  // as the sender knows them, if `layout` moves data
 };
 struct LayoutWanted {};
-using Body =
-    std::variant<Hello, FormationPromise, Prepare, Prepared, Accept, Accepted, LayoutPush, LayoutWanted>;
+// "Promise to go on with just these nodes, under this cluster id."
+struct TakeOverProposal {
+  Ballot ballot;  // its node collects the promises
+  uint64_t cluster_id = 0;
+  std::vector<NodeId> kept;  // sorted
+  bool operator==(const TakeOverProposal&) const = default;
+};
+struct TakeOverPromise {
+  Ballot promised;     // the highest that the sender has promised: any other is refused
+  LayoutPush layouts;  // the sender's newest
+};
+using Body = std::variant<Hello, FormationPromise, Prepare, Prepared, Accept, Accepted, LayoutPush,
+                          LayoutWanted, TakeOverProposal, TakeOverPromise>;
 
 struct Message {
   uint64_t cluster_id = 0;  // 0: not formed yet

@@ -6,7 +6,8 @@
 #include <tuple>
 #include <utility>
 
-#include "ring/replica_ranges.h"
+#include "server/core/layout/layout_line.h"
+#include "server/core/layout/plan.h"
 
 namespace gyre {
 
@@ -26,57 +27,13 @@ std::string_view NameOf(MoveStep step) {
   return "?";
 }
 
-namespace {
-
-constexpr size_t kNamesMax = 8;
-
-// How many replicas of a key may not be missing. R replicas that have not heard of an abort could still
-// answer a read by what it takes back. A read is only promised to see a write when R + W > n; with less in
-// the keyspace a client may ask for more, up to quorums.
-int ReadersOf(const KeyspaceSpec& keyspace) {
-  const int r = CountOf(keyspace.r, keyspace.n);
-  return r + CountOf(keyspace.w, keyspace.n) > keyspace.n ? r : keyspace.n / 2 + 1;
-}
-
-}  // namespace
-
-void ReplicaSets::Compute() {
-  computed_ = true;
-  for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
-    const auto [entry, added] = by_count_.try_emplace(keyspace.n);
-    OfCount& of = entry->second;
-    const int strict = std::min(CountOf(keyspace.r, keyspace.n), CountOf(keyspace.w, keyspace.n));
-    const int readers = ReadersOf(keyspace);
-    of.below[0] = added ? strict : std::min(of.below[0], strict);
-    of.below[1] = added ? readers : std::min(of.below[1], readers);
-    if (!added) continue;
-    for (ReplicaRange& range : ReplicaRangesOf(view_->ring, static_cast<size_t>(keyspace.n))) {
-      of.sets.push_back(std::move(range.members));
-    }
-    std::ranges::sort(of.sets);
-    of.sets.erase(std::ranges::unique(of.sets).begin(), of.sets.end());
-  }
-}
-
-bool ReplicaSets::Enough(const std::vector<bool>& missing, Need need) {
-  if (std::ranges::find(missing, true) == missing.end()) return true;
-  if (!computed_) Compute();
-  const auto is_missing = [&](MemberIndex index) { return missing[index]; };
-  for (const auto& [count, of] : by_count_) {
-    const int below = of.below[static_cast<size_t>(need)];
-    for (const std::vector<MemberIndex>& set : of.sets) {
-      if (std::ranges::count_if(set, is_missing) >= below) return false;
-    }
-  }
-  return true;
-}
-
 void Moves::Begin(std::shared_ptr<const View> view, std::shared_ptr<const View> other) {
   assert(view != nullptr);
   assert(other == nullptr || view->layout.moves());
   steps_.clear();
   sets_ = ReplicaSets(other);
-  handed_over_ = false;
+  gainers_.reset();
+  fetched_ = handed_over_ = false;
   all_acked_stamp_ = 0;
   layouts_.view = std::move(view);
   layouts_.other = std::move(other);
@@ -90,10 +47,25 @@ void Moves::Begin(std::shared_ptr<const View> view, std::shared_ptr<const View> 
   Publish();
 }
 
-void Moves::Remember(const std::vector<control::MemberStep>& steps) {
+void Moves::CarryOn(std::shared_ptr<const View> view) {
+  assert(view->layout.fence == this->view()->layout.fence);
+  layouts_.view = std::move(view);
+  ++layouts_.stamp;
+  Publish();
+}
+
+void Moves::SetAway(std::vector<NodeId> away) {
+  if (away_ == away) return;
+  away_ = std::move(away);
+  if (moving()) Publish();
+}
+
+void Moves::Remember(const std::vector<control::MemberStep>& steps, bool filling) {
   for (const control::MemberStep& each : steps) {
+    if (filling && each.node == self_ && each.step < MoveStep::kSyncAck) continue;
     steps_[each.node] = {each.node == self_ ? store_ : each.store, each.step};
   }
+  fetched_ = own() == MoveStep::kSync;
   Publish();
 }
 
@@ -143,6 +115,7 @@ Moves::News Moves::Advance(const LaneSteps& lane, bool bound) {
     const MoveStep next = NextStep(lane, bound);
     if (next == own()) return news;
     steps_[self_] = {store_, next};
+    fetched_ = fetched_ || next == MoveStep::kSync;
     news.step = true;
     Publish();
   }
@@ -193,7 +166,7 @@ bool Moves::MayRetire() {
   // every write, by whomever, is also one by their placement.
   if (view()->layout.abort) return EnoughOfOther(MoveStep::kAck, ReplicaSets::Need::kRead);
   // Voters that are committed do not vote for an abort: so a chosen one and this exclude each other.
-  return AllOfView(MoveStep::kSyncAck) && AbortIsImpossible() &&
+  return AllHadSynced() && AllOfView(MoveStep::kSyncAck) && AbortIsImpossible() &&
          EnoughOfOther(MoveStep::kSyncAck, ReplicaSets::Need::kReadAndWrite);
 }
 
@@ -204,7 +177,10 @@ MoveStep Moves::StepOf(NodeId node) const {
 
 bool Moves::AbortIsImpossible() const {
   const std::vector<NodeId>& voters = view()->layout.voters;
-  const auto committed = [&](NodeId voter) { return StepOf(voter) >= MoveStep::kSyncAck; };
+  // The vote of a node that is given up is not counted by anybody who knows this layout.
+  const auto committed = [&](NodeId voter) {
+    return StepOf(voter) >= MoveStep::kSyncAck || layouts_.GaveUp(voter);
+  };
   const auto free = voters.size() - static_cast<size_t>(std::ranges::count_if(voters, committed));
   return free <= voters.size() / 2;
 }
@@ -221,27 +197,30 @@ std::vector<control::MemberStep> Moves::steps() const {
   return steps;
 }
 
+MoveStep Moves::AwaitedStep() const {
+  if (view()->layout.abort || !layouts_.all_acked) return MoveStep::kAck;
+  return AllHadSynced() ? MoveStep::kSyncAck : MoveStep::kSync;
+}
+
+std::vector<NodeId> Moves::Awaited() const {
+  if (!moving()) return {};
+  const MoveStep step = AwaitedStep();
+  const bool of_view = step == MoveStep::kSync;
+  std::vector<NodeId> nodes =
+      of_view ? MembersOf(view()->layout) : ParticipantsOf(view()->layout, &other()->layout);
+  std::erase_if(nodes, [&](NodeId node) {
+    return StepOf(node) >= step || IsLost(node) || (of_view && IsSpared(node, step));
+  });
+  return nodes;
+}
+
 std::string Moves::Progress() const {
   assert(moving());
-  const bool abort = view()->layout.abort;
-  MoveStep step = MoveStep::kAck;
-  if (!abort && layouts_.all_acked) step = AllHadSynced() ? MoveStep::kSyncAck : MoveStep::kSync;
-  std::string names;
-  size_t waited_for = 0;
-  const auto wait_for = [&](const View& of) {
-    for (const Member& member : of.ring.members()) {
-      if (StepOf(member.id) >= step || IsLost(member.id)) continue;
-      if (&of == other().get() && view()->ring.IndexOf(member.id) >= 0) continue;  // named already
-      if (++waited_for <= kNamesMax) names += (names.empty() ? "" : ", ") + ToString(member.id);
-    }
-  };
-  wait_for(*view());
-  if (step != MoveStep::kSync) wait_for(*other());
-  if (waited_for > kNamesMax) names += " and " + std::to_string(waited_for - kNamesMax) + " more";
+  const std::vector<NodeId> awaited = Awaited();
   return "data moves from the layout of epoch " + std::to_string(other()->layout.epoch) +
-         " to that of epoch " + std::to_string(view()->layout.epoch) + (abort ? ", which goes back" : "") +
-         "; waiting for the " + std::string(NameOf(step)) + " of node " +
-         (names.empty() ? "this one" : names);
+         " to that of epoch " + std::to_string(view()->layout.epoch) +
+         (view()->layout.abort ? ", which goes back" : "") + "; waiting for the " +
+         std::string(NameOf(AwaitedStep())) + " of " + (awaited.empty() ? "this node" : NodeNames(awaited));
 }
 
 bool Moves::TakesPart(NodeId node) const {
@@ -249,11 +228,24 @@ bool Moves::TakesPart(NodeId node) const {
          steps_.contains(node);  // of a layout that has retired
 }
 
-bool Moves::IsLost(NodeId node) const { return std::ranges::binary_search(view()->layout.lost, node); }
+bool Moves::IsLost(NodeId node) const {
+  return layouts_.GaveUp(node) || std::ranges::binary_search(view()->layout.lost, node);
+}
+
+// Whether the others go on without this step of a member of the newest layout. A member that has synced has
+// all its rows, so its sync-ack is needed only for the quorums.
+bool Moves::IsSpared(NodeId node, MoveStep step) const {
+  if (layouts_.GaveUp(node)) return true;
+  if (!std::ranges::binary_search(away_, node)) return false;
+  if (step == MoveStep::kSyncAck) return true;
+  if (!gainers_) gainers_ = GainersOf(*other(), *view());
+  return !std::ranges::binary_search(*gainers_, node);
+}
 
 bool Moves::AllOfView(MoveStep step) const {
-  return std::ranges::all_of(view()->ring.members(),
-                             [&](const Member& member) { return StepOf(member.id) >= step; });
+  return std::ranges::all_of(view()->ring.members(), [&](const Member& member) {
+    return StepOf(member.id) >= step || IsSpared(member.id, step);
+  });
 }
 
 // Whoever reads by the newest layout knew that all had got their data. One that has lost its store since
@@ -265,12 +257,14 @@ bool Moves::AllHadSynced() const {
 }
 
 bool Moves::EnoughOfOther(MoveStep step, ReplicaSets::Need need) {
-  const std::span<const Member> members = other()->ring.members();
-  std::vector<bool> missing(members.size());
-  for (size_t i = 0; i < members.size(); ++i) {
-    missing[i] = StepOf(members[i].id) < step && !IsLost(members[i].id);
+  std::vector<NodeId> missing;
+  std::vector<NodeId> given_up;
+  for (const Member& member : other()->layout.members) {
+    if (StepOf(member.id) >= step) continue;
+    if (layouts_.GaveUp(member.id)) given_up.push_back(member.id);
+    if (!IsLost(member.id)) missing.push_back(member.id);
   }
-  return sets_.Enough(missing, need);
+  return sets_.Enough(missing, given_up, need);
 }
 
 // Brings what the lane is handed up to date.

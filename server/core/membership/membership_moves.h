@@ -12,50 +12,29 @@
 // - Nobody reads by the new layout before all new members have everything (kSync).
 // - The old layout retires when so few may still read by it that they find no quorum (kSyncAck).
 //
+// A member that is given up is not waited for. Nor is one that is away, unless it has rows to fetch or the
+// others alone cannot rule out a quorum by the old layout (needed.h).
+//
 // A value: told everything, owns nothing but what it knows. NOT thread-safe.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "server/core/layout/layouts.h"
+#include "server/core/layout/needed.h"
 #include "server/core/membership/membership_messages.h"
 
 namespace gyre {
 
 // As operators read it: "sync-ack".
 std::string_view NameOf(MoveStep step);
-
-// The sets of primary replicas of one layout, and how many of each may be unheard of. Computed when first
-// needed.
-class ReplicaSets {
- public:
-  explicit ReplicaSets(std::shared_ptr<const View> view) : view_(std::move(view)) {}
-  const std::shared_ptr<const View>& view() const { return view_; }
-
-  enum class Need : uint8_t {
-    kReadAndWrite,  // those that are missing make neither a read nor a write quorum
-    kRead,          // they make no read quorum that promises anything
-  };
-  // Whether that holds for every key. `missing`: by the index of a member in the view's ring.
-  bool Enough(const std::vector<bool>& missing, Need need);
-
- private:
-  struct OfCount {
-    int below[2] = {0, 0};  // so many may not be missing, by Need; the strictest of all keyspaces
-    std::vector<std::vector<MemberIndex>> sets;
-  };
-  void Compute();
-
-  std::shared_ptr<const View> view_;
-  std::map<int, OfCount> by_count_;  // by number of replicas
-  bool computed_ = false;
-};
 
 class Moves {
  public:
@@ -65,8 +44,13 @@ class Moves {
   // A newer layout; `other` is active beside it (nullptr: none, or it has retired). Steps begin anew.
   // REQUIRES: with other, view->layout.moves().
   void Begin(std::shared_ptr<const View> view, std::shared_ptr<const View> other);
-  // Takes what this node knew in an earlier life. REQUIRES: Begin was called.
-  void Remember(const std::vector<control::MemberStep>& steps);
+  // A newer layout of the same movement. Steps stay. REQUIRES: its fence is that of view().
+  void CarryOn(std::shared_ptr<const View> view);
+  // Takes what this node knew in an earlier life. `filling`: the store may lack what this node had fetched.
+  // REQUIRES: Begin was called.
+  void Remember(const std::vector<control::MemberStep>& steps, bool filling = false);
+  // The members that the failure detector suspects; sorted. No step is safe only because this is right.
+  void SetAway(std::vector<NodeId> away);
   // Takes what another node told of the newest layout. True: some of it was news.
   bool Learn(std::span<const control::MemberStep> steps);
   // The other layout has retired, as a node knows that knows more steps.
@@ -96,10 +80,18 @@ class Moves {
   // So many voters are known to be committed that the others are no majority for an abort. (With half of four
   // voters on each side that is so; to ask for a majority of the committed would leave both sides waiting.)
   bool AbortIsImpossible() const;
+  // This store has fetched what the newest layout gives it. The own step may be what others remember.
+  bool fetched() const { return fetched_; }
+  // This node would commit itself now, if it were not bound.
+  bool ready_to_commit() const {
+    return moving() && own() == MoveStep::kSync && !handed_over_ && AllHadSynced();
+  }
   // The lane has done all about the newest layout, also what its retirement let go.
   bool LaneIsDone(const LaneSteps& lane) const;
   // What is to be told and persisted: sorted by node.
   std::vector<control::MemberStep> steps() const;
+  // The members whose next step the movement waits for; sorted. Empty unless moving().
+  std::vector<NodeId> Awaited() const;
   // One sentence: who is waited for, with which step. REQUIRES: moving().
   std::string Progress() const;
 
@@ -113,10 +105,12 @@ class Moves {
 
   bool TakesPart(NodeId node) const;
   bool IsLost(NodeId node) const;
+  bool IsSpared(NodeId node, MoveStep step) const;
   bool AllOfView(MoveStep step) const;
   bool AllHadSynced() const;
   bool EnoughOfOther(MoveStep step, ReplicaSets::Need need);
   bool MayRetire();
+  MoveStep AwaitedStep() const;
   MoveStep NextStep(const LaneSteps& lane, bool bound);
   void Publish();
 
@@ -124,7 +118,10 @@ class Moves {
   uint64_t store_;
   std::map<NodeId, Taken> steps_;  // of the newest layout
   ReplicaSets sets_;               // of `other`
+  std::vector<NodeId> away_;
+  mutable std::optional<std::vector<NodeId>> gainers_;  // computed when somebody is away
   Layouts layouts_;
+  bool fetched_ = false;
   bool handed_over_ = false;        // the lane was told to read by the newest layout
   uint64_t handed_over_stamp_ = 0;  // of the layouts that said so
   uint64_t all_acked_stamp_ = 0;    // the first that said so

@@ -65,7 +65,11 @@ Proposer::Verdict Proposer::Step(NodeId from, const control::Prepared& answer) {
     accepted_ballot_ = answer.accepted_ballot;
     accepted_ = answer.accepted;
   }
+  if (answer.remembers) ++remembering_;
   if (Yeses() < majority()) return Verdict::kPending;
+  // A node that is being given up is not asked, and may know the value. So that is kept wherever it can be.
+  if (plan_.unanimous && accepted_ && (accepted_->begins_abort() || remembering_ < plan_.majority))
+    accepted_.reset();
   value_ = accepted_ ? *std::exchange(accepted_, std::nullopt) : plan_.wanted;
   answers_.clear();
   return Verdict::kAccept;
@@ -79,8 +83,10 @@ Proposer::Verdict Proposer::Step(NodeId from, const control::Accepted& answer) {
 }
 
 control::Body Proposer::Request() const {
-  if (value_) return control::Accept{plan_.base.epoch, plan_.base.digest, plan_.ballot, *value_};
-  return control::Prepare{plan_.base.epoch, plan_.base.digest, plan_.ballot};
+  if (value_)
+    return control::Accept{plan_.base.epoch, plan_.base.digest, plan_.ballot, *value_, plan_.unanimous};
+  return control::Prepare{plan_.base.epoch, plan_.base.digest, plan_.ballot, plan_.unanimous,
+                          /*carries_on=*/plan_.wanted.move_digest != 0};
 }
 
 std::vector<NodeId> Proposer::Unanswered() const {

@@ -1,5 +1,11 @@
 // The two roles of a single-decree Paxos that chooses the successor of one layout.
 // Source: Lamport, "Paxos Made Simple", 2001, section 2.
+//
+// A majority is not always to be had although the nodes live: voters that lost their stores have forgotten
+// their votes, and voters that read by a new layout refuse an abort that another has accepted. For that there
+// is the unanimous round. It asks every node that could know or still learn the outcome of an earlier round.
+// Each of them shows by its promise that it knows no successor, and ends its own attempts. So whatever was
+// accepted before can be dropped, and forgotten votes do not matter.
 #pragma once
 
 #include <cstddef>
@@ -43,6 +49,8 @@ class Proposer {
     std::vector<NodeId> voters;  // not empty
     Ballot ballot;               // never used before, by anybody
     Layout wanted;
+    bool unanimous = false;  // `voters` are then all participants, and each of them must agree
+    size_t majority = 0;     // of a unanimous round: of the base's own voters
   };
   explicit Proposer(Plan plan) : plan_(std::move(plan)) {}
 
@@ -60,11 +68,15 @@ class Proposer {
   control::Body Request() const;
   std::vector<NodeId> Unanswered() const;
 
+  const Layout& wanted() const { return plan_.wanted; }
   const LayoutBase& base() const { return plan_.base; }
   bool refused() const { return refused_; }
   Ballot highest() const { return highest_; }
   size_t voters() const { return plan_.voters.size(); }
-  size_t majority() const { return plan_.voters.size() / 2 + 1; }
+  size_t majority() const { return plan_.unanimous ? voters() : voters() / 2 + 1; }
+  bool unanimous() const { return plan_.unanimous; }
+  // No answer counts from now on, as after a refusal.
+  void Abandon() { refused_ = true; }
   size_t answered() const { return answers_.size(); }
   // True when an Accept of `wanted` itself was, or is about to be, sent.
   bool offers_wanted() const { return value_ && value_ == plan_.wanted; }
@@ -82,6 +94,7 @@ class Proposer {
   std::optional<Layout> value_;     // set: the second phase
   Ballot accepted_ballot_;          // of `accepted_`
   std::optional<Layout> accepted_;  // the latest that any promise told of
+  size_t remembering_ = 0;          // promises of voters that have not lost their votes
   Ballot highest_;
   bool refused_ = false;
 };

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/core/layout/layout_line.h"
 #include "server/core/membership/membership.h"
 #include "server/core/membership/membership_codec.h"
 #include "storage/format/meta_codec.h"
@@ -12,6 +13,8 @@ namespace {
 constexpr Micros kAskAgain = Millis(200);  // voters that have not answered
 constexpr Micros kBackOff = Millis(20);  // the unit of jitter after a refusal; doubles with each one in a row
 constexpr int kDoublingsMax = 5;
+// Rounds with a majority and unanimous ones take turns of this length, where both could choose the layout.
+constexpr Micros kRoundsTakeTurns = Millis(1500);
 
 // A layout of format 2 needs members that know it; those of such a base do.
 absl::Status CheckVersions(const View& base, const Layout& next,
@@ -36,6 +39,26 @@ absl::Status CheckVersions(const View& base, const Layout& next,
       "nothing was changed: upgrade or start those first");
 }
 
+// A layout of format 3 needs that of the nodes that live. One that is away is upgraded before it returns.
+absl::Status CheckFormat3(const Layouts& layouts, const Layout& next,
+                          const std::map<NodeId, NodeInfoValue>& known, const FailureDetector& detector) {
+  if (!NeedsFormat3(next)) return absl::OkStatus();
+  const bool had = NeedsFormat3(layouts.view->layout);
+  for (const NodeId node : ParticipantsOf(next, layouts.moving() ? &layouts.other->layout : nullptr)) {
+    if ((had && layouts.HasMember(node)) || detector.Suspects(node)) continue;
+    const auto info = known.find(node);
+    const std::string version = info == known.end() ? "" : info->second.facts.version;
+    if (version.empty() ? layouts.HasMember(node) || !std::ranges::binary_search(next.voters, node)
+                        : PredatesGiveUp(version)) {
+      return absl::FailedPreconditionError(
+          "a cluster that gives up nodes needs version 0.3.0 on every member, but " + NodeName(node) +
+          (version.empty() ? " has not said its version" : " runs " + version) +
+          "; nothing was changed: upgrade or start it first");
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 // SplitMix64 (Steele, Lea, Flood, 2014): jitter needs no more.
@@ -50,23 +73,76 @@ uint64_t Membership::Random() {
 void Membership::Propose(Now now, MembershipOutbox& out) {
   proposer_.reset();
   while (!changes_.empty() && !proposer_) {
-    const ChangeBase base = {.newest = *view(),
-                             .other = moves_.other().get(),
-                             .progress = moves_.moving() ? moves_.Progress() : ""};
-    absl::StatusOr<Layout> wanted = Apply(base, changes_.front().change.what);
-    if (absl::Status status = wanted.ok() ? CheckVersions(*view(), *wanted, book_.nodes()) : wanted.status();
-        !status.ok()) {
-      AnswerFirst(std::move(status), out);
+    const LayoutChange::What& what = changes_.front().change.what;
+    if (std::holds_alternative<LayoutChange::GiveUp>(what) && Shows(*view(), what)) {
+      AnswerFirst(absl::OkStatus(), out);
       continue;
     }
+    absl::StatusOr<Layout> wanted = Wanted(what);
+    if (!wanted.ok()) {
+      AnswerFirst(wanted.status(), out);
+      continue;
+    }
+    Proposer::Plan plan = {.base = {epoch(), view()->digest}, .voters = view()->layout.voters};
+    if (IsTimeForUnanimity(now, *wanted)) {
+      plan.majority = plan.voters.size() / 2 + 1;
+      plan.voters = AskedUnanimously(*wanted);
+      plan.unanimous = true;
+    }
+    // Above the ballots that this node, or all who promised them, may have forgotten.
+    if (plan.unanimous || Abstains()) round_ = std::max(round_, now.wall_ms);
     // Durable before it is used, so that no later life uses this ballot for another layout.
     out.persists.push_back({MembershipKey("round"), EncodeRound(++round_)});
-    proposer_.emplace(Proposer::Plan{.base = {view()->layout.epoch, view()->digest},
-                                     .voters = view()->layout.voters,
-                                     .ballot = {round_, self()},
-                                     .wanted = *std::move(wanted)});
+    plan.ballot = {round_, self()};
+    plan.wanted = *std::move(wanted);
+    proposer_.emplace(std::move(plan));
     AskVoters(now, out);
   }
+}
+
+absl::StatusOr<Layout> Membership::Wanted(const LayoutChange::What& what) const {
+  if (taking_over()) {
+    return absl::FailedPreconditionError(
+        "a take-over has begun and not ended, and nothing was changed; see gyre cluster status");
+  }
+  absl::StatusOr<Layout> wanted =
+      Apply({.newest = *view(), .other = moves_.other().get(), .progress = progress()}, what);
+  if (!wanted.ok()) return wanted;
+  // A plan that is forced gives its lost nodes up for good. Beside version 0.2 only the rebalance does
+  // without them.
+  if (std::holds_alternative<LayoutChange::Members>(what) && !wanted->lost.empty()) {
+    const Layout given_up = GivenUp(view()->layout, wanted->lost);
+    Layout for_good = *wanted;
+    for_good.given_up = given_up.given_up;
+    if (HasMajorityLeft(given_up) && CheckFormat3(layouts(), for_good, book_.nodes(), detector_).ok())
+      wanted = std::move(for_good);
+  }
+  absl::Status status = CheckVersions(*view(), *wanted, book_.nodes());
+  status.Update(CheckFormat3(layouts(), *wanted, book_.nodes(), detector_));
+  return status.ok() ? std::move(wanted) : status;
+}
+
+std::vector<NodeId> Membership::AskedUnanimously(const Layout& wanted) const {
+  std::vector<NodeId> nodes =
+      ParticipantsOf(view()->layout, moves_.moving() ? &moves_.other()->layout : nullptr);
+  // Newcomers that an abort has done without have nothing to act on.
+  const std::vector<NodeId>& lost = view()->layout.lost;
+  std::erase_if(nodes, [&](NodeId node) {
+    return wanted.GaveUp(node) || (view()->layout.abort && std::ranges::binary_search(lost, node));
+  });
+  return nodes;
+}
+
+// A round with a majority comes first, because it does not need everybody. Only what gives nodes up or brings
+// votes back is worth more. REQUIRES: a change is under way.
+bool Membership::IsTimeForUnanimity(Now now, const Layout& wanted) const {
+  const Pending& pending = changes_.front();
+  const bool recovers = wanted.given_up != view()->layout.given_up ||
+                        std::holds_alternative<LayoutChange::GiveUp>(pending.change.what) ||
+                        std::holds_alternative<LayoutChange::Finish>(pending.change.what);
+  if (!recovers || (now.steady - pending.since).value / kRoundsTakeTurns.value % 2 == 0) return false;
+  return std::ranges::none_of(AskedUnanimously(wanted),
+                              [&](NodeId node) { return detector_.Suspects(node); });
 }
 
 void Membership::AskVoters(Now now, MembershipOutbox& out) {
@@ -80,11 +156,12 @@ void Membership::AskVoters(Now now, MembershipOutbox& out) {
 void Membership::Receive(Now now, Sender from, const control::Prepared& prepared, MembershipOutbox& out) {
   const bool consistent = prepared.accepted.has_value() == (prepared.accepted_ballot.round > 0);
   if (!proposer_ || !consistent || (prepared.accepted && !IsSuccessor(*prepared.accepted))) return;
-  if (!prepared.accepted || !prepared.accepted->abort || moves_.moving()) {
+  if (!prepared.accepted || !prepared.accepted->begins_abort() ||
+      (moves_.moving() && !moves_.AbortIsImpossible())) {
     return Heed(now, proposer_->Step(from.id, prepared), out);
   }
-  // The movement is over: the abort that a minority accepted was not chosen and never is, so that it need not
-  // be carried on. (What is above it in another voter's answer still is.)
+  // So many voters are committed that the abort that a minority accepted was not chosen and never is, so that
+  // it need not be carried on. (What is above it in another voter's answer still is.)
   control::Prepared without = prepared;
   without.accepted.reset();
   without.accepted_ballot = {};
@@ -115,7 +192,8 @@ void Membership::Heed(Now now, Proposer::Verdict verdict, MembershipOutbox& out)
     case Proposer::Verdict::kChosen: {
       const Layout chosen = proposer_->value();  // Install moves on to the next attempt
       control::LayoutPush push = {.layout = chosen};
-      if (chosen.moves()) push.other = view()->layout;
+      if (chosen.begins_move()) push.other = view()->layout;
+      if (chosen.move_digest != 0 && moves_.moving()) push.other = moves_.other()->layout;
       if (Install(now, {self(), book_.self().peer_address}, push, out)) Announce(out);
       return;
     }
@@ -161,6 +239,12 @@ absl::Status Membership::StatusAtDeadline(const Pending& pending) const {
     return absl::UnavailableError(
         "other changes were made first, and there was no time left; nothing was changed");
   }
+  const std::string way_out =
+      "; nothing was changed; gyre cluster status says who is missing, and what to do if they never return";
+  if (proposer_->unanimous() && !proposer_->refused()) {
+    return absl::UnavailableError("too few voters have their vote, so every member must answer, but " +
+                                  NodeNames(proposer_->Unanswered()) + " did not" + way_out);
+  }
   const std::string of_voters =
       std::to_string(proposer_->answered()) + " of " + std::to_string(proposer_->voters());
   if (proposer_->refused() || proposer_->answered() >= proposer_->majority()) {
@@ -169,7 +253,7 @@ absl::Status Membership::StatusAtDeadline(const Pending& pending) const {
                                   "time; nothing was changed; try again");
   }
   return absl::UnavailableError(of_voters + " voters answered; a majority of " +
-                                std::to_string(proposer_->majority()) + " is needed; nothing was changed");
+                                std::to_string(proposer_->majority()) + " is needed" + way_out);
 }
 
 // Gives up on changes whose time is over.

@@ -22,7 +22,9 @@ constexpr uint64_t kBeatsOfTheSettled =
 
 void Membership::DoubtThatItBelongs() {
   if (!view()) return;
-  const auto is_other = [&](const Member& member) { return member.id != self(); };
+  const auto is_other = [&](const Member& member) {
+    return member.id != self() && !layouts().GaveUp(member.id);
+  };
   const bool has_others = std::ranges::any_of(view()->layout.members, is_other) ||
                           (moves_.moving() && std::ranges::any_of(moves_.other()->layout.members, is_other));
   if (HasLeft(self()) || (layouts().HasMember(self()) && has_others)) moves_.SetConfirmed(false);
@@ -30,7 +32,7 @@ void Membership::DoubtThatItBelongs() {
 }
 
 void Membership::HeardWhatItKnows(Now now, NodeId from, const control::Hello& hello) {
-  if (!view() || layouts().confirmed || HasLeft(self()) || twin_.known()) return;
+  if (!view() || layouts().confirmed || HasLeft(self()) || layouts().GaveUp(self()) || twin_.known()) return;
   if (hello.layout_epoch > epoch()) confirm_at_ = now.steady + kAlone;  // its layout is on its way
   if (hello.layout_epoch != epoch() || hello.layout_digest != view()->digest) return;
   if (!layouts().HasMember(from)) return;
@@ -48,7 +50,7 @@ bool Membership::AsksWhetherItBelongs(Now now) const {
 }
 
 void Membership::AwaitWhoKnows(Now now, MembershipOutbox& out) {
-  if (!view() || HasLeft(self())) return;
+  if (!view() || HasLeft(self()) || layouts().GaveUp(self())) return;
   // Who is believed instead may confirm writes that this one would supersede without having seen them.
   if (twin_.known()) return moves_.SetConfirmed(false);
   if (layouts().confirmed) return;

@@ -17,6 +17,8 @@ constexpr size_t kTellAtOnce = 8;
 
 // Takes the steps that can be taken now. They are persisted before anything is sent (MembershipOutbox).
 void Membership::Advance(Now now, MembershipOutbox& out) {
+  if (taking_over()) return;  // the steps were told with the promise, and the other side's may be among them
+  if (moves_.moving()) moves_.SetAway(detector_.suspects());
   const Moves::News news = moves_.Advance(lane_, IsBound(now));
   if (news.retired) Retired(now, out);
   if (news.step) PersistSteps(out);
@@ -39,13 +41,13 @@ void Membership::LearnSteps(const std::vector<control::MemberStep>& steps) {
 }
 
 void Membership::PersistOther(MembershipOutbox& out) const {
-  StoredOther stored = {.epoch = epoch(), .other = std::nullopt};
+  StoredOther stored = {.epoch = view()->layout.fence, .other = std::nullopt};
   if (moves_.moving()) stored.other = moves_.other()->layout;
   out.persists.push_back({MembershipKey("other"), EncodeOther(stored)});
 }
 
 void Membership::PersistSteps(MembershipOutbox& out) const {
-  out.persists.push_back({MembershipKey("steps"), EncodeSteps({epoch(), moves_.steps()})});
+  out.persists.push_back({MembershipKey("steps"), EncodeSteps({view()->layout.fence, moves_.steps()})});
 }
 
 // Some hear of it at once, and others by gossip: so a small cluster goes from step to step without waiting.
@@ -64,8 +66,8 @@ void Membership::TellSteps(MembershipOutbox& out) {
 
 // It was a member, is none of any active layout, and never will be again.
 bool Membership::HasLeft(NodeId node) const {
-  if (!view() || !std::ranges::binary_search(view()->layout.removed, node)) return false;
-  return !layouts().HasMember(node);
+  if (!view() || layouts().HasMember(node)) return false;
+  return std::ranges::binary_search(view()->layout.removed, node) || layouts().GaveUp(node);
 }
 
 // What others say of such a node is not taken; it is known for as long as it says something itself, which it
@@ -84,6 +86,10 @@ void Membership::ForgetLeavers(Now now) {
 
 // After a change of the active layouts. Who is given up is not waited for, unless it comes back.
 void Membership::NoteLeavers(Now now) {
+  for (const NodeId node : view()->layout.given_up) {
+    leavers_.GivenUp(node);
+    if (node != self() && HasLeft(node)) book_.Forget(node);
+  }
   for (const NodeId node : view()->layout.removed) {
     if (node == self() || !HasLeft(node) || !book_.nodes().contains(node)) continue;
     if (std::ranges::binary_search(view()->layout.lost, node)) {
@@ -106,12 +112,19 @@ void Membership::HeardOfLeavers(Now now, const control::Hello& hello) {
   for (size_t i = 0; i < told; ++i) {
     const NodeId node = hello.handed_over[i];
     if (node == self()) others_know_ = handed_over_;
-    if (node != self() && HasLeft(node)) leavers_.HandedOver(now.steady, node);
+    if (node != self() && HasLeft(node) && !layouts().GaveUp(node)) leavers_.HandedOver(now.steady, node);
   }
   moves_.SetLeaving(leavers_.leaving());
 }
 
 std::string Membership::removed() const {
+  if (layouts().GaveUp(self())) {
+    return "this node (" + ToString(self()) + ") was given up, as the layout of epoch " +
+           std::to_string(epoch()) +
+           " says, and never joins again: its rows may be older than deletes that the others have forgotten; "
+           "remove "
+           "its data directory, identity included, to start as a new node";
+  }
   if (!handed_over_ || !HasLeft(self())) return "";
   const std::string too_old =
       lane_.too_old == 0
@@ -129,6 +142,13 @@ std::string Membership::removed() const {
 // and answers nobody. Both hand over what is left with them, and then the late one ends by itself.
 void Membership::NoticeRemoval(Now now, MembershipOutbox& out) {
   if (!view() || removal_said_) return;
+  if (layouts().GaveUp(self())) {
+    removal_said_ = true;
+    left_in_order_ = false;
+    moves_.SetConfirmed(false);
+    out.removed = removed();
+    return;
+  }
   if (!HasLeft(self())) {
     left_in_order_ = layouts().confirmed && std::ranges::binary_search(view()->layout.removed, self());
     return;

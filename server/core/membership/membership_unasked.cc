@@ -13,11 +13,14 @@ constexpr Micros kTurn = Millis(500);  // that a node gives each living member w
 constexpr size_t kTurnsMax = 20;
 constexpr Micros kDeadline = Seconds(4);
 constexpr Micros kHeardLately = Seconds(10);
+constexpr Micros kStandsStill = Seconds(5);
 
 }  // namespace
 
 void Membership::DoUnasked(Now now, MembershipOutbox& out) {
-  if (!view() || !changes_.empty()) return;
+  if (!moves_.ready_to_commit()) bound_since_.reset();
+  if (moves_.ready_to_commit() && !bound_since_) bound_since_ = now.steady;
+  if (!view() || !changes_.empty() || taking_over()) return;
   std::optional<LayoutChange::What> what = Unasked(now);
   if (!what) {
     intent_.reset();
@@ -30,26 +33,35 @@ void Membership::DoUnasked(Now now, MembershipOutbox& out) {
   if (now.steady - intent_->since < Micros{kTurn.value * turns}) return;
   intent_->since = now.steady + kDeadline;  // then again
   changes_.push_back({.change = {.ticket = 0, .deadline = now.steady + kDeadline, .what = *std::move(what)},
-                      .unasked = true});
+                      .unasked = true,
+                      .since = now.steady});
   Propose(now, out);
 }
 
 std::optional<LayoutChange::What> Membership::Unasked(Now now) const {
   const Layout& layout = view()->layout;
   const bool votes = std::ranges::binary_search(layout.voters, self());
+  const std::optional<Layout>& accepted = acceptor_.accepted;
+  // A node that has accepted a give-up shuns those nodes until it is decided; whoever proposed it may be
+  // dead.
+  if (accepted && accepted->given_up != layout.given_up) return LayoutChange::GiveUp{accepted->given_up};
   if (moves_.moving()) {
+    // Too few voters may commit themselves: they have lost their votes, or wait for a layout that they
+    // accepted.
+    if (bound_since_ && now.steady - *bound_since_ >= kStandsStill) return LayoutChange::GiveUp{};
     // Once one voter has accepted an abort it waits for the end of it; whoever proposed it may be dead.
-    const bool begun = acceptor_.accepted && acceptor_.accepted->abort;
+    const bool begun = accepted && accepted->begins_abort();
     if (begun && !moves_.committed() && !moves_.AbortIsImpossible())
-      return LayoutChange::Abort{acceptor_.accepted->lost};
+      return LayoutChange::Abort{accepted->lost};
     return std::nullopt;
   }
   const bool member = view()->ring.IndexOf(self()) >= 0;
-  if (layout.voters != MembersOf(layout)) {
+  if (!IsFinished(layout)) {
     return member || votes ? std::optional<LayoutChange::What>(LayoutChange::Finish{}) : std::nullopt;
   }
   // With a next layout this node has a vote again; else the store of one more voter may not be lost.
-  if (votes && Abstains() && abstention_->known) return LayoutChange::Finish{.renew = true};
+  if (votes && Abstains() && (abstention_->known || HasRunFor(kStandsStill)))
+    return LayoutChange::Finish{.renew = true};
   return Join(now);
 }
 
@@ -60,7 +72,9 @@ std::optional<LayoutChange::What> Membership::Join(Now now) const {
   if (view()->ring.IndexOf(self()) < 0) return std::nullopt;
   const std::vector<NodeId>& removed = view()->layout.removed;
   for (const auto& [id, info] : book_.nodes()) {
-    if (id == self() || view()->ring.IndexOf(id) >= 0 || std::ranges::binary_search(removed, id)) continue;
+    if (id == self() || view()->ring.IndexOf(id) >= 0 || std::ranges::binary_search(removed, id) ||
+        layouts().GaveUp(id))
+      continue;
     const std::optional<Micros> heard = book_.last_heard(id);
     if (!heard || now.steady - *heard >= kHeardLately) continue;
     MemberChanges changes;
@@ -76,8 +90,8 @@ void Membership::TellOfUnasked(const absl::Status& status, MembershipOutbox& out
   const std::string sentence =
       status.ok()
           ? ""
-          : "A change of the layout that nodes make by themselves (a new node joins, or the members become "
-            "voters) was not made; it is tried again: " +
+          : "A change of the layout that nodes make by themselves (a new node joins, the members become "
+            "voters, or lost votes return) was not made; it is tried again: " +
                 std::string(status.message());
   if (std::exchange(unasked_said_, sentence) != sentence && !sentence.empty()) out.log.push_back(sentence);
 }

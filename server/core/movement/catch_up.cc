@@ -103,10 +103,11 @@ void CatchUp::Ask(const Turn& turn, Stage stage) {
 
 // Any member may have a round under way that counts on the lost store. A new replica needs only its sources.
 bool CatchUp::AllAnswered(const Turn& turn) {
-  return std::ranges::all_of(
-      (moving_ ? turn.layouts.other : turn.view())->layout.members, [&](const Member& member) {
-        return member.id == turn.self || peers_[member.id].answer || (moving_ && !turn.Up(member.id));
-      });
+  return std::ranges::all_of((moving_ ? turn.layouts.other : turn.view())->layout.members,
+                             [&](const Member& member) {
+                               return member.id == turn.self || peers_[member.id].answer ||
+                                      turn.layouts.GaveUp(member.id) || (moving_ && !turn.Up(member.id));
+                             });
 }
 
 bool CatchUp::IsSource(const Duty& duty, NodeId node) {
@@ -121,10 +122,11 @@ bool CatchUp::IsMet(const Duty& duty) {
       duty.others, [&](NodeId node) { return !IsSource(duty, node) || IsAmong(duty.compared, node); });
 }
 
-// A member that is away is expected back; one that leaves may be dead.
+// A member that is away is expected back, unless it is given up; one that leaves may be dead.
 bool CatchUp::IsHopeless(const Turn& turn, const Duty& duty) {
   const auto may_vote = [&](NodeId node) {
-    return peers_[node].answer ? IsSource(duty, node) : turn.view()->ring.IndexOf(node) >= 0;
+    return peers_[node].answer ? IsSource(duty, node)
+                               : turn.view()->ring.IndexOf(node) >= 0 && !turn.layouts.GaveUp(node);
   };
   return !duty.loss_accepted && std::cmp_less(std::ranges::count_if(duty.others, may_vote), duty.need);
 }
@@ -182,7 +184,7 @@ void CatchUp::Receive(const Turn& turn, NodeId from, uint64_t epoch, const peer:
 void CatchUp::NoticeNothingForgotten(const Turn& turn) {
   if (turn.view() == nullptr || !parts_.acceptor.forgot()) return;
   const auto agrees = [&](const Member& member) {
-    return member.id == turn.self || peers_[member.id].epoch == epoch_;
+    return member.id == turn.self || peers_[member.id].epoch == epoch_ || turn.layouts.GaveUp(member.id);
   };
   if (std::ranges::all_of(turn.view()->layout.members, agrees)) parts_.acceptor.CaughtUp(turn, 0);
 }

@@ -121,6 +121,9 @@ void Dropper::Walk(const Turn& turn, const peer::FetchPageReply& page) {
   if (self < 0 && turn.view()->layout.abort) return;
   for (const MemberIndex member : range.members)
     leftover_->to_ask.insert(turn.view()->ring.members()[member].id);
+  // Where all replicas are given up these rows may be the last copy: they wait for the next layout.
+  const auto is_given_up = [&](NodeId node) { return turn.layouts.GaveUp(node); };
+  if (!std::ranges::all_of(leftover_->to_ask, is_given_up)) std::erase_if(leftover_->to_ask, is_given_up);
 }
 
 void Dropper::Offer(const Turn& turn) {

@@ -27,16 +27,21 @@ void Movement::LayoutsChanged(const Turn& turn) {
     replica_.SetGaining({}, true);
     return;
   }
-  if (state_.fence == view.layout.fence && !tasks_.empty()) return;  // it goes on
+  const bool carried_on = std::exchange(epoch_, view.layout.epoch) != view.layout.epoch;
+  if (state_.fence == view.layout.fence && !tasks_.empty()) {  // it goes on
+    if (carried_on) DoWithoutGivenUp(turn);
+    return;
+  }
+  const uint64_t digest = view.layout.begins_move() ? view.digest : view.layout.move_digest;
   tasks_ = MoveTasksOf(layouts, turn.self);
   StartOver(turn, Micros{});
-  const bool known = state_.fence == view.layout.fence && state_.digest == view.digest &&
-                     state_.progress.size() == tasks_.size();
+  const bool known =
+      state_.fence == view.layout.fence && state_.digest == digest && state_.progress.size() == tasks_.size();
   ready_ = known && state_.ready;
   synced_ = synced_on_its_way_ = ready_on_its_way_ = false;
   if (!known) {
     state_.fence = view.layout.fence;
-    state_.digest = view.digest;
+    state_.digest = digest;
     state_.ready = false;
     state_.progress.assign(tasks_.size(), {});
   }
@@ -46,25 +51,29 @@ void Movement::LayoutsChanged(const Turn& turn) {
     if (tasks_[i].stays) tasks_[i].progress.fetched = tasks_[i].progress.mixed = true;
   }
   synced_ = ready_ && !tasks_.empty() && current() == nullptr;
-  if (!ready_) {
-    std::vector<KeySpan> spans;
-    for (const MoveTask& task : tasks_) {
-      if (!task.stays) spans.push_back(task.span);
-    }
-    dropper_.Clear(turn, std::move(spans));
-  }
+  if (!ready_) dropper_.Clear(turn, SpansGained());
   Gain();
   Settle(turn);
 }
 
-// Where this node fills.
-void Movement::Gain() {
+// What was fetched stays. The exchange and the dropper have forgotten what they were asked for.
+void Movement::DoWithoutGivenUp(const Turn& turn) {
+  for (MoveTask& task : tasks_)
+    std::erase_if(task.before, [&](NodeId node) { return turn.layouts.GaveUp(node); });
+  StartOver(turn, Micros{});
+  if (!ready_ && !ready_on_its_way_) dropper_.Clear(turn, SpansGained());
+}
+
+std::vector<KeySpan> Movement::SpansGained() const {
   std::vector<KeySpan> spans;
   for (const MoveTask& task : tasks_) {
-    if (!task.stays && !synced_) spans.push_back(task.span);
+    if (!task.stays) spans.push_back(task.span);
   }
-  replica_.SetGaining(KeySpans(std::move(spans)), ready_);
+  return spans;
 }
+
+// Where this node fills.
+void Movement::Gain() { replica_.SetGaining(synced_ ? KeySpans() : KeySpans(SpansGained()), ready_); }
 
 const MoveTask* Movement::current() const {
   const auto found = std::ranges::find_if(tasks_, [](const MoveTask& task) { return !task.progress.done; });
@@ -132,7 +141,7 @@ bool Movement::IsGiver(const Turn& turn, const MoveTask& task) const {
 
 bool Movement::ChooseSource(const Turn& turn, MoveTask& task) {
   MoveProgress& progress = task.progress;
-  if (progress.source && progress.source != bad_giver_) {
+  if (progress.source && progress.source != bad_giver_ && IsAmong(task.before, progress.source)) {
     if (turn.Up(progress.source)) {
       source_lost_at_.reset();
       return true;
@@ -160,7 +169,8 @@ void Movement::Fetch(const Turn& turn, MoveTask& task) {
     next_at_ = turn.now.steady + kDiskPause;
     return;
   }
-  if (!ChooseSource(turn, task)) {
+  waits_for_replica_ = !ChooseSource(turn, task);
+  if (waits_for_replica_) {
     next_at_ = turn.now.steady + kRetryAfter;
     return;
   }
@@ -259,6 +269,7 @@ void Movement::Compare(const Turn& turn, MoveTask& task) {
     errands_[id] = node;
     exchange_.Ask(turn, {id, node, task.keyspace, task.range});
   }
+  waits_for_replica_ = !all && errands_.empty();
   if (all) return EndTask(turn, task);
   next_at_ = turn.now.steady + kRetryAfter;
 }

@@ -63,6 +63,8 @@ class Movement {
   // How long a page of these counts for at that rate.
   Micros TimeOf(const std::vector<Row>& rows) const;
   bool running(const MoveTask& task) const { return &task == current(); }
+  // False while it waits for acks, or for a replica that is away.
+  bool advances() const { return can_fetch_ && !waits_for_replica_; }
   // Since the start; rising.
   uint64_t keys_received() const { return keys_received_; }
   uint64_t bytes_received() const { return bytes_received_; }
@@ -86,6 +88,8 @@ class Movement {
 
   MoveTask* current();
   const MoveTask* current() const;
+  void DoWithoutGivenUp(const Turn& turn);
+  std::vector<KeySpan> SpansGained() const;
   void Fetch(const Turn& turn, MoveTask& task);
   void Compare(const Turn& turn, MoveTask& task);
   bool ChooseSource(const Turn& turn, MoveTask& task);
@@ -103,11 +107,13 @@ class Movement {
   Dropper& dropper_;
   MoveState state_;
   std::vector<MoveTask> tasks_;
+  uint64_t epoch_ = 0;  // of the newest layout that the tasks go by
   bool ready_ = false;
   bool ready_on_its_way_ = false;
   bool synced_ = false;
   bool synced_on_its_way_ = false;
   bool can_fetch_ = false;  // enough members have acked
+  bool waits_for_replica_ = false;
 
   OpId asked_op_ = 0;  // of the page that was asked for; 0: none
   Micros asked_until_;

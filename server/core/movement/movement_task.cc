@@ -33,7 +33,7 @@ void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace,
   const bool was = IsAmong(change.before, self);
   MoveTask task = {.keyspace = keyspace.id, .stays = was};
   for (const NodeId node : change.before) {
-    if (node != self && !std::ranges::binary_search(layouts.view->layout.lost, node))
+    if (node != self && !layouts.GaveUp(node) && !std::ranges::binary_search(layouts.view->layout.lost, node))
       task.before.push_back(node);
   }
   for (const Replacement& each : change.replacements) {

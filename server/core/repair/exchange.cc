@@ -96,6 +96,7 @@ std::vector<Exchange::Task> Exchange::Shared(const Turn& turn) {
       for (const MemberIndex member : range.members) {
         const Task task = {view->ring.members()[member].id, keyspace.id, range};
         if (task.peer == turn.self || (task.peer < turn.self && !filling_)) continue;
+        if (turn.layouts.GaveUp(task.peer)) continue;
         tasks.push_back(task);
       }
     }

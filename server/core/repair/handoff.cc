@@ -31,7 +31,8 @@ void Handoff::Tick(const Turn& turn) {
   }
   if (turn.view() == nullptr) return;
   for (const auto& [node, count] : replica_.hints()) {
-    if (!turn.layouts.HasMember(node)) passes_[node].up = true;  // it left: others are given what was for it
+    // Others are given what was for a node that never takes it.
+    if (!turn.layouts.HasMember(node) || turn.layouts.GaveUp(node)) passes_[node].up = true;
   }
   for (auto& [node, pass] : passes_) {
     if (!IsDue(node, pass) || turn.now.steady < pass.next) continue;
@@ -154,6 +155,10 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
     return Resume(turn, op);
   }
   if (!record.ok()) return End(op);  // unreadable: the next pass tries again
+  if (!heir) {
+    passes_[delivery.target].next = turn.now.steady + kPassesApart;
+    return End(op);
+  }
   delivery.to = heir;
   // To a replica of now goes what was kept for the one of then, and no more.
   const CutRecord& sent = heir == delivery.target ? *record : data;
@@ -161,7 +166,7 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
 }
 
 // Who is to have what a hint is for: the target, while a layout gives it the row; else a replica of now, this
-// node if it is one.
+// node if it is one. Zero: the hint has to stay for now.
 NodeId Handoff::HeirOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const {
   RowKeyParts parts;
   ParseRowKey(delivery.row_key, parts);
@@ -171,11 +176,16 @@ NodeId Handoff::HeirOf(const Turn& turn, const KeyspaceSpec& keyspace, const Del
     const KeyspaceSpec* const there = other->Keyspace(keyspace.id);
     if (there != nullptr) replicas.Join(ReplicaSet::Of(*other, *there, token));
   }
-  if (replicas.SlotOf(delivery.target) >= 0) return delivery.target;
-  if (replicas.SlotOf(turn.self) >= 0) return turn.self;
   const auto ids = replicas.ids();
+  if (replicas.SlotOf(delivery.target) >= 0) {
+    if (!turn.layouts.GaveUp(delivery.target)) return delivery.target;
+    // The hint counted as a copy of its own, and stays one while another replica cannot get the row.
+    const auto is_away = [&](NodeId node) { return !turn.Up(node) && !turn.layouts.GaveUp(node); };
+    if (std::ranges::any_of(ids, is_away)) return {};
+  }
+  if (replicas.SlotOf(turn.self) >= 0) return turn.self;
   const auto up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node); });
-  return up == ids.end() ? replicas[0] : *up;
+  return up == ids.end() ? NodeId{} : *up;
 }
 
 void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code) {
@@ -235,8 +245,9 @@ uint64_t Handoff::Delivered(NodeId node) const {
 
 bool Handoff::IsOver(const Turn& turn, const Waiting& waiting) const {
   const bool all_up =
-      turn.view() != nullptr && std::ranges::all_of(turn.view()->layout.members,
-                                                    [&](const Member& member) { return turn.Up(member.id); });
+      turn.view() != nullptr && std::ranges::all_of(turn.view()->layout.members, [&](const Member& member) {
+        return turn.Up(member.id) || turn.layouts.GaveUp(member.id);
+      });
   return all_up && waiting.counted && std::ranges::all_of(waiting.delivered, [&](const auto& goal) {
            return !replica_.hints().contains(goal.first) || Delivered(goal.first) >= goal.second;
          });

@@ -22,7 +22,15 @@ std::vector<NodeId> MembersOf(const Turn& turn) {
       if (turn.view()->ring.IndexOf(member.id) < 0) nodes.push_back(member.id);
     }
   }
+  std::erase_if(nodes, [&](NodeId node) { return turn.layouts.GaveUp(node); });
   return nodes;
+}
+
+// It was a member before the movement, if there is one.
+bool IsOldMember(const Turn& turn) {
+  const Layouts& layouts = turn.layouts;
+  return (layouts.moving() && !layouts.view->layout.abort ? layouts.other : layouts.view)
+             ->ring.IndexOf(turn.self) >= 0;
 }
 
 bool SameNews(const peer::CutState& a, const peer::CutState& b) {
@@ -36,6 +44,7 @@ StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, co
     : parts_(parts), drift_ms_(drift_ms), next_op_(first_op), marks_(marks), sent_(marks) {
   parts_.replica.Promise(marks.confirmed);
   parts_.replica.Hold(marks.cut);
+  parts_.replica.AllHold(marks.all);
 }
 
 void StableCut::Tick(const Turn& turn) {
@@ -47,7 +56,7 @@ void StableCut::Tick(const Turn& turn) {
   self_.filling = filling;
   self_.confirmed = marks_.confirmed;
   self_.cut = filling ? 0 : marks_.cut;
-  self_.exchanged = filling ? 0 : parts_.exchange.exchanged();
+  self_.exchanged = filling || hands_over_ ? 0 : parts_.exchange.exchanged();
   self_.all = parts_.replica.cuts().all;
   if (turn.now.steady >= publish_at_) {
     self_.ready = std::max(self_.ready, Ready(turn.now.wall_ms, drift_ms_));
@@ -56,13 +65,15 @@ void StableCut::Tick(const Turn& turn) {
     } else {
       Confirm(turn);
     }
+    if (!on_its_way_ && sent_ != marks_ && parts_.replica.health().ok()) Persist(turn);  // a batch failed
   }
   parts_.exchange.Confirmed(Least(turn, &peer::CutState::confirmed));
-  const uint64_t exchanged = Least(turn, &peer::CutState::exchanged);
+  uint64_t exchanged = Least(turn, &peer::CutState::exchanged);
+  if (first_candidate_ == 0 || exchanged < first_candidate_) exchanged = 0;  // with an earlier life
   // What one replica holds all of its range have exchanged for: a newcomer has what the one before it had,
   // and takes its cut with it. Else what it gives on later would pass for older than what the others let go.
   // One that is ahead of this node's clock is none (HearCuts).
-  const uint64_t full = filling ? 0 : CutOfFull(turn);
+  const uint64_t full = filling || marks_.cut >= sent_.excused ? 0 : CutOfFull(turn);
   const bool past = full <= CounterOfMillis(turn.now.wall_ms + drift_ms_);
   const uint64_t reached = filling ? 0 : std::max(exchanged, past ? full : 0);
   if (reached > sent_.cut) {
@@ -91,6 +102,7 @@ void StableCut::Confirm(const Turn& turn) {
     const uint64_t ready = Least(turn, &peer::CutState::ready);
     if (ready <= marks_.confirmed || !parts_.handoff.knows_all()) return;
     candidate_ = ready;
+    if (first_candidate_ == 0) first_candidate_ = ready;
     begun_before_ = parts_.coordinator.next_op();
   }
   if (parts_.coordinator.AnyBefore(begun_before_) || !parts_.replica.holds_no_data_hints()) return;
@@ -109,7 +121,8 @@ void StableCut::Committed(const CutMarks& marks, bool ok) {
   on_its_way_ = false;
   next_at_ = {};
   if (!ok) return;
-  marks_ = {std::max(marks_.confirmed, marks.confirmed), std::max(marks_.cut, marks.cut)};
+  marks_ = {std::max(marks_.confirmed, marks.confirmed), std::max(marks_.cut, marks.cut),
+            std::max(marks_.all, marks.all), std::max(marks_.excused, marks.excused)};
   parts_.replica.Hold(marks_.cut);
 }
 
@@ -117,16 +130,26 @@ void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, 
   Member& member = members_[from];
   if (op <= member.op) return;
   member = {op, fence, state};
+  parts_.replica.PeerHolds(from, state.filling ? 0 : state.cut);
   clocks_.Heard(turn, from, state.wall_ms);
   AgreeOnTime(turn);
   HearCuts(turn);
+  if (IsOldMember(turn)) joins_ = false;
   next_at_ = std::min(next_at_, turn.now.steady + kSoon);
+}
+
+bool StableCut::IsExcused() const { return joins_ || parts_.replica.filling() || parts_.replica.gaining(); }
+
+bool StableCut::ShowsOlderCopy(const Turn& turn, const peer::CutState& state) const {
+  return turn.layouts.HasMember(turn.self) && !parts_.replica.filling() &&
+         state.all > std::max(sent_.cut, sent_.excused);
 }
 
 // A newcomer may have fetched all before the next round, and takes the cut of those that it has heard by
 // then.
 void StableCut::PeerUp(const Turn& turn, NodeId node) {
-  if (published_.wall_ms != 0) turn.Send(node, next_op_++, published_);
+  if (published_.wall_ms != 0) return turn.Send(node, next_op_++, published_);
+  next_at_ = publish_at_ = {};
 }
 
 void StableCut::HearCuts(const Turn& turn) {
@@ -141,12 +164,24 @@ void StableCut::HearCuts(const Turn& turn) {
     replica.MintAbove(std::max({state.confirmed, state.cut, state.all}));
   }
   if (replica.filling() || replica.gaining()) replica.FullReplicasHold(CutOfFull(turn));
+  // In the batch of the first rows that are collected by it, or before.
+  const CutMarks before = sent_;
+  sent_.all = replica.cuts().all;
+  if (IsExcused()) sent_.excused = std::max(sent_.excused, std::min(replica.cuts().heard_of, kCounterMax));
+  if (sent_ != before) Persist(turn);
 }
 
 void StableCut::LayoutsChanged(const Turn& turn) {
   const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
                      turn.view()->ring.IndexOf(turn.self) >= 0;
   if (joins) parts_.replica.DoubtMintFloor();
+  // A node that becomes a member without a movement has no time to hear the others before.
+  const bool was_stranger = std::exchange(stranger_, !turn.layouts.HasMember(turn.self));
+  joins_ = !IsOldMember(turn) || was_stranger;
+  const size_t given_up = turn.view()->layout.given_up.size();
+  if (std::exchange(given_up_, given_up) == given_up) return;
+  gave_up_at_ = turn.view()->layout.epoch;
+  members_.clear();
 }
 
 bool StableCut::LearnMintFloor(const Turn& turn) {
@@ -212,7 +247,7 @@ uint64_t StableCut::Least(const Turn& turn, uint64_t peer::CutState::*number) co
     if (number == &peer::CutState::exchanged && member->second.fence != turn.view()->layout.fence) return 0;
     least = std::min(least, member->second.state.*number);
   }
-  return least;
+  return least == std::numeric_limits<uint64_t>::max() ? 0 : least;  // all members are given up
 }
 
 void StableCut::Publish(const Turn& turn) {
@@ -248,7 +283,7 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
     blockers.push_back({node, turn.Up(node)
                                   ? "it has left, and hands over what only it has"
                                   : "it was removed while it was away, and may come back for an hour "
-                                    "to hand over what only it has"});
+                                    "to hand over what only it has; gyre cluster give-up ends the wait"});
   }
   if (!blockers.empty()) return blockers;
   for (const NodeId node : members) {

@@ -21,6 +21,13 @@
 // (Replica::StoreRow). The rules, and traces that break weaker ones, were explored in a model; a node that
 // fills holds no cut, and when it is full takes that of the replicas it filled from.
 //
+// A member that is given up is left out of the minima, but only among members that all refuse it.
+//
+// A node may be started from an older copy of its disk, which holds values that were deleted and collected
+// since. Its own memory went back with the disk, so the others must tell it: each keeps durably the cut that
+// all have held, and a full member that hears of one above its own cut is such a copy. A copy that is too new
+// for that may still lack rows. So no life takes a higher cut before an exchange that began in that life.
+//
 // A value driven by its node.
 #pragma once
 
@@ -59,6 +66,16 @@ class StableCut {
   Micros next_deadline() const { return next_at_; }
   // `fence`: of the sender's layouts. What it exchanged by others does not count: the replicas were others.
   void Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state);
+  // What a peer says shows that this node's store is an older copy, unless the node joins(). To be asked
+  // before Receive.
+  bool ShowsOlderCopy(const Turn& turn, const peer::CutState& state) const;
+  bool joins() const { return joins_; }
+  // A node that joins has heard a member, and has on disk up to where it is excused.
+  bool excuse_is_durable() const {
+    return !joins_ || (parts_.replica.cuts().known && marks_.excused == sent_.excused);
+  }
+  // Whether a peer with a layout of that epoch refuses all nodes that are given up. Else it is not heard.
+  bool Hears(uint64_t epoch) const { return epoch >= gave_up_at_; }
   // It is told at once what was told last.
   void PeerUp(const Turn& turn, NodeId node);
   // What it said is no news any more: its next life may say less.
@@ -107,6 +124,7 @@ class StableCut {
   // on its old promise is above what such a member has confirmed.
   bool KnowsWhatWasPromised(const Turn& turn) const;
   std::vector<Blocker> FindBlockers(const Turn& turn) const;
+  bool IsExcused() const;
   void AgreeOnTime(const Turn& turn);
   void Confirm(const Turn& turn);
   void Persist(const Turn& turn);
@@ -123,6 +141,11 @@ class StableCut {
   bool on_its_way_ = false;
   uint64_t candidate_ = 0;  // to be confirmed, once what was begun before `begun_before_` has ended
   OpId begun_before_ = 0;
+  uint64_t first_candidate_ = 0;  // of this life; 0: none yet
+  bool joins_ = false;            // it is becoming a member, or is none
+  bool stranger_ = false;         // it is no member of an active layout
+  size_t given_up_ = 0;           // nodes
+  uint64_t gave_up_at_ = 0;       // the epoch at which this node learnt of the last of them
   bool was_filling_ = false;
   bool hands_over_ = false;
   peer::CutState self_;

@@ -55,11 +55,27 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   return absl::StatusCode::kOk;
 }
 
+// The highest cut of the row's replicas that do not fill. This node gets from that replica whatever lies
+// below it. Another one that fills may be an older copy, and bring a value that was deleted.
+uint64_t Replica::CutOfReplicas(const Turn& turn, std::string_view row_key) const {
+  RowKeyParts parts;
+  ParseRowKey(row_key, parts);
+  const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
+  if (keyspace == nullptr) return 0;
+  uint64_t cut = 0;
+  const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
+  for (const NodeId node : replicas.ids()) {
+    const auto said = peer_cuts_.find(node);
+    if (said != peer_cuts_.end() && !turn.layouts.GaveUp(node)) cut = std::max(cut, said->second);
+  }
+  return cut;
+}
+
 // All of it was known or superseded when this node's cut rose, though there may be nothing left that says so.
-bool Replica::IsBelowCut(const peer::StoreRow& store) const {
+bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
   // What this node held of its own when it lost its store says nothing. What it holds beside what it gains
   // does.
-  const uint64_t held = filling_ ? 0 : cuts_.held;
+  const uint64_t held = filling_ ? CutOfReplicas(turn, store.row_key) : cuts_.held;
   const uint64_t cut = filling(store.row_key) ? std::max(cuts_.full, held) : held;
   if (store.cut >= cut || IsEmptyRecord(store.record)) return false;
   return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
@@ -85,7 +101,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   if (NewestCounter(*store.record) > CounterOfMillis(turn.now.wall_ms + drift_ms_)) {
     ++records_from_the_future_;
   }
-  const bool below = !store.hint_for && IsBelowCut(store);
+  const bool below = !store.hint_for && IsBelowCut(turn, store);
   RecordBytes merged = row->latest;
   if (!below) {
     // Hints are merged as they came: none of what they hold is at or below a cut.
@@ -120,6 +136,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
 
 void Replica::Owe(const Turn& turn, NodeId node, const std::string& row_key,
                   const RecordBytes& record) const {
+  if (turn.layouts.GaveUp(node) && IsEmptyRecord(record)) return;
   turn.Send(turn.self, 0,
             peer::StoreRow{.row_key = row_key, .record = record, .hint_for = node, .repair = true});
 }

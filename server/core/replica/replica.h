@@ -128,6 +128,10 @@ class Replica {
   }
   void AllHold(uint64_t cut) { cuts_.all = std::max(cuts_.all, cut); }
   void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
+  // The cut that a peer last said it holds; 0: it fills.
+  void PeerHolds(NodeId node, uint64_t cut) {
+    if (filling_) peer_cuts_[node] = cut;
+  }
   void MintAbove(uint64_t cut) { cuts_.heard_of = std::max(cuts_.heard_of, cut); }
   // Between these two it mints nothing.
   void DoubtMintFloor() { cuts_.known = false; }
@@ -162,7 +166,8 @@ class Replica {
 
   void Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after);
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
-  bool IsBelowCut(const peer::StoreRow& store) const;
+  bool IsBelowCut(const Turn& turn, const peer::StoreRow& store) const;
+  uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
 
   const uint64_t drift_ms_;
   const Micros slow_;
@@ -182,6 +187,7 @@ class Replica {
   bool gaining_ready_ = true;
   bool dropping_ = false;
   Cuts cuts_;
+  std::map<NodeId, uint64_t> peer_cuts_;  // while it fills
   RowTable rows_;
   RecentWrites recent_;
   ActorClock clock_;

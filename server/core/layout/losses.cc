@@ -1,0 +1,365 @@
+// Lasting losses: the advice, and what giving up may cost.
+#include "server/core/layout/losses.h"
+
+#include <absl/status/status.h>
+#include <algorithm>
+#include <cmath>
+#include <functional>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+#include "ring/ownership.h"
+#include "ring/replica_ranges.h"
+#include "ring/ring_diff.h"
+#include "server/core/layout/layout_line.h"
+#include "server/core/layout/needed.h"
+
+namespace gyre {
+namespace {
+
+using Nodes = std::vector<NodeId>;
+
+Nodes Those(Nodes nodes, auto holds) {
+  std::erase_if(nodes, [&](NodeId node) { return !holds(node); });
+  return nodes;
+}
+
+bool IsIn(const Nodes& sorted, NodeId node) { return std::ranges::binary_search(sorted, node); }
+
+bool Says(const ClusterStatistics& statistics, NodeId node, bool NodeStatistics::*fact) {
+  return IsUp(statistics, node) && statistics.at(node).*fact;
+}
+
+// As arguments of a command.
+std::string Arguments(const Nodes& nodes) {
+  std::string text;
+  for (const NodeId node : nodes) text += " " + ToString(node);
+  return text;
+}
+
+Nodes ParticipantsIn(const Layouts& layouts) {
+  return ParticipantsOf(layouts.view->layout, layouts.moving() ? &layouts.other->layout : nullptr);
+}
+
+Nodes VotersUp(const Layout& layout, const ClusterStatistics& statistics) {
+  return Those(layout.voters, [&](NodeId node) { return IsUp(statistics, node) && !layout.GaveUp(node); });
+}
+
+size_t MajorityOf(const Layout& layout) { return layout.voters.size() / 2 + 1; }
+
+std::string OfVoters(const Nodes& some, const Layout& layout, const std::string& verb) {
+  return "only " + std::to_string(some.size()) + " of " + std::to_string(layout.voters.size()) + " voters " +
+         verb + ", and " + std::to_string(MajorityOf(layout)) + " are needed";
+}
+
+std::string WhyBlocked(const Layout& layout, const Nodes& away, const ClusterStatistics& statistics) {
+  const Nodes up = VotersUp(layout, statistics);
+  if (up.size() < MajorityOf(layout)) return OfVoters(up, layout, "can be reached");
+  const Nodes voting = Those(up, [&](NodeId node) { return !statistics.at(node).vote_lost; });
+  if (voting.size() >= MajorityOf(layout)) return "";
+  return OfVoters(voting, layout, "have their vote") +
+         ". The others lost it with their stores, and get it back " +
+         (away.empty() ? "by themselves within seconds"
+                       : "once " + NodeNames(away) + " can be reached or is given up");
+}
+
+Advice ToTakeOver(const Nodes& kept, const std::string& why) {
+  return {
+      Advice::Kind::kTakeOver, kept,
+      "Members and keyspaces cannot be changed: " + why +
+          ". If the other nodes are only stopped or cut off, bring them back. If they are gone for good, the "
+          "nodes that are left can take the cluster over.",
+      "gyre cluster take-over --keep" + Arguments(kept)};
+}
+
+Advice ToGiveUp(const Nodes& nodes) {
+  return {
+      Advice::Kind::kGiveUp, nodes,
+      "The cluster waits for " + NodeNames(nodes) +
+          ": tombstones are kept, and a refill or a rebalance may stand still. Start what can be started. "
+          "Give up what is gone for good.",
+      "gyre cluster give-up" + Arguments(nodes)};
+}
+
+Advice ToAcceptLoss(const Nodes& nodes) {
+  return {
+      Advice::Kind::kAcceptLoss, nodes,
+      "Linearizable keys on " + NodeNames(nodes) +
+          " are closed, because a majority of their replicas was lost. They can go on with the newest values "
+          "that are left.",
+      "gyre cluster accept-loss"};
+}
+
+Advice ToReplace(const Nodes& nodes, bool moving) {
+  std::string command = "gyre cluster plan";
+  for (const NodeId node : nodes) command += " --replace " + ToString(node) + "=NEW";
+  return {Advice::Kind::kReplace, nodes,
+          "Keys lack the replicas that were on " + NodeNames(nodes) + ", given up. " +
+              (moving ? "When the rebalance has ended, start" : "Start") +
+              " a new node for each, and apply this plan.",
+          command + " --out plan.json"};
+}
+
+absl::Status CheckAllKnowGiveUp(const Nodes& nodes, const ClusterStatistics& statistics) {
+  const Nodes old = Those(nodes, [&](NodeId node) {
+    return IsUp(statistics, node) && PredatesGiveUp(statistics.at(node).version);
+  });
+  if (old.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError("this needs version 0.3.0 on every member that is up, but " +
+                                       NodeName(old.front()) + " runs " + statistics.at(old.front()).version +
+                                       "; nothing was changed: upgrade " + NodeNames(old) + " first");
+}
+
+// Fractions of the ring.
+struct AtRisk {
+  double quorum = 0;  // a whole write quorum of its replicas is gone
+  double all = 0;     // all of them are
+};
+
+// A store that was lost and is being refilled has lost its copies as well.
+AtRisk RiskOf(const View& view, const KeyspaceSpec& keyspace, const Nodes& nodes, const Layouts& layouts,
+              const ClusterStatistics& statistics) {
+  AtRisk risk;
+  for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
+    Nodes replicas;
+    for (const MemberIndex index : range.members) replicas.push_back(view.ring.members()[index].id);
+    if (std::ranges::none_of(replicas, [&](NodeId node) { return IsIn(nodes, node); })) continue;
+    const Nodes gone = Those(replicas, [&](NodeId node) {
+      const auto said = statistics.find(node);
+      return IsIn(nodes, node) || layouts.GaveUp(node) || (said != statistics.end() && said->second.filling);
+    });
+    const size_t quorum = std::min(replicas.size(), static_cast<size_t>(CountOf(keyspace.w, keyspace.n)));
+    if (gone.size() >= quorum) risk.quorum += FractionOf(range.width());
+    if (gone.size() == replicas.size()) risk.all += FractionOf(range.width());
+  }
+  return risk;
+}
+
+std::string InPercent(double fraction) {
+  return fraction < 0.01 ? "less than 1 %" : std::to_string(std::lround(100 * fraction)) + " %";
+}
+
+std::string LossSentence(const KeyspaceSpec& keyspace, const AtRisk& risk) {
+  std::string sentence =
+      "keyspace '" + keyspace.name + "': " + InPercent(risk.quorum) +
+      " of the keys may lack acknowledged writes and deletes, because a whole write quorum of their "
+      "replicas is gone";
+  if (risk.all > 0)
+    sentence += "; " + InPercent(risk.all) + " have no replica left, and come back only from a backup";
+  if (keyspace.linearizable())
+    sentence +=
+        "; these keys stay unavailable until the nodes are replaced and gyre cluster accept-loss is run";
+  return sentence;
+}
+
+Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterStatistics& statistics) {
+  Farewell farewell = {.given_up = nodes};
+  // While reads go by the layout before, that one has every write.
+  std::vector<const View*> holding = {layouts.reads().get()};
+  if (layouts.moving() && !layouts.reads_other && !layouts.view->layout.abort)
+    holding.push_back(layouts.other.get());
+  for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
+    AtRisk risk;
+    for (const View* const view : holding) {
+      const KeyspaceSpec* const there = view->Keyspace(keyspace.id);
+      if (there == nullptr) continue;
+      const AtRisk by_this = RiskOf(*view, *there, nodes, layouts, statistics);
+      risk = {std::max(risk.quorum, by_this.quorum), std::max(risk.all, by_this.all)};
+    }
+    if (risk.quorum > 0) farewell.loss.push_back({keyspace.id, LossSentence(keyspace, risk)});
+  }
+  if (nodes.empty()) return farewell;
+  farewell.warnings.push_back(
+      "What only " + NodeNames(nodes) +
+      " confirmed is lost: writes that asked for a single replica, and hints kept for others. "
+      "A node that is given up can never join again, even with its disk intact.");
+  const bool newcomer = std::ranges::any_of(nodes, [&](NodeId node) {
+    return layouts.reads_other && layouts.other->ring.IndexOf(node) < 0 && layouts.HasMember(node);
+  });
+  if (newcomer) {
+    farewell.warnings.emplace_back(
+        "The rebalance goes on to a ring in which a new node is missing. gyre cluster moves abort would go "
+        "back to "
+        "the old replicas instead.");
+  }
+  if (!NeedsFormat3(layouts.view->layout))
+    farewell.warnings.emplace_back("Afterwards no node can go back to version 0.2.0.");
+  return farewell;
+}
+
+// The members that are away, and without which a gainer cannot fetch: where it cannot take one replica's
+// place, it compares with all the others.
+Nodes MissedAsSources(const View& base, const View& next, const Nodes& away,
+                      const ClusterStatistics& statistics) {
+  Nodes missed;
+  for (const KeyspaceSpec& keyspace : next.layout.keyspaces) {
+    const auto before = static_cast<size_t>(base.Keyspace(keyspace.id)->n);
+    for (const RingChange& change :
+         DiffRings({base.ring, before}, {next.ring, static_cast<size_t>(keyspace.n)})) {
+      for (const auto& [leaver, newcomer] : change.replacements) {
+        if (!newcomer || (IsUp(statistics, leaver) && !statistics.at(leaver).filling)) continue;
+        for (const NodeId node : change.before) {
+          if (IsIn(away, node) && (node != leaver || change.before.size() == 1)) missed.push_back(node);
+        }
+      }
+    }
+  }
+  return missed;
+}
+
+// Those of the nodes that are away without which the rebalance from `base` to `next` does not end.
+Nodes MissedBy(const View& base, const View& next, const Nodes& away, const Nodes& given_up,
+               const ClusterStatistics& statistics) {
+  ReplicaSets sets(std::make_shared<const View>(base));
+  // A refill ends only when it has compared with every other replica.
+  const bool refills = std::ranges::any_of(base.layout.members, [&](const Member& member) {
+    return Says(statistics, member.id, &NodeStatistics::filling);
+  });
+  if (refills || !sets.Enough(away, given_up, ReplicaSets::Need::kReadAndWrite)) return away;
+  const Nodes gainers = GainersOf(base, next);
+  const Nodes sources = MissedAsSources(base, next, away, statistics);
+  return Those(away,
+               [&](NodeId node) { return IsIn(gainers, node) || std::ranges::count(sources, node) > 0; });
+}
+
+}  // namespace
+
+std::string_view NameOf(Advice::Kind kind) {
+  switch (kind) {
+    case Advice::Kind::kTakeOver:
+      return "take-over";
+    case Advice::Kind::kGiveUp:
+      return "give-up";
+    case Advice::Kind::kAcceptLoss:
+      return "accept-loss";
+    case Advice::Kind::kReplace:
+      return "replace";
+  }
+  return "?";
+}
+
+Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, bool taking_over) {
+  const Layout& layout = layouts.view->layout;
+  const Nodes participants = ParticipantsIn(layouts);
+  const auto is_away = [&](NodeId node) { return !IsUp(statistics, node); };
+  Diagnosis diagnosis = {.away = Those(participants, is_away)};
+  diagnosis.layout_blocked = taking_over
+                                 ? "a take-over was begun, and not all nodes that it keeps have answered"
+                                 : WhyBlocked(layout, diagnosis.away, statistics);
+  const Nodes up = Those(participants, std::not_fn(is_away));
+  Nodes awaited;
+  std::ranges::set_union(diagnosis.away, Those(layouts.leaving, is_away), std::back_inserter(awaited));
+  if (taking_over || VotersUp(layout, statistics).size() < MajorityOf(layout)) {
+    if (!up.empty()) diagnosis.advice.push_back(ToTakeOver(up, diagnosis.layout_blocked));
+  } else if (!awaited.empty()) {
+    diagnosis.advice.push_back(ToGiveUp(awaited));
+  }
+  const Nodes closed = Those(up, [&](NodeId node) { return statistics.at(node).closed; });
+  if (!closed.empty()) diagnosis.advice.push_back(ToAcceptLoss(closed));
+  const Nodes to_replace = Those(MembersOf(layout), [&](NodeId node) { return layout.GaveUp(node); });
+  if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts.moving()));
+  return diagnosis;
+}
+
+absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
+                                    const ClusterStatistics& statistics) {
+  const Layout& layout = layouts.view->layout;
+  if (nodes.empty()) return absl::InvalidArgumentError("no node is named; name those that never return");
+  const Nodes participants = ParticipantsIn(layouts);
+  for (const NodeId node : nodes) {
+    if (layout.GaveUp(node)) continue;
+    if (!IsIn(participants, node) && !IsIn(layout.removed, node)) {
+      return absl::InvalidArgumentError(NodeName(node) +
+                                        " is no member, so nobody waits for it; see gyre cluster status");
+    }
+    if (!IsUp(statistics, node)) continue;
+    return absl::FailedPreconditionError(
+        NodeName(node) +
+        " is up, and nothing was changed. Take it out by gyre cluster plan --remove, which "
+        "loses nothing; or stop it for good, and then give it up");
+  }
+  const Nodes voters = Those(VotersUp(layout, statistics), [&](NodeId node) { return !IsIn(nodes, node); });
+  if (voters.size() < MajorityOf(layout)) {
+    const Nodes up = Those(participants, [&](NodeId node) { return IsUp(statistics, node); });
+    return absl::FailedPreconditionError(
+        OfVoters(voters, layout, "can be reached") +
+        "; nothing was changed. If the others are gone for good: gyre cluster take-over --keep" +
+        Arguments(up));
+  }
+  if (absl::Status status = CheckAllKnowGiveUp(participants, statistics); !status.ok()) return status;
+  return FarewellTo(nodes, layouts, statistics);
+}
+
+absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
+                                      const ClusterStatistics& statistics) {
+  if (kept.empty()) return absl::InvalidArgumentError("no node is kept; name all members that are up");
+  const Nodes participants = ParticipantsIn(layouts);
+  for (const NodeId node : kept) {
+    if (!IsIn(participants, node)) {
+      return absl::InvalidArgumentError(
+          NodeName(node) + (layouts.GaveUp(node) ? " was given up" : " is no member") +
+          ", and cannot be kept; leave it out. New nodes follow a take-over by themselves");
+    }
+    if (IsUp(statistics, node)) continue;
+    return absl::FailedPreconditionError(
+        NodeName(node) + " cannot be reached, and nothing was changed; start it, or leave it out");
+  }
+  const Nodes others = Those(participants, [&](NodeId node) { return !IsIn(kept, node); });
+  if (const Nodes up = Those(others, [&](NodeId node) { return IsUp(statistics, node); }); !up.empty()) {
+    return absl::FailedPreconditionError("a member that is up must be kept, and nothing was changed; add " +
+                                         NodeNames(up) + " to --keep, or stop what is not kept for good");
+  }
+  if (absl::Status status = CheckAllKnowGiveUp(kept, statistics); !status.ok()) return status;
+  Farewell farewell = FarewellTo(others, layouts, statistics);
+  if (!others.empty()) {
+    farewell.warnings.push_back(
+        "Make sure that " + NodeNames(others) +
+        " cannot run again. The lost side would not notice the take-over: it would still serve "
+        "clients and grant locks, and those writes would never reach this side.");
+  }
+  farewell.warnings.emplace_back(
+      "Backups made so far can still be restored. The next backup needs a new directory, because the cluster "
+      "id changes.");
+  if (!others.empty() &&
+      VotersUp(layouts.view->layout, statistics).size() >= MajorityOf(layouts.view->layout)) {
+    farewell.warnings.push_back(
+        "A majority of the voters is up, so this would be enough: gyre cluster give-up" + Arguments(others));
+  }
+  return farewell;
+}
+
+std::vector<std::string> ObstaclesTo(const View& base, const View& next, const Nodes& forced,
+                                     const ClusterStatistics& statistics) {
+  const Layout& layout = base.layout;
+  if (const Nodes voters = VotersUp(layout, statistics); voters.size() < MajorityOf(layout)) {
+    const Nodes up = Those(RemainingOf(layout), [&](NodeId node) { return IsUp(statistics, node); });
+    return {OfVoters(voters, layout, "can be reached") +
+            " to change the layout: start the others. If they are gone for good, first run gyre cluster "
+            "take-over --keep" +
+            Arguments(up)};
+  }
+  std::vector<std::string> obstacles;
+  for (const Member& member : next.layout.members) {
+    if (base.ring.IndexOf(member.id) >= 0 || IsUp(statistics, member.id)) continue;
+    obstacles.push_back("the new " + NodeName(member.id) +
+                        " cannot be reached: start it, or plan without it");
+  }
+  const auto is_gone = [&](NodeId node) { return layout.GaveUp(node) || IsIn(forced, node); };
+  const Nodes away =
+      Those(MembersOf(layout), [&](NodeId node) { return !IsUp(statistics, node) && !is_gone(node); });
+  if (away.empty() || !next.layout.moves()) return obstacles;
+  const Nodes missed = MissedBy(base, next, away, Those(MembersOf(layout), is_gone), statistics);
+  if (missed.empty()) return obstacles;
+  const bool all_leave =
+      std::ranges::none_of(missed, [&](NodeId node) { return next.ring.IndexOf(node) >= 0; });
+  obstacles.push_back("the rebalance would stand still without " + NodeNames(missed) +
+                      ": start what can be started. For what is gone for good, " +
+                      (all_leave ? "apply this plan with --force"
+                                 : "run gyre cluster give-up" + Arguments(missed) +
+                                       " and plan again, or name it in this plan by --remove or --replace "
+                                       "and apply that with --force"));
+  return obstacles;
+}
+
+}  // namespace gyre

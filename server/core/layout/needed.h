@@ -1,0 +1,46 @@
+// Which members a rebalance cannot do without: those that it gives rows, and enough of every set of replicas.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "server/core/layout/layout.h"
+
+namespace gyre {
+
+// The members of `after` that have to fetch or compare rows if the cluster goes there from `before`; sorted.
+std::vector<NodeId> GainersOf(const View& before, const View& after);
+
+// The sets of primary replicas of one layout, and how many of each may be unheard of. Computed when first
+// needed.
+class ReplicaSets {
+ public:
+  explicit ReplicaSets(std::shared_ptr<const View> view) : view_(std::move(view)) {}
+  const std::shared_ptr<const View>& view() const { return view_; }
+
+  enum class Need : uint8_t {
+    kReadAndWrite,  // those that are missing make neither a read nor a write quorum
+    kRead,          // they make no read quorum that promises anything
+  };
+  // Whether that holds for every key. `missing`: members that have not taken a step. `given_up`: such members
+  // that never return. One of these may still run, and make a quorum with a missing member, which may not
+  // know yet that it must refuse it. So it counts as missing wherever it shares a key with one.
+  using Nodes = std::vector<NodeId>;  // sorted
+  bool Enough(const Nodes& missing, const Nodes& given_up, Need need);
+
+ private:
+  struct OfCount {
+    int below[2] = {0, 0};  // so many may not be missing, by Need; the strictest of all keyspaces
+    std::vector<std::vector<MemberIndex>> sets;
+  };
+  void Compute();
+
+  std::shared_ptr<const View> view_;
+  std::map<int, OfCount> by_count_;  // by number of replicas
+  bool computed_ = false;
+};
+
+}  // namespace gyre
