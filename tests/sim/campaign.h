@@ -14,6 +14,7 @@ struct Campaign {
   std::chrono::steady_clock::time_point end =
       std::chrono::steady_clock::time_point::max();  // no seed begins after it
   int nodes = 0;                                     // as in Options
+  bool losses = false;                               // the same
   bool fail_fast = false;                            // no seed begins after a violation
 };
 

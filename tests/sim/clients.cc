@@ -112,7 +112,11 @@ int Clients::Needed(const std::string& keyspace, const std::optional<ReplicaCoun
   return CountOf(asked ? *asked : write ? spec.w : spec.r, Replicas(keyspace));
 }
 
-int Clients::Promised(int r, bool after_all) const { return strict_ || after_all ? r : 0; }
+// An older copy that nobody has noticed answers without writes that it confirmed.
+int Clients::Promised(int r, bool after_all, Micros start) const {
+  if (after_all) return r;
+  return strict_ ? std::max(r - cluster_.UnnoticedCopiesSince(start), 0) : 0;
+}
 
 void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims* context) {
   Random& random = world_.random();
@@ -177,11 +181,18 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   const int w = Needed(key.keyspace, asked, true);
   const auto answered = [this, id, key, w](const CallResult& result) {
     if (!result.status.ok()) return;
-    if (std::get<WriteResult>(result.result).fallbacks > 0) world_.Add(Count::kFallbacks);
+    const auto& written = std::get<WriteResult>(result.result);
+    if (written.fallbacks > 0) world_.Add(Count::kFallbacks);
     const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), key.keyspace);
+    if (world_.losses())
+      survivors_.Acknowledged(id, keyspace, written,
+                              strict_ && w >= Needed(key.keyspace, std::nullopt, true));
+    // A hint for a node that is given up goes to the other replicas at once, which may have the write
+    // already.
+    const int copies = cluster_.view().layout.given_up.empty() ? w : std::max(w - written.fallbacks, 1);
     cluster_.invariants().Acknowledged(
-        history_.event(id), std::get<WriteResult>(result.result), keyspace.id,
-        MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name), w,
+        history_.event(id), written, keyspace.id,
+        MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name), copies,
         cluster_.HoldersOf((*FindKeyspace(cluster_.view(), key.keyspace))->name, key.name), cluster_.Nodes());
   };
   const auto done = [this, &client, id, call, key, w, node](const CallResult* result) {
@@ -196,7 +207,8 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
       known.claims = event.claims;
       // A context names only the last own write; those before it are covered by whoever has that one.
       const int n = Replicas(key.keyspace);
-      const bool sure = strict_ && leaving_ == 0 && w + n / 2 + 1 > n;
+      const bool sure =
+          strict_ && leaving_ == 0 && cluster_.UnnoticedCopiesSince(event.start) == 0 && w + n / 2 + 1 > n;
       for (Claims::Claim& claim : known.claims) claim.sure = claim.sure && (sure || !claim.own);
       known.claims.push_back({.event = id, .at = world_.now(), .r = n, .own = true, .sure = sure});
       return;
@@ -217,7 +229,10 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   cluster_.Ask({.node = node, .call = call, .timeout = timeout, .answered = answered, .done = done});
 }
 
-void Clients::Explain(const History::Read& read) {
+void Clients::Explain(History::Read read) {
+  const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), read.key.keyspace);
+  read.spoiled = cluster_.invariants().IsSpoiled(
+      MakeRowKey(keyspace.id, keyspace.partition.TokenOf(read.key.name).value, read.key.name));
   if (std::string sentence = history_.Check(read); !sentence.empty()) world_.Violated(sentence);
 }
 
@@ -232,11 +247,12 @@ void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r,
     History::Read read = {.key = key,
                           .start = start,
                           .end = world_.now(),
-                          .r = Promised(Needed(key.keyspace, r, false), good != nullptr),
+                          .r = Promised(Needed(key.keyspace, r, false), good != nullptr, start),
                           .n = Replicas(key.keyspace),
                           .rule = (*FindKeyspace(cluster_.view(), key.keyspace))->conflict};
     for (const ReadValue& value : get.values) read.values.push_back(value.value);
     read.all_expired = all_expired_;
+    read.converged = good != nullptr && world_.losses();
     Explain(read);
     if (good != nullptr) ++*good;
     if (client == nullptr || !world_.ok()) return;
@@ -296,10 +312,31 @@ void Clients::CheckScan(const Scan& scan) {
              .values = row == scan.rows.end() ? std::vector<std::string>() : row->second,
              .start = scan.start,
              .end = world_.now(),
-             .r = Promised(Needed(scan.call.keyspace, std::nullopt, false), false),
+             .r = Promised(Needed(scan.call.keyspace, std::nullopt, false), false, scan.start),
              .n = Replicas(scan.call.keyspace),
              .rule = (*FindKeyspace(cluster_.view(), scan.call.keyspace))->conflict});
   }
+}
+
+void Clients::DeleteSome() {
+  Client& client = *clients_.front();
+  const ReplicaCount all = {ReplicaCount::How::kAll, 0};
+  client.contexts.clear();
+  size_t read = 0;
+  for (const Key& key : history_.Keys()) {
+    if (world_.random().Chance(0.5)) Get(&client, key, all, &read);
+  }
+  world_.RunUntil(world_.now() + Seconds(6));
+  for (const auto& [key, claims] : std::map(client.contexts)) {
+    if (claims.claims.empty()) continue;
+    const EventId event = history_.Begin(key, /*is_delete=*/true, "", {}, &claims, world_.now()).id;
+    ++client.outstanding;
+    Attempt(client, event,
+            DeleteCall{
+                .keyspace = key.keyspace, .key = key.name, .w = all, .strict = true, .context = claims.bytes},
+            cluster_.AnyLiving());
+  }
+  world_.RunUntil(world_.now() + Seconds(6));
 }
 
 void Clients::ReadAll(size_t& read) {

@@ -8,6 +8,7 @@
 
 #include "tests/sim/cluster.h"
 #include "tests/sim/history.h"
+#include "tests/sim/survivors.h"
 
 namespace gyre::sim {
 
@@ -19,7 +20,10 @@ class Clients {
   void Begin(Micros end);
   // Reads every key that was ever written, from all replicas of it. `read` counts the good answers.
   void ReadAll(size_t& read);
+  // Deletes about half of the keys that were ever written, on all their replicas.
+  void DeleteSome();
   void DiskLost();
+  Survivors& survivors() { return survivors_; }
   void MemberLeaves(bool leaves);
   // From now on no value with a time to live may be shown.
   void AllExpired() { all_expired_ = true; }
@@ -51,18 +55,19 @@ class Clients {
   void BeginScan(Client& client, const Key& key);
   void ScanOn(Client& client, const std::shared_ptr<Scan>& scan);
   void CheckScan(const Scan& scan);
-  void Explain(const History::Read& read);
+  void Explain(History::Read read);
   std::optional<ReplicaCount> MaybeCount(const Key& key);
   int Needed(const std::string& keyspace, const std::optional<ReplicaCount>& asked, bool write) const;
   int Replicas(const std::string& keyspace) const;
   // How many replicas a read of `r` may be held to: without strict quorums none, until all is calm.
-  int Promised(int r, bool after_all) const;
+  int Promised(int r, bool after_all, Micros start) const;
   Outcome Judge(const CallResult* result);
   void DoubtOwnWrites();
 
   World& world_;
   Cluster& cluster_;
   History history_;
+  Survivors survivors_{world_, cluster_, history_};
   std::vector<std::string> keyspaces_ = {"", "lww", "other"};
   bool strict_;  // quorums of primaries only
   size_t keys_;

@@ -40,14 +40,16 @@ std::vector<Message> WithoutForwards(const std::vector<Message>& batch) {
 
 }  // namespace
 
-Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& without)
+Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& without, bool losses)
     : world_(world), weather_(Weather::Draw(world.random())), invariants_(world) {
   Random& random = world_.random();
   constexpr int kUsualSizes[] = {3, 3, 4, 5, 5, 6, 2, 1};
   if (nodes == 0) nodes = kUsualSizes[random.Below(std::size(kUsualSizes))];
+  if (losses && nodes == 1) nodes = 3;  // one of them stays
   const int first = nodes;
   if (world_.registers() && random.Chance(0.4))
     weather_.layout_change = random.Between(Seconds(1), Seconds(3));
+  if (world_.losses() && first > 1) DrawLosses(losses);
   if (first < 3) weather_.layout_change = {};
   if (weather_.layout_change != Micros{})
     nodes += 1 + static_cast<int>(random.Below(3));  // that are no members yet
@@ -70,10 +72,10 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   for (const FaultKind& kind : kFaultKinds) {
     if (std::ranges::find(without, kind.name) != without.end()) kind.end(weather_);
   }
-  view_ = *MakeView(std::move(layout));
+  complete_ = view_ = *MakeView(std::move(layout));
   SimNode::Host& host = *this;
   SimControl::Host& control_host = *this;
-  links_.resize(static_cast<size_t>(nodes * nodes));
+  links_.resize(kNodesMax * kNodesMax);
   for (int i = 1; i <= nodes; ++i) {
     const NodeId id{static_cast<uint64_t>(i)};
     by_id_[id] = nodes_.size();
@@ -93,7 +95,7 @@ void Cluster::Ask(Question question) {
   SimNode& node = *nodes_[question.node];
   const Micros timeout = question.timeout;
   Waiting& waiting = waiting_[ticket] = {.node = &node, .life = node.life(), .question = std::move(question)};
-  if (!node.alive()) {
+  if (!node.alive() || IsDead(node.id())) {
     const CallResult refused = {.status = absl::UnavailableError("connection refused")};
     world_.In(Millis(1), [this, ticket, refused] { Finish(ticket, &refused); });
     waiting.answered = true;
@@ -163,7 +165,8 @@ void Cluster::Replied(SimNode& from, std::vector<Outbox::Reply> replies) {
 // ---- the network
 
 bool Cluster::Reachable(size_t a, size_t b) {
-  return nodes_[a]->alive() && nodes_[b]->alive() && !link(a, b).cut;
+  if (!nodes_[a]->alive() || !nodes_[b]->alive() || link(a, b).cut) return false;
+  return !controls_[b]->running() || !controls_[b]->layouts().GaveUp(nodes_[a]->id());
 }
 
 void Cluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) {
@@ -226,7 +229,7 @@ void Cluster::NoticeLink(size_t a, size_t b) {
 void Cluster::Start(size_t node) {
   if (gone_[node]) return;
   std::vector<std::string> seeds;
-  for (const auto& each : nodes_) seeds.push_back(SimControl::AddressOf(*each));
+  for (SimNode* each : dead_.empty() ? Nodes() : Living()) seeds.push_back(SimControl::AddressOf(*each));
   if (!controls_[node]->Start(seeds)) gone_[node] = true;
 }
 
@@ -237,6 +240,10 @@ void Cluster::Crash(size_t index, Store store) {
 void Cluster::CrashFor(size_t index, Store store, Micros time) {
   if (!nodes_[index]->alive()) return;
   Stop(index, store);
+  StartLater(index, time);
+}
+
+void Cluster::StartLater(size_t index, Micros time) {
   world_.In(time, [this, index] {
     if (!nodes_[index]->alive()) Start(index);
   });
@@ -245,7 +252,11 @@ void Cluster::CrashFor(size_t index, Store store, Micros time) {
 void Cluster::Stop(size_t index, Store store) {
   SimNode& node = *nodes_[index];
   controls_[index]->Stop();
-  if (store != Store::kStays) forgetful_.insert(index);
+  if (store != Store::kStays) {
+    forgetful_.insert(index);
+    ever_damaged_.insert(index);
+    store_damaged_ = true;
+  }
   if (store == Store::kIsLost) ++stores_lost_;
   switch (store) {
     case Store::kStays:
@@ -259,6 +270,7 @@ void Cluster::Stop(size_t index, Store store) {
       node.RebuildStore();
       break;
   }
+  if (store != Store::kStays) Lost();
   for (size_t other = 0; other < nodes_.size(); ++other) link(index, other).believed = false;
   for (const auto& [ticket, waiting] : waiting_) {
     if (waiting.node == &node && !waiting.answered)
@@ -266,8 +278,8 @@ void Cluster::Stop(size_t index, Store store) {
   }
 }
 
-// Of the voters' stores a second one may not be lost before the first has its vote back: the others could be
-// too few to choose a layout, for good.
+// These losses come one after the other, so that every promise holds throughout. Strike is for several at
+// once.
 bool Cluster::AllKnowTheirVotes() {
   std::erase_if(forgetful_, [&](size_t index) {
     return gone_[index] || (controls_[index]->running() && !controls_[index]->membership().Abstains());
@@ -277,7 +289,7 @@ bool Cluster::AllKnowTheirVotes() {
 
 // Once.
 void Cluster::LoseStore(size_t index) {
-  if (healed_ || !store_to_lose_) return;
+  if (healed_ || !store_to_lose_ || struck_) return;
   if (!AllKnowTheirVotes() || (world_.registers() && !nodes_[index]->alive()))
     return world_.In(kForgetfulRetry, [this, index] { LoseStore(index); });
   if (!nodes_[index]->alive()) return;
@@ -288,12 +300,14 @@ void Cluster::LoseStore(size_t index) {
 // The node serves with what it can read, until it rebuilds its store.
 void Cluster::Rot(size_t index) {
   SimNode& node = *nodes_[index];
-  if (healed_) return;
+  if (healed_ || struck_) return;
   if (!AllKnowTheirVotes()) return world_.In(kForgetfulRetry, [this, index] { Rot(index); });
   if (!node.alive()) return;
   disk_lost_();
   ++stores_lost_;
+  store_damaged_ = true;
   node.Rot();
+  Lost();
   world_.In(world_.random().Skewed(Millis(5), world_.Slowly(Seconds(3))), [this, index] {
     if (nodes_[index]->rotten()) Crash(index, Store::kIsRebuilt);
   });
@@ -340,6 +354,7 @@ void Cluster::Repeat(Micros mean, Micros end, const std::function<void()>& what)
 
 void Cluster::BeginFaults(Micros end) {
   Random& random = world_.random();
+  if (loses()) BeginLosses(end);
   Repeat(weather_.crash, end, [this] { Crash(AnyNode()); });
   if (weather_.disk_lost && nodes_.size() > 1) {
     store_to_lose_ = true;  // then, or earlier while data moves (ChangeMembers)
@@ -379,7 +394,11 @@ void Cluster::Heal() {
   for (Link& each : links_) each.cut = false;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     if (nodes_[i]->rotten() && nodes_[i]->alive()) Stop(i, Store::kIsRebuilt);
-    if (nodes_[i]->rotten()) nodes_[i]->RebuildStore();
+    if (nodes_[i]->rotten()) {
+      ever_damaged_.insert(i);
+      nodes_[i]->RebuildStore();
+      Lost();
+    }
     if (!nodes_[i]->alive()) Start(i);
     nodes_[i]->Heal();
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "server/core/layout/plan.h"
 #include "server/core/layout/replica_set.h"
 #include "tests/sim/control.h"
 #include "tests/sim/invariants.h"
@@ -19,9 +20,9 @@ inline constexpr char kRegisters[] = "registers";  // the linearizable keyspace
 
 class Cluster final : private SimNode::Host, private SimControl::Host {
  public:
-  // `nodes` == 0: chance decides.
   // `nodes` 0: chance decides. `without`: names of kFaultKinds.
-  Cluster(World& world, int nodes, const std::vector<std::string>& without);
+  // `losses`: there are lasting ones, whatever chance says.
+  Cluster(World& world, int nodes, const std::vector<std::string>& without, bool losses = false);
 
   struct Question {
     size_t node = 0;
@@ -40,15 +41,46 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void OnAway(std::function<void(bool away)> told) { away_ = std::move(told); }
   void BeginFaults(Micros end);
   void Heal();
-  // As an operator would, where a node is closed. Whether one is; a violation unless a majority of stores may
-  // be lost.
-  bool AcceptLosses();
+  // A violation unless a majority of stores may be lost.
+  void AcceptLoss(NodeId closed);
   // Until it is there; then `done`.
   void AddKeyspace(KeyspaceSpec keyspace, std::function<void()> done);
   // Every node knows the newest layout, no data moves, and nothing is left where it does not belong. Else a
   // sentence.
   std::string Unsettled();
   std::string Progress();
+
+  // Lasting losses: cluster_losses.cc.
+  bool loses() const { return weather_.lasting(); }
+  // Told after a node or some of its disk is lost, and when linearizable keys may have lost decided values.
+  void OnLoss(std::function<void()> told) { lost_ = std::move(told); }
+  void OnRegistersLost(std::function<void()> told) { registers_lost_ = std::move(told); }
+  // Some members die, lose their stores or are set back, up to all but one.
+  void Strike();
+  // Now and then, while faults go on: a strike within that time.
+  void MaybeStrike(Micros within);
+  void CopyDisks();
+  bool IsGone(NodeId node) const { return gone_[IndexOf(node)]; }
+  bool IsDead(NodeId node) const { return dead_.contains(IndexOf(node)); }
+  bool struck() const { return struck_; }
+  bool only_deaths() const { return !store_damaged_; }  // no store was lost, rebuilt or set back
+  // How many nodes have run on an older copy since then without knowing it.
+  int UnnoticedCopiesSince(Micros start) const;
+  // The cut that a node's rows are good for.
+  uint64_t CutOnDisk(SimNode& node) { return node.DurablyFills() ? 0 : node.DurableCuts().cut; }
+  // A violation unless each copy that a member can tell from its stable cut was noticed.
+  void CheckCopiesNoticed();
+  // Starts a node with an empty disk.
+  NodeId AddNode();
+  // A node that was given up runs again, though no client gets to it.
+  void Haunt(NodeId node);
+  // What `gyre cluster status` at that node rests on. REQUIRES: it runs, and has a layout.
+  ClusterStatistics StatisticsAt(const SimNode& node);
+  SimControl& Control(const SimNode& node) { return *controls_[IndexOf(node.id())]; }
+  // Keyspaces of which an operator was told that they may lose writes.
+  std::set<uint32_t>& told() { return told_; }
+  // The newest layout by which all replicas have their rows.
+  const View& CompleteView();
 
   size_t size() const { return nodes_.size(); }
   SimNode& node(size_t index) { return *nodes_[index]; }
@@ -73,6 +105,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   Invariants& invariants() { return invariants_; }
 
  private:
+  static constexpr size_t kNodesMax = 64;
+
   struct Waiting {
     SimNode* node = nullptr;
     uint64_t life = 0;
@@ -92,6 +126,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Told(SimNode& from, const std::string& to_address, const control::Message& message) override;
   void Removed(SimNode& node) override;
   void MayBeStopped(SimNode& node) override;
+  void OlderCopy(SimNode& node) override;
   void RecordSeen(SimNode& node, const std::string& row_key, const RecordBytes& record) override {
     invariants_.RecordSeen(node, row_key, record);
   }
@@ -108,6 +143,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   enum class Store : uint8_t { kStays, kIsLost, kIsRebuilt };
   void Crash(size_t index, Store store = Store::kStays);
   void CrashFor(size_t index, Store store, Micros time);
+  void StartLater(size_t index, Micros time);
   void Stop(size_t index, Store store);
   bool AllKnowTheirVotes();
   void LoseStore(size_t index);
@@ -121,7 +157,16 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Leaves(NodeId node);
   void LeavesNoMore(size_t index);
   void End(size_t index);
-  SimControl& Control(const SimNode& node) { return *controls_[IndexOf(node.id())]; }
+  // Lasting losses: cluster_losses.cc.
+  void DrawLosses(bool surely);
+  void BeginLosses(Micros end);
+  void Kill(size_t index);
+  void SetBack(size_t index);
+  void NoticeGivenUp();
+  void Bury(size_t index);
+  void EndCopies(size_t index);
+  void Lost();
+  bool IsIntact(size_t index);
   void Partition();
   void Mend(const std::vector<std::pair<size_t, size_t>>& cut);
   void NoticeLinks();
@@ -130,7 +175,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Repeat(Micros mean, Micros end, const std::function<void()>& what);
   size_t AnyNode() { return world_.random().Below(nodes_.size()); }
   size_t IndexOf(NodeId id) const { return by_id_.at(id); }
-  Link& link(size_t a, size_t b) { return links_[a * nodes_.size() + b]; }
+  Link& link(size_t a, size_t b) { return links_[a * kNodesMax + b]; }
 
   World& world_;
   Weather weather_;
@@ -155,6 +200,23 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::map<uint64_t, Waiting> waiting_;
   std::function<void()> disk_lost_;
   std::function<void(bool away)> away_;
+
+  // A node that runs on an older copy.
+  struct OnCopy {
+    std::set<size_t> witnesses;      // whose cut of all shows it
+    std::optional<Micros> ended_at;  // it has noticed, or that store is gone
+  };
+  int strikes_left_ = 0;
+  bool struck_ = false;
+  bool store_damaged_ = false;
+  std::set<size_t> dead_;  // or given up; they are also gone
+  std::map<size_t, std::vector<SimNode::Copy>> copies_;
+  std::multimap<size_t, OnCopy> on_copies_;
+  std::set<size_t> ever_damaged_;  // their stores were lost, rebuilt or set back
+  std::set<uint32_t> told_;
+  std::shared_ptr<const View> complete_;
+  std::function<void()> lost_;
+  std::function<void()> registers_lost_;
 };
 
 // Of a keyspace: half of them have none.

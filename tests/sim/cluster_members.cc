@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/core/layout/layout_line.h"
 #include "server/core/message/describe.h"
 #include "storage/format/row_key.h"
 #include "tests/sim/cluster.h"
@@ -32,12 +33,22 @@ std::string Cluster::Progress() {
 }
 
 const View& Cluster::view() {
-  for (const auto& control : controls_) {
-    if (!control->running() || control->layouts().view == nullptr) continue;
-    if (control->layouts().view->layout.epoch > view_->layout.epoch) view_ = control->layouts().view;
+  const size_t given_up = view_->layout.given_up.size();
+  for (size_t i = 0; i < controls_.size(); ++i) {
+    if (!controls_[i]->running() || controls_[i]->layouts().view == nullptr || dead_.contains(i)) continue;
+    const Layouts& layouts = controls_[i]->layouts();
+    if (layouts.view->layout.epoch > view_->layout.epoch) view_ = layouts.view;
+    const auto& complete = layouts.moving() && !layouts.view->layout.abort ? layouts.other : layouts.view;
+    if (complete->layout.epoch > complete_->layout.epoch) complete_ = complete;
   }
+  if (view_->layout.given_up.size() != given_up) NoticeGivenUp();
   ever_moved_ = ever_moved_ || view_->layout.fence > 0;
   return *view_;
+}
+
+const View& Cluster::CompleteView() {
+  view();
+  return *complete_;
 }
 
 std::vector<SimNode*> Cluster::Living() const {
@@ -116,7 +127,10 @@ void Cluster::AddKeyspace(KeyspaceSpec keyspace, std::function<void()> done) {
     }
     world_.In(Seconds(1), [this, keyspace, done] { AddKeyspace(keyspace, done); });
   };
-  controls_[AnyNode()]->Change(LayoutChange::Create{keyspace}, kChangeTimeout, answered);
+  const size_t by = AnyNode();
+  if (dead_.contains(by)) return answered(absl::UnavailableError("connection refused"));
+  MaybeStrike(Millis(20));
+  controls_[by]->Change(LayoutChange::Create{keyspace}, kChangeTimeout, answered);
 }
 
 // Whether the plan says so. What only somebody has who leaves and is away is not looked at: it comes when
@@ -143,9 +157,11 @@ bool Cluster::MayChange(const View& base, MemberChanges& changes) {
     CrashFor(leaver, Store::kStays, random.Between(world_.Slowly(Seconds(2)), world_.Slowly(Seconds(8))));
   }
   if (LosesNothing(base, changes)) return true;
+  if (struck_) return false;  // the operator does only what the status advises
   if (healed_ || nodes_[leaver]->alive()) return false;
   changes.lost = leavers;
   ++stores_lost_;
+  store_damaged_ = true;
   disk_lost_();
   return true;
 }
@@ -196,10 +212,12 @@ void Cluster::ChangeMembers() {
   const size_t by = AnyNode();
   SimControl& control = *controls_[by];
   if (!control.running() || control.layouts().view == nullptr || control.layouts().moving()) return;
+  if (dead_.contains(by) || view().layout.members.size() != RemainingOf(view().layout).size()) return;
   const std::shared_ptr<const View> base = control.layouts().view;  // it may crash now
   std::optional<MemberChanges> changes = DrawChanges(base->layout);
   if (!changes || !MayChange(*base, *changes) || !control.running()) return;
   world_.Trace(nodes_[by]->name(), [] { return std::string("an operator changes the members"); });
+  MaybeStrike(Millis(20));
   control.Change(LayoutChange::Members{*changes, base->digest, 0, base->layout.epoch}, kChangeTimeout,
                  [this, changes](const absl::Status& status) {
                    world_.Trace("operator", [&] { return "the change of members: " + status.ToString(); });
@@ -215,6 +233,7 @@ void Cluster::ChangeMembers() {
                        if (!healed_) LoseStore(victim);
                      });
                    }
+                   MaybeStrike(Seconds(3));
                    if (!healed_ && world_.random().Chance(0.7)) {
                      world_.In(world_.random().Skewed({0}, Seconds(1)), [this] { AbortMove(5); });
                    }
@@ -224,7 +243,7 @@ void Cluster::ChangeMembers() {
 // What it took alone may be missed until it has handed that over, for it may be away, or go away now.
 void Cluster::Leaves(NodeId node) {
   const size_t index = IndexOf(node);
-  if (!leaving_.insert(index).second) return;
+  if (dead_.contains(index) || !leaving_.insert(index).second) return;
   if (!nodes_[index]->alive()) world_.Add(Count::kRemovedAway);
   away_(true);
 }
@@ -234,27 +253,27 @@ void Cluster::LeavesNoMore(size_t index) {
 }
 
 void Cluster::AbortMove(int attempts) {
-  SimControl& control = *controls_[AnyNode()];
-  if (!control.running() || !control.layouts().moving()) {
+  const size_t by = AnyNode();
+  SimControl& control = *controls_[by];
+  if (!control.running() || !control.layouts().moving() || dead_.contains(by)) {
     if (attempts > 1) world_.In(Millis(20), [this, attempts] { AbortMove(attempts - 1); });
     return;
   }
+  MaybeStrike(Millis(20));
   control.Change(LayoutChange::Abort{}, kChangeTimeout, [this](const absl::Status& status) {
     world_.Trace("operator", [&] { return "the abort: " + status.ToString(); });
     if (status.ok()) world_.Add(Count::kAborts);
   });
 }
 
-bool Cluster::AcceptLosses() {
-  bool closed = false;
-  for (SimNode* node : Living()) {
-    if (!node->alive() || !node->lane().node().catch_up().closed()) continue;
-    if (stores_lost_ <= registers_n_min_ / 2)
-      world_.Violated(node->name() + " is closed, although no majority was lost");
-    node->Push(AcceptLoss{});
-    closed = true;
-  }
-  return closed;
+void Cluster::AcceptLoss(NodeId closed) {
+  SimNode& node = *nodes_[IndexOf(closed)];
+  if (!node.alive() || !node.lane().node().catch_up().closed()) return;
+  if (stores_lost_ <= registers_n_min_ / 2)
+    world_.Violated(node.name() + " is closed, although no majority was lost");
+  world_.Trace("operator", [&] { return "accepts the loss at " + node.name(); });
+  node.Push(gyre::AcceptLoss{});
+  registers_lost_();
 }
 
 std::string Cluster::Unsettled() {
@@ -268,10 +287,18 @@ std::string Cluster::Unsettled() {
     if (layouts.view == nullptr || layouts.view->digest != newest.digest) {
       return node->name() + " does not know the newest layout";
     }
+    if (layouts.view->layout.members.size() != RemainingOf(newest.layout).size())
+      return "a member is given up";
+    if (control.membership().taking_over()) return node->name() + " is taking over";
     if (layouts.moving()) return "data still moves:" + Progress();
     const LaneSteps steps = node->lane().node().steps();
     if (steps.epoch != newest.layout.epoch || !steps.done)
       return node->name() + " still holds what is not its own";
+    if (layouts.HasMember(node->id()) && loses()) {
+      if (control.membership().Abstains()) return node->name() + " has no vote about layouts";
+      if (node->lane().node().exchange().filling()) return node->name() + " fills";
+      if (!layouts.leaving.empty()) return node->name() + " waits for a node that has left";
+    }
     if (layouts.HasMember(node->id()) && node->lane().node().catch_up().abstains())
       return node->name() + " has no vote";
     std::string stray;
@@ -288,6 +315,7 @@ std::string Cluster::Unsettled() {
     });
     if (!stray.empty()) return node->name() + " holds " + stray + ", of which it is no replica";
   }
+  if (std::ranges::any_of(members, [&](NodeId member) { return IsDead(member); })) return "a member is dead";
   if (newest.layout.voters != members) return "the members do not all vote";
   for (const NodeId member : members) LeavesNoMore(IndexOf(member));  // it was gone back
   return {};

@@ -21,6 +21,7 @@ void SimControl::Form(SimNode& node, const Layout& first) {
   const absl::Status formed = node.engine().Apply({&fact, 1}, Durability::kDisk, "");
   assert(formed.ok());
   (void)formed;
+  node.SetClusterId(first.cluster_id);
 }
 
 bool SimControl::Start(const std::vector<std::string>& seeds) {
@@ -38,9 +39,10 @@ bool SimControl::Start(const std::vector<std::string>& seeds) {
   config.bootstrap_expect = 1000;  // no cluster forms by itself
   config.random_seed = world_.random().Next();
   config.store = node_.stores_lost();
+  config.cluster_id = node_.cluster_id();
+  config.filling = node_.DurablyFills();
   absl::Status status;
   membership_.emplace(std::move(config), *persisted, &status);
-  membership_->SetFacts({.version = "simulated"});
   assert(status.ok());
   if (!membership_->removed().empty()) {
     membership_.reset();
@@ -99,6 +101,9 @@ void SimControl::Turn() {
   if (blocked_ && !Persist()) return WakeAt(world_.now() + kPersistAgain);
   const auto each = [&](const auto& step) {
     membership_->SetLaneSteps(node_.lane().node().steps());
+    const Node& core = node_.lane().node();
+    membership_->SetFacts(
+        {.filling = core.exchange().filling(), .closed = core.catch_up().closed(), .version = "simulated"});
     step(node_.Time(), out_);
     return Persist();
   };
@@ -134,7 +139,14 @@ bool SimControl::Persist() {
 void SimControl::Carry(MembershipOutbox& out) {
   for (const std::string& sentence : out.log) world_.Trace(node_.name(), [&] { return sentence; });
   for (const std::string& sentence : out.warnings) world_.Trace(node_.name(), [&] { return sentence; });
-  if (out.new_layouts) node_.Push(NewLayouts{*out.new_layouts});
+  if (out.new_layouts) {
+    node_.SetClusterId(out.new_layouts->view->layout.cluster_id);
+    node_.Push(NewLayouts{*out.new_layouts});
+  }
+  if (!out.older_copy.empty()) {
+    world_.Trace(node_.name(), [&] { return "is an older copy: " + out.older_copy; });
+    host_.OlderCopy(node_);
+  }
   for (const auto& send : out.sends) host_.Told(node_, send.to_address, send.message);
   for (const auto& answer : out.answers) {
     const auto waiting = waiting_.find(answer.ticket);

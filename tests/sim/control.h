@@ -22,6 +22,8 @@ class SimControl {
     virtual void Told(SimNode& from, const std::string& to_address, const control::Message& message) = 0;
     // This node must end: it was removed.
     virtual void Removed(SimNode& node) = 0;
+    // It has found its store to be an older copy, and must begin anew. Told again and again.
+    virtual void OlderCopy(SimNode& node) = 0;
     // It has left and handed over all. Told again and again.
     virtual void MayBeStopped(SimNode& node) = 0;
   };

@@ -96,6 +96,7 @@ std::string History::Check(const Read& read) const {
   }
   if (read.rule == ConflictRule::kLastWriteWins && shown.size() > 1)
     return what + "more than one value where the last write wins";
+  if (read.spoiled) return {};
   for (const Event* value : shown) {
     for (const Event* other : shown) {
       if (value->attempts == 1 && other->MustSupersede(*value)) {

@@ -58,8 +58,9 @@ struct Event {
   int pending = 0;       // attempts without an end
   bool unknown = false;  // an attempt ended so
   std::optional<Micros> acked;
-  int w = 0;     // the least that an acknowledgement was for
-  int lost = 0;  // disks that were lost since it began: so many replicas fewer may have it
+  int w = 0;              // the least that an acknowledgement was for
+  int lost = 0;           // disks that were lost since it began: so many replicas fewer may have it
+  bool survives = false;  // it was acknowledged, and after every loss since some replica still had it
   // How many have it at least. While one is, reads must meet it just as before: a replica that lost its disk
   // counts for none until it has what the others have.
   int kept() const { return w - lost; }
@@ -78,6 +79,7 @@ class History {
   void Attempt(EventId id) { ++events_[id].attempts, ++events_[id].pending; }
   void AttemptEnded(EventId id, Outcome outcome, int w, Micros now);
 
+  void SetSurvives(EventId id, bool survives) { events_[id].survives = survives; }
   void DiskLost() {
     for (Event& event : events_) ++event.lost;
   }
@@ -98,6 +100,8 @@ class History {
     int n = 0;                 // replicas of the key
     bool all_expired = false;  // whatever was to expire must have done so
     ConflictRule rule = ConflictRule::kSiblings;
+    bool converged = false;  // it asked all replicas, when they were equal: whatever survives is with them
+    bool spoiled = false;    // nothing is promised but that the values were put
   };
   std::string Check(const Read& read) const;
 
@@ -108,6 +112,7 @@ class History {
  private:
   // How many replicas have it at least, that this read may have asked.
   int Kept(const Event& event, const Read& read) const {
+    if (read.converged && event.survives) return 1;
     return event.kept() - leaving_ - (read.start <= left_at_ ? 1 : 0);
   }
   bool Resurrected(const Event& value, const Read& read) const;

@@ -43,6 +43,9 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
   if (!record.ok()) return Fail(node, "made bytes that are no record, of " + DescribeRowKey(row_key));
   if (EncodeRecord(*record) != *bytes)
     return Fail(node, "made bytes that are not canonical, of " + DescribeRowKey(row_key));
+  if (const ActorClock& clock = node.lane().node().replica().clock(); reused_.contains(clock.actor())) {
+    if (record->seen.CounterOf(clock.actor()) != 0) spoiled_.insert(row_key);
+  }
   for (const Version& version : record->versions) {
     if (version.dot.actor == kRegisterActor) return RegisterSeen(node, row_key, bytes);
     const auto [known, is_new] =
@@ -55,6 +58,7 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
       dots_of_[version.value].push_back(version.dot);
     } else if (known->second.row_key != row_key || known->second.value != version.value ||
                known->second.write_id != version.write_id) {
+      if (reused_.contains(version.dot.actor)) continue;
       Fail(node, "uses the dot " + ToString(version.dot) + " for " + version.value + " of " +
                      DescribeRowKey(row_key) + ", but it is that of " + known->second.value + " of " +
                      DescribeRowKey(known->second.row_key));
@@ -64,7 +68,7 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
 
 void Invariants::RegisterSeen(const SimNode& node, const std::string& row_key, const RecordBytes& bytes) {
   const auto [known, is_new] = ballots_.try_emplace({row_key, BallotOf(bytes)}, bytes);
-  if (!SameRecord(known->second, bytes))
+  if (!SameRecord(known->second, bytes) && !registers_forgot_)
     Fail(node, "shows a second row under one ballot, of " + DescribeRowKey(row_key));
   if (!is_new) return;
   const Register state = DecodeRegister(bytes)->value_or(Register{});
@@ -73,6 +77,15 @@ void Invariants::RegisterSeen(const SimNode& node, const std::string& row_key, c
         write.outcome.version < FirstVersionOf(known->first.second))
       continue;
     proposed_[{row_key.substr(kRowKeyPrefixBytes), write.outcome.version}] = write;
+  }
+}
+
+void Invariants::SetBack(const SimNode& node) {
+  set_back_ = true;
+  for (auto& [actor, highest] : highest_) {
+    if (actor.node != node.id().value) continue;
+    if (highest != 0) reused_.insert(actor);
+    highest = 0;
   }
 }
 
@@ -93,6 +106,10 @@ void Invariants::RowDurable(const SimNode& node, const std::string& row_key, con
   const uint64_t cut = node.lane().node().replica().cuts().all;
   const RecordBytes lasts = Collected(before, cut);
   if (lasts != before) world_.Add(Count::kCollected);
+  // An older copy learns that a value was deleted from the cut alone, and the tombstone is collected at once.
+  if (set_back_ && NewestCounter(*before) <= cut) return;
+  // And it may have begun to clear a range by the layouts of the copy.
+  if (set_back_ && after == nullptr && node.lane().node().replica().filling()) return;
   if (!Decode(after).seen.Covers(Decode(lasts).seen)) {
     Fail(node, "forgot something of " + DescribeRowKey(row_key) + ": it held " + DescribeRecord(before) +
                    " and now holds " + DescribeRecord(after));

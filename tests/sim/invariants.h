@@ -3,6 +3,7 @@
 
 #include <absl/container/flat_hash_map.h>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,15 @@ class Invariants {
   void Converged(const std::string& row_key, const std::vector<SimNode*>& replicas);
   void SumsAreRight(SimNode& node);
 
+  // The node starts from an older copy of its disk, and may use its actors again without knowing what they
+  // wrote since. A key that it writes so is spoiled: the new write passes for one that has seen those.
+  void SetBack(const SimNode& node);
+  bool IsSpoiled(const std::string& row_key) const { return spoiled_.contains(row_key); }
+  // Too many voters have forgotten what they accepted, so a ballot may be used again.
+  void RegistersForgot() { registers_forgot_ = true; }
+  // The dots that a put was written under.
+  const std::vector<Dot>& DotsOf(const std::string& value) { return dots_of_[value]; }
+
   // Every write that a register was proposed with, by key and version.
   const auto& proposed() const { return proposed_; }
 
@@ -49,6 +59,10 @@ class Invariants {
   absl::flat_hash_map<std::string, std::vector<Dot>> dots_of_;  // by value
   std::map<Actor, uint64_t> highest_;                           // counter minted, at the ends of turns
   std::vector<std::pair<std::string, RecordBytes>> seen_;       // in this turn
+  std::set<Actor> reused_;                                      // by nodes that were set back
+  std::set<std::string> spoiled_;                               // row keys
+  bool set_back_ = false;
+  bool registers_forgot_ = false;
 };
 
 }  // namespace gyre::sim

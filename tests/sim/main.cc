@@ -17,16 +17,15 @@ using gyre::sim::Batch;
 using gyre::sim::Options;
 
 // The last lines, with the first failure made small, and the exit code.
-int Conclude(const Batch& batch, int nodes, std::chrono::duration<double> took) {
+int Conclude(const Batch& batch, Options options, std::chrono::duration<double> took) {
   const double minutes = static_cast<double>(batch.simulated.value) / 60e6;
   std::printf("%s\n%.1f cluster-hours in %.1f minutes, %.1f simulated minutes a second\n",
               batch.Summary().c_str(), minutes / 60, took.count() / 60, minutes / took.count());
   const std::string emptiness = batch.Emptiness();
   if (!emptiness.empty()) std::printf("invalid: %s\n", emptiness.c_str());
   for (size_t i = 0; i < batch.failed.size(); ++i) {
-    Options options = {.seed = batch.failed[i], .nodes = nodes};
-    if (i == 0) options = gyre::sim::Reduced(options);
-    std::printf("replay: %s\n", gyre::sim::CommandOf(options).c_str());
+    options.seed = batch.failed[i];
+    std::printf("replay: %s\n", gyre::sim::CommandOf(i == 0 ? gyre::sim::Reduced(options) : options).c_str());
   }
   return batch.failed.empty() && emptiness.empty() ? 0 : 1;
 }
@@ -50,11 +49,13 @@ int main(int argc, char** argv) {
       ->needs(long_one)
       ->check(CLI::Range(1, 10'000));
   app.add_option("--nodes", options.nodes, "how many nodes; 0: the seed decides")->check(CLI::Range(0, 16));
+  app.add_flag("--losses", options.losses,
+               "nodes or stores are lost for good in every seed, and not in every second");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   app.add_option_function<int>(
          "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },
-         "as regressions.txt says: 1 draws no partitions, 2 no linearizable keyspace")
-      ->check(CLI::Range(1, 3))
+         "as regressions.txt says: 1 draws no partitions, 2 no linearizable keyspace, 3 no lasting losses")
+      ->check(CLI::Range(1, 4))
       ->excludes(many)
       ->excludes(long_one);
   std::vector<std::string> kinds;
@@ -88,8 +89,9 @@ int main(int argc, char** argv) {
   const unsigned threads = std::max(1u, std::thread::hardware_concurrency());
   if (campaign) {
     const auto end = begun + std::chrono::minutes(minutes);
-    const Batch batch = gyre::sim::Run({.first = options.seed, .end = end, .nodes = options.nodes}, threads);
-    return Conclude(batch, options.nodes, std::chrono::steady_clock::now() - begun);
+    const Batch batch = gyre::sim::Run(
+        {.first = options.seed, .end = end, .nodes = options.nodes, .losses = options.losses}, threads);
+    return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
   }
   if (many->count() == 0) {
     if (until > 0) options.until = gyre::Micros{static_cast<int64_t>(until * 1e6)};
@@ -108,12 +110,18 @@ int main(int argc, char** argv) {
     return 2;
   }
   std::printf("seeds %llu to %llu\n", first, last);
-  const Batch batch =
-      gyre::sim::Run({.first = first, .last = last, .nodes = options.nodes, .fail_fast = fail_fast}, threads);
+  const Batch batch = gyre::sim::Run({.first = first,
+                                      .last = last,
+                                      .nodes = options.nodes,
+                                      .losses = options.losses,
+                                      .fail_fast = fail_fast},
+                                     threads);
   if (fail_fast && !batch.failed.empty()) {
-    std::printf("replay: %s\n",
-                gyre::sim::CommandOf({.seed = batch.failed[0], .nodes = options.nodes}).c_str());
+    std::printf(
+        "replay: %s\n",
+        gyre::sim::CommandOf({.seed = batch.failed[0], .nodes = options.nodes, .losses = options.losses})
+            .c_str());
     return 1;
   }
-  return Conclude(batch, options.nodes, std::chrono::steady_clock::now() - begun);
+  return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
 }

@@ -15,6 +15,7 @@ namespace {
 
 constexpr Micros kForever = {INT64_MAX / 2};
 constexpr int kIdleTurnsMax = 10'000;  // one after the other, each without an input
+constexpr Table kTables[] = {Table::kRows, Table::kHints, Table::kMeta, Table::kCollect};
 
 }  // namespace
 
@@ -38,10 +39,7 @@ void SimNode::Start(Layouts layouts) {
   ++life_;
   steady_offset_ = Micros{static_cast<int64_t>(world_.random().Below(1'000'000'000))};
   OpenStore();
-  Node::Config config = {.self = id_,
-                         .limits = limits_,
-                         .first_op = life_ << 40,
-                         .filling = engine_.Get(Table::kMeta, kMetaFilling).ok()};
+  Node::Config config = {.self = id_, .limits = limits_, .first_op = life_ << 40, .filling = DurablyFills()};
   std::optional<ActorState> actor;
   if (const absl::Status status = LoadFacts(engine_, config, actor); !status.ok())
     world_.Violated(status.ToString());
@@ -75,16 +73,68 @@ void SimNode::Crash() {
 }
 
 void SimNode::LoseDisk() {
-  Crash();
+  if (alive()) Crash();
   world_.Add(Count::kDisksLost);
   world_.Trace(name_, [] { return "has lost its disk"; });
+  EraseAll();
+  ClaimToFill();
+}
+
+void SimNode::EraseAll() {
   rotten_.clear();
-  for (const Table table : {Table::kRows, Table::kHints, Table::kMeta, Table::kCollect}) {
+  for (const Table table : kTables) {
     const absl::Status erased = engine_.EraseRange(table, {});
     assert(erased.ok());
     (void)erased;
   }
-  ClaimToFill();
+}
+
+// Without the saved sums, which go with the log.
+SimNode::Copy SimNode::CopyDisk() {
+  Copy copy = {.stores = stores_, .cluster_id = cluster_id_};
+  for (const Table table : kTables) {
+    (void)engine_.Scan(table, {}, [&](std::string_view key, std::string_view value) {
+      if (table != Table::kMeta || !key.starts_with(kMetaSums))
+        copy.entries.push_back({table, std::string(key), std::make_shared<const std::string>(value)});
+      return true;
+    });
+  }
+  return copy;
+}
+
+void SimNode::PutBack(const Copy& copy) {
+  assert(!alive());
+  world_.Trace(name_, [] { return "is set back to an older copy of its disk"; });
+  EraseAll();
+  const absl::Status written =
+      copy.entries.empty() ? absl::OkStatus() : engine_.Apply(copy.entries, Durability::kDisk, "");
+  assert(written.ok());
+  (void)written;
+  engine_.LoseLog();
+  stores_ = copy.stores;
+  cluster_id_ = copy.cluster_id;
+}
+
+void SimNode::FillAnew() {
+  ForgetWhatRestsOnRows();
+  ClaimToFill(/*set_back=*/true);
+}
+
+CutMarks SimNode::DurableCuts() {
+  Node::Config config;
+  std::optional<ActorState> actor;
+  (void)LoadFacts(engine_, config, actor);
+  return config.cuts;
+}
+
+void SimNode::ForgetWhatRestsOnRows() {
+  const auto cuts =
+      std::make_shared<const std::string>(EncodeCutMarks({.confirmed = DurableCuts().confirmed}));
+  const EngineWrite facts[] = {{Table::kMeta, std::string(kMetaMoves), nullptr},
+                               {Table::kMeta, std::string(kMetaStableCut), cuts}};
+  const absl::Status written = engine_.Apply(facts, Durability::kDisk, "");
+  assert(written.ok());
+  (void)written;
 }
 
 void SimNode::Rot() {
@@ -102,18 +152,15 @@ void SimNode::Rot() {
 void SimNode::RebuildStore() {
   if (alive()) Crash();
   world_.Trace(name_, [] { return std::string("rebuilds its store"); });
-  std::vector<EngineWrite> left_behind = {{Table::kMeta, std::string(kMetaMoves), nullptr}};
-  if (const absl::StatusOr<std::string> cuts = engine_.Get(Table::kMeta, kMetaStableCut); cuts.ok()) {
-    const CutMarks marks = {.confirmed = DecodeCutMarks(*cuts)->confirmed};
-    left_behind.push_back({Table::kMeta, std::string(kMetaStableCut),
-                           std::make_shared<const std::string>(EncodeCutMarks(marks))});
-  }
+  ForgetWhatRestsOnRows();
+  std::vector<EngineWrite> left_behind;
   for (auto& [table, key] : std::exchange(rotten_, {})) {
     // What was written again since can be read.
     if (absl::IsDataLoss(engine_.Get(table, key).status()))
       left_behind.push_back({table, std::move(key), nullptr});
   }
-  const absl::Status erased = engine_.Apply(left_behind, Durability::kDisk, "");
+  const absl::Status erased =
+      left_behind.empty() ? absl::OkStatus() : engine_.Apply(left_behind, Durability::kDisk, "");
   assert(erased.ok());
   (void)erased;
   engine_.LoseLog();  // the sums are made anew
@@ -121,8 +168,9 @@ void SimNode::RebuildStore() {
 }
 
 // As the real node's store says it (server/node_store.cc).
-void SimNode::ClaimToFill() {
-  const ActorState actor = {.incarnation = static_cast<uint32_t>(++stores_ << 20), .clean = true};
+void SimNode::ClaimToFill(bool set_back) {
+  stores_ = NextStoreNumber(stores_, set_back, Read().wall_ms);
+  const ActorState actor = {.incarnation = FirstIncarnationOf(stores_), .clean = true};
   const auto [votes, forgotten] = Membership::VotesForgotten();
   const EngineWrite claim[] = {
       {Table::kMeta, std::string(kMetaActor), std::make_shared<const std::string>(EncodeActorState(actor))},

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/lane/lane.h"
+#include "storage/format/meta_codec.h"
 #include "storage/memory_engine.h"
 #include "storage/store.h"
 #include "tests/sim/weather.h"
@@ -49,6 +50,23 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   bool rotten() const { return !rotten_.empty(); }
   // Crashes, and starts with a store of all that can be read of the old one, which fills.
   void RebuildStore();
+  // What a snapshot of its machine would hold now: the store and the identity.
+  struct Copy {
+    std::vector<EngineWrite> entries;
+    uint64_t stores = 0;
+    uint64_t cluster_id = 0;
+  };
+  Copy CopyDisk();
+  // REQUIRES: not alive.
+  void PutBack(const Copy& copy);
+  // Keeps its rows and fills, as the real node does with an older copy. REQUIRES: not alive.
+  void FillAnew();
+  // What its disk says of the stable cut, and whether it fills.
+  CutMarks DurableCuts();
+  bool DurablyFills() { return engine_.Get(Table::kMeta, kMetaFilling).ok(); }
+  // As the identity file has it.
+  uint64_t cluster_id() const { return cluster_id_; }
+  void SetClusterId(uint64_t id) { cluster_id_ = id; }
   void PauseUntil(Micros when);
   void JumpWallClock(int64_t ms) { wall_offset_ms_ += ms; }
   void SetDiskFull(bool full);
@@ -85,7 +103,9 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   void Commit(Batch batch) override;
 
   void OpenStore();
-  void ClaimToFill();
+  void ClaimToFill(bool set_back = false);
+  void ForgetWhatRestsOnRows();
+  void EraseAll();
   void EndCommit();
   absl::Status Write(const Batch& batch);
   void WakeAt(Micros when);
@@ -103,6 +123,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   std::unique_ptr<Lane> lane_;
   uint64_t life_ = 0;
   uint64_t stores_ = 0;  // that were lost
+  uint64_t cluster_id_ = 0;
   std::vector<std::pair<Table, std::string>> rotten_;
   bool healed_ = false;
   bool disk_full_ = false;

@@ -50,6 +50,7 @@ Options Reduced(Options failing) {
 std::string CommandOf(const Options& options) {
   std::string command = "gyre_sim --seed " + std::to_string(options.seed);
   if (options.nodes != 0) command += " --nodes " + std::to_string(options.nodes);
+  if (options.losses) command += " --losses";
   if (options.edition != Options().edition)
     command += " --edition " + std::to_string(static_cast<int>(options.edition));
   for (size_t i = 0; i < options.without.size(); ++i)

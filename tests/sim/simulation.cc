@@ -9,6 +9,7 @@
 #include "storage/format/row_key.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/operator.h"
 #include "tests/sim/register_clients.h"
 
 namespace gyre::sim {
@@ -87,12 +88,12 @@ void AwaitCollection(World& world, Cluster& cluster) {
 }
 
 // Whatever change was under way comes to its end.
-void AwaitSettled(World& world, Cluster& cluster, RegisterClients& registers) {
+void AwaitSettled(World& world, Cluster& cluster, Operator& person) {
   constexpr Micros kEach = Seconds(1);
   constexpr int kMost = 120;
   for (int i = 0; i < kMost && world.ok(); ++i) {
     if (cluster.Unsettled().empty()) return;
-    if (cluster.AcceptLosses()) registers.LossAccepted();
+    person.Look();
     world.RunUntil(world.now() + kEach);
   }
   if (world.ok()) world.Violated("the layouts do not settle: " + cluster.Unsettled());
@@ -111,17 +112,60 @@ uint64_t RecordsSent(Cluster& cluster) {
   return sent;
 }
 
+void AwaitNewKeyspace(World& world, Cluster& cluster, const std::string& name) {
+  const auto there = std::make_shared<bool>(false);
+  cluster.AddKeyspace({.name = name, .n = 1, .r = {}, .w = {}}, [there] { *there = true; });
+  for (int i = 0; i < 60 && world.ok() && !*there; ++i) world.RunUntil(world.now() + Seconds(1));
+  if (world.ok() && !*there) world.Violated("no keyspace can be created any more");
+}
+
+void ReadAll(World& world, Cluster& cluster, Clients& clients) {
+  const size_t keys = clients.history().Keys().size();
+  size_t read = 0;
+  if (world.ok()) clients.ReadAll(read);
+  world.RunUntil(world.now() + kCalm);
+  if (read < keys && world.ok()) {
+    world.Violated("after all faults were over only " + std::to_string(read) + " of " + std::to_string(keys) +
+                   " keys could be read from all their replicas");
+  }
+  if (world.ok()) CheckConverged(world, cluster, clients.history());
+}
+
+// Among the faults a stable cut seldom gets far. So keys are deleted and collected in the calm, and then
+// comes one more loss, with copies of disks from before.
+void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Operator& person) {
+  cluster.CopyDisks();
+  clients.DeleteSome();
+  AwaitCollection(world, cluster);
+  if (!world.ok()) return;
+  cluster.Strike();
+  world.RunUntil(world.now() + kCalm);
+  AwaitSettled(world, cluster, person);
+  AwaitNewKeyspace(world, cluster, "last");
+  world.RunUntil(world.now() + kConverges);
+  if (world.ok()) cluster.CheckCopiesNoticed();
+  AwaitCollection(world, cluster);
+  ReadAll(world, cluster, clients);
+}
+
 // How long calls and faults went on.
 Micros Play(World& world, const Options& options) {
-  Cluster cluster(world, options.nodes, options.without);
+  Cluster cluster(world, options.nodes, options.without, options.losses);
   Clients clients(world, cluster, 2 + world.random().Below(4));
   const Micros drawn = world.Slowly(world.random().Chance(0.2) ? kFaultsLong : kFaults);
   const Micros faults = std::min(drawn, options.until.value_or(drawn));
   clients.Begin(faults);
   RegisterClients registers(world, cluster);
   if (world.registers()) registers.Begin(faults);
+  Operator person(world, cluster);
+  if (cluster.loses() && world.random().Chance(0.7)) person.Watch(faults);
   cluster.OnDiskLost([&] { clients.DiskLost(); });
   cluster.OnAway([&](bool away) { clients.MemberLeaves(away); });
+  cluster.OnLoss([&] { clients.survivors().Look(); });
+  cluster.OnRegistersLost([&] {
+    registers.LossAccepted();
+    if (cluster.loses()) cluster.invariants().RegistersForgot();
+  });
   cluster.BeginFaults(faults);
   world.At(world.random().Between(Seconds(5), Seconds(15)), [&] {
     cluster.AddKeyspace({.name = "late", .r = {}, .w = {}, .partition = DrawPartitionRule(world)},
@@ -131,7 +175,8 @@ Micros Play(World& world, const Options& options) {
 
   cluster.Heal();
   world.RunUntil(world.now() + kCalm);
-  AwaitSettled(world, cluster, registers);
+  AwaitSettled(world, cluster, person);
+  if (cluster.loses()) AwaitNewKeyspace(world, cluster, "after");
   for (const bool deletes : {false, true}) {
     if (!world.registers() || !world.ok()) break;
     world.RunUntil(world.now() + kCalm);
@@ -139,6 +184,7 @@ Micros Play(World& world, const Options& options) {
   }
   world.RunUntil(world.now() + kConverges);
   registers.Judge();
+  if (world.ok()) cluster.CheckCopiesNoticed();
   // Without a single read all replicas have become equal, and from then on nothing is sent any more.
   CheckConverged(world, cluster, clients.history());
   AwaitCollection(world, cluster);
@@ -154,15 +200,9 @@ Micros Play(World& world, const Options& options) {
     world.Violated(node->name() + " holds its rows for unequal to those of another replica");
   }
   CountHints(world, cluster);
-  const size_t keys = clients.history().Keys().size();
-  size_t read = 0;
-  if (world.ok()) clients.ReadAll(read);
-  world.RunUntil(world.now() + kCalm);
-  if (read < keys && world.ok()) {
-    world.Violated("after all faults were over only " + std::to_string(read) + " of " + std::to_string(keys) +
-                   " keys could be read from all their replicas");
-  }
-  if (world.ok()) CheckConverged(world, cluster, clients.history());
+  ReadAll(world, cluster, clients);
+  if (world.ok() && cluster.loses()) StrikeAfterCollection(world, cluster, clients, person);
+  if (world.ok()) clients.survivors().CheckTold(cluster.told());
   return faults;
 }
 
@@ -197,8 +237,8 @@ void Batch::Add(const Batch& other) {
 
 std::string Batch::Emptiness() const {
   for (size_t i = 0; i < counts.size(); ++i) {
-    // Every kind must have come up about once in two seeds.
-    if (counts[i] * 2 < seeds)
+    // Every kind must have come up about once in two seeds; of lasting losses, in twenty.
+    if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) ? 2 : 20) < seeds)
       return "too little happened: " + std::to_string(counts[i]) + " " + kCountNames[i];
   }
   const uint64_t ok = counts[static_cast<size_t>(Count::kOk)];
@@ -208,7 +248,8 @@ std::string Batch::Emptiness() const {
 
 uint64_t Batch::Faults() const {
   const auto at = [&](Count kind) { return counts.begin() + static_cast<ptrdiff_t>(kind); };
-  return std::accumulate(at(Count::kLost), at(Count::kDiskFull) + 1, uint64_t{0});
+  return std::accumulate(at(Count::kLost), at(Count::kDiskFull) + 1,
+                         *at(Count::kDeaths) + *at(Count::kCopies));
 }
 
 std::string Batch::Summary() const {

@@ -18,7 +18,8 @@ struct Options {
   // To make a failure small.
   std::vector<std::string> without;  // names of kFaultKinds
   std::optional<Micros> until;       // when calls and faults end, earlier than chance would end them
-  Edition edition = Edition::kRegisters;
+  Edition edition = Edition::kLosses;
+  bool losses = false;  // there are lasting losses, and chance does not decide whether
 };
 
 struct Report {

@@ -26,6 +26,11 @@ struct Weather {
   Micros layout_change;    // of the members
   bool disk_lost = false;  // of one node, once
   bool rot = false;        // the same
+  // Lasting losses, of several nodes at once (cluster_losses.cc).
+  bool deaths = false;
+  bool stores_lost = false;
+  bool older_copies = false;
+  bool lasting() const { return deaths || stores_lost || older_copies; }
 
   Micros slow_max = Millis(800);
   Micros commit_max = Millis(8);
@@ -83,6 +88,9 @@ inline constexpr FaultKind kFaultKinds[] = {
     {"layout_change", [](Weather& w) { w.layout_change = {}; }},
     {"disk_lost", [](Weather& w) { w.disk_lost = false; }},
     {"rot", [](Weather& w) { w.rot = false; }},
+    {"deaths", [](Weather& w) { w.deaths = false; }},
+    {"stores_lost", [](Weather& w) { w.stores_lost = false; }},
+    {"older_copies", [](Weather& w) { w.older_copies = false; }},
     {"slow_disks", [](Weather& w) { w.commit_max = w.slow_commit_max = Weather().commit_max; }},
 };
 

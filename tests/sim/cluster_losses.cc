@@ -1,0 +1,228 @@
+// A simulated cluster: losses that do not heal. Members die for good, lose their stores and are set back.
+#include <algorithm>
+#include <utility>
+
+#include "server/core/layout/layout_line.h"
+#include "tests/sim/cluster.h"
+
+namespace gyre::sim {
+
+void Cluster::DrawLosses(bool surely) {
+  Random& random = world_.random();
+  if (!random.Chance(0.5) && !surely) return;
+  while (!weather_.lasting()) {
+    weather_.deaths = random.Chance(0.7);
+    weather_.stores_lost = random.Chance(0.4);
+    weather_.older_copies = random.Chance(0.4);
+  }
+  if (random.Chance(0.6)) weather_.layout_change = random.Between(Seconds(1), Seconds(3));
+  strikes_left_ = 1 + static_cast<int>(random.Below(3));
+}
+
+// Most strikes come with a vote or a rebalance (MaybeStrike). This one is for seeds that have neither.
+void Cluster::BeginLosses(Micros end) {
+  if (weather_.older_copies) Repeat(Seconds(2), end, [this] { CopyDisks(); });
+  world_.At(world_.random().Between({end.value / 2}, end), [this] {
+    if (!healed_ && strikes_left_-- > 0) Strike();
+  });
+}
+
+void Cluster::MaybeStrike(Micros within) {
+  if (!loses() || healed_ || strikes_left_ <= 0 || !world_.random().Chance(0.15)) return;
+  --strikes_left_;
+  world_.In(world_.random().Skewed({0}, within), [this] {
+    if (!healed_) Strike();
+  });
+}
+
+void Cluster::CopyDisks() {
+  for (size_t index = 0; index < nodes_.size(); ++index) {
+    if (!gone_[index] && !nodes_[index]->rotten()) copies_[index].push_back(nodes_[index]->CopyDisk());
+  }
+}
+
+bool Cluster::IsIntact(size_t index) {
+  const auto [first, last] = on_copies_.equal_range(index);
+  return !gone_[index] && !nodes_[index]->rotten() && !nodes_[index]->DurablyFills() &&
+         std::all_of(first, last, [](const auto& entry) { return entry.second.ended_at.has_value(); });
+}
+
+void Cluster::Strike() {
+  Random& random = world_.random();
+  const View& complete = CompleteView();
+  std::vector<size_t> victims;
+  for (const NodeId node : ParticipantsOf(view_->layout, &complete.layout)) {
+    if (!gone_[IndexOf(node)]) victims.push_back(IndexOf(node));
+  }
+  for (size_t i = victims.size(); i > 1; --i) std::swap(victims[i - 1], victims[random.Below(i)]);
+  const auto spared = std::ranges::find_if(victims, [&](size_t index) {
+    const NodeId node = nodes_[index]->id();
+    return IsIntact(index) && view_->ring.IndexOf(node) >= 0 && complete.ring.IndexOf(node) >= 0;
+  });
+  if (spared == victims.end() || victims.size() < 2) return;
+  victims.erase(spared);
+  victims.resize(random.Chance(0.4) ? 1 : 1 + random.Below(victims.size()));
+  struck_ = true;
+  for (const size_t index : victims) {
+    std::vector<std::function<void()>> kinds;
+    if (weather_.deaths) kinds.emplace_back([&] { Kill(index); });
+    if (weather_.older_copies && !copies_[index].empty()) kinds.emplace_back([&] { SetBack(index); });
+    if (weather_.stores_lost) {
+      kinds.emplace_back([&] {
+        world_.Add(Count::kStoresLost);
+        EndCopies(index);
+        Stop(index, Store::kIsLost);
+        StartLater(index, random.Skewed(Millis(5), Seconds(4)));
+      });
+    }
+    if (!kinds.empty()) kinds[random.Below(kinds.size())]();
+  }
+}
+
+void Cluster::Kill(size_t index) {
+  world_.Add(Count::kDeaths);
+  world_.Trace(nodes_[index]->name(), [] { return "dies for good"; });
+  Bury(index);
+  if (nodes_[index]->alive()) Stop(index, Store::kStays);
+  Lost();
+}
+
+void Cluster::Bury(size_t index) {
+  gone_[index] = true;
+  dead_.insert(index);
+  ++stores_lost_;
+  disk_lost_();
+  LeavesNoMore(index);
+  EndCopies(index);
+}
+
+void Cluster::SetBack(size_t index) {
+  SimNode& node = *nodes_[index];
+  Random& random = world_.random();
+  world_.Add(Count::kCopies);
+  if (node.alive()) Stop(index, Store::kStays);
+  EndCopies(index);
+  ++stores_lost_;
+  store_damaged_ = true;
+  ever_damaged_.insert(index);
+  disk_lost_();
+  registers_lost_();
+  invariants_.SetBack(node);
+  node.PutBack(copies_[index][random.Below(copies_[index].size())]);
+  const CutMarks cuts = node.DurableCuts();
+  OnCopy copy;
+  // A copy of a node that was no member yet lacks no cut, but the rows that it was to fetch.
+  for (size_t other = 0; other < nodes_.size() && cuts.confirmed != 0; ++other) {
+    if (nodes_[other]->DurableCuts().all > std::max(cuts.cut, cuts.excused)) copy.witnesses.insert(other);
+  }
+  if (!node.DurablyFills()) on_copies_.emplace(index, std::move(copy));
+  Lost();
+  StartLater(index, random.Skewed(Millis(5), Seconds(4)));
+}
+
+// Its store is gone, or fills.
+void Cluster::EndCopies(size_t index) {
+  for (auto& [other, copy] : on_copies_) copy.witnesses.erase(index);
+  const auto [first, last] = on_copies_.equal_range(index);
+  std::for_each(first, last, [&](auto& entry) {
+    if (!entry.second.ended_at) entry.second.ended_at = world_.now();
+  });
+}
+
+// As the real node does it, at its next look.
+void Cluster::OlderCopy(SimNode& node) {
+  const size_t index = IndexOf(node.id());
+  if (!ever_damaged_.contains(index))
+    world_.Violated(node.name() + " takes its store for an older copy, which it is not");
+  world_.In(world_.random().Between({0}, Millis(500)), [this, index, life = node.life()] {
+    if (!nodes_[index]->alive() || nodes_[index]->life() != life) return;
+    world_.Add(Count::kCopiesNoticed);
+    Stop(index, Store::kStays);
+    nodes_[index]->FillAnew();
+    EndCopies(index);
+    ++stores_lost_;
+    Lost();
+    StartLater(index, Millis(5));
+  });
+}
+
+int Cluster::UnnoticedCopiesSince(Micros start) const {
+  return static_cast<int>(std::ranges::count_if(on_copies_, [&](const auto& entry) {
+    return !entry.second.ended_at || *entry.second.ended_at >= start;
+  }));
+}
+
+void Cluster::CheckCopiesNoticed() {
+  for (auto& [index, copy] : on_copies_) {
+    if (copy.ended_at) continue;
+    const auto stayed = [&](size_t witness) {
+      return !gone_[witness] && view().ring.IndexOf(nodes_[witness]->id()) >= 0;
+    };
+    if (stayed(index) && std::ranges::any_of(copy.witnesses, stayed)) {
+      world_.Violated(nodes_[index]->name() +
+                      " runs on a copy from before the stable cut of all, and has not noticed");
+    }
+    copy.ended_at = world_.now();  // anti-entropy has brought what it lacked
+  }
+}
+
+// A plan that is forced gives up nodes that may still run, and get calls.
+void Cluster::NoticeGivenUp() {
+  for (const NodeId node : view_->layout.given_up) {
+    const size_t index = IndexOf(node);
+    if (dead_.contains(index)) continue;
+    Bury(index);
+    world_.In({0}, [this] { Lost(); });
+  }
+}
+
+void Cluster::Lost() {
+  if (world_.losses()) lost_();
+}
+
+NodeId Cluster::AddNode() {
+  const NodeId id{nodes_.size() + 1};
+  if (nodes_.size() == kNodesMax) {
+    world_.Violated("the operator needs new nodes without end");
+    return nodes_.back()->id();
+  }
+  by_id_[id] = nodes_.size();
+  SimNode::Host& host = *this;
+  SimControl::Host& control_host = *this;
+  nodes_.push_back(std::make_unique<SimNode>(world_, host, weather_, id, static_cast<int>(id.value)));
+  controls_.push_back(std::make_unique<SimControl>(world_, control_host, *nodes_.back()));
+  gone_.push_back(false);
+  if (healed_) nodes_.back()->Heal();
+  Start(nodes_.size() - 1);
+  return id;
+}
+
+void Cluster::Haunt(NodeId node) {
+  const size_t index = IndexOf(node);
+  if (nodes_[index]->alive() || nodes_[index]->rotten()) return;
+  world_.Add(Count::kZombies);
+  world_.Trace(nodes_[index]->name(), [] { return "was given up, and runs again"; });
+  controls_[index]->Start({});
+  world_.In(Seconds(10), [this, index] {
+    if (nodes_[index]->alive()) Stop(index, Store::kStays);
+  });
+}
+
+// As the real node has it: a member is up by link and heartbeat, another node by when it was last heard of.
+ClusterStatistics Cluster::StatisticsAt(const SimNode& node) {
+  const Membership& membership = Control(node).membership();
+  ClusterStatistics statistics;
+  for (const auto& [id, info] : membership.known()) {
+    const std::optional<Micros> heard = membership.last_heard(id);
+    const bool linked = link(IndexOf(node.id()), IndexOf(id)).believed;
+    const bool up = id == node.id() || (linked && heard && !membership.detector().Suspects(id));
+    statistics[id] = {.up = up && !membership.layouts().GaveUp(id),
+                      .filling = info.facts.filling,
+                      .vote_lost = info.facts.layout_vote_lost,
+                      .closed = info.facts.closed,
+                      .version = info.facts.version};
+  }
+  return statistics;
+}
+
+}  // namespace gyre::sim
