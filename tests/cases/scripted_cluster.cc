@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "ring/allocator.h"
+#include "server/core/layout/layout_line.h"
 #include "server/core/layout/replica_set.h"
 #include "storage/format/row_key.h"
 
@@ -148,6 +149,18 @@ void ScriptedCluster::AbortMove() {
   layouts_ = {.view = *MakeView(std::move(back)), .other = view_, .stamp = layouts_.stamp + 1};
   view_ = layouts_.view;
   TellLayouts();
+}
+
+void ScriptedCluster::GiveUp(size_t node, const std::set<size_t>& told) {
+  if (!layouts_.GaveUp(nodes_[node]->id())) {
+    layouts_.view = view_ = *MakeView(GivenUp(view_->layout, {nodes_[node]->id()}));
+    ++layouts_.stamp;
+  }
+  withheld_ = !told.empty();
+  for (size_t other = 0; other < size(); ++other) {
+    if (!layouts_.GaveUp(nodes_[other]->id()) && (told.empty() || told.contains(other)))
+      nodes_[other]->Push(NewLayouts{layouts_});
+  }
 }
 
 void ScriptedCluster::TellLayouts() {

@@ -60,6 +60,8 @@ class ScriptedCluster final : private sim::SimNode::Host {
   void BeginMove(Layout next);
   // Goes back, in mid-movement.
   void AbortMove();
+  // The node is given up, whether it runs or not. Only `told` hear of it, or all others.
+  void GiveUp(size_t node, const std::set<size_t>& told = {});
   bool moving() const { return layouts_.moving(); }
   // Runs until the layout before has retired, and what nobody is given any more is dropped.
   [[nodiscard]] bool RunUntilMoved(Micros patience = Seconds(120));
@@ -115,7 +117,9 @@ class ScriptedCluster final : private sim::SimNode::Host {
  private:
   void Sent(sim::SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) override;
   void Replied(sim::SimNode& from, std::vector<Outbox::Reply> replies) override;
-  void LayoutWanted(sim::SimNode& node, NodeId) override { node.Push(NewLayouts{layouts_}); }
+  void LayoutWanted(sim::SimNode& node, NodeId) override {
+    if (!withheld_ && !layouts_.GaveUp(node.id())) node.Push(NewLayouts{layouts_});
+  }
   void RecordSeen(sim::SimNode&, const std::string&, const RecordBytes&) override {}
   void RowDurable(sim::SimNode& node, const std::string& row_key, const RecordBytes&,
                   const RecordBytes&) override {
@@ -141,6 +145,7 @@ class ScriptedCluster final : private sim::SimNode::Host {
   std::vector<std::unique_ptr<sim::SimNode>> nodes_;
   std::set<std::pair<size_t, size_t>> cut_;       // (a, b) with a < b
   std::set<std::pair<size_t, size_t>> believed_;  // (a, b) with a < b: they hold each other for up
+  bool withheld_ = false;                         // some nodes are not told the newest layout
   Filter filter_;
   Delay delay_;
   Durable durable_;

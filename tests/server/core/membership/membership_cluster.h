@@ -35,10 +35,11 @@ struct SimNode {
   std::shared_ptr<const View> view;  // as last handed out
   Layouts layouts;                   // the same
   std::vector<std::string> log;
-  std::string removed;    // why it must end
-  int64_t clock_ms = 0;   // how far its clock is ahead when it starts
-  uint64_t outlived = 0;  // the generation of another process of it that has ended
-  int begun_anew = 0;     // because of that
+  std::string removed;     // why it must end
+  std::string older_copy;  // how its store showed to be one
+  int64_t clock_ms = 0;    // how far its clock is ahead when it starts
+  uint64_t outlived = 0;   // the generation of another process of it that has ended
+  int begun_anew = 0;      // because of that
 
   // The lane, as far as membership sees it: it does at once what it may, up to this step.
   MoveStep lane_up_to = MoveStep::kDone;
@@ -105,6 +106,8 @@ class MembershipCluster {
   uint64_t sent() const { return sent_; }      // messages, those that were lost included
   // Is shown each message that is sent.
   std::function<void(const control::Message&)> on_send;
+  // Is asked of each message that arrives; false loses it.
+  std::function<bool(int from, int to, const control::Message&)> passes;
 
   // Asks node `i` to create a keyspace with a name of its own. Returns the ticket, which is also in the name.
   uint64_t Create(int i, Micros time) {
@@ -168,6 +171,8 @@ class MembershipCluster {
     for (const auto& [id, line] : lines_) ids.insert(id);
     return ids;
   }
+  // From here on a layout may be chosen for an epoch that had one: all who knew that one are given up.
+  void ForgetLines() { lines_.clear(); }
   // What was refused for certain is in no layout, and what was acknowledged is in all later ones.
   void CheckAnswers() const {
     for (const auto& [ticket, status] : answers_) {
@@ -234,7 +239,8 @@ class MembershipCluster {
                  .epoch = node.layouts.view->layout.epoch,
                  .ready = may(MoveStep::kAck),
                  .synced = may(MoveStep::kSync) && node.layouts.all_acked,
-                 .done = may(MoveStep::kDone) && node.layouts.other == nullptr};
+                 .done = may(MoveStep::kDone) && node.layouts.other == nullptr,
+                 .filling = node.config.filling};
   }
 
   bool Wait(const SimNode& node, Event event) {
@@ -256,6 +262,7 @@ class MembershipCluster {
     for (int i = 0; i < size(); ++i) {
       if (!up(i) || nodes_[i].config.self.peer_address != event.to) continue;
       if (nodes_[i].side != nodes_[event.sender].side || Wait(nodes_[i], event)) continue;
+      if (passes && !passes(event.sender, i, *event.message)) continue;
       MembershipOutbox out;
       nodes_[i].membership->Step(now_both(), *event.message, out);
       Deliver(i, out);
@@ -281,6 +288,7 @@ class MembershipCluster {
       node.log.push_back(std::move(sentence));
     }
     if (!out.removed.empty()) node.removed = out.removed;
+    if (!out.older_copy.empty()) node.older_copy = out.older_copy;
     if (out.outlived != 0) return BeginAnew(i, out.outlived);
     if (out.new_layouts) HandedOut(node, *out.new_layouts);
     const Micros next = node.membership->next_deadline();
@@ -338,12 +346,13 @@ class MembershipCluster {
     const Layout& newest = layouts.view->layout;
     if (layouts.other != nullptr) {
       EXPECT_TRUE(newest.moves());
-      EXPECT_EQ(newest.base_digest, layouts.other->digest);
+      EXPECT_EQ(newest.moves_from(), layouts.other->digest);
     } else if (newest.moves() && !newest.abort) {
-      retired_.insert(layouts.view->digest);
+      retired_.insert({newest.cluster_id, newest.fence});
     }
-    if (newest.abort) aborted_.insert(newest.base_digest);
-    for (const uint64_t digest : aborted_) EXPECT_FALSE(retired_.contains(digest)) << "retired and aborted";
+    if (newest.begins_abort() && layouts.moving())
+      aborted_.insert({newest.cluster_id, layouts.other->layout.fence});
+    for (const auto& move : aborted_) EXPECT_FALSE(retired_.contains(move)) << "retired and aborted";
     const bool newer = node.view == nullptr || layouts.view->digest != node.view->digest;
     node.layouts = layouts;
     if (newer) Activated(node, layouts.view);
@@ -354,7 +363,8 @@ class MembershipCluster {
     EXPECT_EQ(node.membership->view(), view);
     if (node.view) {
       EXPECT_LT(node.view->layout.epoch, layout.epoch);
-      EXPECT_EQ(node.view->layout.cluster_id, layout.cluster_id);
+      EXPECT_TRUE(node.view->layout.cluster_id == layout.cluster_id ||
+                  layout.Succeeds(node.view->layout.cluster_id));
     }
     node.view = view;
     auto& line = lines_[layout.cluster_id];
@@ -365,7 +375,8 @@ class MembershipCluster {
     }
     for (const Member& member : layout.members) {
       const auto [home, new_member] = home_.emplace(member.id, layout.cluster_id);
-      EXPECT_EQ(home->second, layout.cluster_id) << "a node in two clusters";
+      EXPECT_TRUE(home->second == layout.cluster_id || layout.Succeeds(home->second))
+          << "a node in two clusters";
     }
   }
 
@@ -381,9 +392,10 @@ class MembershipCluster {
   std::map<uint64_t, absl::Status> answers_;
   std::vector<std::pair<uint64_t, std::shared_ptr<const View>>> acknowledged_;
   std::map<uint64_t, std::map<uint64_t, std::shared_ptr<const View>>> lines_;  // by cluster, by epoch
-  std::set<uint64_t> retired_;       // digests of layouts whose movement is known to be over somewhere
-  std::set<uint64_t> aborted_;       // and of those from which a layout goes back
-  std::map<NodeId, uint64_t> home_;  // the cluster of each member ever
+  std::set<std::pair<uint64_t, uint64_t>>
+      retired_;  // by cluster and fence: movements that are over somewhere
+  std::set<std::pair<uint64_t, uint64_t>> aborted_;  // and those from which a layout goes back
+  std::map<NodeId, uint64_t> home_;                  // the cluster of each member ever
 };
 
 }  // namespace gyre

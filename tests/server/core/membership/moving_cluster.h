@@ -64,6 +64,7 @@ struct Moving : MembershipCluster {
     lost.view = nullptr;
     lost.layouts = {};
     ++lost.config.store;
+    lost.config.filling = true;
   }
   template <typename Holds>
   bool AtAll(Holds holds) {

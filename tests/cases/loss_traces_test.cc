@@ -1,0 +1,197 @@
+// What lanes do about nodes that are given up, and about a disk that was set back.
+#include <gtest/gtest.h>
+#include <string>
+#include <vector>
+
+#include "tests/cases/scripted_cluster.h"
+
+namespace gyre::cases {
+namespace {
+
+using Texts = std::vector<std::string>;
+
+void SetBack(ScriptedCluster& c, size_t node, const sim::SimNode::Copy& copy) {
+  c.Kill(node);
+  c.node(node).PutBack(copy);
+  c.Start(node);
+}
+
+void PutAndWait(ScriptedCluster& c, const std::string& key) {
+  c.Put(0, {.key = key, .value = "v", .w = kAll});
+}
+
+void DeleteAndCollect(ScriptedCluster& c, const std::string& key) {
+  c.Delete(0, {.key = key});
+  c.Run(Seconds(1));
+  ASSERT_TRUE(c.RunUntilCollected());
+}
+
+TEST(GivenUpNode, HoldsBackNeitherTombstonesNorARefill) {
+  ScriptedCluster c;
+  PutAndWait(c, "gone");
+  PutAndWait(c, "kept");
+  c.Kill(2);
+  c.node(1).LoseDisk();
+  c.Start(1);
+  c.Run(Seconds(30));
+  ASSERT_TRUE(c.core(1).exchange().filling());
+  c.GiveUp(2);
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).exchange().filling(); }));
+  EXPECT_EQ(c.Values(1, "kept", {}), Texts{"v"});
+  DeleteAndCollect(c, "gone");
+  EXPECT_EQ(c.RowsOnDisk(0), 1u);
+}
+
+TEST(GivenUpNode, MakesNoQuorumSmaller) {
+  ScriptedCluster c;
+  c.Kill(2);
+  c.GiveUp(2);
+  c.Run(Seconds(1));
+  EXPECT_EQ(c.Ask(0, PutCall{.key = "k", .value = "v", .w = kAll}).status.code(),
+            absl::StatusCode::kUnavailable);
+}
+
+TEST(GivenUpNode, IsRefusedThoughItRuns) {
+  ScriptedCluster c;
+  c.GiveUp(2);
+  c.Run(Millis(10));
+  EXPECT_FALSE(c.Ask(2, PutCall{.key = "k", .value = "v"}).status.ok());
+  c.Run(Seconds(30));
+  EXPECT_EQ(c.RowsOnDisk(0), 0u);
+  EXPECT_EQ(c.RowsOnDisk(1), 0u);
+}
+
+// Node 1 would take writes of node 2 behind the back of node 0.
+TEST(GivenUpNode, IsWaitedForUntilAllOthersRefuseIt) {
+  ScriptedCluster c;
+  c.Run(Seconds(30));
+  c.GiveUp(2, /*told=*/{0});
+  c.Run(Seconds(2));
+  const uint64_t confirmed = c.core(0).replica().cuts().promised;
+  c.Run(Seconds(30));
+  EXPECT_EQ(c.core(0).replica().cuts().promised, confirmed);
+  c.GiveUp(2);
+  c.Run(Seconds(30));
+  EXPECT_GT(c.CutOfAll(0), confirmed);
+}
+
+TEST(GivenUpNode, AHintForItStaysWhileAnotherReplicaIsAway) {
+  ScriptedCluster c({.nodes = 4});
+  const std::vector<size_t> replicas = c.ReplicasOf("k");
+  c.Kill(replicas[1]);
+  c.Kill(replicas[2]);
+  c.GiveUp(replicas[1]);
+  c.Run(Seconds(1));
+  c.Put(replicas[0], {.key = "k", .value = "v"});
+  c.Run(Seconds(30));
+  const size_t fallback = 6 - replicas[0] - replicas[1] - replicas[2];
+  EXPECT_EQ(c.RowsOnDisk(fallback, Table::kHints), 1u);
+  c.Start(replicas[2]);
+  EXPECT_TRUE(c.RunUntil([&] { return c.HintsHeld() == 0; }));
+}
+
+TEST(GivenUpNode, ARowOfWhichAllNewReplicasAreGivenUpIsNotDropped) {
+  ScriptedCluster c({.nodes = 2, .members = 1});
+  c.Put(0, {.key = "k", .value = "v", .w = kOne});
+  c.Kill(1);
+  c.BeginMove(c.WithMembers({1}));
+  c.GiveUp(1);
+  ASSERT_TRUE(c.RunUntil([&] { return !c.moving(); }));
+  c.Run(Seconds(30));
+  EXPECT_EQ(c.RowsOnDisk(0), 1u);
+}
+
+TEST(SetBackDisk, IsNoticedThoughAllMembersWereRestarted) {
+  ScriptedCluster c;
+  PutAndWait(c, "k");
+  const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  DeleteAndCollect(c, "k");
+  for (const size_t node : {0, 1}) c.Kill(node);
+  SetBack(c, 2, copy);
+  c.Start(0);
+  ASSERT_TRUE(c.RunUntil([&] { return c.core(2).steps().older_copy; }, Seconds(1)));
+  EXPECT_EQ(c.Ask(2, GetCall{.key = "k", .r = kOne}).status.code(), absl::StatusCode::kUnavailable);
+  const uint32_t incarnation = c.core(2).replica().clock().actor().incarnation;
+  c.Kill(2);
+  c.node(2).FillAnew();
+  c.Start(2);
+  c.Start(1);
+  c.Quiesce();
+  EXPECT_EQ(c.Values(2, "k"), Texts());
+  EXPECT_GT(c.core(2).replica().clock().actor().incarnation, incarnation + (uint32_t{1} << 30));
+}
+
+TEST(SetBackDisk, AnswersNobodyBeforeAMemberHasToldItsCut) {
+  ScriptedCluster c;
+  PutAndWait(c, "k");
+  const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  DeleteAndCollect(c, "k");
+  c.SetFilter([](size_t, size_t to, const Message& message) {
+    return to != 2 || !std::holds_alternative<peer::CutState>(message.body);
+  });
+  SetBack(c, 2, copy);
+  c.Run(Seconds(1));
+  EXPECT_EQ(c.Ask(2, GetCall{.key = "k", .r = kOne}).status.code(), absl::StatusCode::kUnavailable);
+  EXPECT_FALSE(c.Ask(0, GetCall{.key = "k", .r = kAll}).status.ok());
+}
+
+// The others hold a higher cut than the copy, but do not know yet that all did. If the copy took that cut, it
+// would claim that the row which it lacks was deleted.
+TEST(SetBackDisk, ThatIsTooNewToBeNoticedTakesNoCutBeforeItHasExchanged) {
+  ScriptedCluster c;
+  c.Run(Seconds(25));
+  const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  const uint64_t cut = c.node(2).DurableCuts().cut;
+  c.SetFilter([&](size_t from, size_t, const Message& message) {
+    const auto* const state = std::get_if<peer::CutState>(&message.body);
+    return state == nullptr || from != 2 || state->cut <= cut;
+  });
+  ASSERT_TRUE(c.RunUntil(
+      [&] { return c.core(0).replica().cuts().held > cut && c.core(1).replica().cuts().held > cut; }));
+  c.SetFilter([](size_t from, size_t to, const Message& message) {
+    return !std::holds_alternative<peer::CompareSums>(message.body) || (from != 2 && to != 2);
+  });
+  SetBack(c, 2, copy);
+  c.Run(Seconds(30));
+  ASSERT_FALSE(c.core(2).steps().older_copy);
+  EXPECT_EQ(c.core(2).replica().cuts().held, cut);
+}
+
+// Where a keyspace has one replica, no cut holds for all that a node fills.
+TEST(SetBackDisk, TwoThatRefillDoNotHandEachOtherDeletedValues) {
+  ScriptedCluster c({.keyspaces = {{.name = "single", .n = 1, .r = {}, .w = {}}}});
+  PutAndWait(c, "k");
+  const std::vector<sim::SimNode::Copy> copies = {c.node(1).CopyDisk(), c.node(2).CopyDisk()};
+  DeleteAndCollect(c, "k");
+  for (const size_t node : {1, 2}) {
+    c.Kill(node);
+    c.node(node).PutBack(copies[node - 1]);
+    c.node(node).FillAnew();
+  }
+  c.Start(1);
+  ASSERT_TRUE(c.RunUntil([&] { return c.RowsOnDisk(1) == 0; }));
+  c.Part({0});
+  c.Start(2);
+  c.Run(Seconds(30));
+  EXPECT_EQ(c.RowsOnDisk(1), 0u);
+}
+
+TEST(SetBackDisk, IsNotSuspectedOfANodeThatHasRefilledOrJoined) {
+  ScriptedCluster c({.nodes = 4, .members = 3, .keyspaces = {{.name = "single", .n = 1, .r = {}, .w = {}}}});
+  PutAndWait(c, "k");
+  DeleteAndCollect(c, "k");
+  c.node(1).LoseDisk();
+  c.Start(1);
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).exchange().filling(); }));
+  c.BeginMove(c.WithMembers({0, 1, 2, 3}));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.moving(); }));
+  for (const size_t node : {1, 3}) {
+    c.Kill(node);
+    c.Start(node);
+  }
+  c.Run(Seconds(5));
+  for (const size_t node : {1, 3}) EXPECT_FALSE(c.core(node).steps().older_copy) << node;
+}
+
+}  // namespace
+}  // namespace gyre::cases

@@ -1,0 +1,147 @@
+// What the status advises about lost nodes, what giving them up is said to cost, and which plans would stand
+// still.
+#include "server/core/layout/losses.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "server/core/layout/layout_line.h"
+#include "server/core/membership/membership_codec.h"
+#include "tests/server/core/layout/plans.h"
+
+namespace gyre {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+Layout FirstOf(std::initializer_list<NodeId> nodes) {
+  std::vector<FirstMember> members;
+  for (const NodeId node : nodes) members.push_back({node, "", 1});
+  return FirstLayout(std::move(members));
+}
+
+Layouts Active(Layout layout) { return {.view = *MakeView(std::move(layout))}; }
+
+ClusterStatistics OnlyUp(std::initializer_list<NodeId> nodes) {
+  ClusterStatistics statistics;
+  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.3.0"};
+  return statistics;
+}
+
+std::vector<std::string> Commands(const Diagnosis& diagnosis) {
+  std::vector<std::string> commands;
+  commands.reserve(diagnosis.advice.size());
+  for (const Advice& advice : diagnosis.advice) commands.push_back(advice.command);
+  return commands;
+}
+
+TEST(Diagnose, AdvisesNothingWhileAllAreUp) {
+  const Diagnosis diagnosis = Diagnose(Active(FirstOf({A, B, C})), OnlyUp({A, B, C}), false);
+  EXPECT_EQ(diagnosis.layout_blocked, "");
+  EXPECT_THAT(diagnosis.advice, IsEmpty());
+}
+
+TEST(Diagnose, NamesAllThatAreAwayInOneCommand) {
+  const Diagnosis diagnosis = Diagnose(Active(FirstOf({A, B, C, D, E})), OnlyUp({A, B, C}), false);
+  EXPECT_EQ(diagnosis.layout_blocked, "");
+  EXPECT_THAT(Commands(diagnosis), ElementsAre("gyre cluster give-up 0000000000000004 0000000000000005"));
+}
+
+TEST(Diagnose, AdvisesATakeOverWithoutAMajority) {
+  const Diagnosis diagnosis = Diagnose(Active(FirstOf({A, B, C, D})), OnlyUp({A, B, X}), false);
+  EXPECT_EQ(diagnosis.layout_blocked, "only 2 of 4 voters can be reached, and 3 are needed");
+  EXPECT_THAT(Commands(diagnosis),
+              ElementsAre("gyre cluster take-over --keep 0000000000000001 0000000000000002"));
+}
+
+TEST(Diagnose, SaysWhatLostVotesWaitFor) {
+  ClusterStatistics statistics = OnlyUp({A, B});
+  statistics[B].vote_lost = true;
+  const Diagnosis diagnosis = Diagnose(Active(FirstOf({A, B, C})), statistics, false);
+  EXPECT_THAT(diagnosis.layout_blocked,
+              HasSubstr("once node 0000000000000003 can be reached or is given up"));
+  EXPECT_THAT(Commands(diagnosis), ElementsAre("gyre cluster give-up 0000000000000003"));
+}
+
+TEST(Diagnose, GoesOnWithTheLossAndTheReplacement) {
+  ClusterStatistics statistics = OnlyUp({A, B});
+  statistics[B].closed = true;
+  EXPECT_THAT(Commands(Diagnose(Active(GivenUp(FirstOf({A, B, C}), {C})), statistics, false)),
+              ElementsAre("gyre cluster accept-loss",
+                          "gyre cluster plan --replace 0000000000000003=NEW --out plan.json"));
+}
+
+TEST(PlanGiveUp, TellsOfALossOnlyWhereAWholeQuorumIsGone) {
+  const Layouts three = Active(FirstOf({A, B, C}));
+  ClusterStatistics statistics = OnlyUp({A, B});
+  EXPECT_THAT(PlanGiveUp(three, {C}, statistics)->loss, IsEmpty());
+  statistics[B].filling = true;
+  const Farewell farewell = *PlanGiveUp(three, {C}, statistics);
+  ASSERT_EQ(farewell.loss.size(), 1u);
+  EXPECT_THAT(farewell.loss[0].sentence, HasSubstr("keyspace 'default': 100 % of the keys may lack"));
+}
+
+TEST(PlanGiveUp, CountsTheNodesThatWereGivenUpBefore) {
+  const Layouts five = Active(GivenUp(FirstOf({A, B, C, D, E}), {E}));
+  EXPECT_EQ(PlanGiveUp(five, {D}, OnlyUp({A, B, C}))->loss.size(), 1u);
+}
+
+TEST(PlanGiveUp, RefusesWithWhatToDoInstead) {
+  const Layouts three = Active(FirstOf({A, B, C}));
+  const auto why = [&](const std::vector<NodeId>& nodes, const ClusterStatistics& statistics) {
+    return std::string(PlanGiveUp(three, nodes, statistics).status().message());
+  };
+  EXPECT_THAT(why({C}, OnlyUp({A, B, C})), HasSubstr("is up"));
+  EXPECT_THAT(why({X}, OnlyUp({A, B, C})), HasSubstr("is no member"));
+  EXPECT_THAT(why({B, C}, OnlyUp({A})), HasSubstr("gyre cluster take-over --keep 0000000000000001"));
+  ClusterStatistics mixed = OnlyUp({A, B});
+  mixed[B].version = "0.2.0";
+  EXPECT_THAT(why({C}, mixed), HasSubstr("upgrade node 0000000000000002 first"));
+}
+
+TEST(PlanTakeOver, KeepsExactlyTheMembersThatAreUp) {
+  const Layouts five = Active(FirstOf({A, B, C, D, E}));
+  EXPECT_EQ(PlanTakeOver(five, {A, B}, OnlyUp({A, B}))->given_up, (std::vector{C, D, E}));
+  EXPECT_EQ(PlanTakeOver(five, {A}, OnlyUp({A, B})).status().code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(PlanTakeOver(five, {A, B}, OnlyUp({A})).status().code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(PlanTakeOver(five, {A, X}, OnlyUp({A, X})).status().code(), absl::StatusCode::kInvalidArgument);
+}
+
+TEST(Obstacles, OnlyForMembersThatTheRebalanceNeeds) {
+  const auto five = *MakeView(FirstOf({A, B, C, D, E}));
+  const auto obstacles = [&](const MemberChanges& changes, const ClusterStatistics& statistics) {
+    return MakePlan(*five, changes, statistics)->obstacles;
+  };
+  EXPECT_THAT(obstacles(Replacing(E, X, ""), OnlyUp({A, B, C, D, X})), IsEmpty());
+  EXPECT_THAT(obstacles(Replacing(A, X, ""), OnlyUp({A, B, C, D, X})), IsEmpty());
+  // E would get some of the rows of A.
+  EXPECT_THAT(obstacles(Removing(A), OnlyUp({A, B, C, D})),
+              ElementsAre(HasSubstr("gyre cluster give-up 0000000000000005")));
+  EXPECT_THAT(obstacles(Adding(X, ""), OnlyUp({A, B, C, D, E})), ElementsAre(HasSubstr("the new node")));
+  EXPECT_THAT(obstacles(Adding(X, ""), OnlyUp({A, B, X})), ElementsAre(HasSubstr("gyre cluster take-over")));
+}
+
+TEST(Obstacles, ReplacingNodesThatAreGivenUpNeedsNoForce) {
+  const auto base = *MakeView(*TakenOver(FirstOf({A, B, C}), nullptr, {A}, 77));
+  const MemberChanges changes = {.replace = {{B, {D, "", 1}}, {C, {E, "", 1}}}};
+  const Plan plan = *MakePlan(*base, changes, OnlyUp({A, D, E}));
+  EXPECT_THAT(plan.loss, IsEmpty());
+  EXPECT_THAT(plan.obstacles, IsEmpty());
+}
+
+TEST(LayoutWithLosses, IsStoredInFormat3AndNothingElseIs) {
+  const Layout moving = *WithMembers(FirstOf({A, B, C}), Adding(D, ""));
+  EXPECT_EQ(EncodeLayout(moving)[0], 1);
+  for (const Layout& layout :
+       {GivenUp(moving, {}), GivenUp(moving, {C}), *TakenOver(moving, nullptr, {A}, 77)}) {
+    const std::string bytes = EncodeLayout(layout);
+    EXPECT_EQ(bytes[0], 3);
+    EXPECT_EQ(*DecodeLayout(bytes), layout);
+    EXPECT_EQ(layout.moves_from(), moving.base_digest);
+  }
+}
+
+}  // namespace
+}  // namespace gyre
