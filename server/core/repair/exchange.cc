@@ -165,7 +165,11 @@ void Exchange::EndRound(const Turn& turn) {
   ++counters_.rounds;
   // Who joins shares nothing yet by the layout that reads go by: it fills until it does.
   const bool joins = turn.reads()->ring.IndexOf(turn.self) < 0 && turn.view()->ring.IndexOf(turn.self) >= 0;
-  if (filling_ && !joins && std::ranges::includes(filled_, shared_)) {
+  // One that shares nothing by the layout on its disk first gives the others time to tell it of a later one.
+  if (!first_round_at_) first_round_at_ = turn.now.steady;
+  const bool alone = turn.view()->ring.IndexOf(turn.self) >= 0 && turn.view()->layout.members.size() == 1;
+  const bool early = shared_.empty() && !alone && turn.now.steady - *first_round_at_ < kLayoutArrives;
+  if (filling_ && !joins && !early && std::ranges::includes(filled_, shared_)) {
     filling_ = false;
     turn.out.filled = true;
   }

@@ -109,6 +109,7 @@ class Exchange {
  private:
   static constexpr Micros kRoundEvery = Seconds(10);
   static constexpr Micros kFillEvery = Seconds(1);
+  static constexpr Micros kLayoutArrives = Seconds(3);
   static constexpr Micros kSoon = Millis(200);
   static constexpr Micros kSecondLook = Millis(500);
   // A leaf with a partition is dear to compare by rows, and differs whenever a write to it is in flight. So
@@ -218,8 +219,9 @@ class Exchange {
   uint64_t exchanged_ = 0;
   bool round_ = false;
   bool soon_ = true;
-  Micros round_at_;         // when the next round begins
-  std::deque<Task> tasks_;  // of the round
+  Micros round_at_;                       // when the next round begins
+  std::optional<Micros> first_round_at_;  // when it ended
+  std::deque<Task> tasks_;                // of the round
   std::deque<Task> errands_;
   std::vector<ErrandEnd> errand_ends_;
   std::optional<Work> work_;
