@@ -76,18 +76,31 @@ TEST(GivenUpNode, IsWaitedForUntilAllOthersRefuseIt) {
 }
 
 TEST(GivenUpNode, AHintForItStaysWhileAnotherReplicaIsAway) {
-  ScriptedCluster c({.nodes = 4});
+  ScriptedCluster c({.nodes = 4, .keyspaces = {{.name = "one", .r = {}, .w = kOne}}});
   const std::vector<size_t> replicas = c.ReplicasOf("k");
   c.Kill(replicas[1]);
   c.Kill(replicas[2]);
   c.GiveUp(replicas[1]);
   c.Run(Seconds(1));
-  c.Put(replicas[0], {.key = "k", .value = "v"});
+  c.Put(replicas[0], {.keyspace = "one", .key = "k", .value = "v", .w = ReplicaCount{}});
   c.Run(Seconds(30));
   const size_t fallback = 6 - replicas[0] - replicas[1] - replicas[2];
   EXPECT_EQ(c.RowsOnDisk(fallback, Table::kHints), 1u);
   c.Start(replicas[2]);
   EXPECT_TRUE(c.RunUntil([&] { return c.HintsHeld() == 0; }));
+}
+
+TEST(GivenUpNode, AHintForItStaysWhereTheOtherReplicasAreNoQuorum) {
+  ScriptedCluster c({.nodes = 4});
+  const std::vector<size_t> replicas = c.ReplicasOf("k");
+  for (const size_t node : {replicas[1], replicas[2]}) {
+    c.Kill(node);
+    c.GiveUp(node);
+  }
+  c.Run(Seconds(1));
+  c.Put(replicas[0], {.key = "k", .value = "v"});
+  c.Run(Seconds(30));
+  EXPECT_EQ(c.RowsOnDisk(6 - replicas[0] - replicas[1] - replicas[2], Table::kHints), 1u);
 }
 
 TEST(GivenUpNode, ARowOfWhichAllNewReplicasAreGivenUpIsNotDropped) {

@@ -173,6 +173,13 @@ Outcome Clients::Judge(const CallResult* result) {
   return Outcome::kRefused;
 }
 
+// A hint for a node that is given up goes to the other replicas, if these make the keyspace's quorum.
+int Clients::Lasting(const Key& key, int w, const WriteResult& written) const {
+  const bool may_be_given_up = cluster_.loses() || !cluster_.view().layout.given_up.empty();
+  if (written.fallbacks == 0 || !may_be_given_up) return w;
+  return std::max(std::min(w, Needed(key.keyspace, std::nullopt, true)), w - written.fallbacks);
+}
+
 void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   history_.Attempt(id);
   const std::optional<ReplicaCount> asked =
@@ -187,9 +194,7 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
     if (world_.losses())
       survivors_.Acknowledged(id, keyspace, written,
                               strict_ && w >= Needed(key.keyspace, std::nullopt, true));
-    // A hint for a node that is given up goes to the other replicas at once, which may have the write
-    // already.
-    const int copies = cluster_.view().layout.given_up.empty() ? w : std::max(w - written.fallbacks, 1);
+    const int copies = Lasting(key, w, written);
     cluster_.invariants().Acknowledged(
         history_.event(id), written, keyspace.id,
         MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name), copies,
@@ -198,7 +203,9 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   const auto done = [this, &client, id, call, key, w, node](const CallResult* result) {
     Random& random = world_.random();
     const Outcome outcome = Judge(result);
-    history_.AttemptEnded(id, outcome, w, world_.now());
+    history_.AttemptEnded(
+        id, outcome, outcome == Outcome::kOk ? Lasting(key, w, std::get<WriteResult>(result->result)) : w,
+        world_.now());
     const Event& event = history_.event(id);
     if (outcome == Outcome::kOk) {
       --client.outstanding;

@@ -61,6 +61,8 @@ class Clients {
   int Replicas(const std::string& keyspace) const;
   // How many replicas a read of `r` may be held to: without strict quorums none, until all is calm.
   int Promised(int r, bool after_all, Micros start) const;
+  // How many copies stay of a write that `w` nodes have acknowledged.
+  int Lasting(const Key& key, int w, const WriteResult& written) const;
   Outcome Judge(const CallResult* result);
   void DoubtOwnWrites();
 

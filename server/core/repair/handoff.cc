@@ -179,9 +179,11 @@ NodeId Handoff::HeirOf(const Turn& turn, const KeyspaceSpec& keyspace, const Del
   const auto ids = replicas.ids();
   if (replicas.SlotOf(delivery.target) >= 0) {
     if (!turn.layouts.GaveUp(delivery.target)) return delivery.target;
-    // The hint counted as a copy of its own, and stays one while another replica cannot get the row.
+    // The hint counted as a copy of its own. It stays one unless the other replicas make up for it now.
     const auto is_away = [&](NodeId node) { return !turn.Up(node) && !turn.layouts.GaveUp(node); };
-    if (std::ranges::any_of(ids, is_away)) return {};
+    const ReplicaSet holders = ReplicaSet::Of(*turn.reads(), keyspace, token);
+    const auto up = std::ranges::count_if(holders.ids(), [&](NodeId node) { return turn.Up(node); });
+    if (std::ranges::any_of(ids, is_away) || up < CountOf(keyspace.w, keyspace.n)) return {};
   }
   if (replicas.SlotOf(turn.self) >= 0) return turn.self;
   const auto up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node); });
