@@ -192,12 +192,12 @@ TEST_F(CutTraces, Trace5_AReadUnderWayIsAwaitedAndTheHigherCutDecidesItsMerge) {
 // The cut rises between two answers to a read that began after this node's promise: what is repaired with
 // carries the cut under which it was read, and not that of now.
 TEST_F(CutTraces, Trace5_ARepairCarriesTheCutOfWhatWasRead) {
-  cuts = {.confirmed = kNow};
   Restart(std::nullopt);
   TickAfter(Seconds(6));
   CompareAllEqual();
   BothSay({.ready = kNow, .confirmed = kNow});
-  Live(Seconds(1));
+  Live(Seconds(3));
+  ASSERT_EQ(node->replica().cuts().promised, kNow);
   Sent();
   Call(GetCall{.key = "k", .r = kAll}, Seconds(60));
   std::map<NodeId, OpId> asked;

@@ -9,10 +9,10 @@
 namespace gyre {
 namespace {
 
-using Ids = std::vector<NodeId>;
+using NodeIds = std::vector<NodeId>;
 
-Ids IdsOf(std::initializer_list<int> nodes) {
-  Ids ids;
+NodeIds Named(std::initializer_list<int> nodes) {
+  NodeIds ids;
   for (const int i : nodes) ids.push_back(IdOf(i));
   return ids;
 }
@@ -46,10 +46,10 @@ struct Losing : Moving {
     return *AnswerTo(ticket);
   }
   absl::Status GiveUp(int i, std::initializer_list<int> nodes) {
-    return Command(i, LayoutChange::GiveUp{IdsOf(nodes)});
+    return Command(i, LayoutChange::GiveUp{Named(nodes)});
   }
   absl::Status TakeOver(int i, std::initializer_list<int> kept) {
-    return Command(i, LayoutChange::TakeOver{IdsOf(kept)});
+    return Command(i, LayoutChange::TakeOver{Named(kept)});
   }
   bool TakesKeyspace(int i) {
     return Apply(i, LayoutChange::Create{{.name = "k" + std::to_string(++keyspaces), .r = {}, .w = {}}}).ok();
@@ -71,7 +71,7 @@ TEST(AwayDuringAMove, AMemberThatHasSyncedIsNotWaitedFor) {
   c.Die({2});
   c.Allow(MoveStep::kDone);
   EXPECT_TRUE(c.Settles());
-  EXPECT_EQ(c.layout().given_up, Ids());
+  EXPECT_EQ(c.layout().given_up, NodeIds());
   c.Restart(2);
   EXPECT_TRUE(c.Settles());
   EXPECT_EQ(c.node(2).older_copy, "");
@@ -85,11 +85,11 @@ TEST(AwayDuringAMove, AMemberThatGainsRowsIsWaitedForUntilItIsGivenUp) {
   c.Die({3});
   c.Run(Seconds(20));
   ASSERT_TRUE(c[0].layouts().reads_other);
-  EXPECT_EQ(c[0].awaited(), IdsOf({3}));
+  EXPECT_EQ(c[0].awaited(), Named({3}));
   ASSERT_TRUE(c.GiveUp(0, {3}).ok());
   EXPECT_TRUE(c.Settles());
-  EXPECT_EQ(MembersOf(c.layout()), IdsOf({0, 1, 2, 3}));
-  EXPECT_EQ(c.layout().voters, IdsOf({0, 1, 2}));
+  EXPECT_EQ(MembersOf(c.layout()), Named({0, 1, 2, 3}));
+  EXPECT_EQ(c.layout().voters, Named({0, 1, 2}));
 }
 
 // The one that is given up may still run, and the other would not know that it must refuse it.
@@ -123,7 +123,7 @@ TEST(GiveUp, KeepsRingAndVotersAndTheStepsOfAMove) {
   // The way back is still open.
   ASSERT_TRUE(c.Apply(0, LayoutChange::Abort{}).ok());
   EXPECT_TRUE(c.Settles());
-  EXPECT_EQ(c.layout().given_up, IdsOf({2}));
+  EXPECT_EQ(c.layout().given_up, Named({2}));
 }
 
 TEST(GiveUp, NeedsAMajorityToBeLeft) {
@@ -147,7 +147,7 @@ TEST(GiveUp, IsRefusedBesideALivingMemberOfTheReleaseBefore) {
   EXPECT_EQ(c.GiveUp(0, {2}).code(), absl::StatusCode::kFailedPrecondition);
   // By force it goes as it went there.
   MemberChanges forced = Losing::Replacing(2, 3);
-  forced.lost = IdsOf({2});
+  forced.lost = Named({2});
   ASSERT_TRUE(c.Apply(0, forced).ok());
   EXPECT_FALSE(NeedsFormat3(c.layout()));
 }
@@ -156,9 +156,9 @@ TEST(GiveUp, IsWhatForceMeans) {
   Losing c;
   c.Die({2});
   MemberChanges forced = Losing::Replacing(2, 3);
-  forced.lost = IdsOf({2});
+  forced.lost = Named({2});
   ASSERT_TRUE(c.Apply(0, forced).ok());
-  EXPECT_EQ(c.layout().given_up, IdsOf({2}));
+  EXPECT_EQ(c.layout().given_up, Named({2}));
 }
 
 TEST(GiveUp, ANodeThatReturnsIsNotHeardAndEnds) {
@@ -177,7 +177,7 @@ TEST(GiveUp, EndsTheWaitForANodeThatWasReplaced) {
   c.Die({2});
   ASSERT_TRUE(c.Apply(0, Losing::Replacing(2, 3)).ok());
   ASSERT_TRUE(c.Settles());
-  ASSERT_EQ(c[0].layouts().leaving, IdsOf({2}));
+  ASSERT_EQ(c[0].layouts().leaving, Named({2}));
   ASSERT_TRUE(c.GiveUp(0, {2}).ok());
   c.Run(Seconds(1));
   EXPECT_TRUE(c.AtAll([](const Membership& m) { return !m.layouts().cut_rests(); }));
@@ -212,7 +212,7 @@ TEST(GiveUp, SettlesAnAbortThatNoMajorityWouldAcceptAnyMore) {
   ASSERT_TRUE(c[0].layouts().moving());
   ASSERT_TRUE(c.GiveUp(0, {2}).ok());
   EXPECT_TRUE(c.Settles());
-  EXPECT_EQ(MembersOf(c.layout()), IdsOf({0, 1, 2, 3}));
+  EXPECT_EQ(MembersOf(c.layout()), Named({0, 1, 2, 3}));
 }
 
 // The abort is chosen, and only the newcomer knows it. It is slow, so that nobody takes it for dead.
@@ -234,13 +234,13 @@ TEST(GiveUp, DoesNotDropAnAbortWhileAMemberMayKnowThatItIsChosen) {
     if (accept != nullptr && accept->layout.abort && to == 0) return false;
     return (from != 3 && to != 3) || Is<control::Hello>(message);
   };
-  c.Change(1, Seconds(10), LayoutChange::GiveUp{IdsOf({2})});
+  c.Change(1, Seconds(10), LayoutChange::GiveUp{Named({2})});
   c.Run(Seconds(11));
   EXPECT_EQ(c.layout(0).epoch, epoch);
   c.passes = nullptr;
   ASSERT_TRUE(c.GiveUp(0, {2}).ok());
   EXPECT_TRUE(c.Settles());
-  EXPECT_EQ(MembersOf(c.layout()), IdsOf({0, 1, 2}));
+  EXPECT_EQ(MembersOf(c.layout()), Named({0, 1, 2}));
 }
 
 TEST(LostVotes, ReturnWhenAllMembersHaveAnswered) {
@@ -304,7 +304,7 @@ TEST(LostVotes, AMemberThatReturnsWhileItIsBeingGivenUpBringsNoLayout) {
     accepted = accepted || (Is<control::Accepted>(message));
     return !accepted || (!Is<control::Accepted>(message) && !Is<control::Prepare>(message));
   };
-  c.Change(0, Seconds(10), LayoutChange::GiveUp{IdsOf({2})});
+  c.Change(0, Seconds(10), LayoutChange::GiveUp{Named({2})});
   ASSERT_TRUE(c.RunUntil(Seconds(10), [&] { return accepted; }));
   c.node(2).side = 0;
   c.Run(Seconds(1));
@@ -321,14 +321,14 @@ TEST(TakeOver, GoesOnWithTheRingUnderANewId) {
   EXPECT_NE(c.layout().cluster_id, before.cluster_id);
   EXPECT_EQ(c.layout().former_ids, std::vector<uint64_t>{before.cluster_id});
   EXPECT_EQ(c.layout().members, before.members);
-  EXPECT_EQ(c.layout().voters, IdsOf({0}));
-  EXPECT_EQ(c.layout().given_up, IdsOf({1, 2}));
+  EXPECT_EQ(c.layout().voters, Named({0}));
+  EXPECT_EQ(c.layout().given_up, Named({1, 2}));
   EXPECT_TRUE(c.TakesKeyspace(0));
   // The node that waited to be added has followed.
   ASSERT_TRUE(c.Settles());
   ASSERT_TRUE(c.Apply(0, Losing::Replacing(1, 3)).ok());
   ASSERT_TRUE(c.Settles());
-  EXPECT_EQ(c.layout().voters, IdsOf({0, 3}));
+  EXPECT_EQ(c.layout().voters, Named({0, 3}));
 }
 
 TEST(TakeOver, GoesOnFromTheNewestLayoutOfTheKept) {
@@ -361,19 +361,19 @@ TEST(TakeOver, EndsThoughTheNodeThatWasAskedLosesItsStore) {
   Losing c(0, 5);
   c.Die({2, 3, 4});
   c.passes = [](int, int, const control::Message& message) { return !Is<control::TakeOverPromise>(message); };
-  c.Change(0, Seconds(10), LayoutChange::TakeOver{IdsOf({0, 1})});
+  c.Change(0, Seconds(10), LayoutChange::TakeOver{Named({0, 1})});
   ASSERT_TRUE(c.RunUntil(Seconds(1), [&] { return c[1].taking_over(); }));
   c.LoseStore(0);
   c.Restart(0);
   c.passes = nullptr;
   ASSERT_TRUE(c.Settles());
-  EXPECT_EQ(c.layout().voters, IdsOf({0, 1}));
+  EXPECT_EQ(c.layout().voters, Named({0, 1}));
 }
 
 TEST(TakeOver, ANodeThatHasPromisedHearsTheLostSideNoMore) {
   Losing c(0, 5);
   c.passes = [](int, int, const control::Message& message) { return !Is<control::TakeOverPromise>(message); };
-  c.Change(0, Seconds(10), LayoutChange::TakeOver{IdsOf({0, 1})});
+  c.Change(0, Seconds(10), LayoutChange::TakeOver{Named({0, 1})});
   ASSERT_TRUE(c.RunUntil(Seconds(1), [&] { return c[1].taking_over(); }));
   ASSERT_TRUE(c.TakesKeyspace(2));
   c.Run(Seconds(1));
@@ -411,7 +411,7 @@ TEST(TakeOver, CarriesAMoveOn) {
   EXPECT_TRUE(c[0].layouts().reads_other);
   c.Allow(MoveStep::kDone);
   ASSERT_TRUE(c.Settles());
-  EXPECT_EQ(c.layout().voters, IdsOf({0, 3}));
+  EXPECT_EQ(c.layout().voters, Named({0, 3}));
 }
 
 TEST(OlderCopy, ANodeThatIsToldToReadWhatItNeverFetchedRefills) {

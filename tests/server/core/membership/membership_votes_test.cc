@@ -342,9 +342,9 @@ TEST(Enough, CountsWhoIsMissingOfEachSetOfReplicas) {
     Layout layout = FirstLayout(nodes);
     layout.keyspaces[0].r = r;
     layout.keyspaces[0].w = w;
-    std::vector<bool> flags(5);
-    for (const int i : missing) flags[static_cast<size_t>(i)] = true;
-    return ReplicaSets(*MakeView(layout)).Enough(flags, need);
+    std::vector<NodeId> ids;
+    for (const int i : missing) ids.push_back(IdOf(i));
+    return ReplicaSets(*MakeView(layout)).Enough(ids, /*given_up=*/{}, need);
   };
   using How = ReplicaCount::How;
   const ReplicaCount quorum{How::kQuorum, 0}, one{How::kOne, 0}, all{How::kAll, 0};
