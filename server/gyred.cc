@@ -185,6 +185,7 @@ absl::StatusOr<Membership> RunningNode::MakeMembership() {
   config.store = identity_.stores();
   config.cluster_id = identity_.cluster();
   config.filling = opened_.filling;
+  config.restarted = identity_.cluster() != 0;
   absl::Status status;
   Membership membership(std::move(config), *persisted, &status);
   if (!status.ok()) return status;

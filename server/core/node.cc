@@ -141,6 +141,7 @@ LaneSteps Node::steps() const {
           .done = !layouts_.moving() && dropper_.done() && !(leaves && OwesOthers()),
           .too_old = exchange_.counters().too_old + handoff_.too_old(),
           .filling = exchange_.filling(),
+          .unchecked = unchecked_,
           .older_copy = older_copy_};
 }
 

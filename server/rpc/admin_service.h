@@ -79,8 +79,7 @@ class AdminService : public v1::Admin::CallbackService {
                                       std::function<void(grpc::ServerUnaryReactor*)> job);
   absl::StatusOr<LayoutChange::Members> PlannedAnew(const Layouts& layouts, const v1::ApplyRequest& request);
   void ChangeMembers(grpc::ServerUnaryReactor* reactor, LayoutChange::What what, v1::ApplyReply* reply);
-  grpc::ServerUnaryReactor* PartWith(grpc::CallbackServerContext* context, LayoutChange::What what,
-                                     v1::GiveUpReply* reply);
+  void PartWith(grpc::ServerUnaryReactor* reactor, LayoutChange::What what, v1::GiveUpReply* reply);
   template <typename What>
   grpc::ServerUnaryReactor* Change(grpc::CallbackServerContext* context, What what, std::string keyspace,
                                    v1::KeyspaceReply* reply);

@@ -21,6 +21,12 @@ absl::Status OtherCluster(NodeId from, uint64_t cluster_id, const View& view) {
                                        ToString(Token{view.layout.cluster_id}));
 }
 
+// Its sender has yet to hear of this cluster's take-over, or tells of one.
+bool IsOfTakeOver(const control::Message& message, const Layout& ours) {
+  const auto* const push = std::get_if<control::LayoutPush>(&message.body);
+  return ours.Succeeds(message.cluster_id) || (push != nullptr && push->layout.Succeeds(ours.cluster_id));
+}
+
 absl::Status Denied(const Backend& backend, absl::Status why) {
   backend.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
   return why;
@@ -158,7 +164,7 @@ grpc::ServerUnaryReactor* PeerService::Tell(grpc::CallbackServerContext* context
   if (!status.ok()) return Finished(context, Denied(backend_, std::move(status)));
   const std::shared_ptr<const View> view = backend_.state.view();
   if (view != nullptr && message->cluster_id != 0 && message->cluster_id != view->layout.cluster_id &&
-      !view->layout.Succeeds(message->cluster_id)) {
+      !IsOfTakeOver(*message, view->layout) && !backend_.state.standing().taking_over) {
     backend_.counters.peer_messages_refused.fetch_add(1, std::memory_order_relaxed);
     status = OtherCluster(message->from, message->cluster_id, *view);
   }

@@ -41,6 +41,7 @@ bool SimControl::Start(const std::vector<std::string>& seeds) {
   config.store = node_.stores_lost();
   config.cluster_id = node_.cluster_id();
   config.filling = node_.DurablyFills();
+  config.restarted = !persisted->empty();
   absl::Status status;
   membership_.emplace(std::move(config), *persisted, &status);
   assert(status.ok());

@@ -69,13 +69,14 @@ struct Layouts {
 
 // What the lane has done about them: the lane's word on which membership takes its steps.
 struct LaneSteps {
-  uint64_t stamp = 0;    // of the layouts it works by
-  uint64_t epoch = 0;    // of their `view`; what follows is about that
-  bool ready = false;    // all its operations go by them, and what it held in what it will be given is gone
-  bool synced = false;   // it got all that it is given
-  bool done = false;     // and dropped what it is given no more
-  uint64_t too_old = 0;  // records that it offered and nobody took: from before the others' stable cut
-  bool filling = false;  // its store was lost, and it has not compared it with all replicas yet
+  uint64_t stamp = 0;      // of the layouts it works by
+  uint64_t epoch = 0;      // of their `view`; what follows is about that
+  bool ready = false;      // all its operations go by them, and what it held in what it will be given is gone
+  bool synced = false;     // it got all that it is given
+  bool done = false;       // and dropped what it is given no more
+  uint64_t too_old = 0;    // records that it offered and nobody took: from before the others' stable cut
+  bool filling = false;    // its store was lost, and it has not compared it with all replicas yet
+  bool unchecked = false;  // it has yet to hear whether its store is an older copy
   bool older_copy = false;  // the members' stable cut shows that its store was set back (stable_cut.h)
 };
 

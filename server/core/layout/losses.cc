@@ -6,7 +6,9 @@
 #include <cmath>
 #include <functional>
 #include <iterator>
+#include <map>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "ring/ownership.h"
@@ -58,6 +60,10 @@ std::string WhyBlocked(const Layout& layout, const Nodes& away, const ClusterSta
   if (up.size() < MajorityOf(layout)) return OfVoters(up, layout, "can be reached");
   const Nodes voting = Those(up, [&](NodeId node) { return !statistics.at(node).vote_lost; });
   if (voting.size() >= MajorityOf(layout)) return "";
+  const Nodes old = Those(up, [&](NodeId node) { return PredatesGiveUp(statistics.at(node).version); });
+  if (!old.empty())
+    return OfVoters(voting, layout, "have their vote") + ". Lost votes return after the upgrade of " +
+           NodeNames(old);
   return OfVoters(voting, layout, "have their vote") +
          ". The others lost it with their stores, and get it back " +
          (away.empty() ? "by themselves within seconds"
@@ -159,12 +165,15 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
   std::vector<const View*> holding = {layouts.reads().get()};
   if (layouts.moving() && !layouts.reads_other && !layouts.view->layout.abort)
     holding.push_back(layouts.other.get());
+  std::map<std::tuple<const View*, int, int>, AtRisk> risks;  // by N and W, which most keyspaces share
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     AtRisk risk;
     for (const View* const view : holding) {
       const KeyspaceSpec* const there = view->Keyspace(keyspace.id);
       if (there == nullptr) continue;
-      const AtRisk by_this = RiskOf(*view, *there, nodes, layouts, statistics);
+      const auto [known, is_new] = risks.try_emplace({view, there->n, CountOf(there->w, there->n)});
+      if (is_new) known->second = RiskOf(*view, *there, nodes, layouts, statistics);
+      const AtRisk& by_this = known->second;
       risk = {std::max(risk.quorum, by_this.quorum), std::max(risk.all, by_this.all)};
     }
     if (risk.quorum > 0) farewell.loss.push_back({keyspace.id, LossSentence(keyspace, risk)});

@@ -20,7 +20,7 @@ int ReadersOf(const KeyspaceSpec& keyspace) {
 
 }  // namespace
 
-std::vector<NodeId> GainersOf(const View& before, const View& after) {
+std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing) {
   const bool same_ring = before.layout.members == after.layout.members;
   std::set<std::pair<int, int>> seen;
   std::set<NodeId> gainers;
@@ -31,7 +31,8 @@ std::vector<NodeId> GainersOf(const View& before, const View& after) {
     for (const RingChange& change : DiffRings({before.ring, static_cast<size_t>(was->n)},
                                               {after.ring, static_cast<size_t>(keyspace.n)})) {
       for (const NodeId node : change.after) {
-        if (was->n != keyspace.n || std::ranges::find(change.before, node) == change.before.end())
+        if ((comparing && was->n != keyspace.n) ||
+            std::ranges::find(change.before, node) == change.before.end())
           gainers.insert(node);
       }
     }

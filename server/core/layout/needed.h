@@ -12,7 +12,9 @@
 namespace gyre {
 
 // The members of `after` that have to fetch or compare rows if the cluster goes there from `before`; sorted.
-std::vector<NodeId> GainersOf(const View& before, const View& after);
+// Those that stay replicas compare where the number of replicas changes. Without `comparing` they are left
+// out.
+std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing = true);
 
 // The sets of primary replicas of one layout, and how many of each may be unheard of. Computed when first
 // needed.

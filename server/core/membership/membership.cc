@@ -48,6 +48,7 @@ Membership::Membership(Config config, const std::map<std::string, std::string>& 
       moves_(config_.self.id, config_.store),
       random_state_(config_.random_seed ^ config_.self.id.value) {
   filling_ = config_.filling;
+  unchecked_ = config_.restarted;
   assert(config_.bootstrap_expect >= 1);
   *status = Load(persisted);
 }
@@ -199,7 +200,8 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
     WarnOfIgnoredSettings(out);
   }
   if (proposer_ && now.steady >= retry_at_) {
-    if (proposer_->refused() || proposer_->unanimous() != IsTimeForUnanimity(now, proposer_->wanted())) {
+    const bool turn_is_over = proposer_->unanimous() != IsTimeForUnanimity(now, proposer_->wanted());
+    if (proposer_->refused() || (turn_is_over && !proposer_->is_about_to_end())) {
       Propose(now, out);
     } else {
       AskVoters(now, out);

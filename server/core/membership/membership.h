@@ -87,6 +87,7 @@ class Membership {
     bool auto_join = false;          // nodes that are no members are added by themselves
     uint64_t cluster_id = 0;         // that this node belonged to, also if its store is lost; 0: none
     bool filling = false;            // its store was lost, and the lane has yet to fill it
+    bool restarted = false;          // its store was used before, and the lane has yet to check it
   };
   // `persisted`: what Persist wrote in earlier lives, by key. When that cannot be read `*status` is DATA_LOSS
   // (or UNIMPLEMENTED, if a later version wrote it), and this object is good for nothing.
@@ -299,6 +300,7 @@ class Membership {
   std::vector<std::shared_ptr<const View>> held_;  // one or two layouts by which the store has all its rows
   uint64_t checked_stamp_ = 0;                     // of the layouts that held_ was last compared with
   bool filling_ = false;
+  bool unchecked_ = false;  // the store may be an older copy, which has forgotten votes
   std::string older_copy_;  // as in the outbox
   bool settings_compared_ = false;
 

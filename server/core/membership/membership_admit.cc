@@ -34,8 +34,8 @@ bool Membership::Admit(Now now, const control::Message& message, MembershipOutbo
         "Dropped a message of node " + ToString(message.from) + " at " + message.from_address +
             ", which was given up and still runs: stop it for good, and remove its data directory.",
         out);
-    // It ends when it sees that. The lost side of a take-over is not told: it might be the larger one.
-    if (ours && std::holds_alternative<control::Hello>(message.body))
+    // It ends when it sees that. The lost side of a take-over only warns, because it might be the larger one.
+    if (std::holds_alternative<control::Hello>(message.body))
       SendTo({message.from, message.from_address}, MakePush(), out);
     return false;
   }

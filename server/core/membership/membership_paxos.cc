@@ -6,6 +6,18 @@
 #include <utility>
 
 namespace gyre {
+namespace {
+
+constexpr uint64_t kClockRoundMin = uint64_t{1} << 36;
+
+}  // namespace
+
+bool IsUnanimousRound(uint64_t round) { return round >= kClockRoundMin && round % 2 == 0; }
+
+uint64_t NextRound(uint64_t round, bool unanimous) {
+  const uint64_t next = unanimous ? std::max(round + 1, kClockRoundMin) : round + 1;
+  return IsUnanimousRound(next) == unanimous ? next : next + 1;
+}
 
 control::Prepared AcceptorState::Step(const control::Prepare& prepare) {
   assert((LayoutBase{prepare.base_epoch, prepare.base_digest} == base));
@@ -67,6 +79,12 @@ Proposer::Verdict Proposer::Step(NodeId from, const control::Prepared& answer) {
   }
   if (answer.remembers) ++remembering_;
   if (Yeses() < majority()) return Verdict::kPending;
+  // That round may have dropped a value which the node that it gives up knows. So it needs all to shun that
+  // node.
+  if (!plan_.unanimous && accepted_ && IsUnanimousRound(accepted_ballot_.round) &&
+      accepted_->given_up.size() > plan_.given_up) {
+    return Verdict::kPending;
+  }
   // A node that is being given up is not asked, and may know the value. So that is kept wherever it can be.
   if (plan_.unanimous && accepted_ && (accepted_->begins_abort() || remembering_ < plan_.majority))
     accepted_.reset();

@@ -41,6 +41,11 @@ struct AcceptorState {
   control::Accepted Step(const control::Accept& accept);
 };
 
+// The next round after `round`. Unanimous rounds are told by their numbers, so that a voter's record of what
+// it accepted shows them: those are the even ones among the numbers that a clock gives.
+uint64_t NextRound(uint64_t round, bool unanimous);
+bool IsUnanimousRound(uint64_t round);
+
 // One attempt, under one ballot, to have `wanted` chosen, or what was accepted before it.
 class Proposer {
  public:
@@ -51,6 +56,7 @@ class Proposer {
     Layout wanted;
     bool unanimous = false;  // `voters` are then all participants, and each of them must agree
     size_t majority = 0;     // of a unanimous round: of the base's own voters
+    size_t given_up = 0;     // so many nodes the base has given up
   };
   explicit Proposer(Plan plan) : plan_(std::move(plan)) {}
 
@@ -80,6 +86,8 @@ class Proposer {
   size_t answered() const { return answers_.size(); }
   // True when an Accept of `wanted` itself was, or is about to be, sent.
   bool offers_wanted() const { return value_ && value_ == plan_.wanted; }
+  // It asks voters to accept a layout that none of them is bound to refuse.
+  bool is_about_to_end() const { return value_ && !refused_ && !value_->begins_abort(); }
   // REQUIRES: kAccept was returned.
   const Layout& value() const { return *value_; }
 

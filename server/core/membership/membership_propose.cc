@@ -91,8 +91,10 @@ void Membership::Propose(Now now, MembershipOutbox& out) {
     }
     // Above the ballots that this node, or all who promised them, may have forgotten.
     if (plan.unanimous || Abstains()) round_ = std::max(round_, now.wall_ms);
+    round_ = NextRound(round_, plan.unanimous);
     // Durable before it is used, so that no later life uses this ballot for another layout.
-    out.persists.push_back({MembershipKey("round"), EncodeRound(++round_)});
+    out.persists.push_back({MembershipKey("round"), EncodeRound(round_)});
+    plan.given_up = view()->layout.given_up.size();
     plan.ballot = {round_, self()};
     plan.wanted = *std::move(wanted);
     proposer_.emplace(std::move(plan));
@@ -137,9 +139,13 @@ std::vector<NodeId> Membership::AskedUnanimously(const Layout& wanted) const {
 // votes back is worth more. REQUIRES: a change is under way.
 bool Membership::IsTimeForUnanimity(Now now, const Layout& wanted) const {
   const Pending& pending = changes_.front();
+  const bool votes_lost = Abstains() || std::ranges::any_of(view()->layout.voters, [&](NodeId voter) {
+                            const auto info = book_.nodes().find(voter);
+                            return info != book_.nodes().end() && info->second.facts.layout_vote_lost;
+                          });
   const bool recovers = wanted.given_up != view()->layout.given_up ||
                         std::holds_alternative<LayoutChange::GiveUp>(pending.change.what) ||
-                        std::holds_alternative<LayoutChange::Finish>(pending.change.what);
+                        (std::holds_alternative<LayoutChange::Finish>(pending.change.what) && votes_lost);
   if (!recovers || (now.steady - pending.since).value / kRoundsTakeTurns.value % 2 == 0) return false;
   return std::ranges::none_of(AskedUnanimously(wanted),
                               [&](NodeId node) { return detector_.Suspects(node); });

@@ -14,6 +14,7 @@ namespace gyre {
 
 void Membership::CheckStore() {
   if (lane_.epoch != 0 && !lane_.filling) filling_ = false;
+  if (lane_.epoch != 0 && !lane_.unchecked) unchecked_ = false;
   if (lane_.older_copy)
     older_copy_ = "the other members have all held a stable cut that this store never reached";
   if (!view()) return;
@@ -21,22 +22,43 @@ void Membership::CheckStore() {
   if (moves_.fetched() && !held_.empty()) held_.push_back(view());
   if (std::exchange(checked_stamp_, layouts().stamp) != layouts().stamp) {
     const auto lacks = [&](const std::shared_ptr<const View>& held) {
-      return held != reads && std::ranges::binary_search(GainersOf(*held, *reads), self());
+      return held != reads &&
+             std::ranges::binary_search(GainersOf(*held, *reads, /*comparing=*/false), self());
     };
     if (!filling_ && !held_.empty() && !layouts().GaveUp(self()) && std::ranges::all_of(held_, lacks)) {
       older_copy_ = "the layout of epoch " + std::to_string(reads->layout.epoch) +
                     " gives this node rows that this store never fetched";
     }
   }
+  // Writes reach the layout before until it retires, and an abort may lead back to it.
+  const std::shared_ptr<const View>& other = layouts().other;
+  const bool forward = other != nullptr && !view()->layout.abort;
+  const bool had_other = !filling_ && (held_.empty() || std::ranges::find(held_, other) != held_.end());
   held_.assign({reads});
-  if (moves_.fetched() && layouts().reads_other) held_.push_back(view());
+  if (forward && layouts().reads_other && moves_.fetched()) held_.push_back(view());
+  if (forward && !layouts().reads_other && had_other) held_.push_back(other);
 }
 
-// Nothing of this step is stored or told, so that the next start notices the same.
+// Nothing of this step is stored or told, so that the next start notices the same. Callers are answered,
+// because the node does not end while one waits.
 bool Membership::StopsAsOlderCopy(MembershipOutbox& out) {
   if (older_copy_.empty()) return false;
+  std::vector<uint64_t> tickets;
+  for (const MembershipOutbox::Answer& answer : out.answers) tickets.push_back(answer.ticket);
+  for (const Pending& pending : std::exchange(changes_, {})) {
+    if (!pending.unasked) tickets.push_back(pending.change.ticket);
+  }
+  if (take_over_asked_) tickets.push_back(std::exchange(take_over_asked_, std::nullopt)->ticket);
+  proposer_.reset();
   out = {};
   out.older_copy = older_copy_;
+  for (const uint64_t ticket : tickets) {
+    out.answers.push_back(
+        {ticket,
+         absl::UnknownError(
+             "outcome unknown: this node is about to refill its store; read the state at another one"),
+         nullptr});
+  }
   return true;
 }
 

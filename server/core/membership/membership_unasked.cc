@@ -48,7 +48,8 @@ std::optional<LayoutChange::What> Membership::Unasked(Now now) const {
   if (moves_.moving()) {
     // Too few voters may commit themselves: they have lost their votes, or wait for a layout that they
     // accepted.
-    if (bound_since_ && now.steady - *bound_since_ >= kStandsStill) return LayoutChange::GiveUp{};
+    if (bound_since_ && now.steady - *bound_since_ >= kStandsStill && Wanted(LayoutChange::GiveUp{}).ok())
+      return LayoutChange::GiveUp{};
     // Once one voter has accepted an abort it waits for the end of it; whoever proposed it may be dead.
     const bool begun = accepted && accepted->begins_abort();
     if (begun && !moves_.committed() && !moves_.AbortIsImpossible())

@@ -48,7 +48,7 @@ bool Membership::IsMyVote(Now now, Sender from, LayoutBase base, bool unanimous,
                       out);
     return false;
   }
-  if (taking_over()) return false;
+  if (taking_over() || unchecked_) return false;
   if (unanimous) return !Abstains() || HasRunFor(kQuarantine);
   if (!IsVoter()) return false;
   if (!Abstains()) return true;

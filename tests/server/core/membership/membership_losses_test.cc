@@ -215,6 +215,20 @@ TEST(GiveUp, SettlesAnAbortThatNoMajorityWouldAcceptAnyMore) {
   EXPECT_EQ(MembersOf(c.layout()), Named({0, 1, 2, 3}));
 }
 
+// The newcomer has not accepted, so it does not shun node 2, which may know that the abort was chosen.
+TEST(GiveUp, ThatDroppedAnAbortIsNotFinishedByAMajority) {
+  Contested c;
+  const uint64_t epoch = c.layout().epoch;
+  c.passes = [](int, int to, const control::Message& message) {
+    return to != 3 || !Is<control::Accept>(message);
+  };
+  EXPECT_EQ(c.GiveUp(0, {2}).code(), absl::StatusCode::kUnknown);
+  c.Run(Seconds(20));
+  EXPECT_EQ(c.layout().epoch, epoch);
+  c.passes = nullptr;
+  EXPECT_TRUE(c.RunUntil(Seconds(20), [&] { return c.layout().GaveUp(IdOf(2)); }));
+}
+
 // The abort is chosen, and only the newcomer knows it. It is slow, so that nobody takes it for dead.
 TEST(GiveUp, DoesNotDropAnAbortWhileAMemberMayKnowThatItIsChosen) {
   Losing c(1);
@@ -391,6 +405,7 @@ TEST(TakeOver, TheTwoLinesNeverMeet) {
   EXPECT_EQ(c.layout(0).epoch, 2u);
   EXPECT_EQ(c.layout(1).epoch, 4u);
   EXPECT_EQ(c.node(1).removed, "");
+  EXPECT_EQ(c.LogLinesWith(1, "has taken this cluster over without this node"), 1);
   // Nor when the kept node has lost its store, and with it the layout that names the others.
   const uint64_t id = c.layout(0).cluster_id;
   c.LoseStore(0);
@@ -430,6 +445,36 @@ TEST(OlderCopy, ANodeThatIsToldToReadWhatItNeverFetchedRefills) {
   ASSERT_TRUE(c.RunUntil(Seconds(2), [&] { return !c.node(3).older_copy.empty(); }));
   EXPECT_EQ(c.node(3).disk.at("cluster/layout"),
             copy.at("cluster/layout"));  // so the next start notices, too
+}
+
+TEST(OlderCopy, IsNotSuspectedOfAMemberThatHadSyncAckedBeforeAnAbort) {
+  Losing c;
+  c.node(3).lane_up_to = MoveStep::kAck;
+  ASSERT_TRUE(c.Apply(0, Losing::Adding(3)).ok());
+  c.Run(Seconds(1));
+  c.passes = [](int from, int to, const control::Message&) {
+    return (from == 0 || from == 3) == (to == 0 || to == 3);
+  };
+  c.Allow(MoveStep::kDone);
+  ASSERT_TRUE(c.RunUntil(Seconds(1), [&] { return !c[0].layouts().reads_other; }));
+  ASSERT_TRUE(c.Apply(1, LayoutChange::Abort{}).ok());
+  c.passes = nullptr;
+  EXPECT_TRUE(c.Settles());
+  EXPECT_EQ(c.node(0).older_copy, "");
+}
+
+TEST(OlderCopy, GivesNoVoteBeforeTheLaneHasCheckedAndAnswersWhoWaits) {
+  Losing c(0);
+  c.Die({2});
+  c.node(1).config.restarted = true;
+  c.node(1).lane_adopts = false;
+  c.Restart(1);
+  EXPECT_FALSE(c.TakesKeyspace(0));
+  const uint64_t ticket = c.Create(1, Seconds(4));
+  c.node(1).lane = {.epoch = 1, .older_copy = true};
+  c.Run(Seconds(1));
+  ASSERT_NE(c.AnswerTo(ticket), nullptr);
+  EXPECT_EQ(c.AnswerTo(ticket)->code(), absl::StatusCode::kUnknown);
 }
 
 TEST(Settings, AChangedZoneIsNamedWithThePlanThatAppliesIt) {
