@@ -47,7 +47,9 @@ NodeStatus NodeOf(const v1::Node& wire) {
           .keys_exact = wire.facts().keys_exact(),
           .dropping = wire.facts().dropping(),
           .abstains = wire.facts().abstains(),
-          .closed = wire.facts().closed()};
+          .closed = wire.facts().closed(),
+          .given_up = wire.given_up(),
+          .layout_vote_lost = wire.facts().layout_vote_lost()};
 }
 
 StableCutInfo StableCutOf(const v1::StableCut& wire) {
@@ -64,6 +66,7 @@ StableCutInfo StableCutOf(const v1::StableCut& wire) {
 absl::Status CheckKnows(const std::string& what, const v1::Topology& topology) {
   std::string too_old;
   for (const v1::Node& node : topology.nodes()) {
+    if (node.given_up()) continue;
     const std::string& version = node.facts().version();
     const bool asked = node.id() == topology.answered_by();
     if (asked && version.empty()) return absl::UnavailableError("the node has just started; ask again");
@@ -152,16 +155,24 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
   const auto reply = (*stubs)->Call(&v1::Admin::Stub::ClusterStatus, v1::ClusterStatusRequest());
   if (!reply.ok()) return reply.status();
   const v1::Topology& topology = reply->topology();
-  ClusterInfo info{.cluster_id = topology.cluster_id(),
-                   .layout_epoch = topology.layout_epoch(),
-                   .layout_digest = topology.layout_digest(),
-                   .active_layouts = topology.active_layouts(),
-                   .answered_by = topology.answered_by(),
-                   .nodes = {},
-                   .keyspaces = {},
-                   .converged = reply->converged(),
-                   .stable_cut = StableCutOf(reply->stable_cut()),
-                   .leavers = {}};
+  ClusterInfo info{
+      .cluster_id = topology.cluster_id(),
+      .layout_epoch = topology.layout_epoch(),
+      .layout_digest = topology.layout_digest(),
+      .active_layouts = topology.active_layouts(),
+      .answered_by = topology.answered_by(),
+      .nodes = {},
+      .keyspaces = {},
+      .converged = reply->converged(),
+      .stable_cut = StableCutOf(reply->stable_cut()),
+      .leavers = {},
+      .former_cluster_ids = {topology.former_cluster_ids().begin(), topology.former_cluster_ids().end()},
+      .layout_blocked = reply->layout_blocked(),
+      .rebalance_waits_for = reply->rebalance_waits_for()};
+  for (const v1::Advice& step : reply->advice()) {
+    info.advice.push_back(
+        {step.kind(), {step.nodes().begin(), step.nodes().end()}, step.problem(), step.command()});
+  }
   for (const v1::Leaver& leaver : reply->leavers()) {
     info.leavers.push_back({NodeOf(leaver.node()), leaver.handed_over()});
   }

@@ -78,7 +78,8 @@ absl::StatusOr<ClusterPlan> AdminClient::Plan(const ClusterChanges& changes) {
                    .before = {reply->before().owned(), reply->before().replicated()},
                    .after = {reply->after().owned(), reply->after().replicated()},
                    .warnings = {reply->warnings().begin(), reply->warnings().end()},
-                   .loss = {reply->loss().begin(), reply->loss().end()}};
+                   .loss = {reply->loss().begin(), reply->loss().end()},
+                   .obstacles = {reply->obstacles().begin(), reply->obstacles().end()}};
   for (const v1::PlannedMove& move : reply->moves()) {
     plan.moves.push_back({.from = move.from(),
                           .to = move.to(),
@@ -123,7 +124,8 @@ absl::StatusOr<NodeMoves> AdminClient::Moves() {
                   .finished = reply->finished(),
                   .paused = reply->paused(),
                   .bytes_per_second = reply->bytes_per_second(),
-                  .moves = {}};
+                  .moves = {},
+                  .waits_for = reply->waits_for()};
   for (const v1::Move& wire : reply->moves()) {
     moves.moves.push_back(
         {.from = wire.from(),

@@ -1,4 +1,4 @@
-// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.2.
+// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.3.
 //
 // Once that is released, a change here needs a new GYRE_SOVERSION (deploy/cmake/sdk.cmake). So does one of
 // the order of fields or of virtual functions, which no size shows.
@@ -17,7 +17,9 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(KeyspaceInfo), 184u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
   EXPECT_EQ(sizeof(Leaver), 352u);
-  EXPECT_EQ(sizeof(ClusterInfo), 208u);
+  EXPECT_EQ(sizeof(ClusterInfo), 320u);
+  EXPECT_EQ(sizeof(Advice), 120u);
+  EXPECT_EQ(sizeof(GiveUpResult), 112u);
   EXPECT_EQ(sizeof(Location), 96u);
   EXPECT_EQ(sizeof(KeyspaceChange), 104u);
   EXPECT_EQ(sizeof(KeyspaceResult), 192u);
@@ -34,9 +36,9 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(ClusterChanges), 168u);
   EXPECT_EQ(sizeof(PlannedMove), 88u);
   EXPECT_EQ(sizeof(ShareBalance), 16u);
-  EXPECT_EQ(sizeof(ClusterPlan), 296u);
+  EXPECT_EQ(sizeof(ClusterPlan), 320u);
   EXPECT_EQ(sizeof(RangeMove), 184u);
-  EXPECT_EQ(sizeof(NodeMoves), 80u);
+  EXPECT_EQ(sizeof(NodeMoves), 112u);
   EXPECT_EQ(sizeof(MovesControl), 24u);
   EXPECT_EQ(sizeof(AdminClient), 136u);
   EXPECT_EQ(sizeof(Options), 200u);

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "gyre/changes.h"
 #include "gyre/export.h"
 #include "gyre/types.h"
 
@@ -44,6 +45,10 @@ struct NodeStatus {
   bool dropping = false;             ///< it may hold rows that the layout gives it no more
   bool abstains = false;             ///< it has no vote in linearizable keyspaces until it has caught up
   bool closed = false;               ///< and gets none without AdminClient::AcceptLoss
+  /// It never returns (AdminClient::GiveUp). A member keeps its tokens until it is replaced or removed, and
+  /// counts as a replica that is down.
+  bool given_up = false;
+  bool layout_vote_lost = false;  ///< it lost its store, and may not vote on the next layout yet
 };
 /// A keyspace and its rules.
 struct KeyspaceInfo {
@@ -77,6 +82,13 @@ struct Leaver {
   bool handed_over =
       false;  ///< nothing is with it that others lack: it may be stopped, its data directory may go
 };
+/// One step of the way out of a lasting loss. Take it only if the nodes that are down will not come back.
+struct Advice {
+  std::string kind;  ///< "take-over", "give-up", "accept-loss" or "replace"; later versions may add kinds
+  std::vector<std::string> nodes;  ///< ids: of a take-over those to keep, otherwise those that it is about
+  std::string problem;             ///< sentences
+  std::string command;             ///< as in a shell; NEW stands for a node that has yet to be started
+};
 /// The cluster as the asked node sees it.
 struct ClusterInfo {
   uint64_t cluster_id = 0;  ///< 0: not formed yet
@@ -89,6 +101,10 @@ struct ClusterInfo {
   bool converged = false;
   StableCutInfo stable_cut;
   std::vector<Leaver> leavers;
+  std::vector<uint64_t> former_cluster_ids = {};  ///< before take-overs, oldest first
+  std::string layout_blocked = {};       ///< why members and keyspaces cannot be changed now; empty: they can
+  std::string rebalance_waits_for = {};  ///< while data moves, a sentence: which nodes, and for which step
+  std::vector<Advice> advice = {};       ///< the first step first
 };
 /// Where a key lives.
 struct Location {
@@ -197,95 +213,6 @@ struct HolderHints {
   std::vector<HintsHeld> hints;
 };
 
-/// What is to change about members and replicas. A node is named by its id, or by the beginning of it that no
-/// other node has.
-struct ClusterChanges {
-  /// A member that leaves, and who takes its place.
-  struct Replace {
-    std::string old;
-    std::string by;  ///< takes over its tokens
-    bool operator==(const Replace&) const = default;
-  };
-  /// A number for a node or keyspace.
-  struct Number {
-    std::string name;  ///< of a node, or of a keyspace
-    uint32_t number = 0;
-    bool operator==(const Number&) const = default;
-  };
-  /// A zone for a node.
-  struct Zone {
-    std::string node;
-    std::string zone;
-    bool operator==(const Zone&) const = default;
-  };
-  std::vector<std::string> add;  ///< announced nodes; zone and weight are what they say of themselves
-  std::vector<std::string> remove;
-  std::vector<Replace> replace;
-  std::vector<Number> weight;
-  std::vector<Zone> zone;
-  std::vector<Number> tokens;
-  std::vector<Number> keyspace_n;  ///< replicas of each key
-  bool operator==(const ClusterChanges&) const = default;
-};
-/// What one node would fetch from another.
-struct PlannedMove {
-  std::string from;
-  std::string to;
-  uint64_t ranges = 0;
-  uint64_t keys = 0;   ///< estimates
-  uint64_t bytes = 0;  ///< of keys and records, as they travel
-  bool operator==(const PlannedMove&) const = default;
-};
-/// The largest share of a node over the one that its weight asks for; 1 is even.
-struct ShareBalance {
-  double owned = 0;
-  double replicated = 0;
-  bool operator==(const ShareBalance&) const = default;
-};
-/// A change, and what it would move.
-struct ClusterPlan {
-  uint64_t base_epoch = 0;  ///< the layout it is for
-  uint64_t base_digest = 0;
-  uint64_t hash = 0;
-  ClusterChanges changes;  ///< with whole ids
-  std::vector<PlannedMove> moves;
-  ShareBalance before;
-  ShareBalance after;
-  std::vector<std::string> warnings;
-  std::vector<std::string> loss;  ///< what may be lost; if there is any it can only be applied by force
-  bool operator==(const ClusterPlan&) const = default;
-};
-
-/// A range that one node fetches.
-struct RangeMove {
-  std::string from;
-  std::string to;
-  std::string keyspace;
-  uint64_t begin = 0;  ///< tokens in (begin, end]; begin == end: the whole ring
-  uint64_t end = 0;
-  uint64_t keys_done = 0;
-  uint64_t keys_total = 0;  ///< an estimate, until it is done
-  uint64_t bytes_done = 0;
-  std::optional<double> eta_seconds;  ///< at the rate that is set; unset: not known
-  std::string state;                  ///< "waiting", "running", "paused" or "done"
-};
-/// What one node fetches.
-struct NodeMoves {
-  std::string node;
-  uint64_t layout_epoch = 0;      ///< the newest that the node knows
-  uint32_t active_layouts = 0;    ///< 2 while data moves
-  bool going_back = false;        ///< the newest layout aborts the movement before
-  bool finished = false;          ///< no data moves, and all members are voters: they may be changed again
-  bool paused = false;            ///< this node
-  uint64_t bytes_per_second = 0;  ///< that it fetches at most
-  std::vector<RangeMove> moves;
-};
-/// What is to change about how a node fetches.
-struct MovesControl {
-  std::optional<bool> paused;  ///< unset: unchanged
-  std::optional<uint64_t> bytes_per_second;
-};
-
 class NodeBackup;  // client/admin_backup.h, which is not installed
 
 /// Asks one node of the cluster after the other, until one answers.
@@ -319,11 +246,25 @@ class GYRE_EXPORT AdminClient {
   absl::StatusOr<ClusterPlan> Plan(const ClusterChanges& changes);
   /// Makes a planned change, if it still is what the asked node computes; `force`: although keys may be lost.
   /// Returns the epoch of the new layout; then data moves. To apply once more what is applied changes
-  /// nothing. FAILED_PRECONDITION: the layout changed since, data still moves, or keys may be lost.
-  /// UNAVAILABLE: nothing was changed. UNKNOWN: it may yet be.
+  /// nothing. FAILED_PRECONDITION: the layout changed since, data still moves, keys may be lost, or the plan
+  /// has obstacles. UNAVAILABLE: nothing was changed. UNKNOWN: it may yet be.
   absl::StatusOr<uint64_t> Apply(const ClusterPlan& plan, bool force);
   /// Back to the placement before the movement under way; returns the epoch of the new layout.
   absl::StatusOr<uint64_t> AbortMove();
+
+  /// Only say what would happen; do it, which cannot be undone.
+  enum class Deciding : uint8_t { kPreview, kApply };
+  /// Records that `nodes` (ids, or their beginnings) never return. The members refuse them from then on, and
+  /// nothing waits for them any more. Needs a majority of the voters. With kApply it blocks for up to 15
+  /// seconds, also where the timeout is shorter. To repeat it changes nothing.
+  /// FAILED_PRECONDITION: one of them is up, no majority would be left, or a member runs 0.2.0 or older.
+  /// UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
+  absl::StatusOr<GiveUpResult> GiveUp(const std::vector<std::string>& nodes, Deciding deciding);
+  /// For a lost majority: the nodes in `keep` go on as the only voters, under a new cluster id, and all other
+  /// members are given up. The asked node must be one of `keep`. Blocks as long as GiveUp.
+  /// FAILED_PRECONDITION: a kept node is down or runs 0.2.0 or older, or a member that is up is not kept.
+  /// UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
+  absl::StatusOr<GiveUpResult> TakeOver(const std::vector<std::string>& keep, Deciding deciding);
 
   /// What it fetches. This and the following concern the asked node alone: give its address as the only
   /// endpoint.
