@@ -12,6 +12,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "client/cluster_map.h"
+#include "client/lineage.h"
 #include "client/peer.h"
 #include "client/routing.h"
 #include "client/timer.h"
@@ -152,7 +154,7 @@ class GrpcConnection final : public Connection,
   uint64_t Stamp() override { return WallMs() + stamp_offset_ms_.load(std::memory_order_relaxed); }
   void CorrectStamp(uint64_t stamp_ms) override { stamp_offset_ms_ = stamp_ms - WallMs(); }
 
-  void OnTopology(const v1::Topology& topology) override;
+  bool OnTopology(PeerId peer, const v1::Topology& topology) override;
   void OnEpoch(PeerId peer, uint64_t layout_epoch) override {
     // Without a topology there is nothing to be older; 0 means that the reply did not say.
     const uint64_t known = epoch_.load(std::memory_order_relaxed);
@@ -213,17 +215,20 @@ class GrpcConnection final : public Connection,
                                                               .credentials = options_.credentials}));
     avoid_until_.push_back(TimePoint());
     stalled_until_.push_back(TimePoint());
+    origins_.emplace_back();
     ranks_.push_back(RankHere(address));
     ids_.emplace(address, id);
     return id;
   }
 
+  void Follow(const v1::Topology& topology);  // REQUIRES: mutex_ is held
   // Asks for a topology, `first` first; soon if one was asked for only just now.
   void Refresh(std::optional<PeerId> first);
   void RefreshLater(TimePoint time);
   // Asks the last of `asked`, and if that fails the one before it.
   void AskNext(std::vector<std::shared_ptr<Peer>> asked);
   void RefreshDone();
+  void LookForSuccessor();
 
   const GrpcConnectionOptions options_;
   const std::shared_ptr<Timer> timer_;
@@ -238,12 +243,16 @@ class GrpcConnection final : public Connection,
   std::vector<TimePoint> avoid_until_;        // by PeerId
   std::vector<TimePoint> stalled_until_;      // by PeerId; never later than that
   std::vector<uint64_t> ranks_;               // by PeerId
+  std::vector<Lineage::Origin> origins_;      // by PeerId: of the last topology that it told
   std::map<std::string, PeerId> ids_;         // by address
   std::vector<PeerId> endpoints_;
+  Lineage lineage_;
   std::optional<Routing> routing_;
   std::set<std::string> read_by_one_;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable_;
   std::vector<PeerId> members_;  // of routing_
+  std::vector<PeerId> absent_;   // where those of them that are not up may be
+  size_t next_absent_ = 0;
   TimePoint topology_at_;
   bool all_up_ = true;
   bool ended_ = false;
@@ -255,45 +264,42 @@ class GrpcConnection final : public Connection,
   std::mt19937_64 random_;  // guarded by random_mutex_
 };
 
-void GrpcConnection::OnTopology(const v1::Topology& topology) {
-  if (topology.cluster_id() == 0) return;  // not formed: there is nothing to place keys by
-  Routing::Input input{.epoch = topology.layout_epoch(), .nodes = {}, .replicas = {}};
-  for (const v1::Keyspace& keyspace : topology.keyspaces()) {
-    input.replicas[keyspace.name()] = keyspace.n();
-    if (const PartitionRule rule = {keyspace.partition_until(), keyspace.partition_bytes()})
-      input.partitions[keyspace.name()] = rule;
+bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
+  const Lineage::Origin origin = Lineage::OriginOf(topology);
+  std::vector<std::shared_ptr<Peer>> disowned;
+  {
+    const std::lock_guard lock(mutex_);
+    origins_[peer] = origin;
+    if (lineage_.Disowns(origin)) return false;
+    if (origin.cluster == 0) return true;  // not formed: there is nothing to place keys by
+    const bool behind = routing_ && topology.layout_epoch() < routing_->epoch();
+    if (behind && !lineage_.IsSucceededBy(origin)) return true;
+    Follow(topology);
+    for (PeerId id = 0; id < peers_.size(); ++id) {
+      // A kept node told the former id when it was probed, and is a member still.
+      if (lineage_.Disowns(origins_[id]) && std::ranges::count(members_, id) == 0)
+        disowned.push_back(peers_[id]);
+    }
   }
-  std::set<std::string> read_by_one;
-  std::set<std::string> linearizable;
-  for (const v1::Keyspace& keyspace : topology.keyspaces()) {
-    if (keyspace.r().name() == v1::Replicas::ONE || keyspace.r().count() == 1)
-      read_by_one.insert(keyspace.name());
-    if (keyspace.conflict() == "linearizable") linearizable.insert(keyspace.name());
-  }
-  const std::lock_guard lock(mutex_);
-  if (routing_ && topology.layout_epoch() < routing_->epoch()) return;  // from a node that is behind
-  std::vector<PeerId> members;
-  bool all_up = true;
-  for (const v1::Node& wire : topology.nodes()) {
-    Routing::Node node{.member = {.id = {}, .zone = wire.zone(), .weight = wire.weight(), .tokens = {}},
-                       .peer = kNoPeer,
-                       .state = Routing::State::kUp};
-    if (!wire.member() || !ParseNodeId(wire.id(), node.member.id)) continue;
-    for (const uint64_t token : wire.tokens()) node.member.tokens.push_back(Token{token});
-    if (!wire.address().empty()) node.peer = Intern(wire.address()).value_or(kNoPeer);
-    if (node.peer != kNoPeer) members.push_back(node.peer);
-    if (wire.state() == v1::Node::SUSPECT) node.state = Routing::State::kSuspect;
-    if (wire.state() == v1::Node::DOWN) node.state = Routing::State::kDown;
-    all_up = all_up && node.state == Routing::State::kUp;
-    input.nodes.push_back(std::move(node));
-  }
-  absl::StatusOr<Routing> routing = Routing::Build(std::move(input));
+  for (const std::shared_ptr<Peer>& each : disowned) each->EndSession();
+  return true;
+}
+
+void GrpcConnection::Follow(const v1::Topology& topology) {
+  ClusterMap map =
+      MapOf(topology, [this](const std::string& address) { return Intern(address).value_or(kNoPeer); });
+  absl::StatusOr<Routing> routing = Routing::Build(std::move(map.routing));
   if (!routing.ok()) return;  // no ring to route by: any endpoint will do
+  lineage_.Follow(topology);
   routing_ = *std::move(routing);
-  read_by_one_ = std::move(read_by_one);
-  linearizable_ = std::move(linearizable);
-  members_ = std::move(members);
-  all_up_ = all_up;
+  read_by_one_ = std::move(map.read_by_one);
+  linearizable_ = std::move(map.linearizable);
+  members_ = std::move(map.members);
+  absent_ = std::move(map.absent);
+  all_up_ = map.all_up;
+  for (const PeerId endpoint : endpoints_) {  // nodes that have restarted know no address of an absent member
+    if (!all_up_ && std::ranges::count(members_, endpoint) == 0) absent_.push_back(endpoint);
+  }
   topology_at_ = Clock::now();
   epoch_.store(routing_->epoch(), std::memory_order_relaxed);
 }
@@ -326,6 +332,7 @@ void GrpcConnection::Refresh(std::optional<PeerId> first) {
   }
   if (later != TimePoint()) return RefreshLater(later);
   AskNext(std::move(asked));
+  LookForSuccessor();
 }
 
 void GrpcConnection::RefreshLater(TimePoint time) {
@@ -344,13 +351,31 @@ void GrpcConnection::AskNext(std::vector<std::shared_ptr<Peer>> asked) {
   if (asked.empty()) return RefreshDone();
   const std::shared_ptr<Peer> peer = std::move(asked.back());
   asked.pop_back();
-  peer->AskTopology([weak = weak_from_this(), asked = std::move(asked)](const grpc::Status& status,
-                                                                        const v1::Topology& topology) {
+  peer->AskTopology([weak = weak_from_this(), id = peer->id(), asked = std::move(asked)](
+                        const grpc::Status& status, const v1::Topology& topology) {
     const std::shared_ptr<GrpcConnection> self = weak.lock();
     if (self == nullptr) return;
-    if (!status.ok()) return self->AskNext(asked);
-    self->OnTopology(topology);
+    if (!status.ok() || !self->OnTopology(id, topology)) return self->AskNext(asked);
     self->RefreshDone();
+  });
+}
+
+// The side that a take-over left behind never hears of it: to that side the kept nodes are just down. So each
+// refresh also asks one member that is said not to be up. Its answer counts only if it has taken over.
+void GrpcConnection::LookForSuccessor() {
+  std::shared_ptr<Peer> peer;
+  {
+    const std::lock_guard lock(mutex_);
+    if (absent_.empty()) return;
+    peer = peers_[absent_[next_absent_++ % absent_.size()]];
+  }
+  peer->AskTopology([weak = weak_from_this(), id = peer->id()](const grpc::Status& status,
+                                                               const v1::Topology& topology) {
+    const std::shared_ptr<GrpcConnection> self = weak.lock();
+    if (self == nullptr || !status.ok()) return;
+    if (const std::lock_guard lock(self->mutex_); !self->lineage_.IsSucceededBy(Lineage::OriginOf(topology)))
+      return;
+    self->OnTopology(id, topology);
   });
 }
 

@@ -27,10 +27,6 @@ constexpr int kLookaheadBytes = 1 << 20;
 constexpr milliseconds kProbePauseFirst{25};
 constexpr milliseconds kProbePauseMax{1000};
 
-// Why thread_local: only the calls that this very thread makes are known to be followed by the flush at its
-// end.
-thread_local Cork* cork_of_thread = nullptr;
-
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseconds connect_timeout,
                                            const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
   grpc::ChannelArguments arguments;
@@ -48,6 +44,12 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseco
   return grpc::CreateCustomChannel(address, credentials, arguments);
 }
 
+absl::Status Disowned(const std::string& address) {
+  return absl::UnavailableError("node " + address +
+                                " was given up by its cluster, and is sent no calls: stop it for good, and "
+                                "take it out of the endpoints");
+}
+
 void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl::Status& status) {
   for (Outstanding::Entry& entry : entries) {
     const Fate fate = entry.stream == 0 ? unsent_fate : Fate::kLost;
@@ -56,25 +58,6 @@ void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl
 }
 
 }  // namespace
-
-Cork::Cork() : outermost_(cork_of_thread == nullptr) {
-  if (outermost_) cork_of_thread = this;
-}
-
-Cork::~Cork() {
-  if (!outermost_) return;
-  cork_of_thread = nullptr;
-  for (const std::shared_ptr<Peer>& peer : peers_) peer->Flush();
-}
-
-bool Cork::Defer(const std::shared_ptr<Peer>& peer) {
-  if (cork_of_thread == nullptr) return false;
-  std::vector<std::shared_ptr<Peer>>& peers = cork_of_thread->peers_;
-  if (std::find(peers.begin(), peers.end(), peer) == peers.end()) peers.push_back(peer);
-  return true;
-}
-
-bool Cork::Active() { return cork_of_thread != nullptr; }
 
 struct Peer::Ask {
   grpc::ClientContext context;
@@ -291,11 +274,8 @@ void Peer::Probe() {
 
 void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology) {
   const std::shared_ptr<PeerHost> host = environment_.host.lock();
-  if (status.ok()) {
-    if (host != nullptr) {
-      host->OnWell(id_);
-      host->OnTopology(topology);
-    }
+  if (status.ok() && (host == nullptr || host->OnTopology(id_, topology))) {
+    if (host != nullptr) host->OnWell(id_);
     return Open();
   }
   std::vector<Outstanding::Entry> unsent;
@@ -310,7 +290,7 @@ void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology) {
     // Spread by what differs between clients and nodes alike: where this object happens to lie.
     const auto spread = static_cast<int64_t>((reinterpret_cast<uintptr_t>(this) >> 6) % 32);
     probe_after_ = Clock::now() + pause - pause * spread / 64;
-    failure = last_failure_ = NotReached(address_, credentials_, status);
+    failure = last_failure_ = status.ok() ? Disowned(address_) : NotReached(address_, credentials_, status);
     queue_.Clear();
     unsent = outstanding_.TakeIf([](const Outstanding::Entry& entry) { return entry.stream == 0; });
   }
@@ -335,6 +315,15 @@ void Peer::Open() {
     state_ = State::kOpen;
   }
   Flush();
+}
+
+void Peer::EndSession() {
+  std::shared_ptr<SessionStream> stream;
+  {
+    const std::lock_guard lock(mutex_);
+    stream = stream_;
+  }
+  if (stream != nullptr) stream->Cancel();
 }
 
 void Peer::SweepAt(TimePoint time) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "client/cork.h"
 #include "client/credentials.h"
 #include "client/outstanding.h"
 #include "client/pace.h"
@@ -24,29 +25,12 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
-// While one is alive, requests that its thread queues are written at its end, one batch for each node.
-// Entered wherever gRPC enters the SDK: the answers of a batch then make the next batch.
-class Cork {
- public:
-  Cork();
-  ~Cork();
-  Cork(const Cork&) = delete;
-  Cork& operator=(const Cork&) = delete;
-
-  // True when the calling thread has a cork: `peer` will be flushed.
-  static bool Defer(const std::shared_ptr<class Peer>& peer);
-  static bool Active();
-
- private:
-  std::vector<std::shared_ptr<class Peer>> peers_;
-  bool outermost_;
-};
-
 // Whom a peer tells what it learns. Called without locks held, from any thread.
 class PeerHost {
  public:
   virtual ~PeerHost() = default;
-  virtual void OnTopology(const v1::Topology& topology) = 0;
+  // False when the node is no longer of the cluster: it must get no calls.
+  virtual bool OnTopology(PeerId peer, const v1::Topology& topology) = 0;
   virtual void OnEpoch(PeerId peer, uint64_t layout_epoch) = 0;
   virtual void OnWell(PeerId peer) = 0;
   virtual void OnTrouble(PeerId peer, int failures) = 0;  // `failures` in a row, 1 or more
@@ -72,6 +56,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   };
   Peer(PeerId id, std::string address, Environment environment);
 
+  PeerId id() const { return id_; }
   const std::string& address() const { return address_; }
 
   Load load(TimePoint now) const {
@@ -85,6 +70,8 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done);
   // Writes what is queued if the stream is ready for it.
   void Flush();
+  // Breaks the session, if there is one, so that the node is probed again before its next call.
+  void EndSession();
   // Ends everything, and answers what is outstanding with CANCELLED. Send is refused from now on.
   void Shutdown();
 
