@@ -53,6 +53,8 @@ absl::Status CheckKeyspaces(const Manifest& manifest, const ClusterInfo& cluster
 absl::Status CheckMembers(const Manifest& manifest, const std::set<uint32_t>& keyspaces,
                           const ClusterInfo& cluster) {
   const auto members = std::ranges::count_if(cluster.nodes, &NodeStatus::member);
+  const auto living = std::ranges::count_if(
+      cluster.nodes, [](const NodeStatus& node) { return node.member && !node.given_up; });
   std::string causes;
   for (const KeyspaceInfo& wanted : manifest.keyspaces) {
     if (!keyspaces.contains(wanted.id)) continue;
@@ -62,9 +64,9 @@ absl::Status CheckMembers(const Manifest& manifest, const std::set<uint32_t>& ke
                            " nodes (n), and the cluster has " + std::to_string(members));
     }
     const std::optional<Replicas>& w = there != nullptr ? there->w : wanted.w;
-    if (!w || w->kind() != Replicas::Kind::kCount || w->count() <= members) continue;
+    if (!w || w->kind() != Replicas::Kind::kCount || w->count() <= living) continue;
     AddCause(causes, "a write into keyspace " + wanted.name + " needs " + std::to_string(w->count()) +
-                         " nodes (w), and the cluster has " + std::to_string(members));
+                         " nodes (w), and the cluster has " + std::to_string(living));
   }
   return DoesNotFit(causes, "add nodes, or make those keyspaces before, with another w or n");
 }

@@ -50,6 +50,7 @@ class Taking {
 
  private:
   absl::Status ReadBefore();
+  absl::Status CheckSameCluster(const ClusterInfo& cluster) const;
   absl::Status CheckChunks();
   bool IsTrusted(const ChunkFile& file, absl::Time manifest_written) const;
   absl::Status BeginAll(const ClusterInfo& cluster);
@@ -108,6 +109,19 @@ absl::Status Taking::ReadBefore() {
   return absl::OkStatus();
 }
 
+// A backup replaces the one before it, which may be the last copy of what a take-over lost.
+absl::Status Taking::CheckSameCluster(const ClusterInfo& cluster) const {
+  if (before_.cluster_id == 0 || before_.cluster_id == cluster.cluster_id) return absl::OkStatus();
+  if (std::ranges::count(cluster.former_cluster_ids, before_.cluster_id) > 0) {
+    return absl::FailedPreconditionError(
+        directory_.path() +
+        " has a backup from before a take-over, which changed the cluster id. It can still be restored, and "
+        "may hold keys that the cluster has lost: keep it, and name a new directory");
+  }
+  return absl::FailedPreconditionError(directory_.path() +
+                                       " has a backup of another cluster; name another directory");
+}
+
 // What a manifest names was durable before it was written. Who changes a file later leaves a later time.
 bool Taking::IsTrusted(const ChunkFile& file, absl::Time manifest_written) const {
   const auto named = bytes_before_.find(file.name);
@@ -140,6 +154,10 @@ absl::Status Taking::CheckChunks() {
 absl::Status Taking::BeginAll(const ClusterInfo& cluster) {
   for (const NodeStatus& node : cluster.nodes) {
     if (!node.member || std::ranges::find(options_.without, node.id) != options_.without.end()) continue;
+    if (node.given_up) {
+      result_.given_up.push_back(node.id);
+      continue;
+    }
     const absl::Time give_up = absl::Now() + absl::FromChrono(options_.timeout);
     for (;;) {
       auto stream = AdminClient({node.address}, options_.timeout, options_.tls).Backup(manifest_.chunk_rows);
@@ -293,16 +311,13 @@ absl::StatusOr<TakeResult> Taking::Run() {
     }
   }
   for (const NodeStatus& node : cluster->nodes) {
-    if (!node.closed || std::ranges::count(options_.without, node.id) > 0) continue;
+    if (!node.closed || node.given_up || std::ranges::count(options_.without, node.id) > 0) continue;
     return absl::FailedPreconditionError("node " + node.id +
                                          " is closed: linearizable keys may lack writes that the last backup "
                                          "has. Keep that one, and see gyre cluster accept-loss");
   }
   absl::Status status = ReadBefore();
-  if (status.ok() && before_.cluster_id != 0 && before_.cluster_id != cluster->cluster_id) {
-    status = absl::FailedPreconditionError(directory_.path() +
-                                           " has a backup of another cluster; name another directory");
-  }
+  if (status.ok()) status = CheckSameCluster(*cluster);
   if (status.ok()) status = CheckChunks();
   if (!status.ok()) return status;
   manifest_.cluster_id = cluster->cluster_id;

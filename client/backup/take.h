@@ -34,18 +34,20 @@ struct TakeResult {
   uint64_t reused = 0;   // of them, that were there before
   uint64_t damaged = 0;  // that were there before and were fetched anew
   uint64_t unread = 0;   // chunks of nodes that they did not have to read, for nothing in them had changed
+  std::vector<std::string> given_up = {};  // members, by id, that were left out because they never return
 };
 
-// All members are asked for their rows of this moment, then these are fetched from one after another. What
-// the directory has already is not fetched: the chunks of a backup before, and those of one that was
-// interrupted. The backup before stays whole until this one is; then what only it needs is removed. At the
-// end what is new is read once more and merged as a restore would.
+// All members that are not given up are asked for their rows of this moment, then these are fetched from one
+// after another. What the directory has already is not fetched: the chunks of a backup before, and those of
+// one that was interrupted. The backup before stays whole until this one is; then what only it needs is
+// removed. At the end what is new is read once more and merged as a restore would.
 //
 // What did not change since the backup before is read nowhere: nodes know it by their sums, and a file by its
 // size, and by being older than the manifest that names it. Others are read, and fetched anew when damaged.
 //
 // Errors, beside those of the directory: UNAVAILABLE: a member cannot be asked. FAILED_PRECONDITION: the
-// directory has a backup of another cluster. What was fetched stays, and the next attempt goes on.
+// directory has a backup of another cluster, or from before a take-over. What was fetched stays, and the next
+// attempt goes on.
 absl::StatusOr<TakeResult> Take(const TakeOptions& options);
 
 }  // namespace gyre::backup

@@ -41,12 +41,16 @@ void Backup(Session& session, const BackupFlags& flags) {
                               {"files", taken->files},
                               {"reused", taken->reused},
                               {"damaged", taken->damaged},
-                              {"unread", taken->unread}});
+                              {"unread", taken->unread},
+                              {"given_up", taken->given_up}});
   }
   session.Print("backup of " + std::to_string(taken->nodes) + " nodes in " + flags.directory + ": " +
                 std::to_string(taken->keys) + " keys, " + std::to_string(taken->bytes) + " bytes in " +
                 std::to_string(taken->files) + " files, of which " + std::to_string(taken->reused) +
                 " were there before");
+  for (const std::string& node : taken->given_up) {
+    session.Print("node " + node + " was given up, and is left out: what only it had is not in this backup");
+  }
   if (taken->damaged == 0) return;
   session.Print(std::to_string(taken->damaged) +
                 " files of an earlier backup were damaged, and were replaced: check the disk");

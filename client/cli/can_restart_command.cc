@@ -34,6 +34,8 @@ size_t Needed(const std::optional<Replicas>& replicas, size_t n) {
 
 // Why a member cannot stand in for the one that is restarted; "" when it can.
 std::string Unfit(const NodeStatus& node) {
+  if (node.given_up)
+    return "was given up, and counts as a replica that is down until it is replaced or removed";
   if (node.state != "up") return "is " + node.state;
   if (node.filling) return "fills its store and answers no reads";
   if (node.abstains) return "has no vote in linearizable keyspaces";
@@ -127,6 +129,20 @@ std::string Join(const std::vector<std::string>& sentences) {
   return text;
 }
 
+// Whether the node could not be restarted even if all members that can return were well: no wait helps then.
+bool BarredByGivenUp(ClusterInfo info, const std::string& id) {
+  if (info.active_layouts > 1 || std::ranges::none_of(info.nodes, &NodeStatus::given_up)) return false;
+  for (NodeStatus& node : info.nodes) {
+    if (node.given_up) continue;
+    node.state = "up";
+    node.filling = node.abstains = false;
+    node.refuses_writes.clear();
+    node.hints_owed = 0;
+  }
+  const auto obstacles = Obstacles(info, id);
+  return obstacles.ok() && !obstacles->empty();
+}
+
 void CanRestart(Session& session, const std::string& beginning, bool wait) {
   std::string told;
   for (;;) {
@@ -140,6 +156,11 @@ void CanRestart(Session& session, const std::string& beginning, bool wait) {
       auto obstacles = Obstacles(*info, id);
       if (!obstacles.ok()) return session.Fail(obstacles.status(), Effect::kRead);
       why = *std::move(obstacles);
+      if (!why.empty() && BarredByGivenUp(*info, id)) {
+        why.emplace_back(
+            "waiting does not help: gyre cluster status names the plan that replaces given-up nodes");
+        wait = false;
+      }
     } else if (!wait) {
       return session.Fail(info.status(), Effect::kRead);
     } else {
@@ -174,7 +195,8 @@ void AddCanRestartCommand(CLI::App& cluster, Session& session) {
   command->add_option("ID", *id, "of the node, its beginning, or HOST:PORT")
       ->required()
       ->transform(NodeName());
-  command->add_flag("--wait", *wait, "until it is so, however long that takes");
+  command->add_flag("--wait", *wait,
+                    "until it is so, however long that takes; not for nodes that were given up");
   command->callback([&session, id, wait] { CanRestart(session, *id, *wait); });
 }
 

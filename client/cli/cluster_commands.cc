@@ -1,13 +1,9 @@
-// cluster status, ring, digests, hints, repair.
+// cluster ring, digests, hints, repair.
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <memory>
-#include <unistd.h>
 
-#include "client/cli/leavers.h"
-#include "client/cli/pause.h"
+#include "client/cli/node_name.h"
 #include "client/cli/progress.h"
 #include "client/cli/session.h"
 #include "client/cli/text.h"
@@ -16,126 +12,6 @@ namespace gyre::cli {
 namespace {
 
 constexpr double kRingCharacters = 40;  // of the whole ring
-
-std::string Percent(double fraction) {
-  std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), "%.1f%%", 100 * fraction);
-  return text.data();
-}
-
-Json NodeJson(const NodeStatus& node) {
-  Json json = {{"id", node.id},
-               {"address", node.address},
-               {"zone", node.zone},
-               {"weight", node.weight},
-               {"state", node.state},
-               {"state_ms", node.state_ms},
-               {"member", node.member},
-               {"tokens", node.tokens.size()},
-               {"owned", node.owned},
-               {"replicated", node.replicated},
-               {"keys", node.keys},
-               {"keys_estimated", !node.keys_exact},
-               {"bytes", node.bytes},
-               {"filling", node.filling},
-               {"dropping", node.dropping},
-               {"collectible", node.collectible},
-               {"hints_held", node.hints_held},
-               {"hints_owed", node.hints_owed},
-               {"refuses_writes", node.refuses_writes},
-               {"compactions_stopped", node.compactions_stopped},
-               {"abstains", node.abstains},
-               {"closed", node.closed},
-               {"version", node.version}};
-  if (!node.step.empty()) json["step"] = node.step;
-  return json;
-}
-
-Json StableCutJson(const StableCutInfo& cut) {
-  Json blockers = Json::array();
-  for (const auto& blocker : cut.blocked_by)
-    blockers.push_back({{"node", blocker.node}, {"why", blocker.why}});
-  Json lag;
-  if (cut.lag_ms) lag = static_cast<double>(*cut.lag_ms) / 1000;
-  return {{"lag_seconds", lag}, {"blocked_by", blockers}};
-}
-
-void PrintStableCut(Session& session, const StableCutInfo& cut) {
-  std::string text = "deletes are collected up to ";
-  text += cut.lag_ms ? std::to_string(*cut.lag_ms / 1000) + " s ago" : "no time yet";
-  for (const auto& blocker : cut.blocked_by) text += "\n  held back by " + blocker.node + ": " + blocker.why;
-  session.Print(text);
-}
-
-std::string KeysText(const NodeStatus& node) {
-  return std::string(node.keys_exact ? "" : "~") + std::to_string(node.keys);
-}
-
-// "up", "up, filling", "down 12s", "up, step sync".
-std::string StateText(const NodeStatus& node) {
-  std::string text = node.state;
-  if (node.member && node.state != "up") text += " " + std::to_string(node.state_ms / 1000) + "s";
-  if (!node.step.empty()) text += ", step " + node.step;
-  if (node.filling) text += ", filling";
-  if (node.abstains || node.closed) text += node.closed ? ", closed" : ", no vote";
-  if (node.dropping) text += ", may hold old copies";
-  if (!node.refuses_writes.empty()) text += ", refuses writes";
-  if (node.compactions_stopped) text += ", compactions stopped";
-  return text;
-}
-
-void Status(Session& session) {
-  const auto info = session.Admin().ClusterStatus();
-  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  if (session.json) {
-    Json nodes = Json::array();
-    for (const NodeStatus& node : info->nodes) nodes.push_back(NodeJson(node));
-    Json leavers = Json::array();
-    for (const Leaver& leaver : info->leavers) leavers.push_back(LeaverJson(leaver));
-    return session.Print(Json{{"cluster", ToHex(info->cluster_id)},
-                              {"layout", {{"version", info->layout_epoch}, {"digest", info->layout_digest}}},
-                              {"active_layouts", info->active_layouts},
-                              {"nodes", nodes},
-                              {"converged", info->converged},
-                              {"stable_cut", StableCutJson(info->stable_cut)},
-                              {"leavers", leavers}});
-  }
-  session.Print("cluster " + (info->cluster_id == 0 ? "not formed yet" : ToHex(info->cluster_id)) +
-                "  layout " + std::to_string(info->layout_epoch) + "  " +
-                (info->active_layouts > 1 ? "its data moves  " : "") +
-                (info->converged ? "converged" : "not converged"));
-  Table rows = {{"NODE", "ADDRESS", "ZONE", "STATE", "TOKENS", "OWNED", "KEYS", "COLLECTIBLE", "BYTES",
-                 "HINTS HELD", "OWED"}};
-  for (const NodeStatus& node : info->nodes) {
-    rows.push_back({node.id, node.address, node.zone.empty() ? "-" : node.zone, StateText(node),
-                    std::to_string(node.tokens.size()), Percent(node.owned), KeysText(node),
-                    std::to_string(node.collectible), std::to_string(node.bytes),
-                    std::to_string(node.hints_held), std::to_string(node.hints_owed)});
-  }
-  session.Print(rows);
-  for (const NodeStatus& node : info->nodes) {
-    if (!node.refuses_writes.empty())
-      session.Print("node " + node.id + " refuses writes: " + node.refuses_writes);
-    if (node.closed)
-      session.Print(
-          "node " + node.id +
-          " is closed: too many replicas of linearizable keys are lost; see gyre cluster accept-loss");
-  }
-  for (const Leaver& leaver : info->leavers) session.Print(LeaverText(leaver));
-  PrintStableCut(session, info->stable_cut);
-}
-
-// Until interrupted, or nobody reads any more. On a terminal the newest stands alone.
-void Watch(Session& session) {
-  constexpr absl::Duration kLookEvery = absl::Seconds(2);
-  const bool terminal = ObeysCodes(STDOUT_FILENO);
-  while (std::ferror(stdout) == 0) {
-    if (terminal) session.PrintBytes("\x1b[H\x1b[2J");
-    Status(session);
-    std::fflush(stdout);
-    Pause(kLookEvery);
-  }
-}
 
 void RingOf(Session& session) {
   const auto info = session.Admin().ClusterStatus();
@@ -151,6 +27,7 @@ void RingOf(Session& session) {
                          {"zone", node.zone},
                          {"weight", node.weight},
                          {"owned", node.owned},
+                         {"given_up", node.given_up},
                          {"tokens", tokens}});
     }
     return session.Print(Json{{"layout", info->layout_epoch}, {"members", members}});
@@ -170,7 +47,7 @@ void Digests(Session& session) {
   Json all = Json::array();
   Table rows = {{"NODE", "KEYSPACE", "RANGE", "SUM"}};
   for (const NodeStatus& node : info->nodes) {
-    if (!node.member) continue;
+    if (!IsRemainingMember(node)) continue;
     const auto digests = session.AdminOf(node.address).Digests("");
     if (!digests.ok()) {
       return session.Fail(absl::Status(digests.status().code(),
@@ -194,10 +71,10 @@ absl::StatusOr<RepairTotals> RepairAll(Session& session, const ClusterInfo& info
                                        const std::optional<RepairRange>& range = std::nullopt) {
   RepairTotals all;
   ProgressLine progress;
-  const auto members = static_cast<uint64_t>(std::ranges::count_if(info.nodes, &NodeStatus::member));
+  const auto members = static_cast<uint64_t>(std::ranges::count_if(info.nodes, IsRemainingMember));
   uint64_t asked = 0;
   for (const NodeStatus& node : info.nodes) {
-    if (!node.member) continue;
+    if (!IsRemainingMember(node)) continue;
     if (what == AdminClient::Repairing::kStartAndWait)
       progress.Show("repairing node " + node.id, asked++, members);
     const auto totals = session.AdminOf(node.address).Repair(what, range);
@@ -252,18 +129,19 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
   session.Print(rows);
 }
 
-// What each member that can be reached holds for others. What one that is away holds is not known.
-absl::StatusOr<HolderHints> HintsOfAll(Session& session, bool wait) {
+// What each member that can be reached holds for others. What one that is away holds is not known. Who
+// waits is not told of hints for nodes that were given up, because those are never delivered.
+absl::StatusOr<HolderHints> HintsOfAll(Session& session, bool waits, bool pause) {
   const auto info = session.Admin().ClusterStatus();
   if (!info.ok()) return info.status();
   HolderHints all{.counted = true, .hints = {}};
   for (const NodeStatus& node : info->nodes) {
-    if (!node.member) continue;
+    if (!IsRemainingMember(node)) continue;
     if (node.state != "up") {
       all.counted = false;
       continue;
     }
-    const auto held = session.AdminOf(node.address).Hints(wait);
+    const auto held = session.AdminOf(node.address).Hints(pause);
     if (!held.ok()) {
       return absl::Status(held.status().code(),
                           "node " + node.id + ": " + std::string(held.status().message()));
@@ -271,6 +149,7 @@ absl::StatusOr<HolderHints> HintsOfAll(Session& session, bool wait) {
     all.counted = all.counted && held->counted;
     all.hints.insert(all.hints.end(), held->hints.begin(), held->hints.end());
   }
+  if (waits) std::erase_if(all.hints, [&](const HintsHeld& held) { return IsGivenUp(*info, held.node); });
   return all;
 }
 
@@ -294,7 +173,7 @@ uint64_t Delivered(const HolderHints& all) {
 
 void Hints(Session& session, bool wait) {
   constexpr std::chrono::minutes kWithoutProgress{1};
-  auto begin = HintsOfAll(session, false);
+  auto begin = HintsOfAll(session, wait, /*pause=*/false);
   auto now = begin;
   auto progress_at = std::chrono::steady_clock::now();
   while (wait && now.ok() && !AllDelivered(*begin, *now)) {
@@ -304,7 +183,7 @@ void Hints(Session& session, bool wait) {
                                  "cluster status"),
           Effect::kRead);
     }
-    auto next = HintsOfAll(session, true);
+    auto next = HintsOfAll(session, wait, /*pause=*/true);
     if (next.ok() && Delivered(*next) != Delivered(*now)) progress_at = std::chrono::steady_clock::now();
     now = std::move(next);
     if (now.ok() && !begin->counted) begin = now;
@@ -330,11 +209,7 @@ void Hints(Session& session, bool wait) {
 void AddClusterCommands(CLI::App& app, Session& session) {
   CLI::App* cluster = app.add_subcommand("cluster", "the cluster as a whole");
   cluster->require_subcommand(1);
-  CLI::App* status =
-      cluster->add_subcommand("status", "members, their state and share, and whether all is converged");
-  const auto watch = std::make_shared<bool>(false);
-  status->add_flag("--watch", *watch, "again every two seconds, until interrupted");
-  status->callback([&session, watch] { *watch ? Watch(session) : Status(session); });
+  AddStatusCommand(*cluster, session);
   cluster->add_subcommand("ring", "members and tokens")->callback([&session] { RingOf(session); });
   cluster->add_subcommand("digests", "the Merkle sum of each range on each member: equal sums, equal data")
       ->callback([&session] { Digests(session); });
@@ -354,6 +229,7 @@ void AddClusterCommands(CLI::App& app, Session& session) {
   AddMovesCommand(*cluster, session);
   AddCanRestartCommand(*cluster, session);
   AddAcceptLossCommand(*cluster, session);
+  AddGiveUpCommands(*cluster, session);
   AddBackupCommands(*cluster, session);
 }
 

@@ -23,6 +23,8 @@ constexpr Values kValues[] = {
     {"NAME", "drop", Kind::kKeyspaces},
     {"--node", "", Kind::kNodes},
     {"ID", "", Kind::kNodes},
+    {"NODE", "give-up", Kind::kNodes},
+    {"--keep", "", Kind::kNodes},
     {"--add", "", Kind::kNodes},
     {"--remove", "", Kind::kNodes},
     {"--profile", "", Kind::kProfiles},
@@ -68,6 +70,11 @@ std::vector<std::string> NamesOf(const CLI::Option& option) {
 }
 
 bool TakesValue(const CLI::Option& option) { return option.get_items_expected_max() > 0; }
+
+bool TakesSeveralNodes(const CLI::Option& option) {
+  return option.get_items_expected_max() > 1 &&
+         (option.get_name(true) == "NODE" || option.check_lname("keep"));
+}
 
 // An option of a command, or of one that it is part of.
 const CLI::Option* Find(const CLI::App* app, const std::string& name) {
@@ -149,6 +156,7 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
                                 const CompletionSource& source) {
   const CLI::App* app = &root;
   const CLI::Option* awaits_value = nullptr;
+  const CLI::Option* takes_more = nullptr;  // has a value, and the next word may be another
   size_t positionals = 0;
   bool only_arguments = false;  // after --
   for (size_t i = 0; i + 1 < words.size(); ++i) {
@@ -160,6 +168,7 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
     } else if (!only_arguments && word.size() > 1 && word.starts_with('-')) {
       const CLI::Option* option = Find(app, word);
       if (option != nullptr && TakesValue(*option)) awaits_value = option;
+      takes_more = option != nullptr && TakesSeveralNodes(*option) ? option : nullptr;
     } else {
       const auto commands =
           app->get_subcommands([&](const CLI::App* command) { return command->get_name() == word; });
@@ -177,6 +186,8 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
     AddValues(*app, *awaits_value, source, candidates);
   } else if (!only_arguments && current.starts_with('-')) {
     AddOptions(app, candidates);
+  } else if (takes_more != nullptr) {
+    AddValues(*app, *takes_more, source, candidates);
   } else {
     if (positionals == 0 && !only_arguments) {
       for (const CLI::App* command : app->get_subcommands([](const CLI::App*) { return true; })) {
@@ -185,7 +196,7 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
     }
     for (const CLI::Option* option : app->get_options()) {
       if (!option->get_positional()) continue;
-      if (positionals-- == 0) {
+      if (positionals-- == 0 || TakesSeveralNodes(*option)) {
         AddValues(*app, *option, source, candidates);
         break;
       }

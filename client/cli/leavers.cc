@@ -24,11 +24,13 @@ Json LeaverJson(const Leaver& leaver) {
           {"address", leaver.node.address},
           {"state", leaver.node.state},
           {"hints_held", leaver.node.hints_held},
-          {"handed_over", leaver.handed_over}};
+          {"handed_over", leaver.handed_over},
+          {"given_up", leaver.node.given_up}};
 }
 
 std::string LeaverText(const Leaver& leaver) {
   const std::string name = "node " + leaver.node.id;
+  if (leaver.node.given_up) return name + " has left and was given up: nothing waits for it";
   if (leaver.handed_over) return name + " has left and handed over all that it had: it may be stopped";
   if (leaver.node.state == "up") {
     const std::string hints =
@@ -37,8 +39,8 @@ std::string LeaverText(const Leaver& leaver) {
   }
   return name +
          " has left and is down: what only it has is handed over if it is started again within an hour; it "
-         "then "
-         "ends by itself";
+         "then ends by itself. If it is gone for good, gyre cluster give-up " +
+         leaver.node.id + " ends the wait";
 }
 
 absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
@@ -60,7 +62,7 @@ absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
       if (std::ranges::find(nodes, leaver.node.id) == nodes.end()) continue;
       leavers.push_back(leaver);
       if (leaver.node.state == "up") were_up.insert(leaver.node.id);
-      if (leaver.handed_over) continue;
+      if (leaver.handed_over || leaver.node.given_up) continue;
       if (!IsGone(leaver)) {
         awaited = &leaver;
       } else if (were_up.contains(leaver.node.id)) {

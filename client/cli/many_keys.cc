@@ -3,12 +3,12 @@
 
 #include <absl/strings/str_cat.h>
 #include <cstdio>
-#include <unistd.h>
 #include <utility>
 
 #include "client/cli/failures.h"
 #include "client/cli/in_order.h"
 #include "client/cli/json_text.h"
+#include "client/cli/question.h"
 #include "client/cli/text.h"
 
 namespace gyre::cli {
@@ -53,24 +53,13 @@ void SayDeleted(Session& session, uint64_t deleted, uint64_t failed) {
   session.Print(absl::StrCat("deleted ", deleted, failed > 0 ? absl::StrCat(", failed ", failed) : ""));
 }
 
-// Of the person at the terminal, wherever stdin comes from.
-bool Agrees(const std::string& question) {
-  std::fputs((question + " [y/N] ").c_str(), stderr);
-  std::FILE* const terminal = std::fopen("/dev/tty", "re");
-  if (terminal == nullptr) return false;
-  const int first = std::fgetc(terminal);
-  for (int c = first; c != '\n' && c != EOF;) c = std::fgetc(terminal);
-  std::fclose(terminal);
-  return first == 'y' || first == 'Y';
-}
-
 // `find` visits the keys that `erase` deletes, and `which` says in words.
 void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const auto& find,
                     const auto& erase) {
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   if (!sure) {
-    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
+    if (!SomebodyCanBeAsked()) {
       return session.FailUsage("nobody can be asked here whether all keys " + which +
                                " are to go; --yes says so");
     }

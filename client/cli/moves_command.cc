@@ -6,7 +6,9 @@
 #include <map>
 #include <memory>
 
+#include "client/cli/advice.h"
 #include "client/cli/leavers.h"
+#include "client/cli/node_name.h"
 #include "client/cli/session.h"
 #include "client/cli/text.h"
 
@@ -25,7 +27,7 @@ absl::StatusOr<AllMoves> MovesOfAll(const Session& session) {
   if (!info.ok()) return info.status();
   AllMoves all{.info = *std::move(info), .nodes = {}, .away = {}};
   for (const NodeStatus& node : all.info.nodes) {
-    if (!node.member) continue;
+    if (!IsRemainingMember(node)) continue;
     if (node.state != "up" || node.address.empty()) {
       all.away.push_back(node.id);
       continue;
@@ -85,6 +87,7 @@ std::string DurationText(double seconds) {
 void PrintMoves(const Session& session, const AllMoves& all) {
   session.Print("layout " + std::to_string(all.info.layout_epoch) +
                 (all.info.active_layouts > 1 ? ": its data moves" : ": no data moves"));
+  if (!all.info.rebalance_waits_for.empty()) session.Print(WaitText(all.info.rebalance_waits_for));
   std::map<std::pair<std::string, std::string>, Link> links;
   Table nodes = {{"NODE", "STEP", "BYTES/S AT MOST", ""}};
   for (const NodeMoves& node : all.nodes) {
@@ -98,6 +101,9 @@ void PrintMoves(const Session& session, const AllMoves& all) {
                      node.paused ? "paused" : ""});
   }
   for (const std::string& node : all.away) nodes.push_back({node, "-", "-", "cannot be asked"});
+  for (const NodeStatus& node : all.info.nodes) {
+    if (node.member && node.given_up) nodes.push_back({node.id, "-", "-", "given up"});
+  }
   session.Print(nodes);
   for (const Leaver& leaver : all.info.leavers) session.Print(LeaverText(leaver));
   if (links.empty()) return;
@@ -130,6 +136,7 @@ void Control(Session& session, const MovesControl& control) {
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   std::string untold;
   for (const NodeStatus& node : info->nodes) {
+    if (node.given_up) continue;
     // Also who is no member yet, for a plan that adds it is what may be meant; but it may as well be gone.
     const bool told = !node.address.empty() && session.AdminOf(node.address).ControlMoves(control).ok();
     if (!told && node.member) {

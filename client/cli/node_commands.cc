@@ -28,7 +28,7 @@ absl::StatusOr<std::vector<NodeStatus>> NodesOf(const Session& session, const st
   if (!named.ok()) return named.status();
   std::vector<NodeStatus> nodes;
   for (const NodeStatus& node : info->nodes) {
-    if (id.empty() ? node.member : node.id == *named) nodes.push_back(node);
+    if (id.empty() ? IsRemainingMember(node) : node.id == *named) nodes.push_back(node);
   }
   if (nodes.empty())
     return absl::InvalidArgumentError("there is no node \"" + id + "\": see gyre cluster status");

@@ -1,6 +1,8 @@
 // Finds nodes by address.
 #include "client/cli/node_name.h"
 
+#include <algorithm>
+
 namespace gyre::cli {
 
 absl::StatusOr<std::string> IdOfAddress(const ClusterInfo& info, const std::string& name) {
@@ -17,6 +19,11 @@ absl::StatusOr<std::string> IdOfAddress(const ClusterInfo& info, const std::stri
   if (found.empty())
     return absl::InvalidArgumentError("there is no node at " + name + ": see gyre cluster status");
   return found;
+}
+
+bool IsGivenUp(const ClusterInfo& info, const std::string& id) {
+  const auto is = [&](const NodeStatus& node) { return node.id == id && node.given_up; };
+  return std::ranges::any_of(info.nodes, is) || std::ranges::any_of(info.leavers, is, &Leaver::node);
 }
 
 }  // namespace gyre::cli

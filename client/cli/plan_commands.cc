@@ -6,7 +6,9 @@
 #include <iostream>
 #include <memory>
 #include <sstream>
+#include <utility>
 
+#include "client/cli/advice.h"
 #include "client/cli/input.h"
 #include "client/cli/leavers.h"
 #include "client/cli/node_name.h"
@@ -110,13 +112,6 @@ void PrintChanges(const Session& session, const ClusterChanges& changes) {
   session.Print(rows);
 }
 
-void PrintSentences(const Session& session, const std::string& title,
-                    const std::vector<std::string>& sentences) {
-  if (sentences.empty()) return;
-  session.Print(title);
-  for (const std::string& sentence : sentences) session.Print("  " + sentence);
-}
-
 void PrintPlan(const Session& session, const ClusterPlan& plan) {
   session.Print("plan " + ToHex(plan.hash) + " for layout " + std::to_string(plan.base_epoch));
   PrintChanges(session, plan.changes);
@@ -142,8 +137,9 @@ void PrintPlan(const Session& session, const ClusterPlan& plan) {
   session.Print(Table{{"LARGEST SHARE", "OWNED", "REPLICATED", "(1 is what its weight asks for)"},
                       {"before", Decimals(plan.before.owned), Decimals(plan.before.replicated), ""},
                       {"after", Decimals(plan.after.owned), Decimals(plan.after.replicated), ""}});
-  PrintSentences(session, "warnings", plan.warnings);
-  PrintSentences(session, "may be lost (cluster apply refuses, unless --force is given)", plan.loss);
+  session.PrintSentences("warnings", plan.warnings);
+  session.PrintSentences("may be lost (cluster apply refuses, unless --force is given)", plan.loss);
+  session.PrintSentences("obstacles (the rebalance would stand still)", plan.obstacles);
 }
 
 // The nodes that are named by their address, by their ids.
@@ -190,6 +186,10 @@ void MakePlan(Session& session, const PlanFlags& flags) {
   }
   if (session.json) return session.Print(json);
   PrintPlan(session, *plan);
+  if (!plan->obstacles.empty()) {
+    return session.Print(
+        std::string("nothing is changed; gyre cluster apply refuses this plan while it has obstacles"));
+  }
   session.Print(flags.out.empty() ? "nothing is changed; with --out FILE it can be applied"
                                   : "nothing is changed; gyre cluster apply " + flags.out + " does it");
 }
@@ -200,13 +200,36 @@ void Show(const ClusterInfo& info, ProgressLine& progress) {
   uint64_t members = 0;
   uint64_t synced = 0;
   for (const NodeStatus& node : info.nodes) {
-    if (node.step.empty()) continue;
+    if (node.step.empty() || node.given_up) continue;
     ++members;
     if (node.step == "sync" || node.step == "sync-ack" || node.step == "done") ++synced;
   }
   const std::string counts = std::to_string(synced) + " of " + std::to_string(members);
   progress.Show(counts + " members have got their data", synced, members);
 }
+
+// Says what a rebalance waits for: at once when a member is not up, and otherwise when that has been the same
+// for a while. Each is said once.
+class WaitReport {
+ public:
+  void Look(const Session& session, const ClusterInfo& info, ProgressLine& progress) {
+    constexpr absl::Duration kUnremarkable = absl::Seconds(10);
+    if (std::exchange(seen_, info.rebalance_waits_for) != info.rebalance_waits_for) seen_at_ = absl::Now();
+    const bool absent = std::ranges::any_of(
+        info.nodes, [](const NodeStatus& node) { return IsRemainingMember(node) && node.state != "up"; });
+    if (seen_.empty() || (!absent && absl::Now() - seen_at_ < kUnremarkable)) return;
+    const std::string text =
+        WaitText(seen_) + (info.advice.empty() ? "" : "; gyre cluster status says how to go on");
+    if (std::exchange(told_, text) == text) return;
+    progress.Clear();
+    session.Note(text);
+  }
+
+ private:
+  std::string seen_;
+  absl::Time seen_at_;
+  std::string told_;
+};
 
 // Until the layout is the only active one on the node that answers, and the next change may come. OK, or why
 // that cannot be told.
@@ -216,6 +239,7 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch) {
   const std::string applied = "layout " + std::to_string(epoch) + " is applied, but ";
   absl::Time answered_at = absl::Now();
   ProgressLine progress;
+  WaitReport report;
   while (true) {
     const auto moves = session.Admin().Moves();
     if (moves.ok()) {
@@ -225,7 +249,10 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch) {
                                   " was applied, and is gone back from: somebody aborted it");
       }
       if (moves->layout_epoch >= epoch && moves->finished) return absl::OkStatus();
-      if (const auto info = session.Admin().ClusterStatus(); info.ok()) Show(*info, progress);
+      if (const auto info = session.Admin().ClusterStatus(); info.ok()) {
+        report.Look(session, *info, progress);
+        Show(*info, progress);
+      }
     } else if (absl::Now() - answered_at > kSilenceMax) {
       return absl::AbortedError(
           applied + "whether its data has moved cannot be seen: " + std::string(moves.status().message()));

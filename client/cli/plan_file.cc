@@ -106,6 +106,7 @@ ClusterPlan Read(const Json& json) {
   plan.after = BalanceFromJson(json.at("balance").at("after"));
   plan.warnings = json.at("warnings").get<std::vector<std::string>>();
   plan.loss = json.at("loss").get<std::vector<std::string>>();
+  plan.obstacles = json.value("obstacles", std::vector<std::string>());
   return plan;
 }
 
@@ -128,6 +129,8 @@ Json PlanToJson(const ClusterPlan& plan) {
                {"balance", {{"before", BalanceToJson(plan.before)}, {"after", BalanceToJson(plan.after)}}},
                {"warnings", plan.warnings},
                {"loss", plan.loss}};
+  // Left out where there is none, so that releases which do not know the field still read the plan.
+  if (!plan.obstacles.empty()) json["obstacles"] = plan.obstacles;
   json["checksum"] = ChecksumOf(json);
   return json;
 }

@@ -42,6 +42,12 @@ void Session::Print(const Table& rows) const {
   }
 }
 
+void Session::PrintSentences(const std::string& title, const std::vector<std::string>& sentences) const {
+  if (sentences.empty()) return;
+  Print(title);
+  for (const std::string& sentence : sentences) Print("  " + sentence);
+}
+
 void Session::PrintBytes(const std::string& bytes) const {
   Write(stdout, bytes);
   if (memory != nullptr || isatty(STDOUT_FILENO) == 1) Write(stdout, "\n");

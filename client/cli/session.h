@@ -51,6 +51,8 @@ struct Session {
   void Print(const std::string& line) const;
   // With columns as wide as their widest cell, as a terminal shows it. REQUIRES: not empty.
   void Print(const Table& rows) const;
+  // A title, and each sentence on a line below it; nothing where there is none.
+  void PrintSentences(const std::string& title, const std::vector<std::string>& sentences) const;
   // The bytes as they are; then a newline where a person reads, and in a shell, whose next output would run
   // into them.
   void PrintBytes(const std::string& bytes) const;
@@ -76,10 +78,12 @@ void AddBulkCommands(CLI::App& app, Session& session);
 void AddImportCommand(CLI::App& app, Session& session);
 void AddBenchCommand(CLI::App& app, Session& session);
 void AddClusterCommands(CLI::App& app, Session& session);
-void AddPlanCommands(CLI::App& cluster, Session& session);  // of `gyre cluster`
+void AddStatusCommand(CLI::App& cluster, Session& session);  // of `gyre cluster`
+void AddPlanCommands(CLI::App& cluster, Session& session);
 void AddMovesCommand(CLI::App& cluster, Session& session);
 void AddCanRestartCommand(CLI::App& cluster, Session& session);
 void AddAcceptLossCommand(CLI::App& cluster, Session& session);
+void AddGiveUpCommands(CLI::App& cluster, Session& session);
 void AddBackupCommands(CLI::App& cluster, Session& session);
 void AddKeyspaceCommands(CLI::App& app, Session& session);
 void AddNodeCommands(CLI::App& app, Session& session);

@@ -1,7 +1,9 @@
 // Parsing of small texts, base64, UTF-8.
 #include "client/cli/text.h"
 
+#include <array>
 #include <charconv>
+#include <cstdio>
 #include <limits>
 
 namespace gyre::cli {
@@ -155,6 +157,12 @@ std::string ShownKey(const std::string& key) {
   std::string shown;
   for (const char c : key) shown += static_cast<unsigned char>(c) < ' ' || c == 0x7f ? '?' : c;
   return shown;
+}
+
+std::string Percent(double fraction) {
+  std::array<char, 32> text;
+  std::snprintf(text.data(), text.size(), "%.1f%%", 100 * fraction);
+  return text.data();
 }
 
 }  // namespace gyre::cli

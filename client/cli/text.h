@@ -42,4 +42,7 @@ nlohmann::ordered_json RowJson(const std::string& key, const std::vector<std::st
 // A key as a column of a table: what would break the line or the terminal is replaced.
 std::string ShownKey(const std::string& key);
 
+// "33.3%" of a third.
+std::string Percent(double fraction);
+
 }  // namespace gyre::cli

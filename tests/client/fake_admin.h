@@ -1,6 +1,7 @@
 // A node in this process that answers operators as a test says, and keeps what it was asked.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <grpcpp/grpcpp.h>
 #include <memory>
@@ -36,10 +37,16 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
   v1::PlanReply plan;
   v1::ApplyReply apply;
   std::vector<v1::MovesReply> moves;  // one after the other; the last one for ever
-  grpc::Status outcome;               // of plan, apply, abort
+  grpc::Status outcome;               // of plan, apply, abort, and previews of give-up and take-over
   v1::PlanRequest planned;
   v1::ApplyRequest applied;
   std::vector<v1::ControlMovesRequest> controls;
+  v1::GiveUpReply given_up;  // of give-up and take-over
+  grpc::Status decision;     // of these two, when they are to be applied
+  std::vector<v1::GiveUpRequest> give_ups;
+  std::vector<v1::TakeOverRequest> take_overs;
+  std::chrono::system_clock::duration time_to_decide{};  // that the last give-up was allowed
+  v1::HintsReply hints;
   int aborts = 0;
   int looks = 0;  // how often moves were asked for
 
@@ -67,6 +74,29 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
     ++aborts;
     *reply = apply;
     return outcome;
+  }
+  grpc::Status GiveUp(grpc::ServerContext* context, const v1::GiveUpRequest* request,
+                      v1::GiveUpReply* reply) override {
+    give_ups.push_back(*request);
+    time_to_decide = context->deadline() - std::chrono::system_clock::now();
+    *reply = given_up;
+    return request->apply() ? decision : outcome;
+  }
+  grpc::Status TakeOver(grpc::ServerContext*, const v1::TakeOverRequest* request,
+                        v1::GiveUpReply* reply) override {
+    take_overs.push_back(*request);
+    *reply = given_up;
+    return request->apply() ? decision : outcome;
+  }
+  grpc::Status Hints(grpc::ServerContext*, const v1::HintsRequest*, v1::HintsReply* reply) override {
+    *reply = hints;
+    return grpc::Status::OK;
+  }
+  grpc::Status Repair(grpc::ServerContext*, const v1::RepairRequest*, v1::RepairReply*) override {
+    return grpc::Status::OK;
+  }
+  grpc::Status Digests(grpc::ServerContext*, const v1::DigestsRequest*, v1::DigestsReply*) override {
+    return grpc::Status::OK;
   }
   grpc::Status Moves(grpc::ServerContext*, const v1::MovesRequest*, v1::MovesReply* reply) override {
     const auto place = std::min(static_cast<size_t>(looks++), moves.size() - 1);

@@ -90,6 +90,29 @@ TEST_F(CanRestartTest, EveryKeyspaceCounts) {
   EXPECT_THAT(answer["why_not"][1].get<std::string>(), HasSubstr("\"all\" needs 3 of its 3 replicas"));
 }
 
+TEST_F(CanRestartTest, ANodeThatWasGivenUpIsNoReplicaAndIsNotWaitedFor) {
+  topology.mutable_nodes(0)->set_state(v1::Node::DOWN);
+  topology.mutable_nodes(0)->set_given_up(true);
+  *node.status.mutable_topology() = topology;
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "0000000000000002", "--wait"}), kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("some keys would have 1; node 0000000000000001 was given up"));
+  EXPECT_THAT(err, HasSubstr("waiting does not help"));
+}
+
+TEST_F(CanRestartTest, BesideANodeThatWasGivenUpAnotherIsStillWaitedFor) {
+  topology.mutable_keyspaces(0)->mutable_r()->set_count(1);
+  topology.mutable_keyspaces(0)->mutable_w()->set_count(1);
+  topology.mutable_nodes(0)->set_given_up(true);
+  topology.mutable_nodes(2)->set_state(v1::Node::DOWN);
+  *node.status.mutable_topology() = topology;
+  int looks = 0;
+  node.status_changes = [&](v1::ClusterStatusReply& next) {
+    if (++looks == 2) next.mutable_topology()->mutable_nodes(2)->set_state(v1::Node::UP);
+  };
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "0000000000000002", "--wait"}), kDone) << err;
+  EXPECT_EQ(looks, 2);
+}
+
 TEST_F(CanRestartTest, NotWhileDataMoves) {
   topology.set_active_layouts(2);
   EXPECT_EQ(CanRestart("0000000000000002"), kOtherFailure);

@@ -57,6 +57,20 @@ TEST(Completion, WhatTheClusterKnows) {
   EXPECT_THAT(After({"--endpoints", at, "node", "stats", "--node", "00"}), ElementsAre("00000000000000ab"));
 }
 
+TEST(Completion, EachOfSeveralNodes) {
+  FakeAdmin node;
+  node.status.mutable_topology()->add_nodes()->set_id("00000000000000ab");
+  const auto after = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), {"--endpoints", node.address(), "cluster"});
+    return After(words);
+  };
+  EXPECT_THAT(after({"give-up", ""}), ElementsAre("00000000000000ab"));
+  EXPECT_THAT(after({"give-up", "cd", ""}), ElementsAre("00000000000000ab"));
+  EXPECT_THAT(after({"take-over", ""}), IsEmpty());
+  EXPECT_THAT(after({"take-over", "--keep", ""}), ElementsAre("00000000000000ab"));
+  EXPECT_THAT(after({"take-over", "--keep", "cd", ""}), ElementsAre("00000000000000ab"));
+}
+
 TEST(Completion, WhatTheShellSaw) {
   Memory memory;
   memory.Saw("default", "cart:1", "context");

@@ -55,7 +55,7 @@ TEST_F(LeaversTest, ApplyWaitsUntilTheyMayBeStopped) {
   ASSERT_EQ(Apply({"-o", "json"}), kDone) << err;
   EXPECT_EQ(out,
             "{\"layout\":8,\"leavers\":[{\"id\":\"000000000000000a\",\"address\":\"\",\"state\":\"up\","
-            "\"hints_held\":12,\"handed_over\":true}]}\n");
+            "\"hints_held\":12,\"handed_over\":true,\"given_up\":false}]}\n");
 }
 
 TEST_F(LeaversTest, ApplyDoesNotWaitForOneThatIsDown) {
@@ -63,6 +63,14 @@ TEST_F(LeaversTest, ApplyDoesNotWaitForOneThatIsDown) {
   leaver().mutable_node()->set_state_ms(60'000);
   ASSERT_EQ(Apply({}), kDone) << err;
   EXPECT_THAT(out, HasSubstr("what only it has is handed over if it is started again within an hour"));
+  EXPECT_THAT(out, HasSubstr("gyre cluster give-up 000000000000000a ends the wait"));
+}
+
+TEST_F(LeaversTest, ApplyDoesNotWaitForOneThatWasGivenUp) {
+  leaver().mutable_node()->set_state(v1::Node::DOWN);
+  leaver().mutable_node()->set_given_up(true);
+  ASSERT_EQ(Apply({}), kDone) << err;
+  EXPECT_THAT(out, HasSubstr("node 000000000000000a has left and was given up: nothing waits for it\n"));
 }
 
 TEST_F(LeaversTest, ApplySaysThatOneWentAwayWithWhatOnlyItHas) {

@@ -1,0 +1,14 @@
+// Asks the person at the terminal before something is done that cannot be undone.
+#pragma once
+
+#include <string>
+
+namespace gyre::cli {
+
+// Whether stdin and stderr are a terminal.
+bool SomebodyCanBeAsked();
+
+// Shows `question` on stderr, and waits for a line. Only one that begins with y is a yes.
+bool Agrees(const std::string& question);
+
+}  // namespace gyre::cli
