@@ -16,6 +16,10 @@ CallMeter::CallMeter(Metrics& metrics, const ClusterState& state) : metrics_(met
     seconds_[static_cast<size_t>(i)] =
         &metrics.AddHistogram("gyre_request_seconds", "Time from a call's arrival to its answer.",
                               LatencyBuckets(), {{"operation", kOperationNames[i]}});
+    successful_seconds_[static_cast<size_t>(i)] =
+        &metrics.AddHistogram("gyre_successful_request_seconds",
+                              "Time from a call's arrival to its answer, of calls that succeeded.",
+                              LatencyBuckets(), {{"operation", kOperationNames[i]}});
     Requests(static_cast<Operation>(i), absl::StatusCode::kOk,
              std::nullopt);  // so that it shows from the start
   }
@@ -47,8 +51,10 @@ void CallMeter::Note(std::span<const Outbox::Reply> replies, Micros now) {
   for (const Outbox::Reply& reply : replies) {
     if (!reply.operation) continue;
     Requests(*reply.operation, reply.result.status.code(), reply.quorum).Add();
-    seconds_[static_cast<size_t>(*reply.operation)]->Observe(
-        static_cast<double>((now - reply.arrived).value) / 1e6);
+    const auto operation = static_cast<size_t>(*reply.operation);
+    const double seconds = static_cast<double>((now - reply.arrived).value) / 1e6;
+    seconds_[operation]->Observe(seconds);
+    if (reply.result.status.ok()) successful_seconds_[operation]->Observe(seconds);
     const auto* const got = std::get_if<GetResult>(&reply.result.result);
     if (got != nullptr && !got->values.empty()) get_values_->Observe(static_cast<double>(got->values.size()));
   }

@@ -13,7 +13,8 @@
 namespace gyre {
 
 // As metrics: gyre_requests_total by operation, code and quorum, gyre_request_seconds by operation,
-// gyre_keyspace_calls_total, and gyre_get_values, how many values a get found (more than one are siblings).
+// gyre_successful_request_seconds (the same without calls that failed), gyre_keyspace_calls_total, and
+// gyre_get_values, how many values a get found (more than one are siblings).
 //
 // Threads: one. Ownership: both must outlive this, and the metrics not be read after it.
 class CallMeter {
@@ -35,6 +36,7 @@ class CallMeter {
   Metrics& metrics_;
   std::array<ByCode, kOperations> requests_{};  // each made when there is something to count
   std::array<Histogram*, kOperations> seconds_{};
+  std::array<Histogram*, kOperations> successful_seconds_{};
   Histogram* get_values_ = nullptr;
   absl::Mutex mutex_;
   absl::flat_hash_map<uint32_t, std::array<uint64_t, kOperations>> by_keyspace_ ABSL_GUARDED_BY(mutex_);

@@ -61,8 +61,9 @@ std::map<std::string, double> TotalsOf(const Metrics& metrics) {
     totals["calls/" + labels.at("operation")] += value;
     if (labels.at("code") != "OK") totals["errors/" + labels.at("code")] += value;
   }
-  // Buckets and not percentiles, for those of several nodes cannot be combined.
-  for (const auto& [labels, value] : metrics.Read("gyre_request_seconds")) {
+  // Buckets and not percentiles, for those of several nodes cannot be combined. Failed calls are left out:
+  // a cluster that refuses every call at once would look fast.
+  for (const auto& [labels, value] : metrics.Read("gyre_successful_request_seconds")) {
     const bool writes = labels.at("operation") == "put" || labels.at("operation") == "delete" ||
                         labels.at("operation") == "add";
     totals[(writes ? "write_seconds/" : "read_seconds/") + labels.at("bucket")] += value;

@@ -33,9 +33,12 @@ TEST_F(RecorderTest, MakesRatesOfCountersAndBuckets) {
   Counter& failed =
       metrics_.AddCounter("gyre_requests_total", "", {{"operation", "put"}, {"code", "UNKNOWN"}});
   Histogram& seconds =
+      metrics_.AddHistogram("gyre_successful_request_seconds", "", LatencyBuckets(), {{"operation", "put"}});
+  Histogram& with_failed =
       metrics_.AddHistogram("gyre_request_seconds", "", LatencyBuckets(), {{"operation", "put"}});
   LookAt(10);
   failed.Add(50);
+  for (int i = 0; i < 70; ++i) with_failed.Observe(0.003);
   for (int i = 0; i < 20; ++i) seconds.Observe(0.003);
   EXPECT_EQ(LookAt(19).history().at_ms_size(), 0);
   EXPECT_EQ(LastingAt(20), (Lasting{{"calls_fail", 10'000}}));
