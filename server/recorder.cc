@@ -26,6 +26,7 @@ constexpr Named kStates[] = {
     {"cut_blocked", "gyre_stable_cut_blockers"},
     {"hints_held", "gyre_hints_held"},
     {"moving", "gyre_moving"},
+    {"rebalance_blocked", "gyre_rebalance_blocked"},
     {"paused", "gyre_moves_paused"},
     {"partition_hot", "gyre_partition_calls_per_second_max"},
 };

@@ -149,7 +149,7 @@ class RunningConsole final : public Console {
     std::vector<std::string> others = options_.endpoints;
     absl::ReleasableMutexLock lock(&mutex_);
     for (const v1::Node& node : survey_.status.topology().nodes()) {
-      if (node.member() && !node.address().empty()) others.push_back(node.address());
+      if (node.member() && !node.given_up() && !node.address().empty()) others.push_back(node.address());
     }
     const std::string first = survey_.endpoint.empty() ? others.front() : survey_.endpoint;
     const bool brief = survey_.BriefWillDo(NowMs());
@@ -184,12 +184,21 @@ class RunningConsole final : public Console {
     double members = 0;
     double up = 0;
     for (const v1::Node& node : told.reply.topology().nodes()) {
-      members += node.member() ? 1 : 0;
+      members += node.member() && !node.given_up() ? 1 : 0;
       up += node.member() && node.state() == v1::Node::UP ? 1 : 0;
     }
     const absl::MutexLock lock(&mutex_);
-    const uint64_t cluster = survey_.status.topology().cluster_id();
-    told.up = up > 0 && (cluster == 0 || cluster == told.reply.topology().cluster_id()) ? up / members : 0;
+    const v1::Topology& known = survey_.status.topology();
+    const v1::Topology& topology = told.reply.topology();
+    if (std::ranges::count(known.former_cluster_ids(), topology.cluster_id()) > 0) {
+      told.status = {grpc::StatusCode::FAILED_PRECONDITION,
+                     "it was left behind by a take-over: stop it for good"};
+    } else if (std::ranges::count(topology.former_cluster_ids(), known.cluster_id()) > 0) {
+      told.up = 1;  // it has taken over, and counts however few it sees
+    } else {
+      const bool ours = known.cluster_id() == 0 || known.cluster_id() == topology.cluster_id();
+      told.up = up > 0 && ours ? up / members : 0;
+    }
     return told;
   }
 

@@ -88,6 +88,8 @@ Json NodeOf(const v1::Node& node, int64_t told_ms) {
   json["unequal"] = facts.unequal_ranges();
   json["epoch"] = facts.layout_epoch();
   json["version"] = facts.version();
+  if (node.given_up()) json["given_up"] = true;
+  if (facts.layout_vote_lost()) json["layout_vote_lost"] = true;
   if (facts.filling()) json["filling"] = true;
   if (facts.closed()) json["closed"] = true;
   if (facts.dropping()) json["dropping"] = true;
@@ -115,6 +117,18 @@ Json NodesOf(const Survey& survey) {
     if (report != survey.reports.end() && node.state() == v1::Node::UP) AddReport(report->second, json);
   }
   return nodes;
+}
+
+Json AdviceOf(const v1::ClusterStatusReply& status) {
+  Json steps = Json::array();
+  for (const v1::Advice& advice : status.advice()) {
+    Json& json = steps.emplace_back();
+    json["kind"] = advice.kind();
+    json["nodes"] = advice.nodes();
+    json["problem"] = advice.problem();
+    json["command"] = advice.command();
+  }
+  return steps;
 }
 
 Json ReplicasOf(const v1::Replicas& replicas) {
@@ -209,6 +223,9 @@ std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vec
   json["epoch"] = topology.layout_epoch();
   json["moving"] = topology.active_layouts() > 1;
   json["converged"] = survey.status.converged();
+  json["layout_blocked"] = survey.status.layout_blocked();
+  json["rebalance_waits_for"] = survey.status.rebalance_waits_for();
+  json["advice"] = AdviceOf(survey.status);
   json["nodes"] = NodesOf(survey);
   json["keyspaces"] = KeyspacesOf(survey);
   json["copies"] = CopiesOf(survey);

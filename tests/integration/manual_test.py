@@ -89,7 +89,7 @@ class Manual(unittest.TestCase):
         screens = re.search(r"SCREENS = { (.*) }", read("proto/console/page/app.js"))[1].replace(", ", "|")
         led = " ".join(re.findall(rf"^\| (.*) \| (?:{screens}) \| \[.*\]\(.*\) \|$", operations, re.MULTILINE))
         self.assertCountEqual(re.findall(r"\w+", led), re.findall(r"- alert: (\w+)", read("deploy/prometheus/alerts.yaml")))
-        for runbook in re.findall(r'runbook: "(.*?)"', read("proto/console/page/troubles.js")):
+        for runbook in re.findall(r'runbook: "(.*?)"', "".join(map(read, ROOT.glob("proto/console/page/*.js")))):
             self.assertIn(f"\n## {runbook}\n", operations)
 
     def test_pages_are_short(self):

@@ -8,11 +8,13 @@ const HOUR = ["calls", "reads", "writes", "errors", "disk", "busy"];
 
 // [level, words]
 function stateOf(node) {
+  if (node.given_up) return ["warning", "given up"];
   if (!node.member) return ["note", isUp(node) ? "no member" : "gone, no member"];
   if (!isUp(node)) return ["critical", node.state.toLowerCase()];
   if (node.refuses) return ["warning", "refuses writes"];
   if (node.closed) return ["critical", "closed"];
   if (node.filling) return ["warning", "filling"];
+  if (node.layout_vote_lost) return ["warning", "layout vote lost"];
   if (node.silent) return ["warning", "silent"];
   return ["fine", "up"];
 }

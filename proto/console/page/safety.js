@@ -37,7 +37,7 @@ function copiesLeft(keyspaces) {
 
 // Why an acknowledged write may be on no node that is well, although fewer than W of its replicas are missing; or "".
 function doubt(cluster, keyspaces, missing) {
-  const others = cluster.leavers.filter((node) => !node.handed_over).length +
+  const others = cluster.leavers.filter((node) => !node.handed_over && !node.given_up).length +
     cluster.nodes.filter((node) => node.member && isDamaged(node) && !missing.includes(node)).length;
   if (keyspaces.some((each) => !each.strict && missing.length >= each.w)) {
     return "Writes for which one of them stood in as a fallback may be only on these nodes: keep their disks.";

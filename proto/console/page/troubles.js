@@ -2,35 +2,34 @@
 //
 // A trouble is { level, title, cause, since, data, steps, screens, runbook, nodes }. A step is a sentence and the
 // words of the commands that go with it. `runbook` is a heading of docs/operations.md.
+import { advisedSteps, blockedLayouts, isMissing, plan, stepsIfGone } from "./losses.js";
+import { MINUTE, asked, lasts, leavers, movement } from "./movement.js";
 import { isDamaged, isUp, ofMissingCopies, ofRefusedWrites } from "./safety.js";
-import { bytes, count, day, duration, many, nameOf, percent, rate, some, sum } from "./words.js";
+import { bytes, count, day, duration, many, nameOf, percent, rate, some } from "./words.js";
 
 const LEVELS = ["critical", "warning", "note"];
-const MINUTE = 60_000;
 const DAY = 86_400_000;
 
 const hostOf = (node) => node.address.replace(/:\d+$/, "").replace(/^\[|\]$/g, "") || "HOST";
 // An address is what a node says of itself, and must not become an option of ssh.
 const at = (node, ...words) => (/^(127\.|::1$|localhost$)/.test(hostOf(node)) ? words : ["ssh", hostOf(node).replace(/^-+/, ""), ...words]);
 const log = (node) => at(node, "sudo", "journalctl", "-u", "gyred", "-n", "50");
-const plan = (...change) => [["gyre", "cluster", "plan", ...change, "--out", "plan.json"], ["gyre", "cluster", "apply", "plan.json", "--wait"]];
-const lasts = (node, condition, cluster, ms) => cluster.now_ms - node.since?.[condition] > ms;
 const endsSoon = (expires_s, cluster, days) => expires_s > 0 && expires_s * 1000 - cluster.now_ms < days * DAY;
 const ending = (expires_s, cluster) => (endsSoon(expires_s, cluster, 0) ? "has ended" : `ends in ${duration(expires_s * 1000 - cluster.now_ms)}`);
-const collects = (cluster) => !cluster.moving && cluster.nodes.every((node) => !node.member || (isUp(node) && !node.filling));
-const newcomers = (cluster) => cluster.nodes.filter((node) => !node.member && isUp(node));
-const spareFor = (node, cluster) => newcomers(cluster).find((each) => each.address === node.address)?.id ?? "NEW_NODE";
+const collects = (cluster) => !cluster.moving && cluster.nodes.every((node) => !node.member || node.given_up || (isUp(node) && !node.filling));
 
-function stepsForDown(node, cluster) {
-  const start = ["Start it again; it then gets what it missed:", at(node, "sudo", "systemctl", "restart", "gyred")];
-  if (!cluster.moving) return [start, ["If it is gone for good, start a new node, and:", ...plan("--replace", `${node.id}=${spareFor(node, cluster)}`)]];
-  return node.owned === undefined ? [["Nothing: it is being replaced or removed. How far that is:", ["gyre", "cluster", "moves"]]] : [start];
+function stepsForDown(missing, cluster) {
+  const staying = missing.filter((node) => !cluster.moving || node.owned !== undefined);
+  if (staying.length === 0) return [["Nothing: it is being replaced or removed. How far that is:", ["gyre", "cluster", "moves"]], ...advisedSteps(cluster)];
+  const starts = new Map(staying.map((node) => [hostOf(node), at(node, "sudo", "systemctl", "restart", "gyred")]));
+  const start = staying.length === 1 ? "Start it again; it then gets what it missed:" : "Start each of them again; they then get what they missed:";
+  return [[start, ...[...starts.values()].slice(0, 8)], ...stepsIfGone(staying, cluster)];
 }
 
 // Of nodes. One has it when `has` says so, or else while it tells of `condition`. `tell` is given the first of them.
 const OF_NODES = [
   {
-    has: (node) => node.member && !isUp(node),
+    has: isMissing,
     says: ["is down", "are down"],
     tell: (node, cluster, all) => ({
       ...ofMissingCopies(cluster),
@@ -38,9 +37,19 @@ const OF_NODES = [
         "it was stopped, or its process, its machine or the network has failed." +
         (all.length > 1 && node.zone && all.every((each) => each.zone === node.zone) ? ` All are in zone ${node.zone}.` : ""),
       since: Math.min(...all.map((each) => each.state_since)),
-      steps: stepsForDown(node, cluster),
+      steps: stepsForDown(all, cluster),
       screens: ["nodes", "ring", "hints", "deletes"],
-      runbook: "Replace a dead node",
+      runbook: "What is lost",
+    }),
+  },
+  {
+    has: (node) => node.member && node.given_up,
+    says: ["was given up", "were given up"],
+    tell: (node, cluster) => ({
+      ...ofMissingCopies(cluster),
+      cause: "It never returns. It keeps its tokens, and counts as a replica that is down, until it is replaced or removed.",
+      steps: cluster.advice.length > 0 ? advisedSteps(cluster) : [["Let the rebalance end first:", ["gyre", "cluster", "moves"]]],
+      runbook: "What is lost",
     }),
   },
   {
@@ -273,60 +282,23 @@ function ofNodes(kind, cluster) {
   };
 }
 
-// { part, seconds_left, paused, … } of all that is fetched.
-export function progressOf(cluster) {
-  const all = cluster.nodes.flatMap((node) => (node.moves?.ranges > 0 ? node.moves : []));
-  const total = (field) => sum(all, (moves) => moves[field]);
-  const paused = all.some((moves) => moves.paused && moves.ranges_done < moves.ranges);
-  return {
-    part: total("keys") > 0 ? total("keys_done") / total("keys") : total("ranges_done") / (total("ranges") || 1),
-    keys: total("keys"), keys_done: total("keys_done"), bytes_done: total("bytes_done"), paused,
-    seconds_left: paused || all.length === 0 ? NaN : Math.max(...all.map((moves) => moves.seconds_left)),
-    going_back: cluster.nodes.some((node) => node.moves?.going_back),
-  };
-}
-
-const asked = (cluster) => cluster.nodes.find((node) => node.id === cluster.answered_by) ?? {};
-
-function movement(cluster) {
-  if (!cluster.moving) return null;
-  const { part, seconds_left, paused, going_back } = progressOf(cluster);
-  const common = {
-    since: asked(cluster).since?.moving, screens: ["movement", "ring", "deletes"], runbook: "Plans",
-    data: "Reads and writes go on; old copies stay until the new ones are whole. Deletes are collected after it.",
-  };
-  const moves = ["gyre", "cluster", "moves"];
-  if (paused) {
-    return { ...common, level: "warning", title: `A movement is paused at ${percent(part)}`, cause: "An operator has paused it.",
-      steps: [["Go on:", [...moves, "resume"]]] };
-  }
-  // Of one that tells no conditions, or was not asked yet, nothing is known.
-  const stuck = (node) => node.owned !== undefined && (!isUp(node) || (node.since?.moving && node.moves?.ranges_done < node.moves?.ranges));
-  if (lasts(asked(cluster), "moving", cluster, 2 * MINUTE) && cluster.nodes.some(stuck) && !cluster.nodes.some((node) => node.since?.fetching)) {
-    return { ...common, level: "warning", title: `A movement stands still at ${percent(part)}`,
-      cause: "No key was fetched for a minute. It needs every member that stays to be up, and to take writes.",
-      steps: [["See who is waited for:", moves], ["Or go back:", [...moves, "abort"]]] };
-  }
-  return { ...common, level: "note", title: `Data moves: ${percent(part)} done${seconds_left >= 1 ? `, about ${duration(seconds_left * 1000)} left` : ""}`,
-    cause: going_back ? `A movement was aborted: layout ${cluster.epoch} goes back.` : `A plan was applied, as layout ${cluster.epoch}.`,
-    steps: [["Nothing. If clients suffer:", [...moves, "pause"]]] };
-}
-
-function leavers(cluster) {
-  const waited = cluster.leavers.filter((node) => !node.handed_over);
-  return waited.length > 0 && {
-    level: "note", title: `${many(waited.length, "node has", "nodes have")} left, but not handed over`, cause: `Removed: ${some(waited.map(nameOf))}.`,
-    data: "Hints, and writes with W=1, may be only there.", screens: ["movement", "deletes"], runbook: "Add a node, remove a node",
-    steps: [["Let it run, or start it once more, until this says that it may be stopped:", ["gyre", "cluster", "moves"]]],
-  };
-}
-
 function deletes(cluster) {
   return lasts(asked(cluster), "cut_blocked", cluster, 60 * MINUTE) && {
     level: "warning", title: "Deletes are not collected", since: asked(cluster).since.cut_blocked,
     cause: some(Object.entries(cluster.cut_blockers).map(([id, why]) => `${id}: ${why}`)),
     data: "Deleted keys stay deleted; their tombstones take space.", screens: ["deletes"], runbook: "Replace a dead node",
-    steps: [["Bring back, or remove, who holds the stable cut back:", ["gyre", "cluster", "status"]]],
+    steps: [["Bring back, or give up, who holds the stable cut back:", ["gyre", "cluster", "status"]]],
+  };
+}
+
+function mixedVersions(cluster) {
+  const members = cluster.nodes.filter((node) => node.member && isUp(node) && node.version);
+  const versions = [...new Set(members.map((node) => node.version))].sort();
+  return versions.length > 1 && {
+    level: "note", title: "The members run different versions", screens: ["nodes"], runbook: "Upgrade, or restart all nodes",
+    cause: `${versions.map((version) => `${version}: ${some(members.filter((node) => node.version === version).map(nameOf))}`).join("; ")}.`,
+    data: "Nothing. What the newer version adds, such as giving a node up, is refused until all run it.",
+    steps: [["Finish the upgrade, one node after the other. Which runs what:", ["gyre", "cluster", "status"]]],
   };
 }
 
@@ -351,7 +323,7 @@ function blindness(cluster) {
   };
 }
 
-const KINDS = [...OF_NODES.map((kind) => (cluster) => ofNodes(kind, cluster)), movement, leavers, deletes, ownCertificate];
+const KINDS = [...OF_NODES.map((kind) => (cluster) => ofNodes(kind, cluster)), blockedLayouts, movement, leavers, deletes, mixedVersions, ownCertificate];
 
 // The worst first. `noticed` is kept from call to call: when each was first seen here, for those of which no node says it.
 export function troublesOf(cluster, noticed) {

@@ -1,8 +1,8 @@
 // What a cluster does by itself: movement, repair, hints, and collecting deletes.
 import { Charts } from "./charts.js";
+import { progressOf, waitsOf } from "./movement.js";
 import { membersOf, stateColumn } from "./nodes.js";
 import { Card, Command, Figures, Table, html, nodeColumn, number, text } from "./parts.js";
-import { progressOf } from "./troubles.js";
 import { bytes, count, duration, nameOf, percent, sum } from "./words.js";
 
 const STEPS = { none: "learns of it", ack: "fetches", sync: "has its keys", "sync-ack": "reads by it", done: "done" };
@@ -34,7 +34,7 @@ export function Movement({ cluster }) {
   const moves = (node) => (node.moves?.ranges > 0 ? node.moves : {});
   const bar = (node) => (moves(node).ranges ? html`<progress value=${progressOf({ nodes: [node] }).part} aria-label="Fetched by ${nameOf(node)}" />` : "–");
   return html`<${Upkeep} cluster=${cluster} title="Movement to layout ${cluster.epoch}" command=${["moves"]} charts=${["moved", "stored"]}
-    about="Each node fetches the ranges that it gains. The time left is at the rate that is set."
+    about="Each node fetches the ranges that it gains. The time left is at the rate that is set. ${waitsOf(cluster)}"
     figures=${{ Done: percent(all.part), "Time left": duration(all.seconds_left * 1000), Keys: `${count(all.keys_done)} of ${count(all.keys)}`, Fetched: bytes(all.bytes_done) }}
     rank=${(node) => moves(node).ranges ?? 0}
     columns=${[
