@@ -16,7 +16,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a member takes {{ $value }} other members for down"
-          action: "gyre cluster status says which. Writes go on; deletes are not collected until it is back or removed."
+          action: "gyre cluster status says which. Writes go on; deletes are not collected until it is back or given up."
       - alert: GyreSeveralPeersDown
         expr: max by (job) (gyre_peers{state="down"}) > 1
         for: 30s
@@ -24,6 +24,27 @@ groups:
         annotations:
           summary: "{{ $value }} members are down at once: some keys may have no quorum"
           action: "Bring one back before anything else; see gyre cluster status."
+      - alert: GyreLayoutChangesBlocked
+        expr: max by (job) (gyre_layout_changes_blocked) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "members and keyspaces cannot be changed, because too few voters can vote"
+          action: "Start the members that are down. If they are gone for good, gyre cluster status names the way out."
+      - alert: GyreRebalanceBlocked
+        expr: max by (job) (gyre_rebalance_blocked) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a rebalance waits for a node that is down"
+          action: "gyre cluster status says which. Start it, or give it up if it is gone for good."
+      - alert: GyreMembersGivenUp
+        expr: max by (job) (gyre_members_given_up) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} members were given up and still have tokens: their keys lack a replica"
+          action: "gyre cluster status names the plan that replaces them."
       - alert: GyreStoreDamaged
         expr: increase(gyre_store_damage_total[1h]) > 0
         labels: {severity: warning}
@@ -108,7 +129,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "deleted data has not left the disks for a day"
-          action: "gyre cluster status names who holds it back: bring it back, or remove it."
+          action: "gyre cluster status names who holds it back: bring it back, or give it up."
       - alert: GyreClockOff
         expr: gyre_clock_is_off == 1
         for: 1m

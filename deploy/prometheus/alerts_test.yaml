@@ -31,7 +31,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning}
             exp_annotations:
               summary: "a member takes 1 other members for down"
-              action: "gyre cluster status says which. Writes go on; deletes are not collected until it is back or removed."
+              action: "gyre cluster status says which. Writes go on; deletes are not collected until it is back or given up."
       - {eval_time: 4m, alertname: GyreSeveralPeersDown, exp_alerts: []}
       - {eval_time: 2m, alertname: GyreWritesRefused, exp_alerts: []}
       - eval_time: 5m
@@ -132,3 +132,36 @@ tests:
             exp_annotations:
               summary: "a partition on a is near its limit, where new keys are refused"
               action: "gyre node stats names it. Delete keys of it, or have the application begin another."
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_layout_changes_blocked{job="gyre", instance="a"}', values: "0 1x9 0x40"}
+      - {series: 'gyre_layout_changes_blocked{job="gyre", instance="b"}', values: "0 1x9 0x40"}
+      - {series: 'gyre_rebalance_blocked{job="gyre", instance="a"}', values: "0 1x9 0x40"}
+      - {series: 'gyre_rebalance_blocked{job="gyre", instance="b"}', values: "0x50"}
+      - {series: 'gyre_members_given_up{job="gyre", instance="a"}', values: "0x10 2x40"}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: GyreLayoutChangesBlocked, exp_alerts: []}
+      - eval_time: 7m
+        alertname: GyreLayoutChangesBlocked
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: critical}
+            exp_annotations:
+              summary: "members and keyspaces cannot be changed, because too few voters can vote"
+              action: "Start the members that are down. If they are gone for good, gyre cluster status names the way out."
+      - {eval_time: 12m, alertname: GyreLayoutChangesBlocked, exp_alerts: []}
+      - {eval_time: 5m, alertname: GyreRebalanceBlocked, exp_alerts: []}
+      - eval_time: 7m
+        alertname: GyreRebalanceBlocked
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning}
+            exp_annotations:
+              summary: "a rebalance waits for a node that is down"
+              action: "gyre cluster status says which. Start it, or give it up if it is gone for good."
+      - {eval_time: 40m, alertname: GyreMembersGivenUp, exp_alerts: []}
+      - eval_time: 42m
+        alertname: GyreMembersGivenUp
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning}
+            exp_annotations:
+              summary: "2 members were given up and still have tokens: their keys lack a replica"
+              action: "gyre cluster status names the plan that replaces them."
