@@ -45,6 +45,15 @@ groups:
         annotations:
           summary: "{{ $value }} members were given up and still have tokens: their keys lack a replica"
           action: "gyre cluster status names the plan that replaces them."
+      - alert: GyreVersionsDiffer
+        # Nodes before 0.3.0 have no gyre_build_info, and count as one more version.
+        expr: >-
+          count by (job) (count by (job, version) (gyre_build_info or on (job, instance) gyre_layout_epoch)) > 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "the nodes have run {{ $value }} different versions for a day"
+          action: "gyre cluster status shows each node's. Finish the upgrade: some commands are refused until all run the new one."
       - alert: GyreStoreDamaged
         expr: increase(gyre_store_damage_total[1h]) > 0
         labels: {severity: warning}
