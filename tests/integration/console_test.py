@@ -19,6 +19,7 @@ from browser import SCREENS, Browser, console, large_cluster, running
 from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, kv_pb2, run, wait_until
 from disk_full_test import SmallDisks
+from losing import begin_slow_rebalance, kill_for_good, put_keys
 from moving import add_node, change, id_of
 from secured import SecuredCluster
 
@@ -60,10 +61,10 @@ class InABrowser(unittest.TestCase):
         self.assertEqual(self.browser.inspect(name), [])
         self.assertEqual(self.browser.find("b"), [])
 
-    def follow(self, cluster, beginning, without=None):
+    def follow(self, cluster, beginning, *more, without=None):
         """Runs the command of the page that begins so."""
         command = next(each for each in self.browser.commands() if each.startswith(beginning))
-        result = run(["env", "-C", cluster.directory, GYRE, *(word for word in shlex.split(command)[1:] if word != without)])
+        result = run(["env", "-C", cluster.directory, GYRE, *(word for word in shlex.split(command)[1:] if word != without), *more])
         self.assertEqual(result.code, 0, result)
         return result.stdout.decode() + result.stderr
 
@@ -91,7 +92,7 @@ class InABrowser(unittest.TestCase):
         cluster = self.enterContext(Cluster(3))
         first, second, third = cluster.nodes
         said = [f"Node {first.address} is down; no key can be lost", "100 % of keys have two copies (N = 3)", "s ago",
-                "sudo systemctl restart gyred", f"gyre cluster plan --replace {id_of(first)}=NEW_NODE"]
+                "sudo systemctl restart gyred", f"gyre cluster give-up {id_of(first)}"]
         self.watch(cluster)
         first.kill()
         self.names(*said)
@@ -110,6 +111,41 @@ class InABrowser(unittest.TestCase):
         self.names("No node answers.")
         cluster.start()
         self.browser.sees(QUIET)
+
+    def test_a_lost_majority_by_the_commands_of_the_page(self):
+        cluster = self.enterContext(Cluster(3))
+        kept, *lost = cluster.nodes
+        ids = [id_of(node) for node in lost]
+        self.watch(cluster)
+        cluster.kill_all(lost)
+        self.names("2 nodes are down", "Start each of them", "Members and keyspaces cannot be changed",
+                   f"gyre cluster take-over --keep {id_of(kept)}")
+        self.inspect("majority", "overview")
+        self.follow(cluster, "gyre cluster take-over", "--yes")
+        self.names("2 nodes were given up", *(f"--replace {each}=NEW" for each in ids))
+        self.assertNotIn("cannot be changed", self.browser.text())
+        self.inspect("given-up", "nodes", "given up")
+
+    def test_a_movement_that_waits_for_a_dead_node(self):
+        cluster = self.enterContext(Cluster(3))
+        put_keys(cluster.nodes[0], "k", 600)
+        self.watch(cluster)
+        (dead,) = kill_for_good(cluster, begin_slow_rebalance(cluster))
+        self.names("A movement waits for a node that is down", f"gyre cluster give-up {dead}")
+        self.follow(cluster, "gyre cluster give-up", "--yes")
+        self.inspect("movement-given-up", "movement", "No data moves", "was given up")
+
+    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    def test_nodes_of_the_release_before(self):
+        """They give no advice, so the page makes the plan itself."""
+        cluster = Cluster(5)
+        for node in cluster.nodes[:4]:
+            node.program = os.environ["GYRED_RELEASED"]
+        self.enterContext(cluster)
+        self.browser.open(self.enterContext(console(cluster.nodes[0].address)))
+        self.names("The members run different versions", cluster.nodes[4].address)
+        first, second = sorted(kill_for_good(cluster, *cluster.nodes[3:]))
+        self.names("2 nodes are down", f"gyre cluster plan --replace {first}=NEW --replace {second}=NEW")
 
     def test_a_keyspace_with_one_acknowledgement_is_promised_nothing(self):
         cluster = self.enterContext(Cluster(3))

@@ -149,9 +149,8 @@ class Plans(ClusterTest):
         plan = self.plan("--replace", f"{gone}={new}", out=replace, nodes=left)
         self.assertEqual(len(plan["loss"]), 1)
         self.assertIn(gone, plan["loss"][0])
-        self.apply(replace, code=1, words="may lose data", nodes=left)
-        self.apply(replace, "--force", code=5, nodes=left)
-        self.apply(zone, code=5, nodes=left)
+        for arguments in ([replace], [replace, "--force"], [zone]):
+            self.apply(*arguments, code=1, words=f"gyre cluster take-over --keep {first}", nodes=left)
 
 
 if __name__ == "__main__":
