@@ -1,5 +1,6 @@
 """README.md and docs/: every command in them is run, as written, and does what is written below it."""
 
+import contextlib
 import glob
 import os
 import re
@@ -104,9 +105,23 @@ class Documents(unittest.TestCase):
     def test_operations(self):
         self.play(read("docs/operations.md"))
 
+    def test_each_runbook_of_recovery(self):
+        """On a machine of its own. With "Replace a dead node" these are all that the table of losses leads to."""
+        table = read("docs/operations.md").partition("## What is lost")[2].partition("\n## ")[0]
+        played = ["#replace-a-dead-node"]
+        for section in read("docs/recovery.md").split("\n## "):
+            if not blocks(section, "console"):
+                continue
+            title = section.partition("\n")[0]
+            played.append("recovery.md#" + title.lower().replace(" ", "-"))
+            with self.subTest(runbook=title), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
+                with contextlib.closing(Machine(directory)) as machine:
+                    play(section, machine.run)
+        self.assertCountEqual(re.findall(r"\]\((.*)\)", table), played)
+
     def test_all_other_pages(self):
         """On one cluster. The runbook of three machines is machines_test.py's."""
-        own = ["README", "install", "security", "other-languages", "operations", "import", "three-machines"]
+        own = ["README", "install", "security", "other-languages", "operations", "recovery", "import", "three-machines"]
         others = [page for page in manual() if os.path.basename(page).removesuffix(".md") not in own]
         self.play("".join(map(read, others)))
 
