@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "ring/ownership.h"
+#include "server/core/layout/losses.h"
 #include "server/core/layout/row_spread.h"
 #include "server/core/movement/movement.h"
 #include "server/rpc/admin_service.h"
@@ -189,7 +190,8 @@ absl::StatusOr<LayoutChange::Members> AdminService::PlannedAnew(const Layouts& l
   absl::StatusOr<MemberChanges> changes =
       ToMemberChanges(*layouts.view, *backend_.state.known(), request.changes());
   if (!changes.ok()) return changes.status();
-  absl::StatusOr<gyre::Plan> plan = MakePlan(*layouts.view, *changes, StatisticsOf(backend_.outlook()));
+  const ClusterStatistics statistics = StatisticsOf(backend_.outlook());
+  absl::StatusOr<gyre::Plan> plan = MakePlan(*layouts.view, *changes, statistics);
   if (!plan.ok()) return plan.status();
   if (plan->hash != request.hash()) {
     return absl::FailedPreconditionError(
@@ -201,7 +203,14 @@ absl::StatusOr<LayoutChange::Members> AdminService::PlannedAnew(const Layouts& l
   const bool by_force = request.force() || !plan->obstacles_by_force.empty() || !plan->loss.empty();
   if (const std::vector<std::string>& obstacles = by_force ? plan->obstacles_by_force : plan->obstacles;
       !obstacles.empty()) {
-    return absl::FailedPreconditionError("nothing was applied: " + Joined(obstacles));
+    if (!plan->loss.empty() && !request.force())
+      return absl::FailedPreconditionError("the plan may lose data, and nothing was applied: " +
+                                           Joined(obstacles));
+    // A caller may try the same plan again when the voters are back, and UNAVAILABLE tells it so.
+    const std::vector<Advice> advice = Diagnose(layouts, statistics, /*taking_over=*/false).advice;
+    const bool no_majority = !advice.empty() && advice.front().kind == Advice::Kind::kTakeOver;
+    return absl::Status(no_majority ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
+                        "nothing was applied: " + Joined(obstacles));
   }
   if (!plan->loss.empty() && !request.force()) {
     return absl::FailedPreconditionError(

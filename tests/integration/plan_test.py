@@ -149,8 +149,10 @@ class Plans(ClusterTest):
         plan = self.plan("--replace", f"{gone}={new}", out=replace, nodes=left)
         self.assertEqual(len(plan["loss"]), 1)
         self.assertIn(gone, plan["loss"][0])
-        for arguments in ([replace], [replace, "--force"], [zone]):
-            self.apply(*arguments, code=1, words=f"gyre cluster take-over --keep {first}", nodes=left)
+        self.apply(replace, code=1, words="may lose data", nodes=left)
+        way_out = f"gyre cluster take-over --keep {first}"
+        self.apply(replace, "--force", code=5, words=way_out, nodes=left)
+        self.apply(zone, code=5, words=way_out, nodes=left)
 
 
 if __name__ == "__main__":
