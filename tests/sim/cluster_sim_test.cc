@@ -12,7 +12,7 @@
 namespace gyre::sim {
 namespace {
 
-// Lines of "SEED EDITION", with comments after '#'.
+// Lines of "SEED EDITION [losses]", with comments after '#'.
 std::vector<Options> Regressions() {
   std::vector<Options> all;
   std::ifstream file(GYRE_SOURCE_DIR "/tests/sim/regressions.txt");
@@ -23,6 +23,8 @@ std::vector<Options> Regressions() {
     int edition = 0;
     if (!(words >> options.seed >> edition)) continue;
     options.edition = static_cast<Edition>(edition);
+    std::string flag;
+    options.losses = words >> flag && flag == "losses";
     all.push_back(options);
   }
   return all;

@@ -187,8 +187,11 @@ TEST(Plan, WarnsOfWhatFallsShort) {
   statistics[A].dropping = true;
   statistics[X].dropping = true;  // no member: nothing is estimated by it
   EXPECT_THAT(MakePlan(*base, Adding(X), statistics)->warnings,
-              ElementsAre(HasSubstr("not heard of"), HasSubstr("is down and stays"),
-                          HasSubstr("still filling"), HasSubstr("may still hold copies")));
+              ElementsAre(HasSubstr("is down and stays"), HasSubstr("still filling"),
+                          HasSubstr("may still hold copies")));
+  statistics.erase(X);
+  EXPECT_THAT(MakePlan(*base, Adding(X), statistics)->obstacles,
+              ::testing::Contains(HasSubstr("the new " + NodeName(X) + " cannot be reached")));
 }
 
 TEST(Plan, ShowsWhatMayBeLost) {

@@ -86,7 +86,7 @@ TEST(Moves, UnderWayEverythingElseIsRefused) {
   EXPECT_EQ(create.message(),
             "data moves from the layout of epoch 1 to that of epoch 2; waiting for the ack of node "
             "0000000000000004; until that is over nothing can be changed, but gyre cluster moves abort goes "
-            "back");
+            "back, and gyre cluster give-up ends the wait for a node that never returns");
   EXPECT_EQ(cluster.Apply(1, LayoutChange::Drop{"default"}).code(), Code::kFailedPrecondition);
   EXPECT_EQ(cluster.Apply(1, Moving::Adding(4)).code(), Code::kFailedPrecondition);
   EXPECT_EQ(cluster.layout().epoch, 2u);
@@ -205,8 +205,10 @@ TEST(Moves, AMinorityChangesNothing) {
   Moving cluster;
   cluster.node(0).side = 1;
   cluster.node(3).side = 1;
-  EXPECT_EQ(cluster.Apply(0, Moving::Adding(3)),
-            absl::UnavailableError("1 of 3 voters answered; a majority of 2 is needed; nothing was changed"));
+  EXPECT_EQ(
+      cluster.Apply(0, Moving::Adding(3)),
+      absl::UnavailableError("1 of 3 voters answered; a majority of 2 is needed; nothing was changed; gyre "
+                             "cluster status says who is missing, and what to do if they never return"));
   EXPECT_EQ(cluster.layout().epoch, 1u);
   cluster.Heal();
   cluster.Run(Seconds(2));

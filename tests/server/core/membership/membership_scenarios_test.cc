@@ -305,8 +305,10 @@ TEST(Changing, AMinorityChangesNothing) {
   const uint64_t behind_it = cluster.Create(0, Seconds(2));
   const uint64_t together = cluster.Create(1, Seconds(2));
   cluster.Run(Seconds(3));
-  EXPECT_EQ(*cluster.AnswerTo(alone),
-            absl::UnavailableError("1 of 3 voters answered; a majority of 2 is needed; nothing was changed"));
+  EXPECT_EQ(
+      *cluster.AnswerTo(alone),
+      absl::UnavailableError("1 of 3 voters answered; a majority of 2 is needed; nothing was changed; gyre "
+                             "cluster status says who is missing, and what to do if they never return"));
   EXPECT_EQ(cluster.AnswerTo(behind_it)->code(), absl::StatusCode::kUnavailable);
   EXPECT_TRUE(cluster.AnswerTo(together)->ok());
   EXPECT_EQ(cluster[0].view()->layout.epoch, 1u);
