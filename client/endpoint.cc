@@ -14,7 +14,7 @@ constexpr std::string_view kBlanks = " \t\r\n";
 constexpr size_t kShownMax = 200;  // of a text that is no address
 
 // How to write what was probably meant.
-std::string Advice(std::string_view text) {
+std::string HowToWrite(std::string_view text) {
   std::string_view address = text;
   if (const size_t scheme = address.find("://"); scheme != address.npos) address.remove_prefix(scheme + 3);
   address = address.substr(0, address.find('/'));
@@ -42,7 +42,7 @@ absl::StatusOr<std::string> ReadEndpoint(std::string_view text) {
     return std::string(text);
   const std::string shown(text.substr(0, kShownMax));
   return absl::InvalidArgumentError("endpoint \"" + absl::Utf8SafeCHexEscape(shown) +
-                                    "\" is not HOST:PORT: " + Advice(shown));
+                                    "\" is not HOST:PORT: " + HowToWrite(shown));
 }
 
 }  // namespace sdk_v1
