@@ -194,7 +194,11 @@ void Node::Tick(Now now, Outbox& out) {
   replica_.rows().Evict();
   if (!draining_) replica_.PersistClock(turn);
   coordinator_.Tick(turn);
-  if (draining_ || older_copy_) return;
+  if (draining_) return;
+  if (older_copy_) {  // it repairs nothing any more, but whoever waits for a repair still gets an answer
+    exchange_.EndWaits(turn);
+    return handoff_.AnswerWaiting(turn);
+  }
   if (turn.now.steady >= check_until_) unchecked_ = false;
   exchange_.Tick(turn);
   handoff_.Tick(turn);

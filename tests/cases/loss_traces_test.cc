@@ -90,6 +90,21 @@ TEST(GivenUpNode, AHintForItStaysWhileAnotherReplicaIsAway) {
   EXPECT_TRUE(c.RunUntil([&] { return c.HintsHeld() == 0; }));
 }
 
+TEST(GivenUpNode, AHintForItStaysWhileAnotherReplicaRefusesIt) {
+  ScriptedCluster c({.nodes = 4});
+  const std::vector<size_t> replicas = c.ReplicasOf("k");
+  c.Kill(replicas[1]);
+  c.GiveUp(replicas[1]);
+  c.node(replicas[2]).SetDiskFull(true);
+  c.Run(Seconds(1));
+  c.Put(replicas[0], {.key = "k", .value = "v"});
+  c.Run(Seconds(30));
+  EXPECT_EQ(c.RowsOnDisk(6 - replicas[0] - replicas[1] - replicas[2], Table::kHints), 1u);
+  c.node(replicas[2]).SetDiskFull(false);
+  EXPECT_TRUE(c.RunUntil([&] { return c.HintsHeld() == 0; }));
+  EXPECT_EQ(c.RowsOnDisk(replicas[2]), 1u);
+}
+
 TEST(GivenUpNode, AHintForItStaysWhereTheOtherReplicasAreNoQuorum) {
   ScriptedCluster c({.nodes = 4});
   const std::vector<size_t> replicas = c.ReplicasOf("k");

@@ -56,6 +56,7 @@ class Exchange {
   void Wake(const Turn& turn);
   void RepairNow(const Turn& turn, const gyre::RepairNow& asked);
   void Tick(const Turn& turn);
+  void EndWaits(const Turn& turn);  // the part of Tick that answers callers whose time is up
   std::optional<Micros> next_deadline() const;
 
   // The initiator's half: answers to what it asked for.
@@ -186,7 +187,6 @@ class Exchange {
   void PlanParts(const Turn& turn, AskedRange& range);
   bool BeginPart(const Turn& turn);
   void PartEnded(OpId id, bool ok);
-  void EndWaits(const Turn& turn);
   void BeginRound(const Turn& turn);
   void EndRound(const Turn& turn);
   void NextTask(const Turn& turn);

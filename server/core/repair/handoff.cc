@@ -148,26 +148,28 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   delivery.hint = hint.latest;
   delivery.sent = true;
   // Nothing is owed of a row that is not there, or of a keyspace that is gone.
-  const NodeId heir = keyspace == nullptr ? NodeId{} : HeirOf(turn, *keyspace, delivery);
-  const bool owed_to_nobody = heir != delivery.target && data.record == nullptr;
+  if (keyspace != nullptr) delivery.to = HeirsOf(turn, *keyspace, delivery);
+  const bool to_target = !delivery.to.empty() && delivery.to.front() == delivery.target;
+  const bool owed_to_nobody = !to_target && data.record == nullptr;
   if (keyspace == nullptr || owed_to_nobody || (record.ok() && record->record == nullptr)) {
     delivery.confirmed = true;
     return Resume(turn, op);
   }
   if (!record.ok()) return End(op);  // unreadable: the next pass tries again
-  if (!heir) {
+  if (delivery.to.empty()) {
     passes_[delivery.target].next = turn.now.steady + kPassesApart;
     return End(op);
   }
-  delivery.to = heir;
   // To a replica of now goes what was kept for the one of then, and no more.
-  const CutRecord& sent = heir == delivery.target ? *record : data;
-  turn.Send(heir, op, peer::StoreRow{.row_key = delivery.row_key, .record = sent.record, .cut = sent.cut});
+  const CutRecord& sent = to_target ? *record : data;
+  for (const NodeId heir : delivery.to)
+    turn.Send(heir, op, peer::StoreRow{.row_key = delivery.row_key, .record = sent.record, .cut = sent.cut});
 }
 
 // Who is to have what a hint is for: the target, while a layout gives it the row; else a replica of now, this
-// node if it is one. Zero: the hint has to stay for now.
-NodeId Handoff::HeirOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const {
+// node if it is one. For a replica that is given up, all the others. Empty: the hint has to stay for now.
+std::vector<NodeId> Handoff::HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace,
+                                     const Delivery& delivery) const {
   RowKeyParts parts;
   ParseRowKey(delivery.row_key, parts);
   const Token token{parts.token};
@@ -178,27 +180,32 @@ NodeId Handoff::HeirOf(const Turn& turn, const KeyspaceSpec& keyspace, const Del
   }
   const auto ids = replicas.ids();
   if (replicas.SlotOf(delivery.target) >= 0) {
-    if (!turn.layouts.GaveUp(delivery.target)) return delivery.target;
+    if (!turn.layouts.GaveUp(delivery.target)) return {delivery.target};
     // The hint counted as a copy of its own. It stays one unless the other replicas make up for it now.
     const auto is_away = [&](NodeId node) { return !turn.Up(node) && !turn.layouts.GaveUp(node); };
     const ReplicaSet holders = ReplicaSet::Of(*turn.reads(), keyspace, token);
     const auto up = std::ranges::count_if(holders.ids(), [&](NodeId node) { return turn.Up(node); });
     if (std::ranges::any_of(ids, is_away) || up < CountOf(keyspace.w, keyspace.n)) return {};
+    std::vector<NodeId> others(ids.begin(), ids.end());
+    std::erase_if(others, [&](NodeId node) { return turn.layouts.GaveUp(node); });
+    return others;
   }
-  if (replicas.SlotOf(turn.self) >= 0) return turn.self;
+  if (replicas.SlotOf(turn.self) >= 0) return {turn.self};
   const auto up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node); });
-  return up == ids.end() ? NodeId{} : *up;
+  if (up == ids.end()) return {};
+  return {*up};
 }
 
 void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code) {
   const auto found = sent_.find(op);
-  if (found == sent_.end() || found->second.to != from || !found->second.sent) return;
+  if (found == sent_.end() || std::erase(found->second.to, from) == 0) return;
   // Below the target's stable cut nothing is owed any more.
   if (code != absl::StatusCode::kOk && code != absl::StatusCode::kOutOfRange) {
     passes_[found->second.target].next = turn.now.steady + kPassesApart;  // it cannot take any just now
     return End(op);
   }
   if (code == absl::StatusCode::kOutOfRange) ++too_old_;
+  if (!found->second.to.empty()) return;
   found->second.confirmed = true;
   Resume(turn, op);
 }

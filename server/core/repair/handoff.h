@@ -34,6 +34,7 @@ class Handoff {
   void StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code);
   void RowUnreadable(OpId op) { End(op); }
   void Await(const Turn& turn, const AwaitHints& asked);
+  void AnswerWaiting(const Turn& turn);  // the part of Tick that answers callers whose wait is over
   void PeerUp(const Turn& turn, NodeId node);
   void PeerLost(NodeId node);
 
@@ -61,7 +62,8 @@ class Handoff {
   };
   struct Delivery {
     NodeId target;
-    NodeId to;  // who has to confirm: the target, or this node where it takes the hint for another
+    std::vector<NodeId>
+        to;  // who has yet to confirm: the target, or replicas that take the hint in its place
     std::string row_key;
     RecordBytes own;   // as sent
     RecordBytes hint;  // as sent
@@ -79,14 +81,13 @@ class Handoff {
   };
   static constexpr size_t kWaitingMax = 64;
 
-  void AnswerWaiting(const Turn& turn);
   bool IsOver(const Turn& turn, const Waiting& waiting) const;
   uint64_t Delivered(NodeId node) const;
   void ReadPage(const Turn& turn, NodeId target, const std::string& after);
   void CountPage(const Turn& turn, const peer::FetchPageReply& page);
   void Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable::Entry& own,
             const RowTable::Entry& hint);
-  NodeId HeirOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const;
+  std::vector<NodeId> HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const;
   void Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint);
   void End(OpId op);
   bool IsDue(NodeId node, const Pass& pass) const;
