@@ -3,9 +3,15 @@
 
 #include <algorithm>
 
+#include "client/cli/text.h"
+
 namespace gyre::cli {
 
 absl::StatusOr<std::string> IdOfAddress(const ClusterInfo& info, const std::string& name) {
+  // A node cannot parse a request with such a name, and its answer would be that of an older version.
+  if (!IsUtf8(name))
+    return absl::InvalidArgumentError(
+        "the name of a node is not UTF-8: gyre cluster status lists ids and addresses");
   if (!IsAddress(name)) return name;
   std::string found;
   for (const NodeStatus& node : info.nodes) {

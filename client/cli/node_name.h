@@ -9,7 +9,7 @@
 namespace gyre::cli {
 
 // The id of the node of that address, HOST:PORT; any other name is returned as it is, for the server to
-// judge. INVALID_ARGUMENT when no node has the address, or several do.
+// judge. INVALID_ARGUMENT when the name is not UTF-8, or when no node has the address, or several do.
 absl::StatusOr<std::string> IdOfAddress(const ClusterInfo& info, const std::string& name);
 
 // The members that commands ask and wait for.

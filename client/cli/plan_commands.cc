@@ -218,8 +218,10 @@ class WaitReport {
     const bool absent = std::ranges::any_of(
         info.nodes, [](const NodeStatus& node) { return IsRemainingMember(node) && node.state != "up"; });
     if (seen_.empty() || (!absent && absl::Now() - seen_at_ < kUnremarkable)) return;
-    const std::string text =
+    std::string text =
         WaitText(seen_) + (info.advice.empty() ? "" : "; gyre cluster status says how to go on");
+    if (std::ranges::count(info.advice, "accept-loss", &Advice::kind) > 0)
+      text += ". Closed linearizable keys hold it up until you run gyre cluster accept-loss";
     if (std::exchange(told_, text) == text) return;
     progress.Clear();
     session.Note(text);

@@ -100,6 +100,8 @@ TEST_F(GiveUpTest, ExitCodesSayWhetherItMayHaveHappened) {
   EXPECT_EQ(Gyre({"cluster", "give-up", "--yes"}), kUsage);
   EXPECT_EQ(Gyre({"cluster", "give-up", "", "--yes"}), kUsage);
   EXPECT_EQ(Gyre({"cluster", "take-over", "--yes"}), kUsage);
+  EXPECT_EQ(Gyre({"cluster", "give-up", "\xff", "--yes"}), kUsage);
+  EXPECT_THAT(err, HasSubstr("is not UTF-8"));
   EXPECT_EQ(node.give_ups.size(), 3u);
 }
 
@@ -182,6 +184,18 @@ TEST_F(GiveUpTest, ApplySaysOnceWhatItWaitsFor) {
   ASSERT_EQ(Gyre({"cluster", "plan", "--add", "c", "--out", file}), kDone) << err;
   ASSERT_EQ(Gyre({"cluster", "apply", file, "--wait"}), kDone) << err;
   EXPECT_EQ(err, "gyre: rebalance: waits for node b; gyre cluster status says how to go on\n");
+}
+
+TEST_F(GiveUpTest, ApplySaysThatItWaitsForALossToBeAccepted) {
+  const std::string file = testing::TempDir() + "closed-plan.json";
+  node.plan.mutable_changes()->add_add("c");
+  node.status.set_rebalance_waits_for("waits for node c");
+  node.status.add_advice()->set_kind("accept-loss");
+  node.moves.resize(3);
+  node.moves.back().set_finished(true);
+  ASSERT_EQ(Gyre({"cluster", "plan", "--add", "c", "--out", file}), kDone) << err;
+  ASSERT_EQ(Gyre({"cluster", "apply", file, "--wait"}), kDone) << err;
+  EXPECT_THAT(err, HasSubstr("until you run gyre cluster accept-loss"));
 }
 
 }  // namespace
