@@ -55,6 +55,23 @@ void CheckConverged(World& world, Cluster& cluster, const History& history) {
   }
 }
 
+// A take-over undoes a keyspace that only the lost nodes knew, and says so. Clients use none that may vanish.
+void UseWhenKnown(World& world, Cluster& cluster, Clients& clients, const char* keyspace, Micros end) {
+  const auto knows = [&](SimNode* node) {
+    const SimControl& control = cluster.Control(*node);
+    return control.running() && control.layouts().view != nullptr &&
+           control.layouts().view->Keyspace(keyspace) != nullptr;
+  };
+  const auto is_member = [&](SimNode* node) { return cluster.view().ring.IndexOf(node->id()) >= 0; };
+  if (!cluster.loses() ||
+      std::ranges::all_of(cluster.Living(), [&](SimNode* node) { return !is_member(node) || knows(node); }))
+    return clients.AddKeyspace(keyspace);
+  if (world.now() >= end) return;
+  world.In(Millis(100), [&world, &cluster, &clients, keyspace, end] {
+    UseWhenKnown(world, cluster, clients, keyspace, end);
+  });
+}
+
 // What a stable cut lets go is gone from all replicas, and within a time that is bounded by how far the
 // clocks had jumped.
 void AwaitCollection(World& world, Cluster& cluster) {
@@ -169,7 +186,7 @@ Micros Play(World& world, const Options& options) {
   cluster.BeginFaults(faults);
   world.At(world.random().Between(Seconds(5), Seconds(15)), [&] {
     cluster.AddKeyspace({.name = "late", .r = {}, .w = {}, .partition = DrawPartitionRule(world)},
-                        [&] { clients.AddKeyspace("late"); });
+                        [&] { UseWhenKnown(world, cluster, clients, "late", faults); });
   });
   world.RunUntil(faults);
 

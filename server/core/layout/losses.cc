@@ -155,7 +155,8 @@ std::string LossSentence(const KeyspaceSpec& keyspace, const AtRisk& risk) {
     sentence += "; " + InPercent(risk.all) + " have no replica left, and come back only from a backup";
   if (keyspace.linearizable())
     sentence +=
-        "; these keys stay unavailable until the nodes are replaced and gyre cluster accept-loss is run";
+        "; these keys stay unavailable until you run gyre cluster accept-loss, and the status says when to "
+        "do that";
   return sentence;
 }
 
@@ -326,6 +327,10 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
         "Make sure that " + NodeNames(others) +
         " cannot run again. The lost side would not notice the take-over: it would still serve "
         "clients and grant locks, and those writes would never reach this side.");
+    farewell.warnings.emplace_back(
+        "A change that only the lost side knew of is undone. A keyspace that was created just before the "
+        "loss "
+        "may be missing, with all its keys.");
   }
   farewell.warnings.emplace_back(
       "Backups made so far can still be restored. The next backup needs a new directory, because the cluster "
