@@ -112,15 +112,18 @@ TEST_F(NodeStoreTest, AStoreThatIsBehindKeepsItsRowsAndFills) {
   }
   damage_.Outlived(1'700'000'000'000);
   ASSERT_TRUE(damage_.behind());
+  uint64_t number = 0;
   for (int start = 0; start < 2; ++start) {
     const absl::StatusOr<NodeStore> opened = Open();
     ASSERT_TRUE(opened.ok()) << opened.status();
     EXPECT_TRUE(opened->filling);
     EXPECT_FALSE(opened->set_aside);
     EXPECT_EQ(Contents(*opened->engine, Table::kRows).size(), kRows);
-    EXPECT_EQ(identity_->stores(), stores_ + 1) << "once is enough";
+    if (start == 0) number = identity_->stores();
+    EXPECT_GT(number, 1'700'000'000'000u) << "from the clock: the count may have gone back with the store";
+    EXPECT_EQ(identity_->stores(), number) << "once is enough";
     EXPECT_EQ(DecodeActorState(*opened->engine->Get(Table::kMeta, kMetaActor))->incarnation,
-              identity_->stores() << 20);
+              FirstIncarnationOf(number));
     const absl::StatusOr<CutMarks> marks = DecodeCutMarks(*opened->engine->Get(Table::kMeta, kMetaStableCut));
     ASSERT_TRUE(marks.ok());
     EXPECT_EQ(marks->confirmed, 7u) << "a promise";
