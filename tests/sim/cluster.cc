@@ -363,7 +363,8 @@ void Cluster::BeginFaults(Micros end) {
               [this] { LoseStore(AnyNode()); });
   }
   if (weather_.rot && nodes_.size() > 1) {
-    world_.At(random.Between({0}, end), [this] { Rot(AnyNode()); });
+    // No disk rots after a lasting loss, so where one is coming it rots early.
+    world_.At(random.Between({0}, loses() ? Micros{end.value / 4} : end), [this] { Rot(AnyNode()); });
   }
   Repeat(weather_.partition, end, [this] { Partition(); });
   Repeat(weather_.pause, end, [this, &random] {
