@@ -210,7 +210,8 @@ void Membership::AnswerFirst(absl::Status status, MembershipOutbox& out) {
   if (changes_.front().unasked) {
     TellOfUnasked(status, out);
   } else {
-    out.answers.push_back({changes_.front().change.ticket, status, status.ok() ? view() : nullptr});
+    const bool ok = status.ok();
+    out.answers.push_back({changes_.front().change.ticket, std::move(status), ok ? view() : nullptr});
   }
   changes_.pop_front();
   refusals_ = 0;

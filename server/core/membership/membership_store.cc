@@ -44,6 +44,7 @@ void Membership::CheckStore() {
 bool Membership::StopsAsOlderCopy(MembershipOutbox& out) {
   if (older_copy_.empty()) return false;
   std::vector<uint64_t> tickets;
+  tickets.reserve(out.answers.size() + changes_.size() + 1);
   for (const MembershipOutbox::Answer& answer : out.answers) tickets.push_back(answer.ticket);
   for (const Pending& pending : std::exchange(changes_, {})) {
     if (!pending.unasked) tickets.push_back(pending.change.ticket);
