@@ -50,7 +50,11 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   if (world_.registers() && random.Chance(0.4))
     weather_.layout_change = random.Between(Seconds(1), Seconds(3));
   if (world_.losses() && first > 1) DrawLosses(losses);
+  // A lasting loss ends most changes of members, so the seeds without one make up for it.
+  const bool more_changes = world_.losses() && !loses();
+  if (more_changes) weather_.layout_change = random.Between(Seconds(1), Seconds(3));
   if (first < 3) weather_.layout_change = {};
+  if (more_changes && first >= 3) ++nodes;
   if (weather_.layout_change != Micros{})
     nodes += 1 + static_cast<int>(random.Below(3));  // that are no members yet
   first_members_ = static_cast<size_t>(first);

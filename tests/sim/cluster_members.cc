@@ -243,8 +243,10 @@ void Cluster::ChangeMembers() {
 // What it took alone may be missed until it has handed that over, for it may be away, or go away now.
 void Cluster::Leaves(NodeId node) {
   const size_t index = IndexOf(node);
-  if (dead_.contains(index) || !leaving_.insert(index).second) return;
+  if (leaving_.contains(index)) return;
   if (!nodes_[index]->alive()) world_.Add(Count::kRemovedAway);
+  if (dead_.contains(index)) return;  // a forced plan has given it up, so it hands nothing over
+  leaving_.insert(index);
   away_(true);
 }
 
