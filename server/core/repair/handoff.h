@@ -62,8 +62,8 @@ class Handoff {
   };
   struct Delivery {
     NodeId target;
-    std::vector<NodeId>
-        to;  // who has yet to confirm: the target, or replicas that take the hint in its place
+    // Who has yet to confirm: the target, or replicas that take the hint in its place.
+    std::vector<NodeId> to;
     std::string row_key;
     RecordBytes own;   // as sent
     RecordBytes hint;  // as sent
