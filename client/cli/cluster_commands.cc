@@ -129,8 +129,8 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
   session.Print(rows);
 }
 
-// What each member that can be reached holds for others. What one that is away holds is not known. Who
-// waits is not told of hints for nodes that were given up, because those are never delivered.
+// What each member that can be reached holds for others. What one that is away holds is not known. With
+// `waits`, hints for given-up nodes are left out, because they may stay until those nodes are replaced.
 absl::StatusOr<HolderHints> HintsOfAll(Session& session, bool waits, bool pause) {
   const auto info = session.Admin().ClusterStatus();
   if (!info.ok()) return info.status();
