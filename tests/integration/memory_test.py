@@ -11,7 +11,7 @@ GROUPS = "/sys/fs/cgroup/memory"
 LIMIT_BYTES = 256 << 20
 KEYS = int(os.environ.get("MEMORY_KEYS", "30000"))  # the case has 500,000, which takes some minutes
 CALLS = 20_000  # in one go
-SECONDS = 60 + KEYS / 500
+STANDSTILL_SECONDS = 60  # how fast the repair is depends on the machine, and is measured by tests/bench/repair
 
 
 class Group:
@@ -81,7 +81,9 @@ class Memory(ClusterTest):
             group.write("cgroup.procs", node.process.pid)
         for node in cluster.nodes:
             node.wait_ready()
-        wait_until("all that it missed was sent to it", lambda: self.sent(cluster.nodes) >= KEYS, SECONDS)
+        while (sent := self.sent(cluster.nodes)) < KEYS:
+            goal = min(sent + 1000, KEYS)
+            wait_until(f"{goal} of the rows that it missed were sent to it", lambda: self.sent(cluster.nodes) >= goal, STANDSTILL_SECONDS)
         for node in cluster.nodes:
             self.assertLess(node.peak_bytes(), LIMIT_BYTES)
 
