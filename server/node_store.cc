@@ -13,6 +13,7 @@
 #include "server/core/layout/layout_line.h"
 #include "server/core/membership/membership.h"
 #include "server/files.h"
+#include "server/lane/answers.h"
 #include "storage/format/meta_codec.h"
 #include "storage/rocks_engine.h"
 #include "storage/salvage.h"
@@ -119,22 +120,18 @@ absl::StatusOr<bool> ClaimStore(Engine& engine, Identity& identity) {
   return lost;
 }
 
-// Makes a whole store one that fills, and forget what rests on all rows being there: the stable cut that it
-// held, and how far it had fetched what a new layout gives it.
+// What makes a store fill that has rows of `old` already.
+absl::StatusOr<std::vector<EngineWrite>> ClaimToFillAnew(Engine& old, Identity& identity, bool set_back) {
+  const absl::StatusOr<std::vector<EngineWrite>> facts = FactsToFillAnew(old);
+  if (!facts.ok()) return facts.status();
+  absl::StatusOr<std::vector<EngineWrite>> claim = ClaimToFill(identity, set_back);
+  if (claim.ok()) claim->insert(claim->end(), facts->begin(), facts->end());
+  return claim;
+}
+
 absl::Status FillAnew(Engine& engine, Identity& identity) {
-  absl::StatusOr<std::vector<EngineWrite>> claim = ClaimToFill(identity, /*set_back=*/true);
-  if (!claim.ok()) return claim.status();
-  claim->push_back({Table::kMeta, std::string(kMetaMoves), nullptr});
-  const absl::StatusOr<std::string> cuts = engine.Get(Table::kMeta, kMetaStableCut);
-  if (cuts.ok()) {
-    absl::StatusOr<CutMarks> marks = DecodeCutMarks(*cuts);
-    if (!marks.ok()) return marks.status();
-    marks->cut = 0;
-    claim->push_back(Fact(kMetaStableCut, EncodeCutMarks(*marks)));
-  } else if (!absl::IsNotFound(cuts.status())) {
-    return cuts.status();
-  }
-  return engine.Apply(*claim, Durability::kDisk, "");
+  const absl::StatusOr<std::vector<EngineWrite>> claim = ClaimToFillAnew(engine, identity, /*set_back=*/true);
+  return claim.ok() ? engine.Apply(*claim, Durability::kDisk, "") : claim.status();
 }
 
 // The last word about a store of which too little can be read.
@@ -207,7 +204,8 @@ absl::StatusOr<Salvaged> CopyToNew(Remains& damaged, Identity& identity, absl::F
   Store store(**fresh);
   absl::StatusOr<Salvaged> salvaged = Salvage(damaged, store, go_on);
   if (!salvaged.ok()) return salvaged;
-  absl::StatusOr<std::vector<EngineWrite>> claim = ClaimToFill(identity);
+  absl::StatusOr<std::vector<EngineWrite>> claim =
+      ClaimToFillAnew(damaged.engine(), identity, /*set_back=*/false);
   if (!claim.ok()) return claim.status();
   claim->push_back(Fact(kMetaRebuilt, Bytes64(WallMs())));
   if (absl::Status status = store.Commit({}, *claim, Durability::kDisk); !status.ok()) return status;

@@ -21,6 +21,10 @@ std::string WithoutValues(std::string_view bytes) {
   return EncodeRecord(*record);
 }
 
+EngineWrite Fact(std::string_view key, std::string value) {
+  return {Table::kMeta, std::string(key), std::make_shared<const std::string>(std::move(value))};
+}
+
 // `fact` stays as it is where there is none.
 absl::Status LoadFact(Engine& engine, std::string_view key, auto decode, auto& fact) {
   const absl::StatusOr<std::string> bytes = engine.Get(Table::kMeta, key);
@@ -85,7 +89,7 @@ SumsRead SumsOf(Store& store, const SumRequest& request) {
 std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
   std::vector<EngineWrite> facts;
   const auto set = [&](std::string_view key, std::string value) {
-    facts.push_back({Table::kMeta, std::string(key), std::make_shared<const std::string>(std::move(value))});
+    facts.push_back(Fact(key, std::move(value)));
   };
   if (batch.actor) set(kMetaActor, EncodeActorState(*batch.actor));
   if (batch.moves) set(kMetaMoves, *batch.moves);
@@ -108,6 +112,20 @@ absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<Actor
   status.Update(LoadFact(engine, kMetaMoves, DecodeMoveState, config.moves));
   status.Update(LoadFact(engine, kMetaVoter, DecodeVoterState, config.voter));
   return status;
+}
+
+absl::StatusOr<std::vector<EngineWrite>> FactsToFillAnew(Engine& engine) {
+  CutMarks marks;
+  absl::Status status = LoadFact(engine, kMetaStableCut, DecodeCutMarks, marks);
+  if (!status.ok()) return status;
+  marks.cut = 0;
+  MoveState moves;
+  status = LoadFact(engine, kMetaMoves, DecodeMoveState, moves);
+  if (!status.ok() && !absl::IsDataLoss(status)) return status;
+  // `ready` stays. Without it the node would clear its new ranges again, and they may hold the last copy of a
+  // row. It compares them with the old replicas instead, which removes what was deleted.
+  std::ranges::fill(moves.progress, MoveProgress{.mixed = true});
+  return std::vector{Fact(kMetaStableCut, EncodeCutMarks(marks)), Fact(kMetaMoves, EncodeMoveState(moves))};
 }
 
 }  // namespace gyre

@@ -8,6 +8,7 @@
 
 #include "server/core/membership/membership.h"
 #include "server/core/membership/membership_codec.h"
+#include "server/core/movement/movement_task.h"
 #include "storage/format/meta_codec.h"
 #include "tests/server/core/turns.h"
 #include "tests/storage/rocks_world.h"
@@ -99,6 +100,18 @@ TEST_F(NodeStoreTest, AWholeStoreIsOpenedAsItIs) {
   EXPECT_EQ(identity_->stores(), stores_);
 }
 
+MoveState HalfFetched() {
+  return {.fence = 4,
+          .digest = 9,
+          .ready = true,
+          .progress = {{.source = NodeId{2}, .fetched = true, .done = true}, {}}};
+}
+
+// It does not clear its new ranges a second time.
+MoveState FetchesAgain() {
+  return {.fence = 4, .digest = 9, .ready = true, .progress = {{.mixed = true}, {.mixed = true}}};
+}
+
 // Of a process that is over, and whose writes others counted on.
 TEST_F(NodeStoreTest, AStoreThatIsBehindKeepsItsRowsAndFills) {
   Fill();
@@ -107,7 +120,7 @@ TEST_F(NodeStoreTest, AStoreThatIsBehindKeepsItsRowsAndFills) {
     ASSERT_TRUE(opened.ok()) << opened.status();
     const EngineWrite facts[] = {
         {Table::kMeta, std::string(kMetaStableCut), Bytes(EncodeCutMarks({.confirmed = 7, .cut = 5}))},
-        {Table::kMeta, std::string(kMetaMoves), Bytes("how far it got")}};
+        {Table::kMeta, std::string(kMetaMoves), Bytes(EncodeMoveState(HalfFetched()))}};
     ASSERT_TRUE(opened->engine->Apply(facts, Durability::kDisk, "").ok());
   }
   damage_.Outlived(1'700'000'000'000);
@@ -128,10 +141,20 @@ TEST_F(NodeStoreTest, AStoreThatIsBehindKeepsItsRowsAndFills) {
     ASSERT_TRUE(marks.ok());
     EXPECT_EQ(marks->confirmed, 7u) << "a promise";
     EXPECT_EQ(marks->cut, 0u);
-    EXPECT_TRUE(absl::IsNotFound(opened->engine->Get(Table::kMeta, kMetaMoves).status()));
+    EXPECT_EQ(*DecodeMoveState(*opened->engine->Get(Table::kMeta, kMetaMoves)), FetchesAgain());
     EXPECT_FALSE(damage_.behind());
     EXPECT_EQ(damage_.outlived(), 1'700'000'000'000u);
   }
+}
+
+TEST_F(NodeStoreTest, AStoreThatIsRebuiltDuringARebalanceFetchesAgain) {
+  Fill();
+  const EngineWrite moves = {Table::kMeta, std::string(kMetaMoves), Bytes(EncodeMoveState(HalfFetched()))};
+  ASSERT_TRUE(Open()->engine->Apply({&moves, 1}, Durability::kDisk, "").ok());
+  damage_.Met(kDamage);
+  const absl::StatusOr<NodeStore> opened = Open();
+  ASSERT_TRUE(opened.ok()) << opened.status();
+  EXPECT_EQ(*DecodeMoveState(*opened->engine->Get(Table::kMeta, kMetaMoves)), FetchesAgain());
 }
 
 TEST_F(NodeStoreTest, DamageThatWasMetLeadsToANewStoreOfWhatCanBeRead) {

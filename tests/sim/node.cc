@@ -128,11 +128,7 @@ CutMarks SimNode::DurableCuts() {
 }
 
 void SimNode::ForgetWhatRestsOnRows() {
-  const auto cuts =
-      std::make_shared<const std::string>(EncodeCutMarks({.confirmed = DurableCuts().confirmed}));
-  const EngineWrite facts[] = {{Table::kMeta, std::string(kMetaMoves), nullptr},
-                               {Table::kMeta, std::string(kMetaStableCut), cuts}};
-  const absl::Status written = engine_.Apply(facts, Durability::kDisk, "");
+  const absl::Status written = engine_.Apply(FactsToFillAnew(engine_).value(), Durability::kDisk, "");
   assert(written.ok());
   (void)written;
 }
