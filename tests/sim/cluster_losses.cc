@@ -37,7 +37,9 @@ void Cluster::MaybeStrike(Micros within) {
 
 void Cluster::CopyDisks() {
   for (size_t index = 0; index < nodes_.size(); ++index) {
-    if (!gone_[index] && !nodes_[index]->rotten()) copies_[index].push_back(nodes_[index]->CopyDisk());
+    if (gone_[index] || nodes_[index]->rotten()) continue;
+    SimNode::Copy& copy = copies_[index].emplace_back(nodes_[index]->CopyDisk());
+    copy.of_member = view_->ring.IndexOf(nodes_[index]->id()) >= 0;
   }
 }
 
@@ -108,11 +110,12 @@ void Cluster::SetBack(size_t index) {
   disk_lost_();
   registers_lost_();
   invariants_.SetBack(node);
-  node.PutBack(copies_[index][random.Below(copies_[index].size())]);
+  const SimNode::Copy& older = copies_[index][random.Below(copies_[index].size())];
+  node.PutBack(older);
   const CutMarks cuts = node.DurableCuts();
   OnCopy copy;
   // A copy of a node that was no member yet lacks no cut, but the rows that it was to fetch.
-  for (size_t other = 0; other < nodes_.size() && cuts.confirmed != 0; ++other) {
+  for (size_t other = 0; other < nodes_.size() && older.of_member && cuts.confirmed != 0; ++other) {
     if (nodes_[other]->DurableCuts().all > std::max(cuts.cut, cuts.excused)) copy.witnesses.insert(other);
   }
   if (!node.DurablyFills()) on_copies_.emplace(index, std::move(copy));

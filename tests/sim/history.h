@@ -83,6 +83,8 @@ class History {
   void DiskLost() {
     for (Event& event : events_) ++event.lost;
   }
+  // One of the nodes that confirmed it was given up before, and ran again.
+  void ConfirmedByGivenUp(EventId id) { ++events_[id].lost; }
   // A member leaves, and may be away with what only it has; until it has handed that over.
   void Leaves() { ++leaving_; }
   void HasLeft(Micros now) {

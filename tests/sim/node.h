@@ -55,6 +55,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
     std::vector<EngineWrite> entries;
     uint64_t stores = 0;
     uint64_t cluster_id = 0;
+    bool of_member = false;  // by the newest layout of that moment; set by whoever knows it
   };
   Copy CopyDisk();
   // REQUIRES: not alive.

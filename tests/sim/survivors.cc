@@ -21,6 +21,12 @@ void Survivors::Acknowledged(EventId id, const KeyspaceSpec& keyspace, const Wri
     write.dots = cluster_.invariants().DotsOf(event.value);
   }
   history_.SetSurvives(id, true);
+  // A node that has not heard of a give-up may forward a call to the lost side. The operator was told to stop
+  // that side.
+  for (SimNode* node : cluster_.Nodes()) {
+    if (node->alive() && cluster_.IsDead(node->id()) && Holds(*node, write.row_key, write))
+      history_.ConfirmedByGivenUp(id);
+  }
   if (event.lost > 0 || cluster_.struck()) LookFor(id, write);
   writes_.emplace(id, std::move(write));
 }
