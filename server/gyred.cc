@@ -227,8 +227,10 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .older_copy =
           [this](const std::string& how) {
             if (!damage_.OlderCopy()) return;
-            Warn("this node was started from an older copy of its disk: " + how +
-                 ". Its rows may hold values that were deleted since. Next time remove the store instead");
+            Warn(
+                "this node was started from an older copy of its disk: " + how +
+                ". It refills, and the other replicas remove the values that were deleted since. Such values "
+                "return where no other replica has kept its store. Next time remove the store instead");
           },
       .pulse = watchdog_.control(),
   };

@@ -204,6 +204,29 @@ TEST(SetBackDisk, TwoThatRefillDoNotHandEachOtherDeletedValues) {
   EXPECT_EQ(c.RowsOnDisk(1), 0u);
 }
 
+// Both replicas are older copies, and only one of them is new enough to know of the delete.
+TEST(SetBackDisk, KeepsItsTombstonesWhileNoReplicaIsFull) {
+  ScriptedCluster c({.keyspaces = {{.name = "pair", .n = 2, .r = {}, .w = {}}}});
+  const std::vector<size_t> replicas = c.ReplicasOf("k", "pair");
+  c.Put(0, {.keyspace = "pair", .key = "k", .value = "v", .w = kAll});
+  std::vector<sim::SimNode::Copy> copies = {c.node(replicas[0]).CopyDisk()};
+  c.Delete(0, {.keyspace = "pair", .key = "k", .w = kAll});
+  copies.push_back(c.node(replicas[1]).CopyDisk());
+  ASSERT_TRUE(c.RunUntilCollected());
+  for (const size_t i : {0, 1}) {
+    c.Kill(replicas[i]);
+    c.node(replicas[i]).PutBack(copies[i]);
+    c.node(replicas[i]).FillAnew();
+  }
+  c.Start(replicas[1]);
+  c.Run(Seconds(15));
+  c.Start(replicas[0]);
+  ASSERT_TRUE(c.RunUntil(
+      [&] { return !c.core(replicas[0]).replica().filling() && !c.core(replicas[1]).replica().filling(); }));
+  EXPECT_TRUE(c.Get(0, {.keyspace = "pair", .key = "k", .r = kAll}).values.empty());
+  EXPECT_TRUE(c.RunUntilCollected());
+}
+
 TEST(SetBackDisk, IsNotSuspectedOfANodeThatHasRefilledOrJoined) {
   ScriptedCluster c({.nodes = 4, .members = 3, .keyspaces = {{.name = "single", .n = 1, .r = {}, .w = {}}}});
   PutAndWait(c, "k");
@@ -219,6 +242,21 @@ TEST(SetBackDisk, IsNotSuspectedOfANodeThatHasRefilledOrJoined) {
   }
   c.Run(Seconds(5));
   for (const size_t node : {1, 3}) EXPECT_FALSE(c.core(node).steps().older_copy) << node;
+}
+
+// The copy still has the layout that moves. All other replicas are gone, so what it fetched is the last copy.
+TEST(SetBackDisk, FromARebalanceKeepsWhatItHadFetched) {
+  ScriptedCluster c({.nodes = 2, .members = 1});
+  c.Put(0, {.key = "k", .value = "v", .w = kOne});
+  c.BeginMove(c.WithMembers({1}));
+  ASSERT_TRUE(c.RunUntil([&] { return c.RowsOnDisk(1) == 1; }));
+  c.Kill(0);
+  c.Kill(1);
+  ASSERT_TRUE(c.moving());
+  c.node(1).FillAnew();
+  c.Start(1);
+  c.Run(Seconds(5));
+  EXPECT_EQ(c.RowsOnDisk(1), 1u);
 }
 
 }  // namespace

@@ -221,7 +221,7 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
   }
   if (!base.ok()) return base.status();
   row = own;
-  return Collected(base->record, replica_.cuts().all);
+  return Collected(base->record, replica_.collect_cut(turn, op.row_key));
 }
 
 void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {

@@ -17,12 +17,17 @@ void Collector::Tick(const Turn& turn) {
     }
     if (!due()) return;
     target_ = replica_.cuts().all;
+    partly_ = replica_.lacks_cut_of_all();
     keyspaces_.clear();
     for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
     NextKeyspace(turn);
   }
   if (keyspaces_.empty()) {
     done_before_ = std::exchange(done_to_, std::exchange(target_, 0));
+    if (!partly_) return;
+    StartOver();
+    missed_ = false;
+    next_at_ = turn.now.steady + kPartlyAgainAfter;
     return;
   }
   page_op_ = next_op_++;
@@ -78,10 +83,11 @@ void Collector::Resume(const Turn& turn, OpId op) {
   const Due& due = found->second;
   RowTable::Entry* const row = replica_.rows().Find(due.row_key);
   if (row == nullptr) return replica_.rows().Park(due.row_key, ResumeCollect{op}, turn.out);
-  const RecordBytes lasts = Collected(row->latest, replica_.cuts().all);
+  const uint64_t cut = replica_.collect_cut(turn, due.row_key);
+  const RecordBytes lasts = Collected(row->latest, cut);
   if (lasts != row->latest) {
     replica_.Commit(turn, NodeId{}, 0, due.row_key, *row, lasts);
-  } else if (row->commits_pending > 0) {
+  } else if (row->commits_pending > 0 || cut < replica_.cuts().all) {
     missed_ = true;
   } else {
     // Left by a batch that failed and turned up all the same, before the one that made the row what it is.

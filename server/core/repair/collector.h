@@ -35,6 +35,7 @@ class Collector {
   static constexpr Micros kPagesApart = Millis(10);
   static constexpr Micros kRetryAfter = Millis(500);
   static constexpr Micros kMissedAgainAfter = Seconds(10);
+  static constexpr Micros kPartlyAgainAfter = Seconds(2);
 
   // A row whose turn has come.
   struct Due {
@@ -55,6 +56,7 @@ class Collector {
   std::string after_;                // collect key
   Micros next_at_;
   bool missed_ = false;  // a row below done_to_ or target_ could not be collected
+  bool partly_ = false;  // rows below the target may have to stay, and more may come (Replica::collect_cut)
   std::map<OpId, Due> rows_;
 };
 

@@ -209,7 +209,7 @@ class Exchange {
   void SendRow(const Turn& turn, NodeId to, const std::string& row_key, const CutRecord& record);
   void TakeRow(const Turn& turn, const Row* own, const Row& row, uint64_t cut);
   void EndPage(const Turn& turn);
-  std::vector<Row> Lasting(std::vector<Row> rows) const;
+  std::vector<Row> Lasting(const Turn& turn, std::vector<Row> rows) const;
 
   const Replica& replica_;
   OpId next_op_;

@@ -54,7 +54,7 @@ void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
   peer::CompareRows question = {.after = work.after,
                                 .end = page.complete ? work.end : page.rows.back().row_key};
   if (!page.complete) question.end.push_back('\0');  // exclusive: just behind the last row
-  work.rows = Lasting(std::move(page.rows));
+  work.rows = Lasting(turn, std::move(page.rows));
   // Rows that no layout gives this node any more say nothing of what they lack.
   work.cut = work.task.give_only ? 0 : replica_.read_cut(work.after, work.end);
   for (const Row& row : work.rows) {
@@ -77,7 +77,7 @@ void Exchange::AnswerRows(const Turn& turn, gyre::PageRead read) {
   if (ComparesRowsWithAnother(turn, from)) reply.code = absl::StatusCode::kAborted;
   if (reply.code != absl::StatusCode::kOk) return turn.Send(from, op, std::move(reply));
   if (!page.complete) reply.covered_to = page.rows.back().row_key + '\0';
-  page.rows = Lasting(std::move(page.rows));
+  page.rows = Lasting(turn, std::move(page.rows));
   const auto offer = [&](const Row& row) {
     ++counters_.records_sent;
     counters_.bytes_sent += row.record->size();
@@ -144,8 +144,8 @@ void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
 }
 
 // Rows that no stable cut lets go, as they are without what it does.
-std::vector<Row> Exchange::Lasting(std::vector<Row> rows) const {
-  for (Row& row : rows) row.record = Collected(row.record, replica_.cuts().all);
+std::vector<Row> Exchange::Lasting(const Turn& turn, std::vector<Row> rows) const {
+  for (Row& row : rows) row.record = Collected(row.record, replica_.collect_cut(turn, row.row_key));
   std::erase_if(rows, [](const Row& row) { return row.record == nullptr; });
   return rows;
 }

@@ -62,7 +62,7 @@ uint64_t Replica::CutOfReplicas(const Turn& turn, std::string_view row_key) cons
   ParseRowKey(row_key, parts);
   const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return 0;
-  uint64_t cut = 0;
+  uint64_t cut = filling_ ? 0 : cuts_.held;
   const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
   for (const NodeId node : replicas.ids()) {
     const auto said = peer_cuts_.find(node);
@@ -75,7 +75,8 @@ uint64_t Replica::CutOfReplicas(const Turn& turn, std::string_view row_key) cons
 bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
   // What this node held of its own when it lost its store says nothing. What it holds beside what it gains
   // does.
-  const uint64_t held = filling_ ? CutOfReplicas(turn, store.row_key) : cuts_.held;
+  const bool borrows = filling_ || (lacks_cut_of_all() && !filling(store.row_key));
+  const uint64_t held = borrows ? CutOfReplicas(turn, store.row_key) : cuts_.held;
   const uint64_t cut = filling(store.row_key) ? std::max(cuts_.full, held) : held;
   if (store.cut >= cut || IsEmptyRecord(store.record)) return false;
   return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
@@ -112,7 +113,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
       ++stores_refused_;
       return answer(both.status().code());
     }
-    merged = store.hint_for ? both->record : Collected(both->record, cuts_.all);
+    merged = store.hint_for ? both->record : Collected(both->record, collect_cut(turn, key));
     if (!store.hint_for && IsEmptyRecord(merged)) merged = nullptr;
   }
   if (store.hint_for && !HintFits(key, *row, merged)) return answer(absl::StatusCode::kResourceExhausted);

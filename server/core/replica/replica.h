@@ -129,9 +129,7 @@ class Replica {
   void AllHold(uint64_t cut) { cuts_.all = std::max(cuts_.all, cut); }
   void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
   // The cut that a peer last said it holds; 0: it fills.
-  void PeerHolds(NodeId node, uint64_t cut) {
-    if (filling_) peer_cuts_[node] = cut;
-  }
+  void PeerHolds(NodeId node, uint64_t cut) { peer_cuts_[node] = cut; }
   void MintAbove(uint64_t cut) { cuts_.heard_of = std::max(cuts_.heard_of, cut); }
   // Between these two it mints nothing.
   void DoubtMintFloor() { cuts_.known = false; }
@@ -141,6 +139,14 @@ class Replica {
   uint64_t read_cut(std::string_view row_key) const { return filling(row_key) ? 0 : cuts_.held; }
   uint64_t read_cut(std::string_view begin, std::string_view end) const {
     return filling(begin, end) ? 0 : cuts_.held;
+  }
+  // This node does not hold the cut that all members once held. It has refilled or joined since, or still
+  // does.
+  bool lacks_cut_of_all() const { return filling_ || cuts_.held < cuts_.all; }
+  // The cut by which a row is collected. A tombstone must stay until this node or another replica of the row
+  // holds a cut above it: an older copy of a disk may still bring the deleted value.
+  uint64_t collect_cut(const Turn& turn, std::string_view row_key) const {
+    return lacks_cut_of_all() ? std::min(cuts_.all, CutOfReplicas(turn, row_key)) : cuts_.all;
   }
   CutRecord AtCut(std::string_view row_key, RecordBytes record) const {
     return {std::move(record), read_cut(row_key)};
@@ -187,7 +193,7 @@ class Replica {
   bool gaining_ready_ = true;
   bool dropping_ = false;
   Cuts cuts_;
-  std::map<NodeId, uint64_t> peer_cuts_;  // while it fills
+  std::map<NodeId, uint64_t> peer_cuts_;
   RowTable rows_;
   RecentWrites recent_;
   ActorClock clock_;
