@@ -58,6 +58,31 @@ Event& History::Begin(Key key, bool is_delete, std::string value, WriteId write_
   return events_.emplace_back(std::move(event));
 }
 
+void History::Attempt(EventId id) {
+  Event& event = events_[id];
+  ++event.attempts;
+  ++event.pending;
+  if (event.lost > 0) DoubtOwnClaims(event);
+}
+
+void History::DiskLost() {
+  for (Event& event : events_) {
+    ++event.lost;
+    if (event.pending > 0) DoubtOwnClaims(event);
+  }
+}
+
+// A context names only its writer's last write. If that went with a disk, nobody knows what it superseded.
+void History::DoubtOwnClaims(Event& event) const {
+  event.surely.clear();
+  for (Claims::Claim& claim : event.claims) {
+    claim.sure = claim.sure && !claim.own;
+    if (!claim.sure) continue;
+    Set(event.surely, events_[claim.event].number);
+    Join(event.surely, events_[claim.event].surely);
+  }
+}
+
 void History::AttemptEnded(EventId id, Outcome outcome, int w, Micros now) {
   Event& event = events_[id];
   --event.pending;

@@ -76,13 +76,11 @@ class History {
   Event& Begin(Key key, bool is_delete, std::string value, WriteId write_id, const Claims* context,
                Micros now);
   void Expires(EventId id) { events_[id].expires = true; }
-  void Attempt(EventId id) { ++events_[id].attempts, ++events_[id].pending; }
+  void Attempt(EventId id);
   void AttemptEnded(EventId id, Outcome outcome, int w, Micros now);
 
   void SetSurvives(EventId id, bool survives) { events_[id].survives = survives; }
-  void DiskLost() {
-    for (Event& event : events_) ++event.lost;
-  }
+  void DiskLost();
   // One of the nodes that confirmed it was given up before, and ran again.
   void ConfirmedByGivenUp(EventId id) { ++events_[id].lost; }
   // A member leaves, and may be away with what only it has; until it has handed that over.
@@ -117,6 +115,7 @@ class History {
     if (read.converged && event.survives) return 1;
     return event.kept() - leaving_ - (read.start <= left_at_ ? 1 : 0);
   }
+  void DoubtOwnClaims(Event& event) const;
   bool Resurrected(const Event& value, const Read& read) const;
   static bool MayReplace(const Event& by, const Event& put, ConflictRule rule);
   std::vector<bool> Explaining(const Read& read, const Bits& shown) const;
