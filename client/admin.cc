@@ -49,7 +49,8 @@ NodeStatus NodeOf(const v1::Node& wire) {
           .abstains = wire.facts().abstains(),
           .closed = wire.facts().closed(),
           .given_up = wire.given_up(),
-          .layout_vote_lost = wire.facts().layout_vote_lost()};
+          .layout_vote_lost = wire.facts().layout_vote_lost(),
+          .occupied_bytes = wire.facts().occupied_bytes()};
 }
 
 StableCutInfo StableCutOf(const v1::StableCut& wire) {
@@ -367,6 +368,16 @@ absl::StatusOr<Verification> AdminClient::NodeVerify() {
                       .leaves = reply->leaves(),
                       .rows = reply->rows(),
                       .differences = reply->differences()};
+}
+
+absl::StatusOr<Compaction> AdminClient::NodeCompact(bool start) {
+  const auto stubs = Reach();
+  if (!stubs.ok()) return stubs.status();
+  v1::NodeCompactRequest request;
+  request.set_start(start);
+  const auto reply = (*stubs)->Call(&v1::Admin::Stub::NodeCompact, request);
+  if (!reply.ok()) return reply.status();
+  return Compaction{.node = reply->node(), .ended = reply->ended(), .bytes = reply->bytes()};
 }
 
 absl::StatusOr<NodeCounters> AdminClient::NodeStats() {

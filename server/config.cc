@@ -47,8 +47,8 @@ GivenSettings Defaults() {
 
 // The text of one value of a file, or nullopt when its type is not what `kind` is written as.
 std::optional<std::string> TextOf(SettingKind kind, const toml::node& node) {
-  const bool number =
-      kind == SettingKind::kNumber || kind == SettingKind::kMillis || kind == SettingKind::kBytes;
+  const bool number = kind == SettingKind::kNumber || kind == SettingKind::kMillis ||
+                      kind == SettingKind::kBytes || kind == SettingKind::kMemory;
   const bool text = kind != SettingKind::kNumber && kind != SettingKind::kMillis &&
                     kind != SettingKind::kAddresses && kind != SettingKind::kTexts &&
                     kind != SettingKind::kSwitch;
@@ -90,6 +90,8 @@ std::string_view WrittenAs(SettingKind kind) {
       return "a number without quotes";
     case SettingKind::kBytes:
       return "a number, or a quoted one with KiB, MiB or GiB";
+    case SettingKind::kMemory:
+      return "a number, or a quoted one with KiB, MiB, GiB or %";
     case SettingKind::kAddresses:
     case SettingKind::kTexts:
       return "a list of quoted texts, none of them empty or with a comma";

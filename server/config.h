@@ -48,6 +48,8 @@ struct Config {
   struct {
     Durability durability = Durability::kDisk;
     bool blob_files = false;
+    uint64_t memory_bytes = 0;  // one of these two is 0
+    double memory_share = 0;    // of what the machine or the control group allows
   } storage;
   struct {
     size_t value_bytes = 0;

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstring>
 #include <fcntl.h>
+#include <filesystem>
 #include <unistd.h>
 
 namespace gyre {
@@ -26,6 +27,20 @@ absl::Status RenameIn(const std::string& dir, const std::string& from, const std
   if (std::rename((dir + "/" + from).c_str(), (dir + "/" + to).c_str()) != 0)
     return SystemError(dir + "/" + from + " cannot be renamed to " + to);
   return SyncDirectory(dir);
+}
+
+uint64_t BytesBelow(const std::string& directory) {
+  uint64_t sum = 0;
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator
+           entry(directory, std::filesystem::directory_options::skip_permission_denied, error),
+       end;
+       !error && entry != end; entry.increment(error)) {
+    std::error_code gone;
+    const uintmax_t bytes = entry->is_regular_file(gone) ? entry->file_size(gone) : 0;
+    if (!gone) sum += bytes;
+  }
+  return sum;
 }
 
 }  // namespace gyre

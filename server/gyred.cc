@@ -20,9 +20,12 @@
 #include "server/lane/control_thread.h"
 #include "server/lane/lane_thread.h"
 #include "server/lane_network.h"
+#include "server/line_budget.h"
+#include "server/machine.h"
 #include "server/node_facts.h"
 #include "server/node_metrics.h"
 #include "server/node_store.h"
+#include "server/occupied_space.h"
 #include "server/partition_watch.h"
 #include "server/rpc/credentials.h"
 #include "server/rpc/peer_links.h"
@@ -58,11 +61,30 @@ uint64_t RandomSeed() {
   return getrandom(&seed, sizeof seed, 0) == sizeof seed ? seed : 1;
 }
 
+// RocksDB repeats some warnings with every batch.
+void WarnOfRocks(const std::string& text) {
+  static absl::Mutex mutex(absl::kConstInit);
+  static LineBudget budget(1);
+  const absl::MutexLock lock(&mutex);
+  if (budget.Take(absl::Now())) Warn("RocksDB: " + text);
+}
+
+StoreSizes SizesOf(const Config& config) {
+  const Machine machine = LookAtMachine(config.node.data_dir);
+  const auto share =
+      static_cast<uint64_t>(config.storage.memory_share * static_cast<double>(machine.memory_bytes));
+  StoreSizes sizes = SizesFor(config.storage.memory_bytes + share, machine);
+  sizes.rocks.blob_files = config.storage.blob_files;
+  sizes.rocks.warn = WarnOfRocks;
+  return sizes;
+}
+
 NodeLimits LimitsOf(const Config& config) {
   return {.value_bytes = config.limits.value_bytes,
           .siblings = config.limits.siblings,
           .record_bytes = config.limits.record_bytes,
           .calls_in_flight = config.limits.requests_in_flight,
+          .row_cache_bytes = SizesOf(config).row_cache_bytes,
           .hint_bytes = config.limits.hint_bytes,
           .drift_ms = static_cast<uint64_t>(config.limits.clock_drift.count()),
           .slow = Millis(config.log.slow_request.count())};
@@ -90,7 +112,7 @@ class RunningNode : public Gyred {
                .took = [this](absl::Duration time) { commit_seconds_.Observe(absl::ToDoubleSeconds(time)); },
                .turned = LogDisk,
                .pulse = watchdog_.commit()},
-              [this](Input input) { inbox_.Push(std::move(input)); }),
+              inbox_),
         links_(identity_.node(), clock_, inbox_, {counters_, credentials_, access()}),
         teller_(credentials_),
         network_(links_, calls_, meter_, clock_, state_) {}
@@ -131,6 +153,7 @@ class RunningNode : public Gyred {
   std::atomic<bool> erasing_ = false;  // dropped keyspaces; it stays so after a failure
   bool clock_was_off_ = false;
   bool was_closed_ = false;
+  OccupiedSpace occupied_{identity_.data_dir()};
   MachineClock clock_;
   Inbox<Input> inbox_;
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
@@ -219,7 +242,8 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             if (layouts.view == nullptr) return;
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
-      .facts = [this] { return FactsOfNode(lane_stats_, disk_, *engine_, state_.layouts()); },
+      .facts =
+          [this] { return FactsOfNode(lane_stats_, disk_, *engine_, state_.layouts(), occupied_.bytes()); },
       .log = Log,
       .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },
@@ -311,7 +335,7 @@ absl::Status RunningNode::Serve() {
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
   network_.SetControl(&*control_);
   AddNodeMetrics(metrics_, {counters_, lane_stats_, disk_, *engine_, state_, inbox_, admission_, links_,
-                            damage_, certificate_.get(), [this] { return backend_->outlook(); }});
+                            occupied_, damage_, certificate_.get(), [this] { return backend_->outlook(); }});
   watchdog_.AddMetrics(metrics_);
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
@@ -391,6 +415,7 @@ void RunningNode::Tend() {
         "Bring those back, or go on without: gyre cluster accept-loss");
   }
   recorder_.Look(metrics_, clock_.Read());
+  occupied_.Look();
   LetGoOfSetAside();
   // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.
   if (const Layouts layouts = state_.layouts(); layouts.view != nullptr && !erasing_) EraseDropped(layouts);
@@ -499,8 +524,11 @@ absl::StatusOr<std::unique_ptr<Gyred>> Gyred::Start(const Config& config, Lastin
   } else {
     lasting.http->Ask(std::move(opening));
   }
-  absl::StatusOr<NodeStore> store =
-      OpenNodeStore(*identity, lasting.damage, go_on, config.storage.blob_files);
+  const StoreSizes sizes = SizesOf(config);
+  spdlog::info(
+      "the store has {} MiB of block cache, {} MiB of memtables and {} MiB of row cache (storage.memory)",
+      sizes.rocks.cache_bytes >> 20, sizes.rocks.write_buffer_bytes >> 20, sizes.row_cache_bytes >> 20);
+  absl::StatusOr<NodeStore> store = OpenNodeStore(*identity, lasting.damage, go_on, sizes.rocks);
   if (!store.ok()) return store.status();
   const NodeId self = identity->node();
   auto node = std::make_unique<RunningNode>(config, *std::move(identity), *std::move(store), lasting,

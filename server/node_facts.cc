@@ -7,7 +7,7 @@
 namespace gyre {
 
 NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engine& engine,
-                           const Layouts& layouts) {
+                           const Layouts& layouts, uint64_t occupied_bytes) {
   const Engine::Size size = engine.EstimateSize();
   std::map<NodeId, uint64_t> hints_for;
   for (const auto& [node, hints] : lane.hints()) {
@@ -32,7 +32,8 @@ NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engi
                           .compactions_stopped = engine.WriteBacklog().left,
                           .abstains = lane.abstains,
                           .closed = lane.closed,
-                          .version = std::string(kGyredVersion)};
+                          .version = std::string(kGyredVersion),
+                          .occupied_bytes = occupied_bytes};
   for (const LargePartition& partition : disk.largest_partitions())
     facts.partitions.push_back(partition.place);
   if (layouts.view == nullptr) return facts;

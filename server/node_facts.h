@@ -10,7 +10,7 @@ namespace gyre {
 
 // Cheap enough for every round. Any thread.
 NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engine& engine,
-                           const Layouts& layouts);
+                           const Layouts& layouts, uint64_t occupied_bytes);
 
 // OK, or UNAVAILABLE with why the node is not to be counted on yet.
 absl::Status ReadinessOf(const LaneStats& lane);

@@ -11,6 +11,37 @@
 #include "server/thread_times.h"
 
 namespace gyre {
+namespace {
+
+void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
+  using Kind = Metrics::Kind;
+  const auto from = [&](const char* place, const std::atomic<uint64_t>& reads) {
+    metrics.AddCallback(Kind::kCounter, "gyre_row_reads_total",
+                        "Rows that were needed, by where they came from. block_cache includes memtables, and "
+                        "rows that a filter ruled out; disk includes the page cache.",
+                        [&reads] { return static_cast<double>(reads.load()); }, {{"from", place}});
+  };
+  from("row_cache", parts.lane.row_cache_hits);
+  from("block_cache", parts.lane.cached_reads);
+  from("disk", parts.lane.disk_reads);
+  metrics.AddCallback(Kind::kGauge, "gyre_row_reads_waiting", "Rows that wait for the disk.",
+                      [&lane = parts.lane] { return static_cast<double>(lane.disk_reads_waiting.load()); });
+  metrics.AddCallback(Kind::kCounter, "gyre_row_reads_refused_total",
+                      "Rows that were not read, because they had waited a second for their turn.",
+                      [&disk = parts.disk] { return static_cast<double>(disk.reads_refused()); });
+  metrics.AddCallback(
+      Kind::kGauge, "gyre_store_cache_bytes", "Bytes in the block cache.",
+      [&engine = parts.engine] { return static_cast<double>(engine.EstimateSize().cached_bytes); });
+  metrics.AddFamily(
+      Kind::kGauge, "gyre_store_files", "SST files of rows, by level.", [&engine = parts.engine] {
+        Metrics::Samples samples;
+        for (const uint64_t files : engine.EstimateSize().files)
+          samples.push_back({{{"level", std::to_string(samples.size())}}, static_cast<double>(files)});
+        return samples;
+      });
+}
+
+}  // namespace
 
 void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   const auto count = [&](const char* name, const char* help, const std::atomic<uint64_t>& value) {
@@ -142,7 +173,12 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         });
   gauge("gyre_store_keys", "Rows on disk, an estimate, tombstones included.",
         [&engine] { return engine.EstimateSize().keys; });
-  gauge("gyre_store_bytes", "Bytes on disk.", [&engine] { return engine.EstimateSize().bytes; });
+  gauge("gyre_store_bytes", "Bytes of SST files, blob files and memtables.",
+        [&engine] { return engine.EstimateSize().bytes; });
+  gauge("gyre_disk_occupied_bytes",
+        "Bytes of the data directory: the store with its logs, and stores that were set aside.",
+        [&occupied = parts.occupied] { return occupied.bytes(); });
+  AddReadMetrics(metrics, parts);
   gauge("gyre_store_compaction_backlog_bytes",
         "Bytes that compactions have still to rewrite; far behind, the store slows writes down.",
         [&engine] { return engine.WriteBacklog().bytes; });

@@ -6,6 +6,7 @@
 #include "server/lane/inbox.h"
 #include "server/lane/lane_stats.h"
 #include "server/metrics.h"
+#include "server/occupied_space.h"
 #include "server/rpc/admission.h"
 #include "server/rpc/backend.h"
 #include "server/rpc/peer_links.h"
@@ -26,6 +27,7 @@ struct MeasuredParts {
   const Inbox<Input>& inbox;  // the lane's
   const Admission& admission;
   const PeerLinks& links;
+  const OccupiedSpace& occupied;
   const StoreDamage& damage;
   const CertificateWatch* certificate;  // nullptr: TLS is off
   std::function<Outlook()> outlook;

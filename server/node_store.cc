@@ -144,14 +144,9 @@ absl::Status Unreadable(const std::string& path, const absl::Status& why) {
 
 DiskRoom RoomFor(const std::string& store) {
   constexpr uint64_t kOverheadBytes = 64 << 20;  // of logs and merges, while it is written
-  DiskRoom room = {.needed_bytes = kOverheadBytes, .free_bytes = std::numeric_limits<uint64_t>::max()};
+  DiskRoom room = {.needed_bytes = kOverheadBytes + BytesBelow(store),
+                   .free_bytes = std::numeric_limits<uint64_t>::max()};
   std::error_code error;  // what cannot be asked is no obstacle: whoever writes meets it
-  for (fs::recursive_directory_iterator entry(store, error), end; !error && entry != end;
-       entry.increment(error)) {
-    std::error_code gone;
-    const uintmax_t bytes = entry->is_regular_file(gone) ? entry->file_size(gone) : 0;
-    if (!gone) room.needed_bytes += bytes;
-  }
   const fs::space_info space = fs::space(store, error);
   if (!error) room.free_bytes = space.available;
   return room;
@@ -249,11 +244,9 @@ absl::Status Rebuild(const char* from, Identity& identity, absl::FunctionRef<boo
 }
 
 absl::StatusOr<std::unique_ptr<Engine>> OpenEngine(const Identity& identity, StoreDamage& damage,
-                                                   bool blob_files) {
+                                                   RocksOptions options) {
   const auto met = [&damage](const absl::Status& what) { damage.Met(what); };
-  RocksOptions options;
   options.met_damage = met;
-  options.blob_files = blob_files;
   absl::StatusOr<std::unique_ptr<Engine>> engine = RocksEngine::Open(identity.store_dir(), options);
   if (!engine.ok()) return engine.status();
   return std::make_unique<WatchedEngine>(*std::move(engine), met);
@@ -282,7 +275,7 @@ std::string NoOtherReplica(const View& view) {
 }
 
 absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
-                                        absl::FunctionRef<bool()> go_on, bool blob_files) {
+                                        absl::FunctionRef<bool()> go_on, const RocksOptions& options) {
   for (const char* const left_over : {kDiscarded, kReading}) {
     if (absl::Status status = Remove(identity, left_over); !status.ok()) return status;
   }
@@ -309,7 +302,7 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
   } else if (!store.set_aside && !damage.first().ok() && NoRoom(RoomToRebuild(identity)).empty()) {
     if (absl::Status status = set_aside_and_rebuild(); !status.ok()) return status;
   }
-  absl::StatusOr<std::unique_ptr<Engine>> engine = OpenEngine(identity, damage, blob_files);
+  absl::StatusOr<std::unique_ptr<Engine>> engine = OpenEngine(identity, damage, options);
   if (absl::IsDataLoss(engine.status())) {
     damage.Met(engine.status());
     if (store.set_aside) {
@@ -320,7 +313,7 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
           "its directory store, and start again");
     }
     if (absl::Status status = set_aside_and_rebuild(); !status.ok()) return status;
-    engine = OpenEngine(identity, damage, blob_files);
+    engine = OpenEngine(identity, damage, options);
   }
   if (!engine.ok()) return engine.status();
   const auto facts = ReadFacts(**engine);

@@ -14,7 +14,7 @@
 #include "server/core/layout/layout.h"
 #include "server/identity.h"
 #include "server/store_damage.h"
-#include "storage/engine.h"
+#include "storage/rocks_engine.h"
 
 namespace gyre {
 
@@ -35,7 +35,7 @@ struct NodeStore {
 // - CANCELLED: `go_on` said no; the next start goes on.
 // - UNAVAILABLE: the disk refuses.
 absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
-                                        absl::FunctionRef<bool()> go_on, bool blob_files = false);
+                                        absl::FunctionRef<bool()> go_on, const RocksOptions& options = {});
 
 // What a second store beside the first takes on the disk, and what there is.
 struct DiskRoom {

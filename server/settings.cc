@@ -14,6 +14,8 @@
 namespace gyre {
 namespace {
 
+constexpr int kPercentMax = 90;
+
 std::optional<int64_t> ParseNumber(std::string_view text) {
   int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -33,6 +35,14 @@ std::optional<int64_t> ParseBytes(std::string_view text) {
   const std::optional<int64_t> number = ParseNumber(text);
   if (!number || *number < 0 || *number > std::numeric_limits<int64_t>::max() / unit) return std::nullopt;
   return *number * unit;
+}
+
+std::optional<double> ParseShare(std::string_view text) {
+  double percent = 0;
+  const auto [end, error] =
+      std::from_chars(text.data(), text.data() + text.size(), percent, std::chars_format::fixed);
+  if (error != std::errc() || std::string_view(end, text.data() + text.size()) != "%") return std::nullopt;
+  return percent > 0 && percent <= kPercentMax ? std::optional(percent / 100) : std::nullopt;
 }
 
 std::vector<std::string> Split(std::string_view text) {
@@ -76,10 +86,15 @@ std::optional<SettingValue> Understand(const Setting& setting, std::string_view 
                       [](unsigned char c) { return std::iscntrl(c) && !std::isspace(c); }))
         return std::nullopt;
       return value;
+    case SettingKind::kMemory:
+      value.share = ParseShare(text).value_or(0);
+      if (value.share > 0) return value;
+      [[fallthrough]];
     case SettingKind::kNumber:
     case SettingKind::kMillis:
     case SettingKind::kBytes: {
-      const auto number = setting.kind == SettingKind::kBytes ? ParseBytes(text) : ParseNumber(text);
+      const bool size = setting.kind == SettingKind::kBytes || setting.kind == SettingKind::kMemory;
+      const auto number = size ? ParseBytes(text) : ParseNumber(text);
       if (!number || !within(*number)) return std::nullopt;
       value.number = *number;
       return value;
@@ -171,6 +186,9 @@ std::string Expected(const Setting& setting) {
       return "a number" + range;
     case SettingKind::kBytes:
       return "a size from " + BytesText(setting.min) + " to " + BytesText(setting.max);
+    case SettingKind::kMemory:
+      return "a size from " + BytesText(setting.min) + " to " + BytesText(setting.max) +
+             ", or a share of up to " + std::to_string(kPercentMax) + "%";
     case SettingKind::kSwitch:
       return "true or false";
     case SettingKind::kChoice:

@@ -25,6 +25,7 @@ struct SettingValue {
   int64_t number = 0;
   std::string text;
   std::vector<std::string> list;
+  double share = 0;  // of kMemory, instead of a number; above 0 and at most 1
 };
 
 enum class SettingKind : uint8_t {
@@ -34,7 +35,8 @@ enum class SettingKind : uint8_t {
   kAddresses,  // min..max: how many
   kTexts,      // the same, of any texts without commas and control characters (TidyTexts)
   kNumber,
-  kBytes,  // a number, or one with KiB, MiB or GiB
+  kBytes,   // a number, or one with KiB, MiB or GiB
+  kMemory,  // the same, or a percentage of the machine's
   kMillis,
   kSwitch,  // true or false
   kChoice,  // one of `choices`

@@ -119,6 +119,18 @@ std::span<const Setting> Settings() {
        [](Config& c, const Value& v) {
          c.storage.durability = v.number == 0 ? Durability::kDisk : Durability::kMemory;
        }},
+      {"storage.memory",
+       Kind::kMemory,
+       "25%",
+       16 * kMiB,
+       1024 * kGiB,
+       {},
+       "memory for the block cache, the memtables and the row cache; a share is of what the machine or the "
+       "control group allows",
+       [](Config& c, const Value& v) {
+         c.storage.memory_bytes = static_cast<uint64_t>(v.number);
+         c.storage.memory_share = v.share;
+       }},
       {"storage.blob_files",
        Kind::kSwitch,
        "false",
@@ -199,7 +211,8 @@ std::span<const Setting> Settings() {
        0,
        1024 * kGiB,
        {},
-       "free space below which writes are refused",
+       "free space below which puts are refused; unless this is 0, a large store keeps a quarter of its size "
+       "free, up to 4GiB",
        [](Config& c, const Value& v) { c.limits.disk_reserve_bytes = static_cast<uint64_t>(v.number); }},
       {"limits.connections",
        Kind::kNumber,

@@ -12,7 +12,8 @@ namespace gyre {
 namespace {
 
 std::string JobOfThread(const std::string& name) {
-  if (name == "lane" || name == "commit" || name == "pages" || name == "courier" || name == "control")
+  if (name == "lane" || name == "commit" || name == "readers" || name == "pages" || name == "courier" ||
+      name == "control")
     return name;
   if (name.starts_with("rocksdb")) return "rocksdb";
   for (const char* of_grpc :

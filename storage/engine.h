@@ -1,17 +1,19 @@
 // A durable, ordered map from storage keys to bytes, in a few tables.
 //
-// Threads:   every method may be called from any thread at any time; Apply from one thread at a time.
+// Threads:   every method from any thread at any time; Apply and Tidy from one thread at a time.
 // Errors:    DATA_LOSS: the bytes on disk fail their checksum; do not retry, repair from a replica.
 //            RESOURCE_EXHAUSTED: the disk is full; reads go on, writes resume when there is space again.
-//            UNAVAILABLE: the disk refuses (read-only, I/O error). NOT_FOUND from Get and MultiGet only.
-//            Nothing else is returned.
+//            UNAVAILABLE: the disk refuses (read-only, I/O error). NOT_FOUND from Get and GetCached only.
+//            Nothing else is returned, but ABORTED by CompactionEnded.
 // Ownership: the engine copies what it is given; what it returns belongs to the caller.
 #pragma once
 
 #include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
+#include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +38,7 @@ struct EngineWrite {
   Table table = Table::kRows;
   std::string key;
   RecordBytes value;
+  size_t frees = 0;  // by so many bytes the entry gets smaller, if the writer knows: see Engine::Tidy
 };
 
 // [begin, end); an empty `end` means to the end of the table.
@@ -63,9 +66,8 @@ class Engine {
 
   virtual absl::StatusOr<std::string> Get(Table table, std::string_view key) = 0;
 
-  // As Get for each key, in one pass over the disk. Results in the order of `keys`.
-  virtual std::vector<absl::StatusOr<std::string>> MultiGet(Table table,
-                                                            std::span<const std::string> keys) = 0;
+  // As Get, but it never waits for the disk. nullopt: what is in memory does not tell.
+  virtual std::optional<absl::StatusOr<std::string>> GetCached(Table table, std::string_view key) = 0;
 
   // Applies all of `writes` in order, or none. `note` is kept in the log beside them and handed back by
   // ReplayNotes. After a failure nothing of the batch is seen, but after a crash or a Resume the whole batch
@@ -112,10 +114,31 @@ class Engine {
   virtual absl::Status ReplayNotes(uint64_t sequence,
                                    absl::FunctionRef<void(std::string_view note)> visit) = 0;
 
+  // Where the log ends now. After ForgetLogBefore(place), ReplayNotes may fail for sequences from before that
+  // moment, and the space of those logs comes back.
+  virtual uint64_t LogPlace() = 0;
+  virtual void ForgetLogBefore(uint64_t place) = 0;
+
+  // To be called about once a second, and more often while much is written; returns soon. It gives back the
+  // space of what was erased, in the background, and keeps what the engine writes by itself within the disk.
+  struct Space {
+    uint64_t free_bytes = UINT64_MAX;
+    uint64_t reserve_bytes = 0;  // of these, which the caller does not fill with new entries
+  };
+  virtual void Tidy(const Space& space) = 0;
+
+  // Rewrites all tables without what was erased or replaced until now. That goes on in the background while
+  // Tidy is called, and ends with the engine.
+  virtual void StartCompaction() = 0;
+  // True when the last one that was started has ended well, false while it runs; else why it failed.
+  virtual absl::StatusOr<bool> CompactionEnded() = 0;
+
   // Estimates, cheap enough to ask every second.
   struct Size {
-    uint64_t keys = 0;   // rows, tombstones included
-    uint64_t bytes = 0;  // on disk
+    uint64_t keys = 0;                   // rows, tombstones included
+    uint64_t bytes = 0;                  // on disk, without the logs
+    std::array<uint64_t, 7> files = {};  // SST files of rows, by level
+    uint64_t cached_bytes = 0;           // of blocks in memory
   };
   virtual Size EstimateSize() = 0;
 
@@ -125,6 +148,8 @@ class Engine {
     bool slowed = false;   // writes are held to a rate
     bool stopped = false;  // writes wait
     bool left = false;     // some of it is left as it is, because it cannot be read: reads get slower
+    // 0: it keeps up. Towards 1 the writer should slow down, and from 1 on stop: somewhat above, Apply waits.
+    double pressure = 0;
   };
   virtual Backlog WriteBacklog() = 0;
 

@@ -43,15 +43,6 @@ absl::StatusOr<std::string> MemoryEngine::GetLocked(Table table, std::string_vie
   return *found->second;
 }
 
-std::vector<absl::StatusOr<std::string>> MemoryEngine::MultiGet(Table table,
-                                                                std::span<const std::string> keys) {
-  absl::MutexLock lock(&mutex_);
-  std::vector<absl::StatusOr<std::string>> results;
-  results.reserve(keys.size());
-  for (const std::string& key : keys) results.push_back(GetLocked(table, key));
-  return results;
-}
-
 absl::Status MemoryEngine::Apply(std::span<const EngineWrite> writes, Durability durability,
                                  std::string_view note) {
   assert(!writes.empty());
@@ -216,6 +207,11 @@ void MemoryEngine::Corrupt(Table table, std::string_view key) {
   corrupt_.insert({table, std::string(key)});
 }
 
+void MemoryEngine::ForgetLogBefore(uint64_t place) {
+  const absl::MutexLock lock(&mutex_);
+  log_floor_ = std::max(log_floor_, place);
+}
+
 void MemoryEngine::LoseLog() {
   absl::MutexLock lock(&mutex_);
   log_.clear();
@@ -303,7 +299,7 @@ void MemoryEngine::SyncLocked() {
 // What leaves the log counts as written to its place on the disk; a failed batch that leaves it is gone.
 void MemoryEngine::TrimLog() {
   while (log_.size() > options_.log_batches_max) {
-    log_floor_ = log_.front().sequence;
+    log_floor_ = std::max(log_floor_, log_.front().sequence);
     lurking_ -= !log_.front().applied;
     synced_ = std::max(synced_, log_floor_);
     log_.pop_front();

@@ -29,7 +29,9 @@ class MemoryEngine final : public Engine {
   explicit MemoryEngine(Options options);
 
   absl::StatusOr<std::string> Get(Table table, std::string_view key) override;
-  std::vector<absl::StatusOr<std::string>> MultiGet(Table table, std::span<const std::string> keys) override;
+  std::optional<absl::StatusOr<std::string>> GetCached(Table table, std::string_view key) override {
+    return Get(table, key);
+  }
   absl::Status Apply(std::span<const EngineWrite> writes, Durability durability,
                      std::string_view note) override;
   absl::Status Sync() override;
@@ -42,6 +44,11 @@ class MemoryEngine final : public Engine {
   absl::StatusOr<bool> EraseSome(Table table, KeyRange& range) override;
   uint64_t LastSequence() const override;
   absl::Status ReplayNotes(uint64_t sequence, absl::FunctionRef<void(std::string_view note)> visit) override;
+  uint64_t LogPlace() override { return LastSequence(); }
+  void ForgetLogBefore(uint64_t place) override;
+  void Tidy(const Space&) override {}
+  void StartCompaction() override {}
+  absl::StatusOr<bool> CompactionEnded() override { return true; }
   Size EstimateSize() override;
   Backlog WriteBacklog() override { return {}; }
   absl::Status Resume() override;

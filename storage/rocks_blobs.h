@@ -30,11 +30,12 @@ class BlobSweeper final : public rocksdb::EventListener {
   // So many bytes of values were erased. Their deletions are too small to bring about the compaction that
   // would find that.
   void Erased(uint64_t bytes);
+  // A compaction may have found garbage.
+  void Wake();
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override;
 
  private:
   void Loop(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family);
-  void Wake();
 
   absl::Mutex mutex_;
   bool due_ ABSL_GUARDED_BY(mutex_) = true;

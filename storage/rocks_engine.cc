@@ -4,6 +4,7 @@
 #include <absl/synchronization/mutex.h>
 #include <algorithm>
 #include <cassert>
+#include <chrono>
 #include <filesystem>
 #include <memory>
 #include <rocksdb/convenience.h>
@@ -18,6 +19,7 @@
 #include "storage/rocks_logs.h"
 #include "storage/rocks_open.h"
 #include "storage/rocks_place.h"
+#include "storage/rocks_pressure.h"
 
 namespace gyre {
 namespace {
@@ -37,6 +39,20 @@ class NoteReader final : public rocksdb::WriteBatch::Handler {
   absl::FunctionRef<void(std::string_view note)> visit_;
 };
 
+// Before 9.1, RocksDB answers OK with an empty value where it would have to open an SST file.
+std::optional<absl::StatusOr<std::string>> CachedValue(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                                                       std::string_view key) {
+  rocksdb::ReadOptions read = ToRead();
+  read.read_tier = rocksdb::kBlockCacheTier;
+  // RocksDB 7.8 reads a partition of an index in spite of that, but begins no read after a deadline.
+  read.deadline = std::chrono::microseconds(1);
+  std::string value;
+  const rocksdb::Status status = db.Get(read, family, SliceOf(key), &value);
+  if (status.IsNotFound()) return absl::NotFoundError("");  // a message would cost more than the look-up
+  if (!status.ok() || value.empty()) return std::nullopt;
+  return value;
+}
+
 // Any method but Resume holds mutex_ shared. Resume may open the database anew, for which it holds it alone.
 class Database final : public Engine {
  public:
@@ -52,23 +68,13 @@ class Database final : public Engine {
     return value.ToString();
   }
 
-  std::vector<absl::StatusOr<std::string>> MultiGet(Table table, std::span<const std::string> keys) override {
-    const absl::ReaderMutexLock lock(&mutex_);
-    if (!opened_) return std::vector<absl::StatusOr<std::string>>(keys.size(), Closed());
-    std::vector<rocksdb::Slice> slices(keys.begin(), keys.end());
-    std::vector<rocksdb::PinnableSlice> values(keys.size());
-    std::vector<rocksdb::Status> statuses(keys.size());
-    db().MultiGet(ToRead(), Family(table), keys.size(), slices.data(), values.data(), statuses.data());
-    std::vector<absl::StatusOr<std::string>> results;
-    results.reserve(keys.size());
-    for (size_t i = 0; i < keys.size(); ++i) {
-      if (statuses[i].ok()) {
-        results.push_back(values[i].ToString());
-      } else {
-        results.push_back(StatusOf(statuses[i], path_));
-      }
-    }
-    return results;
+  // Not even for the lock: whoever wants it alone waits for reads from the disk.
+  std::optional<absl::StatusOr<std::string>> GetCached(Table table, std::string_view key) override {
+    if (!mutex_.ReaderTryLock()) return std::nullopt;
+    std::optional<absl::StatusOr<std::string>> value;
+    if (opened_) value = CachedValue(db(), Family(table), key);
+    mutex_.ReaderUnlock();
+    return value;
   }
 
   absl::Status Apply(std::span<const EngineWrite> writes, Durability durability,
@@ -141,7 +147,7 @@ class Database final : public Engine {
     const auto has_room = [&] { return erased.size() < kErasedMax && bytes < kReadBytesMax; };
     const absl::Status scanned =
         ScanAt(nullptr, table, range, [&](std::string_view key, std::string_view value) {
-          erased.push_back({table, std::string(key), nullptr});
+          erased.push_back({table, std::string(key), nullptr, key.size() + value.size()});
           bytes += value.size();
           return has_room();
         });
@@ -184,35 +190,38 @@ class Database final : public Engine {
                                "); recount what its notes would have told");
   }
 
-  Size EstimateSize() override {
-    Size size;
+  uint64_t LogPlace() override {
     const absl::ReaderMutexLock lock(&mutex_);
-    if (!opened_) return size;
-    db().GetIntProperty(Family(Table::kRows), rocksdb::DB::Properties::kEstimateNumKeys, &size.keys);
-    size.bytes = BlobBytes(db(), Family(Table::kRows));
-    for (rocksdb::ColumnFamilyHandle* family : opened_->families) {
-      for (const std::string& property :
-           {rocksdb::DB::Properties::kTotalSstFilesSize, rocksdb::DB::Properties::kCurSizeAllMemTables}) {
-        uint64_t bytes = 0;
-        if (db().GetIntProperty(family, property, &bytes)) size.bytes += bytes;
-      }
-    }
-    return size;
+    return opened_ ? ClosedLogs::NumberInUse(db()) : 0;
+  }
+  void ForgetLogBefore(uint64_t place) override { closed_logs_.ForgetBefore(place); }
+
+  void Tidy(const Space& space) override {
+    const absl::ReaderMutexLock lock(&mutex_);
+    if (!opened_ || !opened_->sweeper) return;
+    closed_logs_.Prune(db());
+    opened_->sweeper->Tidy(space, /*may_flush=*/LogFailure().ok());
+  }
+
+  void StartCompaction() override {
+    const absl::ReaderMutexLock lock(&mutex_);
+    if (opened_ && opened_->sweeper) opened_->sweeper->CompactAll();
+  }
+  absl::StatusOr<bool> CompactionEnded() override {
+    const absl::ReaderMutexLock lock(&mutex_);
+    if (!opened_ || !opened_->sweeper) return Closed();
+    if (absl::Status failure = LogFailure(); !failure.ok()) return failure;
+    return opened_->sweeper->CompactedAll();
+  }
+
+  Size EstimateSize() override {
+    const absl::ReaderMutexLock lock(&mutex_);
+    return opened_ ? SizeOf(*opened_) : Size();
   }
 
   Backlog WriteBacklog() override {
-    Backlog backlog;
     const absl::ReaderMutexLock lock(&mutex_);
-    if (!opened_) return backlog;
-    uint64_t rate = 0;
-    uint64_t stopped = 0;
-    db().GetAggregatedIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &backlog.bytes);
-    db().GetIntProperty(rocksdb::DB::Properties::kActualDelayedWriteRate, &rate);
-    db().GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &stopped);
-    backlog.slowed = rate > 0;
-    backlog.stopped = stopped > 0;
-    backlog.left = opened_->merging->stopped();
-    return backlog;
+    return opened_ ? BacklogOf(*opened_) : Backlog();
   }
 
   // After a failed write RocksDB may go on with the log that failed, and aborts the process at the next write
@@ -302,7 +311,9 @@ class Database final : public Engine {
     }
     if (status.ok() && !note.empty()) status = batch.PutLogData(SliceOf(note));
     if (!status.ok()) return StatusOf(status, path_);
-    return Write(batch, durability);
+    absl::Status written = Write(batch, durability);
+    if (written.ok() && opened_->sweeper) opened_->sweeper->Applied(writes);
+    return written;
   }
 
   // `snapshot`: nullptr for now.

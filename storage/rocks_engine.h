@@ -21,6 +21,11 @@ struct RocksOptions {
   size_t cache_bytes = 64 << 20;         // of blocks read from disk, their indexes and filters included
   size_t write_buffer_bytes = 64 << 20;  // of batches that are in the log and not yet in tables
   uint64_t log_bytes_max = 512 << 20;    // of old log, kept for ReplayNotes beside the log in use
+  uint64_t file_bytes = 64 << 20;        // of an SST file that a compaction writes
+  int compaction_threads = 1;
+  int open_files = 512;  // SST files that are kept open
+  // Is told RocksDB's own warnings and errors, on any thread. Must return soon and must not call the engine.
+  std::function<void(const std::string&)> warn = {};
   // Called, on a thread of the engine, when it meets damage while nobody waits for an answer: when it merges
   // tables. Must return soon and must not call the engine.
   std::function<void(const absl::Status&)> met_damage = {};

@@ -46,7 +46,12 @@ void ClosedLogs::Written(rocksdb::DB& db, uint64_t bytes, Durability durability)
     closed.merge(live);
     Uncache(env, closed);
   }
-  Prune(env, archived);
+  Prune(db);
+}
+
+uint64_t ClosedLogs::NumberInUse(rocksdb::DB& db) {
+  const Logs live = LogsIn(*db.GetEnv(), db.GetName());
+  return live.empty() ? 0 : live.rbegin()->first;
 }
 
 void ClosedLogs::Uncache(rocksdb::Env& env, const Logs& closed) {
@@ -60,12 +65,15 @@ void ClosedLogs::Uncache(rocksdb::Env& env, const Logs& closed) {
 }
 
 // RocksDB keeps no list of archived logs, so their files can be deleted without telling it.
-void ClosedLogs::Prune(rocksdb::Env& env, const Logs& archived) const {
+void ClosedLogs::Prune(rocksdb::DB& db) const {
+  rocksdb::Env& env = *db.GetEnv();
+  const Logs archived = LogsIn(env, db.GetName() + "/archive");
   uint64_t bytes = 0;
   for (auto log = archived.rbegin(); log != archived.rend(); ++log) {
     uint64_t size = 0;
     if (env.GetFileSize(log->second, &size).ok()) bytes += size;
-    if (bytes > archive_bytes_max_) env.DeleteFile(log->second).PermitUncheckedError();
+    if (bytes > archive_bytes_max_ || log->first < needed_from_)
+      env.DeleteFile(log->second).PermitUncheckedError();
   }
 }
 

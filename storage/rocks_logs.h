@@ -23,14 +23,21 @@ class ClosedLogs {
   // After each batch, of so many bytes.
   void Written(rocksdb::DB& db, uint64_t bytes, Durability durability);
 
+  // The number of the log that is being written; 0 when the directory cannot be listed.
+  static uint64_t NumberInUse(rocksdb::DB& db);
+  // Logs with a lower number are deleted once they are in the archive.
+  void ForgetBefore(uint64_t number) { needed_from_ = number; }
+  // Deletes those now, and the oldest beyond the archive's limit.
+  void Prune(rocksdb::DB& db) const;
+
  private:
   using Logs = std::map<uint64_t, std::string>;  // paths, by the number of the log
 
   void Uncache(rocksdb::Env& env, const Logs& closed);
-  void Prune(rocksdb::Env& env, const Logs& archived) const;
 
   const uint64_t archive_bytes_max_;
   std::atomic<uint64_t> bytes_since_look_ = 0;
+  std::atomic<uint64_t> needed_from_ = 0;
   std::atomic<uint64_t> last_uncached_ = 0;  // the number of a log
 };
 

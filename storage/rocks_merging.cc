@@ -5,6 +5,8 @@
 #include <limits>
 #include <utility>
 
+#include "storage/rocks_pressure.h"
+
 namespace gyre {
 namespace {
 
@@ -12,9 +14,9 @@ constexpr absl::Duration kAgainAfter = absl::Minutes(1);
 
 }  // namespace
 
-// Space is waited for by whoever writes; and a store that closes ends its merges.
+// Not so where a store that closes has ended its merge.
 bool Merging::CanDoWithout(const rocksdb::Status& status) {
-  return status.IsCorruption() || (status.IsIOError() && !status.IsNoSpace());
+  return status.IsCorruption() || status.IsIOError();
 }
 
 void Merging::Start(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families) {
@@ -43,8 +45,27 @@ void Merging::Stop() {
 
 bool Merging::stopped() const {
   const absl::MutexLock lock(&mutex_);
-  return std::ranges::any_of(families_,
-                             [](const auto& each) { return each.second.wanted == State::kStopped; });
+  return std::ranges::any_of(families_, [](const auto& each) {
+    return each.second.wanted == State::kStopped && !each.second.lacks_room;
+  });
+}
+
+bool Merging::keeps_up(const rocksdb::ColumnFamilyHandle& family) const {
+  const absl::MutexLock lock(&mutex_);
+  const auto found = families_.find(family.GetName());
+  return found != families_.end() && found->second.wanted == State::kGoesOn &&
+         !found->second.options.disable_auto_compactions;
+}
+
+void Merging::Postpone(const rocksdb::ColumnFamilyHandle& handle, absl::Duration time) {
+  const absl::MutexLock lock(&mutex_);
+  Family& family = families_[handle.GetName()];
+  const bool stopped = family.wanted == State::kStopped;
+  if (family.options.disable_auto_compactions || (stopped && !family.lacks_room)) return;
+  family.again_at = std::max(stopped ? family.again_at : absl::InfinitePast(), absl::Now() + time);
+  family.wanted = State::kStopped;
+  family.lacks_room = true;
+  Follow(family);
 }
 
 // On a thread of RocksDB, for which writes may be waiting: who changes options waits for writes.
@@ -53,10 +74,15 @@ void Merging::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobIn
   Family& family = families_[job.cf_name];
   if (CanDoWithout(job.status)) {
     family.wanted = State::kStopped;
+    family.lacks_room = job.status.IsNoSpace();
     family.again_at = job.status.IsCorruption() ? absl::InfiniteFuture() : absl::Now() + kAgainAfter;
   } else if (job.status.ok() && family.state == State::kCatchesUp && family.wanted == family.state) {
     family.wanted = StateToGoOn(family);
   }
+  Follow(family);
+}
+
+void Merging::Follow(const Family& family) {
   if (family.handle == nullptr || family.wanted == family.state || stopping_ || thread_.joinable()) return;
   thread_ = std::thread([this] { Loop(); });
 }
@@ -90,9 +116,7 @@ bool Merging::IsDue() const {
 }
 
 Merging::State Merging::StateToGoOn(const Family& family) const {
-  std::string waiting;
-  db_->GetProperty(family.handle, rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &waiting);
-  const bool slows = std::atoi(waiting.c_str()) >= family.options.level0_slowdown_writes_trigger;
+  const bool slows = FilesAtLevel(*db_, family.handle, 0) >= kLevel0Slows;
   return slows ? State::kCatchesUp : State::kGoesOn;
 }
 

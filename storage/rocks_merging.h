@@ -4,7 +4,8 @@
 // writes; and when it is told not to, it tries the same again every second, until so many tables wait to be
 // merged that writes stop all the same. But a merge that fails loses nothing: what it read stays as it was.
 // So tables of that column family are left as they are, which costs reads some speed: for a minute, or until
-// the store is opened anew when it was damage, which does not pass.
+// the store is opened anew when it was damage, which does not pass. They are also left while the disk has no
+// room for the merge.
 #pragma once
 
 #include <absl/base/thread_annotations.h>
@@ -31,8 +32,12 @@ class Merging final : public rocksdb::EventListener {
   void Start(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families);
   void Stop();
 
-  // Whether some tables are left as they are just now.
+  // Whether some tables are left as they are just now, because they cannot be read or written.
   bool stopped() const;
+  // Whether RocksDB merges the tables of this family as usual, and would hold writes up for that.
+  bool keeps_up(const rocksdb::ColumnFamilyHandle& family) const;
+  // Leaves them as they are for that long, because the disk has no room for a merge.
+  void Postpone(const rocksdb::ColumnFamilyHandle& family, absl::Duration time);
 
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override;
 
@@ -48,8 +53,10 @@ class Merging final : public rocksdb::EventListener {
     State state = State::kGoesOn;
     State wanted = State::kGoesOn;
     absl::Time again_at = absl::InfiniteFuture();
+    bool lacks_room = false;  // that is why it is stopped
   };
 
+  void Follow(const Family& family) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Loop();
   State StateToGoOn(const Family& family) const;
   void Set(const Family& family, State state) const;

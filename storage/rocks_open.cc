@@ -2,10 +2,14 @@
 #include "storage/rocks_open.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cerrno>
 #include <cstdarg>
+#include <cstdio>
 #include <cstring>
 #include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
@@ -18,6 +22,7 @@
 #include "storage/rocks_memtable.h"
 #include "storage/rocks_order.h"
 #include "storage/rocks_owner.h"
+#include "storage/rocks_pressure.h"
 
 namespace gyre {
 namespace {
@@ -37,30 +42,60 @@ const char* FamilyOf(Table table) {
   return rocksdb::kDefaultColumnFamilyName.c_str();
 }
 
-rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options,
-                                           std::shared_ptr<rocksdb::Cache> cache) {
+// A shard must hold the largest blocks, which are values of some MiB, or filters of files from 0.2.
+std::shared_ptr<rocksdb::Cache> BlockCache(size_t bytes) {
+  constexpr size_t kShardBytes = 32 << 20;
+  const int shard_bits = static_cast<int>(std::bit_width(bytes / kShardBytes)) - 1;
+  return rocksdb::NewLRUCache(bytes, std::clamp(shard_bits, 1, 6));
+}
+
+rocksdb::BlockBasedTableOptions TableOptions(const RocksOptions& options) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = std::move(cache);
+  table.block_cache = BlockCache(options.cache_bytes);
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // most puts look up a key that is not there
-  table.block_size = 8 << 10;
+  table.block_size = 4 << 10;
+  table.format_version = 5;
   table.cache_index_and_filter_blocks = true;  // or they would grow with the data, outside of any limit
   table.pin_l0_filter_and_index_blocks_in_cache = true;
-  table.format_version = 5;
+  // A file's whole filter takes half a MiB. Once the filters of all files outgrow the cache, every get would
+  // read one. In partitions of 4 KiB it reads only those, and the small index of the partitions stays cached.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.pin_top_level_index_and_filter = true;
+  table.optimize_filters_for_memory = true;
+  return table;
+}
+
+// Each level rewrites a byte about half as many times as it is larger than the level above. So the first
+// level is as large as all that comes from level 0 at once, and the levels grow by 8.
+void SizeLevels(const RocksOptions& options, rocksdb::ColumnFamilyOptions& family) {
+  family.level_compaction_dynamic_level_bytes = true;
+  family.level0_file_num_compaction_trigger = kFlushesPerCompaction;
+  family.max_bytes_for_level_base = kFlushesPerCompaction * options.write_buffer_bytes / 2;
+  family.max_bytes_for_level_multiplier = 8;
+  family.target_file_size_base = options.file_bytes;
+  // RocksDB's own brakes are abrupt, so they lie beyond those of Engine::Backlog::pressure.
+  family.level0_slowdown_writes_trigger = kLevel0Refuses + 4;
+  family.level0_stop_writes_trigger = kLevel0Refuses + 12;
+  family.soft_pending_compaction_bytes_limit = 2 * kPendingBytesRefuse;
+  family.hard_pending_compaction_bytes_limit = 3 * kPendingBytesRefuse;
+}
+
+rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options) {
   rocksdb::ColumnFamilyOptions family;
   family.comparator = KeyOrder();
-  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(TableOptions(options)));
   // A put of a new key first looks for it: a filter over the newest rows answers without a search.
   family.memtable_whole_key_filtering = true;
   family.memtable_prefix_bloom_size_ratio = 0.02;
   // What is written goes into a memtable that fits into the processor's caches. Half of the room is filled by
   // such before they are flushed as one SST file; the other half is for what comes meanwhile.
-  constexpr int kLists = 16;
-  family.write_buffer_size = options.write_buffer_bytes / (2 * kLists);
-  family.min_write_buffer_number_to_merge = kLists;
-  family.max_write_buffer_number = 2 * kLists;
+  family.write_buffer_size = options.write_buffer_bytes / (2 * kMemtablesPerFlush);
+  family.min_write_buffer_number_to_merge = kMemtablesPerFlush;
+  family.max_write_buffer_number = 2 * kMemtablesPerFlush;
   // What was just written is soon merged, and so written again.
   family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
-  family.level_compaction_dynamic_level_bytes = true;
+  SizeLevels(options, family);
   family.disable_auto_compactions = !options.auto_compaction;
   // A read steps over every deletion before the first row, as at the head of a queue: an SST file with a long
   // run of them is compacted although its level has room.
@@ -97,12 +132,24 @@ class RecoveryIsOurs final : public rocksdb::EventListener {
 };
 
 // RocksDB's own log would stand on the data's disk, and its second line after that is full aborts the
-// process. Whatever matters is in the statuses that it returns.
-class Silence final : public rocksdb::Logger {
+// process. So its warnings go to our log, and the rest nowhere.
+class Warnings final : public rocksdb::Logger {
  public:
-  Silence() : Logger(rocksdb::InfoLogLevel::HEADER_LEVEL) {}
-  using rocksdb::Logger::Logv;
+  explicit Warnings(std::function<void(const std::string&)> warn)
+      : Logger(warn ? rocksdb::WARN_LEVEL : rocksdb::HEADER_LEVEL), warn_(std::move(warn)) {}
+
   void Logv(const char*, va_list) override {}
+  void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list arguments) override {
+    if (level < GetInfoLogLevel() || level == rocksdb::HEADER_LEVEL) return;
+    std::array<char, 1024> line{};
+    std::vsnprintf(line.data(), line.size(), format, arguments);
+    std::string text = line.data();
+    std::ranges::replace(text, '\n', ' ');
+    warn_(text);
+  }
+
+ private:
+  const std::function<void(const std::string&)> warn_;
 };
 
 // Writing tables is work for whole cores, and requests would wait behind it for milliseconds each time that
@@ -114,10 +161,8 @@ class RequestsFirst final : public rocksdb::EventListener {
   void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override { StepBack(); }
 
  private:
-  static constexpr int kNice = 10;
-
   // These are called on the thread that does the work, and 0 is who calls.
-  static void StepBack() { setpriority(PRIO_PROCESS, 0, kNice); }
+  static void StepBack() { setpriority(PRIO_PROCESS, 0, kBackgroundNice); }
 };
 
 // Of RocksDB's texts only the beginning and the end are not a path: the end is what the system says.
@@ -156,10 +201,14 @@ rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& 
   db.WAL_size_limit_MB = std::max<uint64_t>(options.log_bytes_max >> 20, 1);
   db.max_total_wal_size = options.write_buffer_bytes;  // bounds how long opening takes
   db.db_write_buffer_size = options.write_buffer_bytes;
-  db.max_background_jobs = 2;
-  db.max_open_files = 512;
+  db.max_background_flushes =
+      1;  // before RocksDB 7.9, parallel flushes of many memtables can lose their order
+  db.max_background_compactions = options.compaction_threads;
+  db.max_subcompactions = static_cast<uint32_t>(options.compaction_threads);
+  db.max_open_files = options.open_files;
+  db.table_cache_numshardbits = 2;  // its shards must not be so small that a few files fill one
   db.bytes_per_sync = 1 << 20;
-  db.info_log = std::make_shared<Silence>();
+  db.info_log = std::make_shared<Warnings>(options.warn);
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.listeners.push_back(std::make_shared<RecoveryIsOurs>(path, options.met_damage));
@@ -170,6 +219,8 @@ rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& 
 }  // namespace
 
 OpenedRocks::~OpenedRocks() {
+  if (db) rocksdb::CancelAllBackgroundWork(db.get());  // else the sweeper would finish its compaction
+  sweeper.reset();
   blobs->Stop();
   if (merging) merging->Stop();
   for (const rocksdb::Snapshot* snapshot : snapshots) db->ReleaseSnapshot(snapshot);
@@ -179,10 +230,7 @@ OpenedRocks::~OpenedRocks() {
 
 absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, const RocksOptions& options,
                                                        bool damaged) {
-  // RocksDB would make shards of a MiB, in which two filters of large SST files drive each other out: then a
-  // look-up reads half a MiB. Few threads read here.
-  rocksdb::ColumnFamilyOptions family =
-      FamilyOptions(options, rocksdb::NewLRUCache(options.cache_bytes, /*num_shard_bits=*/1));
+  rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
   rocksdb::DBOptions database = DatabaseOptions(path, options);
   if (damaged) {
     family.disable_auto_compactions = true;
@@ -203,19 +251,21 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   opened->merging = std::make_shared<Merging>();
   database.listeners.push_back(opened->merging);
   database.listeners.push_back(opened->blobs);
+  if (!damaged) database.env->CreateDirIfMissing(path).PermitUncheckedError();  // or Open warns of it first
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(database, path, descriptors, &opened->families, &db);
   if (!status.ok()) return StatusOf(status, path);
   opened->db.reset(db);
   if (!damaged) opened->merging->Start(*db, opened->families);
   if (!damaged) opened->blobs->Start(*db, opened->Family(Table::kRows));
+  if (!damaged) opened->sweeper = std::make_unique<Sweeper>(path, *opened, options.auto_compaction);
   return opened;
 }
 
 absl::Status StatusOf(const rocksdb::Status& status, const std::string& path) {
   if (status.ok()) return absl::OkStatus();
-  const std::string why = status.ToString();
   if (status.IsNotFound()) return absl::NotFoundError("no such entry in " + path);
+  const std::string why = status.ToString();
   if (status.IsCorruption() ||
       status.IsPathNotFound()) {  // a file of it that is missing is no passing trouble
     return absl::DataLossError("the store in " + path + " is damaged: " + why +

@@ -13,8 +13,12 @@
 #include "storage/rocks_blobs.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_merging.h"
+#include "storage/rocks_sweeper.h"
 
 namespace gyre {
+
+// Of threads that write SST files: requests go first.
+inline constexpr int kBackgroundNice = 10;
 
 // The database and its column families, by table.
 struct OpenedRocks {
@@ -29,6 +33,7 @@ struct OpenedRocks {
   std::shared_ptr<BlobSweeper> blobs = std::make_shared<BlobSweeper>();
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;
+  std::unique_ptr<Sweeper> sweeper;              // null in a damaged store
   std::set<const rocksdb::Snapshot*> snapshots;  // that are not released yet
 };
 

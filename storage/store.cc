@@ -30,6 +30,18 @@ bool IsSnapshotKey(const EngineWrite& write) {
 
 Table TableOf(std::string_view row_key) { return IsHintKey(row_key) ? Table::kHints : Table::kRows; }
 
+absl::StatusOr<RecordBytes> AsRow(absl::StatusOr<std::string> value) {
+  if (value.ok()) return std::make_shared<const std::string>(*std::move(value));
+  if (absl::IsNotFound(value.status())) return RecordBytes();
+  return value.status();
+}
+
+size_t BytesFreedBy(const RowWrite& row) {
+  if (row.before == nullptr) return 0;
+  if (row.after == nullptr) return row.row_key.size() + row.before->size();
+  return row.before->size() - std::min(row.before->size(), row.after->size());
+}
+
 // The records of a batch were made on other processors, some long ago. Asked for all at once they cost about
 // one wait for memory, and not several for each.
 void Expect(std::span<const RowWrite> rows) {
@@ -58,10 +70,8 @@ absl::Status Store::Commit(std::span<const RowWrite> rows, std::span<const Engin
                            Durability durability) {
   std::vector<RowWrite> with_failed;
   for (const std::string& row_key : failed_rows_) {
-    const absl::StatusOr<std::string> held = engine_.Get(TableOf(row_key), row_key);
-    if (!held.ok() && !absl::IsNotFound(held.status())) continue;
-    const RecordBytes record = held.ok() ? std::make_shared<const std::string>(*held) : nullptr;
-    with_failed.push_back({row_key, record, record});
+    const absl::StatusOr<RecordBytes> held = ReadRow(row_key);
+    if (held.ok()) with_failed.push_back({row_key, *held, *held});
   }
   if (!with_failed.empty()) with_failed.insert(with_failed.end(), rows.begin(), rows.end());
   absl::Status status = CommitBatch(with_failed.empty() ? rows : with_failed, others, durability);
@@ -81,7 +91,8 @@ absl::Status Store::CommitBatch(std::span<const RowWrite> rows, std::span<const 
   Expect(rows);
   std::vector<EngineWrite> batch;
   batch.reserve(rows.size() + others.size() + 1);
-  for (const RowWrite& row : rows) batch.push_back({TableOf(row.row_key), row.row_key, row.after});
+  for (const RowWrite& row : rows)
+    batch.push_back({TableOf(row.row_key), row.row_key, row.after, BytesFreedBy(row)});
   AddCollectKeys(rows, batch);
   for (const EngineWrite& other : others) {
     assert(other.table != Table::kRows);
@@ -240,27 +251,14 @@ Store::Sums& Store::SumsOf(uint32_t keyspace) {
   return *sums;
 }
 
-std::vector<absl::StatusOr<RecordBytes>> Store::ReadRows(std::span<const std::string> row_keys) {
-  std::vector<absl::StatusOr<RecordBytes>> rows(row_keys.size(), RecordBytes());
-  for (const Table table : {Table::kRows, Table::kHints}) {
-    std::vector<std::string> keys;
-    std::vector<size_t> places;
-    for (size_t i = 0; i < row_keys.size(); ++i) {
-      if (TableOf(row_keys[i]) != table) continue;
-      keys.push_back(row_keys[i]);
-      places.push_back(i);
-    }
-    if (keys.empty()) continue;
-    std::vector<absl::StatusOr<std::string>> values = engine_.MultiGet(table, keys);
-    for (size_t i = 0; i < keys.size(); ++i) {
-      if (values[i].ok()) {
-        rows[places[i]] = std::make_shared<const std::string>(*std::move(values[i]));
-      } else if (!absl::IsNotFound(values[i].status())) {
-        rows[places[i]] = values[i].status();
-      }
-    }
-  }
-  return rows;
+absl::StatusOr<RecordBytes> Store::ReadRow(std::string_view row_key) {
+  return AsRow(engine_.Get(TableOf(row_key), row_key));
+}
+
+std::optional<absl::StatusOr<RecordBytes>> Store::ReadCachedRow(std::string_view row_key) {
+  std::optional<absl::StatusOr<std::string>> value = engine_.GetCached(TableOf(row_key), row_key);
+  if (!value) return std::nullopt;
+  return AsRow(*std::move(value));
 }
 
 bool Store::InDoubt(uint32_t keyspace) const {
@@ -288,6 +286,7 @@ absl::Status Store::ForgetSnapshot(uint32_t keyspace, Sums& sums) {
 }
 
 absl::Status Store::SaveSums() {
+  const uint64_t log_place = engine_.LogPlace();
   // A snapshot must not outlive commits that it holds.
   if (absl::Status status = engine_.Sync(); !status.ok()) return status;
   for (auto& [keyspace, sums] : sums_) {
@@ -303,6 +302,7 @@ absl::Status Store::SaveSums() {
     sums->unannounced.Clear();
     sums->unreadable.Clear();
   }
+  if (dropping_.empty()) engine_.ForgetLogBefore(log_place);  // else an older snapshot may be left
   bytes_since_save_ = 0;
   CountCollectibleAnew();
   return absl::OkStatus();

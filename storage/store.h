@@ -1,7 +1,7 @@
 // The rows of a node together with the Merkle sums over them: what a lane commits to.
 //
-// Threads:   ReadRows may be called from any thread. Everything else is called by one thread at a time (the
-//            lane's commit thread), so that sums and rows change in one order.
+// Threads:   ReadRow and ReadCachedRow from any thread. Everything else is called by one thread at a time
+//            (the lane's commit thread), so that sums and rows change in one order.
 // Errors:    as Engine.
 #pragma once
 
@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -61,8 +62,10 @@ class Store {
   // doubt again, though they were recounted, and RecountSome counts anew what else such a commit changes.
   absl::Status Resume();
 
-  // The rows of `row_keys` as committed, in order; nullptr for one that is not there.
-  std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys);
+  // A row or a hint as committed; nullptr when it is not there.
+  absl::StatusOr<RecordBytes> ReadRow(std::string_view row_key);
+  // The same without waiting for the disk. nullopt: what is in memory does not tell.
+  std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(std::string_view row_key);
 
   // How many rows hold something that a stable cut will collect: tombstones, values that expire, superseded
   // writes. For people: a failed batch that turns up after a crash may make it wrong until it is counted
@@ -104,7 +107,7 @@ class Store {
   bool InDoubt(uint32_t keyspace) const;
 
   // Saves the sums, so that the next start replays little. Called now and then, before the engine's log has
-  // grown beyond what it keeps, and at a clean end.
+  // grown beyond what it keeps, and at a clean end. The log before it is let go.
   absl::Status SaveSums();
   // Bytes of rows and sums committed since SaveSums last succeeded: a measure of the log to replay.
   uint64_t bytes_since_save() const { return bytes_since_save_; }

@@ -28,7 +28,7 @@ void Store::AddCollectKeys(std::span<const RowWrite> rows, std::vector<EngineWri
     const uint64_t was = CollectCut(row.before);
     const uint64_t is = CollectCut(row.after);
     if (was != kNeverCollectible)
-      batch.push_back({Table::kCollect, MakeCollectKey(row.row_key, was), nullptr});
+      batch.push_back({Table::kCollect, MakeCollectKey(row.row_key, was), nullptr, row.row_key.size()});
     if (is != kNeverCollectible)
       batch.push_back({Table::kCollect, MakeCollectKey(row.row_key, is), *kPresent});
   }

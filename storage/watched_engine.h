@@ -21,10 +21,10 @@ class WatchedEngine final : public Engine {
     Look(value.status());
     return value;
   }
-  std::vector<absl::StatusOr<std::string>> MultiGet(Table table, std::span<const std::string> keys) override {
-    std::vector<absl::StatusOr<std::string>> values = engine_->MultiGet(table, keys);
-    for (const absl::StatusOr<std::string>& value : values) Look(value.status());
-    return values;
+  std::optional<absl::StatusOr<std::string>> GetCached(Table table, std::string_view key) override {
+    std::optional<absl::StatusOr<std::string>> value = engine_->GetCached(table, key);
+    if (value) Look(value->status());
+    return value;
   }
   absl::Status Apply(std::span<const EngineWrite> writes, Durability durability,
                      std::string_view note) override {
@@ -54,6 +54,11 @@ class WatchedEngine final : public Engine {
   absl::Status ReplayNotes(uint64_t sequence, absl::FunctionRef<void(std::string_view note)> visit) override {
     return engine_->ReplayNotes(sequence, visit);
   }
+  uint64_t LogPlace() override { return engine_->LogPlace(); }
+  void ForgetLogBefore(uint64_t place) override { engine_->ForgetLogBefore(place); }
+  void Tidy(const Space& space) override { engine_->Tidy(space); }
+  void StartCompaction() override { engine_->StartCompaction(); }
+  absl::StatusOr<bool> CompactionEnded() override { return engine_->CompactionEnded(); }
   Size EstimateSize() override { return engine_->EstimateSize(); }
   Backlog WriteBacklog() override { return engine_->WriteBacklog(); }
   absl::Status Resume() override { return Looked(engine_->Resume()); }

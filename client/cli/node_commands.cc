@@ -1,10 +1,11 @@
-// node dump, verify, stats, hotkeys: what single nodes hold and do.
+// node dump, verify, compact, stats, hotkeys: what single nodes hold and do.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
 
 #include "client/cli/node_name.h"
 #include "client/cli/options.h"
+#include "client/cli/pause.h"
 #include "client/cli/session.h"
 #include "client/cli/text.h"
 
@@ -12,6 +13,7 @@ namespace gyre::cli {
 namespace {
 
 constexpr size_t kHotKeysShown = 10;
+constexpr absl::Duration kCompactionLookEvery = absl::Milliseconds(250);
 
 struct NodeFlags {
   std::string node;  // an id; empty: see each command
@@ -103,6 +105,34 @@ void Verify(Session& session, const NodeFlags& flags) {
   if (total.differences != 0) session.exit_code = kOtherFailure;
 }
 
+// One node after the other, so that the other replicas keep their speed.
+void CompactNodes(Session& session, const NodeFlags& flags) {
+  const auto nodes = NodesOf(session, flags.node);
+  if (!nodes.ok()) return session.Fail(nodes.status(), Effect::kRead);
+  Json all = Json::array();
+  for (const NodeStatus& node : *nodes) {
+    AdminClient admin = session.AdminOf(node.address);
+    absl::StatusOr<Compaction> now = admin.NodeCompact(/*start=*/true);
+    const uint64_t before = now.ok() ? now->bytes : 0;
+    while (now.ok() && !now->ended) {
+      Pause(kCompactionLookEvery);
+      now = admin.NodeCompact(/*start=*/false);
+    }
+    if (!now.ok()) {
+      const std::string why = absl::IsUnimplemented(now.status())
+                                  ? "it runs " + node.version + "; upgrade it to 0.3.0 first"
+                                  : std::string(now.status().message());
+      return session.Fail(absl::Status(now.status().code(), "node " + node.id + " is not compacted: " + why),
+                          Effect::kRead);
+    }
+    all.push_back({{"node", node.id}, {"bytes_before", before}, {"bytes", now->bytes}});
+    if (!session.json)
+      session.Print("node " + node.id + " is compacted: " + std::to_string(before) + " bytes before, " +
+                    std::to_string(now->bytes) + " now");
+  }
+  if (session.json) session.Print(all);
+}
+
 void Stats(Session& session, const NodeFlags& flags) {
   auto node = NodeOf(session, flags.node);
   if (!node.ok()) return session.Fail(node.status(), Effect::kRead);
@@ -180,6 +210,11 @@ void AddNodeCommands(CLI::App& app, Session& session) {
   dump->add_option("--node", flags->node, first)->transform(NodeName());
   add("verify", "recount the Merkle sums from disk; exit 1 if any differs", Verify)
       ->add_option("--node", flags->node, "id or HOST:PORT of the node; default: all members, summed")
+      ->transform(NodeName());
+  add("compact", "rewrite a node's files without what was deleted or replaced, and wait for that",
+      CompactNodes)
+      ->add_option("--node", flags->node,
+                   "id or HOST:PORT of the node; default: all members, one after the other")
       ->transform(NodeName());
   CLI::App* hot =
       add("hotkeys", "the keys that clients ask for most, from a sample of their calls", PrintHotKeys);

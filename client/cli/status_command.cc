@@ -28,6 +28,7 @@ Json NodeJson(const NodeStatus& node) {
                {"keys", node.keys},
                {"keys_estimated", !node.keys_exact},
                {"bytes", node.bytes},
+               {"occupied_bytes", node.occupied_bytes},
                {"filling", node.filling},
                {"dropping", node.dropping},
                {"collectible", node.collectible},
@@ -106,12 +107,13 @@ void Status(Session& session) {
                 (info->active_layouts > 1 ? "its data moves  " : "") +
                 (info->converged ? "converged" : "not converged"));
   Table rows = {{"NODE", "ADDRESS", "ZONE", "STATE", "TOKENS", "OWNED", "KEYS", "COLLECTIBLE", "BYTES",
-                 "HINTS HELD", "OWED", "VERSION"}};
+                 "HINTS HELD", "OWED", "OCCUPIED", "VERSION"}};
   for (const NodeStatus& node : info->nodes) {
     rows.push_back({node.id, node.address, node.zone.empty() ? "-" : node.zone, StateText(node),
                     std::to_string(node.tokens.size()), Percent(node.owned), KeysText(node),
                     std::to_string(node.collectible), std::to_string(node.bytes),
                     std::to_string(node.hints_held), std::to_string(node.hints_owed),
+                    node.occupied_bytes == 0 ? "-" : std::to_string(node.occupied_bytes),
                     node.version.empty() ? "-" : node.version});
   }
   session.Print(rows);

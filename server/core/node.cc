@@ -58,7 +58,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](PeerDown& peer) { StepPeerDown(turn, peer.node); },
                  [&](NewLayouts& next) { Adopt(now, out, std::move(next.layouts)); },
                  [&](StoreHealth& health) {
-                   replica_.SetHealth(std::move(health.status));
+                   replica_.SetHealth(std::move(health));
                    if (replica_.health().ok()) coordinator_.ClockAdvanced(turn);
                  },
                  [&](FullPartitions& full) { coordinator_.SetFull(std::move(full)); },
@@ -211,7 +211,7 @@ void Node::Tick(Now now, Outbox& out) {
   movement_.Tick(turn);
   catch_up_.Tick(turn);
   NoticeMoved(turn);
-  // One at a time: what is in it is known, and charged, when it has been read.
+  // What is in a page is known, and charged, when it has been read.
   if (std::optional<FromPeer> request = giving_.TakeDue(turn.now.steady))
     StepFromPeer(turn, *std::move(request));
 }
@@ -229,28 +229,34 @@ std::optional<Micros> Node::next_deadline() const {
 }
 
 void Node::StepPageRead(const Turn& turn, PageRead read) {
-  switch (read.request.use) {
+  PageRequest& request = read.request;
+  if (request.use == PageRequest::Use::kFetch &&
+      (request.layout.fence != mark().fence ||
+       (request.for_a_client() && request.layout.reads_other != mark().reads_other))) {
+    read.reply = {.code = kWrongLayout};
+  } else if (!replica_.IsCurrent(request)) {
+    // It is read again, and a peer's only if this node still has all of its rows.
+    if (request.use != PageRequest::Use::kFetch) return replica_.ReadPage(turn, std::move(request));
+    return replica_.FetchPage(
+        turn, {request.asked_by, request.layout, {request.op, std::move(request.page)}, request.arrived});
+  }
+  read.reply.cut = request.cut;
+  switch (request.use) {
     case PageRequest::Use::kFetch:
-      // Its rows may have been dropped while it waited for the disk.
-      if (read.request.for_a_client() && (read.request.layout.fence != mark().fence ||
-                                          read.request.layout.reads_other != mark().reads_other)) {
-        read.reply = {.code = kWrongLayout};
-      }
-      read.reply.cut = replica_.read_cut(read.request.page.after, read.request.page.end);
-      replica_.NoteTime(turn, {read.request.asked_by, read.request.op}, SlowRow::Work::kPage,
-                        read.request.page.after, read.request.arrived, read.reply.code);
-      if (read.request.page.move) giving_.Charge(turn.now.steady, movement_.TimeOf(read.reply.rows));
-      return turn.Send(read.request.asked_by, read.request.op, std::move(read.reply));
+      replica_.NoteTime(turn, {request.asked_by, request.op}, SlowRow::Work::kPage, request.page.after,
+                        request.arrived, read.reply.code);
+      if (request.page.move) giving_.Charge(turn.now.steady, movement_.TimeOf(read.reply.rows));
+      return turn.Send(request.asked_by, request.op, std::move(read.reply));
     case PageRequest::Use::kExchange:
-      return exchange_.PageRead(turn, read.request.op, std::move(read.reply));
+      return exchange_.PageRead(turn, request.op, std::move(read.reply));
     case PageRequest::Use::kCompare:
       return exchange_.AnswerRows(turn, std::move(read));
     case PageRequest::Use::kHandoff:
-      return handoff_.PageRead(turn, read.request.op, read.reply);
+      return handoff_.PageRead(turn, request.op, read.reply);
     case PageRequest::Use::kDrop:
-      return dropper_.PageRead(turn, read.request.op, read.reply);
+      return dropper_.PageRead(turn, request.op, read.reply);
     case PageRequest::Use::kCollect:
-      return collector_.PageRead(turn, read.request.op, read.reply);
+      return collector_.PageRead(turn, request.op, read.reply);
   }
 }
 
@@ -306,6 +312,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   if (others) adopted_before_ = coordinator_.next_op();
   if (first) exchange_.Wake(turn);
   if (others) {
+    replica_.LayoutsChanged();
     exchange_.LayoutsChanged(turn);
     dropper_.LayoutsChanged(turn);
     stable_cut_.LayoutsChanged(turn);

@@ -82,7 +82,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
             }
             const peer::FetchPage page = {asked.after, asked.end, ScanCall::kRowsMax,
                                           peer::FetchPage::kBytesMax};
-            turn.out.page_reads.push_back({from, op, PageRequest::Use::kCompare, page, std::move(asked)});
+            replica_.ReadPage(turn,
+                              {from, op, PageRequest::Use::kCompare, page, std::move(asked), input.arrived});
           },
           [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
           [&](peer::CutState& state) {

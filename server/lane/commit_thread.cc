@@ -2,6 +2,7 @@
 #include "server/lane/commit_thread.h"
 
 #include <absl/synchronization/notification.h>
+#include <absl/time/clock.h>
 #include <algorithm>
 #include <filesystem>
 #include <memory>
@@ -9,6 +10,7 @@
 
 #include "server/lane/answers.h"
 #include "server/lane/thread_name.h"
+#include "server/lane/write_limits.h"
 #include "storage/format/meta_codec.h"
 
 namespace gyre {
@@ -19,48 +21,29 @@ constexpr uint64_t kVerifyRowsPerStep = 1000;  // some milliseconds
 constexpr absl::Duration kSaveEvery = absl::Minutes(5);
 constexpr uint64_t kSaveAfterBytes = 128 << 20;  // of log that a start would replay
 constexpr absl::Duration kWatchEvery = absl::Seconds(1);
+constexpr uint64_t kWatchAfterBytes = 4 << 20;  // a fast disk would fill the reserve within that second
+constexpr absl::Duration kShortageLasts = absl::Seconds(5);
+constexpr absl::Duration kQuietAfter = absl::Seconds(5);
+constexpr absl::Duration kPressureEvery = absl::Milliseconds(50);
+constexpr double kPressureToResume = 0.75;
 
 }  // namespace
 
-CommitThread::CommitThread(Store& store, Options options, std::function<void(Input)> to_lane)
+CommitThread::CommitThread(Store& store, Options options, Inbox<Input>& lane)
     : store_(store),
       options_(std::move(options)),
-      to_lane_(std::move(to_lane)),
+      lane_(lane),
+      readers_(store, clock_, lane),
       save_at_(absl::Now() + kSaveEvery),
       watch_at_(absl::Now()),
-      thread_([this] { Loop(); }),
-      pages_thread_([this] { ReadPages(); }) {}
-
-std::vector<absl::StatusOr<RecordBytes>> CommitThread::ReadRows(std::span<const std::string> row_keys) {
-  if (row_keys.empty()) return {};
-  return store_.ReadRows(row_keys);
-}
-
-peer::FetchPageReply CommitThread::ReadPage(const peer::FetchPage& page) {
-  return PageOf(store_.engine(), page);
-}
-
-bool CommitThread::ReadPageAside(const PageRequest& request) {
-  pages_.Push(request);
-  return true;
-}
-
-void CommitThread::ReadPages() {
-  NameThisThread("pages");
-  for (std::vector<PageRequest> requests; pages_.Drain(absl::InfiniteFuture(), requests); requests.clear()) {
-    for (PageRequest& request : requests) {
-      peer::FetchPageReply page = ReadPage(request.page);
-      to_lane_(PageRead{std::move(request), std::move(page)});
-    }
-  }
-}
+      thread_([this] { Loop(); }) {}
 
 void CommitThread::TellFullPartitions() {
-  if (auto floors = store_.TakeFullPartitions()) to_lane_(FullPartitions{*std::move(floors)});
+  if (auto floors = store_.TakeFullPartitions()) lane_.Push(FullPartitions{*std::move(floors)});
 }
 
 void CommitThread::ReadSums(SumRequest request) {
-  jobs_.Push([this, request = std::move(request)] { to_lane_(SumsOf(store_, request)); });
+  jobs_.Push([this, request = std::move(request)] { lane_.Push(SumsOf(store_, request)); });
 }
 
 void CommitThread::Commit(Batch batch) {
@@ -70,6 +53,9 @@ void CommitThread::Commit(Batch batch) {
 void CommitThread::CommitNow(Batch batch) {
   std::vector<RowWrite> rows;
   rows.reserve(batch.rows.size());
+  uint64_t bytes = 0;
+  for (const RowCommit& row : batch.rows) bytes += row.row_key.size() + (row.after ? row.after->size() : 0);
+  Pace(bytes);
   // Lent to the store: a copy of each would allocate, and count references in memory far away.
   for (RowCommit& row : batch.rows)
     rows.push_back({std::move(row.row_key), std::move(row.before), std::move(row.after)});
@@ -81,8 +67,11 @@ void CommitThread::CommitNow(Batch batch) {
   if (!status.ok()) {
     failures_.fetch_add(1, std::memory_order_relaxed);
     recounting_ = true;
-    SetHealth(status);
+    failed_ = true;
+    SetHealth({status});
   }
+  if (!rows.empty()) written_at_ = begun;
+  bytes_since_watch_ += bytes;
   for (size_t i = 0; i < rows.size(); ++i) {
     batch.rows[i].row_key = std::move(rows[i].row_key);
     batch.rows[i].before = std::move(rows[i].before);
@@ -91,8 +80,25 @@ void CommitThread::CommitNow(Batch batch) {
   for (const RowCommit& row : batch.rows) rows_since_step_ += row.after ? CostOfRow(*row.after) : 1;
   recounting_ = recounting_ || store_.CountsPartitions();
   TellFullPartitions();
-  to_lane_(Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts,
-                     batch.moves.has_value(), std::move(batch.voter)});
+  lane_.Push(Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts,
+                       batch.moves.has_value(), std::move(batch.voter)});
+}
+
+// Every batch waits a little, so that none has to wait long. Meanwhile the next one grows, and callers, who
+// have a limited number of calls in flight, slow down.
+void CommitThread::Pace(uint64_t bytes) {
+  if (const absl::Time now = absl::Now();
+      now >= pressure_due_ || bytes_since_watch_ + bytes > kWatchAfterBytes) {
+    pressure_ = store_.engine().WriteBacklog().pressure;
+    pressure_due_ = now + kPressureEvery;
+  }
+  if (pressure_ > 0) absl::SleepFor(PauseBefore(bytes, pressure_));
+}
+
+// With the sums saved, the logs can go as soon as the compaction has flushed them.
+bool CommitThread::StartCompaction() {
+  store_.engine().StartCompaction();
+  return Start([](Store& store) { store.SaveSums().IgnoreError(); });
 }
 
 bool CommitThread::Start(std::function<void(Store&)> job) {
@@ -146,8 +152,7 @@ void CommitThread::Stop() {
   if (stopped_.exchange(true)) return;
   jobs_.Close();
   thread_.join();
-  pages_.Close();
-  pages_thread_.join();
+  readers_.Stop();
 }
 
 void CommitThread::Loop() {
@@ -170,7 +175,7 @@ void CommitThread::Loop() {
 
 void CommitThread::Background() {
   const absl::Time now = absl::Now();
-  if (now >= watch_at_) {
+  if (now >= watch_at_ || bytes_since_watch_ > kWatchAfterBytes) {
     WatchDisk();
     std::vector<LargePartition> largest = store_.LargestPartitions();
     const absl::MutexLock lock(&health_mutex_);
@@ -180,43 +185,67 @@ void CommitThread::Background() {
   const size_t rows = std::max(kRecountRowsPerStep, 4 * std::exchange(rows_since_step_, 0));
   if (recounting_) recounting_ = store_.RecountSome(rows);
   TellFullPartitions();
-  if (now >= save_at_ || store_.bytes_since_save() > kSaveAfterBytes) {
+  if (ShouldSaveSums(now)) {
     // A failure is no harm: the next start recounts.
     if (store_.SaveSums().ok()) recounting_ = true;
     save_at_ = now + kSaveEvery;
   }
 }
 
-// Refuses writes before the disk is really full, and takes them again when there is space.
-void CommitThread::WatchDisk() {
-  watch_at_ = absl::Now() + kWatchEvery;
-  std::error_code error;
-  const std::filesystem::space_info space = std::filesystem::space(options_.path, error);
-  if (!error) {
-    free_bytes_ = space.available;
-    size_bytes_ = space.capacity;
-  }
-  if (!error && space.available < options_.disk_reserve_bytes) {
-    return SetHealth(absl::ResourceExhaustedError(
-        "the disk of " + options_.path + " has only " + std::to_string(space.available >> 20) +
-        " MiB free, less than the reserve (limits.disk_reserve_bytes); make space, writes then go on by "
-        "themselves"));
-  }
-  if (health().ok()) return;
-  if (absl::Status status = store_.Resume(); !status.ok()) return SetHealth(std::move(status));
-  recounting_ = true;
-  SetHealth(absl::OkStatus());
+// The log since the last save stays on disk, and a start after a crash replays it.
+bool CommitThread::ShouldSaveSums(absl::Time now) const {
+  const uint64_t most = size_bytes_ == 0 ? kSaveAfterBytes : std::min(kSaveAfterBytes, size_bytes_ / 32);
+  const uint64_t bytes = store_.bytes_since_save();
+  if (now >= save_at_) return true;
+  return !failed_ && (bytes > most || (bytes > most / 16 && now > written_at_ + kQuietAfter));
 }
 
-void CommitThread::SetHealth(absl::Status status) {
-  const absl::Status before = health();
-  if (before.ok() && status.ok()) return;
+// Refuses writes before the disk is really full, and takes them again when there is space.
+void CommitThread::WatchDisk() {
+  const absl::Time now = absl::Now();
+  watch_at_ = now + kWatchEvery;
+  bytes_since_watch_ = 0;
+  Engine::Space space = {.reserve_bytes = ReserveFor(options_.disk_reserve_bytes, store_bytes())};
+  std::error_code error;
+  if (const std::filesystem::space_info found = std::filesystem::space(options_.path, error); !error) {
+    free_bytes_ = space.free_bytes = found.available;
+    size_bytes_ = found.capacity;
+  }
+  store_.engine().Tidy(space);
+  StoreHealth health = HealthBySpace(options_.path, space.free_bytes, space.reserve_bytes);
+  // Flushes and compactions take space for moments. Puts would else be refused and taken by turns.
+  if (!health.status.ok()) shortage_ = {health.status, now + kShortageLasts};
+  if (health.status.ok() && now < shortage_.until) health = {shortage_.status, StoreHealth::Takes::kRepairs};
+  if (failed_ && (health.status.ok() || health.takes != StoreHealth::Takes::kNothing)) {
+    if (absl::Status status = store_.Resume(); !status.ok()) return SetHealth({std::move(status)});
+    failed_ = false;
+    recounting_ = true;
+  }
+  if (IsOverloaded(now) && health.status.ok()) health = HealthOfOverload(options_.path);
+  SetHealth(std::move(health));
+}
+
+// Slowing down has not helped for a while. It lasts until the backlog has clearly shrunk, or writes would be
+// refused and taken by turns.
+bool CommitThread::IsOverloaded(absl::Time now) {
+  const bool was = overloaded_since_ && now >= *overloaded_since_ + kWatchEvery;
+  if (store_.engine().WriteBacklog().pressure < (was ? kPressureToResume : 1)) {
+    overloaded_since_.reset();
+    return false;
+  }
+  if (!overloaded_since_) overloaded_since_ = now;
+  return was;
+}
+
+void CommitThread::SetHealth(StoreHealth health) {
+  const absl::Status before = this->health();
+  if (before.ok() && health.status.ok()) return;
   {
     const absl::MutexLock lock(&health_mutex_);
-    health_ = status;
+    health_ = health.status;
   }
-  if (options_.turned && before.ok() != status.ok()) options_.turned(status);
-  to_lane_(StoreHealth{std::move(status)});
+  if (options_.turned && before.ok() != health.status.ok()) options_.turned(health.status);
+  lane_.Push(std::move(health));
 }
 
 }  // namespace gyre

@@ -1,8 +1,8 @@
 // The commit thread: makes batches durable while the lane goes on, and does everything else that must happen
-// in one order with them: recounts, saved sums, digests. A second thread reads the pages of scans and ranges.
+// in one order with them: recounts, saved sums, digests. It watches the disk, and slows writes down or has
+// them refused. Reads it leaves to the readers.
 //
-// Threads: ReadRows and ReadPage from any thread; Commit from the lane's thread; Run from any thread but this
-// one.
+// Threads: the methods of Disk from the lane's thread; Run from any thread but this one.
 #pragma once
 
 #include <absl/base/thread_annotations.h>
@@ -15,12 +15,15 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "server/lane/inbox.h"
+#include "server/lane/machine_clock.h"
 #include "server/lane/pulse.h"
+#include "server/lane/readers.h"
 #include "server/lane/runtime.h"
 #include "storage/store.h"
 
@@ -31,19 +34,22 @@ class CommitThread : public Disk {
   struct Options {
     Durability durability = Durability::kDisk;
     std::string path;                               // of the store: its file system's free space is watched
-    uint64_t disk_reserve_bytes = 0;                // with less free than this, no more writes
+    uint64_t disk_reserve_bytes = 0;                // as ReserveFor takes it
     std::function<void(absl::Duration)> took = {};  // is told how long each batch took
     // Is told when the disk begins to refuse writes, and with OK when it takes them again.
     std::function<void(const absl::Status&)> turned = {};
     std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
   };
-  // `to_lane` is called on this object's threads.
-  CommitThread(Store& store, Options options, std::function<void(Input)> to_lane);
+  // Answers go to `lane`, which must outlive this.
+  CommitThread(Store& store, Options options, Inbox<Input>& lane);
   ~CommitThread() override { Stop(); }
 
-  std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) override;
-  peer::FetchPageReply ReadPage(const peer::FetchPage& page) override;
-  bool ReadPageAside(const PageRequest& request) override;
+  std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string& row_key) override {
+    return store_.ReadCachedRow(row_key);
+  }
+  void ReadRows(std::vector<std::string> row_keys) override { readers_.ReadRows(std::move(row_keys)); }
+  void RowsTaken(size_t bytes) override { readers_.RowsTaken(bytes); }
+  void ReadPage(PageRequest request) override { readers_.ReadPage(std::move(request)); }
   void ReadSums(SumRequest request) override;
   void Commit(Batch batch) override;
 
@@ -55,13 +61,21 @@ class CommitThread : public Disk {
   // object's thread; after Stop on the caller's, with UNAVAILABLE.
   void Verify(std::function<void(absl::StatusOr<Store::Verification>)> done);
 
+  // As in Engine; any thread. False after Stop.
+  bool StartCompaction();
+  absl::StatusOr<bool> CompactionEnded() { return store_.engine().CompactionEnded(); }
+  uint64_t store_bytes() const { return store_.engine().EstimateSize().bytes; }
+
   // Ends after what was pushed before. Idempotent.
   void Stop();
 
   // All that is on disk at this moment. Any thread; must not outlive the store.
   absl::StatusOr<std::unique_ptr<EngineSnapshot>> Snapshot() { return store_.engine().Snapshot(); }
+  // As Store::ReadRow, which may wait for the disk. Any thread.
+  absl::StatusOr<RecordBytes> ReadRow(std::string_view row_key) { return store_.ReadRow(row_key); }
 
   // For metrics; any thread.
+  uint64_t reads_refused() const { return readers_.refused(); }
   uint64_t batches() const { return batches_.load(std::memory_order_relaxed); }
   uint64_t rows() const { return rows_.load(std::memory_order_relaxed); }
   uint64_t collectible() const { return store_.collectible(); }
@@ -77,7 +91,7 @@ class CommitThread : public Disk {
     const absl::MutexLock lock(&health_mutex_);
     return largest_partitions_;
   }
-  // Why the disk takes no writes; OK: it takes them.
+  // Why the disk takes no puts; OK: it takes them.
   absl::Status health() const {
     const absl::MutexLock lock(&health_mutex_);
     return health_;
@@ -89,18 +103,21 @@ class CommitThread : public Disk {
   struct Verifying;
   void VerifyOn(std::shared_ptr<Verifying> verifying);
   void Loop();
-  void ReadPages();
   void TellFullPartitions();
   void Background();
   void CommitNow(Batch batch);
+  void Pace(uint64_t bytes);
+  bool ShouldSaveSums(absl::Time now) const;
   void WatchDisk();
-  void SetHealth(absl::Status status);
+  bool IsOverloaded(absl::Time now);
+  void SetHealth(StoreHealth health);
 
   Store& store_;
   const Options options_;
-  const std::function<void(Input)> to_lane_;
+  Inbox<Input>& lane_;
+  MachineClock clock_;
+  Readers readers_;
   Inbox<Job> jobs_;
-  Inbox<PageRequest> pages_;
   std::atomic<bool> stopped_ = false;
   std::atomic<uint64_t> batches_ = 0;
   std::atomic<uint64_t> rows_ = 0;
@@ -114,8 +131,17 @@ class CommitThread : public Disk {
   bool recounting_ = true;
   absl::Time save_at_;
   absl::Time watch_at_;
+  absl::Time written_at_;  // when rows last were
+  uint64_t bytes_since_watch_ = 0;
+  bool failed_ = false;  // a batch has, and the engine has not resumed since
+  double pressure_ = 0;  // as in Engine::Backlog
+  absl::Time pressure_due_;
+  std::optional<absl::Time> overloaded_since_;
+  struct {
+    absl::Status status;
+    absl::Time until;
+  } shortage_;  // the last time that less than the reserve was free
   std::thread thread_;
-  std::thread pages_thread_;
 };
 
 }  // namespace gyre

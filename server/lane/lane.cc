@@ -24,7 +24,7 @@ void Append(std::vector<T>& from, std::vector<T>& to) {
 }  // namespace
 
 void Lane::Turn(std::vector<Input>& inputs) {
-  Now now = runtime_.clock.Read();
+  const Now now = runtime_.clock.Read();
   read_bytes_ = 0;
   Settle(now, inputs);
   node_.Tick(now, out_);
@@ -33,27 +33,37 @@ void Lane::Turn(std::vector<Input>& inputs) {
   StartCommit();
   Publish();  // before anybody is told
   SendAll();
+  if (taken_bytes_ > 0) runtime_.disk.RowsTaken(std::exchange(taken_bytes_, 0));
 }
 
 // Steps the core until nothing that it can do by itself is left.
-void Lane::Settle(Now& now, std::vector<Input>& inputs) {
+void Lane::Settle(Now now, std::vector<Input>& inputs) {
   do {
     for (size_t i = 0; i < inputs.size(); ++i) {
       if (i % kExpected == 0)
         node_.Expect(std::span(inputs).subspan(i, std::min(kExpected, inputs.size() - i)));
-      Input& input = inputs[i];
-      if (const auto* batch = std::get_if<Committed>(&input)) {
-        committing_ = false;
-        if (!batch->status.ok()) Rebase(now, batch->rows, again_);
-      }
-      if (std::holds_alternative<PageRead>(input)) --pages_aside_;
-      node_.Step(now, std::move(input), out_);
+      Arrived(now, inputs[i]);
+      node_.Step(now, std::move(inputs[i]), out_);
     }
     inputs.clear();
-    Read(now);
+    ReadRows(now);
+    ReadPages(now);
     Collect(now, again_);
     inputs.swap(again_);
   } while (!inputs.empty());
+}
+
+// What the disk was asked for has ended.
+void Lane::Arrived(Now now, const Input& input) {
+  if (const auto* batch = std::get_if<Committed>(&input)) {
+    committing_ = false;
+    if (!batch->status.ok()) Rebase(now, batch->rows, again_);
+  } else if (const auto* row = std::get_if<RowRead>(&input)) {
+    --rows_on_disk_;
+    taken_bytes_ += BytesRead(row->record);
+  } else if (const auto* page = std::get_if<PageRead>(&input)) {
+    --PagesOf(page->request).reading;
+  }
 }
 
 // A batch failed: what waits was made on top of it, and goes on top of what the disk holds instead.
@@ -69,64 +79,49 @@ void Lane::Rebase(Now now, const std::vector<RowCommit>& failed, std::vector<Inp
   }
 }
 
-// Rows and pages by turns. That takes time.
-void Lane::Read(Now& now) {
-  while (true) {
-    std::ranges::move(std::exchange(out_.reads, {}), std::back_inserter(rows_));
-    SortPages(now);
-    if (!reads() || read_bytes_ >= kReadBytesMax) return;
-    if (!rows_.empty()) ReadRows(now);
-    if (!pages_.empty()) ReadPage(now);
-  }
-}
-
-void Lane::SortPages(Now now) {
-  // Else a backlog would be read for callers that have given up, while their retries add to it.
-  for (; !clients_pages_.empty() && now.steady - clients_pages_.front().arrived > kPageWaitMax;
-       clients_pages_.pop_front()) {
-    node_.Step(now, PageRead{std::move(clients_pages_.front()), {.code = absl::StatusCode::kUnavailable}},
-               out_);
-  }
-  const auto read_aside = [&] {
-    for (; !clients_pages_.empty() && pages_aside_ < kPagesAsideMax; clients_pages_.pop_front()) {
-      if (runtime_.disk.ReadPageAside(clients_pages_.front())) {
-        ++pages_aside_;
-      } else {
-        pages_.push_back(std::move(clients_pages_.front()));
-      }
+// What the caches hold is stepped at once, and may ask for more rows.
+void Lane::ReadRows(Now now) {
+  std::vector<std::string> missed;
+  for (;;) {
+    std::ranges::move(out_.reads, std::back_inserter(rows_));
+    out_.reads.clear();
+    if (rows_.empty() || read_bytes_ >= kReadBytesMax) break;
+    std::string row_key = std::move(rows_.front());
+    rows_.pop_front();
+    if (auto record = runtime_.disk.ReadCachedRow(row_key)) {
+      ++cached_reads_;
+      read_bytes_ += BytesRead(*record);
+      node_.Step(now, RowRead{std::move(row_key), *std::move(record)}, out_);
+    } else {
+      missed.push_back(std::move(row_key));
     }
+  }
+  if (missed.empty()) return;
+  disk_reads_ += missed.size();
+  rows_on_disk_ += missed.size();
+  runtime_.disk.ReadRows(std::move(missed));
+}
+
+void Lane::ReadPages(Now now) {
+  // Else a backlog would be read for callers that have given up, while their retries add to it.
+  const auto overdue = [&](const PageRequest& request) {
+    return request.arrived != Micros{} && now.steady - request.arrived > kPageWaitMax;
   };
-  read_aside();
-  for (PageRequest& request : std::exchange(out_.page_reads, {})) {
-    (request.for_a_client() ? clients_pages_ : pages_).push_back(std::move(request));
-    read_aside();
+  for (Pages* const pages : {&clients_pages_, &other_pages_}) {
+    // A rebalance would take UNAVAILABLE for a node that fills, and turn to another.
+    const absl::StatusCode busy =
+        pages == &clients_pages_ ? absl::StatusCode::kUnavailable : absl::StatusCode::kResourceExhausted;
+    for (auto& waiting = pages->waiting; !waiting.empty() && overdue(waiting.front()); waiting.pop_front())
+      node_.Step(now, PageRead{std::move(waiting.front()), {.code = busy}}, out_);
   }
-}
-
-void Lane::ReadRows(Now& now) {
-  const size_t fit = std::clamp<size_t>((kReadBytesMax - read_bytes_) / row_bytes_, 1, kRowsPerRead);
-  const auto end = rows_.begin() + static_cast<std::ptrdiff_t>(std::min(rows_.size(), fit));
-  const std::vector<std::string> row_keys(std::make_move_iterator(rows_.begin()),
-                                          std::make_move_iterator(end));
-  rows_.erase(rows_.begin(), end);
-  std::vector<absl::StatusOr<RecordBytes>> records = runtime_.disk.ReadRows(row_keys);
-  now = runtime_.clock.Read();
-  row_bytes_ = 1;
-  for (size_t i = 0; i < row_keys.size(); ++i) {
-    const size_t bytes = records[i].ok() && *records[i] != nullptr ? (*records[i])->size() : 0;
-    row_bytes_ = std::max(row_bytes_, bytes);
-    read_bytes_ += bytes;
-    node_.Step(now, RowRead{row_keys[i], std::move(records[i])}, out_);
+  for (PageRequest& request : out_.page_reads) PagesOf(request).waiting.push_back(std::move(request));
+  out_.page_reads.clear();
+  for (Pages* const pages : {&clients_pages_, &other_pages_}) {
+    for (; !pages->waiting.empty() && pages->reading < pages->reading_max; pages->waiting.pop_front()) {
+      ++pages->reading;
+      runtime_.disk.ReadPage(std::move(pages->waiting.front()));
+    }
   }
-}
-
-void Lane::ReadPage(Now& now) {
-  PageRequest request = std::move(pages_.front());
-  pages_.pop_front();
-  peer::FetchPageReply page = runtime_.disk.ReadPage(request.page);
-  now = runtime_.clock.Read();
-  for (const Row& row : page.rows) read_bytes_ += row.record->size();
-  node_.Step(now, PageRead{std::move(request), std::move(page)}, out_);
 }
 
 // Sorts the outbox by where things go. What is addressed to this node comes back as its own input.
@@ -195,6 +190,10 @@ void Lane::Publish() {
   const auto set = [](auto& to, auto value) { to.store(value, std::memory_order_relaxed); };
   set(runtime_.stats.calls_in_flight, node_.calls_in_flight());
   set(runtime_.stats.peer_messages_refused, node_.peer_messages_refused());
+  set(runtime_.stats.row_cache_hits, node_.replica().rows().hits());
+  set(runtime_.stats.cached_reads, cached_reads_);
+  set(runtime_.stats.disk_reads, disk_reads_);
+  set(runtime_.stats.disk_reads_waiting, rows_on_disk_);
   set(runtime_.stats.ranges_compared, counters.ranges_compared);
   set(runtime_.stats.records_compared, counters.records_compared);
   set(runtime_.stats.records_sent, counters.records_sent);

@@ -19,13 +19,14 @@ class Lane {
  public:
   // A disk batch ends at about this many bytes; what is left follows in the next.
   static constexpr size_t kBatchBytesMax = 4 << 20;
-  // A turn reads about so much from the disk. What is left waits for the next one: meanwhile what was read is
-  // answered, and lets go of its memory.
+  // A turn reads about so much from the caches. What is left waits for the next one: meanwhile what was read
+  // is answered, and lets go of its memory.
   static constexpr size_t kReadBytesMax = 16 << 20;
-  static constexpr size_t kPagesAsideMax = kReadBytesMax / peer::FetchPage::kBytesMax;
-  static constexpr Micros kPageWaitMax = Seconds(2);  // for a place among those; then a page is refused
-  // So many rows are read in one pass, or fewer where the last ones were large.
-  static constexpr size_t kRowsPerRead = 32;
+  // So many pages are read for clients at a time, and so many for repair and rebalancing.
+  static constexpr size_t kClientsPagesMax = kReadBytesMax / peer::FetchPage::kBytesMax;
+  static constexpr size_t kOtherPagesMax = 8;
+  static constexpr Micros kPageWaitMax =
+      Seconds(2);  // for a place among those; then a peer's page is refused
   // So many inputs at a time are brought near: more would push each other out of the processor's cache again.
   static constexpr size_t kExpected = 64;
 
@@ -36,19 +37,29 @@ class Lane {
   void Turn(std::vector<Input>& inputs);
 
   // When the next turn is due even without inputs.
-  std::optional<Micros> next_deadline() const { return reads() ? Micros{0} : node_.next_deadline(); }
+  std::optional<Micros> next_deadline() const { return rows_.empty() ? node_.next_deadline() : Micros{0}; }
   // Nothing is under way: no call, no read, no commit.
-  bool idle() const { return node_.calls_in_flight() == 0 && !reads() && !committing_ && waiting_.empty(); }
+  bool idle() const {
+    return node_.calls_in_flight() == 0 && rows_.empty() && rows_on_disk_ == 0 && !committing_ &&
+           waiting_.empty();
+  }
   const Node& node() const { return node_; }
 
  private:
-  void Settle(Now& now, std::vector<Input>& inputs);
+  struct Pages {
+    size_t reading_max = 0;
+    size_t reading = 0;
+    std::deque<PageRequest> waiting = {};
+  };
+
+  void Settle(Now now, std::vector<Input>& inputs);
+  void Arrived(Now now, const Input& input);
   void Rebase(Now now, const std::vector<RowCommit>& failed, std::vector<Input>& to_self);
-  bool reads() const { return !rows_.empty() || !pages_.empty(); }
-  void Read(Now& now);
-  void SortPages(Now now);
-  void ReadRows(Now& now);
-  void ReadPage(Now& now);
+  Pages& PagesOf(const PageRequest& request) {
+    return request.for_a_client() ? clients_pages_ : other_pages_;
+  }
+  void ReadRows(Now now);
+  void ReadPages(Now now);
   void Collect(Now now, std::vector<Input>& to_self);
   void StartCommit();
   void Publish();
@@ -64,13 +75,15 @@ class Lane {
   absl::flat_hash_map<NodeId, std::vector<Message>> to_peers_;
   std::vector<NodeId> peers_;  // keys of to_peers_ with messages, in the order they came
   std::vector<Outbox::Reply> replies_;
-  std::deque<std::string> rows_;           // to be read
-  std::deque<PageRequest> pages_;          // the same
-  std::deque<PageRequest> clients_pages_;  // the same, beside the lane
-  size_t pages_aside_ = 0;                 // that are being read there
-  size_t read_bytes_ = 0;                  // in this turn
-  size_t row_bytes_ = 1;                   // the largest row of the last pass
-  Disk::Batch waiting_;                    // for the disk
+  std::deque<std::string> rows_;  // to be looked for in the caches
+  size_t rows_on_disk_ = 0;       // that were in none, and are being read
+  Pages clients_pages_ = {kClientsPagesMax};
+  Pages other_pages_ = {kOtherPagesMax};
+  size_t read_bytes_ = 0;   // from the caches, in this turn
+  size_t taken_bytes_ = 0;  // of rows from the disk, in this turn
+  uint64_t cached_reads_ = 0;
+  uint64_t disk_reads_ = 0;
+  Disk::Batch waiting_;  // for the disk
   bool committing_ = false;
   NodeId layout_wanted_from_;
   LaneStats::Hints hints_;                    // as last published

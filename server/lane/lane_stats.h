@@ -102,6 +102,11 @@ struct LaneStats {
   std::atomic<bool> hints_counted = false;  // what was on disk at the start is in hints_held
   std::atomic<uint64_t> calls_in_flight = 0;
   std::atomic<uint64_t> peer_messages_refused = 0;  // well-formed nonsense
+  // Where rows were found: in the row table, in memtables and the block cache, or by the readers.
+  std::atomic<uint64_t> row_cache_hits = 0;
+  std::atomic<uint64_t> cached_reads = 0;
+  std::atomic<uint64_t> disk_reads = 0;
+  std::atomic<uint64_t> disk_reads_waiting = 0;
   // Linearizable keyspaces, as in CatchUp and ConsensusCounters.
   std::atomic<bool> abstains = false;
   std::atomic<bool> closed = false;

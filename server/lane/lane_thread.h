@@ -3,7 +3,6 @@
 
 #include <absl/time/time.h>
 #include <algorithm>
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <thread>
@@ -12,22 +11,11 @@
 
 #include "server/lane/inbox.h"
 #include "server/lane/lane.h"
+#include "server/lane/machine_clock.h"
 #include "server/lane/pulse.h"
 #include "server/lane/thread_name.h"
 
 namespace gyre {
-
-// The clocks of this machine.
-class MachineClock : public Clock {
- public:
-  Now Read() override {
-    using std::chrono::duration_cast;
-    const auto steady = std::chrono::steady_clock::now().time_since_epoch();
-    const auto wall = std::chrono::system_clock::now().time_since_epoch();
-    return {.steady = {duration_cast<std::chrono::microseconds>(steady).count()},
-            .wall_ms = static_cast<uint64_t>(duration_cast<std::chrono::milliseconds>(wall).count())};
-  }
-};
 
 class LaneThread {
  public:

@@ -3,7 +3,6 @@
 
 #include <absl/status/statusor.h>
 #include <optional>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -30,16 +29,23 @@ class Network {
   virtual void WantLayout(NodeId from) = 0;
 };
 
-// The rows of this node.
+// What a read of a row counts for where memory is limited.
+inline size_t BytesRead(const absl::StatusOr<RecordBytes>& record) {
+  return record.ok() && *record != nullptr ? (*record)->size() : 0;
+}
+
+// The rows of this node. No method waits for the disk.
 class Disk {
  public:
   virtual ~Disk() = default;
-  // As committed, in the order of `row_keys`; nullptr for a row that is not there.
-  virtual std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) = 0;
-  virtual peer::FetchPageReply ReadPage(const peer::FetchPage& page) = 0;
-  // The same beside the lane, answered by a PageRead input: behind many erased rows a page takes long. False:
-  // this disk does not do that.
-  virtual bool ReadPageAside(const PageRequest& /*request*/) { return false; }
+  // A row as committed, nullptr for one that is not there. nullopt: it is in no cache.
+  virtual std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string& row_key) = 0;
+  // Each is answered by a RowRead input of the lane, late and in any order.
+  virtual void ReadRows(std::vector<std::string> row_keys) = 0;
+  // The lane has dealt with such inputs of so many bytes (BytesRead), so there is room for more.
+  virtual void RowsTaken(size_t bytes) = 0;
+  // Answered by a PageRead input, late and in any order. Its rows are of one moment between the two.
+  virtual void ReadPage(PageRequest request) = 0;
   // Answered by a SumsRead input of the lane, in one order with the batches.
   virtual void ReadSums(SumRequest request) = 0;
 

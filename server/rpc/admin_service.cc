@@ -216,7 +216,7 @@ grpc::ServerUnaryReactor* AdminService::NodeDump(grpc::CallbackServerContext* co
   reply->set_node(ToString(backend_.self));
   const std::string row_key =
       MakeRowKey((*keyspace)->id, (*keyspace)->partition.TokenOf(request->key()).value, request->key());
-  const absl::StatusOr<RecordBytes> row = backend_.disk.ReadRows({&row_key, 1}).front();
+  const absl::StatusOr<RecordBytes> row = backend_.disk.ReadRow(row_key);
   if (!row.ok()) return Finished(context, row.status());
   if (*row == nullptr) return Finished(context, absl::OkStatus());
   const absl::StatusOr<Record> record = DecodeRecord(**row);
@@ -250,6 +250,18 @@ grpc::ServerUnaryReactor* AdminService::NodeVerify(grpc::CallbackServerContext* 
     reactor->Finish(ToGrpc(verified.status()));
   });
   return reactor;
+}
+
+grpc::ServerUnaryReactor* AdminService::NodeCompact(grpc::CallbackServerContext* context,
+                                                    const v1::NodeCompactRequest* request,
+                                                    v1::NodeCompactReply* reply) {
+  if (request->start() && !backend_.disk.StartCompaction())
+    return Finished(context, absl::UnavailableError("this node is shutting down"));
+  const absl::StatusOr<bool> ended = backend_.disk.CompactionEnded();
+  reply->set_node(ToString(backend_.self));
+  reply->set_ended(ended.value_or(false));
+  reply->set_bytes(backend_.disk.store_bytes());
+  return Finished(context, ended.status());
 }
 
 grpc::ServerUnaryReactor* AdminService::Hints(grpc::CallbackServerContext* context,

@@ -63,6 +63,9 @@ class AdminService : public v1::Admin::CallbackService {
                                        v1::AcceptLossReply* reply) override;
   grpc::ServerUnaryReactor* NodeDump(grpc::CallbackServerContext* context, const v1::NodeDumpRequest* request,
                                      v1::NodeDumpReply* reply) override;
+  grpc::ServerUnaryReactor* NodeCompact(grpc::CallbackServerContext* context,
+                                        const v1::NodeCompactRequest* request,
+                                        v1::NodeCompactReply* reply) override;
   grpc::ServerUnaryReactor* NodeVerify(grpc::CallbackServerContext* context,
                                        const v1::NodeVerifyRequest* request,
                                        v1::NodeVerifyReply* reply) override;

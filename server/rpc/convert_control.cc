@@ -86,7 +86,8 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .layout_epoch = from.facts().layout_epoch(),
                     .version = from.facts().version(),
                     .partitions = std::move(partitions),
-                    .layout_vote_lost = from.facts().layout_vote_lost()}};
+                    .layout_vote_lost = from.facts().layout_vote_lost(),
+                    .occupied_bytes = from.facts().occupied_bytes()}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -359,6 +360,7 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_abstains(from.abstains);
   to.set_closed(from.closed);
   to.set_layout_vote_lost(from.layout_vote_lost);
+  to.set_occupied_bytes(from.occupied_bytes);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }

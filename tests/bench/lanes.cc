@@ -37,10 +37,14 @@ struct BareNode final : Clock, Network, Disk, SlowWatch {
   }
   void Reply(std::vector<Outbox::Reply> given) override { replies = std::move(given); }
   void WantLayout(NodeId) override {}
-  std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) override {
-    return {row_keys.size(), RecordBytes()};
+  std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string&) override {
+    return RecordBytes();
   }
-  peer::FetchPageReply ReadPage(const peer::FetchPage&) override { return {.complete = true}; }
+  void ReadRows(std::vector<std::string>) override {}
+  void RowsTaken(size_t) override {}
+  void ReadPage(PageRequest request) override {
+    inbox.push_back(PageRead{std::move(request), {.complete = true}});
+  }
   void ReadSums(SumRequest) override {}
   void Commit(Batch batch) override {
     inbox.push_back(Committed{{}, std::move(batch.rows), batch.actor, batch.cuts});

@@ -154,7 +154,7 @@ TEST(CasesA, Case3_WhatWasDeletedStaysSoOverFlushesCompactionsAndRestarts) {
       world.Reopen();  // which flushes, and now and then merges
       store = std::make_unique<Store>(world.engine());
       for (const auto& [key, expected] : model) {
-        const RecordBytes found = *store->ReadRows({&key, 1})[0];
+        const RecordBytes found = *store->ReadRow(key);
         ASSERT_EQ(found == nullptr, expected == nullptr) << "seed " << seed << " step " << step;
         if (found != nullptr) {
           ASSERT_EQ(*found, *expected) << "seed " << seed << " step " << step;

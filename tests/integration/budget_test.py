@@ -16,6 +16,8 @@ LARGE, LARGE_BYTES = 100, 1_000_000
 
 
 class Budget(ClusterTest):
+    SETTINGS = {"storage": {"memory": PEAK_BYTES_MAX // 4}}  # as on a machine of that size
+
     @classmethod
     def setUpClass(cls):
         super().setUpClass()

@@ -147,6 +147,22 @@ TEST_F(ConfigTest, FlagsWinOverTheEnvironmentThatOverFilesTheLaterFileOverTheEar
   EXPECT_EQ(Read({"--config", first, "--config", second})->config.node.data_dir, "d");
 }
 
+TEST_F(ConfigTest, MemoryIsASizeOrAShare) {
+  const auto memory = [](std::vector<std::string> arguments) {
+    const Config config = Read(std::move(arguments)).value().config;
+    return std::pair(config.storage.memory_bytes, config.storage.memory_share);
+  };
+  EXPECT_EQ(memory({}), std::pair(uint64_t{0}, 0.25));
+  EXPECT_EQ(memory({"--storage.memory=12.5%"}), std::pair(uint64_t{0}, 0.125));
+  EXPECT_EQ(memory({"--storage.memory=1GiB"}), std::pair(uint64_t{1} << 30, 0.0));
+  EXPECT_EQ(memory({"--config", File("g.toml", "[storage]\nmemory = 33554432\n")}),
+            std::pair(uint64_t{32} << 20, 0.0));
+  for (const std::string wrong : {"0", "1MiB", "0%", "91%", "-5%", "nan%", "%", "5%%", "0.25"})
+    EXPECT_THAT(Error({"--storage.memory=" + wrong}),
+                HasSubstr("from 16MiB to 1024GiB, or a share of up to 90%"))
+        << wrong;
+}
+
 TEST_F(ConfigTest, AListIsJoinedByCommasOutsideOfFiles) {
   EXPECT_THAT(Read({"--cluster.seeds=a:1,b:2"})->config.cluster.seeds, ElementsAre("a:1", "b:2"));
   EXPECT_THAT(Read({}, {"GYRE_CLUSTER_SEEDS="})->config.cluster.seeds, IsEmpty());

@@ -31,6 +31,8 @@ SimNode::SimNode(World& world, Host& host, const Weather& weather, NodeId id, in
   constexpr size_t kRowCacheBytes[] = {0, 2000, 16 << 20};
   commit_max_ = random.Chance(0.3) ? weather_.slow_commit_max : weather_.commit_max;
   limits_.row_cache_bytes = kRowCacheBytes[random.Below(3)];
+  constexpr double kCacheMisses[] = {0, 0.3, 1};
+  if (!world_.plain()) cache_misses_ = kCacheMisses[random.Below(3)];
   if (random.Chance(0.2)) limits_.hint_bytes = random.Below(400);
 }
 
@@ -188,8 +190,10 @@ void SimNode::SetDiskFull(bool full) {
   if (full) world_.Add(Count::kDiskFull);
   world_.Trace(name_, [&] { return full ? "disk is full" : "disk has room again"; });
   disk_full_ = full;
-  engine_.SetDiskFull(full);
-  Push(StoreHealth{full ? absl::ResourceExhaustedError("the disk is full") : absl::OkStatus()});
+  // Within its reserve a disk still takes some writes.
+  const auto takes = static_cast<StoreHealth::Takes>(full && !world_.plain() ? world_.random().Below(3) : 0);
+  engine_.SetDiskFull(full && takes == StoreHealth::Takes::kNothing);
+  Push(StoreHealth{full ? absl::ResourceExhaustedError("the disk is full") : absl::OkStatus(), takes});
 }
 
 void SimNode::Heal() {
@@ -251,31 +255,47 @@ void SimNode::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {
   host_.Sent(*this, to, layout, std::move(batch));
 }
 
-std::vector<absl::StatusOr<RecordBytes>> SimNode::ReadRows(std::span<const std::string> row_keys) {
-  std::vector<absl::StatusOr<RecordBytes>> rows = store_->ReadRows(row_keys);
-  if (healed_) return rows;
-  for (absl::StatusOr<RecordBytes>& row : rows) {
-    if (!world_.random().Chance(weather_.read_fails)) continue;
-    world_.Add(Count::kReadsFailed);
-    row = absl::DataLossError("a block of the file fails its checksum");
-  }
-  return rows;
-}
-
-peer::FetchPageReply SimNode::ReadPage(const peer::FetchPage& page) {
-  if (!healed_ && world_.random().Chance(weather_.read_fails)) {
-    world_.Add(Count::kReadsFailed);
-    return {.code = absl::StatusCode::kDataLoss};
-  }
-  return PageOf(engine_, page);
-}
-
-bool SimNode::ReadPageAside(const PageRequest& request) {
-  if (world_.plain()) return false;
-  world_.In(world_.random().Skewed({20}, healed_ ? Millis(1) : commit_max_), [this, life = life_, request] {
-    if (life == life_ && alive()) Push(PageRead{request, ReadPage(request.page)});
-  });
+bool SimNode::ReadFails() {
+  if (healed_ || !world_.random().Chance(weather_.read_fails)) return false;
+  world_.Add(Count::kReadsFailed);
   return true;
+}
+
+absl::StatusOr<RecordBytes> SimNode::ReadRow(const std::string& row_key) {
+  if (ReadFails()) return absl::DataLossError("a block of the file fails its checksum");
+  return store_->ReadRow(row_key);
+}
+
+std::optional<absl::StatusOr<RecordBytes>> SimNode::ReadCachedRow(const std::string& row_key) {
+  if (cache_misses_ > 0 && world_.random().Chance(cache_misses_)) return std::nullopt;
+  return ReadRow(row_key);
+}
+
+void SimNode::ReadRows(std::vector<std::string> row_keys) {
+  for (const std::string& row_key : row_keys)
+    ReadLate([this, row_key] { return RowRead{row_key, ReadRow(row_key)}; });
+}
+
+void SimNode::ReadPage(PageRequest request) {
+  ReadLate([this, request = std::move(request)] {
+    return PageRead{request, ReadFails() ? peer::FetchPageReply{.code = absl::StatusCode::kDataLoss}
+                                         : PageOf(engine_, request.page)};
+  });
+}
+
+// The disk is read after a while, and the lane hears of it after another. Now and then that takes seconds.
+void SimNode::ReadLate(std::function<Input()> read) {
+  const auto a_while = [this] {
+    if (world_.plain()) return Micros{20};
+    if (!healed_ && world_.random().Chance(0.005)) return world_.random().Between({20}, Seconds(3));
+    return world_.random().Skewed({20}, Millis(healed_ ? 1 : 5));
+  };
+  world_.In(a_while(), [this, life = life_, read = std::move(read), second = a_while()] {
+    if (life != life_ || !alive()) return;
+    world_.In(second, [this, life, input = read()] {
+      if (life == life_) Push(input);
+    });
+  });
 }
 
 // Between two batches, as the real commit thread does.

@@ -97,12 +97,16 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   void Reply(std::vector<Outbox::Reply> replies) override { host_.Replied(*this, std::move(replies)); }
   void WantLayout(NodeId from) override { host_.LayoutWanted(*this, from); }
   void Took(std::vector<SlowWork>) override {}  // nobody reads a log here
-  std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) override;
-  peer::FetchPageReply ReadPage(const peer::FetchPage& page) override;
-  bool ReadPageAside(const PageRequest& request) override;
+  std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string& row_key) override;
+  void ReadRows(std::vector<std::string> row_keys) override;
+  void RowsTaken(size_t) override {}
+  void ReadPage(PageRequest request) override;
   void ReadSums(SumRequest request) override;
   void Commit(Batch batch) override;
 
+  absl::StatusOr<RecordBytes> ReadRow(const std::string& row_key);
+  bool ReadFails();
+  void ReadLate(std::function<Input()> read);
   void OpenStore();
   void ClaimToFill(bool set_back = false);
   void ForgetWhatRestsOnRows();
@@ -131,6 +135,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   Micros steady_offset_;
   int64_t wall_offset_ms_ = 0;
   int64_t drift_ppm_ = 0;
+  double cache_misses_ = 0;  // the share of rows that are read beside the lane
   Micros commit_max_;
   Micros commit_max_healed_ = Millis(2);
   Micros paused_until_;

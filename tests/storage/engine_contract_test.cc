@@ -45,17 +45,11 @@ TEST_P(EngineContract, WritesOfABatchAreAppliedInOrder) {
   EXPECT_EQ(*engine().Get(Table::kRows, "b"), "2");
 }
 
-TEST_P(EngineContract, MultiGetAnswersInTheOrderOfItsKeys) {
+TEST_P(EngineContract, WhatWasJustWrittenIsCached) {
   Put(Table::kRows, "a", "1");
-  Put(Table::kRows, "c", "3");
-  const std::vector<std::string> keys = {"c", "b", "a", "c"};
-  const auto values = engine().MultiGet(Table::kRows, keys);
-  ASSERT_EQ(values.size(), 4u);
-  EXPECT_EQ(*values[0], "3");
-  EXPECT_TRUE(absl::IsNotFound(values[1].status()));
-  EXPECT_EQ(*values[2], "1");
-  EXPECT_EQ(*values[3], "3");
-  EXPECT_TRUE(engine().MultiGet(Table::kRows, {}).empty());
+  const auto untold = absl::StatusOr<std::string>(absl::UnknownError("not cached"));
+  EXPECT_EQ(engine().GetCached(Table::kRows, "a").value_or(untold).value_or(""), "1");
+  EXPECT_TRUE(absl::IsNotFound(engine().GetCached(Table::kRows, "b").value_or(untold).status()));
 }
 
 TEST_P(EngineContract, ASnapshotIsOfItsMoment) {
@@ -198,12 +192,13 @@ TEST_P(RocksLikeItsModel, SameOperationsSameAnswers) {
       }
     } else if (choice < 30) {
       const Table which = table();
-      const std::vector<std::string> keys = {key(), key(), key()};
-      const auto ours = rocks.engine().MultiGet(which, keys);
-      const auto theirs = model.engine().MultiGet(which, keys);
-      for (size_t i = 0; i < keys.size(); ++i) {
-        ASSERT_EQ(ours[i].status().code(), theirs[i].status().code());
-        ASSERT_EQ(ours[i].value_or(""), theirs[i].value_or(""));
+      for (const std::string& each : {key(), key(), key()}) {
+        const auto cached = rocks.engine().GetCached(which, each);
+        const auto theirs = model.engine().Get(which, each);
+        for (const auto& ours : {rocks.engine().Get(which, each), cached.value_or(theirs)}) {
+          ASSERT_EQ(ours.status().code(), theirs.status().code());
+          ASSERT_EQ(ours.value_or(""), theirs.value_or(""));
+        }
       }
     } else if (choice < 38) {
       const Table which = table();

@@ -25,6 +25,7 @@ class ManyTables {
     size_t others = 0;  // of its level
     uint64_t data_bytes = 0;
     uint64_t filter_bytes = 0;
+    uint64_t index_bytes = 0;
     uint64_t bytes = 0;
   };
 
@@ -103,6 +104,7 @@ class ManyTables {
                            .others = level.files.size(),
                            .data_bytes = found->second->data_size,
                            .filter_bytes = found->second->filter_size,
+                           .index_bytes = found->second->index_size,
                            .bytes = level.files[i].size});
       }
     }

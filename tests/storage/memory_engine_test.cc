@@ -87,9 +87,7 @@ TEST_F(MemoryEngineTest, ACorruptValueIsDataLossUntilOverwritten) {
   for (const char* key : {"a", "b", "c"}) ASSERT_TRUE(Put(key, "1").ok());
   engine_.Corrupt(Table::kRows, "b");
   EXPECT_TRUE(absl::IsDataLoss(engine_.Get(Table::kRows, "b").status()));
-  const std::vector<std::string> keys = {"a", "b"};
-  EXPECT_TRUE(engine_.MultiGet(Table::kRows, keys)[0].ok());
-  EXPECT_TRUE(absl::IsDataLoss(engine_.MultiGet(Table::kRows, keys)[1].status()));
+  EXPECT_TRUE(engine_.Get(Table::kRows, "a").ok());
   int visited = 0;
   const auto visit = [&](auto, auto) { return ++visited > 0; };
   EXPECT_TRUE(absl::IsDataLoss(engine_.Scan(Table::kRows, {}, visit)));

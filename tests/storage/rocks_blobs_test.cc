@@ -80,7 +80,7 @@ TEST_F(BlobFiles, SwitchedOffTheyGoBackIntoSstFiles) {
 }
 
 TEST_F(BlobFiles, OneLiveValueDoesNotKeepAFileOfGarbage) {
-  for (int round = 1; round <= 3; ++round) {  // the fourth file brings about a compaction
+  for (int round = 1; round <= 7; ++round) {  // the eighth file brings about a compaction
     for (int i = 2 * round; i < kRows; ++i) Write(i);
     Open(true);
   }

@@ -51,7 +51,7 @@ int CommitUntilKilled(const ChildArguments& arguments) {
   auto engine = RocksEngine::Open(arguments.store, kSmall);
   if (!engine.ok()) return 2;
   Store store(**engine);
-  const auto read = [&](const std::string& key) { return *store.ReadRows({&key, 1})[0]; };
+  const auto read = [&](const std::string& key) { return *store.ReadRow(key); };
   for (uint64_t number = arguments.first; number < arguments.first + kBatchesMax; ++number) {
     const NumberedBatch batch = MakeBatch(arguments.seed, number, read);
     if (!tell({Event::kIntends, number})) return 3;

@@ -1,6 +1,7 @@
 // A scan is complete or says that it is not, wherever a table is damaged or cannot be opened; and what merges
 // tables loses nothing of them.
 #include <gtest/gtest.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include "tests/storage/many_tables.h"
 #include "tests/storage/rot.h"
@@ -15,10 +16,13 @@ struct DamagedPlace {
 
 std::vector<DamagedPlace> PlacesOf(const ManyTables::Table& table) {
   constexpr uint64_t kTrailer = 5;  // of a block
+  // The one partition of the filter and its index come before those of the index.
+  const uint64_t index = table.data_bytes + table.filter_bytes + 2 * kTrailer;
   return {{"first block", 100},
           {"middle block", table.data_bytes / 2},
           {"filter", table.data_bytes + 2},
-          {"index", table.data_bytes + table.filter_bytes + kTrailer + 2},
+          {"index", index + 2},
+          {"top of the index", index + table.index_bytes - 2 * kTrailer},
           {"footer", table.bytes - 50},
           {"magic number", table.bytes - 4}};
 }
@@ -125,7 +129,7 @@ TEST_F(RocksScan, ATableThatCannotBeOpenedJustNow) {
 TEST(RocksMerge, FailsAtADamagedTableAndLosesNothing) {
   int merges = 0;
   for (const int level : {5, 6}) {
-    for (size_t place = 0; place < 5; ++place) {
+    for (size_t place = 0; place < 6; ++place) {
       const ManyTables tables;
       const auto table = std::ranges::find_if(tables.tables(), [&](const auto& each) {
         return each.level == level && each.index == each.others - 2;
@@ -151,6 +155,50 @@ TEST(RocksMerge, FailsAtADamagedTableAndLosesNothing) {
     }
   }
   EXPECT_GE(merges, 4);
+}
+
+// In a large file the index has many partitions. A damaged one costs that file at most.
+TEST(RocksIndexPartition, ThatIsDamagedEndsAScanAndIsPassedOverByARebuild) {
+  constexpr size_t kEntries = 40'000;
+  RocksWorld world;
+  std::vector<EngineWrite> writes;
+  writes.reserve(kEntries);
+  for (size_t i = 0; i < kEntries; ++i)
+    writes.push_back({Table::kRows, RowKeyOf(static_cast<int>(i)), Bytes(std::string(100, 'v'))});
+  ASSERT_TRUE(world.engine().Apply(writes, Durability::kDisk, {}).ok());
+  world.Reopen();
+  constexpr size_t kInAnotherFile = 10;
+  ASSERT_TRUE(world.engine().Apply(std::span(writes).first(kInAnotherFile), Durability::kDisk, {}).ok());
+  world.Reopen();
+  world.Close();
+  const std::filesystem::path file = Largest(world.path(), ".sst");
+  rocksdb::SstFileReader reader({});
+  ASSERT_TRUE(reader.Open(file).ok());
+  const rocksdb::TableProperties sizes = *reader.GetTableProperties();
+  ASSERT_GE(sizes.index_partitions, 4u);
+  FlipByte(file, sizes.data_size + sizes.filter_size + sizes.index_size / 2);
+
+  if (const auto engine = RocksEngine::Open(world.path()); engine.ok()) {
+    EXPECT_TRUE(absl::IsDataLoss(ScanAll(**engine).status));
+    EXPECT_TRUE(absl::IsDataLoss(ReadBackward(**engine).status));
+    for (const EngineWrite& write : writes)
+      ASSERT_FALSE(absl::IsNotFound((*engine)->Get(Table::kRows, write.key).status()));
+  }
+  struct : Remains::Reader {
+    bool Entry(std::string_view, std::string_view) override { return ++entries > 0; }
+    void Damage(const absl::Status&) override { ++places; }
+    bool GoOn() override { return ++steps < 10'000; }
+    size_t entries = 0;
+    size_t places = 0;
+    size_t steps = 0;
+  } counted;
+  const TemporaryDirectory scratch;
+  const auto remains = RocksEngine::OpenDamaged(world.path(), scratch.path());
+  ASSERT_TRUE(remains.ok()) << remains.status();
+  EXPECT_EQ((*remains)->Scan(Table::kRows, {"", "\xff"}, counted), absl::OkStatus());
+  EXPECT_GE(counted.places, 1u);
+  EXPECT_GE(counted.entries, kInAnotherFile);
+  EXPECT_LT(counted.steps, 100u);
 }
 
 // Earlier releases dropped keyspaces by deletions of ranges, for which nobody looks any more.

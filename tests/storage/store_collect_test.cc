@@ -34,7 +34,7 @@ struct StoreCollectTest : testing::Test {
   static std::string RowKey(uint64_t token) { return MakeRowKey(kKeyspace, token, "k"); }
   absl::Status Put(uint64_t token, RecordBytes after) {
     const std::string key = RowKey(token);
-    const RowWrite write{key, *store->ReadRows({&key, 1})[0], std::move(after)};
+    const RowWrite write{key, *store->ReadRow(key), std::move(after)};
     return store->Commit({&write, 1}, {}, Durability::kDisk);
   }
   void Recount() {

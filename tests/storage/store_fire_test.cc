@@ -169,14 +169,13 @@ class StoreUnderFire : public testing::TestWithParam<int> {
 
   // A row is as it is, or cannot be read: it is never another one, or gone.
   void Read() {
-    std::vector<std::string> keys;
-    for (int i = 0; i < 8; ++i) keys.push_back(RandomRowKey(random_));
-    const auto rows = store_->ReadRows(keys);
-    for (size_t i = 0; i < keys.size(); ++i) {
-      if (rows[i].ok()) {
-        EXPECT_TRUE(SameRecord(*rows[i], seen_.RowAt(keys[i]))) << testing::PrintToString(keys[i]);
+    for (int i = 0; i < 8; ++i) {
+      const std::string key = RandomRowKey(random_);
+      const absl::StatusOr<RecordBytes> row = store_->ReadCachedRow(key).value_or(store_->ReadRow(key));
+      if (row.ok()) {
+        EXPECT_TRUE(SameRecord(*row, seen_.RowAt(key))) << testing::PrintToString(key);
       } else {
-        ExpectRefusal(rows[i].status());
+        ExpectRefusal(row.status());
       }
     }
   }

@@ -29,7 +29,7 @@ class StorePartitions : public testing::Test {
   }
   // 0 bytes: it is erased.
   absl::Status Set(const std::string& row_key, size_t bytes) {
-    const RowWrite write = {row_key, *store_->ReadRows({&row_key, 1})[0],
+    const RowWrite write = {row_key, *store_->ReadRow(row_key),
                             bytes == 0 ? nullptr : std::make_shared<const std::string>(bytes, 'v')};
     return store_->Commit({&write, 1}, {}, Durability::kDisk);
   }

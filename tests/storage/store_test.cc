@@ -34,7 +34,7 @@ class StoreTest : public testing::Test {
   // One row, committed.
   absl::Status Put(uint64_t token, const std::string& value) {
     const std::string key = MakeRowKey(0, token, "k");
-    const RecordBytes before = *store_->ReadRows({&key, 1})[0];
+    const RecordBytes before = *store_->ReadRow(key);
     const RowWrite write{key, before, Bytes(value)};
     return store_->Commit({&write, 1}, {}, Durability::kDisk);
   }
@@ -66,7 +66,7 @@ TEST_F(StoreTest, ChangesOfOneRowInOneCommitTelescope) {
   const RowWrite writes[] = {{key, nullptr, one}, {key, one, two}, {key, two, nullptr}, {key, nullptr, two}};
   ASSERT_TRUE(store_->Commit(writes, {}, Durability::kDisk).ok());
   EXPECT_EQ(*store_->SumOfRange(0, 0, 0), HashRow(key, "two"));
-  EXPECT_EQ(**store_->ReadRows({&key, 1})[0], "two");
+  EXPECT_EQ(**store_->ReadRow(key), "two");
 }
 
 // What the commit changed that left it, nobody knows.
@@ -87,12 +87,9 @@ TEST_F(StoreTest, ReadRowsTellsAbsentFromUnreadable) {
   ASSERT_TRUE(Put(1, "one").ok());
   ASSERT_TRUE(Put(2, "two").ok());
   engine_.Corrupt(Table::kRows, MakeRowKey(0, 2, "k"));
-  const std::vector<std::string> keys = {MakeRowKey(0, 3, "k"), MakeRowKey(0, 2, "k"), MakeRowKey(0, 1, "k")};
-  const auto rows = store_->ReadRows(keys);
-  ASSERT_EQ(rows.size(), 3u);
-  EXPECT_EQ(*rows[0], nullptr);
-  EXPECT_TRUE(absl::IsDataLoss(rows[1].status()));
-  EXPECT_EQ(**rows[2], "one");
+  EXPECT_EQ(*store_->ReadRow(MakeRowKey(0, 3, "k")), nullptr);
+  EXPECT_TRUE(absl::IsDataLoss(store_->ReadRow(MakeRowKey(0, 2, "k")).status()));
+  EXPECT_EQ(**store_->ReadRow(MakeRowKey(0, 1, "k")), "one");
 }
 
 TEST_F(StoreTest, OtherWritesShareTheBatch) {

@@ -111,7 +111,7 @@ class RowMaker {
     while (writes.size() < count) {
       const std::string key = writes.empty() || Next(8) ? RowKey() : writes[Next(writes.size())].row_key;
       if (!changed.contains(key)) {
-        const auto row = store.ReadRows({&key, 1})[0];
+        const auto row = store.ReadRow(key);
         EXPECT_TRUE(row.ok()) << row.status();
         changed[key] = row.ok() ? *row : nullptr;
       }

@@ -32,7 +32,7 @@ struct NodeStatus {
   double owned = 0;       ///< fraction of the ring
   double replicated = 0;  ///< fraction of the default keyspace's rows
   uint64_t keys = 0;      ///< an estimate, unless keys_exact
-  uint64_t bytes = 0;     ///< on disk
+  uint64_t bytes = 0;     ///< of its SST files, blob files and memtables
   bool filling =
       false;  ///< its store was lost: it answers no reads until it has what the other replicas have
   uint64_t collectible = 0;  ///< rows with a tombstone, a value that expires or a retry to remember
@@ -49,6 +49,7 @@ struct NodeStatus {
   /// counts as a replica that is down.
   bool given_up = false;
   bool layout_vote_lost = false;  ///< it lost its store, and may not vote on the next layout yet
+  uint64_t occupied_bytes = 0;    ///< of its whole data directory, logs included; 0 of a node before 0.3.0
 };
 /// A keyspace and its rules.
 struct KeyspaceInfo {
@@ -160,6 +161,12 @@ struct Verification {
   uint64_t leaves = 0;
   uint64_t rows = 0;
   uint64_t differences = 0;
+};
+/// How far AdminClient::NodeCompact is.
+struct Compaction {
+  std::string node;
+  bool ended = false;
+  uint64_t bytes = 0;  ///< as in NodeStatus, now
 };
 /// A key that clients often ask one node for.
 struct HotKey {
@@ -286,6 +293,10 @@ class GYRE_EXPORT AdminClient {
   absl::StatusOr<RecordDump> NodeDump(const std::string& keyspace, const std::string& key);
   /// Recounts the Merkle sums from disk.
   absl::StatusOr<Verification> NodeVerify();
+  /// With `start`, the node begins to rewrite its files without what was deleted or replaced. That goes on
+  /// without the caller: ask again without `start` to see whether it has ended. Fails with the compaction's
+  /// error, with ABORTED if the node was restarted meanwhile, and with UNIMPLEMENTED before 0.3.0.
+  absl::StatusOr<Compaction> NodeCompact(bool start);
   /// The numbers that /metrics shows.
   absl::StatusOr<NodeCounters> NodeStats();
   /// All that the node has on disk at this moment, in chunks of so many rows on average (a power of two, 16

@@ -31,7 +31,7 @@ export const CHARTS = {
   disk: { title: "Free disk", format: bytes, least: 4096, binary: true, lines: one("least/disk_free", "on the fullest disk") },
   busy: {
     title: "Busiest threads, of a core", format: percent, least: 0.1,
-    lines: (history) => ["lane", "courier", "commit", "pages", "grpc", "rocksdb"].flatMap((name) => one(`most/busy/${name}`, name)(history)),
+    lines: (history) => ["lane", "courier", "commit", "readers", "pages", "grpc", "rocksdb"].flatMap((name) => one(`most/busy/${name}`, name)(history)),
   },
   stored: { title: "On disk", format: bytes, least: 4096, binary: true, lines: one("store_bytes", "all stores") },
   moved: { title: "Fetched a second", format: bytes, least: 4096, binary: true, lines: one("moved_bytes", "keys and records") },

@@ -136,7 +136,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   WriteOp* op = Find<WriteOp>(id);
   if (op == nullptr) return;  // its deadline passed while it waited
   const CutRecord& found = std::get<WriteOp::Preparing>(op->stage).found;
-  if (const absl::Status& health = replica_.health(); !health.ok()) {
+  if (const absl::Status& health = op->is_delete ? replica_.health() : replica_.room(); !health.ok()) {
     return FailWrite(turn, id,
                      absl::Status(health.code(), "node " + ToString(turn.self) +
                                                      " refuses writes: " + std::string(health.message())));
@@ -207,14 +207,14 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
   const CutRecord held = is_fallback ? CutRecord{own->latest} : replica_.AtCut(op.row_key, own->latest);
   absl::StatusOr<CutRecord> base =
       MergeAtCuts(held, std::get<WriteOp::Preparing>(op.stage).found, op.keyspace->conflict);
-  std::vector<std::string> others;
-  if (is_fallback) others.push_back(op.row_key);
+  std::vector<std::string> keys;
+  if (is_fallback) keys = {op.own_key, op.row_key};
   for (int slot = 0; slot < op.replicas.size() && is_fallback; ++slot)
-    others.push_back(MakeHintKey(op.replicas.primary(slot).value, op.row_key));
-  for (const std::string& key : others) {
-    const RowTable::Entry* const other = rows.Find(key);
+    keys.push_back(MakeHintKey(op.replicas.primary(slot).value, op.row_key));
+  for (size_t i = 1; i < keys.size(); ++i) {
+    const RowTable::Entry* const other = rows.Find(keys[i]);
     if (other == nullptr) {
-      rows.Park(key, ResumeWrite{id}, turn.out);
+      rows.Park(keys[i], ResumeWrite{id}, turn.out, std::span(keys).first(i));
       return RecordBytes();
     }
     if (base.ok()) base = MergeAtCuts(*base, {other->latest}, op.keyspace->conflict);

@@ -38,6 +38,7 @@ struct NodeFactsValue {
   static constexpr size_t kPartitionsMax = 16;
   std::vector<TokenTotals> partitions = {};  // its largest
   bool layout_vote_lost = false;             // a voter that may not vote about the next layout
+  uint64_t occupied_bytes = 0;  // of its data directory, with logs and stores that were set aside
   bool operator==(const NodeFactsValue&) const = default;
 };
 

@@ -237,9 +237,11 @@ struct PageRequest {
   peer::FetchPage page;
   peer::CompareRows asked;  // for kCompare: what the peer said of its rows
   Micros arrived = {};      // as of FromPeer
-  LayoutMark layout = {};   // for kFetch: what this node worked by when it was asked
+  // How things stood when it was asked for, which is before its rows were read (Replica::ReadPage).
+  LayoutMark layout = {};
+  uint64_t cut = 0;
+  uint64_t holdings = 0;
 
-  // No stable cut goes with it that must be of the same moment, so it may be read beside the lane.
   bool for_a_client() const { return use == Use::kFetch && !page.move; }
 };
 // Answer to Outbox::page_reads.
@@ -279,7 +281,13 @@ struct NewLayouts {
 };
 // Whether the disk takes writes: RESOURCE_EXHAUSTED or UNAVAILABLE with a sentence while it does not.
 struct StoreHealth {
+  enum class Takes : uint8_t {
+    kNothing,
+    kDeletes,  // and whatever else makes rows smaller, or is small itself
+    kRepairs,  // those, and rows that other replicas have already
+  };
   absl::Status status;
+  Takes takes = Takes::kNothing;  // in spite of `status`
 };
 // The partitions that take no new keys from now on, each as the first row key of its token.
 struct FullPartitions {

@@ -45,6 +45,7 @@ void Dropper::LayoutsChanged(const Turn& turn) {
 
 void Dropper::Clear(const Turn& turn, std::vector<KeySpan> spans) {
   clear_ = std::move(spans);
+  page_op_ = 0;
   erased_to_.clear();
   Later(turn, Micros{});
 }
@@ -80,11 +81,10 @@ std::optional<Micros> Dropper::next_deadline() const {
 
 void Dropper::ReadPage(const Turn& turn, const std::string& begin, const std::string& end, uint32_t rows) {
   page_op_ = next_op_++;
-  turn.out.page_reads.push_back(
-      {.asked_by = turn.self,
-       .op = page_op_,
-       .use = PageRequest::Use::kDrop,
-       .page = {begin, end, rows, peer::FetchPage::kBytesMax, /*skip_damage=*/true}});
+  replica_.ReadPage(turn, {.asked_by = turn.self,
+                           .op = page_op_,
+                           .use = PageRequest::Use::kDrop,
+                           .page = {begin, end, rows, peer::FetchPage::kBytesMax, /*skip_damage=*/true}});
 }
 
 void Dropper::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {

@@ -39,6 +39,7 @@ class GivingPace {
     if (waiting_.empty() || !Admits(now)) return std::nullopt;
     FromPeer request = std::move(waiting_.front());
     waiting_.pop_front();
+    request.arrived = now;
     return request;
   }
 

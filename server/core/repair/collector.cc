@@ -8,7 +8,11 @@
 namespace gyre {
 
 void Collector::Tick(const Turn& turn) {
-  if (page_op_ != 0 || turn.view() == nullptr || turn.now.steady < next_at_) return;
+  if (reads() || turn.view() == nullptr || turn.now.steady < next_at_) return;
+  if (replica_.disk_is_behind()) {
+    next_at_ = turn.now.steady + kDiskPause;
+    return;
+  }
   if (target_ == 0) {
     if (std::exchange(missed_, false)) {
       done_to_ = done_before_;
@@ -31,11 +35,11 @@ void Collector::Tick(const Turn& turn) {
     return;
   }
   page_op_ = next_op_++;
-  turn.out.page_reads.push_back({.asked_by = turn.self,
-                                 .op = page_op_,
-                                 .use = PageRequest::Use::kCollect,
-                                 .page = {after_, CollectKeyFloor(keyspaces_.back(), target_ + 1), kPageRows,
-                                          peer::FetchPage::kBytesMax}});
+  replica_.ReadPage(turn, {.asked_by = turn.self,
+                           .op = page_op_,
+                           .use = PageRequest::Use::kCollect,
+                           .page = {after_, CollectKeyFloor(keyspaces_.back(), target_ + 1), kPageRows,
+                                    peer::FetchPage::kBytesMax}});
 }
 
 void Collector::NextKeyspace(const Turn& turn) {
@@ -68,7 +72,7 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
 }
 
 std::optional<Micros> Collector::next_deadline() const {
-  if (page_op_ != 0 || (target_ == 0 && !missed_ && !due())) return std::nullopt;
+  if (reads() || (target_ == 0 && !missed_ && !due())) return std::nullopt;
   return next_at_;
 }
 

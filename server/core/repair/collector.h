@@ -4,7 +4,7 @@
 // When the cut rises, this walks the part of the index below it, page by page, and of each row keeps what
 // lasts.
 //
-// A value driven by its node.
+// A value driven by its node. One page is under way at a time, with its rows: that is the budget.
 #pragma once
 
 #include <map>
@@ -32,7 +32,8 @@ class Collector {
 
  private:
   static constexpr uint32_t kPageRows = 256;
-  static constexpr Micros kPagesApart = Millis(10);
+  static constexpr Micros kPagesApart = Millis(2);
+  static constexpr Micros kDiskPause = Millis(50);
   static constexpr Micros kRetryAfter = Millis(500);
   static constexpr Micros kMissedAgainAfter = Seconds(10);
   static constexpr Micros kPartlyAgainAfter = Seconds(2);
@@ -44,6 +45,7 @@ class Collector {
   };
 
   bool due() const { return replica_.cuts().all > done_to_; }
+  bool reads() const { return page_op_ != 0 || !rows_.empty(); }
   void NextKeyspace(const Turn& turn);
 
   Replica& replica_;

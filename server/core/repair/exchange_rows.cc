@@ -28,11 +28,10 @@ void Exchange::AskRows(const Turn& turn) {
     work.after = RowKeyFloor(leaf.keyspace, first);
     work.end = RowKeyCeiling(leaf.keyspace, leaf.end.value);
   }
-  turn.out.page_reads.push_back(
-      {.asked_by = turn.self,
-       .op = NewOp(turn),
-       .use = PageRequest::Use::kExchange,
-       .page = {work.after, work.end, ScanCall::kRowsMax, peer::FetchPage::kBytesMax}});
+  replica_.ReadPage(turn, {.asked_by = turn.self,
+                           .op = NewOp(turn),
+                           .use = PageRequest::Use::kExchange,
+                           .page = {work.after, work.end, ScanCall::kRowsMax, peer::FetchPage::kBytesMax}});
 }
 
 void Exchange::AskRowsLater(const Turn& turn) { work_->rows_at = turn.now.steady + kDiskPause; }
@@ -56,7 +55,7 @@ void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
   if (!page.complete) question.end.push_back('\0');  // exclusive: just behind the last row
   work.rows = Lasting(turn, std::move(page.rows));
   // Rows that no layout gives this node any more say nothing of what they lack.
-  work.cut = work.task.give_only ? 0 : replica_.read_cut(work.after, work.end);
+  work.cut = work.task.give_only ? 0 : page.cut;
   for (const Row& row : work.rows) {
     question.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), NewestCounter(*row.record)});
   }
@@ -72,8 +71,7 @@ void Exchange::AnswerRows(const Turn& turn, gyre::PageRead read) {
   const OpId op = read.request.op;
   const peer::CompareRows& asked = read.request.asked;
   peer::FetchPageReply& page = read.reply;
-  peer::CompareRowsReply reply = {
-      .code = page.code, .covered_to = asked.end, .cut = replica_.read_cut(asked.after, asked.end)};
+  peer::CompareRowsReply reply = {.code = page.code, .covered_to = asked.end, .cut = page.cut};
   if (ComparesRowsWithAnother(turn, from)) reply.code = absl::StatusCode::kAborted;
   if (reply.code != absl::StatusCode::kOk) return turn.Send(from, op, std::move(reply));
   if (!page.complete) reply.covered_to = page.rows.back().row_key + '\0';

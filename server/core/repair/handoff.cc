@@ -63,13 +63,14 @@ std::optional<Micros> Handoff::next_deadline() const {
 void Handoff::ReadPage(const Turn& turn, NodeId target, const std::string& after) {
   page_op_ = next_op_++;
   page_of_ = target;
+  hint_changes_then_ = replica_.hint_changes();
   const std::string end = target ? RowKeyCeiling(kHintsKeyspace, target.value) : std::string(16, '\xff');
-  turn.out.page_reads.push_back(
-      {.asked_by = turn.self,
-       .op = page_op_,
-       .use = PageRequest::Use::kHandoff,
-       .page = {after, end, target ? kPageRows : ScanCall::kRowsMax, peer::FetchPage::kBytesMax,
-                /*skip_damage=*/true}});
+  replica_.ReadPage(turn,
+                    {.asked_by = turn.self,
+                     .op = page_op_,
+                     .use = PageRequest::Use::kHandoff,
+                     .page = {after, end, target ? kPageRows : ScanCall::kRowsMax, peer::FetchPage::kBytesMax,
+                              /*skip_damage=*/true}});
 }
 
 void Handoff::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
@@ -92,7 +93,9 @@ void Handoff::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& pa
     begun.push_back(delivery);
     ++pass.under_way;
   }
-  pass.found = pass.found || !page.rows.empty() || page.skipped;
+  // A hint that was counted while the page was on its way may be missing in it.
+  pass.found =
+      pass.found || !page.rows.empty() || page.skipped || replica_.hint_changes() != hint_changes_then_;
   pass.next = turn.now.steady + kPagesApart;
   if (page.complete) {
     if (!std::exchange(pass.found, false)) replica_.ForgetHintCount(page_of_);
@@ -124,7 +127,7 @@ void Handoff::Resume(const Turn& turn, OpId op) {
   RowTable::Entry* const hint = rows.Find(hint_key);
   if (hint == nullptr) return rows.Park(hint_key, ResumeHint{op}, turn.out);
   const RowTable::Entry* const own = rows.Find(delivery.row_key);
-  if (own == nullptr) return rows.Park(delivery.row_key, ResumeHint{op}, turn.out);
+  if (own == nullptr) return rows.Park(delivery.row_key, ResumeHint{op}, turn.out, {&hint_key, 1});
   if (hint->latest == nullptr) return End(op);
   if (!delivery.sent) return Send(turn, op, delivery, *own, *hint);
   if (!delivery.confirmed) return;
@@ -262,11 +265,18 @@ bool Handoff::IsOver(const Turn& turn, const Waiting& waiting) const {
          });
 }
 
-void Handoff::PeerUp(const Turn& turn, NodeId node) { passes_[node] = {.up = true, .next = turn.now.steady}; }
+void Handoff::BeginPass(NodeId node, Pass pass) {
+  if (page_of_ == node) page_op_ = 0;  // it is of the pass before
+  passes_[node] = std::move(pass);
+}
+
+void Handoff::PeerUp(const Turn& turn, NodeId node) {
+  BeginPass(node, {.up = true, .next = turn.now.steady});
+}
 
 void Handoff::PeerLost(NodeId node) {
   std::erase_if(sent_, [&](const auto& each) { return each.second.target == node; });
-  passes_[node] = {};
+  BeginPass(node, {});
 }
 
 }  // namespace gyre

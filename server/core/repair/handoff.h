@@ -90,6 +90,7 @@ class Handoff {
   std::vector<NodeId> HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const;
   void Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint);
   void End(OpId op);
+  void BeginPass(NodeId node, Pass pass);
   bool IsDue(NodeId node, const Pass& pass) const;
 
   Replica& replica_;
@@ -98,8 +99,9 @@ class Handoff {
   bool damaged_ = false;    // some could not be counted
   std::string counted_to_;  // hint key
   Micros count_at_;
-  OpId page_op_ = 0;  // of the page that is being read; 0: none
-  NodeId page_of_;    // zero: of the count
+  OpId page_op_ = 0;                // of the page that is being read; 0: none
+  NodeId page_of_;                  // zero: of the count
+  uint64_t hint_changes_then_ = 0;  // Replica::hint_changes, when that page was asked for
   std::map<NodeId, Pass> passes_;
   std::map<OpId, Delivery> sent_;
   std::vector<Waiting> waiting_;

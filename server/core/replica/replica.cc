@@ -25,7 +25,7 @@ uint64_t BytesOfHint(const std::string& hint_key, const RecordBytes& record) {
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
   if (!health_.ok()) return health_.code();
   // Who sent it owes this node a hint.
-  if (from != turn.self && bytes_on_the_way_ > kBytesOnTheWayFull)
+  if (from != turn.self && bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull)
     return absl::StatusCode::kResourceExhausted;
   RowKeyParts parts;
   if (!ParseRowKey(store.row_key, parts) || store.record == nullptr)
@@ -82,6 +82,20 @@ bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
   return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
 }
 
+void Replica::SetHealth(StoreHealth health) {
+  room_ = std::move(health.status);
+  health_ = health.takes == StoreHealth::Takes::kNothing ? room_ : absl::OkStatus();
+  takes_repairs_ = room_.ok() || health.takes == StoreHealth::Takes::kRepairs;
+}
+
+bool Replica::HasRoomFor(const peer::StoreRow& store, const RecordBytes& before,
+                         const RecordBytes& after) const {
+  if (room_.ok() || after == nullptr || after == before) return true;
+  if (takes_repairs_ && store.repair && !store.hint_for) return true;
+  const bool has_value = NewestPut(*after).dot.counter != 0;
+  return !has_value || (before != nullptr && after->size() < before->size());
+}
+
 void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   const auto& store = std::get<peer::StoreRow>(input.message.body);
   const auto answer = [&](absl::StatusCode code, bool more = false) {
@@ -116,6 +130,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     merged = store.hint_for ? both->record : Collected(both->record, collect_cut(turn, key));
     if (!store.hint_for && IsEmptyRecord(merged)) merged = nullptr;
   }
+  if (!HasRoomFor(store, row->latest, merged)) return answer(room_.code());
   if (store.hint_for && !HintFits(key, *row, merged)) return answer(absl::StatusCode::kResourceExhausted);
   if (!below) NoticeOwnDots(row->latest, store.record);
   // The sender had less than this node, or what is superseded: it learns that here and not by another round.
@@ -154,6 +169,7 @@ void Replica::Count(const std::string& hint_key, const RecordBytes& before, cons
   uint64_t node = 0;
   std::string_view row_key;
   if (!ParseHintKey(hint_key, node, row_key)) return;
+  ++hint_changes_;
   HintCount& count = hints_[NodeId{node}];
   const auto add = [&](uint64_t& to, uint64_t plus, uint64_t minus) {
     to = to + plus - std::min(to + plus, minus);
@@ -229,11 +245,16 @@ void Replica::FetchPage(const Turn& turn, FromPeer input) const {
   page.rows_max = std::clamp<uint32_t>(page.rows_max, 1, ScanCall::kRowsMax);
   page.bytes_max = std::min(page.bytes_max, peer::FetchPage::kBytesMax);
   page.skip_damage = page.move;  // what is passed over comes from others (movement.h); a scan is complete
-  turn.out.page_reads.push_back({.asked_by = input.from,
-                                 .op = input.message.op,
-                                 .page = std::move(page),
-                                 .arrived = input.arrived,
-                                 .layout = turn.layouts.mark()});
+  ReadPage(
+      turn,
+      {.asked_by = input.from, .op = input.message.op, .page = std::move(page), .arrived = input.arrived});
+}
+
+void Replica::ReadPage(const Turn& turn, PageRequest request) const {
+  request.layout = turn.layouts.mark();
+  request.cut = read_cut(request.page.after, request.page.end);
+  request.holdings = holdings_;
+  turn.out.page_reads.push_back(std::move(request));
 }
 
 void Replica::Commit(const Turn& turn, NodeId asked_by, OpId op, const std::string& row_key,

@@ -54,6 +54,14 @@ class Replica {
   void FetchRow(const Turn& turn, FromPeer&& input);
   void FetchPage(const Turn& turn, FromPeer input) const;
 
+  // Asks the disk for a page. Its rows are read some time later, and arrive later still. A page under a cut
+  // says that what it lacks below that cut was deleted, so it gets the cut of now: a later one may cover rows
+  // that came after it was read.
+  void ReadPage(const Turn& turn, PageRequest request) const;
+  // False when what this node is to hold has changed since: it may have erased rows that the cut covers.
+  bool IsCurrent(const PageRequest& request) const { return request.holdings == holdings_; }
+  void LayoutsChanged() { ++holdings_; }
+
   // To be told of each part in a client's call that this node answers: `since`, as FromPeer::arrived.
   void NoteTime(const Turn& turn, RequestId request, SlowRow::Work work, std::string_view row_key,
                 Micros since, absl::StatusCode code) const {
@@ -87,6 +95,8 @@ class Replica {
   const std::map<NodeId, HintCount>& hints() const { return hints_; }
   // By node, hints that were erased: delivered. Rising numbers.
   const std::map<NodeId, uint64_t>& hints_delivered() const { return hints_delivered_; }
+  // Changes of hints that became durable. A rising number.
+  uint64_t hint_changes() const { return hint_changes_; }
   uint64_t hints_refused() const { return hints_refused_; }  // at the limit
   // Records with a counter further ahead of this node's clock than clocks may be.
   uint64_t records_from_the_future() const { return records_from_the_future_; }
@@ -102,10 +112,14 @@ class Replica {
   // A filling replica takes writes and gives data to comparisons, but answers no read: it may have forgotten
   // what it confirmed.
   bool filling() const { return filling_; }
-  void Filled() { filling_ = false; }
+  void Filled() {
+    filling_ = false;
+    ++holdings_;
+  }
   // So is one of what a layout gives it until it has fetched that (movement.h). Before `ready` it takes no
   // writes there: what it held there of old has to go first.
   void SetGaining(KeySpans spans, bool ready) {
+    if (gaining() || !spans.empty()) ++holdings_;
     gaining_ = std::move(spans);
     gaining_ready_ = ready;
   }
@@ -154,15 +168,18 @@ class Replica {
   // What this node mints must be above; before `cuts().known` it mints nothing.
   uint64_t mint_floor() const { return std::max(cuts_.promised, cuts_.heard_of); }
   // Nothing is held for others that only they and this node may have, nor about to be.
-  bool holds_no_data_hints() const { return data_hints_ == 0 && hint_commits_ == 0; }
-  bool holds_no_hints() const { return hints_.empty() && hint_commits_ == 0; }
+  bool holds_no_data_hints() const { return data_hints_ == 0 && !hints_on_their_way(); }
+  bool holds_no_hints() const { return hints_.empty() && !hints_on_their_way(); }
 
   // Too much waits for the disk already: whoever can wait with what leads to more commits should.
   bool disk_is_behind() const { return bytes_on_the_way_ > kBytesOnTheWayMax; }
-  void SetHealth(absl::Status status) { health_ = std::move(status); }
-  // Not OK while the disk takes no writes.
+  void SetHealth(StoreHealth health);
+  // Not OK while the disk takes no writes at all.
   const absl::Status& health() const { return health_; }
+  // Not OK while it takes no new values.
+  const absl::Status& room() const { return room_; }
   RowTable& rows() { return rows_; }
+  const RowTable& rows() const { return rows_; }
   ActorClock& clock() { return clock_; }
   const ActorClock& clock() const { return clock_; }
 
@@ -170,8 +187,10 @@ class Replica {
   static constexpr uint64_t kBytesOnTheWayMax = 4 << 20;
   static constexpr uint64_t kBytesOnTheWayFull = 128 << 20;
 
+  bool hints_on_their_way() const { return hint_commits_ > 0 || rows_.parked_hints() > 0; }
   void Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after);
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
+  bool HasRoomFor(const peer::StoreRow& store, const RecordBytes& before, const RecordBytes& after) const;
   bool IsBelowCut(const Turn& turn, const peer::StoreRow& store) const;
   uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
 
@@ -183,6 +202,7 @@ class Replica {
   uint64_t hint_bytes_ = 0;             // durable
   uint64_t hint_bytes_on_the_way_ = 0;  // of hints that are becoming durable
   uint64_t hints_refused_ = 0;
+  uint64_t hint_changes_ = 0;
   uint64_t data_hints_ = 0;
   uint64_t hint_commits_ = 0;  // on their way to disk
   uint64_t stores_refused_ = 0;
@@ -192,6 +212,7 @@ class Replica {
   KeySpans gaining_;
   bool gaining_ready_ = true;
   bool dropping_ = false;
+  uint64_t holdings_ = 0;  // counts the changes of the layouts, and of where it fills
   Cuts cuts_;
   std::map<NodeId, uint64_t> peer_cuts_;
   RowTable rows_;
@@ -200,6 +221,8 @@ class Replica {
   bool clock_on_its_way_ = false;
   bool clock_advanced_ = false;
   absl::Status health_;
+  absl::Status room_;
+  bool takes_repairs_ = true;
 };
 
 }  // namespace gyre

@@ -35,6 +35,7 @@ RowTable::Entry* RowTable::Find(std::string_view row_key) {
   Entry* const row = Search(row_key, absl::HashOf(row_key));
   if (row == nullptr || !row->loaded) return nullptr;
   row->used = true;
+  if (!std::exchange(row->fresh, false)) ++hits_;
   return row;
 }
 
@@ -62,31 +63,55 @@ void RowTable::Expect(const std::vector<std::string_view>& row_keys) {
   }
 }
 
-void RowTable::Park(std::string_view row_key, Input input, Outbox& out) {
+void RowTable::Park(std::string_view row_key, Input input, Outbox& out, std::span<const std::string> kept) {
   const size_t hash = absl::HashOf(row_key);
   Entry* row = Search(row_key, hash);
   if (row == nullptr) {
     row = &Add(row_key, hash);
-    row->parked = std::make_unique<std::vector<Input>>();
+    row->parked = std::make_unique<Entry::Parked>();
     out.reads.emplace_back(row_key);
   }
   assert(!row->loaded);
-  row->parked->push_back(std::move(input));
+  const auto* const from_peer = std::get_if<FromPeer>(&input);
+  if (const auto* store = from_peer ? std::get_if<peer::StoreRow>(&from_peer->message.body) : nullptr) {
+    const size_t hints = store->hint_for ? 1 : 0;
+    row->parked->bytes += store->record->size();
+    row->parked->hints += hints;
+    parked_bytes_ += store->record->size();
+    parked_hints_ += hints;
+  }
+  row->parked->inputs.push_back(std::move(input));
+  for (const std::string& key : kept) {
+    ++Get(key).keepers;
+    row->parked->kept.push_back(key);
+  }
+}
+
+std::vector<Input> RowTable::Unpark(Entry& row) {
+  const std::unique_ptr<Entry::Parked> parked = std::move(row.parked);
+  parked_bytes_ -= parked->bytes;
+  parked_hints_ -= parked->hints;
+  for (const std::string& key : parked->kept) {
+    Entry* const kept = Search(key, absl::HashOf(std::string_view(key)));
+    if (kept != nullptr && kept->keepers > 0)
+      --kept->keepers;  // DropIdle or a failed change may have taken it
+  }
+  return std::move(parked->inputs);
 }
 
 std::vector<Input> RowTable::Loaded(std::string_view row_key, RecordBytes record) {
   Entry& row = Get(row_key);
   assert(!row.loaded);
-  row.loaded = true;
+  row.loaded = row.fresh = true;
   row.latest = row.committed = std::move(record);
   MakeIdle(row);
-  return std::move(*std::exchange(row.parked, nullptr));
+  return Unpark(row);
 }
 
 std::vector<Input> RowTable::LoadFailed(std::string_view row_key) {
   Entry& row = Get(row_key);
   assert(!row.loaded);
-  std::vector<Input> parked = std::move(*row.parked);
+  std::vector<Input> parked = Unpark(row);
   Erase(row);
   return parked;
 }
@@ -130,7 +155,7 @@ void RowTable::Evict() {
 void RowTable::Evict(Ring& ring, size_t idle_bytes_max) {
   for (size_t looks = 2 * ring.rows; ring.idle_bytes > idle_bytes_max && looks > 0; --looks) {
     Entry& row = *std::exchange(ring.hand, ring.hand->behind);
-    if (row.charge > 0 && !std::exchange(row.used, false)) Erase(row);
+    if (row.charge > 0 && row.keepers == 0 && !std::exchange(row.used, false)) Erase(row);
   }
 }
 

@@ -12,6 +12,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -30,6 +32,12 @@ struct RowEntry {
 
  private:
   friend class RowTable;
+  struct Parked {
+    std::vector<Input> inputs;
+    std::vector<std::string> kept;  // row keys
+    size_t bytes = 0;
+    size_t hints = 0;
+  };
   RowEntry(std::string_view row_key, size_t hash);
 
   uint32_t key_bytes;  // of the key, which follows
@@ -38,7 +46,9 @@ struct RowEntry {
   RowEntry* before = this;   // the ring of its kind, in which Evict goes round
   RowEntry* behind = this;
   size_t charge = 0;  // bytes counted as idle; 0: not idle
-  std::unique_ptr<std::vector<Input>> parked;
+  std::unique_ptr<Parked> parked;
+  uint32_t keepers = 0;  // inputs that need this row, and wait for another
+  bool fresh = false;    // it was read, and nobody has found it since
   bool loaded = false;
   bool used = false;   // since Evict last came by
   bool large = false;  // when it last became idle
@@ -63,8 +73,9 @@ class RowTable {
   Entry* Find(std::string_view row_key);
   // Changes nothing but how long Find will take.
   void Expect(const std::vector<std::string_view>& row_keys);
-  // Parks `input` until the row is in hand; asks for it in `out` unless that was done before.
-  void Park(std::string_view row_key, Input input, Outbox& out);
+  // Parks `input` until the row is in hand; asks for it in `out` unless that was done before. Evict leaves
+  // the rows `kept` alone meanwhile: an input that needs two rows could else wait for each in turn for ever.
+  void Park(std::string_view row_key, Input input, Outbox& out, std::span<const std::string> kept = {});
   // The row was read. Returns what was parked, to be stepped again in order.
   std::vector<Input> Loaded(std::string_view row_key, RecordBytes record);
   // The row could not be read: it is forgotten. Returns what was parked.
@@ -81,11 +92,15 @@ class RowTable {
 
   // Forgets the idle rows of a keyspace that was dropped.
   void DropIdle();
-  // Forgets what is idle beyond the limit. Only between turns: who needs two rows at once waits for one while
-  // it has the other.
+  // Forgets what is idle beyond the limit.
   void Evict();
 
   size_t size() const { return size_; }
+  // How often Find had a row that was not read for that very purpose. A rising number.
+  uint64_t hits() const { return hits_; }
+  // Of parked inputs that are to be stored: the bytes of their records, and how many are hints.
+  size_t parked_bytes() const { return parked_bytes_; }
+  size_t parked_hints() const { return parked_hints_; }
   size_t idle_bytes() const { return small_.idle_bytes + large_.idle_bytes; }
 
  private:
@@ -100,6 +115,7 @@ class RowTable {
   Entry* Search(std::string_view row_key, size_t hash);
   Entry& Get(std::string_view row_key);
   Entry& Add(std::string_view row_key, size_t hash);
+  std::vector<Input> Unpark(Entry& row);
   void Grow();
   void MakeIdle(Entry& row);
   void Link(Entry& row);
@@ -112,6 +128,9 @@ class RowTable {
   Ring small_;
   Ring large_;
   size_t size_ = 0;
+  uint64_t hits_ = 0;
+  size_t parked_bytes_ = 0;
+  size_t parked_hints_ = 0;
   std::vector<Entry*> buckets_;  // a power of two of them; at most one row a bucket on average
   std::vector<std::pair<size_t, const Entry*>> expected_;  // for Expect: a hash, and how far its search is
 };

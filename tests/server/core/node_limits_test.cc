@@ -88,6 +88,31 @@ TEST_F(NodeTest, ADiskThatTakesNoWritesRefusesThemWhileReadsGoOn) {
   Put({.key = "k", .value = "again"});
 }
 
+TEST_F(NodeTest, WithinItsReserveADiskTakesDeletesAndForAWhileRepairs) {
+  const std::string context = Put(kPut);
+  const absl::Status short_of_space = absl::ResourceExhaustedError("less than the reserve");
+  const auto stored = [&](const std::string& key, bool repair) {
+    Sent();
+    Answer(
+        kB, 5,
+        peer::StoreRow{.row_key = RowKeyOf(key), .record = Encoded(RecordOf("v", kB, 1)), .repair = repair});
+    Commit();
+    return std::get<peer::StoreReply>(Sent().at(0).message.body).code == absl::StatusCode::kOk;
+  };
+  Step(StoreHealth{short_of_space, StoreHealth::Takes::kRepairs});
+  EXPECT_FALSE(stored("put", /*repair=*/false));
+  EXPECT_TRUE(stored("repaired", /*repair=*/true));
+  Step(StoreHealth{short_of_space, StoreHealth::Takes::kDeletes});
+  EXPECT_FALSE(stored("not repaired", /*repair=*/true));
+  Call(PutCall{.key = "new", .value = "v"});
+  EXPECT_EQ(Reply().status.code(), absl::StatusCode::kResourceExhausted);
+  Call(DeleteCall{.key = "k", .context = context});
+  Commit();
+  AnswerFirst(peer::StoreReply{});
+  EXPECT_TRUE(Reply().status.ok());
+  EXPECT_TRUE(OnDisk("k").versions.empty());
+}
+
 TEST_F(NodeTest, ADrainingNodeRefusesClientsAndFinishesWhatIsUnderWay) {
   Call(kPut);
   const OpId op = Sent().at(0).message.op;

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,6 +54,8 @@ class LaneTest : public testing::Test,
     sent_.clear();
     replies_.clear();
     reads_.clear();
+    cached_reads_.clear();
+    pages_.clear();
   }
 
   static std::string RowKeyOf(const std::string& key) { return MakeRowKey(1, TokenOf(key).value, key); }
@@ -92,19 +95,22 @@ class LaneTest : public testing::Test,
   void Took(std::vector<SlowWork> work) override {
     for (SlowWork& each : work) slow_.push_back(std::move(each));
   }
-  std::vector<absl::StatusOr<RecordBytes>> ReadRows(std::span<const std::string> row_keys) override {
-    reads_.emplace_back(row_keys.begin(), row_keys.end());
-    std::vector<absl::StatusOr<RecordBytes>> rows;
-    for (const std::string& row_key : row_keys) rows.push_back(rows_[row_key]);
-    return rows;
+  std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string& row_key) override {
+    if (uncached_.contains(row_key)) return std::nullopt;
+    cached_reads_.push_back(row_key);
+    return rows_[row_key];
   }
-  peer::FetchPageReply ReadPage(const peer::FetchPage&) override { return {.complete = true}; }
-  bool ReadPageAside(const PageRequest&) override { return pages_hang_; }
+  void ReadRows(std::vector<std::string> row_keys) override { reads_.push_back(std::move(row_keys)); }
+  void RowsTaken(size_t bytes) override { taken_bytes_ += bytes; }
+  void ReadPage(PageRequest request) override { pages_.push_back(std::move(request)); }
   void ReadSums(SumRequest) override {}
   void Commit(Batch batch) override { commits_.push_back(std::move(batch)); }
 
   Micros now_ = Seconds(1);
-  bool pages_hang_ = false;
+  std::set<std::string> uncached_;
+  std::vector<std::string> cached_reads_;
+  std::vector<PageRequest> pages_;
+  size_t taken_bytes_ = 0;
   std::map<std::string, RecordBytes> rows_;
   std::vector<Batch> commits_;  // that have not ended
   std::vector<Sent> sent_;
@@ -133,13 +139,13 @@ TEST_F(LaneTest, LargeRowsAreReadOverSeveralTurns) {
     lane_.Turn(inputs);
     size_t now = 0;
     for (const Sent& sent : std::exchange(sent_, {})) now += sent.batch.size();
-    EXPECT_LE(now, turns == 0 ? 32u : 16u);
+    EXPECT_LE(now, 16u);
     answered += now;
     ++turns;
     EXPECT_EQ(lane_.next_deadline() == Micros{0}, answered < kRows);
   } while (answered < kRows && turns < kRows);
   EXPECT_EQ(answered, static_cast<size_t>(kRows));
-  EXPECT_EQ(turns, 6) << "32 rows, then 16 in each turn, as it is known how large they are";
+  EXPECT_EQ(turns, 7) << "16 rows in each";
 }
 
 TEST_F(LaneTest, WhileABatchIsOnItsWayTheNextGrows) {
@@ -242,7 +248,7 @@ TEST_F(LaneTest, AfterAFailedBatchTheRowIsReadAnew) {
   EndCommit(absl::UnavailableError("input/output error"));
   Forget();
   Turn(FetchOf(2, "k"));
-  EXPECT_EQ(reads_, (std::vector<std::vector<std::string>>{{RowKeyOf("k")}}));
+  EXPECT_EQ(cached_reads_, std::vector<std::string>{RowKeyOf("k")});
   ASSERT_EQ(sent_.size(), 1u);
   EXPECT_EQ(std::get<peer::FetchReply>(sent_[0].batch[0].body).record, nullptr);
 }
@@ -255,10 +261,28 @@ TEST_F(LaneTest, EachPeerGetsOneBatchATurn) {
   EXPECT_EQ(messages, (std::map<NodeId, size_t>{{kB, 3}, {kC, 2}}));
 }
 
-TEST_F(LaneTest, TheRowsOfATurnAreReadInOnePass) {
-  rows_[RowKeyOf("a")] = Encoded(RecordOf("v", kB, 7));
-  Turn(FetchOf(1, "a"), FetchOf(2, "b"), FetchOf(3, "a"));
+TEST_F(LaneTest, ACachedRowDoesNotWaitForThoseOnDisk) {
+  uncached_ = {RowKeyOf("a"), RowKeyOf("b")};
+  const auto answered = [&] {
+    std::vector<OpId> ops;
+    for (const Sent& sent : std::exchange(sent_, {})) {
+      for (const Message& message : sent.batch) ops.push_back(message.op);
+    }
+    return ops;
+  };
+  Turn(FetchOf(1, "a"), FetchOf(2, "b"), FetchOf(3, "a"), FetchOf(4, "cached"));
   EXPECT_EQ(reads_, (std::vector<std::vector<std::string>>{{RowKeyOf("a"), RowKeyOf("b")}}));
+  EXPECT_EQ(answered(), std::vector<OpId>{4});
+  EXPECT_EQ(stats_.disk_reads_waiting.load(), 2u);
+  EXPECT_FALSE(lane_.idle());
+
+  const RecordBytes record = Encoded(RecordOf("v", kB, 7));
+  Turn(RowRead{RowKeyOf("b"), RecordBytes()}, RowRead{RowKeyOf("a"), record}, FetchOf(5, "cached"));
+  EXPECT_EQ(answered(), (std::vector<OpId>{2, 1, 3, 5}));
+  EXPECT_EQ(taken_bytes_, record->size());
+  EXPECT_EQ(stats_.disk_reads.load(), 2u);
+  EXPECT_EQ(stats_.disk_reads_waiting.load(), 0u);
+  EXPECT_TRUE(lane_.idle());
 }
 
 TEST_F(LaneTest, ANewerLayoutIsAskedForOnceATurn) {
@@ -279,15 +303,14 @@ TEST_F(LaneTest, APageThatHasWaitedTooLongIsRefused) {
     }
     return ops;
   };
-  pages_hang_ = true;
   const peer::FetchPage page = {.after = RowKeyFloor(1, 0), .end = RowKeyFloor(1, 1)};
-  for (OpId op = 1; op <= Lane::kPagesAsideMax + 1; ++op) Turn(FromPeer{kB, {1}, {op, page}, now_});
+  for (OpId op = 1; op <= Lane::kClientsPagesMax + 1; ++op) Turn(FromPeer{kB, {1}, {op, page}, now_});
   now_ = now_ + Lane::kPageWaitMax;
   Turn(FetchOf(100, "key"));
   EXPECT_TRUE(refused().empty());
   now_ = now_ + Micros{1};
   Turn(FetchOf(101, "key"));
-  EXPECT_EQ(refused(), std::vector<OpId>{Lane::kPagesAsideMax + 1});
+  EXPECT_EQ(refused(), std::vector<OpId>{Lane::kClientsPagesMax + 1});
 }
 
 }  // namespace

@@ -75,7 +75,7 @@ class Running {
   Replies replies_;
   LaneStats stats_;
   Store store_;
-  CommitThread disk_{store_, {.path = "/"}, [this](Input input) { inbox_.Push(std::move(input)); }};
+  CommitThread disk_{store_, {.path = "/"}, inbox_};
   LaneThread lane_{{.self = kSelf},
                    ActorClock(kSelf.value, std::nullopt, clock_.Read().wall_ms),
                    {clock_, replies_, disk_, stats_, replies_},
@@ -118,7 +118,7 @@ TEST(LaneThread, AnswersEveryCallOnceAndKeepsWhatItAcknowledged) {
   uint64_t rows = 0;
   for (uint64_t key = 0; key < kKeys; ++key) {
     const std::string row_key = MakeRowKey(1, TokenOf(KeyOf(key)).value, KeyOf(key));
-    const absl::StatusOr<RecordBytes> row = store.ReadRows({&row_key, 1}).front();
+    const absl::StatusOr<RecordBytes> row = store.ReadRow(row_key);
     ASSERT_TRUE(row.ok());
     ASSERT_NE(*row, nullptr) << KeyOf(key);
     // Each put superseded what its coordinator held.

@@ -38,7 +38,7 @@ class BackupReaderTest : public testing::Test {
   }
   absl::Status Set(uint64_t i, const RecordBytes& record) {
     const std::string key = RowKey(i);
-    const RowWrite write{key, *store_.ReadRows({&key, 1})[0], record};
+    const RowWrite write{key, *store_.ReadRow(key), record};
     return store_.Commit({&write, 1}, {}, Durability::kDisk);
   }
   void Fill(uint64_t rows) {

@@ -100,6 +100,26 @@ void Load(RowTable& rows, const std::string& row_key, size_t bytes = 1000) {
   rows.Loaded(row_key, Bytes(std::string(bytes, 'x')));
 }
 
+TEST(RowTable, ARowStaysForAnInputThatWaitsForAnother) {
+  RowTable rows(0);
+  Outbox out;
+  const std::string first = "first";
+  Load(rows, first);
+  rows.Park("second", ResumeHint{1}, out, {&first, 1});
+  rows.Evict();
+  rows.Loaded("second", nullptr);
+  EXPECT_NE(rows.Find(first), nullptr);
+  rows.Evict();
+  EXPECT_EQ(rows.size(), 0u);
+}
+
+TEST(RowTable, TheFindForWhichARowWasReadIsNoHit) {
+  RowTable rows(3000);
+  Load(rows, "a");
+  for (int i = 0; i < 3; ++i) EXPECT_NE(rows.Find("a"), nullptr);
+  EXPECT_EQ(rows.hits(), 2u);
+}
+
 TEST(RowTable, AnIdleRowThatWasNotUsedLatelyLeavesFirst) {
   RowTable rows(3000);
   Load(rows, "a");

@@ -1,0 +1,21 @@
+// The clocks of this machine.
+#pragma once
+
+#include <chrono>
+
+#include "server/lane/runtime.h"
+
+namespace gyre {
+
+class MachineClock : public Clock {
+ public:
+  Now Read() override {
+    using std::chrono::duration_cast;
+    const auto steady = std::chrono::steady_clock::now().time_since_epoch();
+    const auto wall = std::chrono::system_clock::now().time_since_epoch();
+    return {.steady = {duration_cast<std::chrono::microseconds>(steady).count()},
+            .wall_ms = static_cast<uint64_t>(duration_cast<std::chrono::milliseconds>(wall).count())};
+  }
+};
+
+}  // namespace gyre

@@ -1,0 +1,143 @@
+// How the readers share out rows and pages.
+#include "server/lane/readers.h"
+
+#include <algorithm>
+#include <iterator>
+#include <sys/resource.h>
+#include <utility>
+
+#include "server/lane/answers.h"
+#include "server/lane/thread_name.h"
+
+namespace gyre {
+namespace {
+
+constexpr size_t kBatchRowsMax = 64;
+constexpr size_t kBatchBytesMax = 256 << 10;  // the rest of a batch of large rows goes back to the queue
+constexpr double kRowsOfAverage = 256;
+
+// How often this thread has slept so far. Losing the processor to another thread does not count.
+int64_t WaitsOfThisThread() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
+}
+
+}  // namespace
+
+Readers::Readers(Store& store, Clock& clock, Inbox<Input>& lane)
+    : store_(store), clock_(clock), lane_(lane), cores_(std::max(2U, std::thread::hardware_concurrency())) {
+  for (size_t i = 0; i < kRowThreads; ++i) threads_.emplace_back([this] { RowLoop(); });
+  for (size_t i = 0; i < kPageThreads; ++i) threads_.emplace_back([this] { PageLoop(); });
+}
+
+void Readers::ReadRows(std::vector<std::string> row_keys) {
+  const Micros now = clock_.Read().steady;
+  const absl::MutexLock lock(&mutex_);
+  RefuseOverdue(now);
+  for (std::string& row_key : row_keys) rows_.push_back({std::move(row_key), now});
+}
+
+void Readers::RowsTaken(size_t bytes) {
+  const absl::MutexLock lock(&mutex_);
+  untaken_bytes_ -= static_cast<int64_t>(bytes);
+}
+
+void Readers::ReadPage(PageRequest request) {
+  const absl::MutexLock lock(&pages_mutex_);
+  pages_.push_back(std::move(request));
+}
+
+void Readers::Stop() {
+  {
+    const absl::MutexLock lock(&mutex_);
+    stopping_ = true;
+  }
+  {
+    const absl::MutexLock lock(&pages_mutex_);
+    pages_stopping_ = true;
+  }
+  for (std::thread& thread : std::exchange(threads_, {})) thread.join();
+}
+
+// Only when more is asked for: a queue that does not grow is worked off, also after a pause of the process.
+void Readers::RefuseOverdue(Micros now) {
+  for (; !rows_.empty() && now - rows_.front().since > kWaitMax; rows_.pop_front()) {
+    refused_.fetch_add(1, std::memory_order_relaxed);
+    lane_.Push(RowRead{
+        std::move(rows_.front().row_key),
+        absl::UnavailableError("more rows are asked for than the disk can read; send less, or add nodes")});
+  }
+}
+
+size_t Readers::BatchRows() const {
+  return waits_per_row_ * kBatchRowsMax <= 1 ? kBatchRowsMax
+                                             : std::max<size_t>(1, static_cast<size_t>(1 / waits_per_row_));
+}
+
+bool Readers::HasRowsToRead() const {
+  // Threads that hardly wait would only take the processors from the lane, and from each other.
+  const size_t threads = BatchRows() >= kBatchRowsMax / 2 ? cores_ : kRowThreads;
+  return stopping_ || (!rows_.empty() && reading_ < threads && untaken_bytes_ < kUntakenBytesMax);
+}
+
+void Readers::RowLoop() {
+  NameThisThread("readers");
+  std::deque<Wanted> batch;
+  const absl::MutexLock lock(&mutex_);
+  for (;;) {
+    mutex_.Await(absl::Condition(this, &Readers::HasRowsToRead));
+    if (stopping_) return;
+    const auto end = rows_.begin() + static_cast<ptrdiff_t>(std::min(rows_.size(), BatchRows()));
+    batch.assign(std::make_move_iterator(rows_.begin()), std::make_move_iterator(end));
+    rows_.erase(rows_.begin(), end);
+    ++reading_;
+    mutex_.Unlock();
+
+    std::vector<Input> answers;
+    const int64_t waits_before = WaitsOfThisThread();
+    const size_t bytes = ReadSome(batch, answers);
+    const auto waits = static_cast<double>(WaitsOfThisThread() - waits_before);
+    const auto rows = static_cast<double>(answers.size());
+    lane_.PushAll(std::move(answers));
+
+    mutex_.Lock();
+    --reading_;
+    untaken_bytes_ += static_cast<int64_t>(bytes);
+    waits_per_row_ += (waits - waits_per_row_ * rows) / kRowsOfAverage;
+    rows_.insert(rows_.begin(), std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()));
+  }
+}
+
+// Takes what it has read out of `batch`, and returns the bytes of that.
+size_t Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers) {
+  answers.reserve(batch.size());
+  size_t bytes = 0;
+  for (; !batch.empty() && bytes < kBatchBytesMax; batch.pop_front()) {
+    absl::StatusOr<RecordBytes> record = store_.ReadRow(batch.front().row_key);
+    bytes += BytesRead(record);
+    answers.emplace_back(RowRead{std::move(batch.front().row_key), std::move(record)});
+  }
+  return bytes;
+}
+
+void Readers::PageLoop() {
+  NameThisThread("pages");
+  const auto woken = [this]() ABSL_SHARED_LOCKS_REQUIRED(pages_mutex_) {
+    return pages_stopping_ || !pages_.empty();
+  };
+  for (;;) {
+    PageRequest request;
+    {
+      const absl::MutexLock lock(&pages_mutex_);
+      pages_mutex_.Await(absl::Condition(&woken));
+      if (pages_stopping_) return;
+      request = std::move(pages_.front());
+      pages_.pop_front();
+    }
+    peer::FetchPageReply page = PageOf(store_.engine(), request.page);
+    lane_.Push(PageRead{std::move(request), std::move(page)});
+  }
+}
+
+}  // namespace gyre

@@ -1,0 +1,84 @@
+// The readers: threads that wait for the disk, so that the lane never does.
+//
+// A network disk takes a millisecond for a read, and does many at once. So many threads should read one row
+// each. A file in the page cache takes microseconds, and waking a thread for each row would cost more than
+// the read. So few threads should read many rows each. The readers count how often a read has to wait, and
+// take about as many rows at a time as make one wait.
+//
+// Threads: any.
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "server/lane/inbox.h"
+#include "server/lane/runtime.h"
+#include "storage/store.h"
+
+namespace gyre {
+
+class Readers {
+ public:
+  static constexpr size_t kRowThreads = 32;
+  static constexpr size_t kPageThreads = 4;
+  // No row is begun while the lane has yet to take so many bytes of rows.
+  static constexpr int64_t kUntakenBytesMax = 16 << 20;
+  // A row that has waited so long for a thread is answered with UNAVAILABLE. That bounds the queue, and the
+  // disk does not work for callers that have given up.
+  static constexpr Micros kWaitMax = Seconds(1);
+
+  // All three must outlive this. Answers go to `lane`.
+  Readers(Store& store, Clock& clock, Inbox<Input>& lane);
+  ~Readers() { Stop(); }
+
+  // As in Disk.
+  void ReadRows(std::vector<std::string> row_keys);
+  void RowsTaken(size_t bytes);
+  void ReadPage(PageRequest request);
+
+  // Waits for the reads under way; the others are never answered. Idempotent.
+  void Stop();
+
+  // Rows that were refused because they had waited too long. A rising number.
+  uint64_t refused() const { return refused_.load(std::memory_order_relaxed); }
+
+ private:
+  struct Wanted {
+    std::string row_key;
+    Micros since;
+  };
+
+  void RowLoop();
+  void PageLoop();
+  bool HasRowsToRead() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  size_t BatchRows() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  void RefuseOverdue(Micros now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  size_t ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers);
+
+  Store& store_;
+  Clock& clock_;
+  Inbox<Input>& lane_;
+  const size_t cores_;
+  std::atomic<uint64_t> refused_ = 0;
+
+  absl::Mutex mutex_;
+  std::deque<Wanted> rows_ ABSL_GUARDED_BY(mutex_);
+  size_t reading_ ABSL_GUARDED_BY(mutex_) = 0;         // threads
+  int64_t untaken_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // below 0 while the lane is quicker than the count
+  double waits_per_row_ ABSL_GUARDED_BY(mutex_) = 1;   // a moving average
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+
+  absl::Mutex pages_mutex_;
+  std::deque<PageRequest> pages_ ABSL_GUARDED_BY(pages_mutex_);
+  bool pages_stopping_ ABSL_GUARDED_BY(pages_mutex_) = false;
+
+  std::vector<std::thread> threads_;
+};
+
+}  // namespace gyre

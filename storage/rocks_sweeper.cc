@@ -1,0 +1,355 @@
+// When the sweeper compacts, and which files.
+#include "storage/rocks_sweeper.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <pthread.h>
+#include <rocksdb/metadata.h>
+#include <rocksdb/table_properties.h>
+#include <sys/resource.h>
+
+#include "storage/rocks_open.h"
+#include "storage/rocks_pressure.h"
+
+namespace gyre {
+namespace {
+
+using Properties = rocksdb::DB::Properties;
+
+constexpr size_t kAreaBytes = 4;  // of a row key: its keyspace
+constexpr uint64_t kGarbageMin = 8 << 20;
+constexpr uint64_t kEarlyFlushMin = 2 << 20;
+constexpr int kOvertakenMax = 3600;  // in a row; each waits for a call of Tidy
+constexpr absl::Duration kAgainWithoutRoom = absl::Seconds(3);
+constexpr absl::Duration kAgainAfterFailure = absl::Seconds(30);
+constexpr Table kAllTables[] = {Table::kRows, Table::kHints, Table::kMeta, Table::kCollect};
+
+bool Overlaps(const rocksdb::SstFileMetaData& file, const std::string& prefix) {
+  return file.smallestkey.compare(0, prefix.size(), prefix) <= 0 && file.largestkey >= prefix;
+}
+
+// The next level that has files, or else the last.
+int LevelBelow(const rocksdb::ColumnFamilyMetaData& files, int level) {
+  for (const rocksdb::LevelMetaData& each : files.levels) {
+    if (each.level > level && !each.files.empty()) return each.level;
+  }
+  return files.levels.back().level;
+}
+
+// The highest file above the last level that has entries of `prefix` from up to `sequence`, and its level. Of
+// level 0 that is the newest: RocksDB takes the older ones along.
+std::optional<std::pair<std::string, int>> NextToPushDown(const rocksdb::ColumnFamilyMetaData& files,
+                                                          const std::string& prefix, uint64_t sequence) {
+  for (const rocksdb::LevelMetaData& level : std::span(files.levels).first(files.levels.size() - 1)) {
+    for (const rocksdb::SstFileMetaData& file : level.files) {
+      if (file.smallest_seqno <= sequence && Overlaps(file, prefix)) return std::pair(file.name, level.level);
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<int> LevelOf(const rocksdb::ColumnFamilyMetaData& files, const std::string& name) {
+  for (const rocksdb::LevelMetaData& level : files.levels) {
+    if (std::ranges::find(level.files, name, &rocksdb::SstFileMetaData::name) != level.files.end())
+      return level.level;
+  }
+  return std::nullopt;
+}
+
+// Of a file, and of all that overlap it from its own level down to `to_level`.
+uint64_t BytesMergedWith(const rocksdb::ColumnFamilyMetaData& files, const std::string& name, int to_level) {
+  uint64_t bytes = 0;
+  std::string first;
+  std::string last;  // empty: the file's level is not reached yet
+  for (const rocksdb::LevelMetaData& level :
+       std::span(files.levels).first(static_cast<size_t>(to_level) + 1)) {
+    for (const rocksdb::SstFileMetaData& file : level.files) {
+      const bool overlaps = !last.empty() && file.smallestkey <= last && file.largestkey >= first;
+      if (file.name != name && !overlaps) continue;
+      bytes += file.size;
+      first = last.empty() ? file.smallestkey : std::min(first, file.smallestkey);
+      last = std::max(last, file.largestkey);
+    }
+  }
+  return bytes;
+}
+
+// Another compaction has some of the files, or has just replaced them.
+bool WasOvertaken(const rocksdb::Status& status) { return status.IsAborted() || status.IsInvalidArgument(); }
+
+bool DoesNotFit(const rocksdb::Status& status) { return status.subcode() == rocksdb::Status::kSpaceLimit; }
+
+}  // namespace
+
+Sweeper::Sweeper(std::string path, OpenedRocks& opened, bool by_itself)
+    : path_(std::move(path)),
+      db_(*opened.db),
+      families_(opened.families),
+      merging_(*opened.merging),
+      blobs_(*opened.blobs),
+      options_(db_.GetOptions(Family(Table::kRows))),
+      by_itself_(by_itself),
+      thread_([this] { Loop(); }) {}
+
+Sweeper::~Sweeper() {
+  {
+    const absl::MutexLock lock(&mutex_);
+    stopping_ = true;
+  }
+  thread_.join();
+}
+
+void Sweeper::Applied(std::span<const EngineWrite> writes) {
+  if (std::ranges::none_of(writes, &EngineWrite::frees)) return;
+  const absl::MutexLock lock(&mutex_);
+  for (const EngineWrite& write : writes) {
+    if (write.frees > 0) garbage_[{write.table, write.key.substr(0, kAreaBytes)}] += write.frees;
+  }
+}
+
+void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
+  if (may_flush) Flush(space);
+  PostponeMergesWithoutRoom(space);
+  const absl::MutexLock lock(&mutex_);
+  space_ = space;
+  ticked_ = true;
+}
+
+// For a sweep, or early because the disk fills up: until its flush ends, a memtable's bytes are on disk
+// twice.
+void Sweeper::Flush(const Engine::Space& space) {
+  uint64_t unflushed = 0;
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    if (PropertyOf(db_, family, Properties::kMemTableFlushPending) > 0) return;
+    unflushed += PropertyOf(db_, family, Properties::kCurSizeAllMemTables);
+  }
+  if (PropertyOf(db_, Family(Table::kRows), Properties::kNumRunningFlushes) > 0) return;
+  const uint64_t room = space.free_bytes - std::min(space.free_bytes, space.reserve_bytes);
+  bool due = unflushed > std::max(room / 2, kEarlyFlushMin) && unflushed < space.free_bytes;
+  {
+    const absl::MutexLock lock(&mutex_);
+    flush_steps_ = std::max(flush_steps_ - 1, 0);
+    due = due || flush_steps_ > 0;
+  }
+  if (!due) return;
+  rocksdb::FlushOptions flush;
+  flush.wait = false;
+  flush.allow_write_stall = true;
+  for (rocksdb::ColumnFamilyHandle* family : families_) db_.Flush(flush, family).PermitUncheckedError();
+}
+
+// The largest merge is that of level 0 with the level below. If it ran into the end of the disk, so would the
+// write-ahead log.
+void Sweeper::PostponeMergesWithoutRoom(const Engine::Space& space) {
+  if (space.free_bytes / 8 > options_.max_bytes_for_level_base + space.reserve_bytes / 8) return;
+  for (const Table table : kAllTables) {
+    if (FilesAtLevel(db_, Family(table), 0) + 2 < kFlushesPerCompaction) continue;
+    const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+    const uint64_t needed =
+        files.levels[0].size + files.levels[static_cast<size_t>(LevelBelow(files, 0))].size;
+    if (needed + space.reserve_bytes / 2 > space.free_bytes)
+      merging_.Postpone(*Family(table), absl::Seconds(5));
+  }
+}
+
+void Sweeper::CompactAll() {
+  const absl::MutexLock lock(&mutex_);
+  ++all_asked_;
+}
+
+absl::StatusOr<bool> Sweeper::CompactedAll() const {
+  const absl::MutexLock lock(&mutex_);
+  if (all_asked_ == 0)
+    return absl::AbortedError("no compaction was started since the store in " + path_ +
+                              " was opened; start it again");
+  if (all_answered_ < all_asked_) return false;
+  if (!all_status_.ok()) return all_status_;
+  return true;
+}
+
+void Sweeper::Loop() {
+  pthread_setname_np(pthread_self(), "rocksdb:sweep");
+  setpriority(PRIO_PROCESS, 0, kBackgroundNice);
+  if (AwaitTick()) EstimateGarbage();
+  while (AwaitTick()) {
+    CompactAllNow();
+    if (!by_itself_ || merging_.stopped() || absl::Now() < rest_until_) continue;
+    if (!SweepWhatIsDue()) RewriteOneOldFile();
+  }
+}
+
+// False when the sweeper ends.
+bool Sweeper::AwaitTick() {
+  const absl::MutexLock lock(&mutex_);
+  const auto woken = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return ticked_ || stopping_; };
+  mutex_.Await(absl::Condition(&woken));
+  ticked_ = false;
+  return !stopping_;
+}
+
+// The count ended with the last process. Each deletion that it left stands for an entry of average size.
+void Sweeper::EstimateGarbage() {
+  for (const Table table : kAllTables) {
+    const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+    uint64_t deletions = 0;
+    uint64_t values = 0;
+    uint64_t bytes = 0;  // RocksDB has not read the numbers of every file
+    for (const rocksdb::LevelMetaData& level : files.levels) {
+      for (const rocksdb::SstFileMetaData& file : level.files) {
+        if (level.level != files.levels.back().level) deletions += file.num_deletions;
+        values += file.num_entries - file.num_deletions;
+        if (file.num_entries > 0) bytes += file.size;
+      }
+    }
+    const absl::MutexLock lock(&mutex_);
+    if (values > 0 && deletions > 0) garbage_[{table, ""}] = bytes / values * deletions;
+  }
+}
+
+void Sweeper::CompactAllNow() {
+  uint64_t asked = 0;
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (all_asked_ == all_answered_) return;
+    asked = all_asked_;
+    garbage_.clear();
+  }
+  const uint64_t sequence = db_.GetLatestSequenceNumber();
+  if (!AwaitFlush()) return;
+  rocksdb::Status status;
+  for (const Table table : kAllTables) {
+    const rocksdb::LevelMetaData last = FilesOf(table).levels.back();
+    if (status.ok()) status = PushDown({table, ""}, sequence, /*live_share=*/1);
+    // Those that nothing was pushed into.
+    for (const rocksdb::SstFileMetaData& file : last.files) {
+      if (status.ok()) status = Rewrite(table, file.name, last.level);
+      if (WasOvertaken(status)) status = rocksdb::Status::OK();
+    }
+  }
+  const absl::MutexLock lock(&mutex_);
+  all_answered_ = asked;
+  all_status_ = StatusOf(status, path_);
+}
+
+bool Sweeper::SweepWhatIsDue() {
+  std::map<Area, uint64_t> due;
+  bool short_of_space = false;
+  {
+    const absl::MutexLock lock(&mutex_);
+    due = garbage_;
+    short_of_space = space_.free_bytes / 2 < space_.reserve_bytes;
+  }
+  const uint64_t sequence = db_.GetLatestSequenceNumber();
+  std::erase_if(due, [&](const auto& each) {
+    const auto& [area, garbage] = each;
+    return short_of_space ? garbage < kGarbageMin / 8 || garbage < BytesOf(area) / 32
+                          : garbage < kGarbageMin || garbage < BytesOf(area) / 4;
+  });
+  if (due.empty() || !AwaitFlush()) return false;
+  for (const auto& [area, garbage] : due) Sweep(area, garbage, sequence);
+  return true;
+}
+
+void Sweeper::Sweep(const Area& area, uint64_t garbage, uint64_t sequence) {
+  const absl::Time begun = absl::Now();
+  const uint64_t before = std::max<uint64_t>(BytesOf(area), 1);
+  const rocksdb::Status status = PushDown(
+      area, sequence, 1 - static_cast<double>(std::min(garbage, before)) / static_cast<double>(before));
+  if (!status.ok()) {
+    rest_until_ = absl::Now() + (DoesNotFit(status) ? kAgainWithoutRoom : kAgainAfterFailure);
+    return;
+  }
+  if (BytesOf(area) > before - before / 16) rest_until_ = absl::Now() + 4 * (absl::Now() - begun);
+  const absl::MutexLock lock(&mutex_);
+  garbage_[area] -= garbage;
+  if (garbage_[area] == 0) garbage_.erase(area);
+}
+
+// Whole files, because a sweep rewrites them with all other keyspaces that they hold.
+uint64_t Sweeper::BytesOf(const Area& area) const {
+  const auto& [table, prefix] = area;
+  uint64_t bytes = PropertyOf(db_, Family(table), Properties::kCurSizeAllMemTables);
+  const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+  for (const rocksdb::LevelMetaData& level : files.levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files) bytes += Overlaps(file, prefix) ? file.size : 0;
+  }
+  return bytes;
+}
+
+// Two flushes, as RocksDB may lose the first request, and a third step that sees them ended. False when the
+// sweeper ends.
+bool Sweeper::AwaitFlush() {
+  const absl::MutexLock lock(&mutex_);
+  flush_steps_ = 3;
+  const auto over = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return flush_steps_ == 0 || stopping_; };
+  mutex_.Await(absl::Condition(&over));
+  return !stopping_;
+}
+
+rocksdb::Status Sweeper::PushDown(const Area& area, uint64_t sequence, double live_share) {
+  for (int overtaken = 0;;) {
+    const rocksdb::ColumnFamilyMetaData files = FilesOf(area.first);
+    const auto next = NextToPushDown(files, area.second, sequence);
+    if (!next) return rocksdb::Status::OK();
+    rocksdb::Status status = Rewrite(area.first, next->first, LevelBelow(files, next->second), live_share);
+    overtaken = WasOvertaken(status) ? overtaken + 1 : 0;
+    if (status.ok()) continue;
+    if (overtaken == 0 || overtaken > kOvertakenMax || !AwaitTick()) return status;
+  }
+}
+
+// With all files that overlap it, down to `level`. `live_share`: how much of them will be left. If that ran
+// into the end of the disk, so would the write-ahead log.
+rocksdb::Status Sweeper::Rewrite(Table table, const std::string& file, int level, double live_share) {
+  const double needed = live_share * static_cast<double>(BytesMergedWith(FilesOf(table), file, level));
+  {
+    const absl::MutexLock lock(&mutex_);
+    const uint64_t room = space_.free_bytes - std::min(space_.free_bytes, space_.reserve_bytes / 8);
+    if (needed > static_cast<double>(room)) {
+      return rocksdb::Status::SpaceLimit("a compaction needs " +
+                                         std::to_string((static_cast<uint64_t>(needed) >> 20) + 1) + " MiB");
+    }
+  }
+  rocksdb::CompactionOptions step;
+  step.compression = rocksdb::kDisableCompressionOption;  // as the level has it
+  step.output_file_size_limit = options_.target_file_size_base;
+  rocksdb::Status status = db_.CompactFiles(step, Family(table), {file}, level);
+  if (status.ok() && table == Table::kRows) blobs_.Wake();
+  return status;
+}
+
+// It rests as long as the file took, so that an upgrade takes at most half of the disk.
+void Sweeper::RewriteOneOldFile() {
+  const absl::Time begun = absl::Now();
+  if (!old_files_) {
+    old_files_.emplace();
+    for (const Table table : kAllTables) {
+      rocksdb::TablePropertiesCollection files;
+      db_.GetPropertiesOfAllTables(Family(table), &files)
+          .PermitUncheckedError();  // the next start looks again
+      for (const auto& [path, properties] : files) {
+        if (properties->index_partitions == 0)
+          old_files_->emplace_back(table, "/" + std::filesystem::path(path).filename().string());
+      }
+    }
+  }
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (old_files_->empty() || space_.free_bytes < space_.reserve_bytes + 2 * options_.target_file_size_base)
+      return;
+  }
+  const auto [table, file] = std::move(old_files_->back());
+  old_files_->pop_back();
+  // Files of level 0 are few, and soon merged anyway.
+  if (const int level = LevelOf(FilesOf(table), file).value_or(0); level > 0)
+    Rewrite(table, file, level).PermitUncheckedError();
+  rest_until_ = absl::Now() + (absl::Now() - begun);
+}
+
+rocksdb::ColumnFamilyMetaData Sweeper::FilesOf(Table table) const {
+  rocksdb::ColumnFamilyMetaData files;
+  db_.GetColumnFamilyMetaData(Family(table), &files);
+  return files;
+}
+
+}  // namespace gyre

@@ -1,0 +1,71 @@
+// How much memory a node finds, and how it divides what it has.
+#include "server/machine.h"
+
+#include <filesystem>
+#include <fstream>
+#include <gtest/gtest.h>
+
+#include "tests/storage/rocks_world.h"
+
+namespace gyre {
+namespace {
+
+constexpr uint64_t kMebi = 1 << 20;
+
+class MachineTest : public testing::Test {
+ protected:
+  void File(const std::string& name, const std::string& content) const {
+    const std::filesystem::path path = root_.path() + name;
+    std::filesystem::create_directories(path.parent_path());
+    std::ofstream(path) << content;
+  }
+  uint64_t Allowed() const { return MemoryAllowed(root_.path()); }
+
+  TemporaryDirectory root_;
+};
+
+TEST_F(MachineTest, TheLowestLimitOfAllGroupsAboveCounts) {
+  EXPECT_EQ(Allowed(), 0u);
+  File("/proc/meminfo", "MemTotal:        8388608 kB\nMemFree: 1 kB\n");
+  File("/proc/self/cgroup", "0::/system.slice/gyred.service\n");
+  File("/sys/fs/cgroup/system.slice/gyred.service/memory.max", "max\n");
+  EXPECT_EQ(Allowed(), 8192 * kMebi);
+  File("/sys/fs/cgroup/system.slice/memory.max", "1073741824\n");
+  EXPECT_EQ(Allowed(), 1024 * kMebi);
+}
+
+TEST_F(MachineTest, AContainerSeesItsOwnGroupAtTheTop) {
+  File("/proc/meminfo", "MemTotal: 8388608 kB\n");
+  File("/proc/self/cgroup", "5:cpu,cpuacct:/docker/4f\n4:memory:/docker/4f\n");
+  File("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+  EXPECT_EQ(Allowed(), 8192 * kMebi);
+  File("/sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n");
+  EXPECT_EQ(Allowed(), 512 * kMebi);
+}
+
+TEST(StoreSizes, TheThreePartsMakeTheSetting) {
+  for (const uint64_t memory : {16 * kMebi, 128 * kMebi, 1024 * kMebi, 65536 * kMebi}) {
+    const StoreSizes sizes = SizesFor(memory, {});
+    EXPECT_EQ(sizes.rocks.cache_bytes + sizes.rocks.write_buffer_bytes + sizes.row_cache_bytes, memory);
+    EXPECT_GE(sizes.rocks.cache_bytes, memory * 5 / 8);
+  }
+  EXPECT_EQ(SizesFor(0, {}).rocks.cache_bytes, 10 * kMebi);
+}
+
+TEST(StoreSizes, ThreadsAndFilesFollowTheMachine) {
+  const RocksOptions large =
+      SizesFor(1024 * kMebi, {.cores = 8, .open_files = 1 << 20, .disk_bytes = kMebi * kMebi}).rocks;
+  EXPECT_EQ(large.compaction_threads, 4);
+  EXPECT_EQ(large.open_files, 65536);
+  EXPECT_EQ(large.write_buffer_bytes, 256 * kMebi);
+  EXPECT_EQ(large.file_bytes, 64 * kMebi);
+  const RocksOptions small =
+      SizesFor(1024 * kMebi, {.cores = 1, .open_files = 1024, .disk_bytes = 256 * kMebi}).rocks;
+  EXPECT_EQ(small.compaction_threads, 1);
+  EXPECT_EQ(small.open_files, 512);
+  EXPECT_EQ(small.write_buffer_bytes, 16 * kMebi);
+  EXPECT_EQ(small.file_bytes, 2 * kMebi);
+}
+
+}  // namespace
+}  // namespace gyre
