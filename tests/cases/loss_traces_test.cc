@@ -227,6 +227,42 @@ TEST(SetBackDisk, KeepsItsTombstonesWhileNoReplicaIsFull) {
   EXPECT_TRUE(c.RunUntilCollected());
 }
 
+// The copy holds no cut, so it keeps a tombstone that the new replica has long been allowed to drop.
+TEST(SetBackDisk, ItsTombstonesDoNotHoldUpARebalance) {
+  ScriptedCluster c({.keyspaces = {{.name = "single", .n = 1, .r = {}, .w = {}}}});
+  const size_t holder = c.ReplicasOf("k", "single").front();
+  c.Put(0, {.keyspace = "single", .key = "k", .value = "v"});
+  c.Delete(0, {.keyspace = "single", .key = "k"});
+  const sim::SimNode::Copy copy = c.node(holder).CopyDisk();
+  ASSERT_TRUE(c.RunUntilCollected());
+  c.Kill(holder);
+  c.node(holder).PutBack(copy);
+  c.node(holder).FillAnew();
+  c.Start(holder);
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(holder).replica().filling(); }));
+  ASSERT_EQ(c.RowsOnDisk(holder), 1u);
+  Layout next = c.view().layout;
+  next.keyspaces.back().n = 2;
+  c.BeginMove(next);
+  EXPECT_TRUE(c.RunUntilMoved());
+  EXPECT_TRUE(c.RunUntilCollected());
+}
+
+// A node may wait for weeks to be added, and has heard the members' cuts only at its start.
+TEST(SetBackDisk, IsNotSuspectedOfANewcomerThatHasWaitedLong) {
+  ScriptedCluster c({.nodes = 4, .members = 3});
+  c.Run(Seconds(60) + Millis(100));
+  c.SetFilter([](size_t, size_t to, const Message& message) {
+    return to != 3 || !std::holds_alternative<peer::CutState>(message.body);
+  });
+  c.BeginMove(c.WithMembers({0, 1, 2, 3}));
+  c.Run(Seconds(2));
+  c.SetFilter(nullptr);
+  ASSERT_TRUE(c.RunUntilMoved());
+  c.Run(Seconds(5));
+  EXPECT_FALSE(c.core(3).steps().older_copy);
+}
+
 TEST(SetBackDisk, IsNotSuspectedOfANodeThatHasRefilledOrJoined) {
   ScriptedCluster c({.nodes = 4, .members = 3, .keyspaces = {{.name = "single", .n = 1, .r = {}, .w = {}}}});
   PutAndWait(c, "k");

@@ -177,7 +177,10 @@ void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::St
   const bool given = work_->task.give_only &&
                      (reply.code == absl::StatusCode::kOk || reply.code == absl::StatusCode::kOutOfRange);
   if (given && reply.code == absl::StatusCode::kOutOfRange) ++counters_.too_old;
-  if (!given && (reply.code != absl::StatusCode::kOk || reply.more)) work_->succeeded = false;
+  // Nor does an errand need what is no news to this node. A peer without a cut may offer that for ever.
+  const bool no_news =
+      work_->task.errand != 0 && from == turn.self && reply.code == absl::StatusCode::kOutOfRange;
+  if (!given && !no_news && (reply.code != absl::StatusCode::kOk || reply.more)) work_->succeeded = false;
   if (work_->unconfirmed.empty() && !work_->covered_to.empty()) EndPage(turn);
 }
 

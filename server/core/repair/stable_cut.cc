@@ -178,6 +178,10 @@ void StableCut::LayoutsChanged(const Turn& turn) {
   // A node that becomes a member without a movement has no time to hear the others before.
   const bool was_stranger = std::exchange(stranger_, !turn.layouts.HasMember(turn.self));
   joins_ = !IsOldMember(turn) || was_stranger;
+  // What it heard as a stranger may be weeks old, and would excuse it from too little. So the others tell a
+  // newcomer their cuts at once.
+  if (was_stranger) members_.clear();
+  if (turn.layouts.moving()) next_at_ = publish_at_ = {};
   const size_t given_up = turn.view()->layout.given_up.size();
   if (std::exchange(given_up_, given_up) == given_up) return;
   gave_up_at_ = turn.view()->layout.epoch;
