@@ -305,8 +305,7 @@ void Cluster::LoseStore(size_t index) {
 void Cluster::Rot(size_t index) {
   SimNode& node = *nodes_[index];
   if (healed_ || struck_) return;
-  if (!AllKnowTheirVotes()) return world_.In(kForgetfulRetry, [this, index] { Rot(index); });
-  if (!node.alive()) return;
+  if (!AllKnowTheirVotes() || !node.alive()) return world_.In(kForgetfulRetry, [this, index] { Rot(index); });
   disk_lost_();
   ++stores_lost_;
   store_damaged_ = true;

@@ -185,7 +185,7 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
     changes.keyspace_n[kRegisters] = n;
     return changes;
   }
-  switch (random.Below(6)) {
+  switch (random.Below(10)) {
     case 0:
       if (spare.empty()) return std::nullopt;
       for (const NodeId node : spare) {
@@ -197,13 +197,11 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
       changes.remove.push_back(member);
       return changes;
     case 2:
-    case 3:
-    case 4:
+      changes.weight[member] = 1 + static_cast<uint32_t>(random.Below(3));
+      return changes;
+    default:  // most often, because it adds and removes at once
       if (spare.empty()) return std::nullopt;
       changes.replace.push_back({member, {.node = spare[random.Below(spare.size())], .zone = ""}});
-      return changes;
-    default:
-      changes.weight[member] = 1 + static_cast<uint32_t>(random.Below(3));
       return changes;
   }
 }

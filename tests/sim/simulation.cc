@@ -253,7 +253,8 @@ void Batch::Add(const Batch& other) {
 }
 
 std::string Batch::Emptiness() const {
-  for (size_t i = 0; i < counts.size(); ++i) {
+  constexpr uint64_t kSeedsToTell = 100;  // in fewer, chance alone can leave a kind out
+  for (size_t i = 0; i < counts.size() && seeds >= kSeedsToTell; ++i) {
     // Every kind must have come up about once in two seeds; of lasting losses, in twenty.
     if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) ? 2 : 20) < seeds)
       return "too little happened: " + std::to_string(counts[i]) + " " + kCountNames[i];
