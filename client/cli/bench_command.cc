@@ -37,6 +37,7 @@ struct BenchFlags {
   uint64_t partition_rows = 0;  // 0: keys have no partitions
   uint64_t value_bytes = 100;
   uint64_t in_flight = 64;
+  uint64_t seed = std::random_device()();
   double seconds = 10;
   double rate = 0;  // calls started a second; 0: as many as in_flight allows
 
@@ -76,12 +77,14 @@ class Bench {
   absl::Status Load() {
     std::unique_lock lock(mutex_);
     absl::Status first;
+    const Clock::time_point begun = Clock::now();
     for (uint64_t i = 0; i < flags_.keys && first.ok(); ++i) {
       changed_.wait(lock, [&] { return in_flight_ < flags_.in_flight; });
       ++in_flight_;
       lock.unlock();
-      const auto done = [this, &first](const auto& result) {
+      const auto done = [this, &first, started = Clock::now()](const auto& result) {
         const std::lock_guard answered(mutex_);
+        slowest_load_ = std::max(slowest_load_, Clock::now() - started);
         first.Update(result.status());
         --in_flight_;
         changed_.notify_one();
@@ -94,6 +97,7 @@ class Bench {
       lock.lock();
     }
     changed_.wait(lock, [&] { return in_flight_ == 0; });
+    load_seconds_ = std::chrono::duration<double>(Clock::now() - begun).count();
     return first;
   }
 
@@ -117,6 +121,7 @@ class Bench {
     const double seconds = std::max(elapsed_, 1e-9);
     Json report = {{"op", workload_.name},
                    {"in_flight", flags_.in_flight},
+                   {"seed", flags_.seed},
                    {"seconds", seconds},
                    {"operations", operations_.load()},
                    {"ops_per_second", static_cast<double>(operations_.load()) / seconds},
@@ -127,6 +132,10 @@ class Bench {
                      {"p99", latency_.Quantile(.99)},
                      {"p999", latency_.Quantile(.999)},
                      {"max", latency_.max()}}}};
+    if (load_seconds_ > 0) {
+      report["load"] = {{"ops_per_second", static_cast<double>(flags_.keys) / load_seconds_},
+                        {"latency_us_max", std::chrono::duration_cast<microseconds>(slowest_load_).count()}};
+    }
     if (refused_ > 0) report["refused"] = refused_.load();
     if (flags_.histogram) {
       report["histogram"] = Json::array();
@@ -182,7 +191,7 @@ class Bench {
   }
 
   void StartOne(Clock::time_point intended) {
-    Dice dice(started_.fetch_add(1, std::memory_order_relaxed));
+    Dice dice(Mix(flags_.seed) + started_.fetch_add(1, std::memory_order_relaxed));
     const Operation operation = workload_.Choose(dice);
     const uint64_t newest = newest_.load(std::memory_order_relaxed);
     const Effect effect =
@@ -269,6 +278,7 @@ class Bench {
   Clock::time_point start_;
   Clock::time_point end_;
   double elapsed_ = 0;
+  double load_seconds_ = 0;
   std::atomic<uint64_t> started_{0};
   std::atomic<uint64_t> operations_{0};
   std::atomic<uint64_t> refused_{0};  // by their conditions
@@ -279,6 +289,7 @@ class Bench {
   std::condition_variable changed_;
   uint64_t in_flight_ = 0;
   uint64_t resting_ = 0;
+  Clock::duration slowest_load_{};
   std::map<std::string, uint64_t> errors_;
   absl::Status failure_;
   ExitCode failed_as_ = kDone;
@@ -383,6 +394,11 @@ void AddBenchCommand(CLI::App& app, Session& session) {
       ->transform(WholeNumber(0, 16 << 20));
   bench->add_option("--in-flight", flags->in_flight, "calls at a time (default 64)")
       ->transform(WholeNumber(1, 16384));
+  bench
+      ->add_option(
+          "--seed", flags->seed,
+          "draws the same keys as another run with this seed (default: a random one, which -o json tells)")
+      ->transform(WholeNumber(0, UINT32_MAX));
   bench->add_option("--seconds", flags->seconds, "how long (default 10)")->transform(Decimal(.001, 86400));
   bench
       ->add_option("--rate", flags->rate,

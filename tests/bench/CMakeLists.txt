@@ -18,8 +18,11 @@ function(bench_proto target name)
   target_link_libraries(${target} PRIVATE gRPC::grpc++ protobuf::libprotobuf ${GYRE_ALLOCATOR})
 endfunction()
 
-add_executable(etcd_load etcd_load.cc)
-bench_proto(etcd_load etcd)
+add_executable(unary_load unary_load.cc)
+bench_proto(unary_load etcd)
+target_link_libraries(unary_load PRIVATE gyre_proto)
+
+add_library(slow_reads MODULE slow_reads.cc)
 
 add_executable(ceiling ceiling.cc)
 bench_proto(ceiling ceiling)

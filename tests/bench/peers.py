@@ -128,6 +128,16 @@ class Before(Gyre):
         return super().__enter__()
 
 
+class Unary(Gyre):
+    """One gRPC call for each operation, as in the languages without an SDK."""
+
+    name = "unary"
+
+    def load(self, op, in_flight, seconds, rate=0):
+        return json.loads(checked([os.environ["UNARY_LOAD"], "gyre-" + op, str(in_flight), str(seconds), str(rate), str(KEYS),
+                                   str(VALUE_BYTES), *(node.address for node in self.cluster.nodes)], seconds + PATIENCE))
+
+
 class Etcd(System):
     """Three members; gets are linearizable."""
 
@@ -148,7 +158,7 @@ class Etcd(System):
 
     def load(self, op, in_flight, seconds, rate=0):
         op, keys = op_and_keys(op)
-        return json.loads(checked([os.environ["ETCD_LOAD"], op, str(in_flight), str(seconds), str(rate), keys,
+        return json.loads(checked([os.environ["UNARY_LOAD"], op, str(in_flight), str(seconds), str(rate), keys,
                                    str(VALUE_BYTES), *self.endpoints], seconds + PATIENCE))
 
 
@@ -191,6 +201,6 @@ class Redis(System):
                 "latency_us": {"p50": 1000 * float(row["p50_latency_ms"]), "p99": 1000 * float(row["p99_latency_ms"])}}
 
 
-PEERS = {"etcd": lambda directory, durability: Etcd(directory), "redis": Redis}
+PEERS = {"etcd": lambda directory, durability: Etcd(directory), "redis": Redis, "unary": Unary}
 if "GYRED_BEFORE" in os.environ:
     PEERS["before"] = Before

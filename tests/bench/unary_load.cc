@@ -1,6 +1,7 @@
-// Loads etcd as `gyre bench` loads Gyre; prints one JSON document.
+// Loads etcd as `gyre bench` loads Gyre, but with one gRPC call for each operation; prints one JSON document.
+// gyre-put and gyre-get load Gyre in that way, as a program in another language would.
 //
-// Usage: etcd_load put|get|cas IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES ENDPOINT...
+// Usage: unary_load put|get|cas|gyre-put|gyre-get IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES ENDPOINT...
 // RATE 0: each of the calls in flight is followed by the next at once. Else so many begin in a second, at
 // most IN_FLIGHT at a time, and a call's latency counts from when it was to begin.
 #include <algorithm>
@@ -17,6 +18,7 @@
 #include <unistd.h>
 #include <vector>
 
+#include "proto/kv.grpc.pb.h"
 #include "tests/bench/etcd.grpc.pb.h"
 
 namespace {
@@ -32,6 +34,7 @@ struct Load {
   double rate = 0;  // calls a second; 0: as they end
   Clock::time_point end;
   std::vector<std::unique_ptr<etcdserverpb::KV::Stub>> stubs;
+  std::vector<std::unique_ptr<gyre::v1::Kv::Stub>> gyre_stubs;  // empty: the endpoints are etcd's
   std::atomic<uint64_t> done = 0;
   std::atomic<uint64_t> failed = 0;
   std::mutex mutex;
@@ -46,7 +49,8 @@ class Caller {
   Caller(Load& load, int number)
       : load_(load),
         random_(static_cast<uint64_t>(number)),
-        stub_(*load.stubs[static_cast<size_t>(number) % load.stubs.size()]) {}
+        endpoint_(static_cast<size_t>(number) % load.stubs.size()),
+        stub_(*load.stubs[endpoint_]) {}
 
   void Begin(Clock::time_point intended) {
     context_ = std::make_unique<grpc::ClientContext>();
@@ -61,7 +65,14 @@ class Caller {
           std::chrono::duration_cast<std::chrono::microseconds>(Clock::now() - started_).count());
       Ended();
     };
-    if (!load_.revisions.empty()) {
+    if (!load_.gyre_stubs.empty() && load_.put) {
+      gyre_put_.set_key(key);
+      gyre_put_.set_value(load_.value);
+      load_.gyre_stubs[endpoint_]->async()->Put(context_.get(), &gyre_put_, &gyre_put_reply_, ended);
+    } else if (!load_.gyre_stubs.empty()) {
+      gyre_get_.set_key(key);
+      load_.gyre_stubs[endpoint_]->async()->Get(context_.get(), &gyre_get_, &gyre_get_reply_, ended);
+    } else if (!load_.revisions.empty()) {
       FillTxn(key + run_, load_.revisions[index]);
       stub_.async()->Txn(context_.get(), &txn_, &txn_reply_, ended);
     } else if (load_.put) {
@@ -104,6 +115,7 @@ class Caller {
 
   Load& load_;
   std::mt19937_64 random_;
+  const size_t endpoint_;
   etcdserverpb::KV::Stub& stub_;
   std::unique_ptr<grpc::ClientContext> context_;
   Clock::time_point started_;
@@ -113,6 +125,10 @@ class Caller {
   etcdserverpb::RangeResponse range_reply_;
   etcdserverpb::TxnRequest txn_;
   etcdserverpb::TxnResponse txn_reply_;
+  gyre::v1::PutRequest gyre_put_;
+  gyre::v1::PutReply gyre_put_reply_;
+  gyre::v1::GetRequest gyre_get_;
+  gyre::v1::GetReply gyre_get_reply_;
   const std::string run_ = std::to_string(getpid());  // keys of cas are absent at first
 };
 
@@ -141,11 +157,13 @@ void Pace(Load& load) {
 
 int main(int argc, char** argv) {
   if (argc < 8)
-    return std::fputs("usage: etcd_load put|get|cas IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES ENDPOINT...\n",
-                      stderr),
+    return std::fputs(
+               "usage: unary_load put|get|cas|gyre-put|gyre-get IN_FLIGHT SECONDS RATE KEYS VALUE_BYTES "
+               "ENDPOINT...\n",
+               stderr),
            2;
   Load load;
-  load.put = std::string(argv[1]) == "put";
+  load.put = std::string(argv[1]).ends_with("put");
   load.in_flight = std::atoi(argv[2]);
   const int seconds = std::atoi(argv[3]);
   load.rate = std::atof(argv[4]);
@@ -154,8 +172,9 @@ int main(int argc, char** argv) {
     load.revisions = std::vector<std::atomic<int64_t>>(static_cast<size_t>(load.keys));
   load.value.assign(static_cast<size_t>(std::atoi(argv[6])), 'v');
   for (int i = 7; i < argc; ++i) {
-    load.stubs.push_back(
-        etcdserverpb::KV::NewStub(grpc::CreateChannel(argv[i], grpc::InsecureChannelCredentials())));
+    const auto channel = grpc::CreateChannel(argv[i], grpc::InsecureChannelCredentials());
+    load.stubs.push_back(etcdserverpb::KV::NewStub(channel));
+    if (std::string(argv[1]).starts_with("gyre-")) load.gyre_stubs.push_back(gyre::v1::Kv::NewStub(channel));
   }
   const Clock::time_point begin = Clock::now();
   load.end = begin + std::chrono::seconds(seconds);
