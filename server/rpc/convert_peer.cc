@@ -193,8 +193,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     }
     case v1::PeerMessage::kCutState: {
       const v1::CutState& state = from.cut_state();
-      if (std::max({state.ready(), state.confirmed(), state.exchanged(), state.cut(), state.all()}) >
-              kCounterMax ||
+      if (std::max({state.ready(), state.confirmed(), state.exchanged(), state.cut(), state.all(),
+                    state.kept_cut()}) > kCounterMax ||
           state.wall_ms() > MillisOfCounter(kCounterMax)) {
         return Refused("a counter or a clock is beyond all time");
       }
@@ -204,7 +204,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     .exchanged = state.exchanged(),
                                     .cut = state.cut(),
                                     .all = state.all(),
-                                    .filling = state.filling()};
+                                    .filling = state.filling(),
+                                    .kept_cut = state.kept_cut()};
       return message;
     }
     case v1::PeerMessage::kPropose: {

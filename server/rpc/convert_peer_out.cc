@@ -72,6 +72,7 @@ struct ToWire {
     state.set_cut(from.cut);
     state.set_all(from.all);
     state.set_filling(from.filling);
+    state.set_kept_cut(from.kept_cut);
   }
 
   void operator()(peer::Propose& from) const {

@@ -248,6 +248,57 @@ TEST(SetBackDisk, ItsTombstonesDoNotHoldUpARebalance) {
   EXPECT_TRUE(c.RunUntilCollected());
 }
 
+// Node 4 leaves and dies. The nodes that gain its ranges must compare with the copy, which must first become
+// equal to them. So it has to drop tombstones by the cut of nodes that are still fetching.
+TEST(SetBackDisk, RefillsBesideReplicasThatGainRanges) {
+  constexpr int kKeys = 40;
+  ScriptedCluster c({.nodes = 5});
+  for (int i = 0; i < kKeys; ++i) PutAndWait(c, KeyOf(i));
+  const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  for (int i = 0; i < kKeys; ++i) c.Delete(0, {.key = KeyOf(i)});
+  c.Run(Seconds(1));
+  ASSERT_TRUE(c.RunUntilCollected());
+  c.Kill(4);
+  c.Kill(2);
+  c.BeginMove(c.WithMembers({0, 1, 2, 3}));
+  c.GiveUp(4);
+  c.Run(Seconds(2));
+  c.node(2).PutBack(copy);
+  c.node(2).FillAnew();
+  c.Start(2);
+  ASSERT_TRUE(c.RunUntilMoved());
+  EXPECT_FALSE(c.core(2).replica().filling());
+  EXPECT_TRUE(c.RunUntilCollected());
+  EXPECT_TRUE(c.ScanAll(0).empty());
+}
+
+// Only node 2 had the second put when its disk failed, and the others' cut has passed that put since.
+TEST(SetBackDisk, GivesUpAWriteThatTheClusterHasLost) {
+  for (const bool newer_sibling : {false, true}) {  // decides which side sends its row first
+    ScriptedCluster c;
+    const std::string empty = c.Put(0, {.key = "cart", .value = "", .w = kAll});
+    const std::string milk = c.Put(0, {.key = "cart", .value = "milk", .w = kAll, .context = empty});
+    c.Part({2});
+    c.Run(Seconds(1));
+    c.Put(2, {.key = "cart", .value = "tea", .w = kOne, .context = milk});
+    const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+    c.Kill(2);
+    c.node(2).LoseDisk();
+    c.Mend();
+    c.Start(2);
+    c.Quiesce();
+    if (newer_sibling) c.Put(0, {.key = "cart", .value = "rice", .w = kAll, .context = empty});
+    c.Run(Seconds(60));
+    c.Kill(2);
+    c.node(2).PutBack(copy);
+    c.node(2).FillAnew();
+    c.Start(2);
+    ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
+    c.Quiesce();
+    EXPECT_EQ(c.Values(0, "cart"), newer_sibling ? Texts({"milk", "rice"}) : Texts({"milk"}));
+  }
+}
+
 // A node may wait for weeks to be added, and has heard the members' cuts only at its start.
 TEST(SetBackDisk, IsNotSuspectedOfANewcomerThatHasWaitedLong) {
   ScriptedCluster c({.nodes = 4, .members = 3});

@@ -105,6 +105,7 @@ class PeerInput(ClusterTest):
                 peer_pb2.RowDigest(row_key=good), peer_pb2.RowDigest(row_key=good)])),
             message(op=1, compare_rows_reply=peer_pb2.CompareRowsReply(wanted=[good] * 1001)),
             message(op=1, cut_state=peer_pb2.CutState(all=2**63)),
+            message(op=1, cut_state=peer_pb2.CutState(kept_cut=2**63)),
             message(op=1, cut_state=peer_pb2.CutState(wall_ms=2**48)),
         ]
         self.link(self.frame(), self.frame(garbled))

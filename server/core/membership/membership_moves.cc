@@ -74,7 +74,10 @@ bool Moves::Learn(std::span<const control::MemberStep> steps) {
   for (const control::MemberStep& each : steps) {
     if (!TakesPart(each.node)) continue;
     // What it fetched itself this node knows best: others may speak of a store that it has lost.
-    if (each.node == self_ && each.step < MoveStep::kSyncAck) continue;
+    if (each.node == self_ && each.step < MoveStep::kSyncAck) {
+      OutnumberStore(each.store);
+      continue;
+    }
     const Taken taken = {each.store, each.step};
     const auto known = steps_.find(each.node);
     if (!IsAfter(taken, known == steps_.end() ? Taken{} : known->second)) continue;
@@ -83,6 +86,14 @@ bool Moves::Learn(std::span<const control::MemberStep> steps) {
   }
   if (news) Publish();
   return news;
+}
+
+// The count of stores goes back with an older copy of the disk. The others would then ignore this node's
+// steps, as those of a store that it has lost.
+void Moves::OutnumberStore(uint64_t store) {
+  if (store <= store_ || store == UINT64_MAX) return;
+  store_ = store + 1;
+  steps_[self_] = {store_, own()};
 }
 
 void Moves::Retire() {

@@ -109,6 +109,7 @@ class Moves {
   bool AllOfView(MoveStep step) const;
   bool AllHadSynced() const;
   bool EnoughOfOther(MoveStep step, ReplicaSets::Need need);
+  void OutnumberStore(uint64_t store);
   bool MayRetire();
   MoveStep AwaitedStep() const;
   MoveStep NextStep(const LaneSteps& lane, bool bound);

@@ -147,6 +147,7 @@ struct CutState {
   uint64_t cut = 0;        // it holds this cut
   uint64_t all = 0;        // it knows that all members held this
   bool filling = false;
+  uint64_t kept_cut = 0;  // while it fills only the ranges that it gains: it holds this cut for the others
 };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
 struct Propose {

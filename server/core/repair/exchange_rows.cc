@@ -155,8 +155,8 @@ void Exchange::TakeRow(const Turn& turn, const Row* own, const Row& row, uint64_
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   const CutRecord theirs = {row.record, cut};
   const absl::StatusOr<CutRecord> merged =
-      MergeAtCuts({own ? own->record : nullptr, work_->cut}, theirs,
-                  keyspace ? keyspace->conflict : ConflictRule::kSiblings);
+      replica_.Merge({own ? own->record : nullptr, work_->cut}, theirs,
+                     keyspace ? keyspace->conflict : ConflictRule::kSiblings);
   if (!merged.ok()) {
     work_->succeeded = false;
     return;

@@ -56,6 +56,7 @@ void StableCut::Tick(const Turn& turn) {
   self_.filling = filling;
   self_.confirmed = marks_.confirmed;
   self_.cut = filling ? 0 : marks_.cut;
+  self_.kept_cut = filling && !parts_.replica.filling() ? marks_.cut : 0;
   self_.exchanged = filling || hands_over_ ? 0 : parts_.exchange.exchanged();
   self_.all = parts_.replica.cuts().all;
   if (turn.now.steady >= publish_at_) {
@@ -130,7 +131,7 @@ void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, 
   Member& member = members_[from];
   if (op <= member.op) return;
   member = {op, fence, state};
-  parts_.replica.PeerHolds(from, state.filling ? 0 : state.cut);
+  parts_.replica.PeerHolds(from, state.filling ? state.kept_cut : state.cut);
   clocks_.Heard(turn, from, state.wall_ms);
   AgreeOnTime(turn);
   HearCuts(turn);

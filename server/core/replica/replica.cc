@@ -82,6 +82,15 @@ bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
   return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
 }
 
+// An older copy of a disk may hold a write that the other replicas never got, and that lies below their cut
+// by now. They refuse it. If it still counted here, it would supersede the values that they have kept.
+absl::StatusOr<CutRecord> Replica::Merge(const CutRecord& own, const CutRecord& theirs,
+                                         ConflictRule rule) const {
+  const bool void_here = filling_ && own.record != nullptr && !IsEmptyRecord(theirs.record) &&
+                         NewestCounter(*own.record) <= theirs.cut;
+  return MergeAtCuts(void_here ? CutRecord{nullptr, own.cut} : own, theirs, rule);
+}
+
 void Replica::SetHealth(StoreHealth health) {
   room_ = std::move(health.status);
   health_ = health.takes == StoreHealth::Takes::kNothing ? room_ : absl::OkStatus();
@@ -122,7 +131,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     // Hints are merged as they came: none of what they hold is at or below a cut.
     const absl::StatusOr<CutRecord> both =
         store.hint_for ? MergeAtCuts({row->latest}, {store.record}, rule)
-                       : MergeAtCuts(AtCut(key, row->latest), {store.record, store.cut}, rule);
+                       : Merge(AtCut(key, row->latest), {store.record, store.cut}, rule);
     if (!both.ok()) {
       ++stores_refused_;
       return answer(both.status().code());

@@ -142,7 +142,7 @@ class Replica {
   }
   void AllHold(uint64_t cut) { cuts_.all = std::max(cuts_.all, cut); }
   void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
-  // The cut that a peer last said it holds; 0: it fills.
+  // The cut that a peer last said it holds, but for ranges that it gains; 0: it refills its store.
   void PeerHolds(NodeId node, uint64_t cut) { peer_cuts_[node] = cut; }
   void MintAbove(uint64_t cut) { cuts_.heard_of = std::max(cuts_.heard_of, cut); }
   // Between these two it mints nothing.
@@ -165,6 +165,8 @@ class Replica {
   CutRecord AtCut(std::string_view row_key, RecordBytes record) const {
     return {std::move(record), read_cut(row_key)};
   }
+  // What this node's row becomes when it takes a record of another replica. Fails as MergeAtCuts does.
+  absl::StatusOr<CutRecord> Merge(const CutRecord& own, const CutRecord& theirs, ConflictRule rule) const;
   // What this node mints must be above; before `cuts().known` it mints nothing.
   uint64_t mint_floor() const { return std::max(cuts_.promised, cuts_.heard_of); }
   // Nothing is held for others that only they and this node may have, nor about to be.

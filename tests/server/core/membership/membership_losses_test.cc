@@ -447,6 +447,20 @@ TEST(OlderCopy, ANodeThatIsToldToReadWhatItNeverFetchedRefills) {
             copy.at("cluster/layout"));  // so the next start notices, too
 }
 
+TEST(OlderCopy, HasItsStepsCountedThoughItsStoreHasALowerNumber) {
+  Losing c;
+  c.node(2).config.store = 5;
+  c.node(2).lane_up_to = MoveStep::kAck;
+  c.Restart(2);
+  ASSERT_TRUE(c.Settles());
+  ASSERT_TRUE(c.Apply(0, Losing::Adding(3)).ok());
+  c.Run(Seconds(1));
+  c.node(2).config.store = 1;
+  c.Restart(2);
+  c.Allow(MoveStep::kDone);
+  EXPECT_TRUE(c.Settles());
+}
+
 TEST(OlderCopy, IsNotSuspectedOfAMemberThatHadSyncAckedBeforeAnAbort) {
   Losing c;
   c.node(3).lane_up_to = MoveStep::kAck;
