@@ -68,7 +68,7 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
     registers_n_min_ = std::min(first, kUsualReplicas[random.Below(std::size(kUsualReplicas))]);
     layout = *WithKeyspace(
         layout, {.name = kRegisters, .n = registers_n_min_, .conflict = ConflictRule::kLinearizable});
-    weather_.rot = weather_.rot || random.Chance(0.5);
+    weather_.rot = weather_.rot || random.Chance(world_.losses() ? 0.9 : 0.5);
   }
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
@@ -366,8 +366,8 @@ void Cluster::BeginFaults(Micros end) {
               [this] { LoseStore(AnyNode()); });
   }
   if (weather_.rot && nodes_.size() > 1) {
-    // No disk rots after a lasting loss, so where one is coming it rots early.
-    world_.At(random.Between({0}, loses() ? Micros{end.value / 4} : end), [this] { Rot(AnyNode()); });
+    // Early, for it may have to wait its turn, and no disk rots after a lasting loss.
+    world_.At(random.Between({0}, world_.losses() ? Micros{end.value / 8} : end), [this] { Rot(AnyNode()); });
   }
   Repeat(weather_.partition, end, [this] { Partition(); });
   Repeat(weather_.pause, end, [this, &random] {

@@ -55,6 +55,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // Told after a node or some of its disk is lost, and when linearizable keys may have lost decided values.
   void OnLoss(std::function<void()> told) { lost_ = std::move(told); }
   void OnRegistersLost(std::function<void()> told) { registers_lost_ = std::move(told); }
+  // An operator applies a plan, if one can be applied now.
+  void ChangeMembers();
   // Some members die, lose their stores or are set back, up to all but one.
   void Strike();
   // Now and then, while faults go on: a strike within that time.
@@ -149,7 +151,6 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void LoseStore(size_t index);
   void Rot(size_t index);
   // Members: cluster_members.cc.
-  void ChangeMembers();
   void AbortMove(int attempts);
   std::optional<MemberChanges> DrawChanges(const Layout& layout);
   bool LosesNothing(const View& base, const MemberChanges& changes);

@@ -12,8 +12,8 @@ void Cluster::DrawLosses(bool surely) {
   if (!random.Chance(0.5) && !surely) return;
   while (!weather_.lasting()) {
     weather_.deaths = random.Chance(0.7);
-    weather_.stores_lost = random.Chance(0.4);
-    weather_.older_copies = random.Chance(0.4);
+    weather_.stores_lost = random.Chance(0.7);
+    weather_.older_copies = random.Chance(0.7);
   }
   if (random.Chance(0.6)) weather_.layout_change = random.Between(Seconds(1), Seconds(3));
   strikes_left_ = 1 + static_cast<int>(random.Below(3));

@@ -177,7 +177,16 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
     if (!gone_[i] && !member && !removed) spare.push_back(id);
   }
   const NodeId member = layout.members[random.Below(layout.members.size())].id;
+  const bool may_shrink = layout.members.size() > std::max(replicas_max_, first_members_ - 1);
   MemberChanges changes;
+  if (healed_) {  // before the last loss: a change by which old members gain ranges
+    if (may_shrink) {
+      changes.remove.push_back(member);
+    } else {
+      changes.weight[member] = 1 + static_cast<uint32_t>(random.Below(3));
+    }
+    return changes;
+  }
   if (world_.registers() && random.Chance(0.15)) {
     const int n = std::min(2 + static_cast<int>(random.Below(4)), static_cast<int>(layout.members.size()));
     registers_n_min_ = std::min(registers_n_min_, n);
@@ -193,7 +202,7 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
       }
       return changes;
     case 1:
-      if (layout.members.size() <= std::max(replicas_max_, first_members_ - 1)) return std::nullopt;
+      if (!may_shrink) return std::nullopt;
       changes.remove.push_back(member);
       return changes;
     case 2:
@@ -207,7 +216,7 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
 }
 
 void Cluster::ChangeMembers() {
-  const size_t by = AnyNode();
+  const size_t by = healed_ ? AnyLiving() : AnyNode();
   SimControl& control = *controls_[by];
   if (!control.running() || control.layouts().view == nullptr || control.layouts().moving()) return;
   if (dead_.contains(by) || view().layout.members.size() != RemainingOf(view().layout).size()) return;

@@ -155,6 +155,10 @@ void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Ope
   clients.DeleteSome();
   AwaitCollection(world, cluster);
   if (!world.ok()) return;
+  if (world.random().Chance(0.5)) {
+    cluster.ChangeMembers();
+    world.RunUntil(world.now() + world.random().Skewed(Millis(1), Millis(500)));
+  }
   cluster.Strike();
   world.RunUntil(world.now() + kCalm);
   AwaitSettled(world, cluster, person);
@@ -253,8 +257,7 @@ void Batch::Add(const Batch& other) {
 }
 
 std::string Batch::Emptiness() const {
-  constexpr uint64_t kSeedsToTell = 100;  // in fewer, chance alone can leave a kind out
-  for (size_t i = 0; i < counts.size() && seeds >= kSeedsToTell; ++i) {
+  for (size_t i = 0; i < counts.size(); ++i) {
     // Every kind must have come up about once in two seeds; of lasting losses, in twenty.
     if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) ? 2 : 20) < seeds)
       return "too little happened: " + std::to_string(counts[i]) + " " + kCountNames[i];
