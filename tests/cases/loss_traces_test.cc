@@ -272,6 +272,33 @@ TEST(SetBackDisk, RefillsBesideReplicasThatGainRanges) {
   EXPECT_TRUE(c.ScanAll(0).empty());
 }
 
+// With N = 1 some ranges have no replica with a cut, so neither the copy nor the new node gets one.
+TEST(SetBackDisk, HandsNoDeletedValueToANodeThatJoins) {
+  constexpr int kKeys = 500;  // so that the first range which it fetches has some
+  ScriptedCluster c({.nodes = 4, .members = 3, .keyspaces = {{.name = "single", .n = 1, .r = {}, .w = {}}}});
+  for (int i = 0; i < kKeys; ++i) PutAndWait(c, KeyOf(i));
+  const sim::SimNode::Copy copy = c.node(1).CopyDisk();
+  for (int i = 0; i < kKeys; ++i) c.Delete(0, {.key = KeyOf(i)});
+  c.Run(Seconds(1));
+  ASSERT_TRUE(c.RunUntilCollected());
+  c.Kill(2);
+  c.GiveUp(2);
+  c.Kill(1);
+  c.node(1).PutBack(copy);
+  c.node(1).FillAnew();
+  c.SetFilter([](size_t from, size_t to, const Message& message) {
+    return from + to != 1 || !std::holds_alternative<peer::CompareSums>(message.body);
+  });
+  c.Start(1);
+  c.BeginMove(c.WithMembers({0, 1, 3}));
+  c.Run(Seconds(10));
+  ASSERT_TRUE(c.core(1).replica().filling());
+  EXPECT_EQ(c.RowsOnDisk(3), 0u);
+  c.SetFilter(nullptr);
+  ASSERT_TRUE(c.RunUntilMoved());
+  EXPECT_TRUE(c.ScanAll(3).empty());
+}
+
 // Only node 2 had the second put when its disk failed, and the others' cut has passed that put since.
 TEST(SetBackDisk, GivesUpAWriteThatTheClusterHasLost) {
   for (const bool newer_sibling : {false, true}) {  // decides which side sends its row first

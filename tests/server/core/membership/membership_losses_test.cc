@@ -450,9 +450,9 @@ TEST(OlderCopy, ANodeThatIsToldToReadWhatItNeverFetchedRefills) {
 TEST(OlderCopy, HasItsStepsCountedThoughItsStoreHasALowerNumber) {
   Losing c;
   c.node(2).config.store = 5;
-  c.node(2).lane_up_to = MoveStep::kAck;
   c.Restart(2);
   ASSERT_TRUE(c.Settles());
+  c.node(2).lane_up_to = MoveStep::kNone;
   ASSERT_TRUE(c.Apply(0, Losing::Adding(3)).ok());
   c.Run(Seconds(1));
   c.node(2).config.store = 1;
