@@ -3,7 +3,7 @@
 // Threads:   every method from any thread at any time; Apply and Tidy from one thread at a time.
 // Errors:    DATA_LOSS: the bytes on disk fail their checksum; do not retry, repair from a replica.
 //            RESOURCE_EXHAUSTED: the disk is full; reads go on, writes resume when there is space again.
-//            UNAVAILABLE: the disk refuses (read-only, I/O error). NOT_FOUND from Get and GetCached only.
+//            UNAVAILABLE: the disk refuses (read-only, I/O error). NOT_FOUND from reads of one key only.
 //            Nothing else is returned, but ABORTED by CompactionEnded.
 // Ownership: the engine copies what it is given; what it returns belongs to the caller.
 #pragma once
@@ -68,6 +68,14 @@ class Engine {
 
   // As Get, but it never waits for the disk. nullopt: what is in memory does not tell.
   virtual std::optional<absl::StatusOr<std::string>> GetCached(Table table, std::string_view key) = 0;
+
+  // As Get, for a caller that counts cache hits. With kForget, what it reads of files stays out of the cache.
+  enum class Blocks : uint8_t { kKeep, kForget };
+  struct Fetched {
+    absl::StatusOr<std::string> value;
+    bool from_file = false;
+  };
+  virtual Fetched Fetch(Table table, std::string_view key, Blocks) { return {Get(table, key)}; }
 
   // Applies all of `writes` in order, or none. `note` is kept in the log beside them and handed back by
   // ReplayNotes. After a failure nothing of the batch is seen, but after a crash or a Resume the whole batch

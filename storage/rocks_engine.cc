@@ -9,6 +9,7 @@
 #include <memory>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
+#include <rocksdb/iostats_context.h>
 #include <rocksdb/options.h>
 #include <rocksdb/snapshot.h>
 #include <rocksdb/transaction_log.h>
@@ -60,12 +61,20 @@ class Database final : public Engine {
       : path_(std::move(path)), options_(options), place_(path_), opened_(std::move(opened)) {}
 
   absl::StatusOr<std::string> Get(Table table, std::string_view key) override {
+    return Fetch(table, key, Blocks::kKeep).value;
+  }
+
+  Fetched Fetch(Table table, std::string_view key, Blocks blocks) override {
     const absl::ReaderMutexLock lock(&mutex_);
-    if (!opened_) return Closed();
-    rocksdb::PinnableSlice value;
-    const rocksdb::Status status = db().Get(ToRead(), Family(table), SliceOf(key), &value);
-    if (!status.ok()) return StatusOf(status, path_);
-    return value.ToString();
+    if (!opened_) return {Closed()};
+    rocksdb::ReadOptions read = ToRead();
+    read.fill_cache = blocks == Blocks::kKeep;
+    const uint64_t& bytes_read = rocksdb::get_iostats_context()->bytes_read;  // by this thread
+    const uint64_t before = bytes_read;
+    std::string value;
+    const rocksdb::Status status = db().Get(read, Family(table), SliceOf(key), &value);
+    if (!status.ok()) return {StatusOf(status, path_), bytes_read != before};
+    return {std::move(value), bytes_read != before};
   }
 
   // Not even for the lock: whoever wants it alone waits for reads from the disk.

@@ -261,6 +261,11 @@ std::optional<absl::StatusOr<RecordBytes>> Store::ReadCachedRow(std::string_view
   return AsRow(*std::move(value));
 }
 
+Store::FetchedRow Store::FetchRow(std::string_view row_key, Engine::Blocks blocks) {
+  Engine::Fetched fetched = engine_.Fetch(TableOf(row_key), row_key, blocks);
+  return {AsRow(std::move(fetched.value)), fetched.from_file};
+}
+
 bool Store::InDoubt(uint32_t keyspace) const {
   const MerkleTree* tree = Tree(keyspace);
   return tree == nullptr ? !all_listed_ : !tree->in_doubt().empty();

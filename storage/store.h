@@ -1,6 +1,7 @@
 // The rows of a node together with the Merkle sums over them: what a lane commits to.
 //
-// Threads:   ReadRow and ReadCachedRow from any thread. Everything else is called by one thread at a time
+// Threads:   ReadRow, ReadCachedRow and FetchRow from any thread. Everything else is called by one thread at
+// a time
 //            (the lane's commit thread), so that sums and rows change in one order.
 // Errors:    as Engine.
 #pragma once
@@ -66,6 +67,12 @@ class Store {
   absl::StatusOr<RecordBytes> ReadRow(std::string_view row_key);
   // The same without waiting for the disk. nullopt: what is in memory does not tell.
   std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(std::string_view row_key);
+  // As ReadRow, by Engine::Fetch.
+  struct FetchedRow {
+    absl::StatusOr<RecordBytes> record;
+    bool from_file = false;
+  };
+  FetchedRow FetchRow(std::string_view row_key, Engine::Blocks blocks);
 
   // How many rows hold something that a stable cut will collect: tombstones, values that expire, superseded
   // writes. For people: a failed batch that turns up after a crash may make it wrong until it is counted

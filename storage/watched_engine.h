@@ -21,6 +21,11 @@ class WatchedEngine final : public Engine {
     Look(value.status());
     return value;
   }
+  Fetched Fetch(Table table, std::string_view key, Blocks blocks) override {
+    Fetched fetched = engine_->Fetch(table, key, blocks);
+    Look(fetched.value.status());
+    return fetched;
+  }
   std::optional<absl::StatusOr<std::string>> GetCached(Table table, std::string_view key) override {
     std::optional<absl::StatusOr<std::string>> value = engine_->GetCached(table, key);
     if (value) Look(value->status());

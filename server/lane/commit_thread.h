@@ -47,6 +47,7 @@ class CommitThread : public Disk {
   std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string& row_key) override {
     return store_.ReadCachedRow(row_key);
   }
+  bool ReadsWait() const override { return readers_.ReadsWait(); }
   void ReadRows(std::vector<std::string> row_keys) override { readers_.ReadRows(std::move(row_keys)); }
   void RowsTaken(size_t bytes) override { readers_.RowsTaken(bytes); }
   void ReadPage(PageRequest request) override { readers_.ReadPage(std::move(request)); }

@@ -25,7 +25,7 @@ void Append(std::vector<T>& from, std::vector<T>& to) {
 
 void Lane::Turn(std::vector<Input>& inputs) {
   const Now now = runtime_.clock.Read();
-  read_bytes_ = 0;
+  looks_ = read_bytes_ = 0;
   Settle(now, inputs);
   node_.Tick(now, out_);
   Collect(now, to_self_);
@@ -60,6 +60,7 @@ void Lane::Arrived(Now now, const Input& input) {
     if (!batch->status.ok()) Rebase(now, batch->rows, again_);
   } else if (const auto* row = std::get_if<RowRead>(&input)) {
     --rows_on_disk_;
+    ++(row->from_file ? disk_reads_ : cached_reads_);
     taken_bytes_ += BytesRead(row->record);
   } else if (const auto* page = std::get_if<PageRead>(&input)) {
     --PagesOf(page->request).reading;
@@ -88,7 +89,8 @@ void Lane::ReadRows(Now now) {
     if (rows_.empty() || read_bytes_ >= kReadBytesMax) break;
     std::string row_key = std::move(rows_.front());
     rows_.pop_front();
-    if (auto record = runtime_.disk.ReadCachedRow(row_key)) {
+    const bool looks = ++looks_ <= kLooksMax || runtime_.disk.ReadsWait();
+    if (auto record = looks ? runtime_.disk.ReadCachedRow(row_key) : std::nullopt) {
       ++cached_reads_;
       read_bytes_ += BytesRead(*record);
       node_.Step(now, RowRead{std::move(row_key), *std::move(record)}, out_);
@@ -97,7 +99,6 @@ void Lane::ReadRows(Now now) {
     }
   }
   if (missed.empty()) return;
-  disk_reads_ += missed.size();
   rows_on_disk_ += missed.size();
   runtime_.disk.ReadRows(std::move(missed));
 }

@@ -22,6 +22,9 @@ class Lane {
   // A turn reads about so much from the caches. What is left waits for the next one: meanwhile what was read
   // is answered, and lets go of its memory.
   static constexpr size_t kReadBytesMax = 16 << 20;
+  // A look into the caches of a large store costs half as much as a read, which has to repeat it. So while
+  // reads do not wait, a turn looks for only so many rows, and the readers share the rest among all cores.
+  static constexpr size_t kLooksMax = 8;
   // So many pages are read for clients at a time, and so many for repair and rebalancing.
   static constexpr size_t kClientsPagesMax = kReadBytesMax / peer::FetchPage::kBytesMax;
   static constexpr size_t kOtherPagesMax = 8;
@@ -76,9 +79,10 @@ class Lane {
   std::vector<NodeId> peers_;  // keys of to_peers_ with messages, in the order they came
   std::vector<Outbox::Reply> replies_;
   std::deque<std::string> rows_;  // to be looked for in the caches
-  size_t rows_on_disk_ = 0;       // that were in none, and are being read
+  size_t rows_on_disk_ = 0;       // that the readers have
   Pages clients_pages_ = {kClientsPagesMax};
   Pages other_pages_ = {kOtherPagesMax};
+  size_t looks_ = 0;        // into the caches, in this turn
   size_t read_bytes_ = 0;   // from the caches, in this turn
   size_t taken_bytes_ = 0;  // of rows from the disk, in this turn
   uint64_t cached_reads_ = 0;

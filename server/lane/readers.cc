@@ -12,9 +12,10 @@
 namespace gyre {
 namespace {
 
-constexpr size_t kBatchRowsMax = 64;
+constexpr size_t kBatchRowsMax = 16;
 constexpr size_t kBatchBytesMax = 256 << 10;  // the rest of a batch of large rows goes back to the queue
 constexpr double kRowsOfAverage = 256;
+constexpr double kWaitsThatMatter = 1.0 / 32;  // for each row
 
 // How often this thread has slept so far. Losing the processor to another thread does not count.
 int64_t WaitsOfThisThread() {
@@ -77,7 +78,7 @@ size_t Readers::BatchRows() const {
 
 bool Readers::HasRowsToRead() const {
   // Threads that hardly wait would only take the processors from the lane, and from each other.
-  const size_t threads = BatchRows() >= kBatchRowsMax / 2 ? cores_ : kRowThreads;
+  const size_t threads = ReadsWait() ? kRowThreads : cores_;
   return stopping_ || (!rows_.empty() && reading_ < threads && untaken_bytes_ < kUntakenBytesMax);
 }
 
@@ -105,6 +106,7 @@ void Readers::RowLoop() {
     --reading_;
     untaken_bytes_ += static_cast<int64_t>(bytes);
     waits_per_row_ += (waits - waits_per_row_ * rows) / kRowsOfAverage;
+    reads_wait_.store(waits_per_row_ > kWaitsThatMatter, std::memory_order_relaxed);
     rows_.insert(rows_.begin(), std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()));
   }
 }
@@ -114,9 +116,10 @@ size_t Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers)
   answers.reserve(batch.size());
   size_t bytes = 0;
   for (; !batch.empty() && bytes < kBatchBytesMax; batch.pop_front()) {
-    absl::StatusOr<RecordBytes> record = store_.ReadRow(batch.front().row_key);
-    bytes += BytesRead(record);
-    answers.emplace_back(RowRead{std::move(batch.front().row_key), std::move(record)});
+    const auto blocks = answers.empty() || ReadsWait() ? Engine::Blocks::kKeep : Engine::Blocks::kForget;
+    Store::FetchedRow row = store_.FetchRow(batch.front().row_key, blocks);
+    bytes += BytesRead(row.record);
+    answers.emplace_back(RowRead{std::move(batch.front().row_key), std::move(row.record), row.from_file});
   }
   return bytes;
 }

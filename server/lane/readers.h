@@ -3,7 +3,10 @@
 // A network disk takes a millisecond for a read, and does many at once. So many threads should read one row
 // each. A file in the page cache takes microseconds, and waking a thread for each row would cost more than
 // the read. So few threads should read many rows each. The readers count how often a read has to wait, and
-// take about as many rows at a time as make one wait.
+// take about as many rows at a time as make one wait, up to 16.
+//
+// To put a block into the cache costs about as much as to read it again from the page cache. So of rows that
+// are read together, only the first leaves its blocks there. Blocks that are often wanted still get in soon.
 //
 // Threads: any.
 #pragma once
@@ -38,6 +41,7 @@ class Readers {
   ~Readers() { Stop(); }
 
   // As in Disk.
+  bool ReadsWait() const { return reads_wait_.load(std::memory_order_relaxed); }
   void ReadRows(std::vector<std::string> row_keys);
   void RowsTaken(size_t bytes);
   void ReadPage(PageRequest request);
@@ -66,6 +70,7 @@ class Readers {
   Inbox<Input>& lane_;
   const size_t cores_;
   std::atomic<uint64_t> refused_ = 0;
+  std::atomic<bool> reads_wait_ = true;
 
   absl::Mutex mutex_;
   std::deque<Wanted> rows_ ABSL_GUARDED_BY(mutex_);

@@ -53,5 +53,21 @@ TEST(RocksCached, ItIsRightOrSilentAndReadsNothing) {
   EXPECT_GT(silent, 100);
 }
 
+TEST(RocksCached, AFetchTellsWhetherItReadAFileAndMayLeaveTheCacheAlone) {
+  RocksWorld world;
+  const EngineWrite write = {Table::kRows, RowKeyOf(1), Bytes("v")};
+  ASSERT_TRUE(world.engine().Apply({&write, 1}, Durability::kDisk, {}).ok());
+  const auto reads_a_file = [&](Engine::Blocks blocks) {
+    const Engine::Fetched fetched = world.engine().Fetch(Table::kRows, RowKeyOf(1), blocks);
+    EXPECT_EQ(fetched.value.value_or(""), "v");
+    return fetched.from_file;
+  };
+  EXPECT_FALSE(reads_a_file(Engine::Blocks::kKeep));
+  world.Reopen();
+  EXPECT_TRUE(reads_a_file(Engine::Blocks::kForget));
+  EXPECT_TRUE(reads_a_file(Engine::Blocks::kKeep));
+  EXPECT_FALSE(reads_a_file(Engine::Blocks::kForget));
+}
+
 }  // namespace
 }  // namespace gyre

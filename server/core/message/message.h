@@ -228,6 +228,7 @@ struct Confirmations {
 struct RowRead {
   std::string row_key;
   absl::StatusOr<RecordBytes> record;  // nullptr: no row
+  bool from_file = true;               // false: a cache had it. Only counted
 };
 // A page of rows to be read, and for what.
 struct PageRequest {

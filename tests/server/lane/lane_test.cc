@@ -100,6 +100,7 @@ class LaneTest : public testing::Test,
     cached_reads_.push_back(row_key);
     return rows_[row_key];
   }
+  bool ReadsWait() const override { return reads_wait_; }
   void ReadRows(std::vector<std::string> row_keys) override { reads_.push_back(std::move(row_keys)); }
   void RowsTaken(size_t bytes) override { taken_bytes_ += bytes; }
   void ReadPage(PageRequest request) override { pages_.push_back(std::move(request)); }
@@ -107,6 +108,7 @@ class LaneTest : public testing::Test,
   void Commit(Batch batch) override { commits_.push_back(std::move(batch)); }
 
   Micros now_ = Seconds(1);
+  bool reads_wait_ = true;
   std::set<std::string> uncached_;
   std::vector<std::string> cached_reads_;
   std::vector<PageRequest> pages_;
@@ -283,6 +285,27 @@ TEST_F(LaneTest, ACachedRowDoesNotWaitForThoseOnDisk) {
   EXPECT_EQ(stats_.disk_reads.load(), 2u);
   EXPECT_EQ(stats_.disk_reads_waiting.load(), 0u);
   EXPECT_TRUE(lane_.idle());
+}
+
+TEST_F(LaneTest, ReadersThatDoNotWaitGetMostRowsOfABusyTurn) {
+  const auto fetch = [&](const std::string& prefix) {
+    Forget();
+    std::vector<Input> inputs;
+    for (OpId op = 1; op <= 20; ++op) inputs.emplace_back(FetchOf(op, prefix + std::to_string(op)));
+    lane_.Turn(inputs);
+  };
+  fetch("slow");
+  EXPECT_EQ(cached_reads_.size(), 20u);
+  reads_wait_ = false;
+  fetch("quick");
+  EXPECT_EQ(cached_reads_.size(), Lane::kLooksMax);
+  ASSERT_EQ(reads_.size(), 1u);
+  ASSERT_EQ(reads_[0].size(), 20 - Lane::kLooksMax);
+
+  Turn(RowRead{reads_[0][0], RecordBytes(), /*from_file=*/false}, RowRead{reads_[0][1], RecordBytes()},
+       FetchOf(21, "next turn"));
+  EXPECT_EQ(stats_.cached_reads.load(), 20 + Lane::kLooksMax + 2);
+  EXPECT_EQ(stats_.disk_reads.load(), 1u);
 }
 
 TEST_F(LaneTest, ANewerLayoutIsAskedForOnceATurn) {
