@@ -201,6 +201,7 @@ void Node::Tick(Now now, Outbox& out) {
   }
   if (turn.now.steady >= check_until_) unchecked_ = false;
   exchange_.Tick(turn);
+  handoff_.SetDoubted(unheard_ || (replica_.filling() && !replica_.cuts().known));
   handoff_.Tick(turn);
   NoticeFull(turn);
   stable_cut_.SetHandsOver(mark().fence != 0 && !dropper_.done());

@@ -16,6 +16,28 @@ void SetBack(ScriptedCluster& c, size_t node, const sim::SimNode::Copy& copy) {
   c.Start(node);
 }
 
+// As a node starts again once it has noticed that it is an older copy.
+void StartToRefill(ScriptedCluster& c, size_t node, const sim::SimNode::Copy& copy) {
+  c.Kill(node);
+  c.node(node).PutBack(copy);
+  c.node(node).FillAnew();
+  c.Start(node);
+}
+
+// Only node 2 gets the put. Its disk is copied, fails, and is refilled without the put.
+sim::SimNode::Copy CopyWithLostWrite(ScriptedCluster& c, const PutCall& put) {
+  c.Part({2});
+  c.Run(Seconds(1));
+  c.Put(2, put);
+  sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  c.Kill(2);
+  c.node(2).LoseDisk();
+  c.Mend();
+  c.Start(2);
+  c.Quiesce();
+  return copy;
+}
+
 void PutAndWait(ScriptedCluster& c, const std::string& key) {
   c.Put(0, {.key = key, .value = "v", .w = kAll});
 }
@@ -204,6 +226,29 @@ TEST(SetBackDisk, TwoThatRefillDoNotHandEachOtherDeletedValues) {
   EXPECT_EQ(c.RowsOnDisk(1), 0u);
 }
 
+// The only replica with a cut fetches other ranges, and is cut off before the second copy starts.
+TEST(SetBackDisk, BorrowsTheCutOfAReplicaThatGainsRanges) {
+  ScriptedCluster c({.keyspaces = {{.name = "single", .n = 1, .r = {}, .w = {}}}});
+  PutAndWait(c, "k");
+  const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  DeleteAndCollect(c, "k");
+  c.Kill(1);
+  c.Kill(2);
+  Layout next = c.view().layout;
+  next.keyspaces.back().n = 3;
+  c.BeginMove(next);
+  c.node(1).LoseDisk();
+  c.Start(1);
+  c.Run(Seconds(5));
+  ASSERT_TRUE(c.core(0).replica().gaining());
+  c.Part({0});
+  c.node(2).PutBack(copy);
+  c.node(2).FillAnew();
+  c.Start(2);
+  c.Run(Seconds(30));
+  EXPECT_EQ(c.RowsOnDisk(1), 0u);
+}
+
 // Both replicas are older copies, and only one of them is new enough to know of the delete.
 TEST(SetBackDisk, KeepsItsTombstonesWhileNoReplicaIsFull) {
   ScriptedCluster c({.keyspaces = {{.name = "pair", .n = 2, .r = {}, .w = {}}}});
@@ -299,31 +344,67 @@ TEST(SetBackDisk, HandsNoDeletedValueToANodeThatJoins) {
   EXPECT_TRUE(c.ScanAll(3).empty());
 }
 
-// Only node 2 had the second put when its disk failed, and the others' cut has passed that put since.
+// The others' cut has passed the lost write, so they refuse it.
 TEST(SetBackDisk, GivesUpAWriteThatTheClusterHasLost) {
   for (const bool newer_sibling : {false, true}) {  // decides which side sends its row first
     ScriptedCluster c;
     const std::string empty = c.Put(0, {.key = "cart", .value = "", .w = kAll});
     const std::string milk = c.Put(0, {.key = "cart", .value = "milk", .w = kAll, .context = empty});
-    c.Part({2});
-    c.Run(Seconds(1));
-    c.Put(2, {.key = "cart", .value = "tea", .w = kOne, .context = milk});
-    const sim::SimNode::Copy copy = c.node(2).CopyDisk();
-    c.Kill(2);
-    c.node(2).LoseDisk();
-    c.Mend();
-    c.Start(2);
-    c.Quiesce();
+    const sim::SimNode::Copy copy =
+        CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne, .context = milk});
     if (newer_sibling) c.Put(0, {.key = "cart", .value = "rice", .w = kAll, .context = empty});
     c.Run(Seconds(60));
-    c.Kill(2);
-    c.node(2).PutBack(copy);
-    c.node(2).FillAnew();
-    c.Start(2);
+    StartToRefill(c, 2, copy);
     ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
     c.Quiesce();
     EXPECT_EQ(c.Values(0, "cart"), newer_sibling ? Texts({"milk", "rice"}) : Texts({"milk"}));
   }
+}
+
+TEST(SetBackDisk, APutThroughItDoesNotBuildOnALostWrite) {
+  ScriptedCluster c;
+  const std::string empty = c.Put(0, {.key = "cart", .value = "", .w = kAll});
+  const std::string milk = c.Put(0, {.key = "cart", .value = "milk", .w = kAll, .context = empty});
+  const sim::SimNode::Copy copy =
+      CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne, .context = milk});
+  c.Run(Seconds(60));
+  c.SetFilter([](size_t, size_t, const Message& message) {
+    return !std::holds_alternative<peer::CompareSums>(message.body);
+  });
+  StartToRefill(c, 2, copy);
+  c.Run(Seconds(2));
+  c.Put(2, {.key = "cart", .value = "rice", .w = kAll, .context = empty});
+  c.SetFilter(nullptr);
+  c.Quiesce();
+  EXPECT_EQ(c.Values(0, "cart"), Texts({"milk", "rice"}));
+}
+
+// A replica without a cut, such as one that has just joined, would take the deleted value.
+TEST(SetBackDisk, DoesNotDeliverItsOldHints) {
+  ScriptedCluster c({.nodes = 4});
+  const std::vector<size_t> replicas = c.ReplicasOf("k");
+  const size_t fallback = 0 + 1 + 2 + 3 - replicas[0] - replicas[1] - replicas[2];
+  c.Kill(replicas[1]);
+  c.Kill(replicas[2]);
+  c.Run(Seconds(1));
+  c.Put(replicas[0], {.key = "k", .value = "v"});
+  c.Run(Seconds(1));
+  ASSERT_GT(c.RowsOnDisk(fallback, Table::kHints), 0u);
+  const sim::SimNode::Copy copy = c.node(fallback).CopyDisk();
+  c.Start(replicas[1]);
+  c.Start(replicas[2]);
+  c.Quiesce();
+  DeleteAndCollect(c, "k");
+  int delivered = 0;
+  c.SetFilter([&](size_t from, size_t, const Message& message) {
+    if (from == fallback && std::holds_alternative<peer::StoreRow>(message.body)) ++delivered;
+    return true;
+  });
+  SetBack(c, fallback, copy);
+  ASSERT_TRUE(c.RunUntil([&] { return c.core(fallback).steps().older_copy; }));
+  StartToRefill(c, fallback, copy);
+  c.Quiesce();
+  EXPECT_EQ(delivered, 0);
 }
 
 // A node may wait for weeks to be added, and has heard the members' cuts only at its start.

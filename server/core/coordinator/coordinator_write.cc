@@ -204,9 +204,10 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
     return RecordBytes();
   }
   const bool is_fallback = op.own_key != op.row_key;
-  const CutRecord held = is_fallback ? CutRecord{own->latest} : replica_.AtCut(op.row_key, own->latest);
+  const CutRecord& found = std::get<WriteOp::Preparing>(op.stage).found;
   absl::StatusOr<CutRecord> base =
-      MergeAtCuts(held, std::get<WriteOp::Preparing>(op.stage).found, op.keyspace->conflict);
+      is_fallback ? MergeAtCuts({own->latest}, found, op.keyspace->conflict)
+                  : replica_.Merge(replica_.AtCut(op.row_key, own->latest), found, op.keyspace->conflict);
   std::vector<std::string> keys;
   if (is_fallback) keys = {op.own_key, op.row_key};
   for (int slot = 0; slot < op.replicas.size() && is_fallback; ++slot)

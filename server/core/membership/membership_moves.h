@@ -38,7 +38,7 @@ std::string_view NameOf(MoveStep step);
 
 class Moves {
  public:
-  // `store`: how many stores this node has lost.
+  // `store`: the number of this node's store. It rises with each store that is lost.
   explicit Moves(NodeId self, uint64_t store = 0) : self_(self), store_(store), sets_(nullptr) {}
 
   // A newer layout; `other` is active beside it (nullptr: none, or it has retired). Steps begin anew.

@@ -288,7 +288,9 @@ void Exchange::AnswerSums(const Turn& turn, const gyre::SumsRead& read) const {
 void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply) {
   if (!work_ || work_->op != op || work_->task.peer != from) return;
   // It may be an older copy, whose deleted values a node that gains ranges has no cut to tell from live ones.
-  if (reply.filling && replica_.gaining() && work_->task.errand != 0) return Abandon(turn);
+  const bool fetches =
+      replica_.gaining() && work_->task.errand != 0 && KindOf(work_->task.errand) != OpKind::kExchange;
+  if (reply.filling && fetches) return Abandon(turn);
   if (reply.filling) work_->succeeded = false;
   for (const uint32_t index : reply.unequal) {
     if (index >= work_->asked.size()) return Abandon(turn);

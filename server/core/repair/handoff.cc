@@ -41,7 +41,7 @@ void Handoff::Tick(const Turn& turn) {
 }
 
 bool Handoff::IsDue(NodeId node, const Pass& pass) const {
-  return pass.up && pass.under_way == 0 && replica_.hints().contains(node);
+  return !doubted_ && pass.up && pass.under_way == 0 && replica_.hints().contains(node);
 }
 
 std::optional<Micros> Handoff::next_deadline() const {
@@ -144,7 +144,11 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   // Who has no row is no replica, and covers nothing.
   const CutRecord held = own.latest ? replica_.AtCut(delivery.row_key, own.latest) : CutRecord{};
-  const CutRecord data = {IsEmptyRecord(hint.latest) ? nullptr : hint.latest};
+  // No member lets a cut pass a hint that it holds. So such a hint is from an older copy of the disk. It was
+  // delivered long ago, and its values may have been deleted since.
+  const bool outdated =
+      turn.layouts.HasMember(turn.self) && NewestCounter(*hint.latest) <= replica_.cuts().all;
+  const CutRecord data = {IsEmptyRecord(hint.latest) || outdated ? nullptr : hint.latest};
   const absl::StatusOr<CutRecord> record =
       MergeAtCuts(held, data, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
   delivery.own = own.latest;

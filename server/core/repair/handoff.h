@@ -28,6 +28,8 @@ class Handoff {
       : replica_(replica), next_op_(OfKind(OpKind::kHandoff, first_op)) {}
 
   void Tick(const Turn& turn);
+  // Until a node has heard the members' stable cut, its hints may be those of an older copy, and must wait.
+  void SetDoubted(bool doubted) { doubted_ = doubted; }
   std::optional<Micros> next_deadline() const;
   void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
   void Resume(const Turn& turn, OpId op);  // a row that a delivery needs is in hand
@@ -95,6 +97,7 @@ class Handoff {
 
   Replica& replica_;
   OpId next_op_;
+  bool doubted_ = false;
   bool counted_ = false;
   bool damaged_ = false;    // some could not be counted
   std::string counted_to_;  // hint key

@@ -86,8 +86,7 @@ bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
 // by now. They refuse it. If it still counted here, it would supersede the values that they have kept.
 absl::StatusOr<CutRecord> Replica::Merge(const CutRecord& own, const CutRecord& theirs,
                                          ConflictRule rule) const {
-  const bool void_here = filling_ && own.record != nullptr && !IsEmptyRecord(theirs.record) &&
-                         NewestCounter(*own.record) <= theirs.cut;
+  const bool void_here = filling_ && own.record != nullptr && NewestCounter(*own.record) <= theirs.cut;
   return MergeAtCuts(void_here ? CutRecord{nullptr, own.cut} : own, theirs, rule);
 }
 
