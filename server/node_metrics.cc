@@ -24,7 +24,8 @@ void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
   from("row_cache", parts.lane.row_cache_hits);
   from("block_cache", parts.lane.cached_reads);
   from("disk", parts.lane.disk_reads);
-  metrics.AddCallback(Kind::kGauge, "gyre_row_reads_waiting", "Rows that wait for the disk.",
+  metrics.AddCallback(Kind::kGauge, "gyre_row_reads_waiting",
+                      "Rows that wait for a reader, or are being read.",
                       [&lane = parts.lane] { return static_cast<double>(lane.disk_reads_waiting.load()); });
   metrics.AddCallback(Kind::kCounter, "gyre_row_reads_refused_total",
                       "Rows that were not read, because they had waited a second for their turn.",

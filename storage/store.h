@@ -1,8 +1,7 @@
 // The rows of a node together with the Merkle sums over them: what a lane commits to.
 //
 // Threads:   ReadRow, ReadCachedRow and FetchRow from any thread. Everything else is called by one thread at
-// a time
-//            (the lane's commit thread), so that sums and rows change in one order.
+//            a time (the lane's commit thread), so that sums and rows change in one order.
 // Errors:    as Engine.
 #pragma once
 

@@ -12,13 +12,11 @@
 namespace gyre {
 namespace {
 
-constexpr size_t kBatchRowsMax = 16;
 constexpr size_t kBatchBytesMax = 256 << 10;  // the rest of a batch of large rows goes back to the queue
-constexpr double kRowsOfAverage = 256;
-constexpr double kWaitsThatMatter = 1.0 / 32;  // for each row
+constexpr Micros kQuickRead = {50};           // a quicker one has not waited for a device
 
 // How often this thread has slept so far. Losing the processor to another thread does not count.
-int64_t WaitsOfThisThread() {
+int64_t SleepsOfThisThread() {
   rusage usage{};
   getrusage(RUSAGE_THREAD, &usage);
   return usage.ru_nvcsw;
@@ -71,11 +69,6 @@ void Readers::RefuseOverdue(Micros now) {
   }
 }
 
-size_t Readers::BatchRows() const {
-  return waits_per_row_ * kBatchRowsMax <= 1 ? kBatchRowsMax
-                                             : std::max<size_t>(1, static_cast<size_t>(1 / waits_per_row_));
-}
-
 bool Readers::HasRowsToRead() const {
   // Threads that hardly wait would only take the processors from the lane, and from each other.
   const size_t threads = ReadsWait() ? kRowThreads : cores_;
@@ -89,39 +82,43 @@ void Readers::RowLoop() {
   for (;;) {
     mutex_.Await(absl::Condition(this, &Readers::HasRowsToRead));
     if (stopping_) return;
-    const auto end = rows_.begin() + static_cast<ptrdiff_t>(std::min(rows_.size(), BatchRows()));
+    const auto end = rows_.begin() + static_cast<ptrdiff_t>(std::min(rows_.size(), pace_.batch_rows()));
     batch.assign(std::make_move_iterator(rows_.begin()), std::make_move_iterator(end));
     rows_.erase(rows_.begin(), end);
     ++reading_;
     mutex_.Unlock();
 
     std::vector<Input> answers;
-    const int64_t waits_before = WaitsOfThisThread();
-    const size_t bytes = ReadSome(batch, answers);
-    const auto waits = static_cast<double>(WaitsOfThisThread() - waits_before);
-    const auto rows = static_cast<double>(answers.size());
+    const int64_t sleeps_before = SleepsOfThisThread();
+    const Tally read = ReadSome(batch, answers);
+    // A thread also sleeps for a lock, and a read is also slow when its thread loses the processor.
+    const size_t waits = std::min(static_cast<size_t>(SleepsOfThisThread() - sleeps_before), read.slow_reads);
     lane_.PushAll(std::move(answers));
 
     mutex_.Lock();
     --reading_;
-    untaken_bytes_ += static_cast<int64_t>(bytes);
-    waits_per_row_ += (waits - waits_per_row_ * rows) / kRowsOfAverage;
-    reads_wait_.store(waits_per_row_ > kWaitsThatMatter, std::memory_order_relaxed);
+    untaken_bytes_ += static_cast<int64_t>(read.bytes);
+    pace_.Count(read.file_reads, waits);
+    reads_wait_.store(pace_.reads_wait(), std::memory_order_relaxed);
     rows_.insert(rows_.begin(), std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()));
   }
 }
 
-// Takes what it has read out of `batch`, and returns the bytes of that.
-size_t Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers) {
+// Takes what it has read out of `batch`.
+Readers::Tally Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers) {
   answers.reserve(batch.size());
-  size_t bytes = 0;
-  for (; !batch.empty() && bytes < kBatchBytesMax; batch.pop_front()) {
+  Tally tally;
+  Micros now = clock_.Read().steady;
+  for (; !batch.empty() && tally.bytes < kBatchBytesMax; batch.pop_front()) {
     const auto blocks = answers.empty() || ReadsWait() ? Engine::Blocks::kKeep : Engine::Blocks::kForget;
     Store::FetchedRow row = store_.FetchRow(batch.front().row_key, blocks);
-    bytes += BytesRead(row.record);
+    const Micros begun = std::exchange(now, clock_.Read().steady);
+    tally.bytes += BytesRead(row.record);
+    if (row.from_file) ++tally.file_reads;
+    if (row.from_file && now - begun > kQuickRead) ++tally.slow_reads;
     answers.emplace_back(RowRead{std::move(batch.front().row_key), std::move(row.record), row.from_file});
   }
-  return bytes;
+  return tally;
 }
 
 void Readers::PageLoop() {

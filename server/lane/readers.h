@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "server/lane/inbox.h"
+#include "server/lane/read_pace.h"
 #include "server/lane/runtime.h"
 #include "storage/store.h"
 
@@ -57,26 +58,30 @@ class Readers {
     std::string row_key;
     Micros since;
   };
+  struct Tally {
+    size_t bytes = 0;
+    size_t file_reads = 0;
+    size_t slow_reads = 0;  // of those
+  };
 
   void RowLoop();
   void PageLoop();
   bool HasRowsToRead() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
-  size_t BatchRows() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void RefuseOverdue(Micros now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  size_t ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers);
+  Tally ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers);
 
   Store& store_;
   Clock& clock_;
   Inbox<Input>& lane_;
   const size_t cores_;
   std::atomic<uint64_t> refused_ = 0;
-  std::atomic<bool> reads_wait_ = true;
+  std::atomic<bool> reads_wait_ = true;  // as `pace_` has it, for the lane
 
   absl::Mutex mutex_;
   std::deque<Wanted> rows_ ABSL_GUARDED_BY(mutex_);
   size_t reading_ ABSL_GUARDED_BY(mutex_) = 0;         // threads
   int64_t untaken_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // below 0 while the lane is quicker than the count
-  double waits_per_row_ ABSL_GUARDED_BY(mutex_) = 1;   // a moving average
+  ReadPace pace_ ABSL_GUARDED_BY(mutex_);
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
 
   absl::Mutex pages_mutex_;
