@@ -270,7 +270,11 @@ void Membership::Receive(Now, Sender from, const control::LayoutWanted&, Members
 
 void Membership::Receive(Now now, Sender from, const control::LayoutPush& push, MembershipOutbox& out) {
   if (push.layout.epoch > epoch()) {
-    Install(now, from, push, out);
+    const bool outlives = OutlivesPromise(from.id, push.layout);
+    if (Install(now, from, push, out) && outlives) {
+      take_over_->cluster_id = push.layout.cluster_id;  // so the promise has ended
+      out.persists.push_back({MembershipKey("take-over"), EncodeTakeOver(*take_over_)});
+    }
   } else if (view() && push.layout.epoch == epoch() && DigestOf(push.layout) == view()->digest) {
     LearnSteps(push.steps);
     if (!push.other && moves_.moving()) {

@@ -192,6 +192,7 @@ class Membership {
   bool Shuns(const control::Message& message) const;
 
   // Going on without a majority (membership_take_over.cc).
+  bool OutlivesPromise(NodeId from, const Layout& layout) const;
   void BeginTakeOver(Now now, std::vector<NodeId> kept, uint64_t above_round, MembershipOutbox& out);
   void AskKept(MembershipOutbox& out);
   void TendTakeOver(Now now, MembershipOutbox& out);

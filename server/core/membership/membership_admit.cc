@@ -47,6 +47,8 @@ bool Membership::Admit(Now now, const control::Message& message, MembershipOutbo
 // decision has not taken into account.
 bool Membership::Shuns(const control::Message& message) const {
   if (std::holds_alternative<control::TakeOverProposal>(message.body)) return false;
+  const auto* const push = std::get_if<control::LayoutPush>(&message.body);
+  if (push != nullptr && OutlivesPromise(message.from, push->layout)) return false;
   if (taking_over()) return !std::ranges::binary_search(take_over_->kept, message.from);
   return acceptor_.accepted && acceptor_.accepted->GaveUp(message.from);
 }

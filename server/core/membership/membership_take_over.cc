@@ -28,6 +28,14 @@ bool Membership::HasEnded(const control::TakeOverProposal& proposal) const {
   return view()->layout.cluster_id == proposal.cluster_id || view()->layout.Succeeds(proposal.cluster_id);
 }
 
+// An older copy of a disk may hold a promise that was kept or replaced long ago. The nodes that it names may
+// all be gone. So a node that it does not name is heard if it shows a take-over which has kept this node.
+bool Membership::OutlivesPromise(NodeId from, const Layout& layout) const {
+  return taking_over() && !std::ranges::binary_search(take_over_->kept, from) &&
+         layout.Succeeds(cluster_id()) &&
+         std::ranges::binary_search(layout.members, self(), {}, &Member::id) && !layout.GaveUp(self());
+}
+
 void Membership::BeginTakeOver(Now now, std::vector<NodeId> kept, uint64_t above_round,
                                MembershipOutbox& out) {
   // The clock, because this node may have forgotten the ballots that it used before.

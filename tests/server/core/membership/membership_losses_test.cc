@@ -461,6 +461,26 @@ TEST(OlderCopy, HasItsStepsCountedThoughItsStoreHasALowerNumber) {
   EXPECT_TRUE(c.Settles());
 }
 
+TEST(OlderCopy, LetsGoOfAPromiseThatALaterTakeOverHasReplaced) {
+  Losing c(1, 5);
+  c.Die({1, 2, 3, 4});
+  ASSERT_EQ(c.TakeOver(0, {0, 1}).code(), absl::StatusCode::kUnknown);
+  const auto copy = c.node(0).disk;
+  ASSERT_TRUE(c.TakeOver(0, {0}).ok());
+  const uint64_t cluster_id = c.layout().cluster_id;
+  ASSERT_TRUE(c.RunUntil(Seconds(10), [&] { return c.layout(5).cluster_id == cluster_id; }));
+  c.Crash(0);
+  c.node(0).disk = copy;
+  c.node(0).view = nullptr;
+  c.node(0).config.seeds = {c.node(5).config.self.peer_address};
+  c.Restart(0);
+  ASSERT_TRUE(c[0].taking_over());
+  ASSERT_TRUE(c.RunUntil(Seconds(10), [&] { return !c[0].taking_over(); }));
+  c.Restart(0);
+  EXPECT_FALSE(c[0].taking_over());
+  EXPECT_EQ(c.layout(0).cluster_id, cluster_id);
+}
+
 TEST(OlderCopy, IsNotSuspectedOfAMemberThatHadSyncAckedBeforeAnAbort) {
   Losing c;
   c.node(3).lane_up_to = MoveStep::kAck;
