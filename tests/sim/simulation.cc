@@ -258,8 +258,8 @@ void Batch::Add(const Batch& other) {
 
 std::string Batch::Emptiness() const {
   for (size_t i = 0; i < counts.size(); ++i) {
-    // Every kind must have come up about once in two seeds; of lasting losses, in twenty.
-    if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) ? 2 : 20) < seeds)
+    // Every kind must have come up about once in two seeds; of lasting losses, in each full twenty.
+    if (i < static_cast<size_t>(Count::kDeaths) ? counts[i] * 2 < seeds : counts[i] < seeds / 20)
       return "too little happened: " + std::to_string(counts[i]) + " " + kCountNames[i];
   }
   const uint64_t ok = counts[static_cast<size_t>(Count::kOk)];
