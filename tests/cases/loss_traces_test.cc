@@ -369,10 +369,11 @@ TEST(SetBackDisk, APutThroughItDoesNotBuildOnALostWrite) {
       CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne, .context = milk});
   c.Run(Seconds(60));
   c.SetFilter([](size_t, size_t, const Message& message) {
-    return !std::holds_alternative<peer::CompareSums>(message.body);
+    return !std::holds_alternative<peer::CompareRows>(message.body);
   });
   StartToRefill(c, 2, copy);
   c.Run(Seconds(2));
+  ASSERT_EQ(c.OnDisk(2, "cart").versions.at(0).value, "tea");
   c.Put(2, {.key = "cart", .value = "rice", .w = kAll, .context = empty});
   c.SetFilter(nullptr);
   c.Quiesce();
