@@ -59,6 +59,9 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void ChangeMembers();
   // Some members die, lose their stores or are set back, up to all but one.
   void Strike();
+  enum class Loss { kDeath, kOlderCopy, kStore };
+  // That loss, of so many members, and at most of all but one. A member is set back to its newest copy.
+  void Strike(Loss loss, size_t members);
   // Now and then, while faults go on: a strike within that time.
   void MaybeStrike(Micros within);
   void CopyDisks();
@@ -161,6 +164,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // Lasting losses: cluster_losses.cc.
   void DrawLosses(bool surely);
   void BeginLosses(Micros end);
+  std::vector<size_t> DrawVictims();
+  void Inflict(Loss loss, size_t index);
   void Kill(size_t index);
   void SetBack(size_t index);
   void NoticeGivenUp();

@@ -49,7 +49,8 @@ bool Cluster::IsIntact(size_t index) {
          std::all_of(first, last, [](const auto& entry) { return entry.second.ended_at.has_value(); });
 }
 
-void Cluster::Strike() {
+// The members that live, in a random order, without one that is intact.
+std::vector<size_t> Cluster::DrawVictims() {
   Random& random = world_.random();
   const View& complete = CompleteView();
   std::vector<size_t> victims;
@@ -61,23 +62,47 @@ void Cluster::Strike() {
     const NodeId node = nodes_[index]->id();
     return IsIntact(index) && view_->ring.IndexOf(node) >= 0 && complete.ring.IndexOf(node) >= 0;
   });
-  if (spared == victims.end() || victims.size() < 2) return;
+  if (spared == victims.end()) return {};
   victims.erase(spared);
+  return victims;
+}
+
+void Cluster::Strike() {
+  Random& random = world_.random();
+  std::vector<size_t> victims = DrawVictims();
+  if (victims.empty()) return;
   victims.resize(random.Chance(0.4) ? 1 : 1 + random.Below(victims.size()));
-  struck_ = true;
   for (const size_t index : victims) {
-    std::vector<std::function<void()>> kinds;
-    if (weather_.deaths) kinds.emplace_back([&] { Kill(index); });
-    if (weather_.older_copies && !copies_[index].empty()) kinds.emplace_back([&] { SetBack(index); });
-    if (weather_.stores_lost) {
-      kinds.emplace_back([&] {
-        world_.Add(Count::kStoresLost);
-        EndCopies(index);
-        Stop(index, Store::kIsLost);
-        StartLater(index, random.Skewed(Millis(5), Seconds(4)));
-      });
-    }
-    if (!kinds.empty()) kinds[random.Below(kinds.size())]();
+    std::vector<Loss> kinds;
+    if (weather_.deaths) kinds.push_back(Loss::kDeath);
+    if (weather_.older_copies && !copies_[index].empty()) kinds.push_back(Loss::kOlderCopy);
+    if (weather_.stores_lost) kinds.push_back(Loss::kStore);
+    struck_ = true;
+    if (!kinds.empty()) Inflict(kinds[random.Below(kinds.size())], index);
+  }
+}
+
+void Cluster::Strike(Loss loss, size_t members) {
+  std::vector<size_t> victims = DrawVictims();
+  victims.resize(std::min(members, victims.size()));
+  for (const size_t index : victims) {
+    struck_ = true;
+    if (loss == Loss::kOlderCopy) copies_[index] = {copies_[index].back()};
+    Inflict(loss, index);
+  }
+}
+
+void Cluster::Inflict(Loss loss, size_t index) {
+  switch (loss) {
+    case Loss::kDeath:
+      return Kill(index);
+    case Loss::kOlderCopy:
+      return SetBack(index);
+    case Loss::kStore:
+      world_.Add(Count::kStoresLost);
+      EndCopies(index);
+      Stop(index, Store::kIsLost);
+      return StartLater(index, world_.random().Skewed(Millis(5), Seconds(4)));
   }
 }
 

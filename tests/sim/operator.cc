@@ -80,7 +80,7 @@ bool Operator::Confirm(SimNode& at, const absl::StatusOr<Farewell>& farewell, La
   for (const Farewell::Loss& loss : farewell->loss) cluster_.told().insert(loss.keyspace);
   Run(at, std::move(what), count, [this, nodes = farewell->given_up] {
     for (const NodeId node : nodes) {
-      if (world_.random().Chance(0.4)) cluster_.Haunt(node);
+      if (world_.random().Chance(haunt_chance_)) cluster_.Haunt(node);
     }
   });
   return true;

@@ -19,6 +19,8 @@ class Operator {
   void Watch(Micros end);
   // Asks one node for the status, unless a command still runs.
   void Look();
+  // From now on every node that is given up runs again for a while, and not only some.
+  void HauntAlways() { haunt_chance_ = 1; }
 
  private:
   bool GiveUp(SimNode& at, const Advice& advice, const ClusterStatistics& statistics);
@@ -30,6 +32,7 @@ class Operator {
   World& world_;
   Cluster& cluster_;
   bool busy_ = false;
+  double haunt_chance_ = 0.4;
   std::map<NodeId, NodeId> replacements_;  // the node that was started for one that is given up
 };
 

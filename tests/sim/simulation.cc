@@ -1,6 +1,7 @@
 // One simulation from its seed, and many of them.
 #include "tests/sim/simulation.h"
 
+#include <cstdint>
 #include <cstdio>
 #include <numeric>
 
@@ -148,13 +149,27 @@ void ReadAll(World& world, Cluster& cluster, Clients& clients) {
   if (world.ok()) CheckConverged(world, cluster, clients.history());
 }
 
-// Among the faults a stable cut seldom gets far. So keys are deleted and collected in the calm, and then
-// comes one more loss, with copies of disks from before.
-void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Operator& person) {
-  cluster.CopyDisks();
-  clients.DeleteSome();
-  AwaitCollection(world, cluster);
-  if (!world.ok()) return;
+// Chance alone may leave a kind of lasting loss out of a small batch. So the first seed of each hundred has
+// every kind, one after the other. That is too seldom to satisfy Batch::Emptiness in a large batch.
+bool HasEveryLoss(const World& world, const Options& options) {
+  return world.losses() && options.seed % 100 == 1;
+}
+
+void StrikeWithEveryLoss(World& world, Cluster& cluster, Operator& person) {
+  using Loss = Cluster::Loss;
+  constexpr std::pair<Loss, size_t> kStrikes[] = {
+      {Loss::kOlderCopy, 1}, {Loss::kStore, 1}, {Loss::kDeath, 1}, {Loss::kDeath, SIZE_MAX}};
+  person.HauntAlways();
+  for (const auto& [loss, members] : kStrikes) {
+    if (!world.ok()) return;
+    cluster.Strike(loss, members);
+    world.RunUntil(world.now() + kCalm);
+    AwaitSettled(world, cluster, person);
+    world.RunUntil(world.now() + kConverges);
+  }
+}
+
+void StrikeByChance(World& world, Cluster& cluster, Operator& person) {
   if (world.random().Chance(0.5)) {
     cluster.ChangeMembers();
     world.RunUntil(world.now() + world.random().Skewed(Millis(1), Millis(500)));
@@ -162,6 +177,17 @@ void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Ope
   cluster.Strike();
   world.RunUntil(world.now() + kCalm);
   AwaitSettled(world, cluster, person);
+}
+
+// Among the faults a stable cut seldom gets far. So keys are deleted and collected in the calm, and then
+// comes one more loss, with copies of disks from before.
+void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Operator& person,
+                           bool every_loss) {
+  cluster.CopyDisks();
+  clients.DeleteSome();
+  AwaitCollection(world, cluster);
+  if (!world.ok()) return;
+  every_loss ? StrikeWithEveryLoss(world, cluster, person) : StrikeByChance(world, cluster, person);
   AwaitNewKeyspace(world, cluster, "last");
   world.RunUntil(world.now() + kConverges);
   if (world.ok()) cluster.CheckCopiesNoticed();
@@ -171,7 +197,9 @@ void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Ope
 
 // How long calls and faults went on.
 Micros Play(World& world, const Options& options) {
-  Cluster cluster(world, options.nodes, options.without, options.losses);
+  const bool every_loss = HasEveryLoss(world, options);
+  const int nodes = every_loss && options.nodes == 0 ? 3 : options.nodes;
+  Cluster cluster(world, nodes, options.without, options.losses || every_loss);
   Clients clients(world, cluster, 2 + world.random().Below(4));
   const Micros drawn = world.Slowly(world.random().Chance(0.2) ? kFaultsLong : kFaults);
   const Micros faults = std::min(drawn, options.until.value_or(drawn));
@@ -222,7 +250,7 @@ Micros Play(World& world, const Options& options) {
   }
   CountHints(world, cluster);
   ReadAll(world, cluster, clients);
-  if (world.ok() && cluster.loses()) StrikeAfterCollection(world, cluster, clients, person);
+  if (world.ok() && cluster.loses()) StrikeAfterCollection(world, cluster, clients, person, every_loss);
   if (world.ok()) clients.survivors().CheckTold(cluster.told());
   return faults;
 }
@@ -258,8 +286,8 @@ void Batch::Add(const Batch& other) {
 
 std::string Batch::Emptiness() const {
   for (size_t i = 0; i < counts.size(); ++i) {
-    // Every kind must have come up about once in two seeds; of lasting losses, in each full twenty.
-    if (i < static_cast<size_t>(Count::kDeaths) ? counts[i] * 2 < seeds : counts[i] < seeds / 20)
+    // Every kind must have come up about once in two seeds; of lasting losses, in twenty.
+    if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) ? 2 : 20) < seeds)
       return "too little happened: " + std::to_string(counts[i]) + " " + kCountNames[i];
   }
   const uint64_t ok = counts[static_cast<size_t>(Count::kOk)];
