@@ -142,13 +142,15 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   RowKeyParts parts;
   ParseRowKey(delivery.row_key, parts);
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
+  // All replicas have had what lies below the cut of all. If a hint still owes it, the hint is from an older
+  // copy of the disk, and the values may have been deleted since.
+  const auto is_outdated = [&](const RecordBytes& record) {
+    return turn.layouts.HasMember(turn.self) && NewestCounter(*record) <= replica_.cuts().all;
+  };
   // Who has no row is no replica, and covers nothing.
-  const CutRecord held = own.latest ? replica_.AtCut(delivery.row_key, own.latest) : CutRecord{};
-  // No member lets a cut pass a hint that it holds. So such a hint is from an older copy of the disk. It was
-  // delivered long ago, and its values may have been deleted since.
-  const bool outdated =
-      turn.layouts.HasMember(turn.self) && NewestCounter(*hint.latest) <= replica_.cuts().all;
-  const CutRecord data = {IsEmptyRecord(hint.latest) || outdated ? nullptr : hint.latest};
+  const bool has_row = own.latest && !(replica_.filling() && is_outdated(own.latest));
+  const CutRecord held = has_row ? replica_.AtCut(delivery.row_key, own.latest) : CutRecord{};
+  const CutRecord data = {IsEmptyRecord(hint.latest) || is_outdated(hint.latest) ? nullptr : hint.latest};
   const absl::StatusOr<CutRecord> record =
       MergeAtCuts(held, data, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
   delivery.own = own.latest;
