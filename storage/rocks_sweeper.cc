@@ -19,7 +19,11 @@ using Properties = rocksdb::DB::Properties;
 constexpr size_t kAreaBytes = 4;  // of a row key: its keyspace
 constexpr uint64_t kGarbageMin = 8 << 20;
 constexpr uint64_t kEarlyFlushMin = 2 << 20;
-constexpr int kOvertakenMax = 3600;  // in a row; each waits for a call of Tidy
+// Tidy is called about once a second. At this rate a flush of 128 MiB comes every ten minutes.
+constexpr uint64_t kQuietBytes = 200 << 10;
+constexpr int kQuietTicks = 5;
+constexpr uint64_t kLevel0BytesMin = 8 << 20;  // less than that stays in the block cache anyway
+constexpr int kOvertakenMax = 3600;            // in a row; each waits for a call of Tidy
 constexpr absl::Duration kAgainWithoutRoom = absl::Seconds(3);
 constexpr absl::Duration kAgainAfterFailure = absl::Seconds(30);
 constexpr Table kAllTables[] = {Table::kRows, Table::kHints, Table::kMeta, Table::kCollect};
@@ -100,6 +104,9 @@ Sweeper::~Sweeper() {
 }
 
 void Sweeper::Applied(std::span<const EngineWrite> writes) {
+  uint64_t bytes = 0;
+  for (const EngineWrite& write : writes) bytes += write.key.size() + (write.value ? write.value->size() : 0);
+  written_.fetch_add(bytes, std::memory_order_relaxed);
   if (std::ranges::none_of(writes, &EngineWrite::frees)) return;
   const absl::MutexLock lock(&mutex_);
   for (const EngineWrite& write : writes) {
@@ -112,6 +119,8 @@ void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
   PostponeMergesWithoutRoom(space);
   const absl::MutexLock lock(&mutex_);
   space_ = space;
+  const bool quiet = written_.exchange(0, std::memory_order_relaxed) < kQuietBytes;
+  quiet_ticks_ = quiet ? std::min(quiet_ticks_ + 1, kQuietTicks) : 0;
   ticked_ = true;
 }
 
@@ -174,7 +183,7 @@ void Sweeper::Loop() {
   while (AwaitTick()) {
     CompactAllNow();
     if (!by_itself_ || merging_.stopped() || absl::Now() < rest_until_) continue;
-    if (!SweepWhatIsDue()) RewriteOneOldFile();
+    if (!SweepWhatIsDue() && !MergeLevel0IfQuiet()) RewriteOneOldFile();
   }
 }
 
@@ -316,6 +325,24 @@ rocksdb::Status Sweeper::Rewrite(Table table, const std::string& file, int level
   rocksdb::Status status = db_.CompactFiles(step, Family(table), {file}, level);
   if (status.ok() && table == Table::kRows) blobs_.Wake();
   return status;
+}
+
+// Rows lie in the order of their tokens, so each file of level 0 covers all keys, and a get asks each of
+// them. RocksDB merges them when there are eight. After a bulk load, the eighth may never come.
+bool Sweeper::MergeLevel0IfQuiet() {
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (quiet_ticks_ < kQuietTicks) return false;
+  }
+  if (FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
+  const rocksdb::LevelMetaData level0 = FilesOf(Table::kRows).levels.front();
+  if (level0.files.empty() || level0.size < kLevel0BytesMin) return false;
+  // The next level that has files may be the last one, and hold a terabyte.
+  const auto first_level = static_cast<int>(PropertyOf(db_, Family(Table::kRows), Properties::kBaseLevel));
+  if (Rewrite(Table::kRows, level0.files.front().name, first_level).ok()) return true;
+  const absl::MutexLock lock(&mutex_);
+  quiet_ticks_ = 0;
+  return false;
 }
 
 // It rests as long as the file took, so that an upgrade takes at most half of the disk.

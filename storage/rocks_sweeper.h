@@ -9,14 +9,15 @@
 // It does one small compaction at a time, by CompactFiles. CompactRange would first wait for a flush, and
 // RocksDB 7.8 can lose a request to flush several memtables.
 //
-// When it has nothing else to do, it rewrites the files of earlier releases, whose indexes are not
-// partitioned.
+// When it has nothing else to do, it makes reads cheaper. It merges level 0 while few writes come, and it
+// rewrites the files of earlier releases, whose indexes are not partitioned.
 #pragma once
 
 #include <absl/base/thread_annotations.h>
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -65,6 +66,7 @@ class Sweeper {
   bool AwaitFlush();
   rocksdb::Status PushDown(const Area& area, uint64_t sequence, double live_share);
   rocksdb::Status Rewrite(Table table, const std::string& file, int level, double live_share = 1);
+  bool MergeLevel0IfQuiet();
   void RewriteOneOldFile();
   void Flush(const Engine::Space& space);
   void PostponeMergesWithoutRoom(const Engine::Space& space);
@@ -78,12 +80,14 @@ class Sweeper {
   BlobSweeper& blobs_;
   const rocksdb::Options options_;
   const bool by_itself_;
+  std::atomic<uint64_t> written_ = 0;  // bytes, since the last call of Tidy
 
   mutable absl::Mutex mutex_;
   std::map<Area, uint64_t> garbage_
       ABSL_GUARDED_BY(mutex_);  // bytes that were freed, and may still be on disk
   Engine::Space space_ ABSL_GUARDED_BY(mutex_);
   bool ticked_ ABSL_GUARDED_BY(mutex_) = false;
+  int quiet_ticks_ ABSL_GUARDED_BY(mutex_) = 0;     // calls of Tidy in a row, with few writes between them
   int flush_steps_ ABSL_GUARDED_BY(mutex_) = 0;     // that Tidy has yet to take for AwaitFlush
   uint64_t all_asked_ ABSL_GUARDED_BY(mutex_) = 0;  // counts the calls of CompactAll
   uint64_t all_answered_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -1,5 +1,6 @@
 """The systems of tests/bench/large_store: one process each, on a store that is kept between runs."""
 
+import contextlib
 import csv
 import io
 import json
@@ -19,6 +20,7 @@ from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, Node, free_ports, run, w
 IN_FLIGHT = 256
 KEY_BYTES = len("bench-000000000")
 HOUR = 3600
+QUIET_SECONDS = 8  # a node merges level 0 once it has been quiet for five
 
 
 class Store:
@@ -64,16 +66,16 @@ class Store:
         """Into the page cache, which may have lost them."""
         room = bytearray(1 << 20)
         for path in self.tables():
-            with open(path, "rb", buffering=0) as file:
+            with contextlib.suppress(FileNotFoundError), open(path, "rb", buffering=0) as file:
                 while file.readinto(room):
                     pass
 
-    def settle(self):
-        """Until its compactions and recounts have ended."""
+    def settle(self, seconds=1):
+        """Until its compactions and recounts have ended, and none has begun for so long."""
         def idle():
             before = processor_seconds([self.process.pid])
-            time.sleep(1)
-            return processor_seconds([self.process.pid]) - before < 0.1
+            time.sleep(seconds)
+            return processor_seconds([self.process.pid]) - before < 0.1 * seconds
         wait_until(f"{self.name} is idle", idle, HOUR)
 
     def io(self, name):
@@ -135,7 +137,7 @@ class Gyre(Store):
             facts = self.finish(bench)["load"]
             rows, written = max(mark for mark in marks if mark[0] <= 0.8 * self.rows)
             facts["amplification"] = (self.io("write_bytes") - written) / ((self.rows - rows) * (KEY_BYTES + VALUE_BYTES))
-            self.settle()
+            self.settle(QUIET_SECONDS)
             facts["peak_mib"] = self.node.peak_bytes() >> 20
             return facts
 

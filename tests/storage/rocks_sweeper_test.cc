@@ -24,13 +24,14 @@ class RocksSweeper : public testing::Test {
     const RowWrite write = {key, *store_->ReadRow(key), std::move(after)};
     ASSERT_TRUE(store_->Commit({&write, 1}, {}, Durability::kMemory).ok());
   }
-  void Fill() {
+  static RecordBytes RandomValue(std::mt19937_64& random) {
+    std::string value(kSweptValueBytes, '\0');
+    for (char& byte : value) byte = static_cast<char>(random());
+    return Bytes(std::move(value));
+  }
+  void Fill(int rows = kSweptRows) {
     std::mt19937_64 random(1);
-    for (int row = 0; row < kSweptRows; ++row) {
-      std::string value(kSweptValueBytes, '\0');
-      for (char& byte : value) byte = static_cast<char>(random());
-      Write(row, Bytes(std::move(value)));
-    }
+    for (int row = 0; row < rows; ++row) Write(row, RandomValue(random));
   }
   void Reopen() {
     store_.reset();
@@ -108,6 +109,25 @@ TEST_F(RocksSweeper, ACompactionThatDoesNotFitIsNotBegun) {
   EXPECT_TRUE(absl::IsResourceExhausted(world_.engine().CompactionEnded().status()));
   space_ = {};
   EXPECT_TRUE(Compact());
+}
+
+TEST_F(RocksSweeper, Level0IsMergedOnceWritesPauseAndTheLastLevelIsLeftAlone) {
+  Fill(2 * kSweptRows);  // more than the first level takes
+  ASSERT_TRUE(Compact());
+  const auto files = [&] { return world_.engine().EstimateSize().files; };
+  const uint64_t in_last_level = files().back();
+  std::mt19937_64 random(2);
+  for (int flush = 0; flush < 3; ++flush) {
+    std::vector<EngineWrite> batch;
+    for (int row = flush; row < kSweptRows; row += 10)
+      batch.push_back({Table::kRows, RowKeyOf(row) + "+", RandomValue(random)});
+    ASSERT_TRUE(world_.engine().Apply(batch, Durability::kDisk, {}).ok());
+    Reopen();
+  }
+  ASSERT_EQ(files().front(), 3u);
+  EXPECT_TRUE(TidyUntil([&] { return files().front() == 0; }));
+  EXPECT_EQ(files().back(), in_last_level);
+  EXPECT_EQ(Contents(world_.engine(), Table::kRows).size(), 2 * kSweptRows + 120u);
 }
 
 TEST_F(RocksSweeper, LogsGoWhenTheSumsAreSavedAndNotBefore) {
