@@ -274,12 +274,14 @@ TEST(SetBackDisk, DropsALostWriteOfAKeyThatNoOtherReplicaHas) {
   for (const size_t node : {0, 1, 2}) EXPECT_EQ(c.RowsOnDisk(node), 0u) << node;
 }
 
+// "tea" would supersede "milk". Without "salt", the row would be a tombstone then, and be collected at once.
 TEST(SetBackDisk, APutThroughItDoesNotBuildOnALostWrite) {
   ScriptedCluster c;
   const std::string empty = c.Put(0, {.key = "cart", .value = "", .w = kAll});
   const std::string milk = c.Put(0, {.key = "cart", .value = "milk", .w = kAll, .context = empty});
   const sim::SimNode::Copy copy =
       CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne, .context = milk});
+  c.Put(0, {.key = "cart", .value = "salt", .w = kAll, .context = empty});
   c.Run(Seconds(60));
   c.SetFilter([](size_t, size_t, const Message& message) {
     return !std::holds_alternative<peer::CompareRows>(message.body);
@@ -290,7 +292,7 @@ TEST(SetBackDisk, APutThroughItDoesNotBuildOnALostWrite) {
   c.Put(2, {.key = "cart", .value = "rice", .w = kAll, .context = empty});
   c.SetFilter(nullptr);
   c.Quiesce();
-  EXPECT_EQ(c.Values(0, "cart"), Texts({"milk", "rice"}));
+  EXPECT_EQ(c.Values(0, "cart"), Texts({"milk", "rice", "salt"}));
 }
 
 // A replica without a cut, such as one that has just joined, would take the deleted value.
