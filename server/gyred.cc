@@ -528,6 +528,12 @@ absl::StatusOr<std::unique_ptr<Gyred>> Gyred::Start(const Config& config, Lastin
   spdlog::info(
       "the store has {} MiB of block cache, {} MiB of memtables and {} MiB of row cache (storage.memory)",
       sizes.rocks.cache_bytes >> 20, sizes.rocks.write_buffer_bytes >> 20, sizes.row_cache_bytes >> 20);
+  if (const uint64_t allowed = MemoryAllowed(); allowed != 0 && config.storage.memory_bytes > allowed) {
+    spdlog::warn(
+        "storage.memory is more than the {} MiB that this node may use, so it will be killed when its "
+        "caches fill; set a lower one, such as \"25%\"",
+        allowed >> 20);
+  }
   absl::StatusOr<NodeStore> store = OpenNodeStore(*identity, lasting.damage, go_on, sizes.rocks);
   if (!store.ok()) return store.status();
   const NodeId self = identity->node();

@@ -32,6 +32,15 @@ std::optional<int64_t> ParseBytes(std::string_view text) {
     text.remove_suffix(suffix.size());
     while (text.ends_with(' ')) text.remove_suffix(1);
   }
+  if (unit > 1 && text.find('.') != std::string_view::npos) {
+    double number = 0;
+    const auto [end, error] =
+        std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);
+    const double bytes = number * static_cast<double>(unit);
+    if (error != std::errc() || end != text.data() + text.size() || bytes < 0 || bytes > 0x1p62)
+      return std::nullopt;
+    return static_cast<int64_t>(bytes);
+  }
   const std::optional<int64_t> number = ParseNumber(text);
   if (!number || *number < 0 || *number > std::numeric_limits<int64_t>::max() / unit) return std::nullopt;
   return *number * unit;
@@ -147,8 +156,11 @@ bool IsSection(std::string_view section) {
 
 absl::StatusOr<SettingValue> ParseSetting(const Setting& setting, std::string_view text) {
   if (auto value = Understand(setting, text)) return *std::move(value);
+  const bool size = setting.kind == SettingKind::kBytes || setting.kind == SettingKind::kMemory;
+  const bool other_unit = size && !ParseBytes(text) && !text.empty() &&
+                          std::isalpha(static_cast<unsigned char>(text.back())) != 0;
   return absl::InvalidArgumentError(std::string(setting.name) + " must be " + Expected(setting) + ", not " +
-                                    Quoted(text));
+                                    Quoted(text) + (other_unit ? "; the units are KiB, MiB and GiB" : ""));
 }
 
 std::vector<std::string> TidyTexts(std::string_view text) {

@@ -155,9 +155,12 @@ TEST_F(ConfigTest, MemoryIsASizeOrAShare) {
   EXPECT_EQ(memory({}), std::pair(uint64_t{0}, 0.25));
   EXPECT_EQ(memory({"--storage.memory=12.5%"}), std::pair(uint64_t{0}, 0.125));
   EXPECT_EQ(memory({"--storage.memory=1GiB"}), std::pair(uint64_t{1} << 30, 0.0));
+  EXPECT_EQ(memory({"--storage.memory=2.5GiB"}), std::pair(uint64_t{2560} << 20, 0.0));
+  EXPECT_THAT(Error({"--storage.memory=4GB"}), HasSubstr("; the units are KiB, MiB and GiB"));
   EXPECT_EQ(memory({"--config", File("g.toml", "[storage]\nmemory = 33554432\n")}),
             std::pair(uint64_t{32} << 20, 0.0));
-  for (const std::string wrong : {"0", "1MiB", "0%", "91%", "-5%", "nan%", "%", "5%%", "0.25"})
+  for (const std::string wrong :
+       {"0", "1MiB", "0%", "91%", "-5%", "nan%", "%", "5%%", "0.25", "-1.5GiB", "1.5.0GiB", ".GiB"})
     EXPECT_THAT(Error({"--storage.memory=" + wrong}),
                 HasSubstr("from 16MiB to 1024GiB, or a share of up to 90%"))
         << wrong;
