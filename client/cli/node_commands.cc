@@ -105,7 +105,7 @@ void Verify(Session& session, const NodeFlags& flags) {
   if (total.differences != 0) session.exit_code = kOtherFailure;
 }
 
-// One node after the other, so that the other replicas keep their speed.
+// One node after the other, so that the other replicas keep their speed. A node that fails is passed over.
 void CompactNodes(Session& session, const NodeFlags& flags) {
   const auto nodes = NodesOf(session, flags.node);
   if (!nodes.ok()) return session.Fail(nodes.status(), Effect::kRead);
@@ -122,15 +122,18 @@ void CompactNodes(Session& session, const NodeFlags& flags) {
       const std::string why = absl::IsUnimplemented(now.status())
                                   ? "it runs " + node.version + "; upgrade it to 0.3.0 first"
                                   : std::string(now.status().message());
-      return session.Fail(absl::Status(now.status().code(), "node " + node.id + " is not compacted: " + why),
-                          Effect::kRead);
+      session.Fail(absl::Status(now.status().code(), "node " + node.id + " is not compacted: " + why),
+                   Effect::kRead);
+      continue;
     }
     all.push_back({{"node", node.id}, {"bytes_before", before}, {"bytes", now->bytes}});
     if (!session.json)
       session.Print("node " + node.id + " is compacted: " + std::to_string(before) + " bytes before, " +
                     std::to_string(now->bytes) + " now");
   }
+  if (all.empty()) return;
   if (session.json) session.Print(all);
+  if (all.size() < nodes->size()) session.exit_code = kOtherFailure;  // "unavailable" would say: no effect
 }
 
 void Stats(Session& session, const NodeFlags& flags) {
@@ -211,7 +214,8 @@ void AddNodeCommands(CLI::App& app, Session& session) {
   add("verify", "recount the Merkle sums from disk; exit 1 if any differs", Verify)
       ->add_option("--node", flags->node, "id or HOST:PORT of the node; default: all members, summed")
       ->transform(NodeName());
-  add("compact", "rewrite a node's files without what was deleted or replaced, and wait for that",
+  add("compact",
+      "rewrite a node's files without what was deleted or replaced, and wait for that however long it takes",
       CompactNodes)
       ->add_option("--node", flags->node,
                    "id or HOST:PORT of the node; default: all members, one after the other")

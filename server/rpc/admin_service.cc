@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <spdlog/spdlog.h>
 #include <string>
 #include <utility>
 
@@ -257,6 +258,7 @@ grpc::ServerUnaryReactor* AdminService::NodeCompact(grpc::CallbackServerContext*
                                                     v1::NodeCompactReply* reply) {
   if (request->start() && !backend_.disk.StartCompaction())
     return Finished(context, absl::UnavailableError("this node is shutting down"));
+  if (request->start()) spdlog::info("this node compacts its whole store, as an operator has asked");
   const absl::StatusOr<bool> ended = backend_.disk.CompactionEnded();
   reply->set_node(ToString(backend_.self));
   reply->set_ended(ended.value_or(false));

@@ -60,6 +60,20 @@ class Space(unittest.TestCase):
         self.assertGreater(done["bytes_before"] - done["bytes"], 45 * VALUE_BYTES)
         self.assertEqual(len(self.node.scan()), 250)
 
+    def test_compact_passes_over_a_node_that_is_down_and_says_so(self):
+        self.cluster = self.enterContext(Cluster(3))
+        down = self.json("cluster", "status")["nodes"][0]
+        [node] = [node for node in self.cluster.nodes if node.address == down["address"]]
+        node.kill()
+        result = self.cluster.cli("-o", "json", "node", "compact")
+        self.assertEqual(result.code, 1, result)
+        self.assertIn(f"node {down['id']} is not compacted", json.loads(result.stderr)["error"]["message"])
+        self.assertEqual(len(json.loads(result.stdout)), 2)
+
+    def test_more_memory_than_the_machine_has_is_warned_of(self):
+        self.begin({"storage": {"memory": "1024GiB"}})
+        self.assertIn("storage.memory is more than the", self.node.log())
+
     def fill_small_disk(self, **fields):
         disks = self.enterContext(SmallDisks(1))
         self.begin({"limits": {"disk_reserve_bytes": "16MiB"}}, os.path.join(disks.paths[0], "data"))
