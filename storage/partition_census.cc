@@ -171,6 +171,7 @@ uint64_t PartitionCensus::CountSome(Engine& engine, const MerkleTree& tree, uint
       Finish(std::move(walk));
       walk_.reset();
     }
+    if (!empty) cost += kCostOfSeek;
   }
   return cost;
 }

@@ -46,6 +46,8 @@ struct RowTally {
 
 // What reading a row counts for in a step between two commits, in small rows.
 inline uint64_t CostOfRow(std::string_view record) { return 1 + record.size() / 1024; }
+// The same for a seek. It reads a block from each level, and on a slow disk each of those is a wait.
+inline constexpr uint64_t kCostOfSeek = 64;
 
 class PartitionCensus {
  public:

@@ -72,7 +72,7 @@ uint64_t Store::RecountRun(uint32_t keyspace, Sums& sums, uint32_t first, uint64
 bool Store::RecountSome(size_t rows_max) {
   assert(rows_max > 0);
   if (CountCollectible(rows_max)) return true;
-  uint64_t cost = 0;  // rows, and one for each seek
+  uint64_t cost = 0;  // of rows and seeks
   for (auto& [keyspace, sums] : sums_) {
     if (dropping_.contains(keyspace)) continue;
     const LeafSet& in_doubt = sums->tree->in_doubt();
@@ -82,7 +82,7 @@ bool Store::RecountSome(size_t rows_max) {
         continue;
       }
       if (cost >= rows_max) return true;
-      cost += 1 + RecountRun(keyspace, *sums, leaf, rows_max - cost);
+      cost += kCostOfSeek + RecountRun(keyspace, *sums, leaf, rows_max - cost);
     }
   }
   for (auto& [keyspace, sums] : sums_) {
@@ -99,7 +99,7 @@ bool Store::RecountSome(size_t rows_max) {
   return false;
 }
 
-// Goes on with the census. Returns the rows read, and one for each seek.
+// Goes on with the census. Returns what its rows and seeks cost.
 uint64_t Store::CountRows(uint32_t keyspace, Sums& sums, uint64_t cost_max) {
   uint64_t cost = 0;
   while (cost < cost_max && sums.census.counting()) {
@@ -110,6 +110,7 @@ uint64_t Store::CountRows(uint32_t keyspace, Sums& sums, uint64_t cost_max) {
                          .end = RowKeyCeiling(keyspace, MerkleTree::FloorOf(*leaf) | (UINT64_MAX >> 16))};
     const auto count = [&](std::string_view key, std::string_view record) {
       ++totals.rows;
+      cost += CostOfRow(record);
       totals.bytes += key.size() + record.size();
       return true;
     };
@@ -118,7 +119,7 @@ uint64_t Store::CountRows(uint32_t keyspace, Sums& sums, uint64_t cost_max) {
     } else {
       sums.census.PassOver(*leaf);
     }
-    cost += 1 + totals.rows;
+    cost += kCostOfSeek;
   }
   PublishTotals(keyspace);
   return cost;

@@ -44,6 +44,16 @@ class CensusTest : public testing::Test {
   std::unique_ptr<Store> store_ = std::make_unique<Store>(engine_);
 };
 
+// Commits wait for each step, and here nearly every row needs a seek of its own.
+TEST_F(CensusTest, AStepMakesFewSeeks) {
+  Fill(1000, 10);
+  Restart();
+  int steps = 1;
+  while (store_->RecountSome(2000)) ++steps;
+  EXPECT_GE(steps, 1000 / 32);
+  EXPECT_EQ(store_->totals().at(1), Real());
+}
+
 TEST_F(CensusTest, FollowsEveryCommit) {
   EXPECT_TRUE(store_->totals().empty());
   Fill(100, 50);
