@@ -87,6 +87,7 @@ void Cluster::Strike(Loss loss, size_t members) {
   victims.resize(std::min(members, victims.size()));
   for (const size_t index : victims) {
     struck_ = true;
+    if (loss == Loss::kOlderCopy && copies_[index].empty()) continue;  // its disk is rotten
     if (loss == Loss::kOlderCopy) copies_[index] = {copies_[index].back()};
     Inflict(loss, index);
   }
