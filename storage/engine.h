@@ -12,6 +12,7 @@
 #include <absl/status/statusor.h>
 #include <array>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -132,6 +133,8 @@ class Engine {
   struct Space {
     uint64_t free_bytes = UINT64_MAX;
     uint64_t reserve_bytes = 0;  // of these, which the caller does not fill with new entries
+    // Of the keys and values in Table::kRows, by the first four bytes of the key, where the caller knows.
+    std::map<std::string, uint64_t> live_bytes = {};
   };
   virtual void Tidy(const Space& space) = 0;
 

@@ -230,7 +230,9 @@ OpenedRocks::~OpenedRocks() {
 
 absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, const RocksOptions& options,
                                                        bool damaged) {
+  auto opened = std::make_shared<OpenedRocks>();
   rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
+  family.sst_partitioner_factory = opened->fences;
   rocksdb::DBOptions database = DatabaseOptions(path, options);
   if (damaged) {
     family.disable_auto_compactions = true;
@@ -247,7 +249,6 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   rows.enable_blob_files = options.blob_files;
   rows.min_blob_size = 64 << 10;
   rows.blob_compression_type = rocksdb::kLZ4Compression;
-  auto opened = std::make_shared<OpenedRocks>();
   opened->merging = std::make_shared<Merging>();
   database.listeners.push_back(opened->merging);
   database.listeners.push_back(opened->blobs);

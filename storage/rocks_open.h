@@ -13,6 +13,7 @@
 #include "storage/rocks_blobs.h"
 #include "storage/rocks_engine.h"
 #include "storage/rocks_merging.h"
+#include "storage/rocks_steps.h"
 #include "storage/rocks_sweeper.h"
 
 namespace gyre {
@@ -31,6 +32,7 @@ struct OpenedRocks {
 
   std::shared_ptr<Merging> merging;
   std::shared_ptr<BlobSweeper> blobs = std::make_shared<BlobSweeper>();
+  std::shared_ptr<Fences> fences = std::make_shared<Fences>();
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;
   std::unique_ptr<Sweeper> sweeper;              // null in a damaged store

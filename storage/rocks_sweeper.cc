@@ -16,7 +16,6 @@ namespace {
 
 using Properties = rocksdb::DB::Properties;
 
-constexpr size_t kAreaBytes = 4;  // of a row key: its keyspace
 constexpr uint64_t kGarbageMin = 8 << 20;
 constexpr uint64_t kEarlyFlushMin = 2 << 20;
 // Tidy is called about once a second. At this rate a flush of 128 MiB comes every ten minutes.
@@ -28,54 +27,12 @@ constexpr absl::Duration kAgainWithoutRoom = absl::Seconds(3);
 constexpr absl::Duration kAgainAfterFailure = absl::Seconds(30);
 constexpr Table kAllTables[] = {Table::kRows, Table::kHints, Table::kMeta, Table::kCollect};
 
-bool Overlaps(const rocksdb::SstFileMetaData& file, const std::string& prefix) {
-  return file.smallestkey.compare(0, prefix.size(), prefix) <= 0 && file.largestkey >= prefix;
-}
-
-// The next level that has files, or else the last.
-int LevelBelow(const rocksdb::ColumnFamilyMetaData& files, int level) {
-  for (const rocksdb::LevelMetaData& each : files.levels) {
-    if (each.level > level && !each.files.empty()) return each.level;
-  }
-  return files.levels.back().level;
-}
-
-// The highest file above the last level that has entries of `prefix` from up to `sequence`, and its level. Of
-// level 0 that is the newest: RocksDB takes the older ones along.
-std::optional<std::pair<std::string, int>> NextToPushDown(const rocksdb::ColumnFamilyMetaData& files,
-                                                          const std::string& prefix, uint64_t sequence) {
-  for (const rocksdb::LevelMetaData& level : std::span(files.levels).first(files.levels.size() - 1)) {
-    for (const rocksdb::SstFileMetaData& file : level.files) {
-      if (file.smallest_seqno <= sequence && Overlaps(file, prefix)) return std::pair(file.name, level.level);
-    }
-  }
-  return std::nullopt;
-}
-
 std::optional<int> LevelOf(const rocksdb::ColumnFamilyMetaData& files, const std::string& name) {
   for (const rocksdb::LevelMetaData& level : files.levels) {
     if (std::ranges::find(level.files, name, &rocksdb::SstFileMetaData::name) != level.files.end())
       return level.level;
   }
   return std::nullopt;
-}
-
-// Of a file, and of all that overlap it from its own level down to `to_level`.
-uint64_t BytesMergedWith(const rocksdb::ColumnFamilyMetaData& files, const std::string& name, int to_level) {
-  uint64_t bytes = 0;
-  std::string first;
-  std::string last;  // empty: the file's level is not reached yet
-  for (const rocksdb::LevelMetaData& level :
-       std::span(files.levels).first(static_cast<size_t>(to_level) + 1)) {
-    for (const rocksdb::SstFileMetaData& file : level.files) {
-      const bool overlaps = !last.empty() && file.smallestkey <= last && file.largestkey >= first;
-      if (file.name != name && !overlaps) continue;
-      bytes += file.size;
-      first = last.empty() ? file.smallestkey : std::min(first, file.smallestkey);
-      last = std::max(last, file.largestkey);
-    }
-  }
-  return bytes;
 }
 
 // Another compaction has some of the files, or has just replaced them.
@@ -91,8 +48,10 @@ Sweeper::Sweeper(std::string path, OpenedRocks& opened, bool by_itself)
       families_(opened.families),
       merging_(*opened.merging),
       blobs_(*opened.blobs),
+      fences_(*opened.fences),
       options_(db_.GetOptions(Family(Table::kRows))),
       by_itself_(by_itself),
+      garbage_(path_),
       thread_([this] { Loop(); }) {}
 
 Sweeper::~Sweeper() {
@@ -107,11 +66,7 @@ void Sweeper::Applied(std::span<const EngineWrite> writes) {
   uint64_t bytes = 0;
   for (const EngineWrite& write : writes) bytes += write.key.size() + (write.value ? write.value->size() : 0);
   written_.fetch_add(bytes, std::memory_order_relaxed);
-  if (std::ranges::none_of(writes, &EngineWrite::frees)) return;
-  const absl::MutexLock lock(&mutex_);
-  for (const EngineWrite& write : writes) {
-    if (write.frees > 0) garbage_[{write.table, write.key.substr(0, kAreaBytes)}] += write.frees;
-  }
+  garbage_.Add(writes);
 }
 
 void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
@@ -154,8 +109,7 @@ void Sweeper::PostponeMergesWithoutRoom(const Engine::Space& space) {
   for (const Table table : kAllTables) {
     if (FilesAtLevel(db_, Family(table), 0) + 2 < kFlushesPerCompaction) continue;
     const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
-    const uint64_t needed =
-        files.levels[0].size + files.levels[static_cast<size_t>(LevelBelow(files, 0))].size;
+    const uint64_t needed = files.levels[0].size + files.levels[static_cast<size_t>(FirstLevel(table))].size;
     if (needed + space.reserve_bytes / 2 > space.free_bytes)
       merging_.Postpone(*Family(table), absl::Seconds(5));
   }
@@ -179,12 +133,14 @@ absl::StatusOr<bool> Sweeper::CompactedAll() const {
 void Sweeper::Loop() {
   pthread_setname_np(pthread_self(), "rocksdb:sweep");
   setpriority(PRIO_PROCESS, 0, kBackgroundNice);
-  if (AwaitTick()) EstimateGarbage();
+  if (!garbage_.loaded() && AwaitTick()) EstimateGarbage();
   while (AwaitTick()) {
+    garbage_.Save();
     CompactAllNow();
     if (!by_itself_ || merging_.stopped() || absl::Now() < rest_until_) continue;
     if (!SweepWhatIsDue() && !MergeLevel0IfQuiet()) RewriteOneOldFile();
   }
+  garbage_.Save();
 }
 
 // False when the sweeper ends.
@@ -196,7 +152,8 @@ bool Sweeper::AwaitTick() {
   return !stopping_;
 }
 
-// The count ended with the last process. Each deletion that it left stands for an entry of average size.
+// For a store without saved counts, such as one of 0.2. Each deletion in it stands for an entry of average
+// size.
 void Sweeper::EstimateGarbage() {
   for (const Table table : kAllTables) {
     const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
@@ -210,8 +167,7 @@ void Sweeper::EstimateGarbage() {
         if (file.num_entries > 0) bytes += file.size;
       }
     }
-    const absl::MutexLock lock(&mutex_);
-    if (values > 0 && deletions > 0) garbage_[{table, ""}] = bytes / values * deletions;
+    if (values > 0 && deletions > 0) garbage_.Add({table, ""}, bytes / values * deletions);
   }
 }
 
@@ -221,8 +177,8 @@ void Sweeper::CompactAllNow() {
     const absl::MutexLock lock(&mutex_);
     if (all_asked_ == all_answered_) return;
     asked = all_asked_;
-    garbage_.clear();
   }
+  const Garbage::Counts garbage = garbage_.counts();
   const uint64_t sequence = db_.GetLatestSequenceNumber();
   if (!AwaitFlush()) return;
   rocksdb::Status status;
@@ -231,9 +187,12 @@ void Sweeper::CompactAllNow() {
     if (status.ok()) status = PushDown({table, ""}, sequence, /*live_share=*/1);
     // Those that nothing was pushed into.
     for (const rocksdb::SstFileMetaData& file : last.files) {
-      if (status.ok()) status = Rewrite(table, file.name, last.level);
+      if (status.ok()) status = Rewrite(table, {file.name, last.level});
       if (WasOvertaken(status)) status = rocksdb::Status::OK();
     }
+  }
+  for (const auto& [area, bytes] : garbage) {
+    if (status.ok()) garbage_.Remove(area, bytes);
   }
   const absl::MutexLock lock(&mutex_);
   all_answered_ = asked;
@@ -241,18 +200,17 @@ void Sweeper::CompactAllNow() {
 }
 
 bool Sweeper::SweepWhatIsDue() {
-  std::map<Area, uint64_t> due;
+  Garbage::Counts due = garbage_.counts();
   bool short_of_space = false;
   {
     const absl::MutexLock lock(&mutex_);
-    due = garbage_;
     short_of_space = space_.free_bytes / 2 < space_.reserve_bytes;
   }
   const uint64_t sequence = db_.GetLatestSequenceNumber();
   std::erase_if(due, [&](const auto& each) {
     const auto& [area, garbage] = each;
-    return short_of_space ? garbage < kGarbageMin / 8 || garbage < BytesOf(area) / 32
-                          : garbage < kGarbageMin || garbage < BytesOf(area) / 4;
+    if (garbage < (short_of_space ? kGarbageMin / 8 : kGarbageMin)) return true;
+    return BytesOnDisk(area, garbage) < BytesOf(area) / (short_of_space ? 32 : 4);
   });
   if (due.empty() || !AwaitFlush()) return false;
   for (const auto& [area, garbage] : due) Sweep(area, garbage, sequence);
@@ -262,16 +220,15 @@ bool Sweeper::SweepWhatIsDue() {
 void Sweeper::Sweep(const Area& area, uint64_t garbage, uint64_t sequence) {
   const absl::Time begun = absl::Now();
   const uint64_t before = std::max<uint64_t>(BytesOf(area), 1);
-  const rocksdb::Status status = PushDown(
-      area, sequence, 1 - static_cast<double>(std::min(garbage, before)) / static_cast<double>(before));
+  const uint64_t freed = std::min(BytesOnDisk(area, garbage), before);
+  const rocksdb::Status status =
+      PushDown(area, sequence, 1 - static_cast<double>(freed) / static_cast<double>(before));
   if (!status.ok()) {
     rest_until_ = absl::Now() + (DoesNotFit(status) ? kAgainWithoutRoom : kAgainAfterFailure);
     return;
   }
   if (BytesOf(area) > before - before / 16) rest_until_ = absl::Now() + 4 * (absl::Now() - begun);
-  const absl::MutexLock lock(&mutex_);
-  garbage_[area] -= garbage;
-  if (garbage_[area] == 0) garbage_.erase(area);
+  garbage_.Remove(area, garbage);
 }
 
 // Whole files, because a sweep rewrites them with all other keyspaces that they hold.
@@ -280,9 +237,24 @@ uint64_t Sweeper::BytesOf(const Area& area) const {
   uint64_t bytes = PropertyOf(db_, Family(table), Properties::kCurSizeAllMemTables);
   const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
   for (const rocksdb::LevelMetaData& level : files.levels) {
-    for (const rocksdb::SstFileMetaData& file : level.files) bytes += Overlaps(file, prefix) ? file.size : 0;
+    for (const rocksdb::SstFileMetaData& file : level.files)
+      bytes += HasKeysWith(file, prefix) ? file.size : 0;
   }
   return bytes;
+}
+
+// Garbage is counted before compression. It is taken to have shrunk as much as the rows that are left.
+uint64_t Sweeper::BytesOnDisk(const Area& area, uint64_t garbage) const {
+  uint64_t written = garbage;
+  if (area.first == Table::kRows) {
+    const absl::MutexLock lock(&mutex_);
+    const auto live = space_.live_bytes.find(area.second);
+    if (live != space_.live_bytes.end()) written += live->second;
+  }
+  const uint64_t on_disk = BytesOf(area);
+  if (on_disk >= written) return garbage;
+  return static_cast<uint64_t>(static_cast<double>(garbage) / static_cast<double>(written) *
+                               static_cast<double>(on_disk));
 }
 
 // Two flushes, as RocksDB may lose the first request, and a third step that sees them ended. False when the
@@ -297,20 +269,21 @@ bool Sweeper::AwaitFlush() {
 
 rocksdb::Status Sweeper::PushDown(const Area& area, uint64_t sequence, double live_share) {
   for (int overtaken = 0;;) {
-    const rocksdb::ColumnFamilyMetaData files = FilesOf(area.first);
-    const auto next = NextToPushDown(files, area.second, sequence);
+    const auto next = NextStepDown(FilesOf(area.first), FirstLevel(area.first), area.second, sequence);
     if (!next) return rocksdb::Status::OK();
-    rocksdb::Status status = Rewrite(area.first, next->first, LevelBelow(files, next->second), live_share);
+    rocksdb::Status status = Rewrite(area.first, *next, live_share);
+    garbage_.Save();  // a sweep can take hours
     overtaken = WasOvertaken(status) ? overtaken + 1 : 0;
     if (status.ok()) continue;
     if (overtaken == 0 || overtaken > kOvertakenMax || !AwaitTick()) return status;
   }
 }
 
-// With all files that overlap it, down to `level`. `live_share`: how much of them will be left. If that ran
-// into the end of the disk, so would the write-ahead log.
-rocksdb::Status Sweeper::Rewrite(Table table, const std::string& file, int level, double live_share) {
-  const double needed = live_share * static_cast<double>(BytesMergedWith(FilesOf(table), file, level));
+// `live_share`: how much of the step's files will be left. If that ran into the end of the disk, so would the
+// write-ahead log.
+rocksdb::Status Sweeper::Rewrite(Table table, const CompactionStep& step, double live_share) {
+  const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+  const double needed = live_share * static_cast<double>(BytesOfStep(files, step));
   {
     const absl::MutexLock lock(&mutex_);
     const uint64_t room = space_.free_bytes - std::min(space_.free_bytes, space_.reserve_bytes / 8);
@@ -319,10 +292,12 @@ rocksdb::Status Sweeper::Rewrite(Table table, const std::string& file, int level
                                          std::to_string((static_cast<uint64_t>(needed) >> 20) + 1) + " MiB");
     }
   }
-  rocksdb::CompactionOptions step;
-  step.compression = rocksdb::kDisableCompressionOption;  // as the level has it
-  step.output_file_size_limit = options_.target_file_size_base;
-  rocksdb::Status status = db_.CompactFiles(step, Family(table), {file}, level);
+  rocksdb::CompactionOptions compaction;
+  compaction.compression = rocksdb::kDisableCompressionOption;  // as the level has it
+  compaction.output_file_size_limit = options_.target_file_size_base;
+  fences_.SetFor(files, step.level);
+  rocksdb::Status status = db_.CompactFiles(compaction, Family(table), {step.file}, step.level);
+  fences_.Clear();
   if (status.ok() && table == Table::kRows) blobs_.Wake();
   return status;
 }
@@ -334,14 +309,14 @@ bool Sweeper::MergeLevel0IfQuiet() {
     const absl::MutexLock lock(&mutex_);
     if (quiet_ticks_ < kQuietTicks) return false;
   }
-  if (FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
+  if (absl::Now() < merge_again_at_ || FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
   const rocksdb::LevelMetaData level0 = FilesOf(Table::kRows).levels.front();
   if (level0.files.empty() || level0.size < kLevel0BytesMin) return false;
-  // The next level that has files may be the last one, and hold a terabyte.
-  const auto first_level = static_cast<int>(PropertyOf(db_, Family(Table::kRows), Properties::kBaseLevel));
-  if (Rewrite(Table::kRows, level0.files.front().name, first_level).ok()) return true;
-  const absl::MutexLock lock(&mutex_);
-  quiet_ticks_ = 0;
+  const absl::Time begun = absl::Now();
+  const rocksdb::Status status = Rewrite(Table::kRows, {level0.files.front().name, FirstLevel(Table::kRows)});
+  if (status.ok()) return true;
+  // A merge that meets a bad block would else be tried without a pause.
+  merge_again_at_ = absl::Now() + kAgainAfterFailure + 100 * (absl::Now() - begun);
   return false;
 }
 
@@ -369,8 +344,13 @@ void Sweeper::RewriteOneOldFile() {
   old_files_->pop_back();
   // Files of level 0 are few, and soon merged anyway.
   if (const int level = LevelOf(FilesOf(table), file).value_or(0); level > 0)
-    Rewrite(table, file, level).PermitUncheckedError();
+    Rewrite(table, {file, level}).PermitUncheckedError();
   rest_until_ = absl::Now() + (absl::Now() - begun);
+}
+
+// Into which RocksDB merges level 0. In a store that was just compacted, that level is empty.
+int Sweeper::FirstLevel(Table table) const {
+  return std::max(1, static_cast<int>(PropertyOf(db_, Family(table), Properties::kBaseLevel)));
 }
 
 rocksdb::ColumnFamilyMetaData Sweeper::FilesOf(Table table) const {

@@ -6,8 +6,8 @@
 // where deletions meet the values. So it rewrites about three bytes for each byte that comes back. It rests
 // longer after a sweep that found little, as when ordinary compactions were quicker.
 //
-// It does one small compaction at a time, by CompactFiles. CompactRange would first wait for a flush, and
-// RocksDB 7.8 can lose a request to flush several memtables.
+// It does one small compaction at a time (rocks_steps.h), by CompactFiles. CompactRange would first wait for
+// a flush, and RocksDB 7.8 can lose a request to flush several memtables.
 //
 // When it has nothing else to do, it makes reads cheaper. It merges level 0 while few writes come, and it
 // rewrites the files of earlier releases, whose indexes are not partitioned.
@@ -19,7 +19,6 @@
 #include <absl/time/time.h>
 #include <atomic>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <rocksdb/db.h>
 #include <span>
@@ -30,7 +29,9 @@
 
 #include "storage/engine.h"
 #include "storage/rocks_blobs.h"
+#include "storage/rocks_garbage.h"
 #include "storage/rocks_merging.h"
+#include "storage/rocks_steps.h"
 
 namespace gyre {
 
@@ -53,8 +54,7 @@ class Sweeper {
   absl::StatusOr<bool> CompactedAll() const;
 
  private:
-  // The keys of a table that begin alike: a keyspace of rows. With an empty prefix, the whole table.
-  using Area = std::pair<Table, std::string>;
+  using Area = Garbage::Area;
 
   void Loop();
   bool AwaitTick();
@@ -63,28 +63,30 @@ class Sweeper {
   bool SweepWhatIsDue();
   void Sweep(const Area& area, uint64_t garbage, uint64_t sequence);
   uint64_t BytesOf(const Area& area) const;
+  uint64_t BytesOnDisk(const Area& area, uint64_t garbage) const;
   bool AwaitFlush();
   rocksdb::Status PushDown(const Area& area, uint64_t sequence, double live_share);
-  rocksdb::Status Rewrite(Table table, const std::string& file, int level, double live_share = 1);
+  rocksdb::Status Rewrite(Table table, const CompactionStep& step, double live_share = 1);
   bool MergeLevel0IfQuiet();
   void RewriteOneOldFile();
   void Flush(const Engine::Space& space);
   void PostponeMergesWithoutRoom(const Engine::Space& space);
   rocksdb::ColumnFamilyHandle* Family(Table table) const { return families_[static_cast<size_t>(table)]; }
   rocksdb::ColumnFamilyMetaData FilesOf(Table table) const;
+  int FirstLevel(Table table) const;
 
   const std::string path_;
   rocksdb::DB& db_;
   const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   Merging& merging_;
   BlobSweeper& blobs_;
+  Fences& fences_;
   const rocksdb::Options options_;
   const bool by_itself_;
+  Garbage garbage_;
   std::atomic<uint64_t> written_ = 0;  // bytes, since the last call of Tidy
 
   mutable absl::Mutex mutex_;
-  std::map<Area, uint64_t> garbage_
-      ABSL_GUARDED_BY(mutex_);  // bytes that were freed, and may still be on disk
   Engine::Space space_ ABSL_GUARDED_BY(mutex_);
   bool ticked_ ABSL_GUARDED_BY(mutex_) = false;
   int quiet_ticks_ ABSL_GUARDED_BY(mutex_) = 0;     // calls of Tidy in a row, with few writes between them
@@ -96,6 +98,7 @@ class Sweeper {
 
   // Of the sweeper's thread.
   absl::Time rest_until_ = absl::InfinitePast();
+  absl::Time merge_again_at_ = absl::InfinitePast();
   std::optional<std::vector<std::pair<Table, std::string>>> old_files_;  // nullopt: not looked for yet
   std::thread thread_;
 };

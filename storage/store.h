@@ -107,8 +107,8 @@ class Store {
   std::vector<LargePartition> LargestPartitions() const;
 
   // Recounts leaves in doubt, and after a start what is collectible and how many rows there are, until about
-  // `rows_max` rows were read. True while more are left that can be read: one
-  // that cannot stays in doubt, and is tried again after the next SaveSums or Verify.
+  // `rows_max` rows were read. A seek counts as kCostOfSeek rows. True while more are left that can be read:
+  // one that cannot stays in doubt, and is tried again after the next SaveSums or Verify.
   bool RecountSome(size_t rows_max);
   bool InDoubt(uint32_t keyspace) const;
 
@@ -154,6 +154,9 @@ class Store {
   absl::StatusOr<bool> DropSome(uint32_t keyspace);
   // All of it.
   absl::Status DropKeyspace(uint32_t keyspace);
+
+  // Engine::Tidy, which also learns how many bytes each keyspace has.
+  void Tidy(Engine::Space space);
 
   Engine& engine() { return engine_; }
 

@@ -64,4 +64,10 @@ absl::Status Store::DropKeyspace(uint32_t keyspace) {
   return all.status();
 }
 
+void Store::Tidy(Engine::Space space) {
+  for (const auto& [keyspace, each] : totals())
+    space.live_bytes[RowKeyFloor(keyspace, 0).substr(0, sizeof keyspace)] = each.bytes;
+  engine_.Tidy(space);
+}
+
 }  // namespace gyre

@@ -211,7 +211,7 @@ void CommitThread::WatchDisk() {
     free_bytes_ = space.free_bytes = found.available;
     size_bytes_ = found.capacity;
   }
-  store_.engine().Tidy(space);
+  store_.Tidy(space);
   StoreHealth health = HealthBySpace(options_.path, space.free_bytes, space.reserve_bytes);
   // Flushes and compactions take space for moments. Puts would else be refused and taken by turns.
   if (!health.status.ok()) shortage_ = {health.status, now + kShortageLasts};

@@ -57,10 +57,21 @@ class RocksSweeper : public testing::Test {
   [[nodiscard]] bool TidyUntil(const std::function<bool()>& met) {
     for (const absl::Time end = absl::Now() + absl::Minutes(1); absl::Now() < end;
          absl::SleepFor(absl::Milliseconds(5))) {
-      world_.engine().Tidy(space_);
+      store_->Tidy(space_);
       if (met()) return true;
     }
     return false;
+  }
+  // Until the sweeper has been round its loop a few times, which shows in the counts that it saves.
+  void TidyRounds(size_t bytes_per_tick = 1) {
+    for (int round = 0; round < 10; ++round) {
+      std::filesystem::remove(world_.path() + "/GARBAGE");
+      const EngineWrite write = {Table::kMeta, "tick", Bytes(std::string(bytes_per_tick, 'x')), /*frees=*/1};
+      ASSERT_TRUE(TidyUntil([&] {
+        const bool saved = std::filesystem::exists(world_.path() + "/GARBAGE");
+        return world_.engine().Apply({&write, 1}, Durability::kMemory, {}).ok() && saved;
+      }));
+    }
   }
   [[nodiscard]] bool Compact() {
     world_.engine().StartCompaction();
@@ -85,9 +96,69 @@ TEST_F(RocksSweeper, TheSpaceOfErasedRowsComesBackByItself) {
 TEST_F(RocksSweeper, AlsoWhenTheProcessEndedInBetween) {
   Fill();
   ASSERT_TRUE(Compact());
-  for (int row = 20; row < kSweptRows; ++row) Write(row, nullptr);
+  for (int row = 20; row < kSweptRows; ++row) Write(row, Bytes("a tombstone"));
   Reopen();
   EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < 50 * kSweptValueBytes; })) << BytesOf(".sst");
+}
+
+TEST_F(RocksSweeper, ErasedRowsAreEstimatedWhenTheSavedCountsAreDamaged) {
+  Fill();
+  ASSERT_TRUE(Compact());
+  for (int row = 20; row < kSweptRows; ++row) Write(row, nullptr);
+  store_.reset();
+  world_.Close();
+  std::filesystem::resize_file(world_.path() + "/GARBAGE", 12);
+  Reopen();
+  EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < 50 * kSweptValueBytes; })) << BytesOf(".sst");
+}
+
+// The two new rows are the first and the last, so their file overlaps all 80 MB.
+TEST_F(RocksSweeper, ACompactionNeedsRoomForAFewFilesAndNotForTheStore) {
+  Fill(2 * kSweptRows);
+  ASSERT_TRUE(Compact());
+  auto contents = Contents(world_.engine(), Table::kRows);
+  const std::vector<EngineWrite> batch = {{Table::kRows, contents.begin()->first, Bytes("first")},
+                                          {Table::kRows, contents.rbegin()->first, Bytes("last")}};
+  ASSERT_TRUE(world_.engine().Apply(batch, Durability::kDisk, {}).ok());
+  for (const EngineWrite& write : batch) contents[write.key] = *write.value;
+  space_ = {.free_bytes = 25 << 20};
+  world_.engine().StartCompaction();
+  ASSERT_TRUE(TidyUntil([&] { return world_.engine().CompactionEnded().value_or(true); }));
+  EXPECT_EQ(world_.engine().CompactionEnded().status(), absl::OkStatus());
+  EXPECT_TRUE(Contents(world_.engine(), Table::kRows) == contents);
+}
+
+// The sweep fits, because it knows that little will be left.
+TEST_F(RocksSweeper, ACompactionThatFailsLeavesTheGarbageToBeSwept) {
+  Fill();
+  ASSERT_TRUE(Compact());
+  for (int row = 20; row < kSweptRows; ++row) Write(row, Bytes("a tombstone"));
+  space_ = {.free_bytes = 10 << 20};
+  world_.engine().StartCompaction();
+  ASSERT_TRUE(TidyUntil([&] { return world_.engine().CompactionEnded().value_or(true); }));
+  ASSERT_TRUE(absl::IsResourceExhausted(world_.engine().CompactionEnded().status()));
+  EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < 50 * kSweptValueBytes; })) << BytesOf(".sst");
+}
+
+// A tenth of the rows is more, before compression, than a quarter of the files.
+TEST_F(RocksSweeper, RowsThatCompressWellAreNotSweptForATenth) {
+  std::mt19937_64 random(1);
+  for (int row = 0; row < 3 * kSweptRows; ++row) {
+    std::string value = RandomValue(random)->substr(0, kSweptValueBytes / 8);
+    value.resize(kSweptValueBytes);
+    Write(row, Bytes(std::move(value)));
+  }
+  ASSERT_TRUE(Compact());
+  while (store_->RecountSome(1'000'000)) {
+  }
+  const uint64_t before = BytesOf(".sst");
+  for (int row = 0; row < 3 * kSweptRows; row += 10) Write(row, nullptr);
+  TidyRounds();
+  EXPECT_GE(BytesOf(".sst"), before);
+  for (int row = 0; row < 3 * kSweptRows; ++row) {
+    if (row % 10 == 1 || row % 10 == 2) Write(row, nullptr);
+  }
+  EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < before * 3 / 4; })) << BytesOf(".sst");
 }
 
 TEST_F(RocksSweeper, ACompactionThatIsAskedForTakesLittleGarbageToo) {
@@ -124,6 +195,7 @@ TEST_F(RocksSweeper, Level0IsMergedOnceWritesPauseAndTheLastLevelIsLeftAlone) {
     ASSERT_TRUE(world_.engine().Apply(batch, Durability::kDisk, {}).ok());
     Reopen();
   }
+  TidyRounds(/*bytes_per_tick=*/250'000);
   ASSERT_EQ(files().front(), 3u);
   EXPECT_TRUE(TidyUntil([&] { return files().front() == 0; }));
   EXPECT_EQ(files().back(), in_last_level);
