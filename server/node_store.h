@@ -2,7 +2,7 @@
 //
 // A damaged store is set aside, and a new one is made of what can be read of it, which fills like one that
 // was lost. What is set aside is kept until the node is full: it may be the last copy of something. Three
-// directories beside `store` say how far that is, whenever the process ends (storage/FORMAT.md).
+// directories beside `store` say how far that is, whenever the process ends (storage/FILES.md).
 #pragma once
 
 #include <absl/functional/function_ref.h>
