@@ -193,9 +193,10 @@ function(gyre_use_test_pch name)
 endfunction()
 
 # gyre_tell_of_locks: links tests/tsan_locks.cc into every program, in the place of the functions of Abseil that it names.
+# tests/tsan_libraries.cc does the same for gRPC and RocksDB.
 function(gyre_tell_of_locks)
   set(file ${PROJECT_SOURCE_DIR}/tests/tsan_locks.cc)
-  add_library(tsan_locks OBJECT ${file})
+  add_library(tsan_locks OBJECT ${file} ${PROJECT_SOURCE_DIR}/tests/tsan_libraries.cc)
   target_link_libraries(tsan_locks PRIVATE absl::synchronization)
   target_compile_options(tsan_locks PRIVATE -fno-sanitize=thread)  # it reads what threads wait for, from others
   file(STRINGS ${file} names REGEX "^#define [A-Z_]+ \"_Z")

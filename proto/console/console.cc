@@ -139,7 +139,8 @@ class RunningConsole final : public Console {
 
   bool AwaitInterest() {
     const auto due = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return wanted_ || stopping_; };
-    const absl::MutexLock lock(&mutex_, absl::Condition(&due));
+    const absl::MutexLock lock(&mutex_);
+    mutex_.Await(absl::Condition(&due));
     return !stopping_;
   }
 
