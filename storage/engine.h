@@ -133,8 +133,8 @@ class Engine {
   struct Space {
     uint64_t free_bytes = UINT64_MAX;
     uint64_t reserve_bytes = 0;  // of these, which the caller does not fill with new entries
-    // Of the keys and values in Table::kRows, by the first four bytes of the key, where the caller knows.
-    std::map<std::string, uint64_t> live_bytes = {};
+    // Of the keys and values in Table::kRows, by the first four bytes of the key. nullopt: not counted yet.
+    std::map<std::string, std::optional<uint64_t>> live_bytes = {};
   };
   virtual void Tidy(const Space& space) = 0;
 

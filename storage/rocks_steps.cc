@@ -71,8 +71,9 @@ uint64_t BytesOfStep(const rocksdb::ColumnFamilyMetaData& files, const Compactio
   for (const rocksdb::LevelMetaData& level :
        std::span(files.levels).first(static_cast<size_t>(step.level) + 1)) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
-      const bool overlaps = !last.empty() && file.smallestkey <= last && file.largestkey >= first;
-      if (file.name != step.file && !overlaps) continue;
+      // Of level 0, RocksDB takes all older files.
+      const bool overlaps = level.level == 0 || (file.smallestkey <= last && file.largestkey >= first);
+      if (file.name != step.file && (last.empty() || !overlaps)) continue;
       bytes += file.size;
       first = last.empty() ? file.smallestkey : std::min(first, file.smallestkey);
       last = std::max(last, file.largestkey);

@@ -200,6 +200,7 @@ void Sweeper::CompactAllNow() {
 }
 
 bool Sweeper::SweepWhatIsDue() {
+  const absl::Time begun = absl::Now();
   Garbage::Counts due = garbage_.counts();
   bool short_of_space = false;
   {
@@ -212,6 +213,8 @@ bool Sweeper::SweepWhatIsDue() {
     if (garbage < (short_of_space ? kGarbageMin / 8 : kGarbageMin)) return true;
     return BytesOnDisk(area, garbage) < BytesOf(area) / (short_of_space ? 32 : 4);
   });
+  // Looking copies the list of all files, which is long in a large store.
+  if (due.empty()) rest_until_ = absl::Now() + 20 * (absl::Now() - begun);
   if (due.empty() || !AwaitFlush()) return false;
   for (const auto& [area, garbage] : due) Sweep(area, garbage, sequence);
   return true;
@@ -244,12 +247,14 @@ uint64_t Sweeper::BytesOf(const Area& area) const {
 }
 
 // Garbage is counted before compression. It is taken to have shrunk as much as the rows that are left.
+// 0 while those are being counted.
 uint64_t Sweeper::BytesOnDisk(const Area& area, uint64_t garbage) const {
   uint64_t written = garbage;
   if (area.first == Table::kRows) {
     const absl::MutexLock lock(&mutex_);
     const auto live = space_.live_bytes.find(area.second);
-    if (live != space_.live_bytes.end()) written += live->second;
+    if (live != space_.live_bytes.end() && !live->second) return 0;
+    if (live != space_.live_bytes.end()) written += *live->second;
   }
   const uint64_t on_disk = BytesOf(area);
   if (on_disk >= written) return garbage;
@@ -305,16 +310,20 @@ rocksdb::Status Sweeper::Rewrite(Table table, const CompactionStep& step, double
 // Rows lie in the order of their tokens, so each file of level 0 covers all keys, and a get asks each of
 // them. RocksDB merges them when there are eight. After a bulk load, the eighth may never come.
 bool Sweeper::MergeLevel0IfQuiet() {
+  uint64_t room = 0;  // this merge can wait, so it leaves the reserve alone
   {
     const absl::MutexLock lock(&mutex_);
     if (quiet_ticks_ < kQuietTicks) return false;
+    room = space_.free_bytes - std::min(space_.free_bytes, space_.reserve_bytes);
   }
   if (absl::Now() < merge_again_at_ || FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
-  const rocksdb::LevelMetaData level0 = FilesOf(Table::kRows).levels.front();
-  if (level0.files.empty() || level0.size < kLevel0BytesMin) return false;
+  const rocksdb::ColumnFamilyMetaData files = FilesOf(Table::kRows);
+  const rocksdb::LevelMetaData& level0 = files.levels.front();
+  if (level0.size < kLevel0BytesMin) return false;
+  const CompactionStep step = {level0.files.front().name, FirstLevel(Table::kRows)};
+  if (BytesOfStep(files, step) > room) return false;
   const absl::Time begun = absl::Now();
-  const rocksdb::Status status = Rewrite(Table::kRows, {level0.files.front().name, FirstLevel(Table::kRows)});
-  if (status.ok()) return true;
+  if (Rewrite(Table::kRows, step).ok()) return true;
   // A merge that meets a bad block would else be tried without a pause.
   merge_again_at_ = absl::Now() + kAgainAfterFailure + 100 * (absl::Now() - begun);
   return false;

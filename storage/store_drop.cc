@@ -1,4 +1,4 @@
-// Dropping keyspaces, some rows at a time.
+// Giving space back: dropping keyspaces, some rows at a time, and letting the engine tidy up.
 #include <memory>
 #include <utility>
 
@@ -65,8 +65,11 @@ absl::Status Store::DropKeyspace(uint32_t keyspace) {
 }
 
 void Store::Tidy(Engine::Space space) {
-  for (const auto& [keyspace, each] : totals())
-    space.live_bytes[RowKeyFloor(keyspace, 0).substr(0, sizeof keyspace)] = each.bytes;
+  const std::map<uint32_t, RowTotals> counted = totals();
+  for (const auto& [keyspace, sums] : sums_) {
+    std::optional<uint64_t>& live = space.live_bytes[RowKeyFloor(keyspace, 0).substr(0, sizeof keyspace)];
+    if (const auto found = counted.find(keyspace); found != counted.end()) live = found->second.bytes;
+  }
   engine_.Tidy(space);
 }
 

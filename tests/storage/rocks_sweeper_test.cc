@@ -33,10 +33,12 @@ class RocksSweeper : public testing::Test {
     std::mt19937_64 random(1);
     for (int row = 0; row < rows; ++row) Write(row, RandomValue(random));
   }
-  void Reopen() {
+  void Reopen(bool counted = true) {
     store_.reset();
     world_.Reopen();
     store_.emplace(world_.engine());
+    while (counted && store_->RecountSome(1'000'000)) {
+    }
   }
   std::vector<std::filesystem::path> Files(const std::string& extension) const {
     std::vector<std::filesystem::path> files;
@@ -133,6 +135,7 @@ TEST_F(RocksSweeper, ACompactionThatFailsLeavesTheGarbageToBeSwept) {
   Fill();
   ASSERT_TRUE(Compact());
   for (int row = 20; row < kSweptRows; ++row) Write(row, Bytes("a tombstone"));
+  Reopen();  // so that no sweep has begun
   space_ = {.free_bytes = 10 << 20};
   world_.engine().StartCompaction();
   ASSERT_TRUE(TidyUntil([&] { return world_.engine().CompactionEnded().value_or(true); }));
@@ -149,12 +152,13 @@ TEST_F(RocksSweeper, RowsThatCompressWellAreNotSweptForATenth) {
     Write(row, Bytes(std::move(value)));
   }
   ASSERT_TRUE(Compact());
-  while (store_->RecountSome(1'000'000)) {
-  }
   const uint64_t before = BytesOf(".sst");
   for (int row = 0; row < 3 * kSweptRows; row += 10) Write(row, nullptr);
-  TidyRounds();
-  EXPECT_GE(BytesOf(".sst"), before);
+  for (const bool counted : {false, true}) {
+    Reopen(counted);
+    TidyRounds();
+    EXPECT_GE(BytesOf(".sst"), before) << counted;
+  }
   for (int row = 0; row < 3 * kSweptRows; ++row) {
     if (row % 10 == 1 || row % 10 == 2) Write(row, nullptr);
   }
@@ -182,7 +186,7 @@ TEST_F(RocksSweeper, ACompactionThatDoesNotFitIsNotBegun) {
   EXPECT_TRUE(Compact());
 }
 
-TEST_F(RocksSweeper, Level0IsMergedOnceWritesPauseAndTheLastLevelIsLeftAlone) {
+TEST_F(RocksSweeper, Level0IsMergedIntoTheFirstLevelOnceWritesPauseAndThereIsRoom) {
   Fill(2 * kSweptRows);  // more than the first level takes
   ASSERT_TRUE(Compact());
   const auto files = [&] { return world_.engine().EstimateSize().files; };
@@ -197,6 +201,10 @@ TEST_F(RocksSweeper, Level0IsMergedOnceWritesPauseAndTheLastLevelIsLeftAlone) {
   }
   TidyRounds(/*bytes_per_tick=*/250'000);
   ASSERT_EQ(files().front(), 3u);
+  space_ = {.free_bytes = uint64_t{4} << 30, .reserve_bytes = uint64_t{4} << 30};
+  TidyRounds();
+  ASSERT_EQ(files().front(), 3u);
+  space_ = {};
   EXPECT_TRUE(TidyUntil([&] { return files().front() == 0; }));
   EXPECT_EQ(files().back(), in_last_level);
   EXPECT_EQ(Contents(world_.engine(), Table::kRows).size(), 2 * kSweptRows + 120u);
