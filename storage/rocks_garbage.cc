@@ -72,7 +72,8 @@ void Garbage::Add(const Area& area, uint64_t bytes) {
 void Garbage::Remove(const Area& area, uint64_t bytes) {
   const absl::MutexLock lock(&mutex_);
   assert(counts_[area] >= bytes);
-  if ((counts_[area] -= bytes) == 0) counts_.erase(area);
+  counts_[area] -= bytes;
+  if (counts_[area] == 0) counts_.erase(area);
 }
 
 void Garbage::Save() {
