@@ -47,7 +47,9 @@ absl::Status CheckKeyspaces(const Manifest& manifest, const ClusterInfo& cluster
                          std::to_string(together) + " together, and no cluster has more than " +
                          std::to_string(kKeyspacesMax));
   }
-  return DoesNotFit(causes, "drop those keyspaces of the cluster, or restore into another one");
+  return DoesNotFit(causes,
+                    "give the keyspace a name that is not in use, with --only KEYSPACE --as NEW, or restore "
+                    "into another cluster, or drop those keyspaces of the cluster with all their keys");
 }
 
 absl::Status CheckMembers(const Manifest& manifest, const std::set<uint32_t>& keyspaces,

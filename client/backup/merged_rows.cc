@@ -25,6 +25,8 @@ absl::Status Missing(const Manifest::Chunk& chunk, const absl::Status& status) {
                              " of the backup is missing: " + std::string(status.message()));
 }
 
+}  // namespace
+
 absl::StatusOr<std::string> ReadChunk(const Directory& directory, const Manifest::Chunk& chunk) {
   absl::StatusOr<std::string> content = directory.ReadChunk(chunk.name);
   if (!content.ok()) return Missing(chunk, content.status());
@@ -35,8 +37,6 @@ absl::StatusOr<std::string> ReadChunk(const Directory& directory, const Manifest
   }
   return content;
 }
-
-}  // namespace
 
 MergedRows::MergedRows(const Directory& directory, const Manifest& manifest, Differs differs)
     : directory_(directory), manifest_(manifest), differs_(std::move(differs)) {

@@ -85,6 +85,9 @@ class MergedRows {
   uint64_t rows_read_ = 0;
 };
 
+// The content of a chunk. DATA_LOSS when it is damaged, missing or not of the size that the manifest says.
+absl::StatusOr<std::string> ReadChunk(const Directory& directory, const Manifest::Chunk& chunk);
+
 // Reads every chunk of `manifest` once, and calls `visit` with the content of each. The first that is
 // damaged, missing or not what the manifest says ends it with DATA_LOSS.
 absl::Status VerifyChunks(const Directory& directory, const Manifest& manifest,

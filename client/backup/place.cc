@@ -7,10 +7,10 @@
 #include "storage/format/sha256.h"
 
 namespace gyre::backup {
-std::string PlaceName(uint64_t cluster_id) {
+std::string PlaceName(uint64_t cluster_id, const std::string& selection) {
   char name[40];
-  std::snprintf(name, sizeof name, "restore-%016lx.json", static_cast<unsigned long>(cluster_id));
-  return name;
+  std::snprintf(name, sizeof name, "restore-%016lx", static_cast<unsigned long>(cluster_id));
+  return name + (selection.empty() ? "" : "-" + selection) + ".json";
 }
 
 std::string EncodePlace(const Place& place) {

@@ -20,7 +20,8 @@ struct Place {
   bool operator==(const Place&) const = default;
 };
 
-std::string PlaceName(uint64_t cluster_id);  // of the file
+// The name of the file. `selection`: IdOfSelection.
+std::string PlaceName(uint64_t cluster_id, const std::string& selection = "");
 std::string EncodePlace(const Place& place);
 // nullopt when it is damaged.
 std::optional<Place> DecodePlace(std::string_view text);

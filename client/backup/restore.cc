@@ -84,6 +84,8 @@ absl::Status Restoring::ReadManifest() {
     return absl::Status(manifest.status().code(), directory_.path() + "/" + kManifestName + ": " +
                                                       std::string(manifest.status().message()));
   }
+  manifest = Select(directory_, *std::move(manifest), options_.selection);
+  if (!manifest.ok()) return manifest.status();
   manifest_ = *std::move(manifest);
   manifest_id_ = IdOfManifest(**text);
   totals_ = TotalsOf(manifest_);
@@ -216,7 +218,7 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
   const absl::StatusOr<ClusterInfo> cluster = admin_.ClusterStatus();
   if (!cluster.ok()) return cluster.status();
   if (cluster->cluster_id == 0) return absl::UnavailableError("the cluster has not formed yet");
-  place_name_ = PlaceName(cluster->cluster_id);
+  place_name_ = PlaceName(cluster->cluster_id, IdOfSelection(options_.selection));
   status = CheckKeyspaces(manifest_, *cluster);
   if (status.ok()) status = Verify();
   if (status.ok()) status = CheckMembers(manifest_, with_rows_, *cluster);

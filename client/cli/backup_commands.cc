@@ -59,6 +59,7 @@ void Backup(Session& session, const BackupFlags& flags) {
 struct RestoreFlags {
   std::string directory;
   bool overwrite = false;
+  backup::Selection selection;
 };
 
 absl::StatusOr<backup::RestoreResult> RestoreBackup(const Session& session, const RestoreFlags& flags) {
@@ -67,6 +68,7 @@ absl::StatusOr<backup::RestoreResult> RestoreBackup(const Session& session, cons
                           .tls = session.tls,
                           .directory = flags.directory,
                           .overwrite = flags.overwrite,
+                          .selection = flags.selection,
                           .progress = ShowOn(std::make_shared<ProgressLine>())});
 }
 
@@ -108,6 +110,13 @@ void AddBackupCommands(CLI::App& cluster, Session& session) {
       "interruption");
   restore->add_option("DIR", flags->directory, "of a backup")->required()->check(NotEmpty());
   restore->add_flag("--overwrite", flags->overwrite, "also keys that the cluster has");
+  restore->add_option("--only", flags->selection.only, "only this keyspace of the backup; may be repeated")
+      ->type_name("KEYSPACE")
+      ->allow_extra_args(false)
+      ->check(NotEmpty());
+  restore->add_option("--as", flags->selection.as, "with one --only: the keyspace of the cluster to write to")
+      ->type_name("NEW")
+      ->check(NotEmpty());
   restore->callback([&session, flags] { Restore(session, *flags); });
 }
 

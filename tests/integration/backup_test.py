@@ -182,6 +182,22 @@ class BackupTest(ClusterTest):
             target.nodes[0].delete(b"only here")
             self.assert_same(target)
 
+    def test_one_keyspace_is_restored_also_under_a_new_name(self):
+        taken = self.backup()
+        want = contents(self.nodes[0], "wins")
+        with Cluster(1) as target:
+            target.create_keyspace("wins", n=2)
+            restore = ("cluster", "restore", "--only", "wins", self.path)
+            self.assert_exit(1, target.cli(*restore), "--only KEYSPACE --as NEW")
+            restored = self.gyre_json(target, *restore, "--as", "copy")
+            self.assertEqual((restored["keys"], restored["written"]), (len(want), len(want)))
+            self.assertLess(restored["files"], taken["files"])
+            self.assertEqual([contents(target.nodes[0], name) for name in ("copy", "wins", "default")], [want, {}, {}])
+            self.restore(target, "--only", "default")
+            self.assertEqual(contents(target.nodes[0], "default"), contents(self.nodes[0], "default"))
+            self.assert_exit(2, target.cli("cluster", "restore", self.path, "--only", "win"), "it has: default, wins")
+            self.assert_exit(2, target.cli("cluster", "restore", self.path, "--as", "copy"), "exactly one")
+
     def test_again_sends_only_what_changed(self):
         first = self.backup()
         before = self.chunks()
