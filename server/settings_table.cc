@@ -170,7 +170,7 @@ std::span<const Setting> Settings() {
        1000,
        100'000,
        {},
-       "rows, tombstones included, from which a partition takes no new keys",
+       "keys with a value from which a partition takes no new keys",
        [](Config& c, const Value& v) { c.limits.partition_rows = static_cast<uint64_t>(v.number); }},
       {"limits.partition_bytes",
        Kind::kBytes,

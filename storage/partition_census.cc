@@ -9,12 +9,23 @@
 namespace gyre {
 namespace {
 
-constexpr uint8_t kCensusFormat = 1;
+constexpr uint8_t kCensusFormatWithoutDead = 1;
+constexpr uint8_t kCensusFormat = 2;
+constexpr uint64_t kClockStepMsMax = 60'000;
+// Dead rows fill a partition at so many times its limits, and never below kDeadLimitsMin.
+constexpr uint64_t kDeadPerLive = 10;
+constexpr RowTotals kDeadLimitsMin = {.rows = 1'000'000, .bytes = 1 << 30};
 
 uint64_t LastTokenOf(uint32_t leaf) { return MerkleTree::FloorOf(leaf) | (UINT64_MAX >> 16); }
 
 // Of a number that may have wrapped.
 uint64_t AtLeastZero(uint64_t number) { return static_cast<int64_t>(number) < 0 ? 0 : number; }
+
+// 1: at the nearer limit.
+double ShareOf(uint64_t rows, uint64_t bytes, RowTotals limits) {
+  return std::max(static_cast<double>(AtLeastZero(rows)) / static_cast<double>(limits.rows),
+                  static_cast<double>(AtLeastZero(bytes)) / static_cast<double>(limits.bytes));
+}
 
 }  // namespace
 
@@ -30,6 +41,7 @@ PartitionCensus::PartitionCensus(uint32_t keyspace, RowTotals limits, const Merk
 std::string PartitionCensus::Encode(const MerkleTree& tree) const {
   ByteWriter out(0);
   out.Byte(kCensusFormat);
+  out.Varint(now_ms_);
   for (uint32_t index = 0; index < kMerkleLeaves; ++index) {
     const auto leaf = leaves_.find(index);
     if (leaf == leaves_.end()) continue;
@@ -46,6 +58,8 @@ std::string PartitionCensus::Encode(const MerkleTree& tree) const {
       for (const uint64_t number : {token, each.rows, each.bytes, each.sum.high, each.sum.low})
         out.Fixed64(number);
       out.LengthPrefixed(each.key);
+      out.Byte(each.dead ? 1 : 0);
+      if (each.dead) each.dead->Encode(out);
     }
   }
   return out.Finish();
@@ -53,7 +67,10 @@ std::string PartitionCensus::Encode(const MerkleTree& tree) const {
 
 void PartitionCensus::Decode(std::string_view saved, const MerkleTree& tree) {
   ByteReader in(saved);
-  if (in.Byte() != kCensusFormat) return;
+  const uint8_t format = in.Byte();
+  if (format != kCensusFormat && format != kCensusFormatWithoutDead) return;
+  const bool with_dead = format == kCensusFormat;
+  if (with_dead) now_ms_ = in.Varint();
   while (in.ok() && !in.AtEnd()) {
     const uint64_t index = in.Varint();
     const uint64_t sum = in.Fixed64();
@@ -64,6 +81,7 @@ void PartitionCensus::Decode(std::string_view saved, const MerkleTree& tree) {
       const uint64_t token = in.Fixed64();
       walk.large[token] = {{in.Fixed64(), in.Fixed64(), {in.Fixed64(), in.Fixed64()}},
                            std::string(in.LengthPrefixed())};
+      if (with_dead && in.Byte() == 1) walk.large[token].dead = DeadRows::Decode(in);
       if (MerkleTree::LeafOf(token) != leaf) in.Fail();
     }
     if (!in.ok() || index >= kMerkleLeaves) return;
@@ -72,29 +90,62 @@ void PartitionCensus::Decode(std::string_view saved, const MerkleTree& tree) {
   }
 }
 
-void PartitionCensus::Apply(std::string_view row_key, const RowTally& change) {
+void PartitionCensus::SetLimits(RowTotals limits) {
+  limits_ = limits;
+  PassTime(now_ms_);
+}
+
+void PartitionCensus::PassTime(uint64_t now_ms) {
+  // After a clock that was far ahead, live rows have been counted as dead.
+  const bool set_back = now_ms + kClockStepMsMax < now_ms_;
+  now_ms_ = set_back ? now_ms : std::max(now_ms_, now_ms);
+  if (set_back) walk_.reset();
+  for (auto& [token, large] : large_) {
+    if (set_back) large.dead.reset();
+    if (large.dead) large.dead->PassTime(now_ms_);
+    Judge(token, large);
+  }
+  if (!walk_) return;
+  for (auto& [token, large] : walk_->large) {
+    if (large.dead) large.dead->PassTime(now_ms_);
+  }
+}
+
+// Whether it is full, and whether it is near enough to that for its dead rows to be counted.
+void PartitionCensus::Judge(uint64_t token, const Large& large) {
+  const double fullness = FullnessOf(large);
+  SetFull(token, fullness >= 1);
+  const uint32_t leaf = MerkleTree::LeafOf(token);
+  if (!large.dead && fullness >= 2 * kLarge && !IsUnreadable(leaf)) grown_.Insert(leaf);
+}
+
+void PartitionCensus::Apply(std::string_view row_key, const RecordBytes& before, const RecordBytes& after) {
+  const RowTally change = RowTally::OfChange(row_key, before, after);
+  const auto change_large = [&](Large& large) {
+    large += change;
+    if (large.dead && after) large.dead->Add(row_key, *after, now_ms_);
+    if (large.dead && before) large.dead->Remove(row_key, *before, now_ms_);
+  };
   RowKeyParts parts;
   ParseRowKey(row_key, parts);
   const uint32_t index = MerkleTree::LeafOf(parts.token);
   totals_ += change;
   Leaf& leaf = leaves_[index];
   if (const auto large = large_.find(parts.token); large != large_.end()) {
-    large->second += change;
-    const double fullness = FullnessOf(large->second.rows, large->second.bytes);
-    SetFull(parts.token, fullness >= 1);
-    if (fullness < kLarge / 2) {
+    change_large(large->second);
+    Judge(parts.token, large->second);
+    if (WeightOf(large->second.rows, large->second.bytes) < kLarge / 2) {
       Absorb(leaf, large->second);
       large_.erase(large);
     }
   } else {
     Change(leaf, change);
-    const bool unreadable = stale_.Contains(index) && !due_.Contains(index);
-    if (HasGrown(leaf) && !unreadable) grown_.Insert(index);
+    if (HasGrown(leaf) && !IsUnreadable(index)) grown_.Insert(index);
   }
   // What is not read yet will be met as it is on disk.
   if (!walk_ || walk_->leaf != index || row_key >= walk_->next) return;
   if (const auto large = walk_->large.find(parts.token); large != walk_->large.end()) {
-    large->second += change;
+    change_large(large->second);
   } else {
     Change(walk_->small, change);
   }
@@ -113,13 +164,21 @@ void PartitionCensus::Absorb(Leaf& leaf, const RowTally& token) {
 
 // The more small partitions a leaf has, the dearer it is to read, and the longer that waits.
 bool PartitionCensus::HasGrown(const Leaf& leaf) const {
-  return FullnessOf(leaf.most.rows, leaf.most.bytes) >=
-         std::clamp(FullnessOf(leaf.all.rows, leaf.all.bytes) / 2, 2 * kLarge, 0.5);
+  return WeightOf(leaf.most.rows, leaf.most.bytes) >=
+         std::clamp(WeightOf(leaf.all.rows, leaf.all.bytes) / 2, 2 * kLarge, 0.5);
 }
 
-double PartitionCensus::FullnessOf(uint64_t rows, uint64_t bytes) const {
-  return std::max(static_cast<double>(AtLeastZero(rows)) / static_cast<double>(limits_.rows),
-                  static_cast<double>(AtLeastZero(bytes)) / static_cast<double>(limits_.bytes));
+// What decides whether a partition gets numbers of its own. Plans and sums need those long before the limit.
+double PartitionCensus::WeightOf(uint64_t rows, uint64_t bytes) const {
+  return std::max(ShareOf(rows, bytes, limits_), ShareOf(rows, bytes, kLimitsOfRelease02));
+}
+
+double PartitionCensus::FullnessOf(const Large& partition) const {
+  const RowTotals dead = partition.dead ? partition.dead->totals() : RowTotals{};
+  const RowTotals dead_limits = {std::max(kDeadPerLive * limits_.rows, kDeadLimitsMin.rows),
+                                 std::max(kDeadPerLive * limits_.bytes, kDeadLimitsMin.bytes)};
+  return std::max(ShareOf(partition.rows - dead.rows, partition.bytes - dead.bytes, limits_),
+                  ShareOf(dead.rows, dead.bytes, dead_limits));
 }
 
 RowTotals PartitionCensus::totals() const { return {AtLeastZero(totals_.rows), AtLeastZero(totals_.bytes)}; }
@@ -150,9 +209,11 @@ uint64_t PartitionCensus::CountSome(Engine& engine, const MerkleTree& tree, uint
       if (!ParseRowKey(row_key, parts)) return true;
       if (!walk.large.contains(parts.token)) {
         EndToken(walk);
-        walk.large[parts.token].key = parts.key;
+        walk.large[parts.token] = {{}, std::string(parts.key), DeadRows()};
       }
-      walk.large.rbegin()->second += RowTally::Of(row_key, record);
+      Large& partition = walk.large.rbegin()->second;
+      partition += RowTally::Of(row_key, record);
+      if (partition.dead) partition.dead->Add(row_key, record, now_ms_);
       cost += CostOfRow(record);
       whole = cost < cost_max;
       if (!whole) walk.next = std::string(row_key) + '\0';
@@ -179,7 +240,8 @@ uint64_t PartitionCensus::CountSome(Engine& engine, const MerkleTree& tree, uint
 void PartitionCensus::EndToken(Walk& walk) const {
   if (walk.large.empty()) return;
   const auto last = std::prev(walk.large.end());
-  if (FullnessOf(last->second.rows, last->second.bytes) >= kLarge) return;
+  if (ShareOf(last->second.rows, last->second.bytes, limits_) < kLarge / 2) last->second.dead.reset();
+  if (WeightOf(last->second.rows, last->second.bytes) >= kLarge) return;
   Absorb(walk.small, last->second);
   walk.large.erase(last);
 }
@@ -197,7 +259,7 @@ void PartitionCensus::Finish(Walk walk) {
   }
   for (const auto& [token, large] : walk.large) {
     totals_ += large;
-    SetFull(token, FullnessOf(large.rows, large.bytes) >= 1);
+    SetFull(token, FullnessOf(large) >= 1);
   }
   large_.merge(walk.large);
   for (LeafSet* const leaves : {&stale_, &due_, &grown_}) leaves->Erase(walk.leaf);

@@ -5,7 +5,11 @@
 // its own, which commits keep from then on. A token stands for its partition; two that share one count
 // together.
 //
+// Only rows with a value count towards the limits. A queue would else be full while it is empty, because its
+// tombstones stay for as long as any member is down. Dead rows have a far higher bound of their own.
+//
 // Threads: one at a time. Memory: some 60 bytes a leaf with rows, and a key and 100 bytes a large partition.
+// One with a 32nd of a limit takes up to 8 KiB more if its rows expire.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -17,6 +21,7 @@
 #include <string_view>
 #include <utility>
 
+#include "storage/dead_rows.h"
 #include "storage/engine.h"
 #include "storage/format/row_totals.h"
 #include "storage/merkle.h"
@@ -31,6 +36,13 @@ struct RowTally {
 
   static RowTally Of(std::string_view row_key, std::string_view record) {
     return {1, row_key.size() + record.size(), HashRow(row_key, record)};
+  }
+  // nullptr: no row.
+  static RowTally OfChange(std::string_view row_key, const RecordBytes& before, const RecordBytes& after) {
+    RowTally change;
+    if (after) change += Of(row_key, *after);
+    if (before) change -= Of(row_key, *before);
+    return change;
   }
   void operator+=(const RowTally& other) {
     rows += other.rows;
@@ -49,10 +61,15 @@ inline uint64_t CostOfRow(std::string_view record) { return 1 + record.size() / 
 // The same for a seek. It reads a block from each level, and on a slow disk each of those is a wait.
 inline constexpr uint64_t kCostOfSeek = 64;
 
+// The largest partition that 0.2 allows: it lists all rows of a partition to repair one.
+inline constexpr RowTotals kLimitsOfRelease02 = {.rows = 100'000, .bytes = 1 << 30};
+
 class PartitionCensus {
  public:
   struct Large : RowTally {
     std::string key;  // one that it has, or had
+    // Of these rows. nullopt: it is too far from the limits for that to matter, or has yet to be read again.
+    std::optional<DeadRows> dead = {};
   };
 
   // `saved`: of Encode, or anything else. Of it the leaves count whose sums are still those of `tree`; the
@@ -60,8 +77,13 @@ class PartitionCensus {
   PartitionCensus(uint32_t keyspace, RowTotals limits, const MerkleTree& tree, std::string_view saved);
   std::string Encode(const MerkleTree& tree) const;
 
-  // What a commit did to one row.
-  void Apply(std::string_view row_key, const RowTally& change);
+  // REQUIRES: as in the constructor, and they differ from those only above kLimitsOfRelease02.
+  void SetLimits(RowTotals limits);
+  // Rows that have expired by `now_ms`, in milliseconds since 1970, count as dead from now on.
+  void PassTime(uint64_t now_ms);
+
+  // What a commit did to one row. nullptr: no row.
+  void Apply(std::string_view row_key, const RecordBytes& before, const RecordBytes& after);
   // Rows of the leaf may have changed without that.
   void Doubt(uint32_t leaf);
 
@@ -75,13 +97,14 @@ class PartitionCensus {
   const LeafSet& stale() const { return stale_; }
   RowTotals totals() const;
   // By token. All that have half of a limit, once nothing is being counted, and most that have an eighth.
+  // Here dead rows count too, and no limit is above kLimitsOfRelease02.
   const std::map<uint64_t, Large>& large() const { return large_; }
-  double FullnessOf(uint64_t rows, uint64_t bytes) const;  // 1: at the nearer limit
+  double FullnessOf(const Large& partition) const;  // 1: at the nearest limit
   const std::set<uint64_t>& full() const { return full_; }
   bool TakeFullChanged() { return std::exchange(full_changed_, false); }
 
  private:
-  static constexpr double kLarge = 1.0 / 16;  // from this fullness on a token that is read gets its numbers
+  static constexpr double kLarge = 1.0 / 16;  // from this weight on a token that is read gets its numbers
 
   // Of its tokens that are not large.
   struct Leaf {
@@ -100,12 +123,16 @@ class PartitionCensus {
   static void Change(Leaf& leaf, const RowTally& change);
   static void Absorb(Leaf& leaf, const RowTally& token);
   bool HasGrown(const Leaf& leaf) const;
+  double WeightOf(uint64_t rows, uint64_t bytes) const;
+  void Judge(uint64_t token, const Large& large);
+  bool IsUnreadable(uint32_t leaf) const { return stale_.Contains(leaf) && !due_.Contains(leaf); }
   void SetFull(uint64_t token, bool full);
   void EndToken(Walk& walk) const;
   void Finish(Walk walk);
 
   const uint32_t keyspace_;
-  const RowTotals limits_;
+  RowTotals limits_;
+  uint64_t now_ms_ = 0;  // as the dead rows know it
   absl::flat_hash_map<uint32_t, Leaf> leaves_;
   std::map<uint64_t, Large> large_;
   RowTally totals_;

@@ -40,7 +40,7 @@ struct RowWrite {
 struct LargePartition {
   TokenTotals place;
   std::string key;      // one that it has, or had
-  double fullness = 0;  // 1: at the nearer limit
+  double fullness = 0;  // 1: at the nearest limit
 };
 
 class Store {
@@ -98,8 +98,10 @@ class Store {
   }
 
   // From now on the partitions of this keyspace are counted (partition_census.h), by RecountSome and by
-  // commits. To be said in each life, any number of times.
+  // commits. To be said in each life, any number of times; later limits as in PartitionCensus::SetLimits.
   void CountPartitions(uint32_t keyspace, RowTotals limits);
+  // Rows that have expired by `now_ms`, in milliseconds since 1970, make no partition full any more.
+  void PassTime(uint64_t now_ms);
   bool CountsPartitions() const;  // RecountSome has some to read
   // Those at a limit, each as RowKeyFloor of its token, sorted; nullopt: the same as at the last call.
   std::optional<std::vector<std::string>> TakeFullPartitions();

@@ -10,11 +10,17 @@ std::string Store::CensusKey(uint32_t keyspace) { return "partitions/" + std::to
 
 void Store::CountPartitions(uint32_t keyspace, RowTotals limits) {
   Sums& sums = SumsOf(keyspace);
-  if (sums.partitions != nullptr) return;
+  if (sums.partitions != nullptr) return sums.partitions->SetLimits(limits);
   sums.partitions = std::make_unique<PartitionCensus>(
       keyspace, limits, *sums.tree, engine_.Get(Table::kMeta, CensusKey(keyspace)).value_or(""));
   sums.census.StartEmpty();  // its sample would miss a large partition, or count it a thousand times
   PublishTotals(keyspace);
+}
+
+void Store::PassTime(uint64_t now_ms) {
+  for (auto& [keyspace, sums] : sums_) {
+    if (sums->partitions) sums->partitions->PassTime(now_ms);
+  }
 }
 
 bool Store::CountsPartitions() const {
@@ -36,13 +42,10 @@ void Store::KeepCounts(std::span<const RowWrite> rows) {
     const auto found = sums_.find(parts.keyspace);
     if (found == sums_.end()) continue;
     Sums& sums = *found->second;
-    if (sums.partitions == nullptr && sums.begun.empty()) continue;
-    RowTally change;
-    if (row.after) change += RowTally::Of(row.row_key, *row.after);
-    if (row.before) change -= RowTally::Of(row.row_key, *row.before);
-    if (sums.partitions) sums.partitions->Apply(row.row_key, change);
+    if (sums.partitions) sums.partitions->Apply(row.row_key, row.before, row.after);
     const auto begun = sums.begun.find(MerkleTree::LeafOf(parts.token));
-    if (begun != sums.begun.end() && row.row_key < begun->second.next) begun->second.sum += change.sum;
+    if (begun != sums.begun.end() && row.row_key < begun->second.next)
+      begun->second.sum += RowTally::OfChange(row.row_key, row.before, row.after).sum;
   }
 }
 
@@ -65,7 +68,7 @@ std::vector<LargePartition> Store::LargestPartitions() const {
   for (const auto& [keyspace, sums] : sums_) {
     if (sums->partitions == nullptr) continue;
     for (const auto& [token, large] : sums->partitions->large()) {
-      const double fullness = sums->partitions->FullnessOf(large.rows, large.bytes);
+      const double fullness = sums->partitions->FullnessOf(large);
       if (largest.size() == kTold && fullness <= largest.back().fullness) continue;
       largest.insert(std::ranges::upper_bound(largest, fullness, std::greater<>(), &LargePartition::fullness),
                      {{keyspace, token, {large.rows, large.bytes}}, large.key, fullness});

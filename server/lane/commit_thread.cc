@@ -177,6 +177,7 @@ void CommitThread::Background() {
   const absl::Time now = absl::Now();
   if (now >= watch_at_ || bytes_since_watch_ > kWatchAfterBytes) {
     WatchDisk();
+    store_.PassTime(clock_.Read().wall_ms);
     std::vector<LargePartition> largest = store_.LargestPartitions();
     const absl::MutexLock lock(&health_mutex_);
     largest_partitions_ = std::move(largest);

@@ -287,6 +287,18 @@ RecordBytes WithSuperseded(const RecordBytes& record, const NamedWrite& write) {
   return std::make_shared<const std::string>(EncodeRecord(*decoded));
 }
 
+uint64_t LastExpiryMs(std::string_view record) {
+  ByteReader in(record);
+  if (in.Byte() != kRecordFormat) return UINT64_MAX;
+  const VersionVector seen = in.Vector();
+  uint64_t last = 0;
+  for (size_t left = in.Count(kVersionBytesMin); left > 0; --left) {
+    const uint64_t expires_ms = ReadVersion(in, seen, Values::kSkipped).expires_ms;
+    last = std::max(last, expires_ms == 0 ? UINT64_MAX : expires_ms);
+  }
+  return in.ok() ? last : UINT64_MAX;
+}
+
 uint64_t CollectibleFrom(std::string_view record) {
   ByteReader in(record);
   if (in.Byte() != kRecordFormat) return kNeverCollectible;

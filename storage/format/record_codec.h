@@ -64,6 +64,10 @@ NamedWrite NewestPut(std::string_view record);
 // that write and does not hold its value.
 RecordBytes WithSuperseded(const RecordBytes& record, const NamedWrite& write);
 
+// When the last value of the record expires, in milliseconds since 1970; read like SeenCounter. 0: it is a
+// tombstone. UINT64_MAX: a value never expires, or the bytes are not a record.
+uint64_t LastExpiryMs(std::string_view record);
+
 // CollectibleFrom (storage/causal/stable_cut.h) of an encoded record, without copying values or checking the
 // checksum; kNeverCollectible when the bytes are not a record.
 uint64_t CollectibleFrom(std::string_view record);

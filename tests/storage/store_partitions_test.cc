@@ -1,4 +1,5 @@
 // Many rows under one token: counted exactly and in steps, whatever comes between; summed without being read.
+#include <cmath>
 #include <gtest/gtest.h>
 #include <random>
 
@@ -15,6 +16,7 @@ class StorePartitions : public testing::Test {
  protected:
   static constexpr uint32_t kOrders = 2;
   static constexpr RowTotals kLimits = {.rows = 160, .bytes = 30'000};
+  static constexpr uint64_t kWrittenMs = 1'700'000'000'000;
 
   static std::string RowAt(uint64_t token, uint64_t number) {
     return MakeRowKey(kOrders, token,
@@ -32,6 +34,28 @@ class StorePartitions : public testing::Test {
     const RowWrite write = {row_key, *store_->ReadRow(row_key),
                             bytes == 0 ? nullptr : std::make_shared<const std::string>(bytes, 'v')};
     return store_->Commit({&write, 1}, {}, Durability::kDisk);
+  }
+  // Written at kWrittenMs. `lifetime_ms` 0: for ever; nullopt: it is deleted.
+  void Write(uint64_t row, std::optional<uint64_t> lifetime_ms) {
+    const Dot dot = {{1, 1}, CounterOfMillis(kWrittenMs)};
+    Record record;
+    record.seen.Add(dot);
+    if (lifetime_ms)
+      record.versions.push_back(
+          {.dot = dot, .expires_ms = *lifetime_ms == 0 ? 0 : kWrittenMs + *lifetime_ms});
+    const RowWrite write = {RowAt(7, row), *store_->ReadRow(RowAt(7, row)),
+                            std::make_shared<const std::string>(EncodeRecord(record))};
+    ASSERT_TRUE(store_->Commit({&write, 1}, {}, Durability::kDisk).ok());
+  }
+  // Of the largest partition, in keys.
+  int64_t Counted() {
+    while (store_->RecountSome(1000)) {
+    }
+    return std::llround(store_->LargestPartitions().at(0).fullness * kLimits.rows);
+  }
+  bool IsFull() {
+    full_ = store_->TakeFullPartitions().value_or(full_);
+    return !full_.empty();
   }
   void Fill(uint64_t token, uint64_t rows) {
     for (uint64_t i = 0; i < rows; ++i) ASSERT_TRUE(Set(RowAt(token, i), 10).ok());
@@ -95,6 +119,71 @@ TEST_F(StorePartitions, AreCountedThroughFailuresAndCrashes) {
     full_at_once.insert(full_.size());
   }
   EXPECT_TRUE(full_at_once.contains(0) && full_at_once.contains(6));
+}
+
+TEST_F(StorePartitions, TombstonesAndExpiredRowsDoNotFillOne) {
+  for (uint64_t row = 0; row < 200; ++row) Write(row, row < 100 ? 0 : 60'000);
+  EXPECT_EQ(Counted(), 200);
+  for (uint64_t row = 0; row < 30; ++row) Write(row, std::nullopt);
+  store_->PassTime(kWrittenMs + 59'999);
+  EXPECT_EQ(Counted(), 170);
+  EXPECT_TRUE(IsFull());
+  store_->PassTime(kWrittenMs + 62'000);
+  EXPECT_EQ(Counted(), 70);
+  EXPECT_FALSE(IsFull());
+  for (const uint64_t row : {0, 199}) Write(row, 0);
+  ASSERT_TRUE(Set(RowAt(7, 1), 0).ok());  // collected
+  ASSERT_TRUE(Set(RowAt(7, 198), 0).ok());
+  EXPECT_EQ(Counted(), 72);
+}
+
+TEST_F(StorePartitions, DeadRowsAreKnownAfterACleanEndAndCountedAfterACrash) {
+  for (uint64_t row = 0; row < 200; ++row) Write(row, row < 50 ? 0 : row < 100 ? 1000 : 60'000);
+  store_->PassTime(kWrittenMs + 5000);
+  EXPECT_EQ(Counted(), 150);
+  ASSERT_TRUE(store_->SaveSums().ok());
+  Open();
+  EXPECT_FALSE(store_->CountsPartitions());
+  EXPECT_EQ(Counted(), 150);
+  store_->PassTime(kWrittenMs + 62'000);
+  EXPECT_EQ(Counted(), 50);
+  Write(0, std::nullopt);
+  Open();
+  store_->PassTime(kWrittenMs + 62'000);
+  EXPECT_EQ(Counted(), 49);
+}
+
+TEST_F(StorePartitions, AClockThatWasFarAheadLeavesNoLiveRowCountedAsDead) {
+  for (uint64_t row = 0; row < 100; ++row) Write(row, 60'000);
+  EXPECT_EQ(Counted(), 100);
+  store_->PassTime(kWrittenMs + 1'000'000);
+  EXPECT_EQ(Counted(), 0);
+  store_->PassTime(kWrittenMs);
+  EXPECT_EQ(Counted(), 100);
+}
+
+TEST_F(StorePartitions, DeadRowsAreCountedOnceAPartitionIsNearEnoughToALimit) {
+  store_ = std::make_unique<Store>(engine_);
+  store_->CountPartitions(kOrders, {.rows = 10'000'000, .bytes = uint64_t{16} << 30});
+  for (uint64_t row = 0; row < 20'000; ++row)
+    Write(row, row < 5000 ? std::optional<uint64_t>(0) : std::nullopt);
+  Counted();
+  EXPECT_EQ(store_->LargestPartitions().at(0).fullness, 0.002);
+  store_->CountPartitions(kOrders, kLimitsOfRelease02);
+  Counted();
+  EXPECT_EQ(store_->LargestPartitions().at(0).fullness, 0.05);
+}
+
+TEST(PartitionCensus, DeadRowsFillAPartitionAtAMillion) {
+  const PartitionCensus census(1, {.rows = 1000, .bytes = 1 << 20}, MerkleTree(), "");
+  PartitionCensus::Large queue = {{}, "key", DeadRows()};
+  const std::string tombstone = *EmptyRecord();
+  for (int row = 0; row < 1'000'000; ++row) {
+    ASSERT_LT(census.FullnessOf(queue), 1);
+    queue += RowTally::Of("key", tombstone);
+    queue.dead->Add("key", tombstone, 0);
+  }
+  EXPECT_EQ(census.FullnessOf(queue), 1);
 }
 
 TEST_F(StorePartitions, AreNeitherReadForACutLeafNorAfterACleanEnd) {

@@ -16,7 +16,6 @@ const at = (node, ...words) => (/^(127\.|::1$|localhost$)/.test(hostOf(node)) ? 
 const log = (node) => at(node, "sudo", "journalctl", "-u", "gyred", "-n", "50");
 const endsSoon = (expires_s, cluster, days) => expires_s > 0 && expires_s * 1000 - cluster.now_ms < days * DAY;
 const ending = (expires_s, cluster) => (endsSoon(expires_s, cluster, 0) ? "has ended" : `ends in ${duration(expires_s * 1000 - cluster.now_ms)}`);
-const collects = (cluster) => !cluster.moving && cluster.nodes.every((node) => !node.member || node.given_up || (isUp(node) && !node.filling));
 
 function stepsForDown(missing, cluster) {
   const staying = missing.filter((node) => !cluster.moving || node.owned !== undefined);
@@ -153,9 +152,8 @@ const OF_NODES = [
     tell: (node, cluster) => ({
       more: node.partition_fullness >= 1 ? "full" : "nearly full",
       cause: `Its fullest has ${percent(node.partition_fullness)} of limits.partition_rows or limits.partition_bytes. The screen Keyspaces names it.`,
-      data: "Nothing is lost. At the limit only new keys are refused. Deleted ones count until their tombstones are collected.",
-      steps: [[`${collects(cluster) ? "Delete keys of it, or have" : "Deletes make no room until all members are well and no data moves. Have"} ` +
-        "the application begin another partition. Which it is:", ["gyre", "node", "stats", "--node", node.id]]],
+      data: "Nothing is lost. At the limit only new keys are refused. Deleted and expired ones do not count, until they are ten times the limit.",
+      steps: [["Delete keys of it, or have the application begin another partition. Which it is:", ["gyre", "node", "stats", "--node", node.id]]],
       screens: ["keyspaces"],
       runbook: "Large or hot partitions",
     }),

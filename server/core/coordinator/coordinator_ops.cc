@@ -172,8 +172,10 @@ Call AsCall(Operation operation, PutCall&& call) {
 absl::Status PartitionIsFull() {
   return absl::ResourceExhaustedError(
       "the partition of this key is full (limits.partition_rows, limits.partition_bytes), "
-      "and takes no new keys; nothing was changed. Use another partition, or delete keys: "
-      "they count until their tombstones are collected");
+      "and takes no new keys; nothing was changed. Use another partition, or delete keys. "
+      "Deleted and expired keys fill it only at ten times these limits, while a member that is down keeps "
+      "them "
+      "from being collected");
 }
 
 const KeyspaceSpec* KeyspaceOfCall(const View& view, const std::string& name) {
