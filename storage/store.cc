@@ -123,6 +123,7 @@ absl::Status Store::CommitBatch(std::span<const RowWrite> rows, std::span<const 
     note_bytes = EncodeSumsNote(note);
   }
 
+  blocks_.Committing();
   absl::Status status = engine_.Apply(batch, durability, note_bytes);
   if (!status.ok()) {
     Failed(deltas);
@@ -131,6 +132,7 @@ absl::Status Store::CommitBatch(std::span<const RowWrite> rows, std::span<const 
   bytes_since_save_ += BytesOf(batch) + note_bytes.size();
   CountCollectKeys(batch);
   KeepCounts(rows);
+  blocks_.Committed(rows);
   Committed(deltas, note);
   return status;
 }
@@ -219,6 +221,7 @@ void Store::Failed(const std::vector<Delta>& deltas) {
     sums.Doubt(delta.leaf);
     sums.unannounced.Insert(delta.leaf);
     sums.suspect.Insert(delta.leaf);
+    blocks_.Forget(delta.keyspace);
   }
 }
 
@@ -228,6 +231,7 @@ absl::Status Store::Resume() {
   for (auto& [keyspace, sums] : sums_) {
     const LeafSet& suspect = sums->suspect;
     if (suspect.empty()) continue;
+    blocks_.Forget(keyspace);
     for (uint32_t leaf = suspect.Next(0); leaf < kMerkleLeaves; leaf = suspect.Next(leaf + 1)) {
       sums->Doubt(leaf);
     }

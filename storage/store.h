@@ -1,6 +1,7 @@
 // The rows of a node together with the Merkle sums over them: what a lane commits to.
 //
-// Threads:   ReadRow, ReadCachedRow and FetchRow from any thread. Everything else is called by one thread at
+// Threads:   ReadRow, ReadCachedRow, FetchRow and blocks from any thread. Everything else is called by one
+// thread at
 //            a time (the lane's commit thread), so that sums and rows change in one order.
 // Errors:    as Engine.
 #pragma once
@@ -22,20 +23,15 @@
 #include "storage/engine.h"
 #include "storage/merkle.h"
 #include "storage/partition_census.h"
+#include "storage/row_blocks.h"
 #include "storage/row_census.h"
+#include "storage/row_write.h"
 #include "storage/sums_codec.h"
 
 namespace gyre {
 
 // Keys of Table::kMeta that hold the saved sums: this and the keyspace as eight hexadecimal digits.
 constexpr std::string_view kMetaSums = "sums/";
-
-// One change of one row. Several changes of one row in one commit are applied in order.
-struct RowWrite {
-  std::string row_key;
-  RecordBytes before;  // nullptr: there was no row
-  RecordBytes after;   // nullptr: the row is erased
-};
 
 struct LargePartition {
   TokenTotals place;
@@ -123,6 +119,14 @@ class Store {
   // The sum of the rows with token in (begin, end] (begin == end: the whole ring). UNAVAILABLE while a leaf
   // that lies wholly in it is in doubt. Slices cut by the edges are summed from rows.
   absl::StatusOr<RowHash> SumOfRange(uint32_t keyspace, uint64_t begin, uint64_t end);
+  // The same without reading anything, so that no commit waits. The caller adds the sums of `edges`, which
+  // blocks() tells.
+  struct RangeSum {
+    RowHash inner;
+    std::vector<KeyRange> edges;
+  };
+  absl::StatusOr<RangeSum> SumWithoutEdges(uint32_t keyspace, uint64_t begin, uint64_t end);
+  RowBlocks& blocks() { return blocks_; }
 
   // The sums of a keyspace, to be walked from the top; nullptr when no row of it is known. Lives until
   // DropKeyspace.
@@ -242,10 +246,11 @@ class Store {
     uint64_t first = 0;
     uint64_t last = UINT64_MAX;
   };
-  absl::StatusOr<RowHash> SumOfSpan(uint32_t keyspace, const MerkleTree& tree, TokenSpan span);
-  absl::StatusOr<RowHash> SumOfRows(uint32_t keyspace, TokenSpan span);
+  absl::Status AddSpan(uint32_t keyspace, const MerkleTree& tree, TokenSpan span, RangeSum& sum) const;
+  void AddEdge(uint32_t keyspace, TokenSpan span, RangeSum& sum) const;
 
   Engine& engine_;
+  RowBlocks blocks_{engine_};
   SumsMap sums_;                         // by keyspace
   std::map<uint32_t, Drop> dropping_;    // by keyspace
   std::set<uint32_t> may_return_;        // dropped, but rows of a failed commit may turn up

@@ -28,6 +28,7 @@ absl::StatusOr<bool> Store::DropSome(uint32_t keyspace) {
         .rows = {.begin = RowKeyFloor(keyspace, 0), .end = RowKeyCeiling(keyspace, UINT64_MAX)}};
   }
   absl::StatusOr<bool> all = EraseSome(dropping_[keyspace]);
+  blocks_.Forget(keyspace);
   if (all.ok() && !*all) return false;
   CountCollectibleAnew();
   dropping_.erase(keyspace);

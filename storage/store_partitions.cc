@@ -78,31 +78,20 @@ std::vector<LargePartition> Store::LargestPartitions() const {
   return largest;
 }
 
-// Within one leaf. Large partitions are not read: all commits would wait, at each comparison.
-absl::StatusOr<RowHash> Store::SumOfRows(uint32_t keyspace, TokenSpan span) {
-  RowHash sum;
-  absl::Status status;
+// Within one leaf. The sums of large partitions are known, also after a start, so those need not be read.
+void Store::AddEdge(uint32_t keyspace, TokenSpan span, RangeSum& sum) const {
   std::string begin = RowKeyFloor(keyspace, span.first);
-  const auto read_until = [&](const std::string& end) {
-    status.Update(
-        engine_.Scan(Table::kRows, {begin, end}, [&](std::string_view key, std::string_view record) {
-          RowKeyParts parts;
-          if (ParseRowKey(key, parts)) sum += HashRow(key, record);
-          return true;
-        }));
-  };
   const PartitionCensus* const census = sums_.at(keyspace)->partitions.get();
   if (census != nullptr && !census->stale().Contains(MerkleTree::LeafOf(span.first))) {
     const auto end = census->large().upper_bound(span.last);
     for (auto large = census->large().lower_bound(span.first); large != end; ++large) {
-      read_until(RowKeyFloor(keyspace, large->first));
-      sum += large->second.sum;
+      sum.edges.push_back({std::move(begin), RowKeyFloor(keyspace, large->first)});
+      sum.inner += large->second.sum;
       begin = RowKeyCeiling(keyspace, large->first);
     }
   }
-  read_until(RowKeyCeiling(keyspace, span.last));
-  if (!status.ok()) return status;
-  return sum;
+  if (std::string end = RowKeyCeiling(keyspace, span.last); begin < end)
+    sum.edges.push_back({std::move(begin), std::move(end)});
 }
 
 }  // namespace gyre

@@ -188,6 +188,7 @@ void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
     sums.Doubt(leaf);
     tree.Settle(leaf, exact);
     if (!claimed) return;
+    blocks_.Forget(verifying.keyspace);
     ++found.differences;
     sums.unannounced.Insert(leaf);
   };
@@ -202,35 +203,55 @@ void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
   if (absl::Status status = count({.first = next, .last = next + 1}); !status.ok()) {
     if (verifying.first_error.ok()) verifying.first_error = std::move(status);
     sums.Doubt(next);
+    blocks_.Forget(verifying.keyspace);
     sums.unreadable.Insert(next);
     ++next;
   }
 }
 
 absl::StatusOr<RowHash> Store::SumOfRange(uint32_t keyspace, uint64_t begin, uint64_t end) {
+  absl::StatusOr<RangeSum> sum = SumWithoutEdges(keyspace, begin, end);
+  if (!sum.ok()) return sum.status();
+  uint64_t budget = UINT64_MAX;
+  for (const KeyRange& edge : sum->edges) {
+    const absl::StatusOr<RowHash> part = blocks_.Sum(edge, budget);
+    if (!part.ok()) return part.status();
+    sum->inner += *part;
+  }
+  return sum->inner;
+}
+
+absl::StatusOr<Store::RangeSum> Store::SumWithoutEdges(uint32_t keyspace, uint64_t begin, uint64_t end) {
+  RangeSum sum;
   const MerkleTree* tree = Tree(keyspace);
   if (tree == nullptr) {
-    if (all_listed_) return RowHash{};
+    if (all_listed_) return sum;
     tree = SumsOf(keyspace).tree.get();
   }
-  if (begin == end) return SumOfSpan(keyspace, *tree, {});
-  if (begin < end) return SumOfSpan(keyspace, *tree, {.first = begin + 1, .last = end});
-  // Around the end of the ring: up to the last token, and on from the first.
-  absl::StatusOr<RowHash> sum = SumOfSpan(keyspace, *tree, {.first = 0, .last = end});
-  if (!sum.ok() || begin == UINT64_MAX) return sum;
-  const absl::StatusOr<RowHash> upper = SumOfSpan(keyspace, *tree, {.first = begin + 1, .last = UINT64_MAX});
-  if (!upper.ok()) return upper;
-  *sum += *upper;
+  absl::Status status;
+  if (begin == end) {
+    status = AddSpan(keyspace, *tree, {}, sum);
+  } else if (begin < end) {
+    status = AddSpan(keyspace, *tree, {.first = begin + 1, .last = end}, sum);
+  } else {  // around the end of the ring: up to the last token, and on from the first
+    status = AddSpan(keyspace, *tree, {.first = 0, .last = end}, sum);
+    if (begin != UINT64_MAX)
+      status.Update(AddSpan(keyspace, *tree, {.first = begin + 1, .last = UINT64_MAX}, sum));
+  }
+  if (!status.ok()) return status;
   return sum;
 }
 
-absl::StatusOr<RowHash> Store::SumOfSpan(uint32_t keyspace, const MerkleTree& tree, TokenSpan span) {
+absl::Status Store::AddSpan(uint32_t keyspace, const MerkleTree& tree, TokenSpan span, RangeSum& sum) const {
   assert(span.first <= span.last);
   constexpr uint64_t kWithinLeaf = UINT64_MAX >> 16;
   LeafRange whole{.first = MerkleTree::LeafOf(span.first), .last = MerkleTree::LeafOf(span.last) + 1};
   const bool cut_first = (span.first & kWithinLeaf) != 0;
   const bool cut_last = (span.last & kWithinLeaf) != kWithinLeaf;
-  if (whole.last - whole.first == 1 && (cut_first || cut_last)) return SumOfRows(keyspace, span);
+  if (whole.last - whole.first == 1 && (cut_first || cut_last)) {
+    AddEdge(keyspace, span, sum);
+    return absl::OkStatus();
+  }
   if (cut_first) ++whole.first;
   if (cut_last) --whole.last;
 
@@ -239,18 +260,10 @@ absl::StatusOr<RowHash> Store::SumOfSpan(uint32_t keyspace, const MerkleTree& tr
     return absl::UnavailableError("Merkle sums of keyspace " + std::to_string(keyspace) +
                                   " are still being recounted from its rows; ask again later");
   }
-  RowHash sum = *inner;
-  if (cut_first) {
-    const auto edge = SumOfRows(keyspace, {.first = span.first, .last = span.first | kWithinLeaf});
-    if (!edge.ok()) return edge;
-    sum += *edge;
-  }
-  if (cut_last) {
-    const auto edge = SumOfRows(keyspace, {.first = span.last & ~kWithinLeaf, .last = span.last});
-    if (!edge.ok()) return edge;
-    sum += *edge;
-  }
-  return sum;
+  sum.inner += *inner;
+  if (cut_first) AddEdge(keyspace, {.first = span.first, .last = span.first | kWithinLeaf}, sum);
+  if (cut_last) AddEdge(keyspace, {.first = span.last & ~kWithinLeaf, .last = span.last}, sum);
+  return absl::OkStatus();
 }
 
 }  // namespace gyre

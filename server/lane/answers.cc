@@ -13,6 +13,9 @@
 namespace gyre {
 namespace {
 
+// What one answer may read, as CostOfRow counts. It has to arrive before the asker gives up.
+constexpr uint64_t kSumsBudget = 2 * peer::CompareSums::kBlocksMax * RowBlocks::kBlockCost;
+
 // One that cannot be decoded stays as it is, for its coordinator to say so.
 std::string WithoutValues(std::string_view bytes) {
   absl::StatusOr<Record> record = DecodeRecord(bytes);
@@ -32,6 +35,18 @@ absl::Status LoadFact(Engine& engine, std::string_view key, auto decode, auto& f
   auto decoded = decode(*bytes);
   if (decoded.ok()) fact = std::move(*decoded);
   return decoded.status();
+}
+
+// A span that cannot be read stays one block, without a sum.
+void CutIntoBlocks(RowBlocks& blocks, uint64_t budget, SumsRead& read) {
+  std::vector<std::string>& edges = read.request.edges;
+  auto cut = blocks.Cut({edges.front(), edges.back()}, peer::CompareSums::kBlocksMax, budget);
+  if (!cut.ok()) return read.sums.push_back(std::nullopt);
+  edges.pop_back();
+  for (RowBlocks::Block& block : *cut) {
+    edges.push_back(std::move(block.end));
+    read.sums.emplace_back(block.sum);
+  }
 }
 
 }  // namespace
@@ -76,14 +91,44 @@ peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page) {
   return reply;
 }
 
-SumsRead SumsOf(Store& store, const SumRequest& request) {
-  SumsRead read = {.request = request};
-  read.sums.reserve(request.slices.size());
-  for (const peer::Slice& slice : request.slices) {
-    const absl::StatusOr<RowHash> sum = store.SumOfRange(slice.keyspace, slice.begin.value, slice.end.value);
-    read.sums.push_back(sum.ok() ? std::optional(*sum) : std::nullopt);
+BegunSums BeginSums(Store& store, SumRequest request) {
+  BegunSums begun = {.read = {.request = std::move(request)}};
+  std::vector<std::optional<RowHash>>& sums = begun.read.sums;
+  for (const peer::Slice& slice : begun.read.request.slices) {
+    absl::StatusOr<Store::RangeSum> sum =
+        store.SumWithoutEdges(slice.keyspace, slice.begin.value, slice.end.value);
+    sums.push_back(sum.ok() ? std::optional(sum->inner) : std::nullopt);
+    if (!sum.ok()) continue;
+    for (KeyRange& edge : sum->edges) begun.unread.emplace_back(sums.size() - 1, std::move(edge));
   }
-  return read;
+  const std::vector<std::string>& edges = begun.read.request.edges;
+  for (size_t i = 1; i < edges.size() && begun.read.request.asked; ++i) {
+    begun.unread.emplace_back(sums.size(), KeyRange{edges[i - 1], edges[i]});
+    sums.emplace_back(RowHash{});
+  }
+  return begun;
+}
+
+SumsRead FinishSums(RowBlocks& blocks, BegunSums begun) {
+  SumsRead& read = begun.read;
+  const bool of_blocks = !read.request.edges.empty();
+  if (of_blocks && !read.request.asked) CutIntoBlocks(blocks, kSumsBudget / 2, read);
+  uint64_t budget = kSumsBudget;
+  for (const auto& [place, span] : begun.unread) {
+    std::optional<RowHash>& sum = read.sums[place];
+    if (!sum) continue;
+    // Where this node has so much more than the peer's block can hold, the rest need not be read to tell.
+    const uint64_t share = of_blocks ? std::min(budget, kSumsBudget / 4) : budget;
+    uint64_t left = share;
+    const absl::StatusOr<RowHash> part = blocks.Sum(span, left);
+    budget -= share - left;
+    if (part.ok()) {
+      *sum += *part;
+    } else {
+      sum.reset();
+    }
+  }
+  return std::move(read);
 }
 
 std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {

@@ -12,8 +12,16 @@ namespace gyre {
 // there is one.
 peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page);
 
-// Called where the store may be asked: in one order with its commits. A sum that cannot be told is left out.
-SumsRead SumsOf(Store& store, const SumRequest& request);
+// Sums are told in two steps, so that commits never wait for the disk. A sum that cannot be told is left out.
+struct BegunSums {
+  SumsRead read;
+  std::vector<std::pair<size_t, KeyRange>> unread;  // spans of rows, and the place of the sum that lacks each
+  bool complete() const { return unread.empty() && read.request.edges.empty(); }
+};
+// Called where the store may be asked: in one order with its commits. It reads nothing.
+BegunSums BeginSums(Store& store, SumRequest request);
+// Any thread. It reads some 65,000 small rows or 64 MiB at most.
+SumsRead FinishSums(RowBlocks& blocks, BegunSums begun);
 
 // What a batch changes beside rows: the small facts of the node.
 std::vector<EngineWrite> FactsOf(const Disk::Batch& batch);

@@ -43,7 +43,11 @@ void CommitThread::TellFullPartitions() {
 }
 
 void CommitThread::ReadSums(SumRequest request) {
-  jobs_.Push([this, request = std::move(request)] { lane_.Push(SumsOf(store_, request)); });
+  jobs_.Push([this, request = std::move(request)]() mutable {
+    BegunSums begun = BeginSums(store_, std::move(request));
+    if (!begun.complete()) return readers_.FinishSums(std::move(begun));
+    lane_.Push(std::move(begun.read));
+  });
 }
 
 void CommitThread::Commit(Batch batch) {

@@ -6,7 +6,6 @@
 #include <sys/resource.h>
 #include <utility>
 
-#include "server/lane/answers.h"
 #include "server/lane/thread_name.h"
 
 namespace gyre {
@@ -45,6 +44,11 @@ void Readers::RowsTaken(size_t bytes) {
 void Readers::ReadPage(PageRequest request) {
   const absl::MutexLock lock(&pages_mutex_);
   pages_.push_back(std::move(request));
+}
+
+void Readers::FinishSums(BegunSums begun) {
+  const absl::MutexLock lock(&pages_mutex_);
+  sums_.push_back(std::move(begun));
 }
 
 void Readers::Stop() {
@@ -123,20 +127,32 @@ Readers::Tally Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& 
 
 void Readers::PageLoop() {
   NameThisThread("pages");
-  const auto woken = [this]() ABSL_SHARED_LOCKS_REQUIRED(pages_mutex_) {
-    return pages_stopping_ || !pages_.empty();
+  const auto may_sum = [this]() ABSL_SHARED_LOCKS_REQUIRED(pages_mutex_) {
+    return !sums_.empty() && summing_ < kSumThreads;
   };
+  const auto woken = [&]() ABSL_SHARED_LOCKS_REQUIRED(pages_mutex_) {
+    return pages_stopping_ || !pages_.empty() || may_sum();
+  };
+  const absl::MutexLock lock(&pages_mutex_);
   for (;;) {
-    PageRequest request;
-    {
-      const absl::MutexLock lock(&pages_mutex_);
-      pages_mutex_.Await(absl::Condition(&woken));
-      if (pages_stopping_) return;
-      request = std::move(pages_.front());
+    pages_mutex_.Await(absl::Condition(&woken));
+    if (pages_stopping_) return;
+    if (may_sum()) {
+      BegunSums begun = std::move(sums_.front());
+      sums_.pop_front();
+      ++summing_;
+      pages_mutex_.Unlock();
+      lane_.Push(gyre::FinishSums(store_.blocks(), std::move(begun)));
+      pages_mutex_.Lock();
+      --summing_;
+    } else {
+      PageRequest request = std::move(pages_.front());
       pages_.pop_front();
+      pages_mutex_.Unlock();
+      peer::FetchPageReply page = PageOf(store_.engine(), request.page);
+      lane_.Push(PageRead{std::move(request), std::move(page)});
+      pages_mutex_.Lock();
     }
-    peer::FetchPageReply page = PageOf(store_.engine(), request.page);
-    lane_.Push(PageRead{std::move(request), std::move(page)});
   }
 }
 

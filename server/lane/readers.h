@@ -20,6 +20,7 @@
 #include <thread>
 #include <vector>
 
+#include "server/lane/answers.h"
 #include "server/lane/inbox.h"
 #include "server/lane/read_pace.h"
 #include "server/lane/runtime.h"
@@ -31,6 +32,8 @@ class Readers {
  public:
   static constexpr size_t kRowThreads = 32;
   static constexpr size_t kPageThreads = 4;
+  static constexpr size_t kSumThreads =
+      2;  // of those: sums may read for a second, and clients need the others
   // No row is begun while the lane has yet to take so many bytes of rows.
   static constexpr int64_t kUntakenBytesMax = 16 << 20;
   // A row that has waited so long for a thread is answered with UNAVAILABLE. That bounds the queue, and the
@@ -46,6 +49,8 @@ class Readers {
   void ReadRows(std::vector<std::string> row_keys);
   void RowsTaken(size_t bytes);
   void ReadPage(PageRequest request);
+  // Reads the rows that these sums still lack, and answers with a SumsRead.
+  void FinishSums(BegunSums begun);
 
   // Waits for the reads under way; the others are never answered. Idempotent.
   void Stop();
@@ -86,6 +91,8 @@ class Readers {
 
   absl::Mutex pages_mutex_;
   std::deque<PageRequest> pages_ ABSL_GUARDED_BY(pages_mutex_);
+  std::deque<BegunSums> sums_ ABSL_GUARDED_BY(pages_mutex_);
+  size_t summing_ ABSL_GUARDED_BY(pages_mutex_) = 0;  // threads
   bool pages_stopping_ ABSL_GUARDED_BY(pages_mutex_) = false;
 
   std::vector<std::thread> threads_;

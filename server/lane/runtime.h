@@ -48,7 +48,7 @@ class Disk {
   virtual void RowsTaken(size_t bytes) = 0;
   // Answered by a PageRead input, late and in any order. Its rows are of one moment between the two.
   virtual void ReadPage(PageRequest request) = 0;
-  // Answered by a SumsRead input of the lane, in one order with the batches.
+  // Answered by a SumsRead input, late and in any order. It has at least the batches that were begun before.
   virtual void ReadSums(SumRequest request) = 0;
 
   struct Batch {

@@ -303,7 +303,12 @@ void SimNode::ReadSums(SumRequest request) {
   world_.In({100}, [this, life = life_, request = std::move(request)] {
     if (life != life_ || !alive()) return;
     if (healed_) store_->RecountSome(1'000'000);
-    Push(SumsOf(*store_, request));
+    BegunSums begun = BeginSums(*store_, request);
+    if (begun.complete()) return Push(std::move(begun.read));
+    // More batches may come before the edges are read.
+    world_.In({100}, [this, life, begun = std::move(begun)] {
+      if (life == life_ && alive()) Push(FinishSums(store_->blocks(), begun));
+    });
   });
 }
 

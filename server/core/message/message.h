@@ -109,8 +109,12 @@ struct Slice {
 };
 struct CompareSums {
   static constexpr size_t kSlicesMax = 256;
+  static constexpr size_t kBlocksMax = 32;
   std::vector<Slice> slices;
-  std::vector<RowHash> sums;  // of the sender's rows, one a slice
+  std::vector<RowHash> sums;  // of the sender's rows, one a slice or block
+  // Instead of slices, blocks of one leaf: block i has the row keys from edges[i] on that are below
+  // edges[i+1].
+  std::vector<std::string> edges = {};
 };
 struct CompareSumsReply {
   std::vector<uint32_t> unequal;  // places in `slices`
@@ -257,6 +261,9 @@ struct SumRequest {
   OpId op = 0;
   std::vector<peer::Slice> slices;
   std::optional<std::vector<RowHash>> asked;  // the peer's sums
+  // Instead of slices, as in CompareSums. An own question names one span, and comes back with the edges of
+  // its first blocks.
+  std::vector<std::string> edges = {};
 };
 // Answer to Outbox::sum_reads. nullopt: the sum is in doubt for now.
 struct SumsRead {
