@@ -43,7 +43,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](PageRead& read) { StepPageRead(turn, std::move(read)); },
                  [&](SumsRead& read) {
                    if (read.request.asked) return exchange_.AnswerSums(turn, read);
-                   exchange_.SumsRead(turn, read.request.op, read.sums);
+                   exchange_.SumsRead(turn, std::move(read));
                  },
                  [&](RepairNow& asked) { exchange_.RepairNow(turn, asked); },
                  [&](Committed& batch) { StepCommitted(turn, std::move(batch)); },

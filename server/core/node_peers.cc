@@ -71,7 +71,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
             coordinator_.FetchPageReply(turn, from, op, std::move(reply));
           },
           [&](peer::CompareSums& asked) {
-            turn.out.sum_reads.push_back({from, op, std::move(asked.slices), std::move(asked.sums)});
+            turn.out.sum_reads.push_back(
+                {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
           },
           [&](peer::CompareSumsReply& reply) { exchange_.SumsReply(turn, from, op, reply); },
           [&](peer::CompareRows& asked) {

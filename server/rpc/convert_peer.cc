@@ -62,7 +62,21 @@ bool GoodSpan(const std::string& after, const std::string& end) {
   return after.size() <= kRowKeyBytesMax + 1 && end.size() <= kRowKeyBytesMax + 1 && after < end;
 }
 
+absl::StatusOr<peer::CompareSums> ToCompareBlocks(const v1::CompareSums& from) {
+  if (from.slices_size() > 0 || static_cast<size_t>(from.blocks_size()) > peer::CompareSums::kBlocksMax) {
+    return Refused("too many blocks to compare");
+  }
+  peer::CompareSums to = {.edges = {from.blocks_begin()}};
+  for (const v1::Block& block : from.blocks()) {
+    if (!GoodSpan(to.edges.back(), block.end())) return Refused("blocks to compare are not in order");
+    to.edges.push_back(block.end());
+    to.sums.push_back({block.sum_high(), block.sum_low()});
+  }
+  return to;
+}
+
 absl::StatusOr<peer::CompareSums> ToCompareSums(const v1::CompareSums& from) {
+  if (from.blocks_size() > 0) return ToCompareBlocks(from);
   if (static_cast<size_t>(from.slices_size()) > peer::CompareSums::kSlicesMax) {
     return Refused("too many sums to compare");
   }
@@ -169,8 +183,10 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
           std::ranges::adjacent_find(reply.unequal(), std::greater_equal<>()) != reply.unequal().end()) {
         return Refused("unequal slices are not in order");
       }
-      message.body = peer::CompareSumsReply{
-          {reply.unequal().begin(), reply.unequal().end()}, reply.in_doubt(), reply.filling()};
+      message.body = peer::CompareSumsReply{{reply.unequal().begin(), reply.unequal().end()},
+                                            reply.in_doubt(),
+                                            reply.filling(),
+                                            reply.knows_blocks()};
       return message;
     }
     case v1::PeerMessage::kCompareRows: {

@@ -35,12 +35,20 @@ struct ToWire {
       slice.set_sum_high(from.sums[i].high);
       slice.set_sum_low(from.sums[i].low);
     }
+    if (!from.edges.empty()) question.set_blocks_begin(std::move(from.edges.front()));
+    for (size_t i = 1; i < from.edges.size(); ++i) {
+      v1::Block& block = *question.add_blocks();
+      block.set_end(std::move(from.edges[i]));
+      block.set_sum_high(from.sums[i - 1].high);
+      block.set_sum_low(from.sums[i - 1].low);
+    }
   }
   void operator()(peer::CompareSumsReply& from) const {
     v1::CompareSumsReply& reply = *to.mutable_compare_sums_reply();
     reply.mutable_unequal()->Assign(from.unequal.begin(), from.unequal.end());
     reply.set_in_doubt(from.in_doubt);
     reply.set_filling(from.filling);
+    reply.set_knows_blocks(from.knows_blocks);
   }
   void operator()(peer::CompareRows& from) const {
     v1::CompareRows& question = *to.mutable_compare_rows();
@@ -204,8 +212,11 @@ size_t WireBytes(const Message& message) {
     for (const peer::RowDigest& row : compare->rows) bytes += kSmall + row.row_key.size();
     return bytes;
   }
-  if (const auto* sums = std::get_if<peer::CompareSums>(&message.body))
-    return kSmall * (1 + sums->slices.size());
+  if (const auto* sums = std::get_if<peer::CompareSums>(&message.body)) {
+    size_t bytes = kSmall * (1 + sums->sums.size());
+    for (const std::string& edge : sums->edges) bytes += edge.size();
+    return bytes;
+  }
   return kSmall + kRowKeyBytesMax;
 }
 

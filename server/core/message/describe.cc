@@ -136,7 +136,8 @@ std::string Describe(const Message& message) {
                           " rows" + (reply.complete ? ", complete" : "");
                  },
                  [](const peer::CompareSums& asked) {
-                   return "compare " + std::to_string(asked.slices.size()) + " sums";
+                   return "compare " + std::to_string(asked.sums.size()) +
+                          (asked.edges.empty() ? " sums" : " blocks");
                  },
                  [](const peer::CompareSumsReply& reply) {
                    return std::to_string(reply.unequal.size()) + " sums unequal" +

@@ -103,6 +103,7 @@ struct FetchPageReply {
 
 // Anti-entropy (exchange.h).
 struct Slice {
+  static constexpr int kLeafBits = 48;  // a leaf of the tree is this many bits of tokens wide
   uint32_t keyspace = 0;
   Token begin;  // tokens in (begin, end]; begin == end: the whole ring
   Token end;
@@ -117,9 +118,10 @@ struct CompareSums {
   std::vector<std::string> edges = {};
 };
 struct CompareSumsReply {
-  std::vector<uint32_t> unequal;  // places in `slices`
+  std::vector<uint32_t> unequal;  // places in `sums`
   bool in_doubt = false;          // the receiver does not know some of its sums yet
   bool filling = false;           // the receiver has lost its store
+  bool knows_blocks = false;      // false: the receiver runs 0.2
 };
 struct RowDigest {
   std::string row_key;

@@ -1,5 +1,5 @@
-// Anti-entropy between two replicas: rounds, ranges and their sums. Rows: exchange_rows.cc; who asked for it:
-// exchange_asked.cc.
+// Anti-entropy between two replicas: rounds, ranges and their sums. Blocks: exchange_blocks.cc; rows:
+// exchange_rows.cc; who asked for it: exchange_asked.cc.
 #include "server/core/repair/exchange.h"
 
 #include <algorithm>
@@ -69,9 +69,10 @@ void Exchange::Tick(const Turn& turn) {
   EndWaits(turn);
   if (work_ && work_->look_at && turn.now.steady >= *work_->look_at) {
     LookAgain(turn);
-  } else if (work_ && work_->rows_at) {
-    if (turn.now.steady >= *work_->rows_at) AskRows(turn);
-  } else if (work_ && !work_->look_at && turn.now.steady >= work_->patience) {
+  } else if (work_ && work_->rows_at && turn.now.steady >= *work_->rows_at) {
+    work_->rows_at.reset();
+    NextQuestion(turn);
+  } else if (work_ && !work_->questions.empty() && turn.now.steady >= work_->patience) {
     Abandon(turn);
   }
   if (round_ || turn.now.steady < round_at_) return;
@@ -145,7 +146,7 @@ void Exchange::NextTask(const Turn& turn) {
 }
 
 void Exchange::Begin(const Turn& turn, const Task& task) {
-  work_.emplace(Work{.task = task});
+  work_.emplace(Work{.task = task, .unequal = UnequalLeaves(task.range)});
   work_->frontier.push_back({task.keyspace, task.range.begin, task.range.end});
   NextQuestion(turn);
 }
@@ -184,18 +185,19 @@ void Exchange::EndRound(const Turn& turn) {
 
 void Exchange::NextQuestion(const Turn& turn) {
   Work& work = *work_;
-  if (!work.frontier.empty()) return AskSums(turn);
-  // What an errand gives away nobody writes any more: a second look would see the same.
-  const bool looked = work.looks > 0 || work.task.give_only;
-  if (!work.suspects.empty() && (!looked || ComparesRowsWithAnother(turn, work.task.peer))) {
-    return LookLater(turn);
-  }
+  while (!work.frontier.empty() && work.questions.size() < kSumQuestionsMax) AskSums(turn);
+  if (!work.by_rows && !work.questions.empty()) return;
   if (!work.suspects.empty()) {
+    // What an errand gives away nobody writes any more: a second look would see the same.
+    const bool looked = work.looks > 0 || work.task.give_only;
+    if (!looked || ComparesRowsWithAnother(turn, work.task.peer)) return LookLater(turn);
     if (GlanceLater(turn)) return;
-    work.leaves.assign(work.suspects.begin(), work.suspects.end());
-    work.suspects.clear();
+    work.unequal.Add(std::exchange(work.suspects, {}));
   }
-  if (!work.leaves.empty()) return AskRows(turn);
+  work.by_rows = true;
+  AskRows(turn);
+  if (!work.questions.empty() || work.rows_at) return;
+  if (work.refused) return LookLater(turn);
   EndTask(turn, !work.moved && !work.skipped);
 }
 
@@ -222,7 +224,10 @@ void Exchange::LookAgain(const Turn& turn) {
   Work& work = *work_;
   if (ComparesRowsWithAnother(turn, work.task.peer)) return LookLater(turn);
   work.look_at.reset();
-  if (work.refused) return AskRows(turn);
+  if (std::exchange(work.refused, false)) {
+    work.was_refused = true;
+    work.window = 1;
+  }
   work.frontier.assign(work.suspects.begin(), work.suspects.end());
   work.suspects.clear();
   NextQuestion(turn);
@@ -231,7 +236,7 @@ void Exchange::LookAgain(const Turn& turn) {
 bool Exchange::ComparesRowsWithAnother(const Turn& turn, NodeId than) const {
   // Only a filling node is asked by whom it asks. Then the lower id goes first.
   // To who gives only, no row comes.
-  if (work_ && !work_->leaves.empty() && !work_->look_at && !work_->task.give_only) {
+  if (work_ && work_->by_rows && !work_->look_at && !work_->task.give_only) {
     if (work_->task.peer != than || turn.self < than) return true;
   }
   return rows_with_ != than && turn.now.steady < rows_until_;
@@ -241,30 +246,32 @@ bool Exchange::ComparesRowsWithAnother(const Turn& turn, NodeId than) const {
 void Exchange::AskSums(const Turn& turn) {
   Work& work = *work_;
   const size_t count = std::min(work.frontier.size(), peer::CompareSums::kSlicesMax);
-  work.asked.assign(work.frontier.begin(), work.frontier.begin() + static_cast<ptrdiff_t>(count));
-  work.frontier.erase(work.frontier.begin(), work.frontier.begin() + static_cast<ptrdiff_t>(count));
-  turn.out.sum_reads.push_back({.asked_by = turn.self, .op = NewOp(turn), .slices = work.asked});
+  const auto end = work.frontier.begin() + static_cast<ptrdiff_t>(count);
+  std::vector<peer::Slice> slices(work.frontier.begin(), end);
+  work.frontier.erase(work.frontier.begin(), end);
+  turn.out.sum_reads.push_back({.asked_by = turn.self, .op = Pose(turn, {}), .slices = std::move(slices)});
 }
 
-void Exchange::SumsRead(const Turn& turn, OpId op, const std::vector<std::optional<RowHash>>& sums) {
-  if (!work_ || work_->op != op) return;
-  peer::CompareSums question;
-  std::vector<peer::Slice> in_doubt;
-  for (size_t i = 0; i < sums.size(); ++i) {
-    if (!sums[i]) {
-      in_doubt.push_back(work_->asked[i]);
+void Exchange::SumsRead(const Turn& turn, gyre::SumsRead read) {
+  const OpId op = read.request.op;
+  Question* const question = Answered(turn, op, Question::Awaits::kDisk);
+  if (question == nullptr) return;
+  if (question->about == Question::About::kBlocks) return BlocksRead(turn, *question, std::move(read));
+  peer::CompareSums asked;
+  for (size_t i = 0; i < read.sums.size(); ++i) {
+    if (!read.sums[i]) {
+      Descend(read.request.slices[i]);
       continue;
     }
-    question.slices.push_back(work_->asked[i]);
-    question.sums.push_back(*sums[i]);
+    asked.slices.push_back(read.request.slices[i]);
+    asked.sums.push_back(*read.sums[i]);
   }
-  if (!in_doubt.empty() && !TakeDoubt(turn)) return;
-  for (const peer::Slice& slice : in_doubt) Descend(slice);
-  if (question.slices.empty()) return NextQuestion(turn);
-  work_->asked = question.slices;
-  counters_.ranges_compared += question.sums.size();
-  counters_.hash_bytes += question.sums.size() * kSumBytes;
-  turn.Send(work_->task.peer, NewOp(turn), std::move(question));
+  if (asked.sums.size() < read.sums.size() && !TakeDoubt(turn)) return;
+  if (asked.slices.empty()) return EndQuestion(turn, op);
+  question->slices = asked.slices;
+  counters_.ranges_compared += asked.sums.size();
+  counters_.hash_bytes += asked.sums.size() * kSumBytes;
+  turn.Send(work_->task.peer, op, std::move(asked));
 }
 
 // A sum in doubt proves nothing, but what is below it may. False when there are too many: the comparison is
@@ -277,7 +284,7 @@ bool Exchange::TakeDoubt(const Turn& turn) {
 
 void Exchange::AnswerSums(const Turn& turn, const gyre::SumsRead& read) const {
   const std::vector<RowHash>& theirs = *read.request.asked;
-  peer::CompareSumsReply reply = {.filling = filling_};
+  peer::CompareSumsReply reply = {.filling = filling_, .knows_blocks = true};
   for (size_t i = 0; i < read.sums.size(); ++i) {
     if (!read.sums[i]) reply.in_doubt = true;
     if (!read.sums[i] || *read.sums[i] != theirs[i]) reply.unequal.push_back(static_cast<uint32_t>(i));
@@ -286,18 +293,21 @@ void Exchange::AnswerSums(const Turn& turn, const gyre::SumsRead& read) const {
 }
 
 void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply) {
-  if (!work_ || work_->op != op || work_->task.peer != from) return;
+  const Question* const question = AnsweredBy(turn, from, op, /*about_rows=*/false);
+  if (question == nullptr) return;
   // It may be an older copy, whose deleted values a node that gains ranges has no cut to tell from live ones.
   const bool fetches =
       replica_.gaining() && work_->task.errand != 0 && KindOf(work_->task.errand) != OpKind::kExchange;
   if (reply.filling && fetches) return Abandon(turn);
   if (reply.filling) work_->succeeded = false;
+  if (question->about == Question::About::kBlocks) return BlocksReply(turn, *question, op, reply);
+  work_->knows_blocks = reply.knows_blocks;
   for (const uint32_t index : reply.unequal) {
-    if (index >= work_->asked.size()) return Abandon(turn);
+    if (index >= question->slices.size()) return Abandon(turn);
   }
   if (reply.in_doubt && !TakeDoubt(turn)) return;
-  for (const uint32_t index : reply.unequal) Descend(work_->asked[index]);
-  NextQuestion(turn);
+  for (const uint32_t index : reply.unequal) Descend(question->slices[index]);
+  EndQuestion(turn, op);
 }
 
 // Into a slice that is not equal, or not known to be: its parts are compared, or if it is a leaf, its rows.
@@ -358,12 +368,6 @@ void Exchange::Abandon(const Turn& turn) {
 
 void Exchange::PeerLost(const Turn& turn, NodeId node) {
   if (work_ && work_->task.peer == node) Abandon(turn);
-}
-
-OpId Exchange::NewOp(const Turn& turn) {
-  work_->op = next_op_++;
-  work_->patience = turn.now.steady + kPatience;
-  return work_->op;
 }
 
 }  // namespace gyre

@@ -3,23 +3,27 @@
 //
 // This node compares with the members whose id is above its own, so that each pair is compared once. Sums of
 // ranges are compared first; an unequal range is split until it is one leaf of the tree; an unequal leaf is
-// looked at once more after a while (writes in flight make sums differ for a moment); then the leaf's rows
-// are compared by hash, and of each pair that differs the one with the newer vector is sent, once, and
-// confirmed. What the receiver's merge holds beyond it comes back. What a stable cut lets go counts as
-// absent. A round in which all of that succeeded with every replica proves an exchange (stable_cut.h).
-// Source: DeCandia et al., "Dynamo", section 4.7; the tree is storage/merkle.h.
+// looked at once more after a while (writes in flight make sums differ for a moment); a leaf with more
+// rows than a page is compared by blocks (storage/row_blocks.h); then rows are compared by hash, and of each
+// pair that differs the one with the newer vector is sent, once, and confirmed. What the receiver's merge
+// holds beyond it comes back. What a stable cut lets go counts as absent. A round in which all of that
+// succeeded with every replica proves an exchange (stable_cut.h). Source: DeCandia et al., "Dynamo",
+// section 4.7; the tree is storage/merkle.h.
 //
 // A row that cannot be read, here or there, costs its leaf and no other: the rest is compared, and the range
 // stays unequal.
 //
 // A value driven by its node, like everything in core. One comparison is under way at a time: that is the
-// budget. It waits while the disk of either side is behind, so that what is on its way stays bounded. And a
-// node compares rows with one peer at a time, asking or asked, for two would bring it the same records: the
-// second looks once more when the first is done.
+// budget. It keeps many questions in flight, or a distant peer would cost a round trip for each leaf. It
+// waits while the disk of either side is behind, so that what is on its way stays bounded. And a node
+// compares rows with one peer at a time, asking or asked, for two would bring it the same records: the second
+// looks once more when the first is done.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -30,6 +34,7 @@
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
+#include "server/core/repair/unequal_leaves.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
@@ -60,7 +65,7 @@ class Exchange {
   std::optional<Micros> next_deadline() const;
 
   // The initiator's half: answers to what it asked for.
-  void SumsRead(const Turn& turn, OpId op, const std::vector<std::optional<RowHash>>& sums);
+  void SumsRead(const Turn& turn, gyre::SumsRead read);
   void PageRead(const Turn& turn, OpId op, peer::FetchPageReply page);
   void SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply);
   void RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply);
@@ -127,8 +132,14 @@ class Exchange {
   // Answers with sums in doubt, in one comparison: so few are leaves that cannot be read; more, and somebody
   // still recounts.
   static constexpr int kDoubtfulMax = 32;
-  static constexpr int kLeafBits = 48;  // a leaf of the tree is this many bits of tokens wide
+  static constexpr int kLeafBits = peer::Slice::kLeafBits;
   static constexpr int kFanoutBits = 4;
+  // Questions in flight. Those about blocks may each read 32 MiB, so they are few.
+  static constexpr size_t kSumQuestionsMax = 16;
+  static constexpr int kBlockQuestionsMax = 3;
+  static constexpr size_t kRowQuestionsFirst = 4;
+  static constexpr size_t kRowQuestionsMax = 32;
+  static constexpr size_t kRowBytesInFlight = 4 << 20;  // by the size of the last ones
 
   using TaskKey = std::tuple<uint64_t, uint32_t, uint64_t, uint64_t>;
   struct Task {
@@ -139,33 +150,48 @@ class Exchange {
     bool give_only = false;  // of an errand
     TaskKey Key() const { return {peer.value, keyspace, range.begin.value, range.end.value}; }
   };
+  // Each is asked of this node's own disk first, and then of the peer.
+  struct Question {
+    enum class About : uint8_t { kSums, kBlocks, kRows };
+    enum class Awaits : uint8_t { kDisk, kPeer, kStores };
+    About about = About::kSums;
+    Awaits awaits = Awaits::kDisk;
+    std::vector<peer::Slice> slices = {};  // of sums
+    UnequalLeaves::Span span = {};         // of blocks or rows
+    std::vector<std::string> edges = {};   // of the blocks that the peer was asked about
+    std::vector<Row> rows = {};            // as told to the peer
+    uint64_t cut = 0;                      // under which they were read
+    std::string covered_to = {};  // row key, exclusive: where they end, and then where the answer does
+    size_t bytes = 0;             // of these rows, or of the answer's
+    size_t unconfirmed = 0;       // rows that were sent
+  };
   // One task under way.
   struct Work {
     Task task;
-    OpId op = 0;                        // of the question under way
-    Micros patience;                    // it is given up then
-    std::deque<peer::Slice> frontier;   // to be compared
-    std::vector<peer::Slice> asked;     // compared now
-    std::vector<peer::Slice> suspects;  // unequal leaves
-    int looks = 0;                      // at the suspects, after the first
+    std::map<OpId, Question> questions;  // in flight
+    Micros patience;                     // unless one of them is answered, the task is given up then
+    std::deque<peer::Slice> frontier;    // to be compared
+    std::vector<peer::Slice> suspects;   // unequal leaves
+    int looks = 0;                       // at the suspects, after the first
     int glances = 0;
     int glances_allowed = 0;
-    size_t glanced_at = 0;                          // so many suspects, the last time
-    bool refused = false;                           // the peer compared rows with another
-    bool moved = false;                             // rows were compared one by one
-    bool skipped = false;                           // a leaf could not be read, here or there
-    int doubtful = 0;                               // answers with sums in doubt
-    std::optional<Micros> rows_at;                  // when rows are asked for, if a disk is behind now
-    std::optional<Micros> look_at;                  // when the suspects are looked at again
-    std::deque<peer::Slice> leaves;                 // whose rows are to be compared
-    std::string after;                              // row key up to which the first leaf was compared
-    std::string end;                                // where it ends
-    std::string page_end;                           // where the page that is compared ends
-    std::string covered_to;                         // what is compared of it
-    std::vector<Row> rows;                          // of it, as told to the peer
-    uint64_t cut = 0;                               // under which they were read
-    std::set<std::pair<OpId, NodeId>> unconfirmed;  // rows that were sent
-    bool succeeded = true;                          // all that was found is confirmed
+    size_t glanced_at = 0;               // so many suspects, the last time
+    bool by_rows = false;                // the sums are done
+    bool knows_blocks = false;           // the peer
+    bool refused = false;                // the peer compares rows with another
+    bool was_refused = false;            // and no rows were compared since
+    bool moved = false;                  // rows were compared one by one
+    bool skipped = false;                // a leaf could not be read, here or there
+    int doubtful = 0;                    // answers with sums in doubt
+    std::optional<Micros> rows_at;       // when rows are asked for, if a disk is behind now
+    std::optional<Micros> look_at;       // when the suspects are looked at again
+    UnequalLeaves unequal;               // whose rows are to be compared
+    std::deque<KeySpan> large;           // leaves, or their rest, whose blocks are to be compared
+    size_t window = kRowQuestionsFirst;  // so many of both may be in flight
+    size_t question_bytes = 0;           // about the most of the last ones
+    // Rows that were sent: by the store's operation, its question and its receiver.
+    absl::flat_hash_map<OpId, std::pair<OpId, NodeId>> unconfirmed;
+    bool succeeded = true;  // all that was found is confirmed
   };
 
   // Someone waits for the end of a round.
@@ -196,19 +222,25 @@ class Exchange {
   void AskSums(const Turn& turn);
   bool TakeDoubt(const Turn& turn);
   void Descend(const peer::Slice& slice);
+  bool AskBlocks(const Turn& turn);
+  void BlocksRead(const Turn& turn, Question& question, gyre::SumsRead read);
+  void BlocksReply(const Turn& turn, const Question& question, OpId op, const peer::CompareSumsReply& reply);
   void AskRows(const Turn& turn);
-  void AskRowsLater(const Turn& turn);
-  void SkipLeaf(const Turn& turn);
+  void SkipUnreadable(const Turn& turn, OpId op);
   void EndTask(const Turn& turn, bool equal);
   void Abandon(const Turn& turn);
   bool GlanceLater(const Turn& turn);
   void LookLater(const Turn& turn);
   void LookAgain(const Turn& turn);
   bool ComparesRowsWithAnother(const Turn& turn, NodeId than) const;
-  OpId NewOp(const Turn& turn);
-  void SendRow(const Turn& turn, NodeId to, const std::string& row_key, const CutRecord& record);
-  void TakeRow(const Turn& turn, const Row* own, const Row& row, uint64_t cut);
-  void EndPage(const Turn& turn);
+  OpId Pose(const Turn& turn, Question question);
+  Question* Answered(const Turn& turn, OpId op, Question::Awaits by);
+  Question* AnsweredBy(const Turn& turn, NodeId from, OpId op, bool about_rows);
+  void EndQuestion(const Turn& turn, OpId op);
+  void Store(const Turn& turn, OpId question, NodeId to, peer::StoreRow row);
+  void SendRow(const Turn& turn, OpId question, const std::string& row_key, const CutRecord& record);
+  void TakeRow(const Turn& turn, OpId question, const CutRecord& own, const Row& row, uint64_t cut);
+  void EndPage(const Turn& turn, OpId op);
   std::vector<Row> Lasting(const Turn& turn, std::vector<Row> rows) const;
 
   const Replica& replica_;

@@ -14,56 +14,83 @@ size_t HashBytes(const std::vector<peer::RowDigest>& rows) {
   return bytes;
 }
 
-}  // namespace
-
-// One page of the first leaf: what lies behind `after`.
-void Exchange::AskRows(const Turn& turn) {
-  if (replica_.disk_is_behind()) return AskRowsLater(turn);
-  Work& work = *work_;
-  work.rows_at.reset();
-  const peer::Slice& leaf = work.leaves.front();
-  if (work.end.empty()) {
-    // A leaf never wraps but where it begins at the last token, which is before the first.
-    const uint64_t first = leaf.begin.value + 1;
-    work.after = RowKeyFloor(leaf.keyspace, first);
-    work.end = RowKeyCeiling(leaf.keyspace, leaf.end.value);
-  }
-  replica_.ReadPage(turn, {.asked_by = turn.self,
-                           .op = NewOp(turn),
-                           .use = PageRequest::Use::kExchange,
-                           .page = {work.after, work.end, ScanCall::kRowsMax, peer::FetchPage::kBytesMax}});
+size_t BytesOfRows(const std::vector<Row>& rows) {
+  size_t bytes = 0;
+  for (const Row& row : rows) bytes += row.row_key.size() + (row.record ? row.record->size() : 0);
+  return bytes;
 }
 
-void Exchange::AskRowsLater(const Turn& turn) { work_->rows_at = turn.now.steady + kDiskPause; }
+// The exclusive bound for an inclusive one. A span begins just behind a row, or with the floor of a token,
+// which is no row.
+std::string KeyBefore(const std::string& begin) {
+  return begin.size() > kRowKeyPrefixBytes ? begin.substr(0, begin.size() - 1) : begin;
+}
 
-void Exchange::SkipLeaf(const Turn& turn) {
-  work_->skipped = true;
-  work_->succeeded = false;
-  work_->rows.clear();
-  work_->leaves.pop_front();
-  work_->after.clear();
-  work_->end.clear();
-  NextQuestion(turn);
+}  // namespace
+
+// As many questions as may be in flight. Large leaves are finished before more are looked at: what is
+// repaired stays so, and what was only found is forgotten when the comparison fails.
+void Exchange::AskRows(const Turn& turn) {
+  Work& work = *work_;
+  // A peer of 0.2 reads pages on its lane, and its clients wait meanwhile.
+  const size_t window = work.knows_blocks ? work.window : std::min<size_t>(work.window, 2);
+  while (!work.refused && !work.rows_at && work.questions.size() < window) {
+    if (!work.unequal.next_is_block()) {
+      if (AskBlocks(turn)) continue;
+      if (work.unequal.empty() || !work.large.empty()) return;
+    }
+    if (replica_.disk_is_behind()) {
+      work.rows_at = turn.now.steady + kDiskPause;
+    } else {
+      UnequalLeaves::Span span = work.unequal.Take();
+      peer::FetchPage page = {KeyBefore(span.keys.begin), span.keys.end, ScanCall::kRowsMax,
+                              peer::FetchPage::kBytesMax};
+      replica_.ReadPage(turn, {.asked_by = turn.self,
+                               .op = Pose(turn, {.about = Question::About::kRows, .span = std::move(span)}),
+                               .use = PageRequest::Use::kExchange,
+                               .page = std::move(page)});
+    }
+  }
+}
+
+// Of several leaves, only the one that cannot be read is skipped.
+void Exchange::SkipUnreadable(const Turn& turn, OpId op) {
+  const UnequalLeaves::Span& span = work_->questions.at(op).span;
+  if (span.leaves.size() > 1) {
+    work_->unequal.PutBackSingly(span);
+  } else {
+    work_->skipped = true;
+    work_->succeeded = false;
+  }
+  EndQuestion(turn, op);
 }
 
 void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
-  if (!work_ || work_->op != op) return;
-  if (page.code != absl::StatusCode::kOk) return SkipLeaf(turn);
+  Question* const question = Answered(turn, op, Question::Awaits::kDisk);
+  if (question == nullptr) return;
+  if (page.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op);
   Work& work = *work_;
-  peer::CompareRows question = {.after = work.after,
-                                .end = page.complete ? work.end : page.rows.back().row_key};
-  if (!page.complete) question.end.push_back('\0');  // exclusive: just behind the last row
-  work.rows = Lasting(turn, std::move(page.rows));
-  // Rows that no layout gives this node any more say nothing of what they lack.
-  work.cut = work.task.give_only ? 0 : page.cut;
-  for (const Row& row : work.rows) {
-    question.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), NewestCounter(*row.record)});
+  const UnequalLeaves::Span& span = question->span;
+  if (!page.complete && span.leaves.size() > 1) {  // one of them may hold a partition
+    work.unequal.PutBackSingly(span);
+    return EndQuestion(turn, op);
   }
-  question.give_only = work.task.give_only;
-  work.page_end = question.end;
-  counters_.records_compared += question.rows.size();
-  counters_.hash_bytes += HashBytes(question.rows);
-  turn.Send(work.task.peer, NewOp(turn), std::move(question));
+  if (!page.complete && span.leaves.size() == 1 && work.knows_blocks) {
+    work.large.push_back(span.keys);
+    return EndQuestion(turn, op);
+  }
+  question->covered_to = page.complete ? span.keys.end : page.rows.back().row_key + '\0';
+  question->rows = Lasting(turn, std::move(page.rows));
+  // Rows that no layout gives this node any more say nothing of what they lack.
+  question->cut = work.task.give_only ? 0 : page.cut;
+  peer::CompareRows asked = {
+      .after = KeyBefore(span.keys.begin), .end = question->covered_to, .give_only = work.task.give_only};
+  for (const Row& row : question->rows) {
+    asked.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), NewestCounter(*row.record)});
+  }
+  counters_.records_compared += asked.rows.size();
+  counters_.hash_bytes += HashBytes(asked.rows);
+  turn.Send(work.task.peer, op, std::move(asked));
 }
 
 void Exchange::AnswerRows(const Turn& turn, gyre::PageRead read) {
@@ -110,35 +137,44 @@ void Exchange::AnswerRows(const Turn& turn, gyre::PageRead read) {
 }
 
 void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply) {
-  if (!work_ || work_->op != op || work_->task.peer != from) return;
+  Question* const question = AnsweredBy(turn, from, op, /*about_rows=*/true);
+  if (question == nullptr) return;
   Work& work = *work_;
-  if (reply.code == absl::StatusCode::kAborted) {
-    work.refused = true;
-    return LookLater(turn);
+  if (reply.code == absl::StatusCode::kAborted || reply.code == absl::StatusCode::kResourceExhausted) {
+    if (reply.code == absl::StatusCode::kAborted) {
+      work.refused = true;
+    } else {
+      work.rows_at = turn.now.steady + kDiskPause;
+      work.window = (work.window + 1) / 2;
+    }
+    work.unequal.PutBack(question->span, question->span.keys.begin);
+    return EndQuestion(turn, op);
   }
-  if (reply.code == absl::StatusCode::kResourceExhausted) return AskRowsLater(turn);
-  if (reply.code != absl::StatusCode::kOk) return SkipLeaf(turn);
+  if (reply.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op);
+  const std::string after = KeyBefore(question->span.keys.begin);
   // Between `after` and itself with a zero byte no key lies: that would be asked again for ever.
-  if (reply.covered_to <= work.after + '\0' || reply.covered_to > work.page_end) return Abandon(turn);
-  auto row = work.rows.begin();
+  if (reply.covered_to <= after + '\0' || reply.covered_to > question->covered_to) return Abandon(turn);
+  const std::vector<Row> rows = std::exchange(question->rows, {});
+  auto row = rows.begin();
   for (const std::string& wanted : reply.wanted) {
-    row = std::find_if(row, work.rows.end(), [&](const Row& r) { return r.row_key == wanted; });
-    if (row == work.rows.end()) return Abandon(turn);
-    SendRow(turn, from, row->row_key, {row->record, work.cut});
+    row = std::find_if(row, rows.end(), [&](const Row& r) { return r.row_key == wanted; });
+    if (row == rows.end()) return Abandon(turn);
+    SendRow(turn, op, row->row_key, {row->record, question->cut});
   }
-  auto own = work.rows.begin();
+  auto own = rows.begin();
   for (const Row& theirs : reply.rows) {
-    if (theirs.row_key <= work.after || theirs.row_key >= reply.covered_to || theirs.record == nullptr) {
+    if (theirs.row_key <= after || theirs.row_key >= reply.covered_to || theirs.record == nullptr) {
       return Abandon(turn);
     }
-    own = std::find_if(own, work.rows.end(), [&](const Row& r) { return r.row_key >= theirs.row_key; });
-    const bool both = own != work.rows.end() && own->row_key == theirs.row_key;
-    TakeRow(turn, both ? &*own : nullptr, theirs, reply.cut);
+    own = std::find_if(own, rows.end(), [&](const Row& r) { return r.row_key >= theirs.row_key; });
+    const bool both = own != rows.end() && own->row_key == theirs.row_key;
+    TakeRow(turn, op, {both ? own->record : nullptr, question->cut}, theirs, reply.cut);
   }
   work.moved = true;
-  work.rows.clear();
-  work.covered_to = reply.covered_to;
-  if (work.unconfirmed.empty()) EndPage(turn);
+  question->covered_to = reply.covered_to;
+  question->bytes = std::max(BytesOfRows(rows), BytesOfRows(reply.rows));
+  work.unequal.Learn(question->span, std::max(rows.size(), reply.rows.size()), question->bytes);
+  if (question->unconfirmed == 0) EndPage(turn, op);
 }
 
 // Rows that no stable cut lets go, as they are without what it does.
@@ -149,30 +185,31 @@ std::vector<Row> Exchange::Lasting(const Turn& turn, std::vector<Row> rows) cons
 }
 
 // This node takes a row of the peer as any replica takes one, and the peer what the merge holds beyond it.
-void Exchange::TakeRow(const Turn& turn, const Row* own, const Row& row, uint64_t cut) {
+void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, const Row& row, uint64_t cut) {
   RowKeyParts parts;
   ParseRowKey(row.row_key, parts);
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   const CutRecord theirs = {row.record, cut};
   const absl::StatusOr<CutRecord> merged =
-      replica_.Merge({own ? own->record : nullptr, work_->cut}, theirs,
-                     keyspace ? keyspace->conflict : ConflictRule::kSiblings);
+      replica_.Merge(own, theirs, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
   if (!merged.ok()) {
     work_->succeeded = false;
     return;
   }
-  const OpId op = NewOp(turn);
-  work_->unconfirmed.insert({op, turn.self});
-  turn.Send(turn.self, op,
-            peer::StoreRow{.row_key = row.row_key, .record = row.record, .cut = cut, .repair = true});
+  Store(turn, question, turn.self,
+        {.row_key = row.row_key, .record = row.record, .cut = cut, .repair = true});
   if (merged->record == nullptr || *merged->record != *row.record) {
-    SendRow(turn, work_->task.peer, row.row_key,
-            {merged->record ? merged->record : EmptyRecord(), merged->cut});
+    SendRow(turn, question, row.row_key, {merged->record ? merged->record : EmptyRecord(), merged->cut});
   }
 }
 
 void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {
-  if (!work_ || work_->unconfirmed.erase({op, from}) == 0) return;
+  if (!work_) return;
+  const auto sent = work_->unconfirmed.find(op);
+  if (sent == work_->unconfirmed.end() || sent->second.second != from) return;
+  const OpId question = sent->second.first;
+  work_->unconfirmed.erase(sent);
+  work_->patience = turn.now.steady + kPatience;
   // What is given away is with the receiver, or superseded there, or of before its stable cut and so no news.
   const bool given = work_->task.give_only &&
                      (reply.code == absl::StatusCode::kOk || reply.code == absl::StatusCode::kOutOfRange);
@@ -181,44 +218,43 @@ void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::St
   const bool no_news =
       work_->task.errand != 0 && from == turn.self && reply.code == absl::StatusCode::kOutOfRange;
   if (!given && !no_news && (reply.code != absl::StatusCode::kOk || reply.more)) work_->succeeded = false;
-  if (work_->unconfirmed.empty() && !work_->covered_to.empty()) EndPage(turn);
+  if (--work_->questions.at(question).unconfirmed == 0) EndPage(turn, question);
 }
 
-void Exchange::EndPage(const Turn& turn) {
+void Exchange::EndPage(const Turn& turn, OpId op) {
   Work& work = *work_;
+  const Question& question = work.questions.at(op);
   if (!work.task.give_only) {
     rows_with_ = work.task.peer;
     rows_until_ = turn.now.steady + kRowsArrive;
   }
-  const bool leaf_done = work.covered_to == work.end;
-  if (leaf_done) work.leaves.pop_front();
-  if (std::exchange(work.refused, false)) {
+  if (question.covered_to != question.span.keys.end) work.unequal.PutBack(question.span, question.covered_to);
+  work.question_bytes = std::max(question.bytes, work.question_bytes - work.question_bytes / 8);
+  work.window = std::clamp<size_t>(kRowBytesInFlight / (work.question_bytes + 1), 1,
+                                   std::min(work.window + 1, kRowQuestionsMax));
+  if (std::exchange(work.was_refused, false)) {
     // The peer may have got from the other what this one has: only what is still unequal is compared.
-    work.frontier.assign(work.leaves.begin(), work.leaves.end());
-    work.leaves.clear();
+    work.frontier = work.unequal.TakeUntouched();
+    work.by_rows = false;
   }
-  if (leaf_done || work.leaves.empty()) {
-    work.after.clear();
-    work.end.clear();
-  } else {
-    work.after = work.covered_to;
-    work.after.pop_back();  // exclusive, at the last row
-  }
-  work.covered_to.clear();
-  NextQuestion(turn);
+  EndQuestion(turn, op);
 }
 
-void Exchange::SendRow(const Turn& turn, NodeId to, const std::string& row_key, const CutRecord& record) {
+void Exchange::SendRow(const Turn& turn, OpId question, const std::string& row_key, const CutRecord& record) {
   ++counters_.records_sent;
   counters_.bytes_sent += record.record->size();
-  const OpId op = NewOp(turn);
-  work_->unconfirmed.insert({op, to});
-  turn.Send(to, op,
-            peer::StoreRow{.row_key = row_key,
-                           .record = record.record,
-                           .cut = record.cut,
-                           .repair = true,
-                           .return_more = !work_->task.give_only});
+  Store(turn, question, work_->task.peer,
+        {.row_key = row_key,
+         .record = record.record,
+         .cut = record.cut,
+         .repair = true,
+         .return_more = !work_->task.give_only});
+}
+
+void Exchange::Store(const Turn& turn, OpId question, NodeId to, peer::StoreRow row) {
+  ++work_->questions.at(question).unconfirmed;
+  work_->unconfirmed[next_op_] = {question, to};
+  turn.Send(to, next_op_++, std::move(row));
 }
 
 }  // namespace gyre

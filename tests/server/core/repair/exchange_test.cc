@@ -139,6 +139,7 @@ class Replicas {
         read.sums.push_back(side.in_doubt ? std::nullopt : std::optional(SumOf(side.rows, slice)));
         if (read.sums.back()) *read.sums.back() += SumOf(side.in_flight, slice);
       }
+      if (!read.request.edges.empty()) SumBlocks(side.rows, read);
       to_step_.emplace_back(id, std::move(read));
     }
     if (!out.commits.empty() || out.actor || out.cuts) {
@@ -150,6 +151,16 @@ class Replicas {
     for (Outbox::Send& send : out.sends) {
       if (sides_.contains(send.to))
         to_step_.emplace_back(send.to, FromPeer{id, {1}, std::move(send.message)});
+    }
+  }
+
+  // An own question is answered with one block.
+  static void SumBlocks(const Rows& rows, SumsRead& read) {
+    const std::vector<std::string>& edges = read.request.edges;
+    for (size_t i = 1; i < edges.size(); ++i) {
+      RowHash& sum = read.sums.emplace_back().emplace();
+      for (auto row = rows.lower_bound(edges[i - 1]); row != rows.lower_bound(edges[i]); ++row)
+        sum += HashRow(row->first, *row->second);
     }
   }
 

@@ -1,0 +1,67 @@
+// Anti-entropy costs what differs: also far apart, and also within a large partition. Times are simulated.
+#include "tests/cases/bulk.h"
+
+namespace gyre::cases {
+namespace {
+
+uint64_t RowsListed(const ScriptedCluster& cluster) {
+  uint64_t rows = 0;
+  for (size_t node = 0; node < cluster.size(); ++node)
+    rows += cluster.core(node).exchange().counters().records_compared;
+  return rows;
+}
+
+TEST(RepairAtSize, ADistantReplicaThatMissedManyWritesDoesNotCostARoundTripForEachLeaf) {
+  for (const size_t behind : {0, 2}) {  // it asks, or is asked
+    ScriptedCluster cluster;
+    SetRoundTrip(cluster, Millis(60));
+    const auto row_key_of = [&](int i) { return cluster.RowKeyOf(KeyOf(i)); };
+    for (size_t node = 0; node < 3; ++node) {
+      if (node != behind) SetRows(cluster, node, 20'000, row_key_of, YoungRecord("v", 1));
+    }
+    // Up to ten seconds pass until the next round. Leaf by leaf it would take half an hour.
+    EXPECT_TRUE(
+        cluster.RunUntil([&] { return SumOfNode(cluster, behind) == SumOfNode(cluster, 1); }, Seconds(20)));
+  }
+}
+
+struct RepairOfAPartition : testing::Test {
+  static constexpr int kRows = 40'000;
+  ScriptedCluster cluster{{.keyspaces = {{.name = "orders", .partition = {.until = "/"}}}}};
+  const uint32_t orders = cluster.view().Keyspace("orders")->id;
+
+  std::string RowOf(int i) const { return MakeRowKey(orders, TokenOf("p/").value, "p/" + KeyOf(i)); }
+  // Node 1 has newer values in three rows, and node 0 lacks one more.
+  void SetUp() override {
+    const auto row_key_of = [&](int i) { return RowOf(i); };
+    for (size_t node = 0; node < 3; ++node)
+      SetRows(cluster, node, node == 0 ? kRows - 1 : kRows, row_key_of, YoungRecord("old", 1));
+    SetRows(
+        cluster, 1, 3, [&](int i) { return RowOf(i * 11'111); }, YoungRecord("new", 2));
+  }
+};
+
+TEST_F(RepairOfAPartition, OnlyTheBlocksThatDifferAreListed) {
+  cluster.Quiesce();
+  EXPECT_EQ(*cluster.node(2).Durable(RowOf(22'222)), *YoungRecord("new", 2));
+  EXPECT_GT(RowsListed(cluster), 0U);
+  EXPECT_LT(RowsListed(cluster), kRows / 2U);  // without blocks, two pairs list all rows
+}
+
+// Nodes 0 and 1 are told by hand what a peer of 0.2 would answer: it sees no question in one about blocks.
+TEST_F(RepairOfAPartition, AnAnswerOfAPeerThatKnowsNoBlocksProvesNothing) {
+  int asked = 0;
+  cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
+    const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
+    if (sums == nullptr || sums->edges.empty()) return true;
+    ++asked;
+    cluster.node(from).Push(FromPeer{cluster.node(to).id(), {1}, {message.op, peer::CompareSumsReply{}}});
+    return false;
+  });
+  cluster.Run(Seconds(30));
+  EXPECT_GT(asked, 0);
+  EXPECT_EQ(cluster.core(0).exchange().unequal(), 2U);
+}
+
+}  // namespace
+}  // namespace gyre::cases
