@@ -131,10 +131,18 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   count("gyre_move_keys_received_total", "Keys fetched because a layout gave them to this node.",
         lane.move_keys_received);
   count("gyre_move_received_bytes_total", "Bytes of these keys and their records.", lane.move_bytes_received);
+  count("gyre_refill_keys_received_total", "Keys fetched in bulk because this node's store was lost.",
+        lane.refill_keys_received);
+  count("gyre_refill_received_bytes_total", "Bytes of these keys and their records.",
+        lane.refill_bytes_received);
+  gauge("gyre_headroom_bytes_per_second",
+        "How fast clients let this node rebalance, refill, deliver hints and back up; a row counts as 1 KiB "
+        "at least.",
+        [&lane] { return lane.headroom_bytes_per_second.load(); });
   gauge("gyre_move_ranges_left", "Ranges that this node has still to fetch.", [&lane] {
     const LaneStats::Moves moves = lane.moves();
-    return std::ranges::count_if(moves,
-                                 [](const MoveStats& m) { return m.state != MoveStats::State::kDone; });
+    return std::ranges::count_if(
+        moves, [](const MoveStats& m) { return !m.refill && m.state != MoveStats::State::kDone; });
   });
   gauge("gyre_move_dropping", "1 while this node may hold rows that the layout gives to it no more.",
         [&lane] { return lane.dropping.load() ? 1 : 0; });

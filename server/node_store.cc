@@ -111,6 +111,7 @@ absl::StatusOr<bool> ClaimStore(Engine& engine, Identity& identity) {
   if (lost) {
     claim = ClaimToFill(identity);
     if (!claim.ok()) return claim.status();
+    claim->push_back(FactOfEmptyStore());
     spdlog::warn(
         "the store in {} is new, but node {} belongs to a cluster: it fills from the other replicas, and "
         "answers no reads until it has compared what it has with all of them",

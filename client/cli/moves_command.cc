@@ -84,6 +84,12 @@ std::string DurationText(double seconds) {
   return std::to_string(whole / 3600) + "h" + std::to_string(whole / 60 % 60) + "m";
 }
 
+std::string RateText(uint64_t bytes_per_second) {
+  constexpr uint64_t kNoBound = uint64_t{16} << 30;
+  if (bytes_per_second >= kNoBound) return "what clients leave";
+  return bytes_per_second == 0 ? "-" : std::to_string(bytes_per_second);
+}
+
 void PrintMoves(const Session& session, const AllMoves& all) {
   session.Print("layout " + std::to_string(all.info.layout_epoch) +
                 (all.info.active_layouts > 1 ? ": its data moves" : ": no data moves"));
@@ -93,12 +99,13 @@ void PrintMoves(const Session& session, const AllMoves& all) {
   for (const NodeMoves& node : all.nodes) {
     for (const RangeMove& move : node.moves) AddTo(links[{move.from, move.to}], move);
     std::string step;
+    std::string note = node.paused ? "paused" : "";
     for (const NodeStatus& status : all.info.nodes) {
-      if (status.id == node.node) step = status.step;
+      if (status.id != node.node) continue;
+      step = status.step;
+      if (status.filling) note += note.empty() ? "refills its store" : ", refills its store";
     }
-    nodes.push_back({node.node, step.empty() ? "-" : step,
-                     node.bytes_per_second == 0 ? "-" : std::to_string(node.bytes_per_second),
-                     node.paused ? "paused" : ""});
+    nodes.push_back({node.node, step.empty() ? "-" : step, RateText(node.bytes_per_second), note});
   }
   for (const std::string& node : all.away) nodes.push_back({node, "-", "-", "cannot be asked"});
   for (const NodeStatus& node : all.info.nodes) {
@@ -170,20 +177,20 @@ uint64_t RateOf(const std::string& text) {
 }  // namespace
 
 void AddMovesCommand(CLI::App& cluster, Session& session) {
-  CLI::App* moves =
-      cluster.add_subcommand("moves", "what moves because the layout changed, and how far it is");
+  CLI::App* moves = cluster.add_subcommand("moves", "how far a rebalance or the refill of a lost store is");
   moves->require_subcommand(0, 1);
-  moves->add_subcommand("pause", "fetch nothing until resumed; reads and writes go on")->callback([&session] {
-    Control(session, {.paused = true});
-  });
+  moves->add_subcommand("pause", "stop a rebalance until resumed; reads, writes and refills go on")
+      ->callback([&session] { Control(session, {.paused = true}); });
   moves->add_subcommand("resume", "go on after a pause")->callback([&session] {
     Control(session, {.paused = false});
   });
   moves->add_subcommand("abort", "go back to the placement before; needs a majority of the voters")
       ->callback([&session] { Abort(session); });
-  CLI::App* rate = moves->add_subcommand("rate", "how much each node fetches at most");
+  CLI::App* rate = moves->add_subcommand("rate", "how much each node fetches and gives at most");
   const auto text = std::make_shared<std::string>();
-  rate->add_option("BYTES_PER_SECOND", *text, "of keys and records")->required();
+  rate->add_option("BYTES_PER_SECOND", *text,
+                   "of keys and records, and 1024 for a smaller row; 17179869184 lifts the bound")
+      ->required();
   rate->callback([&session, text] { Control(session, {.bytes_per_second = RateOf(*text)}); });
   moves->callback([&session, moves] {
     if (moves->get_subcommands().empty()) Show(session);

@@ -25,11 +25,17 @@ Node::Node(Config config, ActorClock clock)
                   {replica_, coordinator_, exchange_, handoff_, clock_}),
       collector_(replica_, config.first_op),
       dropper_(replica_, exchange_, config.first_op),
-      movement_(replica_, exchange_, dropper_, config.moves),
+      taking_(headroom_, config.moves.control.bytes_per_second),
+      giving_(headroom_, config.moves.control.bytes_per_second),
+      moved_(replica_, dropper_, taking_),
+      refilled_(replica_, dropper_, taking_),
+      movement_(replica_, exchange_, dropper_, moved_, config.moves),
+      refill_(replica_, refilled_, config.filling ? config.refill : std::nullopt),
       catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}) {}
 
 void Node::Step(Now now, Input&& input, Outbox& out) {
   const Turn turn = TurnAt(now, out);
+  const size_t replies = out.replies.size();
   std::visit(Overloaded{
                  [&](ClientCall& call) {
                    const Origin origin = Origin::OfClient(call);
@@ -74,14 +80,25 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](AcceptLoss&) { catch_up_.AcceptLoss(turn); },
                  [&](ControlMoves& control) {
                    movement_.Control(turn, control);
-                   giving_.Forgive();
+                   for (TransferPace* const pace : {&taking_, &giving_})
+                     pace->SetBound(movement_.control().bytes_per_second);
                  },
+                 [&](BulkDone& done) { headroom_.Spent(done.bytes); },
              },
              input);
   NoticeFull(turn);
   NoticeMoved(turn);
   if (stable_cut_.LearnMintFloor(turn)) coordinator_.ClockAdvanced(turn);
   coordinator_.ReplyToEnded(turn);
+  NoticeReplies(turn, replies);
+}
+
+void Node::NoticeReplies(const Turn& turn, size_t first) {
+  for (const Outbox::Reply& reply : std::span(turn.out.replies).subspan(first)) {
+    // A refusal is quick, and no sign that all is well.
+    if (reply.operation && reply.arrived != Micros{} && !absl::IsResourceExhausted(reply.result.status))
+      headroom_.CallEnded(turn.now.steady - reply.arrived);
+  }
 }
 
 void Node::StepPeerDown(const Turn& turn, NodeId node) {
@@ -90,8 +107,8 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   coordinator_.PeerLost(turn, node);
   exchange_.PeerLost(turn, node);
   handoff_.PeerLost(node);
-  movement_.PeerLost(turn, node);
-  giving_.PeerLost(node);
+  for (Streams* const streams : {&moved_, &refilled_}) streams->PeerLost(node);
+  waiting_pages_.PeerLost(node);
   catch_up_.PeerLost(node);
 }
 
@@ -100,12 +117,15 @@ void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
   if (!batch.status.ok()) collector_.StartOver();
   if (batch.moves) movement_.Committed(turn, batch.status.ok());
+  for (Streams* const streams : {&moved_, &refilled_}) streams->Committed(batch);
   replica_.Committed(turn, std::move(batch));
   if (replica_.TakeClockAdvanced()) coordinator_.ClockAdvanced(turn);
   for (FromPeer& prepare : prepares) StepFromPeer(turn, std::move(prepare));
 }
 
 void Node::NoticeMoved(const Turn& turn) {
+  for (const Streams::News& news : moved_.TakeNews()) movement_.StreamMoved(turn, news);
+  for (const Streams::News& news : refilled_.TakeNews()) refill_.StreamMoved(turn, news);
   for (const Exchange::ErrandEnd& end : exchange_.TakeErrandEnds()) {
     if (dropper_.Owns(end.id)) {
       dropper_.ErrandEnded(turn, end.id, end.ok);
@@ -193,13 +213,20 @@ void Node::Tick(Now now, Outbox& out) {
   const Turn turn = TurnAt(now, out);
   replica_.rows().Evict();
   if (!draining_) replica_.PersistClock(turn);
+  const size_t replies = out.replies.size();
   coordinator_.Tick(turn);
+  NoticeReplies(turn, replies);
+  headroom_.Tick(now.steady, calls_in_flight() > 0);
   if (draining_) return;
   if (older_copy_) {  // it repairs nothing any more, but whoever waits for a repair still gets an answer
     exchange_.EndWaits(turn);
     return handoff_.AnswerWaiting(turn);
   }
   if (turn.now.steady >= check_until_) unchecked_ = false;
+  for (Streams* const streams : {&moved_, &refilled_}) streams->Tick(turn);
+  NoticeMoved(turn);
+  refill_.Tick(turn);
+  exchange_.SetStreamedTo(turn, refill_.streaming());
   exchange_.Tick(turn);
   handoff_.SetDoubted(unheard_ || (replica_.filling() && !replica_.cuts().known));
   handoff_.Tick(turn);
@@ -212,9 +239,7 @@ void Node::Tick(Now now, Outbox& out) {
   movement_.Tick(turn);
   catch_up_.Tick(turn);
   NoticeMoved(turn);
-  // What is in a page is known, and charged, when it has been read.
-  if (std::optional<FromPeer> request = giving_.TakeDue(turn.now.steady))
-    StepFromPeer(turn, *std::move(request));
+  GivePages(turn);
 }
 
 std::optional<Micros> Node::next_deadline() const {
@@ -223,10 +248,11 @@ std::optional<Micros> Node::next_deadline() const {
   for (const std::optional<Micros> each :
        {coordinator_.next_deadline(), exchange_.next_deadline(), handoff_.next_deadline(),
         collector_.next_deadline(), dropper_.next_deadline(), movement_.next_deadline(),
-        giving_.next_deadline(), catch_up_.next_deadline()}) {
-    if (each) next = next ? std::min(*next, *each) : *each;
+        refill_.next_deadline(), moved_.next_deadline(), refilled_.next_deadline(),
+        catch_up_.next_deadline()}) {
+    next = Earlier(next, each);
   }
-  return next;
+  return waiting_pages_.empty() ? next : Earlier(next, giving_.next_at());
 }
 
 void Node::StepPageRead(const Turn& turn, PageRead read) {
@@ -246,7 +272,8 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
     case PageRequest::Use::kFetch:
       replica_.NoteTime(turn, {request.asked_by, request.op}, SlowRow::Work::kPage, request.page.after,
                         request.arrived, read.reply.code);
-      if (request.page.move) giving_.Charge(turn.now.steady, movement_.TimeOf(read.reply.rows));
+      if (request.page.move) giving_.End(turn.now.steady, CostLimitOf(request.page), read.reply.rows);
+      read.reply.queues = request.page.move;
       return turn.Send(request.asked_by, request.op, std::move(read.reply));
     case PageRequest::Use::kExchange:
       return exchange_.PageRead(turn, request.op, std::move(read.reply));
@@ -256,6 +283,9 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
       return handoff_.PageRead(turn, request.op, read.reply);
     case PageRequest::Use::kDrop:
       return dropper_.PageRead(turn, request.op, read.reply);
+    case PageRequest::Use::kStream:
+      for (Streams* const streams : {&moved_, &refilled_}) streams->OwnRowsRead(turn, request.op, read.reply);
+      return;
     case PageRequest::Use::kCollect:
       return collector_.PageRead(turn, request.op, read.reply);
   }
@@ -319,6 +349,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
     stable_cut_.LayoutsChanged(turn);
   }
   movement_.LayoutsChanged(turn);
+  refill_.LayoutsChanged(turn);
   catch_up_.LayoutsChanged(turn);
   if (others && !first) coordinator_.LayoutsChanged(turn);
   for (FromPeer& input : std::exchange(ahead_, {})) Step(now, std::move(input), out);

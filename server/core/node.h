@@ -11,13 +11,17 @@
 #include <span>
 #include <vector>
 
+#include "server/core/base/headroom.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
 #include "server/core/movement/catch_up.h"
 #include "server/core/movement/dropper.h"
-#include "server/core/movement/giving_pace.h"
 #include "server/core/movement/movement.h"
+#include "server/core/movement/refill.h"
+#include "server/core/movement/streams.h"
+#include "server/core/movement/transfer_pace.h"
+#include "server/core/movement/waiting_pages.h"
 #include "server/core/repair/collector.h"
 #include "server/core/repair/exchange.h"
 #include "server/core/repair/handoff.h"
@@ -37,6 +41,7 @@ class Node {
     MoveState moves;         // the same
     VoterState voter = {};   // the same
     bool restarted = false;  // the store was used before, so it may be an older copy
+    std::optional<MoveState> refill = {};  // set: the store took the place of a lost one, and was empty
   };
 
   Node(Config config, ActorClock clock);
@@ -65,6 +70,11 @@ class Node {
   const Handoff& handoff() const { return handoff_; }
   const StableCut& stable_cut() const { return stable_cut_; }
   const Movement& movement() const { return movement_; }
+  const Refill& refill() const { return refill_; }
+  const Streams& moved() const { return moved_; }
+  const Streams& refilled() const { return refilled_; }
+  const TransferPace& taking() const { return taking_; }
+  const Headroom& headroom() const { return headroom_; }
   const Dropper& dropper() const { return dropper_; }
   const CatchUp& catch_up() const { return catch_up_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
@@ -93,6 +103,8 @@ class Node {
   void Unreadable(const Turn& turn, Input parked, const absl::Status& status);
   void NoticeFull(const Turn& turn);
   void NoticeMoved(const Turn& turn);
+  void NoticeReplies(const Turn& turn, size_t first);
+  void GivePages(const Turn& turn);
   bool WorksByOther(const Turn& turn, FromPeer& input);
   void Adopt(Now now, Outbox& out, Layouts layouts);
 
@@ -100,6 +112,7 @@ class Node {
   Layouts layouts_;
   absl::flat_hash_set<NodeId> up_;
   Laggards laggards_;
+  Headroom headroom_;
   Replica replica_;
   AgreedClock clock_;
   RegisterAcceptor acceptor_;
@@ -109,9 +122,14 @@ class Node {
   StableCut stable_cut_;
   Collector collector_;
   Dropper dropper_;
+  TransferPace taking_;
+  TransferPace giving_;
+  WaitingPages waiting_pages_;
+  Streams moved_;
+  Streams refilled_;
   Movement movement_;
+  Refill refill_;
   CatchUp catch_up_;
-  GivingPace giving_;
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts
   std::vector<OpId> answered_;

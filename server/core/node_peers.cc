@@ -61,14 +61,18 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
           [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
           [&](peer::FetchReply& reply) { coordinator_.FetchReply(turn, from, op, std::move(reply)); },
           [&](peer::FetchPage& page) {
-            if (page.move && !giving_.Admits(turn.now.steady)) return giving_.Wait(std::move(input));
-            if (!page.move && !acceptor_.Shows(turn, page))
+            if (page.move) {
+              waiting_pages_.Add(std::move(input));
+              return GivePages(turn);
+            }
+            if (!acceptor_.Shows(turn, page))
               return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
             replica_.FetchPage(turn, std::move(input));
           },
           [&](peer::FetchPageReply& reply) {
-            if (KindOf(op) == OpKind::kMovement) return movement_.PageReply(turn, from, op, std::move(reply));
-            coordinator_.FetchPageReply(turn, from, op, std::move(reply));
+            if (KindOf(op) != OpKind::kMovement)
+              return coordinator_.FetchPageReply(turn, from, op, std::move(reply));
+            for (Streams* const streams : {&moved_, &refilled_}) streams->PageReply(turn, from, op, reply);
           },
           [&](peer::CompareSums& asked) {
             turn.out.sum_reads.push_back(
@@ -100,6 +104,17 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
       input.message.body);
 }
 
+// The layouts may have changed while a request waited.
+void Node::GivePages(const Turn& turn) {
+  while (!waiting_pages_.empty() && turn.now.steady >= giving_.next_at()) {
+    FromPeer request = waiting_pages_.Take();
+    request.arrived = turn.now.steady;
+    if (WorksByOther(turn, request)) continue;
+    giving_.Begin(turn.now.steady, std::get<peer::FetchPage>(request.message.body));
+    replica_.FetchPage(turn, std::move(request));
+  }
+}
+
 void Node::StepConfirmations(const Turn& turn, const Confirmations& stored) {
   constexpr size_t kExpected = 16;  // operations are large
   if (stored.layout.epoch > mark().epoch) turn.out.layout_wanted_from = stored.from;
@@ -124,7 +139,8 @@ void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op
     case OpKind::kMovement:
       if (from != turn.self) return;
       if (dropper_.Owns(op)) return dropper_.Confirmed(turn, op, reply.code);
-      return movement_.RowStored(turn, op, reply.code);
+      for (Streams* const streams : {&moved_, &refilled_}) streams->RowStored(op, reply.code);
+      return;
   }
 }
 

@@ -138,13 +138,17 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
   };
   if (batch.actor) set(kMetaActor, EncodeActorState(*batch.actor));
   if (batch.moves) set(kMetaMoves, *batch.moves);
+  if (batch.refill) set(kMetaRefill, *batch.refill);
   if (batch.voter) set(kMetaVoter, EncodeVoterState(*batch.voter));
   if (batch.cuts) set(kMetaStableCut, EncodeCutMarks(*batch.cuts));
   if (batch.cuts) set(kMetaCutOfAll, EncodeCutOfAll(*batch.cuts));
   for (const std::string& key : batch.stale) facts.push_back({Table::kCollect, key, nullptr});
   if (batch.filled) facts.push_back({Table::kMeta, std::string(kMetaFilling), nullptr});
+  if (batch.filled) facts.push_back({Table::kMeta, std::string(kMetaRefill), nullptr});
   return facts;
 }
+
+EngineWrite FactOfEmptyStore() { return Fact(kMetaRefill, EncodeMoveState({})); }
 
 absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<ActorState>& actor) {
   absl::Status status = LoadFact(engine, kMetaActor, DecodeActorState, actor);
@@ -155,6 +159,7 @@ absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<Actor
   config.cuts.excused = of_all.excused;
   config.restarted = actor.has_value();
   status.Update(LoadFact(engine, kMetaMoves, DecodeMoveState, config.moves));
+  LoadFact(engine, kMetaRefill, DecodeMoveState, config.refill).IgnoreError();  // anti-entropy fills it then
   status.Update(LoadFact(engine, kMetaVoter, DecodeVoterState, config.voter));
   return status;
 }

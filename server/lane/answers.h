@@ -28,6 +28,9 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch);
 // Reads them back at a start. The engine's errors, and those of their decoders.
 absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<ActorState>& actor);
 
+// For a store that takes the place of a lost one: its rows are to be streamed (core/movement/refill.h).
+EngineWrite FactOfEmptyStore();
+
 // For a store that keeps its rows but may lack some: replacements for the facts that rest on all rows being
 // there. The store claims no stable cut any more, and fetches again what a rebalance gives it. The engine's
 // errors, and DATA_LOSS for a stable cut that cannot be decoded.

@@ -21,6 +21,20 @@ void Append(std::vector<T>& from, std::vector<T>& to) {
   }
 }
 
+MoveStats StatsOf(const MoveTask& task, bool running) {
+  using State = MoveStats::State;
+  const MoveProgress& progress = task.progress;
+  return {.from = progress.source ? progress.source : task.leaver,
+          .keyspace = task.keyspace,
+          .range = task.range,
+          .keys_done = progress.keys,
+          .bytes_done = progress.bytes,
+          .fraction_done = task.FractionDone(),
+          .state = progress.done ? State::kDone
+                   : running     ? State::kRunning
+                                 : State::kWaiting};
+}
+
 }  // namespace
 
 void Lane::Turn(std::vector<Input>& inputs) {
@@ -31,7 +45,7 @@ void Lane::Turn(std::vector<Input>& inputs) {
   Collect(now, to_self_);
   Settle(now, to_self_);
   StartCommit();
-  Publish();  // before anybody is told
+  Publish(now);  // before anybody is told
   SendAll();
   if (taken_bytes_ > 0) runtime_.disk.RowsTaken(std::exchange(taken_bytes_, 0));
 }
@@ -152,6 +166,7 @@ void Lane::Collect(Now now, std::vector<Input>& to_self) {
   if (out_.actor) waiting_.actor = std::exchange(out_.actor, std::nullopt);
   if (out_.cuts) waiting_.cuts = std::exchange(out_.cuts, std::nullopt);
   if (out_.moves) waiting_.moves = std::exchange(out_.moves, std::nullopt);
+  if (out_.refill) waiting_.refill = std::exchange(out_.refill, std::nullopt);
   if (out_.voter) waiting_.voter = std::exchange(out_.voter, std::nullopt);
   std::move(out_.stale.begin(), out_.stale.end(), std::back_inserter(waiting_.stale));
   out_.stale.clear();
@@ -172,6 +187,7 @@ void Lane::StartCommit() {
   Disk::Batch batch = {.actor = std::exchange(waiting_.actor, std::nullopt),
                        .cuts = std::exchange(waiting_.cuts, std::nullopt),
                        .moves = std::exchange(waiting_.moves, std::nullopt),
+                       .refill = std::exchange(waiting_.refill, std::nullopt),
                        .voter = std::exchange(waiting_.voter, std::nullopt),
                        .stale = std::exchange(waiting_.stale, {}),
                        .filled = std::exchange(waiting_.filled, false)};
@@ -185,7 +201,7 @@ void Lane::StartCommit() {
   runtime_.disk.Commit(std::move(batch));
 }
 
-void Lane::Publish() {
+void Lane::Publish(Now now) {
   const Exchange& exchange = node_.exchange();
   const ExchangeCounters& counters = exchange.counters();
   const auto set = [](auto& to, auto value) { to.store(value, std::memory_order_relaxed); };
@@ -226,7 +242,7 @@ void Lane::Publish() {
   set(runtime_.stats.records_from_the_future, node_.replica().records_from_the_future());
   set(runtime_.stats.stable_cut_ms, MillisOfCounter(node_.replica().cuts().all));
   runtime_.stats.SetSteps(node_.steps());
-  PublishMoves();
+  PublishMoves(now);
   if (hints != hints_) {
     hints_ = hints;
     runtime_.stats.SetHints(std::move(hints));
@@ -239,33 +255,31 @@ void Lane::Publish() {
   }
 }
 
-void Lane::PublishMoves() {
+void Lane::PublishMoves(Now now) {
   const Movement& movement = node_.movement();
-  runtime_.stats.move_keys_received.store(movement.keys_received(), std::memory_order_relaxed);
-  runtime_.stats.move_bytes_received.store(movement.bytes_received(), std::memory_order_relaxed);
-  runtime_.stats.moves_advance.store(movement.advances(), std::memory_order_relaxed);
-  runtime_.stats.moves_paused.store(movement.control().paused, std::memory_order_relaxed);
-  runtime_.stats.move_bytes_per_second.store(movement.bytes_per_second(), std::memory_order_relaxed);
-  if (movement.tasks().empty() && !moves_published_) return;
-  moves_published_ = !movement.tasks().empty();
+  const Refill& refill = node_.refill();
+  const auto set = [](auto& to, auto value) { to.store(value, std::memory_order_relaxed); };
+  const uint64_t bound = movement.control().bytes_per_second;
+  set(runtime_.stats.move_keys_received, node_.moved().keys_received());
+  set(runtime_.stats.move_bytes_received, node_.moved().bytes_received());
+  set(runtime_.stats.refill_keys_received, node_.refilled().keys_received());
+  set(runtime_.stats.refill_bytes_received, node_.refilled().bytes_received());
+  set(runtime_.stats.moves_advance, movement.advances());
+  set(runtime_.stats.moves_paused, movement.control().paused);
+  set(runtime_.stats.move_bytes_per_second, bound == 0 ? Headroom::kRateMax : bound);
+  set(runtime_.stats.taken_bytes_per_second, node_.taking().Measured(now.steady));
+  set(runtime_.stats.headroom_bytes_per_second, node_.headroom().rate());
+  const size_t tasks = movement.tasks().size() + refill.tasks().size();
+  // With hundreds of keyspaces, the list would cost more than the rest of a turn.
+  constexpr size_t kTasksEachTurnMax = 500;
+  const bool same_tasks = std::exchange(moves_published_, tasks) == tasks;
+  if (same_tasks && (tasks == 0 || (tasks > kTasksEachTurnMax && now.steady < publish_moves_at_))) return;
+  publish_moves_at_ = now.steady + Millis(100);
   LaneStats::Moves moves;
-  for (const MoveTask& task : movement.tasks()) {
-    const MoveProgress& progress = task.progress;
-    MoveStats stats = {.from = progress.source ? progress.source : task.leaver,
-                       .keyspace = task.keyspace,
-                       .range = task.range,
-                       .keys_done = progress.keys,
-                       .bytes_done = progress.bytes,
-                       .fraction_done = task.FractionDone()};
-    if (progress.done) {
-      stats.state = MoveStats::State::kDone;
-    } else if (movement.control().paused) {
-      stats.state = MoveStats::State::kPaused;
-    } else if (movement.running(task)) {
-      stats.state = MoveStats::State::kRunning;
-    }
-    moves.push_back(stats);
-  }
+  for (size_t i = 0; i < movement.tasks().size(); ++i)
+    moves.push_back(StatsOf(movement.tasks()[i], movement.running(i)));
+  for (size_t i = 0; i < refill.tasks().size(); ++i)
+    moves.emplace_back(StatsOf(refill.tasks()[i], refill.running(i))).refill = true;
   runtime_.stats.SetMoves(std::move(moves));
 }
 

@@ -65,8 +65,8 @@ class Lane {
   void ReadPages(Now now);
   void Collect(Now now, std::vector<Input>& to_self);
   void StartCommit();
-  void Publish();
-  void PublishMoves();
+  void Publish(Now now);
+  void PublishMoves(Now now);
   void SendAll();
 
   NodeId self_;
@@ -92,7 +92,8 @@ class Lane {
   NodeId layout_wanted_from_;
   LaneStats::Hints hints_;                    // as last published
   std::vector<StableCut::Blocker> blockers_;  // the same
-  bool moves_published_ = false;
+  size_t moves_published_ = 0;                // how many
+  Micros publish_moves_at_;
 };
 
 }  // namespace gyre

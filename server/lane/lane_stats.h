@@ -29,9 +29,9 @@ struct CutBlockerStats {
   std::string why;
 };
 
-// One range that this node fetches because the newest layout gives it.
+// One range that this node fetches because the newest layout gives it, or because its store was lost.
 struct MoveStats {
-  enum class State : uint8_t { kWaiting, kRunning, kPaused, kDone };
+  enum class State : uint8_t { kWaiting, kRunning, kDone };
   NodeId from;
   uint32_t keyspace = 0;
   TokenRange range;
@@ -39,6 +39,7 @@ struct MoveStats {
   uint64_t bytes_done = 0;
   double fraction_done = 0;  // of the range's tokens
   State state = State::kWaiting;
+  bool refill = false;
 };
 
 struct LaneStats {
@@ -87,7 +88,12 @@ struct LaneStats {
   LaneSteps lane_steps ABSL_GUARDED_BY(mutex);
   std::atomic<uint64_t> move_bytes_received = 0;
   std::atomic<uint64_t> move_keys_received = 0;
+  std::atomic<uint64_t> refill_bytes_received = 0;
+  std::atomic<uint64_t> refill_keys_received = 0;
+  // Rates as in Headroom: the operator's bound, TransferPace::Measured, and what clients leave.
   std::atomic<uint64_t> move_bytes_per_second = 0;
+  std::atomic<uint64_t> taken_bytes_per_second = 0;
+  std::atomic<uint64_t> headroom_bytes_per_second = 0;
   std::atomic<bool> moves_paused = false;
   std::atomic<bool> moves_advance = false;   // nothing that is away keeps this node from fetching
   std::atomic<uint64_t> stable_cut_ms = 0;   // since 1970; what all members hold

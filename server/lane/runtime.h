@@ -55,12 +55,13 @@ class Disk {
     std::vector<RowCommit> rows;
     std::optional<ActorState> actor;
     std::optional<CutMarks> cuts;
-    std::optional<std::string> moves;  // storage/format/meta_codec.h, kMetaMoves
+    std::optional<std::string> moves;   // storage/format/meta_codec.h, kMetaMoves
+    std::optional<std::string> refill;  // the same, kMetaRefill
     std::optional<VoterState> voter;
     std::vector<std::string> stale;  // collect keys to be erased
     bool filled = false;  // this node is filling no more (storage/format/meta_codec.h, kMetaFilling)
     bool empty() const {
-      return rows.empty() && !actor && !cuts && !moves && !voter && stale.empty() && !filled;
+      return rows.empty() && !actor && !cuts && !moves && !refill && !voter && stale.empty() && !filled;
     }
   };
   // Starts to make a batch durable. It ends, well or badly, as a Committed input of the lane. One at a time.

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "ring/ownership.h"
+#include "server/core/base/headroom.h"
 #include "server/core/layout/losses.h"
 #include "server/core/layout/row_spread.h"
-#include "server/core/movement/movement.h"
 #include "server/rpc/admin_service.h"
 #include "server/rpc/cluster_status.h"
 #include "server/rpc/convert_plan.h"
@@ -44,8 +44,6 @@ v1::Move::State StateOf(MoveStats::State state, bool paused) {
   switch (state) {
     case MoveStats::State::kDone:
       return v1::Move::DONE;
-    case MoveStats::State::kPaused:
-      return v1::Move::PAUSED;
     case MoveStats::State::kRunning:
       return paused ? v1::Move::PAUSED : v1::Move::RUNNING;
     case MoveStats::State::kWaiting:
@@ -65,7 +63,7 @@ class MoveTeller {
         known_(backend.state.known()) {}
 
   void Tell(const MoveStats& from, v1::Move& to) {
-    const bool paused = stats_.moves_paused;
+    const bool paused = stats_.moves_paused && !from.refill;
     const bool done = from.state == MoveStats::State::kDone;
     const KeyspaceSpec* const keyspace = view_.Keyspace(from.keyspace);
     // How many tokens were passed says nothing of rows that lie in partitions.
@@ -82,8 +80,8 @@ class MoveTeller {
     to.set_state(StateOf(stands_still_ && !done ? MoveStats::State::kWaiting : from.state, paused));
     bytes_ahead_ += static_cast<double>(
         std::max<uint64_t>(Total(from.bytes_done, fraction, estimate.bytes) - from.bytes_done,
-                           (to.keys_total() - from.keys_done) * Movement::kRowBytesMin));
-    const auto rate = static_cast<double>(stats_.move_bytes_per_second);
+                           (to.keys_total() - from.keys_done) * kRowCostMin));
+    const auto rate = static_cast<double>(Rate());
     if (done) {
       to.set_eta_seconds(0);
     } else if (!paused && !stands_still_ && rate > 0) {
@@ -92,6 +90,13 @@ class MoveTeller {
   }
 
  private:
+  // As measured. Before that is possible, an operator's bound is the best guess. 0: not known.
+  uint64_t Rate() const {
+    const uint64_t measured = stats_.taken_bytes_per_second;
+    const uint64_t bound = stats_.move_bytes_per_second;
+    return measured != 0 ? std::min(measured, bound) : bound < Headroom::kRateMax ? bound : 0;
+  }
+
   // What a range holds, by what the node that gives it says of itself.
   RowTotals Estimate(const MoveStats& move) {
     const KeyspaceSpec* const keyspace = giving_.Keyspace(move.keyspace);

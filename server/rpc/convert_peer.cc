@@ -53,7 +53,8 @@ absl::StatusOr<peer::FetchPageReply> ToPageReply(v1::FetchPageReply&& from) {
   peer::FetchPageReply reply = {.code = static_cast<absl::StatusCode>(from.code()),
                                 .complete = from.complete(),
                                 .skipped = from.skipped(),
-                                .cut = from.cut()};
+                                .cut = from.cut(),
+                                .queues = from.queues()};
   if (absl::Status status = ToRows(*from.mutable_rows(), reply.rows); !status.ok()) return status;
   return reply;
 }
@@ -186,7 +187,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       message.body = peer::CompareSumsReply{{reply.unequal().begin(), reply.unequal().end()},
                                             reply.in_doubt(),
                                             reply.filling(),
-                                            reply.knows_blocks()};
+                                            reply.knows_blocks(),
+                                            reply.streamed_to()};
       return message;
     }
     case v1::PeerMessage::kCompareRows: {

@@ -49,6 +49,7 @@ struct ToWire {
     reply.set_in_doubt(from.in_doubt);
     reply.set_filling(from.filling);
     reply.set_knows_blocks(from.knows_blocks);
+    reply.set_streamed_to(from.streamed_to);
   }
   void operator()(peer::CompareRows& from) const {
     v1::CompareRows& question = *to.mutable_compare_rows();
@@ -159,6 +160,7 @@ struct ToWire {
     reply.set_code(static_cast<uint32_t>(from.code));
     reply.set_complete(from.complete);
     reply.set_skipped(from.skipped);
+    reply.set_queues(from.queues);
     reply.set_cut(from.cut);
     FromRows(from.rows, *reply.mutable_rows());
   }

@@ -172,7 +172,7 @@ TEST(CasesE, Case53_ReadsOfOneAtANewcomerMissNothing) {
     ASSERT_EQ(m.cluster.Values(3, KeyOf(i), kOne), std::vector<std::string>{"v" + std::to_string(i)});
     ASSERT_LT(reads, 200'000) << "the movement does not end";
   }
-  EXPECT_GT(m.cluster.core(3).movement().keys_received(), 0u);
+  EXPECT_GT(m.cluster.core(3).moved().keys_received(), 0u);
 }
 
 // What was acknowledged is read at once, by way of another node, whatever layout that one reads by; and so is
@@ -305,7 +305,7 @@ TEST(CasesE, AMovementGoesOnAfterCrashes) {
 TEST(CasesE, AMovementIsAbandonedHalfWay) {
   Moving m(4, 3, 2000);
   m.cluster.BeginMove(m.cluster.WithMembers({0, 1, 2, 3}));
-  ASSERT_TRUE(m.cluster.RunUntil([&] { return m.cluster.core(3).movement().keys_received() > 0; }));
+  ASSERT_TRUE(m.cluster.RunUntil([&] { return m.cluster.core(3).moved().keys_received() > 0; }));
   ASSERT_TRUE(m.cluster.moving());
   for (int i = 0; i < 50; ++i) m.Write(m.keys++);
   m.cluster.AbortMove();

@@ -12,6 +12,9 @@ namespace gyre::cases {
 struct Moving {
   explicit Moving(int nodes, int members, int keys)
       : cluster({.nodes = nodes, .members = members}), keys(keys) {
+    // So that a movement lasts long enough for something to happen meanwhile.
+    for (size_t node = 0; node < cluster.size(); ++node)
+      cluster.node(node).Push(ControlMoves{.bytes_per_second = 8 << 20});
     for (int i = 0; i < keys; ++i) Write(i);
   }
   void Write(int i) {

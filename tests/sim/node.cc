@@ -80,6 +80,10 @@ void SimNode::LoseDisk() {
   world_.Trace(name_, [] { return "has lost its disk"; });
   EraseAll();
   ClaimToFill();
+  const EngineWrite empty[] = {FactOfEmptyStore()};
+  const absl::Status written = engine_.Apply(empty, Durability::kDisk, "");
+  assert(written.ok());
+  (void)written;
 }
 
 void SimNode::EraseAll() {
@@ -205,6 +209,7 @@ void SimNode::Heal() {
 
 void SimNode::Push(Input input) {
   if (!alive()) return;
+  if (auto* const call = std::get_if<ClientCall>(&input)) call->arrived = Steady();
   inbox_.push_back(std::move(input));
   WakeAt(world_.now() + world_.random().Between({20}, {200}));
 }

@@ -80,7 +80,7 @@ struct RangeMove {
   uint64_t keys_done = 0;
   uint64_t keys_total = 0;  ///< an estimate, until it is done
   uint64_t bytes_done = 0;
-  std::optional<double> eta_seconds;  ///< at the rate that is set; unset: not known
+  std::optional<double> eta_seconds;  ///< at the rate of the last seconds; unset: not known
   std::string state;                  ///< "waiting", "running", "paused" or "done"
 };
 /// What one node fetches.
@@ -91,7 +91,7 @@ struct NodeMoves {
   bool going_back = false;        ///< the newest layout aborts the movement before
   bool finished = false;          ///< no data moves, and all members are voters: they may be changed again
   bool paused = false;            ///< this node
-  uint64_t bytes_per_second = 0;  ///< that it fetches at most
+  uint64_t bytes_per_second = 0;  ///< that it fetches at most; 16 GiB: no bound is set
   std::vector<RangeMove> moves;
   std::string waits_for = {};  ///< as ClusterInfo::rebalance_waits_for
 };

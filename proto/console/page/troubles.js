@@ -70,7 +70,8 @@ const OF_NODES = [
     tell: (node, cluster) => ({
       ...ofMissingCopies(cluster),
       cause: "Its store was lost or rebuilt. It answers no reads until it has compared all with the other replicas.",
-      steps: [["Keep all members up, and restart no other until it is done:", ["gyre", "cluster", "status", "--watch"]]],
+      steps: [["Keep all members up, and restart no other until it is done:", ["gyre", "cluster", "status", "--watch"]],
+        ["How far it is, and the time left:", ["gyre", "cluster", "moves"]]],
       screens: ["nodes", "repair"],
       runbook: "Disks",
     }),

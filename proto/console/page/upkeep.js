@@ -5,6 +5,7 @@ import { membersOf, stateColumn } from "./nodes.js";
 import { Card, Command, Figures, Table, html, nodeColumn, number, text } from "./parts.js";
 import { bytes, count, duration, nameOf, percent, sum } from "./words.js";
 
+const NO_BOUND = 2 ** 34; // bytes a second
 const STEPS = { none: "learns of it", ack: "fetches", sync: "has its keys", "sync-ack": "reads by it", done: "done" };
 
 const total = (cluster, field) => count(sum(cluster.nodes, (node) => node[field]));
@@ -34,12 +35,12 @@ export function Movement({ cluster }) {
   const moves = (node) => (node.moves?.ranges > 0 ? node.moves : {});
   const bar = (node) => (moves(node).ranges ? html`<progress value=${progressOf({ nodes: [node] }).part} aria-label="Fetched by ${nameOf(node)}" />` : "–");
   return html`<${Upkeep} cluster=${cluster} title="Movement to layout ${cluster.epoch}" command=${["moves"]} charts=${["moved", "stored"]}
-    about="Each node fetches the ranges that it gains. The time left is at the rate that is set. ${waitsOf(cluster)}"
+    about="Each node fetches the ranges that it gains. The time left is at the rate of the last seconds. ${waitsOf(cluster)}"
     figures=${{ Done: percent(all.part), "Time left": duration(all.seconds_left * 1000), Keys: `${count(all.keys_done)} of ${count(all.keys)}`, Fetched: bytes(all.bytes_done) }}
     rank=${(node) => moves(node).ranges ?? 0}
     columns=${[
       text("Step", (node) => (moves(node).paused ? "paused" : STEPS[node.step])), text("Progress", (node) => moves(node).keys_done, bar),
-      number("Ranges left", (node) => moves(node).ranges - moves(node).ranges_done), number("Limit a second", (node) => moves(node).rate, bytes),
+      number("Ranges left", (node) => moves(node).ranges - moves(node).ranges_done), number("Limit a second", (node) => (moves(node).rate < NO_BOUND ? moves(node).rate : undefined), bytes),
       number("Time left", (node) => progressOf({ nodes: [node] }).seconds_left * 1000, duration)]} />`;
 }
 

@@ -3,6 +3,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <optional>
 
 namespace gyre {
 
@@ -15,6 +16,11 @@ struct Micros {
 };
 constexpr Micros Millis(int64_t n) { return {n * 1000}; }
 constexpr Micros Seconds(int64_t n) { return {n * 1000 * 1000}; }
+
+// Of two deadlines; nullopt: there is none.
+constexpr std::optional<Micros> Earlier(std::optional<Micros> a, std::optional<Micros> b) {
+  return !a || (b && *b < *a) ? b : a;
+}
 
 // One moment on both clocks of a node.
 struct Now {

@@ -219,6 +219,7 @@ std::string Describe(const Input& input) {
           [](const Confirmations& stored) {
             return "from " + ToString(stored.from) + " stored " + std::to_string(stored.ops.size()) + " rows";
           },
+          [](const BulkDone& done) { return std::to_string(done.bytes) + " bytes were read in bulk"; },
           [](const AcceptLoss&) { return std::string("accept the loss"); },
           [](const ControlMoves&) { return std::string("control movement"); },
           [](const ResumeCollect& resume) { return "resume collection " + std::to_string(resume.op); },

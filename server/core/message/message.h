@@ -80,12 +80,13 @@ struct FetchReply {
 };
 struct FetchPage {
   static constexpr uint32_t kBytesMax = 1 << 20;
-  std::string after;  // row key, exclusive
-  std::string end;    // row key, exclusive
+  static constexpr uint32_t kMovedRowsMax = 4096;  // with `move`; else ScanCall::kRowsMax
+  std::string after;                               // row key, exclusive
+  std::string end;                                 // row key, exclusive
   uint32_t rows_max = 0;
   uint32_t bytes_max = 0;
   bool skip_damage = false;   // rows that cannot be read are passed over; else they fail the page. Not sent
-  bool move = false;          // for a new replica of what lies between (movement.h)
+  bool move = false;          // for a replica that gains or refills what lies between (movement/streams.h)
   bool of_partition = false;  // `after` is inclusive
   bool reverse = false;       // the last rows instead of the first; in the reply they ascend all the same
   bool without_values = false;
@@ -99,6 +100,8 @@ struct FetchPageReply {
   bool complete = false;  // there is nothing more before `end`
   bool skipped = false;   // something was passed over that cannot be read
   uint64_t cut = 0;       // the stable cut under which it was read
+  bool queues =
+      false;  // several questions of one node may wait for the sender's pace; 0.2 keeps only the last
 };
 
 // Anti-entropy (exchange.h).
@@ -122,6 +125,7 @@ struct CompareSumsReply {
   bool in_doubt = false;          // the receiver does not know some of its sums yet
   bool filling = false;           // the receiver has lost its store
   bool knows_blocks = false;      // false: the receiver runs 0.2
+  bool streamed_to = false;       // its rows are arriving in bulk: to compare now would send them twice
 };
 struct RowDigest {
   std::string row_key;
@@ -238,7 +242,7 @@ struct RowRead {
 };
 // A page of rows to be read, and for what.
 struct PageRequest {
-  enum class Use : uint8_t { kFetch, kExchange, kCompare, kHandoff, kCollect, kDrop };
+  enum class Use : uint8_t { kFetch, kExchange, kCompare, kHandoff, kCollect, kDrop, kStream };
   NodeId asked_by;
   OpId op = 0;
   Use use = Use::kFetch;
@@ -338,7 +342,7 @@ struct ResumeCollect {
 // What an operator may set while data moves; kept over restarts of the node.
 struct MoveControl {
   bool paused = false;
-  uint64_t bytes_per_second = 0;  // 0: the default
+  uint64_t bytes_per_second = 0;  // 0: no bound but what clients leave
   bool operator==(const MoveControl&) const = default;
 };
 
@@ -351,13 +355,18 @@ struct ControlMoves {
   std::optional<uint64_t> bytes_per_second;
 };
 
+// Bulk work that was done beside the lane: so many bytes were read for a backup.
+struct BulkDone {
+  uint64_t bytes = 0;
+};
+
 // An operator's word: a node that is closed goes on without what too many replicas have lost.
 struct AcceptLoss {};
 
 using Input =
     std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
                  StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint, ResumeCollect,
-                 ResumeDrop, ControlMoves, FullPartitions, AcceptLoss, Confirmations>;
+                 ResumeDrop, ControlMoves, FullPartitions, AcceptLoss, Confirmations, BulkDone>;
 
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {
@@ -385,6 +394,7 @@ struct Outbox {
   std::optional<ActorState> actor;      // to be made durable with the next batch
   std::optional<CutMarks> cuts;         // the same
   std::optional<std::string> moves;     // the same (movement_codec.h)
+  std::optional<std::string> refill;    // the same; nobody is told when it is durable
   std::optional<VoterState> voter;      // the same
   std::vector<std::string> stale;       // collect keys of no row, to be erased with the next batch
   std::vector<Reply> replies;

@@ -5,24 +5,23 @@
 #include <utility>
 
 namespace gyre {
-namespace {
 
-uint64_t BytesOf(const Row& row) { return row.row_key.size() + row.record->size(); }
-
-}  // namespace
-
-Movement::Movement(Replica& replica, Exchange& exchange, Dropper& dropper, MoveState state)
-    : replica_(replica), exchange_(exchange), dropper_(dropper), state_(std::move(state)) {}
+Movement::Movement(Replica& replica, Exchange& exchange, Dropper& dropper, Streams& streams, MoveState state)
+    : replica_(replica),
+      exchange_(exchange),
+      dropper_(dropper),
+      streams_(streams),
+      state_(std::move(state)) {}
 
 // Also when only what the others have done is news.
 void Movement::LayoutsChanged(const Turn& turn) {
   const Layouts& layouts = turn.layouts;
   can_fetch_ = layouts.moving() && layouts.all_acked;
-  next_at_ = {};
+  for (auto& [task, run] : runs_) run.next_at = {};
   const View& view = *layouts.view;
   if (!layouts.moving()) {
     tasks_.clear();
-    StartOver(turn, Micros{});
+    StartOver();
     ready_ = synced_ = true;
     replica_.SetGaining({}, true);
     return;
@@ -34,7 +33,7 @@ void Movement::LayoutsChanged(const Turn& turn) {
   }
   const uint64_t digest = view.layout.begins_move() ? view.digest : view.layout.move_digest;
   tasks_ = MoveTasksOf(layouts, turn.self);
-  StartOver(turn, Micros{});
+  StartOver();
   const bool known =
       state_.fence == view.layout.fence && state_.digest == digest && state_.progress.size() == tasks_.size();
   ready_ = known && state_.ready;
@@ -50,9 +49,10 @@ void Movement::LayoutsChanged(const Turn& turn) {
     // Who stays has rows of its own: it compares.
     if (tasks_[i].stays) tasks_[i].progress.fetched = tasks_[i].progress.mixed = true;
   }
-  synced_ = ready_ && !tasks_.empty() && current() == nullptr;
+  synced_ = ready_ && !tasks_.empty() && AllDone();
   if (!ready_) dropper_.Clear(turn, SpansGained());
   Gain();
+  BeginRuns();
   Settle(turn);
 }
 
@@ -60,7 +60,8 @@ void Movement::LayoutsChanged(const Turn& turn) {
 void Movement::DoWithoutGivenUp(const Turn& turn) {
   for (MoveTask& task : tasks_)
     std::erase_if(task.before, [&](NodeId node) { return turn.layouts.GaveUp(node); });
-  StartOver(turn, Micros{});
+  StartOver();
+  BeginRuns();
   if (!ready_ && !ready_on_its_way_) dropper_.Clear(turn, SpansGained());
 }
 
@@ -75,11 +76,14 @@ std::vector<KeySpan> Movement::SpansGained() const {
 // Where this node fills.
 void Movement::Gain() { replica_.SetGaining(synced_ ? KeySpans() : KeySpans(SpansGained()), ready_); }
 
-const MoveTask* Movement::current() const {
-  const auto found = std::ranges::find_if(tasks_, [](const MoveTask& task) { return !task.progress.done; });
-  return found == tasks_.end() ? nullptr : &*found;
+bool Movement::AllDone() const {
+  return std::ranges::all_of(tasks_, [](const MoveTask& task) { return task.progress.done; });
 }
-MoveTask* Movement::current() { return const_cast<MoveTask*>(std::as_const(*this).current()); }
+
+bool Movement::advances() const {
+  const auto waits = [](const auto& each) { return each.second.waits_for_replica; };
+  return can_fetch_ && (runs_.empty() || !std::ranges::all_of(runs_, waits));
+}
 
 void Movement::Persist(const Turn& turn) {
   for (size_t i = 0; i < tasks_.size(); ++i) state_.progress[i] = tasks_[i].progress;
@@ -107,55 +111,84 @@ void Movement::Settle(const Turn& turn) {
     state_.ready = ready_on_its_way_ = true;
     Persist(turn);
   }
-  if (ready_ && can_fetch_ && current() == nullptr && !synced_ && !synced_on_its_way_) {
+  if (ready_ && can_fetch_ && runs_.empty() && !synced_ && !synced_on_its_way_) {
     synced_on_its_way_ = true;
     Persist(turn);
   }
 }
 
+void Movement::BeginRuns() {
+  for (size_t i = 0; i < tasks_.size() && runs_.size() < Streams::kAtOnce; ++i) {
+    if (!tasks_[i].progress.done) runs_.try_emplace(i);
+  }
+}
+
+// Tasks that are done make room for the next ones.
+void Movement::EndRuns(const Turn& turn) {
+  if (std::erase_if(runs_, [&](const auto& each) { return tasks_[each.first].progress.done; }) == 0) return;
+  BeginRuns();
+  Persist(turn);
+  Settle(turn);
+}
+
+// From the last places that are durable; what is under way is forgotten.
+void Movement::StartOver() {
+  for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
+  exchange_.CancelErrands(/*give_only=*/false);
+}
+
 void Movement::Tick(const Turn& turn) {
   if (turn.view() == nullptr || !turn.layouts.moving()) return;
   Settle(turn);
-  if (asked_op_ != 0 && turn.now.steady >= asked_until_) StartOver(turn, kRetryAfter);
-  MoveTask* const task = current();
-  if (task == nullptr || !ready_ || !can_fetch_ || state_.control.paused) return;
-  if (asked_op_ != 0 || turn.now.steady < next_at_) return;
-  if (task->before.empty()) return EndTask(turn, *task);  // all who had it are given up
-  if (!task->progress.fetched) return Fetch(turn, *task);
-  if (errands_.empty()) Compare(turn, *task);
+  if (!MayFetch()) return;
+  for (auto& [task, run] : runs_) Advance(turn, tasks_[task], run);
+  EndRuns(turn);
 }
 
 std::optional<Micros> Movement::next_deadline() const {
-  if (asked_op_ != 0) return asked_until_;
-  if (!ready_ || !can_fetch_ || state_.control.paused || !errands_.empty() || current() == nullptr)
-    return std::nullopt;
-  if (asked_all_ || pages_.size() >= kPagesMax) return std::nullopt;
-  return next_at_;
+  std::optional<Micros> next;
+  if (!MayFetch()) return next;
+  for (const auto& [task, run] : runs_) {
+    if (run.errands.empty())
+      next = Earlier(next, run.stream == 0 ? run.next_at : streams_.next_ask(run.stream));
+  }
+  return next;
+}
+
+void Movement::Advance(const Turn& turn, MoveTask& task, Run& run) {
+  if (!run.errands.empty() || (run.stream == 0 && turn.now.steady < run.next_at)) return;
+  if (task.before.empty()) {  // all who had it are given up
+    task.progress.done = true;
+  } else if (task.progress.fetched) {
+    Compare(turn, task, run);
+  } else {
+    Fetch(turn, task, run);
+  }
 }
 
 // The replica whose place is taken, if all that it confirmed can be had from it.
-bool Movement::IsGiver(const Turn& turn, const MoveTask& task) const {
-  return task.leaver && task.leaver != bad_giver_ && turn.Up(task.leaver) &&
+bool Movement::IsGiver(const Turn& turn, const MoveTask& task, const Run& run) {
+  return task.leaver && task.leaver != run.bad_giver && turn.Up(task.leaver) &&
          turn.layouts.HasAcked(task.leaver) && IsAmong(task.before, task.leaver);
 }
 
-bool Movement::ChooseSource(const Turn& turn, MoveTask& task) {
+bool Movement::ChooseSource(const Turn& turn, MoveTask& task, Run& run) {
   MoveProgress& progress = task.progress;
-  if (progress.source && progress.source != bad_giver_ && IsAmong(task.before, progress.source)) {
+  if (progress.source && progress.source != run.bad_giver && IsAmong(task.before, progress.source)) {
     if (turn.Up(progress.source)) {
-      source_lost_at_.reset();
+      run.source_lost_at.reset();
       return true;
     }
-    if (!source_lost_at_) source_lost_at_ = turn.now.steady;
-    if (turn.now.steady < *source_lost_at_ + kSourcePatience) return false;
+    if (!run.source_lost_at) run.source_lost_at = turn.now.steady;
+    if (turn.now.steady < *run.source_lost_at + kSourcePatience) return false;
   }
-  source_lost_at_.reset();
-  NodeId next = IsGiver(turn, task) ? task.leaver : NodeId{};
+  run.source_lost_at.reset();
+  NodeId next = IsGiver(turn, task, run) ? task.leaver : NodeId{};
   for (const NodeId node : task.before) {
-    if (!next && turn.Up(node) && node != bad_giver_) next = node;
+    if (!next && turn.Up(node) && node != run.bad_giver) next = node;
   }
   if (!next) {
-    bad_giver_ = {};  // there is nobody else: it may do by and by
+    run.bad_giver = {};  // there is nobody else: it may do by and by
     return false;
   }
   if (next != task.leaver || progress.source) progress.mixed = true;
@@ -163,169 +196,92 @@ bool Movement::ChooseSource(const Turn& turn, MoveTask& task) {
   return true;
 }
 
-void Movement::Fetch(const Turn& turn, MoveTask& task) {
-  if (asked_all_ || pages_.size() >= kPagesMax) return;
-  if (replica_.disk_is_behind()) {
-    next_at_ = turn.now.steady + kDiskPause;
+void Movement::Fetch(const Turn& turn, MoveTask& task, Run& run) {
+  // Pages that have arrived still become durable when their source is gone.
+  if (run.stream != 0 && !streams_.next_ask(run.stream)) return;
+  const NodeId source = task.progress.source;
+  run.waits_for_replica = !ChooseSource(turn, task, run);
+  if (run.waits_for_replica || task.progress.source != source) streams_.End(std::exchange(run.stream, 0));
+  if (run.waits_for_replica) {
+    run.next_at = turn.now.steady + kRetryAfter;
     return;
   }
-  waits_for_replica_ = !ChooseSource(turn, task);
-  if (waits_for_replica_) {
-    next_at_ = turn.now.steady + kRetryAfter;
+  if (run.stream == 0) {
+    run.stream =
+        streams_.Begin(task.progress.source, std::max(task.span.begin, task.progress.after), task.span.end);
+  }
+  // For a cut that one member holds all have exchanged, also a giver that does not hold it yet. So what the
+  // page has is good under the highest cut that this node knows now.
+  streams_.AskMore(turn, run.stream, std::max(replica_.cuts().held, replica_.cuts().full));
+}
+
+void Movement::StreamMoved(const Turn& turn, const Streams::News& news) {
+  using Kind = Streams::News::Kind;
+  const auto found =
+      std::ranges::find_if(runs_, [&](const auto& each) { return each.second.stream == news.id; });
+  if (found == runs_.end()) return;
+  MoveTask& task = tasks_[found->first];
+  MoveProgress& progress = task.progress;
+  Run& run = found->second;
+  if (news.kind != Kind::kDurable) run.stream = 0;
+  if (news.failed()) {
+    if (news.kind == Kind::kSourceFills) run.bad_giver = progress.source;
+    run.next_at = turn.now.steady + kRetryAfter;
     return;
   }
-  if (asked_after_.empty())
-    asked_after_ = task.progress.after.empty() ? task.span.begin : task.progress.after;
-  asked_op_ = dropper_.NewOp();
-  asked_until_ = turn.now.steady + kPatience;
-  asked_cut_ = std::max(replica_.cuts().held, replica_.cuts().full);
-  turn.Send(task.progress.source, asked_op_,
-            peer::FetchPage{.after = asked_after_,
-                            .end = task.span.end,
-                            .rows_max = kPageBytes / kRowBytesMin,
-                            .bytes_max = kPageBytes,
-                            .move = true});
-}
-
-void Movement::PageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply reply) {
-  MoveTask* const task = current();
-  if (task == nullptr || op != asked_op_ || from != task->progress.source) return;
-  asked_op_ = 0;
-  if (reply.code != absl::StatusCode::kOk) {
-    // It fills; or it knows another layout, which passes.
-    if (reply.code == absl::StatusCode::kUnavailable) bad_giver_ = from;
-    return StartOver(turn, kRetryAfter);
+  if (news.skipped) {
+    if (progress.source == task.leaver) run.bad_giver = task.leaver;
+    progress.mixed = true;
   }
-  if (!reply.complete && reply.rows.empty()) return StartOver(turn, kRetryAfter);
-  if (reply.skipped) {
-    bad_giver_ = from == task->leaver ? from : bad_giver_;
-    task->progress.mixed = true;
-  }
-  Page page = {.op = dropper_.NewOp(), .unconfirmed = reply.rows.size()};
-  if (!reply.complete) page.covered_to = reply.rows.back().row_key;
-  asked_all_ = reply.complete;
-  asked_after_ = page.covered_to;
-  next_at_ = std::max(next_at_, turn.now.steady) + TimeOf(reply.rows);
-  for (Row& row : reply.rows) {
-    page.keys += 1;
-    page.bytes += BytesOf(row);
-    turn.Send(turn.self, page.op,
-              peer::StoreRow{.row_key = std::move(row.row_key),
-                             .record = std::move(row.record),
-                             .cut = std::max(reply.cut, asked_cut_),
-                             .repair = true});
-  }
-  keys_received_ += page.keys;
-  bytes_received_ += page.bytes;
-  pages_.push_back(page);
-  EndPages(turn, *task);
-}
-
-void Movement::RowStored(const Turn& turn, OpId op, absl::StatusCode code) {
-  const auto page = std::ranges::find(pages_, op, &Page::op);
-  if (page == pages_.end()) return;
-  // Below this node's stable cut nothing is news.
-  if (code != absl::StatusCode::kOk && code != absl::StatusCode::kOutOfRange)
-    return StartOver(turn, kRetryAfter);
-  if (--page->unconfirmed == 0) EndPages(turn, *current());
-}
-
-// In their order: the place up to which all is durable moves on.
-void Movement::EndPages(const Turn& turn, MoveTask& task) {
-  bool ended = false;
-  while (!pages_.empty() && pages_.front().unconfirmed == 0) {
-    const Page page = pages_.front();
-    pages_.pop_front();
-    ended = true;
-    task.progress.keys += page.keys;
-    task.progress.bytes += page.bytes;
-    if (page.covered_to.empty()) {
-      task.progress.fetched = true;
-      asked_all_ = false;
-      asked_after_.clear();
-      if (!task.progress.mixed) return EndTask(turn, task);
-    } else {
-      task.progress.after = page.covered_to;
-    }
-  }
-  if (ended) Persist(turn);
+  progress.keys += news.keys;
+  progress.bytes += news.bytes;
+  if (news.kind == Kind::kDurable) progress.after = news.after;
+  progress.fetched = news.kind == Kind::kComplete;
+  progress.done = progress.fetched && !progress.mixed;
+  Persist(turn);
+  EndRuns(turn);
 }
 
 // With whom it has to compare before it has all.
-std::vector<NodeId> Movement::ToCompare(const Turn& turn, const MoveTask& task) const {
-  if (IsGiver(turn, task)) return {task.leaver};
+std::vector<NodeId> Movement::ToCompare(const Turn& turn, const MoveTask& task, const Run& run) {
+  if (IsGiver(turn, task, run)) return {task.leaver};
   std::vector<NodeId> others = task.before;
   std::erase(others, task.leaver);
   return others.empty() ? task.before : others;  // where one node held all, none but that one will do
 }
 
-void Movement::Compare(const Turn& turn, MoveTask& task) {
+void Movement::Compare(const Turn& turn, MoveTask& task, Run& run) {
   bool all = true;
-  for (const NodeId node : ToCompare(turn, task)) {
+  for (const NodeId node : ToCompare(turn, task, run)) {
     if (IsAmong(task.progress.compared, node)) continue;
     all = false;
     if (!turn.Up(node)) continue;
     const OpId id = dropper_.NewOp();
-    errands_[id] = node;
+    run.errands[id] = node;
     exchange_.Ask(turn, {id, node, task.keyspace, task.range});
   }
-  waits_for_replica_ = !all && errands_.empty();
-  if (all) return EndTask(turn, task);
-  next_at_ = turn.now.steady + kRetryAfter;
+  run.waits_for_replica = !all && run.errands.empty();
+  task.progress.done = all;
+  run.next_at = turn.now.steady + kRetryAfter;
 }
 
 void Movement::ErrandEnded(const Turn& turn, OpId id, bool ok) {
-  const auto errand = errands_.find(id);
-  if (errand == errands_.end()) return;
-  MoveTask* const task = current();
-  if (ok && task != nullptr) {
-    task->progress.compared.push_back(errand->second);
-    Persist(turn);
+  for (auto& [index, run] : runs_) {
+    const auto errand = run.errands.extract(id);
+    if (errand.empty()) continue;
+    MoveTask& task = tasks_[index];
+    if (ok) {
+      task.progress.compared.push_back(errand.mapped());
+      Persist(turn);
+    }
+    if (!ok && errand.mapped() == task.leaver) run.bad_giver = task.leaver;
+    if (ok && run.errands.empty()) run.next_at = {};
   }
-  if (!ok && task != nullptr && errand->second == task->leaver) bad_giver_ = task->leaver;
-  errands_.erase(errand);
-  if (ok && errands_.empty()) next_at_ = {};
-}
-
-void Movement::EndTask(const Turn& turn, MoveTask& task) {
-  task.progress.done = true;
-  bad_giver_ = {};
-  StartOver(turn, Micros{});
-  Persist(turn);
-  Settle(turn);
-}
-
-// From the last place that is durable; what is under way is forgotten.
-void Movement::StartOver(const Turn& turn, Micros pause) {
-  asked_op_ = 0;
-  asked_after_.clear();
-  asked_all_ = false;
-  pages_.clear();
-  errands_.clear();
-  exchange_.CancelErrands(/*give_only=*/false);
-  source_lost_at_.reset();
-  next_at_ = std::max(next_at_, turn.now.steady + pause);
-}
-
-Micros Movement::TimeOf(const std::vector<Row>& rows) const {
-  uint64_t bytes = 0;
-  for (const Row& row : rows) bytes += std::max<uint64_t>(BytesOf(row), kRowBytesMin);
-  return Micros{static_cast<int64_t>(bytes * 1'000'000 / bytes_per_second())};
-}
-
-uint64_t Movement::bytes_per_second() const {
-  return state_.control.bytes_per_second == 0 ? kBytesPerSecond : state_.control.bytes_per_second;
-}
-
-void Movement::PeerLost(const Turn& turn, NodeId node) {
-  const MoveTask* const task = current();
-  if (task != nullptr && asked_op_ != 0 && task->progress.source == node) StartOver(turn, kRetryAfter);
 }
 
 void Movement::Control(const Turn& turn, const ControlMoves& control) {
   if (control.paused) state_.control.paused = *control.paused;
   if (control.bytes_per_second) state_.control.bytes_per_second = *control.bytes_per_second;
-  next_at_ = {};
   Persist(turn);
 }
 

@@ -65,6 +65,12 @@ void Exchange::LayoutsChanged(const Turn& turn) {
   if (!asked_ranges_.empty()) NextTask(turn);
 }
 
+void Exchange::SetStreamedTo(const Turn& turn, bool streamed_to) {
+  if (std::exchange(streamed_to_, streamed_to) == streamed_to) return;
+  if (!streamed_to) return Wake(turn);
+  if (work_ && work_->task.errand == 0) Abandon(turn);
+}
+
 void Exchange::Tick(const Turn& turn) {
   EndWaits(turn);
   if (work_ && work_->look_at && turn.now.steady >= *work_->look_at) {
@@ -137,7 +143,7 @@ void Exchange::NextTask(const Turn& turn) {
     while (!tasks_.empty()) {
       const Task task = tasks_.front();
       tasks_.pop_front();
-      if (turn.Up(task.peer)) return Begin(turn, task);
+      if (turn.Up(task.peer) && !streamed_to_) return Begin(turn, task);
       proves_ = 0;  // it stays as the last comparison found it
     }
     EndRound(turn);
@@ -284,10 +290,11 @@ bool Exchange::TakeDoubt(const Turn& turn) {
 
 void Exchange::AnswerSums(const Turn& turn, const gyre::SumsRead& read) const {
   const std::vector<RowHash>& theirs = *read.request.asked;
-  peer::CompareSumsReply reply = {.filling = filling_, .knows_blocks = true};
+  peer::CompareSumsReply reply = {.filling = filling_, .knows_blocks = true, .streamed_to = streamed_to_};
   for (size_t i = 0; i < read.sums.size(); ++i) {
-    if (!read.sums[i]) reply.in_doubt = true;
-    if (!read.sums[i] || *read.sums[i] != theirs[i]) reply.unequal.push_back(static_cast<uint32_t>(i));
+    const bool in_doubt = !read.sums[i] || streamed_to_;  // so it proves nothing to a peer of 0.2
+    reply.in_doubt = reply.in_doubt || in_doubt;
+    if (in_doubt || *read.sums[i] != theirs[i]) reply.unequal.push_back(static_cast<uint32_t>(i));
   }
   turn.Send(read.request.asked_by, read.request.op, std::move(reply));
 }
@@ -299,6 +306,7 @@ void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
   const bool fetches =
       replica_.gaining() && work_->task.errand != 0 && KindOf(work_->task.errand) != OpKind::kExchange;
   if (reply.filling && fetches) return Abandon(turn);
+  if (reply.streamed_to) return Abandon(turn);
   if (reply.filling) work_->succeeded = false;
   if (question->about == Question::About::kBlocks) return BlocksReply(turn, *question, op, reply);
   work_->knows_blocks = reply.knows_blocks;

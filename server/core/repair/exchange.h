@@ -95,6 +95,9 @@ class Exchange {
   };
   std::vector<ErrandEnd> TakeErrandEnds() { return std::exchange(errand_ends_, {}); }
 
+  // While rows arrive in bulk (movement/refill.h), rounds compare nothing, and peers are told not to.
+  void SetStreamedTo(const Turn& turn, bool streamed_to);
+
   // All members have confirmed `cut`: a round that begins now and succeeds proves an exchange for it.
   void Confirmed(uint64_t cut) { confirmed_ = cut; }
   // The highest cut for which this node has exchanged with all replicas above it.
@@ -263,6 +266,7 @@ class Exchange {
   std::deque<AskedRange> asked_ranges_;
   bool part_was_last_ = false;  // so that it is the round's turn
   bool filling_;
+  bool streamed_to_ = false;
   std::set<TaskKey> shared_;  // in the last round
   std::set<TaskKey> filled_;  // while filling: found equal since it began; of partitions, or wholly exchanged
   std::set<TaskKey> compared_;

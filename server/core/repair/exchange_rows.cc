@@ -99,7 +99,7 @@ void Exchange::AnswerRows(const Turn& turn, gyre::PageRead read) {
   const peer::CompareRows& asked = read.request.asked;
   peer::FetchPageReply& page = read.reply;
   peer::CompareRowsReply reply = {.code = page.code, .covered_to = asked.end, .cut = page.cut};
-  if (ComparesRowsWithAnother(turn, from)) reply.code = absl::StatusCode::kAborted;
+  if (streamed_to_ || ComparesRowsWithAnother(turn, from)) reply.code = absl::StatusCode::kAborted;
   if (reply.code != absl::StatusCode::kOk) return turn.Send(from, op, std::move(reply));
   if (!page.complete) reply.covered_to = page.rows.back().row_key + '\0';
   page.rows = Lasting(turn, std::move(page.rows));

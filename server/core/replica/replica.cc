@@ -250,7 +250,8 @@ void Replica::FetchPage(const Turn& turn, FromPeer input) const {
     return turn.Send(input.from, input.message.op,
                      peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
   }
-  page.rows_max = std::clamp<uint32_t>(page.rows_max, 1, ScanCall::kRowsMax);
+  page.rows_max =
+      std::clamp<uint32_t>(page.rows_max, 1, page.move ? peer::FetchPage::kMovedRowsMax : ScanCall::kRowsMax);
   page.bytes_max = std::min(page.bytes_max, peer::FetchPage::kBytesMax);
   page.skip_damage = page.move;  // what is passed over comes from others (movement.h); a scan is complete
   ReadPage(

@@ -144,6 +144,10 @@ class Replica {
   void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
   // The cut that a peer last said it holds, but for ranges that it gains; 0: it refills its store.
   void PeerHolds(NodeId node, uint64_t cut) { peer_cuts_[node] = cut; }
+  std::optional<uint64_t> CutOfPeer(NodeId node) const {  // nullopt: it has not said one
+    const auto said = peer_cuts_.find(node);
+    return said == peer_cuts_.end() ? std::nullopt : std::optional(said->second);
+  }
   void MintAbove(uint64_t cut) { cuts_.heard_of = std::max(cuts_.heard_of, cut); }
   // Between these two it mints nothing.
   void DoubtMintFloor() { cuts_.known = false; }
@@ -180,6 +184,7 @@ class Replica {
   const absl::Status& health() const { return health_; }
   // Not OK while it takes no new values.
   const absl::Status& room() const { return room_; }
+  bool takes_repairs() const { return takes_repairs_; }
   RowTable& rows() { return rows_; }
   const RowTable& rows() const { return rows_; }
   ActorClock& clock() { return clock_; }

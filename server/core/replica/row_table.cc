@@ -108,6 +108,15 @@ std::vector<Input> RowTable::Loaded(std::string_view row_key, RecordBytes record
   return Unpark(row);
 }
 
+void RowTable::Preload(std::string_view row_key, RecordBytes record) {
+  const size_t hash = absl::HashOf(row_key);
+  if (Search(row_key, hash) != nullptr) return;
+  Entry& row = Add(row_key, hash);
+  row.loaded = row.fresh = row.passing = true;
+  row.latest = row.committed = std::move(record);
+  MakeIdle(row);
+}
+
 std::vector<Input> RowTable::LoadFailed(std::string_view row_key) {
   Entry& row = Get(row_key);
   assert(!row.loaded);
@@ -126,7 +135,9 @@ void RowTable::Change(Entry& row, RecordBytes after) {
 void RowTable::ChangeCommitted(Entry& row, const RecordBytes& after) {
   assert(row.commits_pending > 0);
   row.committed = after;
-  if (--row.commits_pending == 0) MakeIdle(row);
+  if (--row.commits_pending > 0) return;
+  if (row.passing && row.keepers == 0) return Erase(row);
+  MakeIdle(row);
 }
 
 void RowTable::ChangeFailed(Entry& row) {

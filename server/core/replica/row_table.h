@@ -50,8 +50,9 @@ struct RowEntry {
   uint32_t keepers = 0;  // inputs that need this row, and wait for another
   bool fresh = false;    // it was read, and nobody has found it since
   bool loaded = false;
-  bool used = false;   // since Evict last came by
-  bool large = false;  // when it last became idle
+  bool passing = false;  // it leaves when its changes are durable
+  bool used = false;     // since Evict last came by
+  bool large = false;    // when it last became idle
 };
 
 class RowTable {
@@ -68,8 +69,8 @@ class RowTable {
   RowTable(const RowTable&) = delete;
   RowTable& operator=(const RowTable&) = delete;
 
-  // The row if it is in hand. The pointer is valid until the next LoadFailed, ChangeFailed, DropIdle or
-  // Evict.
+  // The row if it is in hand. The pointer is valid until the next LoadFailed, ChangeCommitted, ChangeFailed,
+  // DropIdle or Evict.
   Entry* Find(std::string_view row_key);
   // Changes nothing but how long Find will take.
   void Expect(const std::vector<std::string_view>& row_keys);
@@ -78,6 +79,9 @@ class RowTable {
   void Park(std::string_view row_key, Input input, Outbox& out, std::span<const std::string> kept = {});
   // The row was read. Returns what was parked, to be stepped again in order.
   std::vector<Input> Loaded(std::string_view row_key, RecordBytes record);
+  // Takes a row that a scan has read, unless it is in hand or being read. It is about to be changed once, and
+  // then makes room for the rows of clients. REQUIRES: no change of it has ended since the scan began.
+  void Preload(std::string_view row_key, RecordBytes record);
   // The row could not be read: it is forgotten. Returns what was parked.
   std::vector<Input> LoadFailed(std::string_view row_key);
 

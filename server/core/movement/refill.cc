@@ -1,0 +1,156 @@
+// Which pieces a new store fetches, from whom, and how far they are.
+#include "server/core/movement/refill.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace gyre {
+
+// A saved place is a row key, so it finds its task again although the keyspaces have changed.
+void Refill::LayoutsChanged(const Turn& turn) {
+  if (!state_ || view_ == turn.reads()) return;
+  view_ = turn.reads();
+  for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
+  tasks_.clear();
+  failed_.clear();
+  for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
+    for (const ReplicaRange& range : ranges_.Of(view_, keyspace.n)) AddTasks(turn, keyspace.id, range);
+  }
+  const auto begin_of = [](const MoveTask& task) -> const std::string& { return task.span.begin; };
+  std::ranges::sort(tasks_, {}, begin_of);
+  for (size_t i = 0; i < tasks_.size(); ++i) tasks_[i].leaver = tasks_[i].before[i % tasks_[i].before.size()];
+  for (const MoveProgress& saved : state_->progress) {
+    const auto behind = std::ranges::upper_bound(tasks_, saved.after, {}, begin_of);
+    if (behind != tasks_.begin() && saved.after < std::prev(behind)->span.end)
+      std::prev(behind)->progress = saved;
+  }
+  look_at_ = Micros{};
+}
+
+void Refill::AddTasks(const Turn& turn, uint32_t keyspace, const ReplicaRange& range) {
+  MoveTask task = {.keyspace = keyspace};
+  for (const MemberIndex member : range.members) task.before.push_back(view_->ring.members()[member].id);
+  if (std::erase(task.before, turn.self) == 0 || task.before.empty()) return;
+  constexpr uint64_t kPiece = uint64_t{1} << kPieceBits;
+  uint64_t first = 0;
+  do {
+    for (const TokenRange& piece : CommonRanges(range, {Token{first - 1}, Token{first + kPiece - 1}})) {
+      task.range = piece;
+      task.span = SpansOf(keyspace, piece).front();
+      tasks_.push_back(task);
+    }
+    first += kPiece;
+  } while (first != 0);
+}
+
+// Only a replica with the highest cut will do: of any other, this node takes the old rows for deleted ones
+// (Replica::IsBelowCut). The one that is being streamed from stays, if it may. Zero: there is none now.
+NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
+  const MoveTask& task = tasks_[index];
+  uint64_t highest = 0;
+  for (const NodeId node : task.before) {
+    if (!turn.layouts.GaveUp(node)) highest = std::max(highest, replica_.CutOfPeer(node).value_or(0));
+  }
+  const auto will_do = [&](NodeId node) {
+    return IsAmong(task.before, node) && !failed_.contains({index, node}) && turn.Up(node) &&
+           replica_.CutOfPeer(node) == highest;
+  };
+  if (running(index) && will_do(task.progress.source)) return task.progress.source;
+  if (will_do(task.leaver)) return task.leaver;
+  const auto other = std::ranges::find_if(task.before, will_do);
+  return other == task.before.end() ? NodeId{} : *other;
+}
+
+void Refill::Tick(const Turn& turn) {
+  if (!state_) return;
+  if (!replica_.filling()) {
+    for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
+    tasks_.clear();
+    state_.reset();
+    look_at_.reset();
+    return;
+  }
+  if (look_at_ && turn.now.steady >= *look_at_) {
+    look_at_.reset();
+    for (size_t i = 0; i < tasks_.size() && runs_.size() < Streams::kAtOnce; ++i) {
+      if (tasks_[i].progress.done || running(i)) continue;
+      if (const NodeId source = SourceOf(turn, i)) {
+        tasks_[i].progress.source = source;
+        runs_[i] = {};
+      } else {
+        look_at_ = turn.now.steady + kLookEvery;
+      }
+    }
+  }
+  for (auto run = runs_.begin(); run != runs_.end();) {
+    if (Advance(turn, run->first, run->second)) {
+      ++run;
+    } else {
+      run = runs_.erase(run);
+      look_at_ = Micros{};
+    }
+  }
+}
+
+// False: it has no source now.
+bool Refill::Advance(const Turn& turn, size_t index, Run& run) {
+  MoveTask& task = tasks_[index];
+  const NodeId source = SourceOf(turn, index);
+  if (source != task.progress.source) streams_.End(std::exchange(run.stream, 0));
+  if (!source) return false;
+  task.progress.source = source;
+  if (run.stream == 0 && turn.now.steady >= run.next_at) {
+    run.stream = streams_.Begin(source, std::max(task.span.begin, task.progress.after), task.span.end);
+  }
+  streams_.AskMore(turn, run.stream, /*cut=*/0);
+  return true;
+}
+
+std::optional<Micros> Refill::next_deadline() const {
+  std::optional<Micros> next = look_at_;
+  for (const auto& [task, run] : runs_)
+    next = Earlier(next, run.stream == 0 ? run.next_at : streams_.next_ask(run.stream));
+  return next;
+}
+
+void Refill::StreamMoved(const Turn& turn, const Streams::News& news) {
+  using Kind = Streams::News::Kind;
+  const auto found =
+      std::ranges::find_if(runs_, [&](const auto& each) { return each.second.stream == news.id; });
+  if (found == runs_.end()) return;
+  MoveTask& task = tasks_[found->first];
+  Run& run = found->second;
+  if (news.failed()) {
+    run.stream = 0;
+    run.next_at = turn.now.steady + (news.kind == Kind::kFailed ? kRetryAfter : Micros{});
+    if (news.kind == Kind::kNoRoom) return;
+    if (news.kind == Kind::kFailed && ++run.failures < kFailuresMax) return;
+    run.failures = 0;
+    failed_.insert({found->first, task.progress.source});
+    return;
+  }
+  run.failures = 0;
+  task.progress.keys += news.keys;
+  task.progress.bytes += news.bytes;
+  task.progress.after = std::max({task.span.begin, task.progress.after, news.after});
+  if (news.kind == Kind::kComplete) {
+    task.progress.done = true;
+    runs_.erase(found);
+    failed_.clear();  // what held a source up may have passed
+    look_at_ = Micros{};
+  }
+  Persist(turn);
+}
+
+// All places are written each time, so the more there are, the less often.
+void Refill::Persist(const Turn& turn) {
+  if (turn.now.steady < persist_at_) return;
+  persist_at_ = turn.now.steady + Micros{50 * static_cast<int64_t>(tasks_.size())};
+  state_->progress.clear();
+  for (const MoveTask& task : tasks_) {
+    if (!task.progress.after.empty()) state_->progress.push_back(task.progress);
+  }
+  turn.out.refill = EncodeMoveState(*state_);
+}
+
+}  // namespace gyre

@@ -1,0 +1,129 @@
+// The bulk path of a rebalance and of a refill: spans of rows, fetched from other replicas in sorted pages.
+//
+// Each row is merged like one that a peer asks this node to store, because clients write to it meanwhile. A
+// merge needs this node's own row. To look each of them up would cost more than all the rest, and nearly all
+// are not there. So the own rows of a page's span are read in one scan. A row that is committed during that
+// scan is looked up after all.
+//
+// A page grows while its source answers quickly, and shrinks when it takes long. So a slow link never has
+// seconds of rows waiting in front of the clients' writes.
+//
+// Pages are asked for by operations of this life alone, so that what was sent for an earlier one is ignored.
+// A value driven by its node.
+#pragma once
+
+#include <absl/container/flat_hash_set.h>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/core/base/headroom.h"
+#include "server/core/message/message.h"
+#include "server/core/message/turn.h"
+#include "server/core/movement/dropper.h"
+#include "server/core/movement/transfer_pace.h"
+#include "server/core/replica/replica.h"
+
+namespace gyre {
+
+class Streams {
+ public:
+  static constexpr size_t kAtOnce = 4;  // so many are worth having
+  using Id = OpId;
+
+  // `dropper` names the operations.
+  Streams(Replica& replica, Dropper& dropper, TransferPace& pace)
+      : replica_(replica), dropper_(dropper), pace_(pace) {}
+
+  // The rows behind `after` that are below `end`. Nothing is asked for before AskMore.
+  Id Begin(NodeId source, std::string after, std::string end);
+  // What is under way is forgotten. 0, or one that has ended: nothing happens.
+  void End(Id id);
+  // Asks for the next page if it is due. Its rows count as read under `cut` at least.
+  void AskMore(const Turn& turn, Id id, uint64_t cut);
+  // When AskMore has something to do. nullopt: not before another input.
+  std::optional<Micros> next_ask(Id id) const;
+
+  // Pages are told in their order. With any kind but kDurable the stream has ended. kNoRoom: this node's disk
+  // takes no rows now.
+  struct News {
+    enum class Kind : uint8_t { kDurable, kComplete, kSourceFills, kNoRoom, kFailed };
+    bool failed() const { return kind != Kind::kDurable && kind != Kind::kComplete; }
+
+    Id id = 0;
+    Kind kind = Kind::kDurable;
+    std::string after = {};  // row key up to which all rows are durable now; with kDurable only
+    bool skipped = false;    // the source passed over something that it cannot read
+    uint64_t keys = 0;       // of the page
+    uint64_t bytes = 0;
+  };
+  std::vector<News> TakeNews() { return std::exchange(news_, {}); }
+
+  // Each of these ignores an operation that is not its own.
+  void PageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply& reply);
+  void OwnRowsRead(const Turn& turn, OpId op, const peer::FetchPageReply& own);
+  void RowStored(OpId op, absl::StatusCode code);
+
+  void Committed(const gyre::Committed& batch);
+  void PeerLost(NodeId node);
+  void Tick(const Turn& turn);
+  std::optional<Micros> next_deadline() const;
+
+  // Since the start; rising.
+  uint64_t keys_received() const { return keys_received_; }
+  uint64_t bytes_received() const { return bytes_received_; }
+
+ private:
+  static constexpr Micros kPatience = Seconds(5);  // for a page
+  static constexpr size_t kPagesHeldMax = 6;       // that have arrived and are not durable yet
+  // Beyond the quickest answer of its source, a page that took less than this grows, and one that took four
+  // times as long shrinks.
+  static constexpr Micros kQuick = Millis(50);
+
+  struct Page {
+    OpId op = 0;
+    std::vector<Row> rows;  // until the own ones are read
+    uint64_t cut = 0;
+    absl::flat_hash_set<std::string> changed = {};  // of `rows`, committed since the own ones were asked for
+    size_t unconfirmed = 0;
+    News news;
+  };
+  struct Question {
+    OpId op = 0;
+    Micros at;
+    uint64_t cut = 0;
+    uint64_t cost_max = 0;
+  };
+  struct Stream {
+    NodeId source;
+    std::string after;  // row key behind which the next page begins
+    std::string end;
+    std::optional<Question> asked = {};
+    bool asked_all = false;  // the last page is here
+    std::deque<Page> pages = {};
+  };
+  struct Source {
+    uint64_t page_cost = 128 << 10;
+    Micros quickest = kPatience;
+    bool queues = false;  // as in FetchPageReply
+  };
+
+  void Resize(Source& source, Micros took, bool full) const;
+  void StorePage(const Turn& turn, Page& page, const peer::FetchPageReply& own);
+  void EndPages(Id id);
+  void Fail(Id id, News::Kind kind);
+  std::pair<Id, Page*> FindPage(OpId op);
+
+  Replica& replica_;
+  Dropper& dropper_;
+  TransferPace& pace_;
+  std::map<Id, Stream> streams_;
+  std::map<NodeId, Source> sources_;  // until its link breaks
+  std::vector<News> news_;
+  uint64_t keys_received_ = 0;
+  uint64_t bytes_received_ = 0;
+};
+
+}  // namespace gyre

@@ -1,0 +1,61 @@
+// How fast this node takes pages of rows, or gives them: within what its clients leave (base/headroom.h), and
+// within the bound that an operator has set.
+//
+// What a page holds is only known when it has been read. So a page first books the time of the most that it
+// may hold, and gets back what it did not need. Otherwise all streams would begin a page at the same moment.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "server/core/base/headroom.h"
+#include "server/core/message/message.h"
+
+namespace gyre {
+
+// The cost of a page is its bytes, with each row counted as kRowCostMin at least.
+void LimitCost(peer::FetchPage& page, uint64_t cost);
+uint64_t CostLimitOf(const peer::FetchPage& page);
+
+class TransferPace {
+ public:
+  static constexpr uint64_t kPageCostMin = 16 << 10;
+  static constexpr uint64_t kPageCostMax = peer::FetchPage::kMovedRowsMax * kRowCostMin;
+
+  // `bound`: in bytes a second; 0: none.
+  TransferPace(Headroom& headroom, uint64_t bound) : headroom_(headroom), bound_(bound) {}
+  // What was booked at the old bound counts no more.
+  void SetBound(uint64_t bound);
+
+  // When the next page may begin.
+  Micros next_at() const { return next_at_; }
+  // Makes the page small enough not to hold up a client's call, and books its time.
+  void Begin(Micros now, peer::FetchPage& page);
+  // `booked`: CostLimitOf the page that was begun.
+  void End(Micros now, uint64_t booked, const std::vector<Row>& rows);
+
+  // Cost a second, over the last 10 to 20 seconds. 0: too little has been transferred lately to tell.
+  uint64_t Measured(Micros now) const;
+
+ private:
+  static constexpr uint64_t kPagesPerSecond = 128;  // at any rate, as far as the size of a page allows
+  static constexpr Micros kMeasuredOver = Seconds(10);
+  static constexpr Micros kMeasuredMin = Millis(200);
+  static constexpr Micros kIdleAfter = Seconds(5);
+
+  struct Reading {
+    Micros at;
+    uint64_t cost = 0;  // of all pages until then
+  };
+
+  uint64_t rate() const;
+
+  Headroom& headroom_;
+  uint64_t bound_;
+  Micros next_at_;
+  Reading older_;
+  Reading newer_;
+  Reading last_;
+};
+
+}  // namespace gyre

@@ -1,0 +1,108 @@
+// Pages of a refill at a node driven by hand: what is looked up, who is asked, and how large pages get.
+#include "tests/server/core/driven_node.h"
+
+namespace gyre {
+namespace {
+
+struct StreamsTest : NodeTest {
+  // Node A with an empty store, and no room for idle rows. It has asked B and C for a page each.
+  void Begin(uint64_t cut_of_b = 0, uint64_t cut_of_c = 0) {
+    limits.row_cache_bytes = 0;
+    node.emplace(Node::Config{.self = kA, .limits = limits, .filling = true, .refill = MoveState{}},
+                 ActorClock(kA.value, std::nullopt, kWallMs));
+    Step(NewLayouts{{ThreeNodes()}});
+    for (const auto& [peer, cut] : {std::pair(kB, cut_of_b), {kC, cut_of_c}}) {
+      Step(PeerUp{peer});
+      Step(FromPeer{peer, {1}, {1, peer::CutState{.wall_ms = kWallMs, .cut = cut}}});
+    }
+    Sent();
+    for (int turn = 0; turn < 4; ++turn) TickAfter(Millis(1));
+    Commit();
+  }
+  static const peer::FetchPage& PageOf(const Outbox::Send& send) {
+    return std::get<peer::FetchPage>(send.message.body);
+  }
+  // The row key of a key that lies in the page.
+  static std::string KeyIn(const Outbox::Send& send, const std::string& prefix = "k") {
+    for (int i = 0;; ++i) {
+      std::string row_key = RowKeyOf(prefix + std::to_string(i));
+      if (row_key > PageOf(send).after && row_key < PageOf(send).end) return row_key;
+    }
+  }
+  void Deliver(const Outbox::Send& asked, const std::string& row_key, const RecordBytes& record) {
+    Step(FromPeer{asked.to,
+                  {1},
+                  {asked.message.op, peer::FetchPageReply{.rows = {{row_key, record}}, .complete = true}}});
+  }
+};
+
+TEST_F(StreamsTest, ARowThatTheScanDidNotFindIsNotLookedUp) {
+  Begin();
+  const Outbox::Send asked = Sent().at(0);
+  Deliver(asked, KeyIn(asked), Encoded(RecordOf("v", kB, 7)));
+  Step(PageRead{std::exchange(out.page_reads, {}).at(0), {.complete = true}});
+  EXPECT_TRUE(out.reads.empty());
+  ASSERT_EQ(out.commits.size(), 1U);
+  Commit();
+  EXPECT_EQ(node->replica().rows().size(), 0U) << "it takes no room from the rows of clients";
+}
+
+TEST_F(StreamsTest, AWriteThatEndsDuringTheScanIsNotOverwritten) {
+  Begin();
+  const Outbox::Send asked = Sent().at(0);
+  const std::string row_key = KeyIn(asked);
+  Deliver(asked, row_key, Encoded(RecordOf("old", kB, 7)));
+  const PageRequest scan = std::exchange(out.page_reads, {}).at(0);
+  const RecordBytes newer = Encoded(RecordOf("new", kB, 8));
+  Answer(kB, 5, peer::StoreRow{.row_key = row_key, .record = newer});
+  Commit();
+  TickAfter(Millis(1));
+  ASSERT_EQ(node->replica().rows().size(), 0U);
+  Step(PageRead{scan, {.complete = true}});
+  Commit();
+  EXPECT_EQ(*disk.at(row_key), *newer);
+}
+
+TEST_F(StreamsTest, AScanThatFailedSaysNothingOfWhatIsThere) {
+  Begin();
+  const Outbox::Send asked = Sent().at(0);
+  Deliver(asked, KeyIn(asked), Encoded(RecordOf("v", kB, 7)));
+  Step(PageRead{std::exchange(out.page_reads, {}).at(0), {.code = absl::StatusCode::kDataLoss}});
+  EXPECT_EQ(out.reads, std::vector{KeyIn(asked)});
+}
+
+TEST_F(StreamsTest, OnlyAReplicaWithTheHighestCutIsAsked) {
+  Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
+  const std::vector<Outbox::Send> asked = Sent();
+  ASSERT_EQ(asked.size(), 1U) << "one question at a time, until it says that it queues them";
+  EXPECT_EQ(asked[0].to, kC);
+}
+
+TEST_F(StreamsTest, PagesGrowOnAQuickLinkAndShrinkOnASlowOne) {
+  Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
+  Outbox::Send asked = Sent().at(0);
+  std::vector<uint32_t> sizes;
+  for (const int ms : {1, 1, 1, 100, 300, 300}) {
+    sizes.push_back(PageOf(asked).rows_max);
+    now.steady = now.steady + Millis(ms);
+    const Row row = {PageOf(asked).after + "k", EmptyRecord()};
+    Step(FromPeer{kC, {1}, {asked.message.op, peer::FetchPageReply{.rows = {row}}}});
+    out.page_reads.clear();
+    TickAfter(Millis(1));
+    if (sizes.size() < 6) asked = Sent().at(0);
+  }
+  EXPECT_EQ(sizes, (std::vector<uint32_t>{128, 256, 512, 1024, 1024, 512}));
+}
+
+TEST_F(StreamsTest, PeersAreToldNotToCompareMeanwhile) {
+  Begin();
+  Sent();
+  Step(SumsRead{{.asked_by = kB, .op = 9, .slices = {{}}, .asked = {{RowHash{}}}}, {RowHash{}}});
+  Settle();
+  const auto reply = std::get<peer::CompareSumsReply>(Sent().at(0).message.body);
+  EXPECT_TRUE(reply.streamed_to && reply.in_doubt);
+  EXPECT_EQ(reply.unequal, std::vector<uint32_t>{0});
+}
+
+}  // namespace
+}  // namespace gyre

@@ -1,0 +1,81 @@
+// How fast a node takes and gives pages, and which requests wait for that.
+#include "server/core/movement/transfer_pace.h"
+
+#include <gtest/gtest.h>
+
+#include "server/core/movement/waiting_pages.h"
+#include "tests/server/core/turns.h"
+
+namespace gyre {
+namespace {
+
+struct TransferPaceTest : testing::Test {
+  static constexpr uint64_t kBound = 16 << 10;  // so the smallest page takes a second
+  Headroom headroom;
+  TransferPace pace{headroom, kBound};
+
+  uint64_t Begin(Micros now) {
+    peer::FetchPage page = {.rows_max = peer::FetchPage::kMovedRowsMax,
+                            .bytes_max = peer::FetchPage::kBytesMax};
+    pace.Begin(now, page);
+    return CostLimitOf(page);
+  }
+  static std::vector<Row> RowsOf(size_t rows, size_t bytes) {
+    return std::vector<Row>(rows, {"", std::make_shared<const std::string>(bytes, 'v')});
+  }
+};
+
+TEST_F(TransferPaceTest, APageBooksItsLimitAndPaysForWhatItHolds) {
+  const uint64_t booked = Begin(Seconds(10));
+  EXPECT_EQ(pace.next_at(), Seconds(11));
+  pace.End(Seconds(10), booked, RowsOf(4, 10));
+  EXPECT_EQ(pace.next_at(), Millis(10'250)) << "a small row counts as 1 KiB";
+  pace.End(Seconds(20), Begin(Seconds(20)), RowsOf(1, 64 << 10));
+  EXPECT_EQ(pace.next_at(), Seconds(24)) << "what was not used is not saved up";
+}
+
+TEST_F(TransferPaceTest, AnotherBoundEndsWhatWasBookedAndSizesThePages) {
+  Begin(Seconds(10));
+  pace.SetBound(128 << 20);
+  EXPECT_EQ(pace.next_at(), Micros{});
+  EXPECT_EQ(Begin(Seconds(10)), 1U << 20);
+  pace.SetBound(0);
+  EXPECT_EQ(Begin(Seconds(10)), TransferPace::kPageCostMax);
+}
+
+TEST_F(TransferPaceTest, TheMeasuredRateIsThatOfTheLastSeconds) {
+  for (int second = 1; second <= 60; ++second)
+    pace.End(Seconds(second), 0, RowsOf(second <= 30 ? 100 : 10, 1));
+  EXPECT_EQ(pace.Measured(Seconds(60)), 10 * kRowCostMin);
+  EXPECT_EQ(pace.Measured(Seconds(70)), 0U);
+}
+
+FromPeer RequestOf(NodeId node, OpId op, const std::string& end) {
+  return {.from = node, .message = {.op = op, .body = peer::FetchPage{.end = end, .move = true}}};
+}
+
+std::vector<OpId> TakeAll(WaitingPages& waiting) {
+  std::vector<OpId> ops;
+  while (!waiting.empty()) ops.push_back(waiting.Take().message.op);
+  return ops;
+}
+
+TEST(WaitingPages, OneRequestOfEachStreamWaitsAndNoneOfANodeThatIsGone) {
+  WaitingPages waiting;
+  waiting.Add(RequestOf(kA, 1, "x"));
+  waiting.Add(RequestOf(kB, 2, "x"));
+  waiting.Add(RequestOf(kA, 3, "y"));
+  waiting.Add(RequestOf(kC, 4, "x"));
+  waiting.Add(RequestOf(kA, 5, "x"));
+  waiting.PeerLost(kC);
+  EXPECT_EQ(TakeAll(waiting), (std::vector<OpId>{5, 2, 3}));
+}
+
+TEST(WaitingPages, ANodeCannotMakeItGrowWithoutEnd) {
+  WaitingPages waiting;
+  for (OpId op = 0; op < 100; ++op) waiting.Add(RequestOf(kA, op, std::to_string(op)));
+  EXPECT_EQ(TakeAll(waiting).size(), WaitingPages::kOfOneNodeMax);
+}
+
+}  // namespace
+}  // namespace gyre
