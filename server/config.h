@@ -59,7 +59,8 @@ struct Config {
     uint64_t partition_bytes = 0;
     size_t requests_in_flight = 0;
     size_t call_bytes = 0;
-    uint64_t hint_bytes = 0;
+    uint64_t hint_bytes = 0;  // one of these two is 0
+    double hint_share = 0;    // of the disk
     uint64_t disk_reserve_bytes = 0;
     size_t connections = 0;    // of each port
     size_t network_bytes = 0;  // of each port

@@ -79,13 +79,20 @@ StoreSizes SizesOf(const Config& config) {
   return sizes;
 }
 
+uint64_t HintBytesOf(const Config& config) {
+  if (config.limits.hint_share == 0) return config.limits.hint_bytes;
+  const uint64_t disk_bytes = LookAtMachine(config.node.data_dir).disk_bytes;
+  return disk_bytes == 0 ? NodeLimits().hint_bytes
+                         : static_cast<uint64_t>(config.limits.hint_share * static_cast<double>(disk_bytes));
+}
+
 NodeLimits LimitsOf(const Config& config) {
   return {.value_bytes = config.limits.value_bytes,
           .siblings = config.limits.siblings,
           .record_bytes = config.limits.record_bytes,
           .calls_in_flight = config.limits.requests_in_flight,
           .row_cache_bytes = SizesOf(config).row_cache_bytes,
-          .hint_bytes = config.limits.hint_bytes,
+          .hint_bytes = HintBytesOf(config),
           .drift_ms = static_cast<uint64_t>(config.limits.clock_drift.count()),
           .slow = Millis(config.log.slow_request.count())};
 }

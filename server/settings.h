@@ -36,7 +36,7 @@ enum class SettingKind : uint8_t {
   kTexts,      // the same, of any texts without commas and control characters (TidyTexts)
   kNumber,
   kBytes,   // a number, or one with KiB, MiB or GiB
-  kMemory,  // the same, or a percentage of the machine's
+  kMemory,  // the same, or a percentage of the machine's memory or disk
   kMillis,
   kSwitch,  // true or false
   kChoice,  // one of `choices`

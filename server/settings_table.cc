@@ -198,13 +198,17 @@ std::span<const Setting> Settings() {
        "RESOURCE_EXHAUSTED when they waited for half of their time",
        [](Config& c, const Value& v) { c.limits.call_bytes = static_cast<size_t>(v.number); }},
       {"limits.hint_bytes",
-       Kind::kBytes,
-       "256MiB",
+       Kind::kMemory,
+       "10%",
        0,
        1024 * kGiB,
        {},
-       "hints held for other nodes; beyond, anti-entropy alone brings them what they missed",
-       [](Config& c, const Value& v) { c.limits.hint_bytes = static_cast<uint64_t>(v.number); }},
+       "hints held for other nodes; a share is of the disk. Beyond, anti-entropy alone brings them what they "
+       "missed",
+       [](Config& c, const Value& v) {
+         c.limits.hint_bytes = static_cast<uint64_t>(v.number);
+         c.limits.hint_share = v.share;
+       }},
       {"limits.disk_reserve_bytes",
        Kind::kBytes,
        "64MiB",

@@ -20,7 +20,7 @@ Node::Node(Config config, ActorClock clock)
       acceptor_(replica_, config.voter),
       coordinator_(config_.limits, replica_, acceptor_, clock_, config.first_op),
       exchange_(replica_, config.first_op),
-      handoff_(replica_, config.first_op),
+      handoff_(replica_, headroom_, config.first_op),
       stable_cut_(config.cuts, config.limits.drift_ms, config.first_op,
                   {replica_, coordinator_, exchange_, handoff_, clock_}),
       collector_(replica_, config.first_op),

@@ -220,7 +220,8 @@ void CommitThread::WatchDisk() {
   StoreHealth health = HealthBySpace(options_.path, space.free_bytes, space.reserve_bytes);
   // Flushes and compactions take space for moments. Puts would else be refused and taken by turns.
   if (!health.status.ok()) shortage_ = {health.status, now + kShortageLasts};
-  if (health.status.ok() && now < shortage_.until) health = {shortage_.status, StoreHealth::Takes::kRepairs};
+  if (health.status.ok() && now < shortage_.until)
+    health = {shortage_.status, StoreHealth::Takes::kRepairs, health.hints_yield};
   if (failed_ && (health.status.ok() || health.takes != StoreHealth::Takes::kNothing)) {
     if (absl::Status status = store_.Resume(); !status.ok()) return SetHealth({std::move(status)});
     failed_ = false;
@@ -244,7 +245,8 @@ bool CommitThread::IsOverloaded(absl::Time now) {
 
 void CommitThread::SetHealth(StoreHealth health) {
   const absl::Status before = this->health();
-  if (before.ok() && health.status.ok()) return;
+  const bool hints_yielded = std::exchange(hints_yield_, health.hints_yield);
+  if (before.ok() && health.status.ok() && hints_yielded == health.hints_yield) return;
   {
     const absl::MutexLock lock(&health_mutex_);
     health_ = health.status;

@@ -134,8 +134,9 @@ class CommitThread : public Disk {
   absl::Time watch_at_;
   absl::Time written_at_;  // when rows last were
   uint64_t bytes_since_watch_ = 0;
-  bool failed_ = false;  // a batch has, and the engine has not resumed since
-  double pressure_ = 0;  // as in Engine::Backlog
+  bool hints_yield_ = false;  // as last told to the lane
+  bool failed_ = false;       // a batch has, and the engine has not resumed since
+  double pressure_ = 0;       // as in Engine::Backlog
   absl::Time pressure_due_;
   std::optional<absl::Time> overloaded_since_;
   struct {

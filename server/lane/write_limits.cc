@@ -15,7 +15,7 @@ uint64_t ReserveFor(uint64_t setting, uint64_t store_bytes) {
 }
 
 StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, uint64_t reserve_bytes) {
-  if (free_bytes >= reserve_bytes) return {};
+  if (free_bytes >= reserve_bytes) return {.hints_yield = free_bytes / 2 < reserve_bytes};
   using Takes = StoreHealth::Takes;
   const Takes takes = free_bytes >= reserve_bytes / 2   ? Takes::kRepairs
                       : free_bytes >= reserve_bytes / 8 ? Takes::kDeletes
@@ -26,7 +26,7 @@ StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, uint64_t
               " MiB (limits.disk_reserve_bytes); " +
               (takes == Takes::kNothing ? "make space" : "delete keys or make space") +
               ", writes then go on by themselves"),
-          takes};
+          takes, /*hints_yield=*/true};
 }
 
 StoreHealth HealthOfOverload(const std::string& path) {

@@ -14,8 +14,9 @@ namespace gyre {
 // a large store needs more than `setting`: a quarter of its size, at most 4 GiB. A setting of 0 stays 0.
 uint64_t ReserveFor(uint64_t setting, uint64_t store_bytes);
 
-// Within the reserve, puts are refused. Repairs may use half of it, because tombstones are only collected
-// when the replicas are equal. Deletes may use all but an eighth. `path`: of the store, for the message.
+// Below twice the reserve, hints are refused. Within the reserve, puts are refused. Repairs may use half of
+// it, because tombstones are only collected when the replicas are equal. Deletes may use all but an eighth.
+// `path`: of the store, for the message.
 StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, uint64_t reserve_bytes);
 
 // For a store whose Engine::Backlog::pressure has reached 1.

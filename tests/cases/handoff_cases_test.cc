@@ -179,46 +179,83 @@ TEST(CasesC, Case32_WritesWithAQuorumSucceedWhileHintsAreRefused) {
   cluster.Quiesce();
 }
 
+// Watches the deliveries of node 0.
+struct Deliveries {
+  explicit Deliveries(ScriptedCluster& cluster) {
+    cluster.SetFilter([this](size_t from, size_t to, const Message& message) {
+      if (KindOf(message.op) != OpKind::kHandoff) return true;
+      if (const auto* const store = std::get_if<peer::StoreRow>(&message.body);
+          store != nullptr && from == 0) {
+        bytes += unconfirmed[message.op] = store->record->size();
+        most_bytes = std::max(most_bytes, bytes);
+        most = std::max(most, unconfirmed.size());
+      }
+      if (const auto confirmed = unconfirmed.find(message.op); to == 0 && confirmed != unconfirmed.end()) {
+        bytes -= confirmed->second;
+        unconfirmed.erase(confirmed);
+      }
+      return true;
+    });
+  }
+  std::map<OpId, size_t> unconfirmed;
+  size_t bytes = 0;
+  size_t most = 0;
+  size_t most_bytes = 0;
+};
+
+// Node 0 holds so many hints for node 2, which is down.
+void MakeHints(ScriptedCluster& cluster, int hints, const std::string& value) {
+  cluster.Kill(2);
+  cluster.Run(Millis(100));
+  EXPECT_EQ(PutMany(cluster, "k", hints, 200, value, {1, 2}), hints);
+  cluster.Run(Seconds(3));
+  EXPECT_EQ(cluster.HintsHeld(), static_cast<uint64_t>(hints));
+}
+
 // A node that recovered gets its hints at a limited rate, and clients meanwhile get what they got before.
 TEST(CasesC, Case34_HintsAreReplayedAtALimitedRate) {
   ScriptedCluster cluster;
-  cluster.Kill(2);
-  cluster.Run(Millis(100));
-  constexpr int kHints = 5000;
-  EXPECT_EQ(PutMany(cluster, "k", kHints, 200, "v", {2}), kHints);
-  cluster.Run(Seconds(3));
-  EXPECT_EQ(cluster.HintsHeld(), static_cast<uint64_t>(kHints));
-
-  // Per sender: the times of its last deliveries. No 20 ms have more than a page.
-  std::map<size_t, std::deque<Micros>> sent;
-  std::map<size_t, size_t> unconfirmed;
-  size_t most = 0;
-  size_t most_unconfirmed = 0;
-  cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
-    if (KindOf(message.op) == OpKind::kHandoff && std::holds_alternative<peer::StoreRow>(message.body)) {
-      std::deque<Micros>& times = sent[from];
-      times.push_back(cluster.now());
-      while (cluster.now() - times.front() >= Millis(20)) times.pop_front();
-      most = std::max(most, times.size());
-      most_unconfirmed = std::max(most_unconfirmed, ++unconfirmed[from]);
-    }
-    if (KindOf(message.op) == OpKind::kHandoff && std::holds_alternative<peer::StoreReply>(message.body))
-      --unconfirmed[to];
-    return true;
-  });
-  cluster.Start(2);
-  int foreground = 0;
-  while (cluster.HintsHeld() > 0 && foreground < 5000) {
-    const std::string key = "k" + std::to_string(foreground++);
+  MakeHints(cluster, 5000, "v");
+  const auto get = [&](int i) {
     const Micros asked = cluster.now();
-    EXPECT_EQ(cluster.Values(0, key, {ReplicaCount::How::kQuorum, 0}), std::vector<std::string>{"v"});
+    EXPECT_EQ(cluster.Values(0, "k" + std::to_string(i), {}), std::vector<std::string>{"v"});
     EXPECT_LE(cluster.now() - asked, Millis(10)) << "of simulated time";
-  }
-  EXPECT_GT(foreground, 50) << "the replay took no time";
+  };
+  for (int i = 0; i < 500; ++i) get(i);
+  cluster.Start(2);
+  const Micros begun = cluster.now();
+  for (int i = 0; cluster.HintsHeld() > 0 && i < 5000; ++i) get(i);
   EXPECT_EQ(cluster.HintsHeld(), 0u);
-  EXPECT_EQ(most, 128u);
-  EXPECT_LE(most_unconfirmed, 128u) << "a page is confirmed before the next is sent";
+  EXPECT_GT(cluster.now() - begun, Millis(280)) << "beside clients it begins with 16,384 a second";
   cluster.Quiesce();
+}
+
+TEST(CasesC, Case34_FewHintsAreUnderWayToATargetWhoseDiskIsBusy) {
+  ScriptedCluster cluster;
+  MakeHints(cluster, 5000, "v");
+  Micros busy_until;
+  cluster.SetDelay([&](size_t, size_t, const Message& message) {  // it takes 1,000 a second
+    if (!std::holds_alternative<peer::StoreRow>(message.body)) return Millis(1);
+    busy_until = std::max(busy_until, cluster.now()) + Millis(1);
+    return busy_until - cluster.now();
+  });
+  const Deliveries deliveries(cluster);
+  cluster.Start(2);
+  EXPECT_TRUE(cluster.RunUntil([&] { return cluster.HintsHeld() == 0; }));
+  EXPECT_LE(deliveries.most, 256u);
+}
+
+TEST(CasesC, Case34_WithoutClientsManyHintsAreUnderWayButFewBytes) {
+  for (const auto& [hints, value_bytes] : {std::pair(5000, 10), {500, 50'000}}) {
+    ScriptedCluster cluster;
+    MakeHints(cluster, hints, std::string(static_cast<size_t>(value_bytes), 'v'));
+    cluster.SetDelay([](size_t, size_t, const Message&) { return Millis(30); });
+    const Deliveries deliveries(cluster);
+    cluster.Start(2);
+    EXPECT_TRUE(cluster.RunUntil([&] { return cluster.HintsHeld() == 0; }, Millis(700)));
+    EXPECT_EQ(deliveries.most == 2048, value_bytes == 10) << deliveries.most;
+    EXPECT_LE(deliveries.most_bytes, (4u << 20) + 128u * (static_cast<size_t>(value_bytes) + 100));
+  }
 }
 
 }  // namespace

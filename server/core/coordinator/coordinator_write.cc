@@ -301,10 +301,11 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
                          " bytes, over the limit (limits.record_bytes); read it and write with its context"));
   }
   if (op.own_key != op.row_key && !replica_.HintFits(op.own_key, row, bytes)) {
-    return FailWrite(turn, id,
-                     absl::ResourceExhaustedError(
-                         "no replica of the key can be reached, and the node in their place holds all the "
-                         "hints that it may (limits.hint_bytes); nothing was changed"));
+    return FailWrite(
+        turn, id,
+        absl::ResourceExhaustedError(
+            "no replica of the key can be reached, and the node in their place holds all the "
+            "hints that it may (limits.hint_bytes), or has little disk left; nothing was changed"));
   }
   Store(turn, id, op, row, std::move(bytes),
         EncodeContext(ContextAfterWrite(record, *dot, context), op.keyspace->id, op.call.key));

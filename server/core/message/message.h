@@ -303,6 +303,7 @@ struct StoreHealth {
   };
   absl::Status status;
   Takes takes = Takes::kNothing;  // in spite of `status`
+  bool hints_yield = false;       // the disk nears its reserve: what is left is for this node's own rows
 };
 // The partitions that take no new keys from now on, each as the first row key of its token.
 struct FullPartitions {

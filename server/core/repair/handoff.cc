@@ -17,12 +17,14 @@ std::string FirstHintKey(NodeId node) { return RowKeyFloor(kHintsKeyspace, node.
 
 void Handoff::Tick(const Turn& turn) {
   AnswerWaiting(turn);
-  std::erase_if(sent_, [&](const auto& each) {
-    if (turn.now.steady < each.second.patience) return false;
-    Pass& pass = passes_[each.second.target];
-    if (pass.under_way > 0) --pass.under_way;
-    return true;
-  });
+  while (!sent_.empty() && turn.now.steady >= sent_.begin()->second.patience) {
+    passes_[sent_.begin()->second.target].window = kUnsentMax;
+    End(sent_.begin()->first);
+  }
+  for (auto& [node, pass] : passes_) {
+    const std::optional<Micros> due = DeliveriesDue(pass);
+    if (due && turn.now.steady >= *due) BeginDeliveries(turn, node, pass);
+  }
   if (page_op_ != 0) return;
   if (!counted_) {
     if (turn.now.steady >= count_at_)
@@ -35,27 +37,49 @@ void Handoff::Tick(const Turn& turn) {
     if (!turn.layouts.HasMember(node) || turn.layouts.GaveUp(node)) passes_[node].up = true;
   }
   for (auto& [node, pass] : passes_) {
-    if (!IsDue(node, pass) || turn.now.steady < pass.next) continue;
+    const std::optional<Micros> due = PageDue(node, pass);
+    if (!due || turn.now.steady < *due) continue;
     return ReadPage(turn, node, pass.after.empty() ? FirstHintKey(node) : pass.after);
   }
 }
 
-bool Handoff::IsDue(NodeId node, const Pass& pass) const {
-  return !doubted_ && pass.up && pass.under_way == 0 && replica_.hints().contains(node);
+// A new pass waits for the end of the last one, or it would deliver the same hints again.
+std::optional<Micros> Handoff::PageDue(NodeId node, const Pass& pass) const {
+  if (doubted_ || !pass.up || !replica_.hints().contains(node)) return std::nullopt;
+  if (!pass.after.empty())
+    return pass.queued.size() < kUnderWayMax / 4 ? std::optional(pass.next) : std::nullopt;
+  if (pass.under_way > 0 || !pass.queued.empty()) return std::nullopt;
+  return std::max(pass.next, pass.next_pass);
+}
+
+std::optional<Micros> Handoff::DeliveriesDue(const Pass& pass) const {
+  const bool has_room =
+      pass.unsent < kUnsentMax && pass.under_way < pass.window && pass.bytes < kBytesUnderWayMax;
+  if (doubted_ || pass.queued.empty() || !has_room) return std::nullopt;
+  return std::max(pass.next, paced_until_);
+}
+
+void Handoff::BeginDeliveries(const Turn& turn, NodeId node, Pass& pass) {
+  for (size_t left = kUnsentMax; left > 0 && DeliveriesDue(pass); --left) {
+    const OpId op = next_op_++;
+    sent_[op] = {
+        .target = node, .row_key = std::move(pass.queued.front()), .patience = turn.now.steady + kPatience};
+    pass.queued.pop_front();
+    ++pass.under_way;
+    ++pass.unsent;
+    pass.next_pass = turn.now.steady + kErasedAfter;
+    Resume(turn, op);
+  }
 }
 
 std::optional<Micros> Handoff::next_deadline() const {
-  if (page_op_ != 0) return std::nullopt;
-  if (!counted_) return count_at_;
   std::optional<Micros> next;
-  const auto at = [&](Micros when) { next = next ? std::min(*next, when) : when; };
-  for (const Waiting& waiting : waiting_) at(waiting.deadline);
-  for (const auto& [op, delivery] : sent_) {
-    at(delivery.patience);
-    break;  // of those under way about the earliest
-  }
+  if (!counted_ && page_op_ == 0) next = count_at_;
+  for (const Waiting& waiting : waiting_) next = Earlier(next, waiting.deadline);
+  if (!sent_.empty()) next = Earlier(next, sent_.begin()->second.patience);
   for (const auto& [node, pass] : passes_) {
-    if (IsDue(node, pass)) at(pass.next);
+    next = Earlier(next, DeliveriesDue(pass));
+    if (counted_ && page_op_ == 0) next = Earlier(next, PageDue(node, pass));
   }
   return next;
 }
@@ -65,12 +89,11 @@ void Handoff::ReadPage(const Turn& turn, NodeId target, const std::string& after
   page_of_ = target;
   hint_changes_then_ = replica_.hint_changes();
   const std::string end = target ? RowKeyCeiling(kHintsKeyspace, target.value) : std::string(16, '\xff');
-  replica_.ReadPage(turn,
-                    {.asked_by = turn.self,
-                     .op = page_op_,
-                     .use = PageRequest::Use::kHandoff,
-                     .page = {after, end, target ? kPageRows : ScanCall::kRowsMax, peer::FetchPage::kBytesMax,
-                              /*skip_damage=*/true}});
+  replica_.ReadPage(turn, {.asked_by = turn.self,
+                           .op = page_op_,
+                           .use = PageRequest::Use::kHandoff,
+                           .page = {after, end, ScanCall::kRowsMax, peer::FetchPage::kBytesMax,
+                                    /*skip_damage=*/true}});
 }
 
 void Handoff::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
@@ -82,29 +105,23 @@ void Handoff::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& pa
     pass.next = turn.now.steady + kPassesApart;
     return;
   }
-  std::vector<OpId> begun;
   for (const Row& row : page.rows) {
     uint64_t node = 0;
     std::string_view row_key;
-    if (!ParseHintKey(row.row_key, node, row_key)) continue;
-    const OpId delivery = next_op_++;
-    sent_[delivery] = {
-        .target = page_of_, .row_key = std::string(row_key), .patience = turn.now.steady + kPatience};
-    begun.push_back(delivery);
-    ++pass.under_way;
+    if (ParseHintKey(row.row_key, node, row_key)) pass.queued.emplace_back(row_key);
   }
   // A hint that was counted while the page was on its way may be missing in it.
   pass.found =
       pass.found || !page.rows.empty() || page.skipped || replica_.hint_changes() != hint_changes_then_;
-  pass.next = turn.now.steady + kPagesApart;
   if (page.complete) {
     if (!std::exchange(pass.found, false)) replica_.ForgetHintCount(page_of_);
     pass.after.clear();
-    if (page.rows.empty()) pass.next = turn.now.steady + (page.skipped ? kDamagedPassesApart : kPassesApart);
+    if (page.rows.empty())
+      pass.next_pass = turn.now.steady + (page.skipped ? kDamagedPassesApart : kPassesApart);
   } else {
     pass.after = page.rows.back().row_key;
   }
-  for (const OpId each : begun) Resume(turn, each);
+  if (turn.now.steady >= std::max(pass.next, paced_until_)) BeginDeliveries(turn, page_of_, pass);
 }
 
 void Handoff::CountPage(const Turn& turn, const peer::FetchPageReply& page) {
@@ -156,6 +173,13 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   delivery.own = own.latest;
   delivery.hint = hint.latest;
   delivery.sent = true;
+  delivery.bytes = (own.latest ? own.latest->size() : 0) + hint.latest->size();
+  Pass& pass = passes_[delivery.target];
+  --pass.unsent;
+  pass.bytes += delivery.bytes;
+  const uint64_t cost = std::max<uint64_t>(delivery.bytes, kRowCostMin);
+  headroom_.Spent(cost);
+  paced_until_ = std::max(paced_until_, turn.now.steady) + TimeAtRate(cost, headroom_.rate());
   // Nothing is owed of a row that is not there, or of a keyspace that is gone.
   if (keyspace != nullptr) delivery.to = HeirsOf(turn, *keyspace, delivery);
   const bool to_target = !delivery.to.empty() && delivery.to.front() == delivery.target;
@@ -166,7 +190,7 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   }
   if (!record.ok()) return End(op);  // unreadable: the next pass tries again
   if (delivery.to.empty()) {
-    passes_[delivery.target].next = turn.now.steady + kPassesApart;
+    pass.next = turn.now.steady + kPassesApart;
     return End(op);
   }
   // To a replica of now goes what was kept for the one of then, and no more.
@@ -208,9 +232,15 @@ std::vector<NodeId> Handoff::HeirsOf(const Turn& turn, const KeyspaceSpec& keysp
 void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code) {
   const auto found = sent_.find(op);
   if (found == sent_.end() || std::erase(found->second.to, from) == 0) return;
+  Pass& pass = passes_[found->second.target];
+  const Micros took = turn.now.steady - (found->second.patience - kPatience);
+  pass.quickest = std::min(pass.quickest, took);
+  pass.window =
+      std::clamp(took < pass.quickest + kQuick ? pass.window + 1 : pass.window - 1, kUnsentMax, kUnderWayMax);
   // Below the target's stable cut nothing is owed any more.
   if (code != absl::StatusCode::kOk && code != absl::StatusCode::kOutOfRange) {
-    passes_[found->second.target].next = turn.now.steady + kPassesApart;  // it cannot take any just now
+    pass.window = kUnsentMax;
+    pass.next = turn.now.steady + kPassesApart;  // it cannot take any just now
     return End(op);
   }
   if (code == absl::StatusCode::kOutOfRange) ++too_old_;
@@ -230,7 +260,9 @@ void Handoff::End(OpId op) {
   const auto found = sent_.find(op);
   if (found == sent_.end()) return;
   Pass& pass = passes_[found->second.target];
-  if (pass.under_way > 0) --pass.under_way;
+  --pass.under_way;
+  if (!found->second.sent) --pass.unsent;
+  pass.bytes -= found->second.bytes;
   sent_.erase(found);
 }
 
@@ -273,6 +305,7 @@ bool Handoff::IsOver(const Turn& turn, const Waiting& waiting) const {
 
 void Handoff::BeginPass(NodeId node, Pass pass) {
   if (page_of_ == node) page_op_ = 0;  // it is of the pass before
+  std::erase_if(sent_, [&](const auto& each) { return each.second.target == node; });
   passes_[node] = std::move(pass);
 }
 
@@ -280,9 +313,6 @@ void Handoff::PeerUp(const Turn& turn, NodeId node) {
   BeginPass(node, {.up = true, .next = turn.now.steady});
 }
 
-void Handoff::PeerLost(NodeId node) {
-  std::erase_if(sent_, [&](const auto& each) { return each.second.target == node; });
-  BeginPass(node, {});
-}
+void Handoff::PeerLost(NodeId node) { BeginPass(node, {}); }
 
 }  // namespace gyre

@@ -7,15 +7,17 @@
 // pass. Where a layout took the row from the target, a hint with a record is for one of the replicas that the
 // row has now, and an empty one for nobody. Source: DeCandia et al., "Dynamo", section 4.6.
 //
-// A value driven by its node. A page of one target's hints is under way at a time, and pages follow one
-// another at a limited rate: that is the budget.
+// A value driven by its node. Hints go as fast as clients allow (base/headroom.h). A hint does not tell how
+// large its row is, so only a few rows are read at a time, and only while little waits for a confirmation.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "server/core/base/headroom.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
 #include "server/core/replica/replica.h"
@@ -24,8 +26,8 @@ namespace gyre {
 
 class Handoff {
  public:
-  Handoff(Replica& replica, OpId first_op)
-      : replica_(replica), next_op_(OfKind(OpKind::kHandoff, first_op)) {}
+  Handoff(Replica& replica, Headroom& headroom, OpId first_op)
+      : replica_(replica), headroom_(headroom), next_op_(OfKind(OpKind::kHandoff, first_op)) {}
 
   void Tick(const Turn& turn);
   // Until a node has heard the members' stable cut, its hints may be those of an older copy, and must wait.
@@ -48,19 +50,31 @@ class Handoff {
   bool knows_all() const { return counted_ && !damaged_; }
 
  private:
-  static constexpr uint32_t kPageRows = 128;
-  static constexpr Micros kPagesApart = Millis(20);
+  // Of one target: hints whose rows are being read; all that are not confirmed yet, and their bytes.
+  static constexpr size_t kUnsentMax = 128;
+  static constexpr size_t kUnderWayMax = 2048;
+  static constexpr size_t kBytesUnderWayMax = 4 << 20;
+  // A delivery costs the target a read. One that takes this much longer than the quickest has waited for the
+  // target's disk, as its clients then do, and fewer are kept under way.
+  static constexpr Micros kQuick = Millis(100);
+  static constexpr Micros kErasedAfter = Millis(20);  // then a new pass finds few of the hints just delivered
   static constexpr Micros kPassesApart = Millis(500);
   static constexpr Micros kDamagedPassesApart = Seconds(10);  // where nothing but damage was found
   static constexpr Micros kPatience = Seconds(5);
 
   // A target's pass over what is held for it.
   struct Pass {
-    std::string after;  // hint key up to which it was read; empty: from the start
+    std::string after;                    // hint key up to which it was read; empty: from the start
+    std::deque<std::string> queued = {};  // row keys of hints that were read, and are not under way yet
+    size_t window = kUnsentMax;           // so many may be under way
+    Micros quickest = kPatience;
     size_t under_way = 0;
-    bool found = false;  // a hint, in this pass
-    bool up = false;     // the target
-    Micros next;         // when the next page may be read
+    size_t unsent = 0;      // of those
+    size_t bytes = 0;       // of the others
+    bool found = false;     // a hint, in this pass
+    bool up = false;        // the target
+    Micros next;            // when it goes on, after a refusal
+    Micros next_pass = {};  // when it may begin from the start again
   };
   struct Delivery {
     NodeId target;
@@ -70,6 +84,7 @@ class Handoff {
     RecordBytes own;   // as sent
     RecordBytes hint;  // as sent
     bool sent = false;
+    size_t bytes = 0;
     bool confirmed = false;
     Micros patience;
   };
@@ -93,10 +108,14 @@ class Handoff {
   void Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint);
   void End(OpId op);
   void BeginPass(NodeId node, Pass pass);
-  bool IsDue(NodeId node, const Pass& pass) const;
+  std::optional<Micros> PageDue(NodeId node, const Pass& pass) const;
+  std::optional<Micros> DeliveriesDue(const Pass& pass) const;
+  void BeginDeliveries(const Turn& turn, NodeId node, Pass& pass);
 
   Replica& replica_;
+  Headroom& headroom_;
   OpId next_op_;
+  Micros paced_until_;  // what was sent has used the headroom until then
   bool doubted_ = false;
   bool counted_ = false;
   bool damaged_ = false;    // some could not be counted

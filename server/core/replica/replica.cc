@@ -91,6 +91,7 @@ absl::StatusOr<CutRecord> Replica::Merge(const CutRecord& own, const CutRecord& 
 }
 
 void Replica::SetHealth(StoreHealth health) {
+  hints_yield_ = health.hints_yield;
   room_ = std::move(health.status);
   health_ = health.takes == StoreHealth::Takes::kNothing ? room_ : absl::OkStatus();
   takes_repairs_ = room_.ok() || health.takes == StoreHealth::Takes::kRepairs;
@@ -168,7 +169,8 @@ void Replica::Owe(const Turn& turn, NodeId node, const std::string& row_key,
 bool Replica::HintFits(const std::string& hint_key, const RowTable::Entry& row, const RecordBytes& after) {
   const uint64_t bytes = BytesOfHint(hint_key, after);
   const uint64_t now = BytesOfHint(hint_key, row.latest);
-  if (bytes <= now || hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= hint_bytes_max_) return true;
+  if (bytes <= now) return true;
+  if (!hints_yield_ && hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= hint_bytes_max_) return true;
   ++hints_refused_;
   return false;
 }

@@ -230,6 +230,7 @@ class Replica {
   absl::Status health_;
   absl::Status room_;
   bool takes_repairs_ = true;
+  bool hints_yield_ = false;
 };
 
 }  // namespace gyre

@@ -34,5 +34,12 @@ TEST(WriteLimits, PausesGrowEvenlyAndStayShort) {
   EXPECT_EQ(PauseBefore(4 * kOneMiB, 1), absl::Milliseconds(250));
 }
 
+TEST(WriteLimits, HintsYieldBelowTwiceTheReserve) {
+  EXPECT_FALSE(HealthBySpace("store", 200, 100).hints_yield);
+  EXPECT_TRUE(HealthBySpace("store", 199, 100).hints_yield);
+  EXPECT_TRUE(HealthBySpace("store", 199, 100).status.ok());
+  EXPECT_FALSE(HealthBySpace("store", 0, 0).hints_yield);
+}
+
 }  // namespace
 }  // namespace gyre

@@ -217,6 +217,19 @@ TEST_F(HandoffTest, OverTheLimitNewHintsAreRefusedAndCounted) {
   EXPECT_TRUE(node_hints().empty());
 }
 
+TEST_F(HandoffTest, NearTheReserveOfTheDiskHintsAreRefusedAndWritesGoOn) {
+  Step(StoreHealth{.hints_yield = true});
+  Step(PeerDown{kC});
+  PutOnAAndB();
+  Commit();
+  EXPECT_EQ(Held(kC), 0u);
+  EXPECT_EQ(node->replica().hints_refused(), 1u);
+  Step(StoreHealth{});
+  PutOnAAndB();
+  Commit();
+  EXPECT_EQ(Held(kC), 1u);
+}
+
 TEST_F(HandoffTest, WhatIsOnItsWayToDiskAndWhatGrowsCountTowardTheLimit) {
   const RecordBytes record = Encoded(RecordOf(std::string(100, 'v'), kB, 7));
   limits.hint_bytes = 200;
