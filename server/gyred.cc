@@ -142,6 +142,7 @@ class RunningNode : public Gyred {
   absl::StatusOr<Membership> MakeMembership();
   ControlThread::Hooks MembershipHooks();
   void LogClock();
+  void CountPartitions(const std::shared_ptr<const View>& view);
   void Joined(const Layouts& layouts);
   void EraseDropped(const Layouts& layouts);
   bool StoreIsLost();
@@ -158,6 +159,7 @@ class RunningNode : public Gyred {
   Recorder& recorder_;
   std::string obstacle_;               // to rebuilding a damaged store, as last told
   std::atomic<bool> erasing_ = false;  // dropped keyspaces; it stays so after a failure
+  std::pair<std::shared_ptr<const View>, RowTotals> counted_;  // as the control thread last told the store
   bool clock_was_off_ = false;
   bool was_closed_ = false;
   OccupiedSpace occupied_{identity_.data_dir()};
@@ -247,6 +249,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             if (admission_.tight()) calls_.GiveUpStalled();
             const Layouts layouts = state_.layouts();
             if (layouts.view == nullptr) return;
+            CountPartitions(layouts.view);
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
       .facts =
@@ -298,6 +301,18 @@ void RunningNode::EraseDropped(const Layouts& layouts) {
   });
 }
 
+void RunningNode::CountPartitions(const std::shared_ptr<const View>& view) {
+  const RowTotals limits = PartitionLimits({config_.limits.partition_rows, config_.limits.partition_bytes},
+                                           *view, *state_.known());
+  if (view == counted_.first && limits == counted_.second) return;
+  counted_ = {view, limits};
+  disk_.Start([view, limits](Store& store) {
+    for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
+      if (keyspace.partition) store.CountPartitions(keyspace.id, limits);
+    }
+  });
+}
+
 void RunningNode::Joined(const Layouts& layouts) {
   if (absl::Status status =
           identity_.SetCluster(layouts.view->layout.cluster_id, layouts.view->layout.former_ids);
@@ -305,12 +320,7 @@ void RunningNode::Joined(const Layouts& layouts) {
     spdlog::error("{}", std::string(status.message()));
   }
   EraseDropped(layouts);
-  disk_.Start([view = layouts.view, limits = config_.limits](Store& store) {
-    for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
-      if (keyspace.partition)
-        store.CountPartitions(keyspace.id, {limits.partition_rows, limits.partition_bytes});
-    }
-  });
+  CountPartitions(layouts.view);
   inbox_.Push(NewLayouts{layouts});
 }
 

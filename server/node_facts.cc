@@ -1,6 +1,8 @@
 // Gathers a node's facts from its lane and its store.
 #include "server/node_facts.h"
 
+#include <algorithm>
+
 #include "server/config.h"
 #include "server/write_refusal.h"
 
@@ -63,6 +65,19 @@ absl::Status ReadinessOf(const LaneStats& lane) {
   if (lane.abstains)
     return absl::UnavailableError("this node has no vote in linearizable keyspaces until it has caught up");
   return absl::OkStatus();
+}
+
+// A member of which nothing is known counts as new. Else a restart while it is down would close partitions
+// that are large already.
+RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterState::Known& known) {
+  const bool any_old = std::ranges::any_of(known, [&](const auto& each) {
+    const auto& [node, info] = each;
+    return view.ring.IndexOf(node) >= 0 && !view.layout.GaveUp(node) &&
+           info.facts.version.starts_with("0.2.");
+  });
+  if (!any_old) return configured;
+  return {std::min(configured.rows, kLimitsOfRelease02.rows),
+          std::min(configured.bytes, kLimitsOfRelease02.bytes)};
 }
 
 std::string WhoElseAbstains(const View& view, const ClusterState::Known& known, NodeId self) {

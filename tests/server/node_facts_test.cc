@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/core/layout/layout.h"
+#include "tests/server/core/turns.h"
 
 namespace gyre {
 namespace {
@@ -29,6 +30,17 @@ TEST(NodeFacts, OnlyAnotherMemberWithoutItsVoteHoldsUpARebuild) {
   known[NodeId{3}].facts.abstains = true;
   EXPECT_EQ(WhoElseAbstains(*view, known, NodeId{1}),
             "node 0000000000000003 has yet to get back its vote in linearizable keyspaces");
+}
+
+TEST(PartitionLimits, StayThoseOfRelease02WhileAMemberRunsIt) {
+  constexpr RowTotals kConfigured = {.rows = 10'000'000, .bytes = 1 << 20};
+  ClusterState::Known known;
+  known[kA].facts.version = "0.3.0";
+  known[NodeId{99}].facts.version = "0.2.0";  // no member
+  known[kB];                                  // not heard of yet
+  EXPECT_EQ(PartitionLimits(kConfigured, *ThreeNodes(), known), kConfigured);
+  known[kB].facts.version = "0.2.0";
+  EXPECT_EQ(PartitionLimits(kConfigured, *ThreeNodes(), known), (RowTotals{100'000, 1 << 20}));
 }
 
 }  // namespace
