@@ -62,7 +62,7 @@ class NodeBackup {
   virtual const BackupHead& head() const = 0;
   // SHA-256 (32 bytes each) of chunks that the node need not send. May be called again, until Next was.
   virtual absl::Status SkipKnown(std::span<const std::string> sha256) = 0;
-  // Chunks of the node's own rows with their marks, as they came at an earlier backup of as many rows a
+  // Chunks of rows with their marks, as they came from this node or another replica with as many rows a
   // chunk, in their order. Next gives those that are as they were again, `known` and `unread`; they must be
   // at hand. Once, before Next. A node that knows no marks reads everything.
   virtual absl::Status SkipUnchanged(std::vector<BackupChunk> earlier) = 0;

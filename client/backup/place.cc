@@ -20,7 +20,8 @@ std::string EncodePlace(const Place& place) {
                      {"row_key", ToHexDigits(place.row_key)},
                      {"keys", place.keys},
                      {"written", place.written},
-                     {"kept", place.kept}};
+                     {"kept", place.kept},
+                     {"ahead", place.ahead}};
   const std::string text = json.dump() + "\n";
   return text + Sha256Hex(text) + "\n";
 }
@@ -39,6 +40,7 @@ std::optional<Place> DecodePlace(std::string_view text) {
              .keys = Take<uint64_t>(json, "keys"),
              .written = Take<uint64_t>(json, "written"),
              .kept = Take<uint64_t>(json, "kept")};
+    if (json.contains("ahead")) place.ahead = Take<uint64_t>(json, "ahead");
     if (!FromHexDigits(Take<std::string>(json, "restore"), place.restore) ||
         !FromHexDigits(Take<std::string>(json, "row_key"), place.row_key)) {
       return std::nullopt;

@@ -17,6 +17,7 @@ struct Place {
   uint64_t keys = 0;    // up to there
   uint64_t written = 0;
   uint64_t kept = 0;
+  uint64_t ahead = 4096;  // so many keys behind the place may have been begun; 0.2 does not say it
   bool operator==(const Place&) const = default;
 };
 

@@ -23,8 +23,9 @@
 namespace gyre::backup {
 namespace {
 
-// Keys that are written before the place is saved: so many at most may have been written beyond it.
-constexpr uint64_t kKeysPerSave = 4096;
+// The place is saved after so many keys as it says (Place::ahead). A save waits for all puts in flight, so
+// that number doubles each time, up to this.
+constexpr uint64_t kKeysPerSaveMax = 65536;
 constexpr uint64_t kShowAfterKeys = 1024;
 constexpr size_t kIdBytes = 16;
 
@@ -100,7 +101,7 @@ absl::Status Restoring::ReadPlace() {
   if (place && place->manifest == manifest_id_ && place->overwrite == options_.overwrite &&
       place->restore.size() == kIdBytes) {
     place_ = *place;
-    maybe_begun_ = kKeysPerSave;
+    maybe_begun_ = place_.ahead;
     return absl::OkStatus();
   }
   place_ = {.manifest = manifest_id_, .overwrite = options_.overwrite, .restore = DrawId()};
@@ -205,7 +206,8 @@ absl::Status Restoring::WriteRows() {
     if (++keys % kShowAfterKeys == 0) Tell("writing", rows.rows_read(), totals_.rows);
     if (done) continue;
     ++place_.keys;
-    if (++unsaved < kKeysPerSave) continue;
+    if (++unsaved < place_.ahead) continue;
+    place_.ahead = std::min(2 * place_.ahead, kKeysPerSaveMax);
     unsaved = 0;
     if (absl::Status status = Save(writer, before, last); !status.ok()) return status;
   }

@@ -33,7 +33,7 @@ std::optional<std::vector<size_t>> Lacking(const std::vector<Value>& found,
 
 // A large key counts as several, so that some 16 MiB are under way: more would only wait, and be refused.
 int WeightOf(const RestoreWriter::Key& key) {
-  constexpr size_t kBytesOfOne = 64 << 10;
+  constexpr size_t kBytesOfOne = 16 << 10;
   size_t bytes = 0;
   for (const RestoreWriter::Version& version : key.versions) bytes += version.bytes.size();
   return static_cast<int>(1 + bytes / kBytesOfOne);

@@ -48,7 +48,7 @@ class RestoreWriter {
   Counts counts() const;
 
  private:
-  static constexpr int kInFlightMax = 256;
+  static constexpr int kInFlightMax = 1024;
   struct Job;
 
   void Read(const std::shared_ptr<Job>& job, const GetResult& found);

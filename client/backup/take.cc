@@ -7,6 +7,7 @@
 #include <absl/time/time.h>
 #include <algorithm>
 #include <bit>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -54,7 +55,7 @@ class Taking {
   absl::Status CheckChunks();
   bool IsTrusted(const ChunkFile& file, absl::Time manifest_written) const;
   absl::Status BeginAll(const ClusterInfo& cluster);
-  std::vector<BackupChunk> EarlierOf(const std::string& node) const;
+  std::vector<BackupChunk> AtHandFor(const std::string& node) const;
   absl::Status Fetch(NodeBackup& stream);
   absl::Status Add(BackupChunk chunk, Manifest::Node& node);
   absl::Status Publish();
@@ -201,7 +202,7 @@ absl::Status Taking::Add(BackupChunk chunk, Manifest::Node& node) {
     }
   }
   if (!written_.contains(name)) reused_.insert(name);
-  if (chunk.unread) ++result_.unread;
+  if (chunk.unread && bytes_before_.contains(name) && !written_.contains(name)) ++result_.unread;
   if (chunk.mark) marks_.nodes.back().push_back(*std::move(chunk.mark));
   if (node.runs.empty() || node.runs.back().hints_for != chunk.hints_for) {
     node.runs.push_back({.hints_for = chunk.hints_for, .chunks = {}});
@@ -212,24 +213,35 @@ absl::Status Taking::Add(BackupChunk chunk, Manifest::Node& node) {
   return absl::OkStatus();
 }
 
-// The chunks of the node's own rows in the backup before, as far as they are there and marked.
-std::vector<BackupChunk> Taking::EarlierOf(const std::string& node) const {
-  std::vector<BackupChunk> earlier;
-  for (size_t i = 0; i < marks_before_.nodes.size(); ++i) {
-    const Manifest::Node& before = before_.nodes[i];
-    const NodeMarks& marks = marks_before_.nodes[i];
-    if (before.id != node || before.runs.empty() || before.runs[0].chunks.size() != marks.size()) continue;
+// The chunks that the node need not read if its rows are the same, in the order of rows: its own of the
+// backup before, and those that other nodes have just sent. So most ranges are read from one replica only.
+std::vector<BackupChunk> Taking::AtHandFor(const std::string& node) const {
+  std::map<std::pair<uint32_t, uint64_t>, BackupChunk> at_hand;  // by keyspace and first token
+  const auto add = [&](const Manifest::Node& of, const NodeMarks& marks) {
+    if (of.runs.empty() || !of.runs[0].hints_for.empty() || of.runs[0].chunks.size() != marks.size()) return;
     for (size_t at = 0; at < marks.size(); ++at) {
-      const Manifest::Chunk& chunk = before.runs[0].chunks[at];
+      const Manifest::Chunk& chunk = of.runs[0].chunks[at];
       BackupChunk known;
-      if (!there_.contains(chunk.name) || !FromHexDigits(chunk.name, known.sha256)) continue;
+      if (marks[at].sum.empty() || !there_.contains(chunk.name) || !FromHexDigits(chunk.name, known.sha256))
+        continue;
       known.rows = chunk.rows;
       known.bytes = chunk.bytes;
       known.mark = marks[at];
-      earlier.push_back(std::move(known));
+      // Another node's chunk may begin with the same row and hold other ones. So it takes the place of the
+      // node's own only if it has changed since the backup before.
+      const std::pair place(marks[at].keyspace, marks[at].first);
+      if (!at_hand.contains(place) || !bytes_before_.contains(chunk.name)) at_hand[place] = std::move(known);
     }
+  };
+  for (size_t i = 0; i < marks_before_.nodes.size() && manifest_.chunk_rows == before_.chunk_rows; ++i) {
+    if (before_.nodes[i].id == node) add(before_.nodes[i], marks_before_.nodes[i]);
   }
-  return earlier;
+  for (size_t i = 0; i < manifest_.nodes.size() && !options_.verify; ++i)
+    add(manifest_.nodes[i], marks_.nodes[i]);
+  std::vector<BackupChunk> chunks;
+  chunks.reserve(at_hand.size());
+  for (auto& [place, chunk] : at_hand) chunks.push_back(std::move(chunk));
+  return chunks;
 }
 
 absl::Status Taking::Fetch(NodeBackup& stream) {
@@ -248,9 +260,7 @@ absl::Status Taking::Fetch(NodeBackup& stream) {
   }
   marks_.nodes.emplace_back();
   absl::Status status = stream.SkipKnown(known);
-  if (status.ok() && manifest_.chunk_rows == before_.chunk_rows) {
-    status = stream.SkipUnchanged(EarlierOf(head.node));
-  }
+  if (status.ok()) status = stream.SkipUnchanged(AtHandFor(head.node));
   if (!status.ok()) return About(head.node, status);
   for (;;) {
     BackupChunk chunk;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "ring/replica_ranges.h"
+#include "server/core/base/headroom.h"
 #include "server/lane/thread_name.h"
 #include "server/rpc/convert_control.h"
 #include "server/rpc/status.h"
@@ -254,7 +255,9 @@ bool BackupSession::WaitToWrite() {
 bool BackupSession::Pace(size_t bytes) {
   const Micros now = backend_.clock.Read().steady;
   const Micros at = std::max(next_at_, now);
-  next_at_ = at + Micros{static_cast<int64_t>(bytes * 1'000'000 / kBytesPerSecondMax)};
+  next_at_ = at + TimeAtRate(bytes, std::max<uint64_t>(kBytesPerSecondMin,
+                                                       backend_.lane_stats.headroom_bytes_per_second));
+  backend_.lane.Push(BulkDone{bytes});
   absl::MutexLock lock(&mutex_);
   return !mutex_.AwaitWithTimeout(
       absl::Condition(

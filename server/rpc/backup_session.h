@@ -17,7 +17,7 @@
 
 namespace gyre {
 
-// Reads on a thread of its own, as fast as the caller takes it and not above a rate. Deletes itself.
+// Reads on a thread of its own, as fast as the caller takes it and clients allow. Deletes itself.
 class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply> {
  public:
   // `under_way` is true from the first request of a session to its end; it outlives the session.
@@ -30,7 +30,7 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
 
  private:
   static constexpr size_t kKnownMax = size_t{1} << 22;
-  static constexpr uint64_t kBytesPerSecondMax = 64 << 20;  // read from the disk: clients come first
+  static constexpr uint64_t kBytesPerSecondMin = 64 << 20;  // above this, as much as clients leave
 
   absl::Status Take(const v1::BackupRequest& request);
   absl::Status Begin(const v1::BackupRequest::Begin& begin);

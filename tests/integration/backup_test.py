@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -308,7 +309,9 @@ class BackupTest(ClusterTest):
                                     self.path], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, env=ENVIRONMENT)
         there = len(self.chunks())
         wait_until("it fetches", lambda: len(self.chunks()) > there + 100 or process.poll() is not None, LONG_SECONDS)
+        process.send_signal(signal.SIGSTOP)  # or it may be done before the node is gone
         killed.kill()
+        process.send_signal(signal.SIGCONT)
         errors = process.communicate(timeout=LONG_SECONDS)[1].decode()
         self.assertEqual(process.returncode, 5, errors)
         self.assertIn("node ", errors)
