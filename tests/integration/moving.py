@@ -9,7 +9,7 @@ import time
 
 import grpc
 
-from cluster import Node, admin_pb2, free_ports, kv_pb2, wait_until
+from cluster import GYRED, Node, admin_pb2, free_ports, kv_pb2, wait_until
 
 ATTEMPTS = 3
 QUORUM = kv_pb2.Replicas(name=kv_pb2.Replicas.QUORUM)
@@ -19,12 +19,13 @@ def id_of(node):
     return node.topology().answered_by
 
 
-def add_node(cluster, settings=None, wait=True):
+def add_node(cluster, settings=None, wait=True, program=GYRED):
     """One more node, started, which announces itself and owns nothing."""
     cluster.made += 1
     index = cluster.made
     node = Node(os.path.join(cluster.directory, f"node-{index}"), index, free_ports(3))
     node.write_config(3, [other.peer_address for other in cluster.nodes if other.running()], settings or {})
+    node.program = program
     cluster.nodes.append(node)
     node.start()
     node.wait_ready()

@@ -1,0 +1,254 @@
+"""The jobs that move many rows; tests/bench/bulk runs it."""
+
+import argparse
+import collections
+import concurrent.futures
+import os
+import random
+import shutil
+import sys
+import time
+
+from loaded import HOUR, Loaded, are_equal, gyre, settings_of
+from moves import p99
+from peers import checked
+
+from cluster import GYRE, GYRED, Cluster, admin_pb2, wait_until
+from moving import add_node, id_of, plan
+
+BEFORE = os.environ.get("GYRED_BEFORE")
+NO_HINTS = {"hint_bytes": 0}
+
+
+def timed(job):
+    begun = time.monotonic()
+    job()
+    return time.monotonic() - begun
+
+
+def poll(what, condition, every=0.1):
+    """Seconds until it holds. Asking more often would take the processors from what is measured."""
+    return timed(lambda: wait_until(what, lambda: condition() or time.sleep(every), HOUR))
+
+
+def beside_release(what, rows, seconds, before):
+    line = f"{what}: {seconds:.1f} s, {rows / seconds:,.0f} rows a second"
+    print(line + (f"; the release {before:.1f} s, which is {before / seconds:.2f} times as long" if before else ""), flush=True)
+
+
+def lose_store(node):
+    node.close()  # kills it, and ends the channels to it
+    shutil.rmtree(os.path.join(node.data_dir, "store"))
+    node.start()
+
+
+def is_full(node):
+    node.check_running()
+    return node.http("/readyz")[0] == 200
+
+
+def begin_add(cluster, program=GYRED):
+    spare = add_node(cluster, settings_of(program), program=program)
+    made, path = plan(cluster, "--add", id_of(spare))
+    gyre(cluster, "cluster", "apply", path)
+    return spare, sum(move["keys"] for move in made["moves"])
+
+
+def has_moved(cluster):
+    return all(node.metric("gyre_moving") == 0 for node in cluster.nodes)
+
+
+class Forecasts:
+    """The times left that a node tells while it fetches."""
+
+    def __init__(self, node):
+        self.node = node
+        self.told = []  # when, and the seconds left
+
+    def note(self):
+        if self.node.serves():
+            moves = self.node.admin.Moves(admin_pb2.MovesRequest(), timeout=10).moves
+            left = max((move.eta_seconds for move in moves), default=0)
+            if left > 0:
+                self.told.append((time.monotonic(), left))
+
+    def report(self):
+        """At a quarter, half and three quarters of the way: what it told, and what was true."""
+        if self.told:
+            end = sum(self.told[-1])
+            picked = [self.told[len(self.told) * quarter // 4] for quarter in (1, 2, 3)]
+            print("  seconds left, told (true): " + ", ".join(f"{left:.1f} ({end - at:.1f})" for at, left in picked))
+
+
+def synced_bytes_per_second(directory):
+    path = os.path.join(directory, "dd")
+    seconds = timed(lambda: checked(["dd", "if=/dev/zero", f"of={path}", "bs=1M", "count=1024", "conv=fdatasync"]))
+    os.remove(path)
+    return (1 << 30) / seconds
+
+
+def refill(options):
+    loaded, seconds = Loaded(options), {}
+    for program in filter(None, (BEFORE, GYRED)):
+        with loaded.cluster([program] * 3) as cluster:
+            node = cluster.nodes[0]
+            forecasts = Forecasts(node)
+            lose_store(node)
+            seconds[program] = poll("it is full", lambda: forecasts.note() or is_full(node))
+            assert are_equal(cluster.nodes)
+            received = node.metric("gyre_refill_received_bytes_total") if program == GYRED else 0
+    beside_release("refill", loaded.rows, seconds[GYRED], seconds.get(BEFORE))
+    forecasts.report()
+    rate, disk = received / seconds[GYRED], synced_bytes_per_second(loaded.home)
+    print(f"  {rate / 1e6:.0f} MB a second, {rate / disk:.2f} of the {disk / 1e6:.0f} MB that dd writes, synced", flush=True)
+
+
+def add(options):
+    loaded, seconds = Loaded(options), {}
+    for program in filter(None, (BEFORE, GYRED)):
+        with loaded.cluster([program] * 3) as cluster:
+            spare, rows = begin_add(cluster, program)
+            cluster.wait_epoch(max(node.topology().layout_epoch for node in cluster.nodes))
+            forecasts = Forecasts(spare)
+            seconds[program] = poll("it has moved", lambda: forecasts.note() or has_moved(cluster))
+    beside_release("add", rows, seconds[GYRED], seconds.get(BEFORE))
+    forecasts.report()
+
+
+def backup(options):
+    loaded, taking, restoring = Loaded(options), {}, {}
+    where = os.path.join(loaded.home, "backup")
+    for program, command in ((BEFORE, os.environ.get("GYRE_BEFORE")), (GYRED, GYRE)):
+        if not (program and command):
+            continue
+        shutil.rmtree(where, ignore_errors=True)
+        with loaded.cluster([program] * 3) as cluster:
+            taking[program] = timed(lambda: gyre(cluster, "cluster", "backup", where, program=command))
+        target = Cluster(3, settings_of(program))
+        for node in target.nodes:
+            node.program = program
+        with target:
+            begun = time.monotonic()
+            assert gyre(target, "cluster", "restore", where, program=command)["written"] == loaded.rows
+            restoring[program] = time.monotonic() - begun
+    shutil.rmtree(where)
+    beside_release("backup", loaded.rows, taking[GYRED], taking.get(BEFORE))
+    beside_release("restore", loaded.rows, restoring[GYRED], restoring.get(BEFORE))
+
+
+def busy(options):
+    loaded, failed = Loaded(options), collections.Counter()
+    with loaded.cluster() as cluster:
+        def calls(seconds, *flags):
+            return gyre(cluster, *loaded.bench, "--op", "mixed", "--in-flight", 256, "--seconds", seconds, *flags, nodes=cluster.nodes[:3])
+
+        def latencies(seconds):
+            run = calls(seconds, "--rate", rate, "--histogram")
+            failed.update(run["errors"])
+            return collections.Counter({bucket["at_most_us"]: bucket["count"] for bucket in run["histogram"]})
+
+        calls(3)
+        rate = round(calls(5)["ops_per_second"] / 2)
+        before, during = latencies(15), collections.Counter()
+        with concurrent.futures.ThreadPoolExecutor(1) as beside:
+            first = beside.submit(latencies, 3)
+            spare, rows = begin_add(cluster)
+            begun = time.monotonic()
+            during += first.result()
+        while not has_moved(cluster):
+            during += latencies(3)
+        seconds = time.monotonic() - begun
+    print(f"busy: beside {rate} calls a second, {rows / seconds:,.0f} rows a second; p99 {p99(before):.1f} ms before and"
+          f" {p99(during):.1f} ms meanwhile, {p99(during) / p99(before):.2f} times; {sum(failed.values())} calls failed", flush=True)
+
+
+def kills(options):
+    loaded, chance = Loaded(options), random.Random(options.seed)
+
+    def kill_some(cluster, receiver, ended):
+        for count in range(10):
+            time.sleep(chance.uniform(0.3, 1.5))
+            if ended():
+                return count
+            victim = receiver if count % 2 else chance.choice([node for node in cluster.nodes if node is not receiver])
+            victim.close()
+            victim.start()
+            victim.wait_serving(120)
+        return 10
+
+    for role, source, receiver in [("no", GYRED, GYRED), ("a source", BEFORE, GYRED), ("the receiver", GYRED, BEFORE)]:
+        if not (source and receiver):
+            continue
+        with loaded.cluster([receiver, source, GYRED]) as cluster:
+            lose_store(cluster.nodes[0])
+            cluster.nodes[0].wait_serving()
+            in_refill = kill_some(cluster, cluster.nodes[0], lambda: is_full(cluster.nodes[0]))
+            poll("it is full", lambda: is_full(cluster.nodes[0]))
+            assert are_equal(cluster.nodes)
+            poll("it is converged", lambda: gyre(cluster, "cluster", "status")["converged"], 0.5)
+            spare, _ = begin_add(cluster, receiver)
+            in_add = kill_some(cluster, spare, lambda: has_moved(cluster))
+            poll("it has moved", lambda: has_moved(cluster))
+            assert are_equal(cluster.nodes)
+        print(f"kills, with {role} node of the release: {in_refill} during the refill, {in_add} during the add; all digests equal", flush=True)
+
+
+def miss_writes(cluster, keys, keyspace="default"):
+    """The last node is down while these keys are overwritten."""
+    cluster.nodes[2].stop(120)
+    cluster.nodes[2].close()
+    lines = "".join(f'{{"key":"{key}","value":"{"m" * 100}"}}\n' for key in keys)
+    result = cluster.cli("--keyspace", keyspace, "import", "-", stdin=lines.encode(), seconds=HOUR, nodes=cluster.nodes[:2])
+    assert result.code == 0, result
+    cluster.nodes[2].start()
+
+
+def distance(options):
+    loaded = Loaded(options)
+    missed = random.Random(options.seed).sample(range(loaded.rows), min(200_000, loaded.rows))
+    with loaded.cluster(round_trip_seconds=0.060, limits=NO_HINTS) as cluster:
+        miss_writes(cluster, (f"bench-{row:09}" for row in missed))
+        carried = cluster.relays.carried
+        seconds = poll("it is equal", lambda: cluster.nodes[2].serves() and are_equal(cluster.nodes), 0.5)
+        print(f"distance: {len(missed):,} missed writes are repaired in {seconds:.1f} s,"
+              f" with {(cluster.relays.carried - carried) / 1e6:.0f} MB on the wire", flush=True)
+
+
+def partition(options):
+    loaded = Loaded(options, partition=True)
+    missed = random.Random(options.seed).sample(range(loaded.rows), 100)
+    with loaded.cluster(round_trip_seconds=0, limits=NO_HINTS) as cluster:
+        carried = cluster.relays.carried
+        miss_writes(cluster, (f"bench-000000000/{row:09}" for row in missed), "orders")
+        seconds = poll("it is equal", lambda: cluster.nodes[2].serves() and are_equal(cluster.nodes), 0.5)
+        print(f"partition: 100 rows are repaired in {seconds:.1f} s, with {(cluster.relays.carried - carried) / 1e6:.1f} MB on the wire", flush=True)
+    with loaded.cluster() as cluster, concurrent.futures.ThreadPoolExecutor(1) as beside:
+        def age():
+            return time.time() - min(node.metric("gyre_stable_cut_seconds") for node in cluster.nodes)
+
+        poll("the cut has caught up", lambda: age() < 30, 0.5)
+        writing, ages = beside.submit(gyre, cluster, *loaded.bench, "--op", "put", "--in-flight", 256, "--seconds", options.seconds), []
+        poll("the writes have ended", lambda: ages.append(age()) or writing.done(), 0.5)
+        print(f"  beside {writing.result()['ops_per_second']:,.0f} puts a second to it for {options.seconds} s,"
+              f" the stable cut is at most {max(ages):.0f} s old", flush=True)
+
+
+def main():
+    jobs = {job.__name__: job for job in (refill, add, backup, busy, kills, distance, partition)}
+    parser = argparse.ArgumentParser()
+    parser.add_argument("jobs", nargs="*", help=", ".join(jobs))
+    parser.add_argument("--rows", type=int, default=10_000_000)
+    parser.add_argument("--value-bytes", type=int, default=100)
+    parser.add_argument("--dir", default="build-large", help="where the stores are kept")
+    parser.add_argument("--seconds", type=int, default=120, help="for which the partition is written to")
+    parser.add_argument("--seed", type=int, default=1)
+    options = parser.parse_args()
+    if unknown := set(options.jobs) - set(jobs):
+        sys.exit(f"there is no job {', '.join(unknown)}; there are: {', '.join(jobs)}")
+    print(f"{options.rows:,} rows with values of {options.value_bytes} bytes, on each of three nodes", flush=True)
+    for name in options.jobs or jobs:
+        jobs[name](options)
+
+
+if __name__ == "__main__":
+    main()
