@@ -19,7 +19,8 @@ BUILD = os.path.join(WORLD, "build")
 
 # What links neither gRPC nor RocksDB.
 UNIT_FOLDERS = ["storage/causal", "storage/format", "ring", "server/core"]
-MORE_TESTS = ["merkle_test", "memory_engine_test", "node_facts_test", "store_test", "store_partitions_test", "sums_codec_test"]
+MORE_TESTS = ["merkle_test", "memory_engine_test", "node_facts_test", "row_blocks_test", "store_test", "store_partitions_test",
+              "sums_codec_test"]
 NOT_THESE = ["membership_sim_test", "case_table_test"]  # one plays seeds, too; one reads a document
 SEEDS = "1:200"
 TEST_SECONDS = 300  # a test that hangs has found the bug, too
