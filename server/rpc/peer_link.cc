@@ -123,7 +123,7 @@ void PeerLink::OnWriteDone(bool ok) {
   WriteNext();
 }
 
-// The first read brings the welcome; the second ends only with the stream.
+// The first read brings the welcome. Later ones bring it again (link_beats.h), or end with the stream.
 void PeerLink::OnReadDone(bool ok) {
   const uint32_t theirs = std::max<uint32_t>(welcome_.format(), 1);
   const bool welcome = ok && welcome_.node() == ends_.peer.value && theirs >= kPeerFormatOldest &&

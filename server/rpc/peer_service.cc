@@ -33,10 +33,10 @@ absl::Status Denied(const Backend& backend, absl::Status why) {
 }
 
 // The receiving end of a link.
-class Incoming : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome> {
+class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome>, LinkBeats::Link {
  public:
-  Incoming(Backend& backend, std::shared_ptr<const grpc::AuthContext> caller)
-      : backend_(backend), caller_(std::move(caller)) {
+  Incoming(Backend& backend, LinkBeats& beats, std::shared_ptr<const grpc::AuthContext> caller)
+      : backend_(backend), beats_(beats), caller_(std::move(caller)) {
     Read();
   }
 
@@ -45,7 +45,8 @@ class Incoming : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome> {
     if (!from_) {
       if (absl::Status status = Introduce(); !status.ok()) return End(Refused(std::move(status)));
       backend_.incoming_link(from_, true);
-      StartWrite(&welcome_);
+      Beat();
+      beats_.Add(*this);
       return Read();
     }
     if (NodeId{frame_->from()} != from_ || frame_->cluster_id() != cluster_id_) {
@@ -60,7 +61,13 @@ class Incoming : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome> {
     Deliver();
     Read();
   }
+  void OnWriteDone(bool ok) override {
+    const absl::MutexLock lock(&mutex_);
+    writing_ = false;
+    ended_ = ended_ || !ok;
+  }
   void OnDone() override {
+    beats_.Remove(*this);
     if (from_) backend_.incoming_link(from_, false);
     delete this;
   }
@@ -72,7 +79,17 @@ class Incoming : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome> {
     frame_.Clear();
     StartRead(frame_.get());
   }
-  void End(const absl::Status& status) { Finish(ToGrpc(status)); }
+  void Beat() override {
+    const absl::MutexLock lock(&mutex_);
+    if (!ended_ && !std::exchange(writing_, true)) StartWrite(&welcome_);
+  }
+  void End(const absl::Status& status) {
+    {
+      const absl::MutexLock lock(&mutex_);
+      ended_ = true;
+    }
+    Finish(ToGrpc(status));
+  }
 
   absl::Status Refused(absl::Status why) {
     backend_.counters.peer_messages_refused.fetch_add(1, std::memory_order_relaxed);
@@ -140,17 +157,21 @@ class Incoming : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome> {
   }
 
   Backend& backend_;
+  LinkBeats& beats_;
   const std::shared_ptr<const grpc::AuthContext> caller_;
   NodeId from_;  // zero until it is introduced
   uint64_t cluster_id_ = 0;
   ArenaMessage<v1::Frame> frame_;
   v1::LinkWelcome welcome_;
+  absl::Mutex mutex_;
+  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;  // nothing may be written any more
 };
 
 }  // namespace
 
 grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome>* PeerService::Link(grpc::CallbackServerContext* context) {
-  return new Incoming(backend_, context->auth_context());
+  return new Incoming(backend_, beats_, context->auth_context());
 }
 
 grpc::ServerUnaryReactor* PeerService::Tell(grpc::CallbackServerContext* context,

@@ -3,6 +3,7 @@
 
 #include "proto/peer.grpc.pb.h"
 #include "server/rpc/backend.h"
+#include "server/rpc/link_beats.h"
 
 namespace gyre {
 
@@ -16,6 +17,7 @@ class PeerService : public v1::Peer::CallbackService {
 
  private:
   Backend& backend_;
+  LinkBeats beats_;
 };
 
 }  // namespace gyre

@@ -6,9 +6,9 @@ import os
 import shutil
 
 from peers import checked
-from relays import Relays
 
 from cluster import GYRE, GYRED, Cluster, admin_pb2, free_ports, wait_until
+from relays import Relays
 
 HOUR = 3600
 

@@ -1,5 +1,6 @@
 """Whatever comes to a node's ports from who is no peer, or from a peer gone mad: refused, counted, and served on."""
 
+import itertools
 import os
 import random
 import socket
@@ -52,8 +53,8 @@ class PeerInput(ClusterTest):
         return self.node.metric(REFUSED) - self.before
 
     def link(self, *frames):
-        """What a node answers to these frames."""
-        return list(self.node.peer.Link(iter(frames), timeout=10))
+        """What a node answers to these frames, without the repetitions of its welcome."""
+        return [answer for answer, _ in itertools.groupby(self.node.peer.Link(iter(frames), timeout=10))]
 
     def test_strangers_are_not_linked(self):
         for frame in (self.frame(cluster_id=self.cluster_id ^ 1), self.frame(cluster_id=0), self.frame(format=0),

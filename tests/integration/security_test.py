@@ -229,7 +229,7 @@ class WhoMayWhat(SecureTest):
             return peer_pb2.ControlMessage(cluster_id=topology.cluster_id, format=1, from_address=speaker.peer_address,
                                            layout_wanted=peer_pb2.LayoutWanted(), **{"from": int(node_id, 16)})
 
-        self.assertEqual(len(list(link(iter([frame(speaker.id)]), timeout=CALL_SECONDS))), 1)
+        self.assertEqual(len({welcome.node for welcome in link(iter([frame(speaker.id)]), timeout=CALL_SECONDS)}), 1)
         tell(message(speaker.id), timeout=CALL_SECONDS)
         words = f"the certificate is of node {speaker.id}, which says it is node {other.id}"
         self.assert_status(DENIED, words, lambda: list(link(iter([frame(other.id)]), timeout=CALL_SECONDS)))

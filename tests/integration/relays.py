@@ -1,15 +1,17 @@
 """Relays in front of the nodes' peer ports, on loopback: they delay what passes, and count it."""
 
 import asyncio
+import math
 import threading
 
 
 class Relays:
-    """A context manager. `ports`: for each port to listen on, the port that it leads to."""
+    """A context manager. `ports`: for each port to listen on, the port that it leads to. The rate is of each connection and direction."""
 
-    def __init__(self, ports, one_way_seconds):
+    def __init__(self, ports, one_way_seconds=0, bytes_per_second=math.inf):
         self.ports = ports
         self.one_way_seconds = one_way_seconds
+        self.bytes_per_second = bytes_per_second
         self.carried = 0  # bytes, in both directions
         self._listening = threading.Event()
         self._ended = threading.Event()
@@ -50,10 +52,12 @@ class Relays:
             writer.close()
 
         delivering = asyncio.create_task(deliver())
+        sent_at = 0
         try:
-            while data := await reader.read(1 << 20):
+            while data := await reader.read(int(min(1 << 20, self.bytes_per_second / 20))):
                 self.carried += len(data)
-                on_the_way.put_nowait((loop.time() + self.one_way_seconds, data))
+                sent_at = max(sent_at, loop.time()) + len(data) / self.bytes_per_second
+                on_the_way.put_nowait((sent_at + self.one_way_seconds, data))
         finally:
             on_the_way.put_nowait(None)
             await delivering
