@@ -19,6 +19,7 @@
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
 #include "server/lane/lane_thread.h"
+#include "server/lane/write_limits.h"
 #include "server/lane_network.h"
 #include "server/line_budget.h"
 #include "server/machine.h"
@@ -34,6 +35,7 @@
 #include "server/security/certificate_watch.h"
 #include "server/security/permissions.h"
 #include "server/slow_log.h"
+#include "server/surveyor.h"
 #include "storage/format/meta_codec.h"
 
 namespace gyre {
@@ -138,6 +140,7 @@ class RunningNode : public Gyred {
  private:
   Access access() const { return Access(certificate_ ? &permissions_ : nullptr); }
   void LetGoOfSetAside();
+  bool DiskIsFull() const;
   bool AllUp(const View& view) const;
   absl::StatusOr<Membership> MakeMembership();
   ControlThread::Hooks MembershipHooks();
@@ -163,6 +166,7 @@ class RunningNode : public Gyred {
   bool clock_was_off_ = false;
   bool was_closed_ = false;
   OccupiedSpace occupied_{identity_.data_dir()};
+  Surveyor surveyor_{identity_.store_dir(), damage_};
   MachineClock clock_;
   Inbox<Input> inbox_;
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
@@ -451,18 +455,21 @@ bool RunningNode::WantsNewStart() {
   if (damage.ok()) return false;
   const std::shared_ptr<const View> view = state_.view();
   std::string obstacle = ObstacleToRebuild(opened_, view.get(), view != nullptr && AllUp(*view),
-                                           RoomToRebuild(identity_), clock_.Read().wall_ms);
+                                           RoomToRebuild(identity_, damage_.survey()), clock_.Read().wall_ms);
   if (obstacle.empty() && view != nullptr)
     obstacle = WhoElseAbstains(*view, *state_.known(), identity_.node());
+  if (obstacle.empty() && DiskIsFull())
+    obstacle = "the disk is too full to take the missing rows: free some space";
   if (obstacle.empty()) {
+    if (!surveyor_.HasFreshSurvey()) return false;
     spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from them",
                   std::string(damage.message()));
     return true;
   }
   if (std::exchange(obstacle_, obstacle) != obstacle) {
     spdlog::error(
-        "{}: it is passed over, for {}. Writes go on; SST files that it keeps from compaction pile up, and "
-        "reads get slower until the store is rebuilt",
+        "{}: it is passed over, for {}. Writes go on. Until the store is rebuilt, reads get slower and "
+        "overwritten values keep their space",
         std::string(damage.message()), obstacle);
   }
   return false;
@@ -475,15 +482,29 @@ bool RunningNode::AllUp(const View& view) const {
   });
 }
 
-// What a damaged store was set aside for has come, once this node is durably full.
+bool RunningNode::DiskIsFull() const {
+  return absl::IsResourceExhausted(disk_.health()) &&
+         disk_.free_bytes() <=
+             ReserveFor(std::max<uint64_t>(config_.limits.disk_reserve_bytes, 1), occupied_.bytes());
+}
+
+// The damaged store is kept until this node is durably full. But it holds on to each shared file that a
+// compaction replaces, and a node whose disk is full would never get that far.
 void RunningNode::LetGoOfSetAside() {
-  if (!opened_.set_aside || lane_stats_.filling) return;
-  if (!absl::IsNotFound(engine_->Get(Table::kMeta, kMetaFilling).status()) || !engine_->Sync().ok()) return;
+  if (!opened_.set_aside) return;
+  const bool full = !lane_stats_.filling &&
+                    absl::IsNotFound(engine_->Get(Table::kMeta, kMetaFilling).status()) &&
+                    engine_->Sync().ok();
+  if (!full && !DiskIsFull()) return;
   opened_.set_aside = false;
   if (absl::Status status = RemoveSetAside(identity_); !status.ok()) {
     spdlog::warn("{}", std::string(status.message()));
-  } else {
+  } else if (full) {
     Log("this node is full again: the damaged store that was set aside is removed");
+  } else {
+    Warn(
+        "the disk is full, so the damaged store that was set aside is removed early. The new store has what "
+        "could be read of it");
   }
 }
 

@@ -143,11 +143,20 @@ absl::Status Unreadable(const std::string& path, const absl::Status& why) {
                              "replicas");
 }
 
-DiskRoom RoomFor(const std::string& store) {
+// What is copied lies in a log and in an SST file at once. So do the damaged store's own logs, when they are
+// replayed.
+DiskRoom RoomFor(const std::string& store, const SstSurvey& survey) {
   constexpr uint64_t kOverheadBytes = 64 << 20;  // of logs and merges, while it is written
-  DiskRoom room = {.needed_bytes = kOverheadBytes + BytesBelow(store),
-                   .free_bytes = std::numeric_limits<uint64_t>::max()};
+  uint64_t copied_bytes = survey.damaged_bytes;
   std::error_code error;  // what cannot be asked is no obstacle: whoever writes meets it
+  for (fs::directory_iterator entry(store, error), end; !error && entry != end; entry.increment(error)) {
+    const fs::path extension = entry->path().extension();
+    std::error_code no_file;
+    const uint64_t bytes = entry->file_size(no_file);
+    if (!no_file && extension != ".sst" && extension != ".blob") copied_bytes += bytes;
+  }
+  DiskRoom room = {.needed_bytes = kOverheadBytes + (survey.must_copy ? BytesBelow(store) : 2 * copied_bytes),
+                   .free_bytes = std::numeric_limits<uint64_t>::max()};
   const fs::space_info space = fs::space(store, error);
   if (!error) room.free_bytes = space.available;
   return room;
@@ -194,8 +203,14 @@ absl::Status CheckRebuild(Engine& damaged, const std::string& path, const Identi
 }
 
 // Makes the new store.
-absl::StatusOr<Salvaged> CopyToNew(Remains& damaged, Identity& identity, absl::FunctionRef<bool()> go_on) {
-  const auto fresh = RocksEngine::Open(PathOf(identity, kNew));
+absl::StatusOr<Salvaged> MakeNew(DamagedStore& damaged, bool share, Identity& identity,
+                                 absl::FunctionRef<bool()> go_on) {
+  if (share) {
+    if (absl::Status status = damaged.ShareWholeFiles(PathOf(identity, kNew), go_on); !status.ok())
+      return status;
+  }
+  // How shared files are compacted is for the node's own settings to say.
+  const auto fresh = RocksEngine::Open(PathOf(identity, kNew), {.auto_compaction = !share});
   if (!fresh.ok()) return fresh.status();
   Store store(**fresh);
   absl::StatusOr<Salvaged> salvaged = Salvage(damaged, store, go_on);
@@ -209,38 +224,69 @@ absl::StatusOr<Salvaged> CopyToNew(Remains& damaged, Identity& identity, absl::F
   return salvaged;
 }
 
-// From the damaged store `from`, which is set aside unless it has been, to a new one in its place. May be
-// interrupted anywhere: the next start begins anew, for what was set aside is only read.
-absl::Status Rebuild(const char* from, Identity& identity, absl::FunctionRef<bool()> go_on) {
-  if (absl::Status status = Remove(identity, kNew); !status.ok()) return status;
-  if (const std::string no_room = NoRoom(RoomFor(PathOf(identity, from))); !no_room.empty()) {
+// Why a store is rebuilt.
+enum class Cause : uint8_t {
+  kDamageWasMet,  // while it was in use; it can still be opened
+  kDoesNotOpen,
+  kWasInterrupted,  // it is set aside already
+};
+
+// What a rebuild has to copy. Damage that was met in use, but fails no checksum, could lie in any file.
+absl::StatusOr<SstSurvey> WhatToCopy(DamagedStore& damaged, Cause cause, SstSurvey survey,
+                                     absl::FunctionRef<bool()> go_on) {
+  const absl::StatusOr<DamagedStore::Findings> found = damaged.Examine(survey, go_on);
+  if (!found.ok()) return found.status();
+  survey.damaged_bytes = found->damaged_bytes;
+  survey.must_copy = !found->can_share || (cause == Cause::kDamageWasMet && found->damaged_files == 0);
+  return survey;
+}
+
+// Sets the damaged store aside, and puts a new one in its place. May be interrupted anywhere: the next start
+// begins anew, for what was set aside is only read. Without room for that, a store that opens stays as it is.
+absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, absl::FunctionRef<bool()> go_on) {
+  const std::string from = PathOf(identity, cause == Cause::kWasInterrupted ? kDamaged : kStore);
+  const auto refuse = [&](const std::string& no_room) {
+    if (cause == Cause::kDamageWasMet) return Remove(identity, kReading);
     return absl::DataLossError(
-        "the store in " + PathOf(identity, from) +
+        "the store in " + from +
         " is damaged so that this node cannot start with it, and it is not rebuilt, for " + no_room +
         ", and start again");
-  }
-  auto damaged = RocksEngine::OpenDamaged(PathOf(identity, from), PathOf(identity, kReading));
-  if (absl::IsDataLoss(damaged.status())) return Unreadable(PathOf(identity, from), damaged.status());
+  };
+  if (absl::Status status = Remove(identity, kNew); !status.ok()) return status;
+  if (!CanShareFiles(from)) damage.Surveyed({.must_copy = true});
+  DiskRoom room = RoomFor(from, damage.survey());
+  if (const std::string no_room = NoRoom(room); !no_room.empty()) return refuse(no_room);
+  auto damaged = RocksEngine::OpenDamaged(from, PathOf(identity, kReading));
+  if (absl::IsDataLoss(damaged.status())) return Unreadable(from, damaged.status());
   if (!damaged.ok()) return damaged.status();
-  if (absl::Status status = CheckRebuild((*damaged)->engine(), PathOf(identity, from), identity);
-      !status.ok()) {
-    return status;
+  if (absl::Status status = CheckRebuild((*damaged)->engine(), from, identity); !status.ok()) return status;
+  const absl::StatusOr<SstSurvey> survey = WhatToCopy(**damaged, cause, damage.survey(), go_on);
+  if (!survey.ok()) return survey.status();
+  damage.Surveyed(*survey);
+  room.needed_bytes = RoomFor(from, *survey).needed_bytes;  // of which the logs have taken their part by now
+  if (const std::string no_room = NoRoom(room); !no_room.empty()) {
+    damaged->reset();
+    return refuse(no_room);
   }
-  if (std::string_view(from) != kDamaged) {
-    if (absl::Status status = RenameIn(identity.data_dir(), from, kDamaged); !status.ok()) return status;
+  if (cause != Cause::kWasInterrupted) {
+    spdlog::error("{}: the store is set aside as {}, and a new one is made of what can be read of it",
+                  std::string(damage.first().message()), PathOf(identity, kDamaged));
+    if (absl::Status status = RenameIn(identity.data_dir(), kStore, kDamaged); !status.ok()) return status;
   }
-  const absl::StatusOr<Salvaged> salvaged = CopyToNew(**damaged, identity, go_on);
+  const absl::StatusOr<Salvaged> salvaged = MakeNew(**damaged, !survey->must_copy, identity, go_on);
   if (!salvaged.ok()) return salvaged.status();
   damaged->reset();
   if (absl::Status status = Remove(identity, kReading); !status.ok()) return status;
   if (absl::Status status = RenameIn(identity.data_dir(), kNew, kStore); !status.ok()) return status;
+  damage.Forget();
   spdlog::warn(
       "the store in {} was rebuilt: {} rows and {} hints were read of the damaged one, and {} places of its "
-      "tables were passed over{}. This node fills from the other replicas, and answers no reads until it has "
+      "tables were passed over{}.{} This node fills from the other replicas, and answers no reads until it "
+      "has "
       "compared what it has with all of them; {} is kept until then",
       identity.store_dir(), salvaged->rows, salvaged->hints, salvaged->places,
       salvaged->places == 0 ? "" : " (the first: " + std::string(salvaged->first.message()) + ")",
-      PathOf(identity, kDamaged));
+      survey->must_copy ? "" : " Its whole SST files were kept as they are.", PathOf(identity, kDamaged));
   return absl::OkStatus();
 }
 
@@ -285,23 +331,17 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
     damage.Forget();
   }
   NodeStore store = {.set_aside = Exists(identity, kDamaged)};
-  const auto rebuild = [&](const char* from) {
-    store.set_aside = true;
-    absl::Status status = Rebuild(from, identity, go_on);
-    if (status.ok()) damage.Forget();
+  const auto rebuild = [&](Cause cause) {
+    absl::Status status = Rebuild(cause, identity, damage, go_on);
+    store.set_aside = Exists(identity, kDamaged);
     return status;
-  };
-  const auto set_aside_and_rebuild = [&] {
-    spdlog::error("{}: the store is set aside as {}, and a new one is made of what can be read of it",
-                  std::string(damage.first().message()), PathOf(identity, kDamaged));
-    return rebuild(kStore);
   };
   if (store.set_aside && !Exists(identity, kStore)) {
     spdlog::warn("the store in {} was being rebuilt when this node ended; that is begun anew",
                  identity.store_dir());
-    if (absl::Status status = rebuild(kDamaged); !status.ok()) return status;
-  } else if (!store.set_aside && !damage.first().ok() && NoRoom(RoomToRebuild(identity)).empty()) {
-    if (absl::Status status = set_aside_and_rebuild(); !status.ok()) return status;
+    if (absl::Status status = rebuild(Cause::kWasInterrupted); !status.ok()) return status;
+  } else if (!store.set_aside && !damage.first().ok()) {
+    if (absl::Status status = rebuild(Cause::kDamageWasMet); !status.ok()) return status;
   }
   absl::StatusOr<std::unique_ptr<Engine>> engine = OpenEngine(identity, damage, options);
   if (absl::IsDataLoss(engine.status())) {
@@ -313,7 +353,7 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
           ", so the disk may be failing: move the data directory to another disk, without "
           "its directory store, and start again");
     }
-    if (absl::Status status = set_aside_and_rebuild(); !status.ok()) return status;
+    if (absl::Status status = rebuild(Cause::kDoesNotOpen); !status.ok()) return status;
     engine = OpenEngine(identity, damage, options);
   }
   if (!engine.ok()) return engine.status();
@@ -337,7 +377,9 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
   return store;
 }
 
-DiskRoom RoomToRebuild(const Identity& identity) { return RoomFor(identity.store_dir()); }
+DiskRoom RoomToRebuild(const Identity& identity, const SstSurvey& survey) {
+  return RoomFor(identity.store_dir(), survey);
+}
 
 std::string ObstacleToRebuild(const NodeStore& store, const View* view, bool all_up, const DiskRoom& room,
                               uint64_t wall_ms) {

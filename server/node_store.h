@@ -42,8 +42,8 @@ struct DiskRoom {
   uint64_t needed_bytes = 0;
   uint64_t free_bytes = 0;
 };
-// Reads the directory of the store, and no file of it.
-DiskRoom RoomToRebuild(const Identity& identity);
+// As far as `survey` tells. Reads the directory of the store, and no file of it.
+DiskRoom RoomToRebuild(const Identity& identity, const SstSurvey& survey);
 
 // Why rows that are lost here are lost; empty: others have them, too.
 std::string NoOtherReplica(const View& view);
@@ -53,7 +53,8 @@ std::string NoOtherReplica(const View& view);
 std::string ObstacleToRebuild(const NodeStore& store, const View* view, bool all_up, const DiskRoom& room,
                               uint64_t wall_ms);
 
-// Removes what was set aside. To be called once the node is durably full.
+// Removes what was set aside. To be called once the node is durably full, or cannot get there for lack of
+// room.
 absl::Status RemoveSetAside(const Identity& identity);
 
 }  // namespace gyre

@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "storage/sst_survey.h"
+
 namespace gyre {
 
 // Threads: any.
@@ -28,6 +30,15 @@ class StoreDamage {
   absl::Status first() const {
     const absl::MutexLock lock(&mutex_);
     return first_;
+  }
+  // What is known of the SST files of the store that is in use; at first nothing.
+  void Surveyed(SstSurvey survey) {
+    const absl::MutexLock lock(&mutex_);
+    survey_ = std::move(survey);
+  }
+  SstSurvey survey() const {
+    const absl::MutexLock lock(&mutex_);
+    return survey_;
   }
   // The store that was in use is not in its place any more (Engine::CheckPlace).
   void Lost() {
@@ -68,6 +79,7 @@ class StoreDamage {
   void Forget() {
     const absl::MutexLock lock(&mutex_);
     first_ = absl::OkStatus();
+    survey_ = {};
     lost_ = false;
     behind_ = false;
   }
@@ -76,6 +88,7 @@ class StoreDamage {
   std::atomic<uint64_t> met_ = 0;
   mutable absl::Mutex mutex_;
   absl::Status first_ ABSL_GUARDED_BY(mutex_);
+  SstSurvey survey_ ABSL_GUARDED_BY(mutex_);
   bool lost_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t outlived_ ABSL_GUARDED_BY(mutex_) = 0;
   bool behind_ ABSL_GUARDED_BY(mutex_) = false;

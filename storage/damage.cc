@@ -32,16 +32,10 @@ std::string Middle(const std::string& low, const std::string& high) {
   return middle;
 }
 
-bool BeginsReadable(Engine& engine, Table table, const KeyRange& range) {
-  return !absl::IsDataLoss(engine.Scan(table, range, [](auto, auto) { return false; }));
-}
-
 // Brings `bad` and `good`, which have as many bytes, next to each other. Where the middle cannot be read
 // either, that may be another damaged place, so a few places before it are tried too.
-void CloseIn(Engine& engine, Table table, const KeyRange& range, std::string& bad, std::string& good) {
-  const auto readable = [&](const std::string& from) {
-    return from > bad && BeginsReadable(engine, table, {from, range.end});
-  };
+void CloseIn(BeginsReadable begins_readable, std::string& bad, std::string& good) {
+  const auto readable = [&](const std::string& from) { return from > bad && begins_readable(from); };
   for (std::string middle = Middle(bad, good); middle > bad; middle = Middle(bad, good)) {
     const std::string quarter = Middle(bad, middle);
     const std::string three_quarters = Middle(quarter, middle);
@@ -61,7 +55,7 @@ void CloseIn(Engine& engine, Table table, const KeyRange& range, std::string& ba
 
 // Keys of a partition agree in many bytes: it goes on with the next ones for as long as they make a
 // difference.
-std::string BehindDamage(Engine& engine, Table table, const KeyRange& range) {
+std::string BehindDamage(const KeyRange& range, BeginsReadable begins_readable) {
   assert(!range.end.empty());
   const auto alike =
       static_cast<size_t>(std::ranges::mismatch(range.begin, range.end).in1 - range.begin.begin());
@@ -75,14 +69,20 @@ std::string BehindDamage(Engine& engine, Table table, const KeyRange& range) {
     std::string good = behind;
     good.resize(digits, '\0');
     const std::string before = good;
-    CloseIn(engine, table, range, bad, good);
+    CloseIn(begins_readable, bad, good);
     if (good == before && !first) break;
     if (good != before) behind = good;
     // No key lies between these two, however many bytes are looked at.
     std::string next = bad + '\0';
-    if (next > range.begin && next < behind && BeginsReadable(engine, table, {next, range.end})) return next;
+    if (next > range.begin && next < behind && begins_readable(next)) return next;
   }
   return behind;
+}
+
+std::string BehindDamage(Engine& engine, Table table, const KeyRange& range) {
+  return BehindDamage(range, [&](const std::string& from) {
+    return !absl::IsDataLoss(engine.Scan(table, {from, range.end}, [](auto, auto) { return false; }));
+  });
 }
 
 }  // namespace gyre

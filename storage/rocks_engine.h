@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
+#include "storage/damaged_store.h"
 #include "storage/engine.h"
-#include "storage/remains.h"
 
 namespace rocksdb {
 class Env;
@@ -50,9 +50,9 @@ class RocksEngine {
   // the directory `scratch` (LinkDamaged), which is made anew, and is for the caller to remove; nothing in
   // `path` is changed. What the log holds before and behind a damaged place is there. DATA_LOSS when nothing
   // can be read.
-  static absl::StatusOr<std::unique_ptr<Remains>> OpenDamaged(const std::string& path,
-                                                              const std::string& scratch,
-                                                              const RocksOptions& options = {});
+  static absl::StatusOr<std::unique_ptr<DamagedStore>> OpenDamaged(const std::string& path,
+                                                                   const std::string& scratch,
+                                                                   const RocksOptions& options = {});
 
   RocksEngine() = delete;
 };

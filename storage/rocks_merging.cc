@@ -2,7 +2,9 @@
 #include "storage/rocks_merging.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <limits>
+#include <rocksdb/metadata.h>
 #include <utility>
 
 #include "storage/rocks_pressure.h"
@@ -11,6 +13,24 @@ namespace gyre {
 namespace {
 
 constexpr absl::Duration kAgainAfter = absl::Minutes(1);
+
+// The newest of `files` that are worth merging with each other; none while there are few. An older file is
+// taken only if it is no larger than all newer ones together, so that each byte is rewritten seldom.
+std::vector<rocksdb::SstFileMetaData> NewestToMerge(std::vector<rocksdb::SstFileMetaData> files,
+                                                    uint64_t bytes_max) {
+  constexpr size_t kFilesLeast = 4;
+  if (files.size() < kLevel0Slows) return {};
+  std::ranges::sort(files, std::greater(), &rocksdb::SstFileMetaData::largest_seqno);
+  size_t count = 0;
+  uint64_t bytes = 0;
+  for (const rocksdb::SstFileMetaData& file : files) {
+    if (bytes + file.size > bytes_max || (count >= kFilesLeast && file.size > bytes)) break;
+    bytes += file.size;
+    ++count;
+  }
+  files.resize(count < kFilesLeast ? 0 : count);
+  return files;
+}
 
 }  // namespace
 
@@ -82,8 +102,35 @@ void Merging::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobIn
   Follow(family);
 }
 
+void Merging::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& job) {
+  const absl::MutexLock lock(&mutex_);
+  Family& family = families_[job.cf_name];
+  family.flushed = family.wanted == State::kStopped && family.again_at == absl::InfiniteFuture();
+  Follow(family);
+}
+
+void Merging::MergeLevel0(Family& family) {
+  rocksdb::ColumnFamilyHandle* const handle = family.handle;
+  const rocksdb::SequenceNumber damaged_up_to = family.damaged_up_to;
+  mutex_.Unlock();
+  rocksdb::ColumnFamilyMetaData all;
+  db_->GetColumnFamilyMetaData(handle, &all);
+  std::vector<rocksdb::SstFileMetaData> files = all.levels.front().files;
+  std::erase_if(files, [&](const auto& file) { return file.smallest_seqno <= damaged_up_to; });
+  std::error_code error;  // then the space is the largest number
+  files = NewestToMerge(std::move(files), std::filesystem::space(db_->GetName(), error).available / 2);
+  std::vector<std::string> names;
+  names.reserve(files.size());
+  for (const rocksdb::SstFileMetaData& file : files) names.push_back(file.name);
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kLZ4Compression;
+  const bool met_damage = !names.empty() && db_->CompactFiles(options, handle, names, 0).IsCorruption();
+  mutex_.Lock();
+  if (met_damage) family.damaged_up_to = files.front().largest_seqno;
+}
+
 void Merging::Follow(const Family& family) {
-  if (family.handle == nullptr || family.wanted == family.state || stopping_ || thread_.joinable()) return;
+  if (family.handle == nullptr || !family.IsDue() || stopping_ || thread_.joinable()) return;
   thread_ = std::thread([this] { Loop(); });
 }
 
@@ -103,6 +150,7 @@ void Merging::Loop() {
         Set(as_it_is, as_it_is.state);
         mutex_.Lock();
       }
+      if (std::exchange(family.flushed, false)) MergeLevel0(family);
       next = std::min(next, family.again_at);
     }
     mutex_.AwaitWithDeadline(absl::Condition(this, &Merging::IsDue), next);
@@ -110,9 +158,7 @@ void Merging::Loop() {
 }
 
 bool Merging::IsDue() const {
-  return stopping_ || std::ranges::any_of(families_, [](const auto& each) {
-           return each.second.wanted != each.second.state;
-         });
+  return stopping_ || std::ranges::any_of(families_, [](const auto& each) { return each.second.IsDue(); });
 }
 
 Merging::State Merging::StateToGoOn(const Family& family) const {
@@ -127,10 +173,11 @@ void Merging::Set(const Family& family, State state) const {
   };
   const auto bytes = [&](uint64_t limit) { return std::to_string(bounded ? limit : 0); };
   const rocksdb::ColumnFamilyOptions& options = family.options;
+  const bool disabled = state == State::kStopped || options.disable_auto_compactions;
   // When it fails it has been done all the same, and only the file that says so could not be written.
   db_->SetOptions(
          family.handle,
-         {{"disable_auto_compactions", state == State::kStopped ? "true" : "false"},
+         {{"disable_auto_compactions", disabled ? "true" : "false"},
           {"level0_slowdown_writes_trigger", files(options.level0_slowdown_writes_trigger)},
           {"level0_stop_writes_trigger", files(options.level0_stop_writes_trigger)},
           {"soft_pending_compaction_bytes_limit", bytes(options.soft_pending_compaction_bytes_limit)},

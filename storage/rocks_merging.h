@@ -6,6 +6,9 @@
 // So tables of that column family are left as they are, which costs reads some speed: for a minute, or until
 // the store is opened anew when it was damage, which does not pass. They are also left while the disk has no
 // room for the merge.
+//
+// Every read looks into each file of level 0, and damage may last for days. So meanwhile the newest files of
+// level 0 are merged with each other, which needs no file below them.
 #pragma once
 
 #include <absl/base/thread_annotations.h>
@@ -40,6 +43,7 @@ class Merging final : public rocksdb::EventListener {
   void Postpone(const rocksdb::ColumnFamilyHandle& family, absl::Duration time);
 
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override;
+  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& job) override;
 
  private:
   enum class State : uint8_t {
@@ -54,12 +58,18 @@ class Merging final : public rocksdb::EventListener {
     State wanted = State::kGoesOn;
     absl::Time again_at = absl::InfiniteFuture();
     bool lacks_room = false;  // that is why it is stopped
+    bool flushed = false;     // since level 0 was last looked at, while damage stops it
+    // Files of level 0 with entries up to this sequence number may be damaged.
+    rocksdb::SequenceNumber damaged_up_to = 0;
+
+    bool IsDue() const { return wanted != state || flushed; }
   };
 
   void Follow(const Family& family) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Loop();
   State StateToGoOn(const Family& family) const;
   void Set(const Family& family, State state) const;
+  void MergeLevel0(Family& family) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool IsDue() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
 
   rocksdb::DB* db_ = nullptr;

@@ -218,6 +218,13 @@ rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& 
 
 }  // namespace
 
+rocksdb::Options OptionsForFiles() {
+  const RocksOptions options = {.cache_bytes = 8 << 20, .auto_compaction = false};
+  rocksdb::DBOptions database = DatabaseOptions("", options);
+  database.listeners.clear();
+  return {database, FamilyOptions(options)};
+}
+
 OpenedRocks::~OpenedRocks() {
   if (db) rocksdb::CancelAllBackgroundWork(db.get());  // else the sweeper would finish its compaction
   sweeper.reset();

@@ -43,6 +43,9 @@ struct OpenedRocks {
 absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, const RocksOptions& options,
                                                        bool damaged = false);
 
+// For SST files outside of an open store, and for a store that only takes some in. Nothing is compacted.
+rocksdb::Options OptionsForFiles();
+
 // The engine on it.
 std::unique_ptr<Engine> MakeRocksEngine(std::string path, const RocksOptions& options,
                                         std::shared_ptr<OpenedRocks> opened);

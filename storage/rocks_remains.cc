@@ -7,19 +7,25 @@
 // passed over, and no more than that. (The logs are no concern: on opening, RocksDB wrote what they hold to
 // files.)
 #include <algorithm>
+#include <cassert>
 #include <filesystem>
 #include <memory>
 #include <rocksdb/metadata.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_file_reader.h>
+#include <rocksdb/table.h>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "storage/damage.h"
+#include "storage/damaged_store.h"
 #include "storage/file_check.h"
 #include "storage/format/bytes.h"
-#include "storage/remains.h"
 #include "storage/rocks_open.h"
+#include "storage/rocks_sharing.h"
+#include "storage/salvage.h"
 
 namespace gyre {
 namespace {
@@ -36,6 +42,15 @@ struct File {
 bool IsPlaceOfBlob(std::string_view value) {
   ByteReader in(value);
   return in.Byte() == 1 && in.Varint() > 0 && in.Varint() > 0 && in.Varint() > 0 && in.left() == 1;
+}
+
+// With a block cache, opening a file reads all partitions of its filter and index. One bad bit there would
+// cost all its rows.
+rocksdb::Options Lazily(rocksdb::Options options) {
+  rocksdb::BlockBasedTableOptions table;
+  table.no_block_cache = true;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return options;
 }
 
 // Reads the files one by one from where they cannot be merged to where they can again.
@@ -94,7 +109,8 @@ class Detour {
   };
 
   absl::Status Open(File& file, const std::string& begin) {
-    Cursor cursor = {&file, std::make_unique<rocksdb::SstFileReader>(db_.GetOptions(family_)), nullptr};
+    Cursor cursor = {&file, std::make_unique<rocksdb::SstFileReader>(Lazily(db_.GetOptions(family_))),
+                     nullptr};
     rocksdb::Status opened = cursor.reader->Open(file.path);
     if (opened.ok()) {
       cursor.entry.reset(cursor.reader->NewIterator(read_));
@@ -111,9 +127,10 @@ class Detour {
   absl::Status Seek(Cursor& cursor, std::string from) {
     while (from < end_ && more_) {
       cursor.entry->Seek(from);
-      if (cursor.entry->status().ok()) return absl::OkStatus();
-      std::string behind = BehindBlock(from);
-      if (absl::Status status = PassOver(*cursor.file, cursor.entry->status(), from, behind); !status.ok()) {
+      const rocksdb::Status why = cursor.entry->status();
+      if (why.ok()) return absl::OkStatus();
+      std::string behind = HasNoIndex(*cursor.file, from) ? BehindIndex(cursor, from) : BehindBlock(from);
+      if (absl::Status status = PassOver(*cursor.file, why, from, behind); !status.ok()) {
         return status;
       }
       from = std::move(behind);
@@ -135,11 +152,10 @@ class Detour {
 
   // The first key behind `key` at which some file goes on in another block; at most end_. Found by RocksDB's
   // estimates of sizes, which rest on the indexes of blocks alone: keys of one block have nothing between
-  // them.
+  // them. REQUIRES: `key` and end_ are apart.
   std::string BehindBlock(const std::string& key) const {
     constexpr size_t kKeyBytesMax = 8 << 10;  // more than any key has
-    if (!AreApart(key, end_)) return end_;
-    std::string last;  // what the last key that is not apart from `key` begins with
+    std::string last;                         // what the last key that is not apart from `key` begins with
     while (last.size() < kKeyBytesMax && !AreApart(key, last + '\0')) {
       int digit = 0;
       for (int step = 128; step > 0; step /= 2) {
@@ -148,6 +164,23 @@ class Detour {
       last.push_back(static_cast<char>(digit));
     }
     return last + '\0';
+  }
+
+  // Within a partition of an index that cannot be read, RocksDB finds any two keys apart. If it could not
+  // open the file for that reason, it finds none apart.
+  bool HasNoIndex(const File& file, const std::string& key) const {
+    const std::string next = key + '\0';
+    return !AreApart(key, std::min(file.largest, end_)) ||
+           (AreApart(key, next) && AreApart(next, next + '\0'));
+  }
+
+  // Blocks are not known there, so this is found by trying.
+  std::string BehindIndex(Cursor& cursor, const std::string& key) const {
+    const std::string behind = BehindDamage({key, end_}, [&](const std::string& from) {
+      cursor.entry->Seek(from);
+      return cursor.entry->status().ok();
+    });
+    return std::clamp(behind, key + '\0', end_);
   }
 
   bool AreApart(const std::string& key, const std::string& other) const {
@@ -164,7 +197,7 @@ class Detour {
   // that may hide something newer than the newest that can be read, or in a blob.
   absl::Status Tell(const std::string& key) {
     rocksdb::PinnableSlice found;
-    const absl::Status status = StatusOf(db_.Get(read_, family_, key, &found), path_);
+    const absl::Status status = StatusOf(db_.Get(ToRead(), family_, key, &found), path_);
     if (absl::IsNotFound(status)) return absl::OkStatus();
     if (!status.ok() && !absl::IsDataLoss(status)) return status;
     for (const Cursor& cursor : cursors_) {
@@ -192,7 +225,7 @@ class Detour {
   bool more_ = true;
 };
 
-class RocksRemains final : public Remains {
+class RocksRemains final : public DamagedStore {
  public:
   RocksRemains(const std::string& path, const RocksOptions& options, std::shared_ptr<OpenedRocks> opened)
       : path_(path), opened_(std::move(opened)), engine_(MakeRocksEngine(path, options, opened_)) {}
@@ -200,6 +233,7 @@ class RocksRemains final : public Remains {
   Engine& engine() override { return *engine_; }
 
   absl::Status Scan(Table table, const KeyRange& range, Reader& reader) override {
+    if (shared_) return ScanDamagedFiles(table, range, reader);
     std::vector<File> files = FilesOf(table);
     Detour detour(*opened_, path_, table, reader);
     KeyRange left = range;
@@ -219,7 +253,83 @@ class RocksRemains final : public Remains {
     return absl::OkStatus();
   }
 
+  absl::StatusOr<Findings> Examine(const SstSurvey& survey, absl::FunctionRef<bool()> go_on) override {
+    if (survey.must_copy) return Findings();
+    Findings found;
+    for (const rocksdb::LiveFileMetaData& file : LiveFiles()) {
+      if (!go_on()) return absl::CancelledError("the rebuilding of the store was told to end");
+      const std::string path = PathOf(file);
+      std::error_code error;
+      const bool has_its_size = std::filesystem::file_size(path, error) == file.size;
+      if (has_its_size && (survey.whole.contains(file.relative_filename) || IsWholeSst(path))) continue;
+      damaged_.insert(path);
+      ++found.damaged_files;
+      found.damaged_bytes += file.size;
+    }
+    can_share_ = DamagedFilesOf(Table::kCollect).empty() && !Overlap(DamagedFilesOf(Table::kRows)) &&
+                 !Overlap(DamagedFilesOf(Table::kHints));
+    found.can_share = can_share_;
+    return found;
+  }
+
+  absl::Status ShareWholeFiles(const std::string& path, absl::FunctionRef<bool()> go_on) override {
+    assert(can_share_);
+    std::vector<rocksdb::LiveFileMetaData> files = LiveFiles();
+    std::erase_if(files, [&](const rocksdb::LiveFileMetaData& file) {
+      return damaged_.contains(PathOf(file)) ||
+             file.column_family_name == opened_->Family(Table::kMeta)->GetName();
+    });
+    shared_ = true;
+    if (absl::Status status = MakeStoreOf(files, path); !status.ok()) return status;
+    const auto fresh = RocksEngine::Open(path, {.auto_compaction = false});
+    if (!fresh.ok()) return fresh.status();
+    for (const File& file : DamagedFilesOf(Table::kRows)) {
+      absl::Status status = CompleteCollectIndex(**fresh, {file.smallest, file.largest + '\0'}, go_on);
+      if (!status.ok()) return status;
+    }
+    return (*fresh)->Sync();
+  }
+
  private:
+  static std::string PathOf(const rocksdb::SstFileMetaData& file) {
+    return file.directory + "/" + file.relative_filename;
+  }
+
+  // With two damaged files for one key, a look-up could end at the newer one. The older one's version would
+  // then be written over that of a whole file between the two. REQUIRES: `files` are in the order of keys.
+  static bool Overlap(const std::vector<File>& files) {
+    const auto reaches = [](const File& file, const File& next) { return file.largest >= next.smallest; };
+    return std::ranges::adjacent_find(files, reaches) != files.end();
+  }
+
+  absl::Status ScanDamagedFiles(Table table, const KeyRange& range, Reader& reader) {
+    Detour detour(*opened_, path_, table, reader);
+    for (const File& file : DamagedFilesOf(table)) {
+      std::vector<File> alone = {file};
+      KeyRange left = {std::max(range.begin, file.smallest), std::min(range.end, file.largest + '\0')};
+      while (detour.more() && left.begin < left.end) {
+        absl::StatusOr<std::string> next = detour.Read(alone, left);
+        if (!next.ok()) return next.status();
+        left.begin = *std::move(next);
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  std::vector<rocksdb::LiveFileMetaData> LiveFiles() const {
+    std::vector<rocksdb::LiveFileMetaData> files;
+    opened_->db->GetLiveFilesMetaData(&files);
+    return files;
+  }
+
+  // By their first keys.
+  std::vector<File> DamagedFilesOf(Table table) const {
+    std::vector<File> files = FilesOf(table);
+    std::erase_if(files, [&](const File& file) { return !damaged_.contains(file.path); });
+    std::ranges::sort(files, {}, &File::smallest);
+    return files;
+  }
+
   // The newest first.
   std::vector<File> FilesOf(Table table) const {
     rocksdb::ColumnFamilyMetaData family;
@@ -231,8 +341,7 @@ class RocksRemains final : public Remains {
         std::ranges::sort(of_level, std::greater(), &rocksdb::SstFileMetaData::largest_seqno);
       }
       for (const rocksdb::SstFileMetaData& file : of_level) {
-        files.push_back(
-            {file.directory + "/" + file.relative_filename, file.smallestkey, file.largestkey, ""});
+        files.push_back({PathOf(file), file.smallestkey, file.largestkey, ""});
       }
     }
     return files;
@@ -241,13 +350,16 @@ class RocksRemains final : public Remains {
   const std::string path_;
   const std::shared_ptr<OpenedRocks> opened_;
   const std::unique_ptr<Engine> engine_;
+  std::set<std::string> damaged_;  // paths of SST files
+  bool can_share_ = false;
+  bool shared_ = false;
 };
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Remains>> RocksEngine::OpenDamaged(const std::string& path,
-                                                                  const std::string& scratch,
-                                                                  const RocksOptions& options) {
+absl::StatusOr<std::unique_ptr<DamagedStore>> RocksEngine::OpenDamaged(const std::string& path,
+                                                                       const std::string& scratch,
+                                                                       const RocksOptions& options) {
   if (!std::filesystem::exists(path + "/CURRENT")) {
     return absl::DataLossError("in " + path +
                                " the file CURRENT is missing, which leads to the list of its tables");

@@ -21,9 +21,11 @@ struct Salvaged {
 };
 
 // Copies all rows and hints of `damaged` of which a version can be read, the newest such version of each, and
-// the small facts, to `fresh`, which must be empty and is not synced. Its sums are exact, and its index of
-// what may be collected is made anew. Asks `go_on` now and then; CANCELLED when that says no. DATA_LOSS: the
-// small facts cannot be read (ReadFacts); any other error is one of an engine's, and no damage.
+// the small facts, to `fresh`, which is not synced. If `fresh` was empty, its sums are exact, and its index
+// of what may be collected is made anew. Else it must have been made by DamagedStore::ShareWholeFiles, and
+// the sums of the rows that it had are in doubt. Asks `go_on` now and then; CANCELLED when that says no.
+// DATA_LOSS: the small facts cannot be read (ReadFacts); any other error is one of an engine's, and no
+// damage.
 //
 // The new store may lack what the old one confirmed. So it gets none of the facts that rest on its rows: not
 // the stable cut that it held (a record below that would be no news to it), nor how far it has fetched what a
@@ -40,6 +42,10 @@ struct Salvaged {
 //   and erased without that before the node is given it anew (server/core/movement/dropper.h).
 // An erased hint is delivered once more, and merged like any that was sent twice.
 absl::StatusOr<Salvaged> Salvage(Remains& damaged, Store& fresh, absl::FunctionRef<bool()> go_on);
+
+// Adds what the index of collectible rows lacks for the rows of `range`, without a sync. A tombstone that has
+// no entry there is never collected, so its replicas would differ for ever. `go_on` and errors: as Salvage.
+absl::Status CompleteCollectIndex(Engine& engine, KeyRange range, absl::FunctionRef<bool()> go_on);
 
 // The small facts, without the saved sums. DATA_LOSS when not all can be read: then nobody knows which one is
 // missing.

@@ -3,21 +3,25 @@
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import os
 import random
 import shutil
 import sys
 import time
 
+import grpc
 from loaded import HOUR, Loaded, are_equal, gyre, settings_of
 from moves import p99
 from peers import checked
 
 from cluster import GYRE, GYRED, Cluster, admin_pb2, wait_until
 from moving import add_node, id_of, plan
+from rotting import ALL, flip_bit, largest
 
 BEFORE = os.environ.get("GYRED_BEFORE")
 NO_HINTS = {"hint_bytes": 0}
+RECORDS_SENT = "gyre_repair_records_sent_total"
 
 
 def timed(job):
@@ -190,7 +194,8 @@ def kills(options):
             in_add = kill_some(cluster, spare, lambda: has_moved(cluster))
             poll("it has moved", lambda: has_moved(cluster))
             assert are_equal(cluster.nodes)
-        print(f"kills, with {role} node of the release: {in_refill} during the refill, {in_add} during the add; all digests equal", flush=True)
+        print(f"kills, with {role} node of the release: {in_refill} during the refill, {in_add} during the add;"
+              " all digests equal", flush=True)
 
 
 def miss_writes(cluster, keys, keyspace="default"):
@@ -221,7 +226,8 @@ def partition(options):
         carried = cluster.relays.carried
         miss_writes(cluster, (f"bench-000000000/{row:09}" for row in missed), "orders")
         seconds = poll("it is equal", lambda: cluster.nodes[2].serves() and are_equal(cluster.nodes), 0.5)
-        print(f"partition: 100 rows are repaired in {seconds:.1f} s, with {(cluster.relays.carried - carried) / 1e6:.1f} MB on the wire", flush=True)
+        print(f"partition: 100 rows are repaired in {seconds:.1f} s,"
+              f" with {(cluster.relays.carried - carried) / 1e6:.1f} MB on the wire", flush=True)
     with loaded.cluster() as cluster, concurrent.futures.ThreadPoolExecutor(1) as beside:
         def age():
             return time.time() - min(node.metric("gyre_stable_cut_seconds") for node in cluster.nodes)
@@ -233,8 +239,53 @@ def partition(options):
               f" the stable cut is at most {max(ages):.0f} s old", flush=True)
 
 
+@contextlib.contextmanager
+def on_disk_that_is_80_percent_full(node):
+    """The disk is four times as large as the node's data, so that the rest is beyond its reserve, and too small for a copy."""
+    node.stop(120)
+    moved = node.data_dir + ".moved"
+    os.rename(node.data_dir, moved)
+    os.mkdir(node.data_dir)
+    size = 4 * int(checked(["du", "-sb", moved]).split()[0])
+    checked(["mount", "-t", "tmpfs", "-o", f"size={size}", "gyre-bench", node.data_dir])
+    try:
+        shutil.copytree(moved, node.data_dir, dirs_exist_ok=True)
+        checked(["fallocate", "-l", str(shutil.disk_usage(node.data_dir).free - size // 5), f"{node.data_dir}/filler"])
+        node.start()
+        yield
+    finally:
+        node.close()
+        checked(["umount", node.data_dir])
+
+
+def damage(options):
+    with Loaded(options).cluster() as cluster, on_disk_that_is_80_percent_full(sick := cluster.nodes[2]):
+        cluster.wait_connected()
+        file, sent = largest(sick, ".sst"), [node.metric(RECORDS_SENT) for node in cluster.nodes[:2]]
+        file_bytes, disk = os.path.getsize(file), shutil.disk_usage(sick.data_dir)
+        flip_bit(file, file_bytes // 2)
+        used, refusing = [], []
+
+        def is_full_again():
+            used.append(shutil.disk_usage(sick.data_dir).used)
+            try:
+                sick.put(f"probe-{len(used)}".encode(), b"", w=ALL, timeout=1)
+            except grpc.RpcError:
+                refusing.append(time.monotonic())
+            return "was rebuilt" in sick.log() and is_full(sick)
+
+        cluster.cli("node", "verify", nodes=[sick], seconds=HOUR)
+        seconds = poll("it is full again", is_full_again)
+        fetched = sum(node.metric(RECORDS_SENT) for node in cluster.nodes[:2]) - sum(sent)
+        poll("it is equal", lambda: are_equal(cluster.nodes))
+    print(f"damage: one bit in a file of {file_bytes / 1e6:.0f} MB; writes to all replicas fail for"
+          f" {max(refusing, default=0) - min(refusing, default=0):.1f} s, and it is full after {seconds:.1f} s; it takes"
+          f" {(max(used) - disk.used) / 1e6:.0f} MB more of a disk of {disk.total / 1e6:.0f} MB,"
+          f" and fetches {fetched:,.0f} rows", flush=True)
+
+
 def main():
-    jobs = {job.__name__: job for job in (refill, add, backup, busy, kills, distance, partition)}
+    jobs = {job.__name__: job for job in (refill, add, backup, busy, kills, distance, partition, damage)}
     parser = argparse.ArgumentParser()
     parser.add_argument("jobs", nargs="*", help=", ".join(jobs))
     parser.add_argument("--rows", type=int, default=10_000_000)

@@ -2,6 +2,7 @@
 acknowledged is lost and no read is wrong while it does."""
 
 import os
+import pathlib
 import random
 import shutil
 import unittest
@@ -9,6 +10,7 @@ import unittest
 import grpc
 
 from cluster import admin_pb2, wait_until
+from losing import wait_collected
 from rotting import FULL_SECONDS, ONE, OUT_OF_SERVICE, Prober, Reader, RottingTest, flip, key_of, largest, store, value_of
 
 
@@ -83,6 +85,46 @@ class Damage(RottingTest):
         reader.join(30)
         self.assertEqual(reader.wrong, [])
         self.check_all_equal(keys)
+
+    def test_tombstones_whose_erasure_rots_are_collected_again(self):
+        self.put_all(1_000)
+        sick, away = self.nodes[:2]
+        away.stop()  # so that the tombstones are not collected before they are in an SST file
+        for i in range(700, 1_000):
+            sick.delete(key_of(i))
+        sick.stop()
+        self.cluster.start()
+        wait_collected(self.cluster)
+        sick.stop()
+        before = set(os.listdir(store(sick)))
+        self.cluster.start()  # which writes the erasures to SST files
+        sick.stop()
+        flushed = [os.path.join(store(sick), name) for name in set(os.listdir(store(sick))) - before if name.endswith(".sst")]
+        (erasures,) = [path for path in flushed if b"namerows" in pathlib.Path(path).read_bytes()]
+        os.remove(erasures)
+        sick.start()
+        wait_until("it has rebuilt its store", lambda: "whole SST files were kept" in sick.log())
+        self.wait_full(sick)
+        self.check_all_equal(700)
+
+    def test_a_full_disk_is_not_kept_full_by_the_damaged_store(self):
+        self.put_all(1_000)
+        sick, away = self.nodes[1:]
+        if shutil.disk_usage(sick.data_dir).free >= 1 << 40:
+            self.skipTest("no reserve makes this disk full")
+        self.cluster.kill_all([sick, away])
+        flip(largest(sick, ".log"), 0.5)
+        seeds = [node.peer_address for node in self.nodes]
+        sick.write_config(3, seeds, {"limits": {"disk_reserve_bytes": "1024GiB"}})
+        sick.start()
+        wait_until("it makes room", lambda: "removed early" in sick.log())
+        self.assertEqual((self.filling(sick), os.path.exists(store(sick, "store.damaged"))), (True, False))
+        sick.stop()
+        sick.write_config(3, seeds, {})
+        sick.start()
+        away.start()
+        self.wait_full(sick)
+        self.check_all_equal(1_000)
 
     def test_G84_all_three_rot_in_different_places(self):
         keys = 5_000

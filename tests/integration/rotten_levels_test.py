@@ -20,10 +20,8 @@ class RottenLevels(RottingTest):
 
     def test_all_keys_are_there_after_three_rebuilds(self):
         self.put_all(self.KEYS)
+        self.assert_exit(0, self.cluster.cli("node", "compact", seconds=FULL_SECONDS))
         for node in self.nodes:
-            self.into_tables(node)
-        for node in self.nodes:
-            wait_until("its tables are merged", lambda node=node: node.metric("gyre_store_compaction_backlog_bytes") == 0)
             node.stop()
         # What leads into a table, of another one on each node: so each key can be read on two of them.
         for node, which, place in zip(self.nodes, (1, 2, 3), (100, 100, -20_000)):
@@ -39,6 +37,7 @@ class RottenLevels(RottingTest):
             wait_until(f"node {node.index} has rebuilt its store", lambda node=node: "was rebuilt" in node.log(), FULL_SECONDS)
             kept_until_full.append(os.path.exists(store(node, "store.damaged")) or self.filling(node) is False)
         self.assertEqual(kept_until_full, [True] * 3)
+        self.assertEqual(["whole SST files were kept" in node.log() for node in self.nodes], [True] * 3)
         self.wait_full(*self.nodes)
         self.check_all_equal(self.KEYS)
 

@@ -179,14 +179,15 @@ TEST_F(NodeStoreTest, ARebuildThatIsInterruptedAnywhereIsBegunAnewOrOver) {
     ExpectRebuilt(Open());
     EXPECT_TRUE(FilesOf(Path("store.damaged")) == whole);
   }
-  for (const int steps : {0, 1, 2}) {
-    SCOPED_TRACE("ended in the middle of the copying");
+  int left_half_made = 0;
+  for (int steps = 0; left_half_made < 2; ++steps) {
+    SCOPED_TRACE("ended in the middle of the reading or the copying");
     fs::remove_all(Path("store"));
     int asked = 0;
     const auto go_on = [&] { return asked++ < steps; };
-    EXPECT_TRUE(absl::IsCancelled(OpenNodeStore(*identity_, damage_, go_on).status()));
+    ASSERT_TRUE(absl::IsCancelled(OpenNodeStore(*identity_, damage_, go_on).status()));
     EXPECT_FALSE(Exists("store"));
-    EXPECT_TRUE(Exists("store.new"));
+    left_half_made += Exists("store.new") ? 1 : 0;
     ExpectRebuilt(Open());
     EXPECT_TRUE(FilesOf(Path("store.damaged")) == whole);
   }
@@ -265,12 +266,12 @@ TEST_F(NodeStoreTest, AStoreThatIsDamagedAgainWhileItFillsIsRefused) {
 
 TEST_F(NodeStoreTest, WithoutRoomForASecondStoreNoRebuildIsBegun) {
   Fill();
-  const DiskRoom room = RoomToRebuild(*identity_);
+  const DiskRoom room = RoomToRebuild(*identity_, {});
   EXPECT_GT(room.needed_bytes, size_t{kRows} * 500);
   EXPECT_LT(room.needed_bytes, room.free_bytes);
   std::ofstream(Path("store/filler")).flush();
   fs::resize_file(Path("store/filler"), room.free_bytes * 2);  // which takes nothing
-  EXPECT_GT(RoomToRebuild(*identity_).needed_bytes, room.free_bytes);
+  EXPECT_GT(RoomToRebuild(*identity_, {}).needed_bytes, room.free_bytes);
   const fs::path log = Largest(Path("store"), ".log");
   FlipByte(log, fs::file_size(log) / 2);
   const absl::Status status = Open().status();
@@ -287,6 +288,46 @@ TEST_F(NodeStoreTest, WithoutRoomForASecondStoreNoRebuildIsBegun) {
   }
   fs::remove(Path("store/filler"));
   ExpectRebuilt(Open());
+}
+
+TEST_F(NodeStoreTest, WholeFilesAreSharedWithTheDamagedStoreAndNeedNoRoom) {
+  Fill();
+  ASSERT_TRUE(Open().ok());  // which writes the log to SST files
+  const fs::path whole = Largest(Path("store"), ".sst");
+  const EngineWrite row = {Table::kRows, RowKeyOf(7), Bytes(*Open()->engine->Get(Table::kRows, RowKeyOf(8)))};
+  ASSERT_TRUE(Open()->engine->Apply({&row, 1}, Durability::kDisk, "").ok());
+  const auto before = FilesOf(Path("store"));
+  ASSERT_TRUE(Open().ok());
+  for (const auto& [file, content] : FilesOf(Path("store"))) {
+    if (file.ends_with(".sst") && !before.contains(file)) FlipByte(file, 10);
+  }
+  const absl::StatusOr<SstSurvey> survey = SurveySstFiles(Path("store"), GoOn);
+  ASSERT_TRUE(survey.ok());
+  EXPECT_TRUE(survey->whole.contains(whole.filename()));
+  // An SST file that takes no room, and is larger than the disk.
+  std::ofstream(Path("store/999999.sst")).flush();
+  fs::resize_file(Path("store/999999.sst"), RoomToRebuild(*identity_, {}).free_bytes * 2);
+  const DiskRoom room = RoomToRebuild(*identity_, *survey);
+  EXPECT_LT(room.needed_bytes, 65u << 20);
+  EXPECT_GT(RoomToRebuild(*identity_, {.must_copy = true}).needed_bytes, room.free_bytes);
+  damage_.Met(kDamage);
+  damage_.Surveyed(*survey);
+  const absl::StatusOr<NodeStore> opened = Open();
+  ExpectRebuilt(opened);
+  EXPECT_EQ(fs::hard_link_count(fs::path(Path("store.damaged")) / whole.filename()), 2u);
+  EXPECT_NE(*opened->engine->Get(Table::kRows, RowKeyOf(7)), *row.value) << "the version before it";
+}
+
+TEST_F(NodeStoreTest, DamageThatFailsNoChecksumNeedsRoomForACopy) {
+  Fill();
+  ASSERT_TRUE(Open().ok());
+  std::ofstream(Path("store/999999.sst")).flush();
+  fs::resize_file(Path("store/999999.sst"), RoomToRebuild(*identity_, {}).free_bytes * 2);
+  damage_.Met(kDamage);
+  const absl::StatusOr<NodeStore> opened = Open();
+  ASSERT_TRUE(opened.ok()) << opened.status();
+  EXPECT_FALSE(opened->filling || opened->set_aside || Exists("store.reading"));
+  EXPECT_TRUE(damage_.survey().must_copy) << "so the node does not go out of service for it again";
 }
 
 // An older copy would answer reads without what was confirmed since.

@@ -18,6 +18,7 @@ class RocksMerging : public testing::Test {
       std::string value(4000, '\0');
       for (char& byte : value) byte = static_cast<char>(random_());
       const EngineWrite write{Table::kRows, RowKeyOf(written_++ % 1000), Bytes(value)};
+      newest_[write.key] = value;
       if (absl::Status status = world_.engine().Apply({&write, 1}, Durability::kMemory, {}); !status.ok()) {
         return status;
       }
@@ -39,6 +40,7 @@ class RocksMerging : public testing::Test {
                      .met_damage = [this](const absl::Status& what) { met_ += absl::IsDataLoss(what); }}};
   std::mt19937_64 random_{1};
   int written_ = 0;
+  std::map<std::string, std::string> newest_;
 };
 
 TEST_F(RocksMerging, WritesGoOnWhereADamagedTableCannotBeMerged) {
@@ -51,19 +53,28 @@ TEST_F(RocksMerging, WritesGoOnWhereADamagedTableCannotBeMerged) {
     world_.Reopen();
     met_ = 0;
     const size_t tables = Tables();
-    for (int i = 0; i < 1000 && Tables() < tables + kWouldStop; ++i) {
+    ASSERT_EQ(Write(3 * kWouldStop * kRowsOfATable), absl::OkStatus());
+    // Level 0 is merged with itself, in the background, after a flush.
+    for (int i = 0; i < 1000 && Tables() >= tables + kWouldStop; ++i) {
       ASSERT_EQ(Write(kRowsOfATable), absl::OkStatus());
     }
-    EXPECT_GE(Tables(), tables + kWouldStop);
+    EXPECT_LT(Tables(), tables + kWouldStop);
     EXPECT_GT(met_, 0);
     EXPECT_TRUE(world_.engine().WriteBacklog().left);
     EXPECT_FALSE(world_.engine().WriteBacklog().stopped);
-    EXPECT_TRUE(world_.engine().Get(Table::kRows, RowKeyOf((written_ - 1) % 1000)).ok());
+    for (const auto& [key, value] : newest_) EXPECT_TRUE(*world_.engine().Get(Table::kRows, key) == value);
     EXPECT_TRUE(absl::IsDataLoss(world_.engine().Scan(Table::kRows, {}, [](auto, auto) { return true; })));
     world_.Close();
   }
   // As if the disk had thought better of it: what was left is merged, and meanwhile nobody waits for that.
   FlipByte(table, std::filesystem::file_size(table) / 2);
+  // Many more wait where a release before 0.3 has met the damage. Each start flushes the log into one.
+  for (int i = 0; i < kWouldStop; ++i) {
+    const auto engine = RocksEngine::Open(world_.path(), {.auto_compaction = false});
+    const EngineWrite write{Table::kRows, RowKeyOf(i), Bytes("value")};
+    ASSERT_TRUE((*engine)->Apply({&write, 1}, Durability::kMemory, {}).ok());
+  }
+  ASSERT_GE(Tables(), size_t{kWouldStop});
   world_.Reopen();
   ASSERT_EQ(Write(20 * kRowsOfATable), absl::OkStatus());
   EXPECT_FALSE(world_.engine().WriteBacklog().left);

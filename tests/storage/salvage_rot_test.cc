@@ -5,11 +5,14 @@
 // each version of each row lies, and knows what it destroys.
 #include <algorithm>
 #include <gtest/gtest.h>
+#include <optional>
 #include <random>
 #include <rocksdb/metadata.h>
+#include <rocksdb/sst_file_reader.h>
 #include <set>
 
 #include "storage/rocks_open.h"
+#include "storage/rocks_sharing.h"
 #include "storage/salvage.h"
 #include "tests/storage/rocks_world.h"
 #include "tests/storage/rot.h"
@@ -253,6 +256,117 @@ TEST_P(SalvageOfRandomRot, Case79_TheNewestVersionInAWholeBlockIsCopied) {
 // Values for which a block is one row, so that it is known what rots; and some that share one.
 INSTANTIATE_TEST_SUITE_P(Seeds, SalvageOfRandomRot,
                          testing::Combine(testing::Range(1, 13), testing::Values(9000, 400)));
+
+// The new store has the whole files themselves, and of the damaged one what can be read.
+class SharingOfRot : public testing::TestWithParam<int> {
+ protected:
+  // nullopt: nothing can be shared.
+  std::optional<Salvaged> Rebuild(const RottingStore& store) {
+    const std::string path = directory_.path() + "/new";
+    fs::remove_all(path);
+    const auto damaged = RocksEngine::OpenDamaged(store.path(), directory_.path() + "/scratch");
+    const auto go_on = [] { return true; };
+    if (!(*damaged)->Examine(*SurveySstFiles(store.path(), go_on), go_on)->can_share) return std::nullopt;
+    EXPECT_EQ((*damaged)->ShareWholeFiles(path, go_on), absl::OkStatus());
+    absl::StatusOr<Salvaged> salvaged;
+    {
+      const auto engine = RocksEngine::Open(path, {.auto_compaction = false});
+      Store fresh(**engine);
+      salvaged = Salvage(**damaged, fresh, go_on);
+      EXPECT_TRUE(fresh.SaveSums().ok());
+    }
+    const auto engine = RocksEngine::Open(path, {.auto_compaction = false});
+    rows_ = Contents(**engine, Table::kRows);
+    EXPECT_EQ(Store(**engine).Verify()->differences, 0u) << "no sum is claimed that the rows do not have";
+    return salvaged.value();
+  }
+
+  TemporaryDirectory directory_;
+  std::map<std::string, std::string> rows_;
+};
+
+TEST_P(SharingOfRot, TheNewestVersionInAWholeBlockIsThere) {
+  RottingStore store(GetParam(), GetParam() % 2 == 0 ? 9000 : 400);
+  store.Fill();
+  store.Close();
+  if (GetParam() % 4 == 0) {
+    store.CutOff(store.files()[store.Next(store.files().size())]);
+  } else {
+    for (int i = 0; i < 100 && !store.Rot(1 + store.Next(store.written())); ++i) {
+    }
+  }
+  const std::map<std::string, std::string> before = FilesOf(store.path());
+  const std::optional<Salvaged> salvaged = Rebuild(store);
+  ASSERT_TRUE(salvaged);
+  EXPECT_EQ(salvaged->places, 1u);
+  store.ExpectNewestReadable(rows_);
+  // One link each in the store, in its layout for reading, and in the new store.
+  const auto is_shared = [](const fs::path& file) { return fs::hard_link_count(file) == 3; };
+  EXPECT_EQ(std::ranges::count_if(store.files(), is_shared) + 1, std::ssize(store.files()));
+  EXPECT_TRUE(FilesOf(store.path()) == before);
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, SharingOfRot, testing::Range(1, 13));
+
+TEST_F(SharingOfRot, TwoDamagedFilesWithTheSameKeysAreLeftToACopy) {
+  RottingStore store(1, 9000);
+  for (int file = 0; file < 2; ++file) {
+    for (int row = 0; row < kRows; ++row) store.Put(row);
+    store.Flush();
+  }
+  store.Close();
+  ASSERT_TRUE(store.Rot(store.versions(3)[0].number) && store.Rot(store.versions(9)[1].number));
+  EXPECT_FALSE(Rebuild(store));
+}
+
+TEST_F(SharingOfRot, ARottenFilterCostsNoRow) {
+  RottingStore store(1, 400);
+  for (int row = 0; row < kRows; ++row) store.Put(row);
+  store.Flush();
+  store.Close();
+  rocksdb::SstFileReader reader(OptionsForFiles());
+  ASSERT_TRUE(reader.Open(store.files().at(0)).ok());
+  FlipByte(store.files().at(0), reader.GetTableProperties()->data_size + 3);  // the filter follows the rows
+  EXPECT_EQ(Rebuild(store).value().rows, size_t{kRows});
+  store.ExpectNewestReadable(rows_);
+}
+
+// RocksDB does not open such a file at level 0, and does at the others.
+class SharingOfRottenIndex : public SharingOfRot {};
+INSTANTIATE_TEST_SUITE_P(Levels, SharingOfRottenIndex, testing::Values(0, 6));
+
+TEST_P(SharingOfRottenIndex, ARottenPartitionCostsOnlyItsRows) {
+  constexpr int kManyRows = 3000;
+  RottingStore store(1, 2000);
+  for (int row = 0; row < kManyRows; ++row) store.Put(row);
+  GetParam() == 0 ? store.Flush() : store.Merge(GetParam());
+  store.Close();
+  ASSERT_EQ(store.files().size(), 1u);
+  rocksdb::SstFileReader reader(OptionsForFiles());
+  ASSERT_TRUE(reader.Open(store.files()[0]).ok());
+  const rocksdb::TableProperties sizes = *reader.GetTableProperties();
+  ASSERT_GE(sizes.index_partitions, 4u);
+  FlipByte(store.files()[0], sizes.data_size + sizes.filter_size + sizes.index_size / 3);
+  EXPECT_EQ(Rebuild(store).value().places, 1u);
+  EXPECT_LT(rows_.size(), size_t{kManyRows});
+  EXPECT_GT(rows_.size(), kManyRows - kManyRows / (sizes.index_partitions - 2));
+}
+
+// Behind the rows lie the partitions of filter and index, the properties and the footer.
+TEST_F(SharingOfRot, NoPartOfAFileRotsUnnoticed) {
+  RottingStore store(1, 400);
+  for (int row = 0; row < kRows; ++row) store.Put(row);
+  store.Flush();
+  store.Close();
+  const fs::path file = store.files().at(0);
+  constexpr uintmax_t kFooterPadding = 53;  // no checksum covers it, and nobody reads it
+  for (uintmax_t back = kFooterPadding + 1; back <= fs::file_size(file); back += back < 2000 ? 7 : 997) {
+    FlipByte(file, fs::file_size(file) - back);
+    EXPECT_FALSE(IsWholeSst(file)) << back << " bytes before its end";
+    FlipByte(file, fs::file_size(file) - back);
+  }
+  EXPECT_TRUE(IsWholeSst(file));
+}
 
 // What led to all this: the range of a rotten block was passed over in all files.
 TEST_F(SalvageOfRot, Case79_WhatOtherFilesHoldOfTheRangeOfARottenBlockIsCopied) {
