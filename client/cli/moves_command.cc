@@ -91,8 +91,10 @@ std::string RateText(uint64_t bytes_per_second) {
 }
 
 void PrintMoves(const Session& session, const AllMoves& all) {
+  const bool refills = std::ranges::any_of(all.info.nodes, &NodeStatus::filling);
+  const std::string at_rest = refills ? ": no rebalance runs" : ": no data moves";
   session.Print("layout " + std::to_string(all.info.layout_epoch) +
-                (all.info.active_layouts > 1 ? ": its data moves" : ": no data moves"));
+                (all.info.active_layouts > 1 ? ": its data moves" : at_rest));
   if (!all.info.rebalance_waits_for.empty()) session.Print(WaitText(all.info.rebalance_waits_for));
   std::map<std::pair<std::string, std::string>, Link> links;
   Table nodes = {{"NODE", "STEP", "BYTES/S AT MOST", ""}};

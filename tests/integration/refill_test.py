@@ -50,7 +50,7 @@ class Refill(ClusterTest):
         set_rate(self.cluster, 400 << 10, self.nodes[1:])  # 400 rows a second from each
         lost.start()
         wait_until("a time left is told", lambda: any(move["eta_seconds"] for move in self.moves()))
-        self.assertIn(b"refills its store", self.cluster.cli("cluster", "moves").stdout)
+        self.assertRegex(self.cluster.cli("cluster", "moves").stdout, rb"(?s)no rebalance runs.*refills its store")
         wait_until("a part is durable", lambda: sum(move["keys_done"] for move in self.moves()) > KEYS // 4)
         self.assertEqual(lost.metric("gyre_move_ranges_left"), 0, "that is of rebalances")
         lost.kill()
