@@ -79,6 +79,10 @@ int main(int argc, char** argv) {
       ->excludes(earlier);
   bool fail_fast = false;
   app.add_flag("--fail-fast", fail_fast, "end at the first violation, and do not reduce it")->needs(many);
+  bool until_valid = false;
+  app.add_flag("--until-valid", until_valid,
+               "if too little happened, play further seeds; up to three times as many")
+      ->needs(many);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -110,12 +114,15 @@ int main(int argc, char** argv) {
     return 2;
   }
   std::printf("seeds %llu to %llu\n", first, last);
-  const Batch batch = gyre::sim::Run({.first = first,
-                                      .last = last,
-                                      .nodes = options.nodes,
-                                      .losses = options.losses,
-                                      .fail_fast = fail_fast},
-                                     threads);
+  gyre::sim::Campaign seeds = {
+      .first = first, .last = last, .nodes = options.nodes, .losses = options.losses, .fail_fast = fail_fast};
+  Batch batch = gyre::sim::Run(seeds, threads);
+  const uint64_t seeds_max = until_valid ? 3 * batch.seeds : 0;
+  while (batch.seeds < seeds_max && batch.failed.empty() && !batch.Emptiness().empty()) {
+    seeds.first = seeds.last + 1;
+    seeds.last += 2;  // not by the number of cores, so that every machine plays the same
+    batch.Add(gyre::sim::Run(seeds, threads));
+  }
   if (fail_fast && !batch.failed.empty()) {
     std::printf(
         "replay: %s\n",
