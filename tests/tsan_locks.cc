@@ -3,6 +3,7 @@
 // of the functions that we call.
 #include <absl/synchronization/mutex.h>
 #include <absl/synchronization/notification.h>
+#include <absl/time/clock.h>
 #include <sanitizer/tsan_interface.h>
 
 extern "C" void AnnotateIgnoreReadsBegin(const char* file, int line);
@@ -16,6 +17,7 @@ extern "C" void AnnotateIgnoreReadsEnd(const char* file, int line);
 #define READER_UNLOCK "_ZN4absl7debian35Mutex12ReaderUnlockEv"
 #define AWAIT "_ZN4absl7debian35Mutex5AwaitERKNS0_9ConditionE"
 #define AWAIT_UNTIL "_ZN4absl7debian35Mutex17AwaitWithDeadlineERKNS0_9ConditionENS0_4TimeE"
+#define AWAIT_FOR "_ZN4absl7debian35Mutex16AwaitWithTimeoutERKNS0_9ConditionENS0_8DurationE"
 #define NOTIFY "_ZN4absl7debian312Notification6NotifyEv"
 #define WAIT "_ZNK4absl7debian312Notification19WaitForNotificationEv"
 #define WAIT_FOR "_ZNK4absl7debian312Notification30WaitForNotificationWithTimeoutENS0_8DurationE"
@@ -77,6 +79,11 @@ bool AwaitUntil(absl::Mutex* mutex, const absl::Condition& condition, absl::Time
   const bool met = RealAwaitUntil(mutex, absl::Condition(&Quietly, &condition), deadline);
   __tsan_acquire(mutex);
   return met;
+}
+
+bool AwaitFor(absl::Mutex* mutex, const absl::Condition& condition, absl::Duration time) WRAP(AWAIT_FOR);
+bool AwaitFor(absl::Mutex* mutex, const absl::Condition& condition, absl::Duration time) {
+  return AwaitUntil(mutex, condition, absl::Now() + time);
 }
 
 void RealNotify(absl::Notification* notification) REAL(NOTIFY);
