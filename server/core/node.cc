@@ -87,10 +87,10 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
              },
              input);
   NoticeFull(turn);
-  NoticeMoved(turn);
+  if (moved_.has_news() || refilled_.has_news() || exchange_.has_errand_ends()) NoticeMoved(turn);
   if (stable_cut_.LearnMintFloor(turn)) coordinator_.ClockAdvanced(turn);
   coordinator_.ReplyToEnded(turn);
-  NoticeReplies(turn, replies);
+  if (out.replies.size() > replies) NoticeReplies(turn, replies);
 }
 
 void Node::NoticeReplies(const Turn& turn, size_t first) {

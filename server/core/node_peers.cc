@@ -85,8 +85,11 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
               return turn.Send(from, op,
                                peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
             }
-            const peer::FetchPage page = {asked.after, asked.end, ScanCall::kRowsMax,
-                                          peer::FetchPage::kBytesMax};
+            const peer::FetchPage page = {.after = asked.after,
+                                          .end = asked.end,
+                                          .rows_max = ScanCall::kRowsMax,
+                                          .bytes_max = peer::FetchPage::kBytesMax,
+                                          .newer_than = asked.newer_than};
             replica_.ReadPage(turn,
                               {from, op, PageRequest::Use::kCompare, page, std::move(asked), input.arrived});
           },

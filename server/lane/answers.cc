@@ -9,12 +9,15 @@
 #include "storage/damage.h"
 #include "storage/format/meta_codec.h"
 #include "storage/format/row_key.h"
+#include "storage/partition_census.h"
 
 namespace gyre {
 namespace {
 
 // What one answer may read, as CostOfRow counts. It has to arrive before the asker gives up.
 constexpr uint64_t kSumsBudget = 2 * peer::CompareSums::kBlocksMax * RowBlocks::kBlockCost;
+// What one page may leave out, by the same count. Pages for clients wait behind it.
+constexpr uint64_t kLeftOutMax = 16 * RowBlocks::kBlockCost;
 
 // One that cannot be decoded stays as it is, for its coordinator to say so.
 std::string WithoutValues(std::string_view bytes) {
@@ -54,13 +57,19 @@ void CutIntoBlocks(RowBlocks& blocks, uint64_t budget, SumsRead& read) {
 peer::FetchPageReply PageOf(Engine& engine, const peer::FetchPage& page) {
   peer::FetchPageReply reply = {.complete = true};
   size_t bytes = 0;
+  uint64_t left_out = 0;
   KeyRange range = {.begin = page.first(), .end = page.end};
   const Table table = IsHintKey(page.after)      ? Table::kHints
                       : IsCollectKey(page.after) ? Table::kCollect
                                                  : Table::kRows;
   const auto take = [&](std::string_view row_key, std::string_view record) {
+    const bool left_out_enough = left_out > kLeftOutMax;
+    if (page.newer_than != 0 && !left_out_enough && NewestCounter(record) <= page.newer_than) {
+      left_out += CostOfRow(record);
+      if (left_out <= kLeftOutMax) return true;
+    }
     if (!reply.rows.empty() &&
-        (reply.rows.size() >= page.rows_max || bytes + record.size() > page.bytes_max)) {
+        (left_out_enough || reply.rows.size() >= page.rows_max || bytes + record.size() > page.bytes_max)) {
       reply.complete = false;
       return false;
     }

@@ -96,6 +96,7 @@ absl::StatusOr<peer::CompareRows> ToCompareRows(v1::CompareRows&& from) {
   if (!GoodSpan(to.after, to.end)) return Refused("rows to compare end before they begin");
   if (static_cast<size_t>(from.rows_size()) > ScanCall::kRowsMax) return Refused("too many rows to compare");
   to.give_only = from.give_only();
+  to.newer_than = from.newer_than();
   to.rows.reserve(static_cast<size_t>(from.rows_size()));
   for (v1::RowDigest& row : *from.mutable_rows()) {
     const std::string& last = to.rows.empty() ? to.after : to.rows.back().row_key;

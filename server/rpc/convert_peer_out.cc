@@ -56,6 +56,7 @@ struct ToWire {
     question.set_after(std::move(from.after));
     question.set_end(std::move(from.end));
     question.set_give_only(from.give_only);
+    question.set_newer_than(from.newer_than);
     for (peer::RowDigest& row : from.rows) {
       v1::RowDigest& out = *question.add_rows();
       out.set_row_key(std::move(row.row_key));

@@ -25,6 +25,26 @@ TEST(RepairAtSize, ADistantReplicaThatMissedManyWritesDoesNotCostARoundTripForEa
   }
 }
 
+TEST(RepairAtSize, AReplicaThatMissedWritesAllOverTheRingIsNotToldOfTheOldRows) {
+  constexpr int kRows = 200'000;
+  constexpr int kMissed = 10'000;
+  for (const size_t behind : {0, 2}) {
+    ScriptedCluster cluster;
+    Record old;
+    ApplyPut(old, {.dot = DotOf(1), .value = "old"}, nullptr);
+    const auto row_key_of = [&](int i) { return cluster.RowKeyOf(KeyOf(i)); };
+    const auto old_bytes = std::make_shared<const std::string>(EncodeRecord(old));
+    for (size_t node = 0; node < 3; ++node) SetRows(cluster, node, kRows, row_key_of, old_bytes);
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(0) > DotOf(1).counter; }));
+    for (size_t node = 0; node < 3; ++node) {
+      if (node != behind) SetRows(cluster, node, kMissed, row_key_of, YoungRecord("new", 1));
+    }
+    const RowHash right = SumOfNode(cluster, 1);
+    ASSERT_TRUE(cluster.RunUntil([&] { return SumOfNode(cluster, behind) == right; }));
+    EXPECT_LT(RowsListed(cluster), kMissed * 11U / 10);  // the leaves that differ have four times as many
+  }
+}
+
 struct RepairOfAPartition : testing::Test {
   static constexpr int kRows = 40'000;
   ScriptedCluster cluster{{.keyspaces = {{.name = "orders", .partition = {.until = "/"}}}}};

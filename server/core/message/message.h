@@ -90,6 +90,8 @@ struct FetchPage {
   bool of_partition = false;  // `after` is inclusive
   bool reverse = false;       // the last rows instead of the first; in the reply they ascend all the same
   bool without_values = false;
+  // Set: rows without a higher counter are left out, except one that ends the page when many were. Not sent.
+  uint64_t newer_than = 0;
 
   // The lowest row key that it may hold.
   std::string first() const { return of_partition ? after : after + '\0'; }
@@ -137,6 +139,7 @@ struct CompareRows {
   std::string end;              // row key, exclusive
   std::vector<RowDigest> rows;  // all that the sender has in between
   bool give_only = false;       // it will drop them: only what the receiver lacks travels
+  uint64_t newer_than = 0;      // as in FetchPage, for both sides
 };
 struct CompareRowsReply {
   absl::StatusCode code = absl::StatusCode::kOk;  // ABORTED, RESOURCE_EXHAUSTED: later

@@ -59,6 +59,7 @@ class Streams {
     uint64_t keys = 0;       // of the page
     uint64_t bytes = 0;
   };
+  bool has_news() const { return !news_.empty(); }
   std::vector<News> TakeNews() { return std::exchange(news_, {}); }
 
   // Each of these ignores an operation that is not its own.

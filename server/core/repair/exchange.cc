@@ -198,13 +198,37 @@ void Exchange::NextQuestion(const Turn& turn) {
     const bool looked = work.looks > 0 || work.task.give_only;
     if (!looked || ComparesRowsWithAnother(turn, work.task.peer)) return LookLater(turn);
     if (GlanceLater(turn)) return;
+    MaybeTakeNewerFirst();
     work.unequal.Add(std::exchange(work.suspects, {}));
   }
   work.by_rows = true;
   AskRows(turn);
   if (!work.questions.empty() || work.rows_at) return;
   if (work.refused) return LookLater(turn);
+  if (work.newer_than != 0) return EndNewerFirst(turn);
   EndTask(turn, !work.moved && !work.skipped);
+}
+
+// Once for each task. It reads the equal leaves between the suspects, too, so they must lie close together.
+void Exchange::MaybeTakeNewerFirst() {
+  Work& work = *work_;
+  const uint64_t leaves = WidthOf({0, work.task.range.begin, work.task.range.end}) >> kLeafBits;
+  const size_t suspects = work.suspects.size();
+  if (suspects < kNewerFirstLeavesMin || suspects * kNewerFirstSparsest < leaves) return;
+  // What a refill or a rebalance lacks is of any age.
+  if (!work.knows_blocks || !work.succeeded || work.task.errand != 0 || filling_) return;
+  if (work.moved || work.was_refused || !work.newer_first.empty()) return;
+  work.newer_first = work.suspects;
+  work.newer_than = replica_.cuts().held;
+}
+
+void Exchange::EndNewerFirst(const Turn& turn) {
+  Work& work = *work_;
+  work.newer_than = 0;
+  work.by_rows = false;
+  work.unequal = UnequalLeaves(work.task.range);
+  work.frontier.assign(work.newer_first.begin(), work.newer_first.end());
+  NextQuestion(turn);
 }
 
 bool Exchange::GlanceLater(const Turn& turn) {

@@ -10,6 +10,10 @@
 // succeeded with every replica proves an exchange (stable_cut.h). Source: DeCandia et al., "Dynamo",
 // section 4.7; the tree is storage/merkle.h.
 //
+// A replica that was away lacks a few rows in nearly every leaf. Those rows are newer than the stable cut. So
+// where many leaves differ, only such rows are compared first. That proves nothing: the sums of those leaves
+// are compared again afterwards.
+//
 // A row that cannot be read, here or there, costs its leaf and no other: the rest is compared, and the range
 // stays unequal.
 //
@@ -93,6 +97,7 @@ class Exchange {
     OpId id = 0;
     bool ok = false;
   };
+  bool has_errand_ends() const { return !errand_ends_.empty(); }
   std::vector<ErrandEnd> TakeErrandEnds() { return std::exchange(errand_ends_, {}); }
 
   // While rows arrive in bulk (movement/refill.h), rounds compare nothing, and peers are told not to.
@@ -142,6 +147,10 @@ class Exchange {
   static constexpr int kBlockQuestionsMax = 3;
   static constexpr size_t kRowQuestionsFirst = 4;
   static constexpr size_t kRowQuestionsMax = 32;
+  // Newer rows go first where so many leaves differ, and at least one in so many of the range.
+  static constexpr size_t kNewerFirstLeavesMin = 256;
+  static constexpr size_t kNewerFirstSparsest = 8;
+  static constexpr size_t kNewerQuestionsMax = 16;      // each reads many rows that it does not list
   static constexpr size_t kRowBytesInFlight = 4 << 20;  // by the size of the last ones
 
   using TaskKey = std::tuple<uint64_t, uint32_t, uint64_t, uint64_t>;
@@ -178,20 +187,22 @@ class Exchange {
     int looks = 0;                       // at the suspects, after the first
     int glances = 0;
     int glances_allowed = 0;
-    size_t glanced_at = 0;               // so many suspects, the last time
-    bool by_rows = false;                // the sums are done
-    bool knows_blocks = false;           // the peer
-    bool refused = false;                // the peer compares rows with another
-    bool was_refused = false;            // and no rows were compared since
-    bool moved = false;                  // rows were compared one by one
-    bool skipped = false;                // a leaf could not be read, here or there
-    int doubtful = 0;                    // answers with sums in doubt
-    std::optional<Micros> rows_at;       // when rows are asked for, if a disk is behind now
-    std::optional<Micros> look_at;       // when the suspects are looked at again
-    UnequalLeaves unequal;               // whose rows are to be compared
-    std::deque<KeySpan> large;           // leaves, or their rest, whose blocks are to be compared
-    size_t window = kRowQuestionsFirst;  // so many of both may be in flight
-    size_t question_bytes = 0;           // about the most of the last ones
+    size_t glanced_at = 0;                 // so many suspects, the last time
+    bool by_rows = false;                  // the sums are done
+    bool knows_blocks = false;             // the peer
+    bool refused = false;                  // the peer compares rows with another
+    bool was_refused = false;              // and no rows were compared since
+    bool moved = false;                    // rows were compared one by one
+    bool skipped = false;                  // a leaf could not be read, here or there
+    int doubtful = 0;                      // answers with sums in doubt
+    std::optional<Micros> rows_at;         // when rows are asked for, if a disk is behind now
+    std::optional<Micros> look_at;         // when the suspects are looked at again
+    UnequalLeaves unequal;                 // whose rows are to be compared
+    std::vector<peer::Slice> newer_first;  // leaves whose newer rows are compared before all, or were
+    uint64_t newer_than = 0;               // set while they are
+    std::deque<KeySpan> large;             // leaves, or their rest, whose blocks are to be compared
+    size_t window = kRowQuestionsFirst;    // so many of both may be in flight
+    size_t question_bytes = 0;             // about the most of the last ones
     // Rows that were sent: by the store's operation, its question and its receiver.
     absl::flat_hash_map<OpId, std::pair<OpId, NodeId>> unconfirmed;
     bool succeeded = true;  // all that was found is confirmed
@@ -225,6 +236,8 @@ class Exchange {
   void AskSums(const Turn& turn);
   bool TakeDoubt(const Turn& turn);
   void Descend(const peer::Slice& slice);
+  void MaybeTakeNewerFirst();
+  void EndNewerFirst(const Turn& turn);
   bool AskBlocks(const Turn& turn);
   void BlocksRead(const Turn& turn, Question& question, gyre::SumsRead read);
   void BlocksReply(const Turn& turn, const Question& question, OpId op, const peer::CompareSumsReply& reply);

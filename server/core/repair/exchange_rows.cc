@@ -33,7 +33,8 @@ std::string KeyBefore(const std::string& begin) {
 void Exchange::AskRows(const Turn& turn) {
   Work& work = *work_;
   // A peer of 0.2 reads pages on its lane, and its clients wait meanwhile.
-  const size_t window = work.knows_blocks ? work.window : std::min<size_t>(work.window, 2);
+  const size_t most = !work.knows_blocks ? 2 : work.newer_than != 0 ? kNewerQuestionsMax : kRowQuestionsMax;
+  const size_t window = std::min(work.window, most);
   while (!work.refused && !work.rows_at && work.questions.size() < window) {
     if (!work.unequal.next_is_block()) {
       if (AskBlocks(turn)) continue;
@@ -43,8 +44,11 @@ void Exchange::AskRows(const Turn& turn) {
       work.rows_at = turn.now.steady + kDiskPause;
     } else {
       UnequalLeaves::Span span = work.unequal.Take();
-      peer::FetchPage page = {KeyBefore(span.keys.begin), span.keys.end, ScanCall::kRowsMax,
-                              peer::FetchPage::kBytesMax};
+      peer::FetchPage page = {.after = KeyBefore(span.keys.begin),
+                              .end = span.keys.end,
+                              .rows_max = ScanCall::kRowsMax,
+                              .bytes_max = peer::FetchPage::kBytesMax,
+                              .newer_than = work.newer_than};
       replica_.ReadPage(turn, {.asked_by = turn.self,
                                .op = Pose(turn, {.about = Question::About::kRows, .span = std::move(span)}),
                                .use = PageRequest::Use::kExchange,
@@ -71,11 +75,12 @@ void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
   if (page.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op);
   Work& work = *work_;
   const UnequalLeaves::Span& span = question->span;
-  if (!page.complete && span.leaves.size() > 1) {  // one of them may hold a partition
+  const bool too_many = !page.complete && work.newer_than == 0;
+  if (too_many && span.leaves.size() > 1) {  // one of them may hold a partition
     work.unequal.PutBackSingly(span);
     return EndQuestion(turn, op);
   }
-  if (!page.complete && span.leaves.size() == 1 && work.knows_blocks) {
+  if (too_many && span.leaves.size() == 1 && work.knows_blocks) {
     work.large.push_back(span.keys);
     return EndQuestion(turn, op);
   }
@@ -83,8 +88,10 @@ void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
   question->rows = Lasting(turn, std::move(page.rows));
   // Rows that no layout gives this node any more say nothing of what they lack.
   question->cut = work.task.give_only ? 0 : page.cut;
-  peer::CompareRows asked = {
-      .after = KeyBefore(span.keys.begin), .end = question->covered_to, .give_only = work.task.give_only};
+  peer::CompareRows asked = {.after = KeyBefore(span.keys.begin),
+                             .end = question->covered_to,
+                             .give_only = work.task.give_only,
+                             .newer_than = work.newer_than};
   for (const Row& row : question->rows) {
     asked.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), NewestCounter(*row.record)});
   }
@@ -198,6 +205,8 @@ void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, co
   }
   Store(turn, question, turn.self,
         {.row_key = row.row_key, .record = row.record, .cut = cut, .repair = true});
+  // This node may hold an older row that it has not read. It must not claim, under its cut, to hold none.
+  if (work_->newer_than != 0 && own.record == nullptr) return;
   if (merged->record == nullptr || *merged->record != *row.record) {
     SendRow(turn, question, row.row_key, {merged->record ? merged->record : EmptyRecord(), merged->cut});
   }
