@@ -33,8 +33,10 @@ absl::Status MakeDirectory(const fs::path& dir) {
   if (!parent.empty() && parent != dir) {
     if (auto status = MakeDirectory(parent); !status.ok()) return status;
   }
-  if (mkdir(dir.c_str(), 0700) != 0)
-    return SystemError("the data directory " + dir.string() + " cannot be made");
+  if (mkdir(dir.c_str(), 0700) != 0) {
+    absl::Status failed = SystemError("the data directory " + dir.string() + " cannot be made");
+    if (!fs::is_directory(dir, error)) return failed;  // else another node has just made it
+  }
   return SyncDirectory(parent.empty() ? "." : parent.string());
 }
 
