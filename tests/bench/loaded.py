@@ -3,7 +3,9 @@
 import contextlib
 import json
 import os
+import pathlib
 import shutil
+import time
 
 from peers import checked
 
@@ -37,6 +39,17 @@ def are_equal(nodes):
     return all(len(found) == 1 and "" not in found for found in sums.values())
 
 
+def is_at_rest(nodes):
+    """Takes three seconds. No node has used more than a twentieth of a core in them."""
+    def spent():
+        fields = [pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split() for node in nodes]
+        return [(int(each[13]) + int(each[14])) / os.sysconf("SC_CLK_TCK") for each in fields]
+
+    before = spent()
+    time.sleep(3)
+    return all(now - then < 0.15 for now, then in zip(spent(), before))
+
+
 def _link_or_copy(source, target):
     (os.link if source.endswith(".sst") else shutil.copy2)(source, target)
 
@@ -60,6 +73,7 @@ class Loaded:
                 cluster.create_keyspace("orders", n=3, partition_until=b"/")
             gyre(cluster, *self.bench, "--op", "get", "--load", "--in-flight", 2048, "--seconds", 0.001)
             wait_until("the replicas are equal", lambda: are_equal(cluster.nodes), HOUR)
+            wait_until("compaction has caught up", lambda: is_at_rest(cluster.nodes), HOUR)  # or each copy would repeat it
             for node in cluster.nodes:
                 node.stop(120)
         os.rename(f"{self.home}/loading", f"{self.home}/loaded")
