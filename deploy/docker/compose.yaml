@@ -1,12 +1,11 @@
 # A cluster of three nodes on one machine: docker compose -f deploy/docker/compose.yaml up --build
 # Without TLS, so the nodes talk on a network of their own, and only clients of this machine reach it.
+# Operators' commands call each node by its name, so they run inside: docker compose -p gyre exec gyre-1 gyre cluster digests
 name: gyre
 
 x-node: &node
   image: gyre
-  build:
-    context: ../..
-    dockerfile: deploy/docker/Dockerfile
+  pull_policy: never
   networks: [gyre]
   restart: unless-stopped
   stop_grace_period: 60s
@@ -26,6 +25,10 @@ x-settings: &settings
 services:
   gyre-1:
     <<: *node
+    # For all three. Several builds of one tag would get in each other's way.
+    build:
+      context: ../..
+      dockerfile: deploy/docker/Dockerfile
     environment:
       <<: *settings
       GYRE_LISTEN_ADVERTISE_CLIENT: gyre-1:7400

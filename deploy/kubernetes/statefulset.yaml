@@ -11,6 +11,8 @@ spec:
     type: RollingUpdate
   template:
     metadata:
+      labels:
+        job: gyre  # for the alerts of deploy/prometheus: see docs/install.md
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "7402"

@@ -152,11 +152,17 @@ class Containers(unittest.TestCase):
         import yaml
         compose = yaml.safe_load(text_of("docker", "compose.yaml"))
         self.assertEqual(sorted(compose["services"]), ["gyre-1", "gyre-2", "gyre-3"])
+        [build] = [service["build"] for service in compose["services"].values() if "build" in service]  # two would race for the tag
+        self.assertTrue(os.path.exists(os.path.join(DEPLOY, "docker", build["context"], build["dockerfile"])))
         for name, service in compose["services"].items():
             self.assertIn(f'"{name}:7401"', self.settings_hold(service["environment"]))
-            self.assertTrue(os.path.exists(os.path.join(DEPLOY, "docker", service["build"]["context"], service["build"]["dockerfile"])))
             self.assertIn(name, compose["volumes"])
             self.assertTrue(all(port.startswith("127.0.0.1:") for port in service.get("ports", [])))
+
+    def test_pods_have_the_job_that_the_alerts_name(self):
+        import yaml
+        labels = yaml.safe_load(text_of("kubernetes", "statefulset.yaml"))["spec"]["template"]["metadata"].get("labels", {})
+        self.assertEqual(set(re.findall(r'job="(\w+)"', text_of("prometheus", "alerts.yaml"))), {labels.get("job")})
 
     def test_dockerfile(self):
         lines = text_of("docker", "Dockerfile").splitlines()
