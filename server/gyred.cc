@@ -415,7 +415,7 @@ bool RunningNode::StoreIsLost() {
   const std::shared_ptr<const View> view = state_.view();
   const std::string alone = view == nullptr ? "" : NoOtherReplica(*view);
   if (!alone.empty()) {
-    End(absl::DataLossError(std::string(there.message()) + ". This node ends, for " + alone +
+    End(absl::DataLossError(std::string(there.message()) + ". This node exits, because " + alone +
                             ": put back that directory, or start again without what only this node had"));
     return true;
   }
@@ -468,7 +468,8 @@ bool RunningNode::WantsNewStart() {
   }
   if (std::exchange(obstacle_, obstacle) != obstacle) {
     spdlog::error(
-        "{}: it is passed over, for {}. Writes go on. Until the store is rebuilt, reads get slower and "
+        "{}: the store is not rebuilt yet, because {}. Writes go on. Until the store is rebuilt, reads get "
+        "slower and "
         "overwritten values keep their space",
         std::string(damage.message()), obstacle);
   }

@@ -249,7 +249,7 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, absl:
     if (cause == Cause::kDamageWasMet) return Remove(identity, kReading);
     return absl::DataLossError(
         "the store in " + from +
-        " is damaged so that this node cannot start with it, and it is not rebuilt, for " + no_room +
+        " is damaged so that this node cannot start with it, and it is not rebuilt, because " + no_room +
         ", and start again");
   };
   if (absl::Status status = Remove(identity, kNew); !status.ok()) return status;
@@ -281,7 +281,7 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, absl:
   damage.Forget();
   spdlog::warn(
       "the store in {} was rebuilt: {} rows and {} hints were read of the damaged one, and {} places of its "
-      "tables were passed over{}.{} This node fills from the other replicas, and answers no reads until it "
+      "SST files were skipped{}.{} This node fills from the other replicas, and answers no reads until it "
       "has "
       "compared what it has with all of them; {} is kept until then",
       identity.store_dir(), salvaged->rows, salvaged->hints, salvaged->places,
