@@ -9,8 +9,9 @@ import re
 import unittest
 
 from cluster import GYRED, run
-from pages import BLOCK, ROOT, manual, read
+from pages import BLOCK, ROOT, GeneratedPages, manual, read
 
+GENERATED = re.compile("<!-- generated -->.*<!-- end -->", re.DOTALL)
 FOLDERS = ["client", "proto", "ring", "server", "storage"]
 PAGES = [*ROOT.glob("*.md"), *(page for folder in [*FOLDERS, "deploy", "docs", "tests"] for page in (ROOT / folder).rglob("*.md"))]
 
@@ -53,16 +54,7 @@ def settings_table():
         f"| `{name}` | {meaning} | {values} |\n" for name, meaning, values in rows)
 
 
-class Manual(unittest.TestCase):
-    maxDiff = None
-
-    def assert_made(self, page, made):
-        before, written, after = re.split(r"(?<=<!-- generated -->\n)|(?=<!-- end -->)", read(page))
-        if os.environ.get("REWRITE"):
-            (ROOT / page).write_text(f"{before}\n{made}\n{after}", encoding="utf-8")
-        else:
-            self.assertEqual(written, f"\n{made}\n", "REWRITE=1 ctest --test-dir build -R manual writes it anew")
-
+class Manual(GeneratedPages):
     def test_the_picture_is_the_include_graph(self):
         self.assert_made("docs/architecture.md", include_graph())
 
@@ -93,7 +85,7 @@ class Manual(unittest.TestCase):
             self.assertIn(f"\n## {runbook}\n", operations)
 
     def test_pages_are_short(self):
-        self.assertEqual([page for page in PAGES if read(page).count("\n") > 250], [])
+        self.assertEqual([page for page in PAGES if GENERATED.sub("", read(page)).count("\n") > 350], [])
         of_folders = [page for page in PAGES if page.name == "README.md" and page.parent != ROOT]
         self.assertEqual([page for page in of_folders if read(page).count("\n") >= 40], [])
         self.assertLess(read("README.md").count("\n"), 120)

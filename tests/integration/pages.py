@@ -1,8 +1,10 @@
 """The manual as tests read it: its pages, the commands in their blocks, and the output that is written below them."""
 
+import os
 import pathlib
 import re
 import subprocess
+import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -61,3 +63,15 @@ def play(text, run):
         shown = [line.strip() for line in result.stdout.decode().splitlines()]
         for line in written:
             assert line == "..." or any(re.fullmatch(_pattern(line), one) for one in shown), f"{command}: {line!r} is not among {shown}"
+
+
+class GeneratedPages(unittest.TestCase):
+    """For tests of the part of a page that is generated from the code."""
+    maxDiff = None
+
+    def assert_made(self, page, made):
+        before, written, after = re.split(r"(?<=<!-- generated -->\n)|(?=<!-- end -->)", read(page))
+        if os.environ.get("REWRITE"):
+            (ROOT / page).write_text(f"{before}\n{made}\n{after}", encoding="utf-8")
+        else:
+            self.assertEqual(written, f"\n{made}\n", "REWRITE=1 ctest --test-dir build -R 'manual|references' writes it again")
