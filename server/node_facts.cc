@@ -70,12 +70,7 @@ absl::Status ReadinessOf(const LaneStats& lane) {
 // A member of which nothing is known counts as new. Else a restart while it is down would close partitions
 // that are large already.
 RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterState::Known& known) {
-  const bool any_old = std::ranges::any_of(known, [&](const auto& each) {
-    const auto& [node, info] = each;
-    return view.ring.IndexOf(node) >= 0 && !view.layout.GaveUp(node) &&
-           info.facts.version.starts_with("0.2.");
-  });
-  if (!any_old) return configured;
+  if (!AnyMemberRuns02(view, known)) return configured;
   return {std::min(configured.rows, kLimitsOfRelease02.rows),
           std::min(configured.bytes, kLimitsOfRelease02.bytes)};
 }

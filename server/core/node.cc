@@ -341,6 +341,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   }
   if (!has_peers) unheard_ = unchecked_ = false;
   if (others) adopted_before_ = coordinator_.next_op();
+  if (first) replica_.Begin(turn);
   if (first) exchange_.Wake(turn);
   if (others) {
     replica_.LayoutsChanged();

@@ -78,6 +78,7 @@ class Node {
   const Dropper& dropper() const { return dropper_; }
   const CatchUp& catch_up() const { return catch_up_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
+  const AgreedClock& clock() const { return clock_; }
   const Layouts& layouts() const { return layouts_; }
   // False after a start, until the node knows that it belongs to the cluster and that its store is no older
   // copy, or nobody could be asked.
@@ -133,7 +134,7 @@ class Node {
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts
   std::vector<OpId> answered_;
-  std::vector<FromPeer> ahead_;  // stores from peers whose layout is newer, until this node has it
+  std::vector<FromPeer> ahead_;  // requests of peers whose layout is newer, until this node has it
   OpId adopted_before_ = 0;      // the first call by the replicas of now
   bool draining_ = false;
   // No member has told its stable cut in this life, which would show the store to be an older copy.

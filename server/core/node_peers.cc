@@ -38,10 +38,20 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
   std::visit(
       Overloaded{
           [&](peer::Forward& forward) {
+            if (input.arrived == Micros{}) input.arrived = turn.now.steady;
+            const Micros deadline = input.arrived + forward.timeout;
             const Origin origin = Origin::OfPeer(input, forward.call);
             if (draining_)
               return coordinator_.Refuse(turn, origin, absl::UnavailableError("this node is shutting down"));
-            coordinator_.Begin(turn, origin, std::move(forward.call), turn.now.steady + forward.timeout);
+            // Its caller has gone on, and a delete would now meet what was written since.
+            if (turn.now.steady > deadline)
+              return coordinator_.Refuse(
+                  turn, origin,
+                  absl::UnavailableError("the call was not begun in time; nothing was changed"));
+            // Its keyspace may be new, or have new settings. That layout is on its way to us.
+            if (input.layout.epoch > epoch && ahead_.size() < kAheadMax)
+              return ahead_.push_back(std::move(input));
+            coordinator_.Begin(turn, origin, std::move(forward.call), deadline);
           },
           [&](peer::ForwardReply& reply) {
             coordinator_.ForwardReply(turn, from, op, std::move(reply.result));

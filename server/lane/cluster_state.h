@@ -3,6 +3,7 @@
 #pragma once
 
 #include <absl/synchronization/mutex.h>
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -87,5 +88,14 @@ class ClusterState {
   Heard heard_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const Known> known_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const Known>();
 };
+
+// A member of which nothing is known counts as new.
+inline bool AnyMemberRuns02(const View& view, const ClusterState::Known& known) {
+  return std::ranges::any_of(known, [&](const auto& each) {
+    const auto& [node, info] = each;
+    return view.ring.IndexOf(node) >= 0 && !view.layout.GaveUp(node) &&
+           info.facts.version.starts_with("0.2.");
+  });
+}
 
 }  // namespace gyre

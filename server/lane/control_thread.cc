@@ -40,6 +40,9 @@ ControlThread::ControlThread(Membership membership, Clock& clock, CommitThread& 
 
 void ControlThread::Change(LayoutChange::What what, Micros timeout, Done done) {
   LayoutChange change;
+  change.until_known = std::holds_alternative<LayoutChange::Create>(what) ||
+                       std::holds_alternative<LayoutChange::Set>(what) ||
+                       std::holds_alternative<LayoutChange::Drop>(what);
   change.what = std::move(what);
   inbox_.Push(ChangeWanted{std::move(change), timeout, std::move(done)});
 }

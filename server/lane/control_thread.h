@@ -51,7 +51,7 @@ class ControlThread {
   void WantLayout(NodeId from) { inbox_.Push(LayoutWantedFrom{from}); }
 
   // Asks for a change of the layout; `done` is called once, on the control thread: the view that has it, or
-  // why not.
+  // why not. A change of a keyspace is told as LayoutChange::until_known says.
   using Done = std::function<void(absl::StatusOr<std::shared_ptr<const View>>)>;
   void Change(LayoutChange::What what, Micros timeout, Done done);
 

@@ -49,4 +49,16 @@ struct Backend {
   Outlook outlook() const { return {self, clock, state, lane_stats, liveness}; }
 };
 
+// FAILED_PRECONDITION for a call that a member of the release before would carry out wrongly.
+inline absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
+  const auto* const put = std::get_if<PutCall>(&call);
+  if (put == nullptr || !put->keep_expiry) return absl::OkStatus();
+  const std::shared_ptr<const View> view = state.view();
+  if (view == nullptr || !AnyMemberRuns02(*view, *state.known())) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "keep_expiry needs version 0.3.0 on every member, but one runs 0.2; nothing was changed. Upgrade it, "
+      "or read the "
+      "key and give its expiry");
+}
+
 }  // namespace gyre

@@ -153,7 +153,9 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .w = *w,
                   .strict = request.strict(),
                   .beyond_partition_limit = request.beyond_partition_limit(),
-                  .version_above = request.version_above()};
+                  .version_above = request.version_above(),
+                  .keep_expiry = request.keep_expiry(),
+                  .else_expires_ms = request.else_expires_at_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -218,6 +220,8 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
       return ToCall(std::move(*request.mutable_add()));
     case v1::SessionRequest::kPutIf:
       return ToCall(std::move(*request.mutable_put_if()));
+    case v1::SessionRequest::kPutKeeping:
+      return ToCall(std::move(*request.mutable_put_keeping()));
     case v1::SessionRequest::kDeleteIf:
       return ToCall(std::move(*request.mutable_delete_if()));
     case v1::SessionRequest::CALL_NOT_SET:
@@ -238,6 +242,8 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   FromAttempt(call, request);
   if (call.if_version) request.set_if_version(*call.if_version);
   request.set_version_above(call.version_above);
+  request.set_keep_expiry(call.keep_expiry);
+  request.set_else_expires_at_ms(call.else_expires_ms);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
 
@@ -277,6 +283,7 @@ void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::PutReply& reply
 }
 
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::DeleteReply& reply) {
+  reply.set_was_absent(result.was_absent);
   FromWrite(std::move(result), layout_epoch, reply);
 }
 
@@ -345,7 +352,11 @@ CallResult ToResult(v1::SessionReply&& reply) {
                                   .version = add.version(),
                                   .sum = add.value()}};
   }
-  if (reply.has_delete_()) return {.result = ToWrite(*reply.mutable_delete_(), true)};
+  if (reply.has_delete_()) {
+    WriteResult deleted = ToWrite(*reply.mutable_delete_(), true);
+    deleted.was_absent = reply.delete_().was_absent();
+    return {.result = std::move(deleted)};
+  }
   return {.result = ToWrite(*reply.mutable_put(), false)};
 }
 

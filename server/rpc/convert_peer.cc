@@ -140,16 +140,19 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       return message;
     case v1::PeerMessage::kFetch: {
       if (!GoodRowKey(from.fetch().row_key())) return Refused("the row key of a fetch is not one");
-      const absl::StatusOr<WriteId> write_id = ToWriteId(from.fetch().write_id());
+      const bool marks = from.fetch().unmarked_write_id().empty();
+      const absl::StatusOr<WriteId> write_id =
+          ToWriteId(marks ? from.fetch().write_id() : from.fetch().unmarked_write_id());
       if (!write_id.ok()) return write_id.status();
       message.body = peer::FetchRow{std::move(*from.mutable_fetch()->mutable_row_key()),
-                                    NodeId{from.fetch().hint_for()}, *write_id};
+                                    NodeId{from.fetch().hint_for()}, *write_id, marks};
       return message;
     }
     case v1::PeerMessage::kFetchReply: {
       v1::FetchReply& reply = *from.mutable_fetch_reply();
       message.body = peer::FetchReply{static_cast<absl::StatusCode>(reply.code()),
-                                      ToRecord(std::move(*reply.mutable_record())), reply.cut()};
+                                      ToRecord(std::move(*reply.mutable_record())), reply.cut(),
+                                      reply.replaced(), reply.memory_ms()};
       return message;
     }
     case v1::PeerMessage::kFetchPage: {
@@ -214,7 +217,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       const v1::CutState& state = from.cut_state();
       if (std::max({state.ready(), state.confirmed(), state.exchanged(), state.cut(), state.all(),
                     state.kept_cut()}) > kCounterMax ||
-          state.wall_ms() > MillisOfCounter(kCounterMax)) {
+          std::max({state.wall_ms(), state.steady_us() / 1000, state.echo_us() / 1000}) >
+              MillisOfCounter(kCounterMax)) {
         return Refused("a counter or a clock is beyond all time");
       }
       message.body = peer::CutState{.wall_ms = state.wall_ms(),
@@ -224,7 +228,9 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     .cut = state.cut(),
                                     .all = state.all(),
                                     .filling = state.filling(),
-                                    .kept_cut = state.kept_cut()};
+                                    .kept_cut = state.kept_cut(),
+                                    .steady = {static_cast<int64_t>(state.steady_us())},
+                                    .echo = {static_cast<int64_t>(state.echo_us())}};
       return message;
     }
     case v1::PeerMessage::kPropose: {

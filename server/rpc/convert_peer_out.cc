@@ -83,6 +83,8 @@ struct ToWire {
     state.set_all(from.all);
     state.set_filling(from.filling);
     state.set_kept_cut(from.kept_cut);
+    state.set_steady_us(static_cast<uint64_t>(from.steady.value));
+    state.set_echo_us(static_cast<uint64_t>(from.echo.value));
   }
 
   void operator()(peer::Propose& from) const {
@@ -137,13 +139,17 @@ struct ToWire {
   void operator()(peer::FetchRow& from) const {
     to.mutable_fetch()->set_row_key(std::move(from.row_key));
     to.mutable_fetch()->set_hint_for(from.hint_for.value);
-    to.mutable_fetch()->set_write_id(FromWriteId(from.write_id));
+    if (from.write_id.empty()) return;
+    v1::FetchRow& fetch = *to.mutable_fetch();
+    *(from.marks ? fetch.mutable_write_id() : fetch.mutable_unmarked_write_id()) = FromWriteId(from.write_id);
   }
   void operator()(peer::FetchReply& from) const {
     v1::FetchReply& reply = *to.mutable_fetch_reply();
     reply.set_code(static_cast<uint32_t>(from.code));
     FromRecord(from.record, *reply.mutable_record());
     reply.set_cut(from.cut);
+    reply.set_replaced(from.replaced);
+    reply.set_memory_ms(from.memory_ms);
   }
   void operator()(peer::FetchPage& from) const {
     v1::FetchPage& page = *to.mutable_fetch_page();

@@ -67,6 +67,8 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   if (absl::Status status = Parse(request, parsed); !status.ok()) return Finished(context, status);
   absl::StatusOr<Call> call = ToCall(std::move(parsed));
   if (!call.ok()) return Finished(context, call.status());
+  if (absl::Status status = CheckMembersKnow(backend_.state, *call); !status.ok())
+    return Finished(context, status);
   if (absl::Status status = CheckRights(backend_.access.RightsOf(*context), *call); !status.ok()) {
     backend_.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
     return Finished(context, status);

@@ -55,8 +55,9 @@ void Session::OnReadDone(bool ok) {
       const uint64_t id = request.id();
       const Micros deadline = now.steady + ServerTimeout(request.timeout_ms());
       absl::StatusOr<Call> call = ToCall(std::move(request));
-      if (!call.ok()) {
-        reply_bytes += AddReply(id, {.status = call.status()});
+      if (absl::Status status = call.ok() ? CheckMembersKnow(backend_.state, *call) : call.status();
+          !status.ok()) {
+        reply_bytes += AddReply(id, {.status = std::move(status)});
         continue;
       }
       if (absl::Status status = CheckRights(rights_, *call); !status.ok()) {

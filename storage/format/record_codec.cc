@@ -269,15 +269,21 @@ uint64_t OldestCounter(std::string_view record) {
 }
 
 NamedWrite NewestPut(std::string_view record) {
+  const absl::InlinedVector<NamedWrite, 2> puts = PutsOf(record);
+  return puts.empty() ? NamedWrite{} : puts.back();
+}
+
+absl::InlinedVector<NamedWrite, 2> PutsOf(std::string_view record) {
+  absl::InlinedVector<NamedWrite, 2> puts;
   ByteReader in(record);
-  if (in.Byte() != kRecordFormat) return {};
+  if (in.Byte() != kRecordFormat) return puts;
   const VersionVector seen = in.Vector();
-  NamedWrite newest;
   for (size_t left = in.Count(kVersionBytesMin); left > 0; --left) {
     const Version version = ReadVersion(in, seen, Values::kSkipped);
-    newest = {version.dot, version.write_id};
+    puts.push_back({version.dot, version.write_id});
   }
-  return in.ok() ? newest : NamedWrite{};
+  if (!in.ok()) puts.clear();
+  return puts;
 }
 
 RecordBytes WithSuperseded(const RecordBytes& record, const NamedWrite& write) {

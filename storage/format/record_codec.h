@@ -3,6 +3,7 @@
 // Equal records have equal bytes. Layout in storage/FORMAT.md.
 #pragma once
 
+#include <absl/container/inlined_vector.h>
 #include <absl/status/statusor.h>
 #include <algorithm>
 #include <cstdint>
@@ -60,6 +61,8 @@ uint64_t NewestCounter(std::string_view record);
 uint64_t OldestCounter(std::string_view record);
 // The version with the highest dot; counter 0 when there is none.
 NamedWrite NewestPut(std::string_view record);
+// The same of all its versions.
+absl::InlinedVector<NamedWrite, 2> PutsOf(std::string_view record);
 // `record`, which may be nullptr, as one that knows that the value of `write` was superseded, if it has seen
 // that write and does not hold its value.
 RecordBytes WithSuperseded(const RecordBytes& record, const NamedWrite& write);

@@ -43,7 +43,7 @@ struct WriteOutcome {
   };
   Kind kind = Kind::kDone;
   uint64_t version = 0;  // that it made; or that it found, 0: none
-  int64_t sum = 0;       // that an add made
+  int64_t sum = 0;       // that an add made; of a delete, 1 if it found no value
 
   bool operator==(const WriteOutcome&) const = default;
 };

@@ -122,6 +122,7 @@ TEST_F(RegisterTraces, TheOutcomeIsUnknownOnlyOnceAnAcceptHasLeft) {
   hold = [](size_t, size_t, const Message& message) { return IsAccept(message); };
   EXPECT_TRUE(absl::IsUnknown(cluster.Ask(a, AddOf(1)).status));
   hold = nullptr;
+  CutOff(c);  // so that the read needs the one replica that has accepted
   EXPECT_EQ(Get(a), "1");
 }
 

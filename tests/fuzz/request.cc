@@ -10,6 +10,8 @@ std::string Meaning(v1::SessionRequest request) {
   request.clear_id();
   request.clear_timeout_ms();
   if (const v1::PutRequest put = request.put_if(); request.has_put_if()) *request.mutable_put() = put;
+  if (const v1::PutRequest put = request.put_keeping(); request.has_put_keeping())
+    *request.mutable_put() = put;
   if (const v1::DeleteRequest del = request.delete_if(); request.has_delete_if())
     *request.mutable_delete_() = del;
   if (request.put().if_absent()) {

@@ -132,12 +132,14 @@ class PeerInput(ClusterTest):
                 message(op=op, forward_reply=peer_pb2.ForwardReply()),
                 message(op=op, forward_reply=peer_pb2.ForwardReply(reply=kv_pb2.SessionReply(code=2**32 - 1, message="x"))),
                 message(op=op, forward=peer_pb2.ForwardCall(timeout_ms=2**32 - 1, put=kv_pb2.PutRequest(key=b"", value=b"v"))),
-                message(op=op, forward=peer_pb2.ForwardCall(timeout_ms=0, delete=kv_pb2.DeleteRequest(key=b"k" * 5000))),
+                message(op=op, forward=peer_pb2.ForwardCall(timeout_ms=60_000, delete=kv_pb2.DeleteRequest(key=b"k" * 5000))),
+                message(op=op, forward=peer_pb2.ForwardCall(timeout_ms=0, get=kv_pb2.GetRequest(key=b"kept"))),
             ]
         self.link(self.frame(), self.frame(odd, layout_epoch=2**64 - 1), self.frame(odd, layout_epoch=0))
-        # Of each operation, on each link: two stores, the two calls, and the page that is too long to be one.
-        wait_until("what is no late answer is counted", lambda: self.refused() >= 2 * 4 * 5)
-        self.assertEqual(self.refused(), 2 * 4 * 5)
+        # Of each operation, on each link: two stores, the put, the delete, and the page that is too long to be one.
+        # But calls that name a later layout are not looked at before that layout has come.
+        wait_until("what is no late answer is counted", lambda: self.refused() >= 4 * (5 + 3))
+        self.assertEqual(self.refused(), 4 * (5 + 3))
         self.node.put(b"kept", b"v", w=kv_pb2.Replicas(count=3))
 
     def test_forwarded_calls_with_contexts_that_are_wrong(self):

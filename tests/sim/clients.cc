@@ -147,7 +147,9 @@ void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims
                   .strict = strict_,
                   .context = bytes,
                   .ttl_ms = ttl_ms,
-                  .write_id = write_id},
+                  .write_id = write_id,
+                  .stamp_ms =
+                      world_.losses() && write_id.low % 2 == 0 ? static_cast<uint64_t>(world_.wall_ms()) : 0},
           node);
 }
 

@@ -11,6 +11,7 @@
 #include "server/core/layout/plan.h"
 #include "server/core/layout/replica_set.h"
 #include "tests/sim/control.h"
+#include "tests/sim/expiry_bound.h"
 #include "tests/sim/invariants.h"
 #include "tests/sim/node.h"
 
@@ -108,6 +109,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // Who may hold a key now: its replicas, but while data moves, or may, anybody.
   std::vector<SimNode*> HoldersOf(const std::string& keyspace, const std::string& key);
   Invariants& invariants() { return invariants_; }
+  ExpiryBound& expiry_bound() { return expiry_bound_; }
 
  private:
   static constexpr size_t kNodesMax = 64;
@@ -139,7 +141,10 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
                   const RecordBytes& after) override {
     invariants_.RowDurable(node, row_key, before, after);
   }
-  void TurnEnded(SimNode& node) override { invariants_.TurnEnded(node); }
+  void TurnEnded(SimNode& node) override {
+    invariants_.TurnEnded(node);
+    expiry_bound_.TurnEnded(node);
+  }
 
   void Deliver(SimNode& from, size_t to, LayoutMark layout, const std::vector<Message>& batch);
   void CheckAnswered(uint64_t ticket);
@@ -187,6 +192,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   Weather weather_;
   bool healed_ = false;
   Invariants invariants_;
+  ExpiryBound expiry_bound_{world_};
   std::shared_ptr<const View> view_;
   size_t first_members_ = 0;
   size_t replicas_max_ = 0;  // of any keyspace: so many members there are always

@@ -49,7 +49,7 @@ void RegisterClients::DrawWrite(Entry& entry) {
   if (entry.key == kList) call.value = ValueOf(kList, seen).value_or("") + " " + call.value;
   if (entry.key != kLock) return;
   call.if_version = 0;
-  call.ttl_ms = 1000;
+  call.ttl_ms = world_.losses() && call.write_id.low % 4 == 0 ? 3000 : 1000;
 }
 
 void RegisterClients::AskAll(bool deletes) {
@@ -183,7 +183,28 @@ void RegisterClients::CheckVersions(size_t key) {
   }
 }
 
+// A lock that nobody tried to release is not found gone before its time.
+void RegisterClients::CheckLocksLast() {
+  const Micros early_max = Millis(cluster_.expiry_bound().EarlyMsMax());
+  std::set<uint64_t> released;
+  for (const Entry& entry : entries_) {
+    if (entry.key == kLock && entry.operation == Operation::kDelete)
+      released.insert(entry.call.if_version.value_or(0));
+  }
+  for (auto lock = entries_.begin(); lock != entries_.end(); ++lock) {
+    if (!lock->call.ttl_ms || !lock->end || lock->refused || released.contains(lock->version)) continue;
+    const Micros held_until = std::min(lock->start + Millis(*lock->call.ttl_ms) - early_max, judged_until_);
+    for (auto later = lock + 1; later != entries_.end() && later->start < held_until; ++later) {
+      if (later->key != kLock || later->client == nullptr || later->start < *lock->end) continue;
+      if (!later->end || *later->end >= held_until || later->version == lock->version) continue;
+      world_.Violated("a lock of " + std::to_string(*lock->call.ttl_ms) + " ms was gone after " +
+                      std::to_string((*later->end - lock->start).value / 1000) + " ms");
+    }
+  }
+}
+
 void RegisterClients::Judge() {
+  CheckLocksLast();
   for (size_t key = 0; key < kKeys.size() && world_.ok(); ++key) {
     CheckVersions(key);
     if (!Linearizable(HistoryOf(key)))

@@ -57,6 +57,7 @@ class RegisterClients {
   std::optional<std::string> ValueOf(size_t key, uint64_t version) const;
   std::vector<RegisterCall> HistoryOf(size_t key) const;
   void CheckVersions(size_t key);
+  void CheckLocksLast();
 
   World& world_;
   Cluster& cluster_;

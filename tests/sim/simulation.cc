@@ -117,6 +117,23 @@ void AwaitSettled(World& world, Cluster& cluster, Operator& person) {
   if (world.ok()) world.Violated("the layouts do not settle: " + cluster.Unsettled());
 }
 
+// The faults leave the clocks as wrong as they are. With an even number of members, no majority may agree. A
+// node that has started since then refuses to judge an expiry, and advises to set the clocks right.
+void SetClocksRightIfSplit(World& world, Cluster& cluster) {
+  std::vector<uint64_t> times;
+  bool all_checked = true;
+  for (SimNode* node : cluster.Members()) {
+    times.push_back(node->Time().wall_ms);
+    all_checked = all_checked && node->lane().node().clock().checked();
+  }
+  std::ranges::sort(times);
+  const uint64_t drift_ms = cluster.Members().front()->lane().node().limits().drift_ms;
+  if (all_checked || times[times.size() / 2] - times[(times.size() - 1) / 2] <= drift_ms) return;
+  world.Trace("operator", [] { return std::string("sets the clocks right"); });
+  for (SimNode* node : cluster.Living()) node->SetExactClock();
+  world.RunUntil(world.now() + kCalm);
+}
+
 void CountHints(World& world, Cluster& cluster) {
   for (SimNode* each : cluster.Living()) {
     for (const auto& [node, delivered] : each->lane().node().replica().hints_delivered())
@@ -229,6 +246,7 @@ Micros Play(World& world, const Options& options) {
   for (const bool deletes : {false, true}) {
     if (!world.registers() || !world.ok()) break;
     world.RunUntil(world.now() + kCalm);
+    SetClocksRightIfSplit(world, cluster);
     registers.AskAll(deletes);
   }
   world.RunUntil(world.now() + kConverges);

@@ -55,6 +55,8 @@ void RegisterAcceptor::Answer(const Turn& turn, FromPeer input) {
   // be.
   peer::Vote vote = Showing(asked, row->committed);
   vote.counts = Promised(asked.row_key) <= std::max(vote.ballot, replica_.cuts().all);
+  // The lack of a row is no copy of anything. Where a majority has none, no value is decided.
+  if (row->committed == nullptr) vote.counts = true;
   turn.Send(input.from, input.message.op, std::move(vote));
 }
 

@@ -35,6 +35,7 @@ RegisterDraft::RegisterDraft(std::optional<Register> base, Moment moment)
 
 WriteOutcome RegisterDraft::Write(RegisterCommand& command) {
   if (const std::optional<WriteOutcome> recalled = Recall(command)) return *recalled;
+  if (command.ttl_ms != 0) command.expires_ms = moment_.now_ms + std::exchange(command.ttl_ms, 0);
   const WriteOutcome outcome = Carry(command);
   if (HasExpired(state_, moment_.now_ms)) Erase();
   // A retry that is refused is remembered, too: its first attempt must not succeed after that was told.
@@ -70,7 +71,7 @@ WriteOutcome RegisterDraft::Carry(const RegisterCommand& command) {
   if (command.if_version && *command.if_version != found) return {kNotSo, found};
   if (command.kind == RegisterCommand::Kind::kDelete) {
     Erase();
-    return {kDone, next_version_++};
+    return {kDone, next_version_++, found == 0 ? kDeletedNothing : 0};
   }
   if (found == 0 && !command.may_create) return {kPartitionFull};
   int64_t sum = 0;

@@ -10,6 +10,9 @@
 
 namespace gyre {
 
+// The `sum` in the outcome of a delete that found no value.
+inline constexpr int64_t kDeletedNothing = 1;
+
 struct RegisterCommand {
   enum class Kind : uint8_t { kGet, kPut, kDelete, kAdd };
   Kind kind = Kind::kGet;
@@ -18,6 +21,7 @@ struct RegisterCommand {
   std::optional<uint64_t> if_version;  // 0: if absent
   uint64_t version_above = 0;
   uint64_t expires_ms = 0;
+  uint64_t ttl_ms = 0;        // instead: it counts from the ballot under which the write is first proposed
   bool keeps_expiry = false;  // of a value that is there
   bool may_create = true;     // its partition has room
 

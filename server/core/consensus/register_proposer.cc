@@ -39,6 +39,13 @@ const char* WhyNoVote(const Turn& turn, NodeId node, absl::StatusCode code) {
                                        : " has a disk that is full, behind or failing";
 }
 
+absl::Status ClockIsUnchecked(const Turn& turn) {
+  return absl::UnavailableError(
+      "node " + ToString(turn.self) +
+      " cannot tell yet when values expire. Since its start it has not heard a majority of "
+      "members whose clocks agree. Start the members that are down, or set the clocks right");
+}
+
 }  // namespace
 
 uint64_t RegisterProposer::NowMs(const Turn& turn) const {
@@ -87,6 +94,11 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
     round.bar = std::max(round.bar, CounterOfVersion(waiting.command.version_above));
   }
   if (may_read) return Ask(turn, round, Stage::kReading, {.row_key = round.row_key, .known = known});
+
+  // A ballot from a clock that is fast would stay for as long. A peer's clock is its first word on a link.
+  const auto can_tell = [&](NodeId node) { return node != turn.self && turn.Up(node); };
+  if (!clock_.checked() && !clock_.slowest_other && std::ranges::any_of(round.replicas.ids(), can_tell))
+    return Enter(turn, round, Stage::kPausing, kPauseFirst);
 
   round.bar =
       std::max({round.bar, round.ballot, known, acceptor_.Bar(round.row_key), CounterOfMillis(NowMs(turn))});
@@ -183,15 +195,53 @@ void RegisterProposer::CountRead(const Turn& turn, Round& round, int slot, const
   absl::StatusOr<std::optional<Register>> found = DecodeRegister(vote.record);
   if (!found.ok()) return GiveUp(round, found.status());
   const auto state = std::make_shared<const Register>(std::move(*found).value_or(Register{}));
-  if (HasExpired(*state, NowMs(turn))) return Begin(turn, round, /*may_read=*/false);
+  if (clock_.checked() ? HasExpired(*state, NowMs(turn)) : state->expires_ms != 0)
+    return Begin(turn, round, /*may_read=*/false);
   ++counters_.reads;
   Conclude(turn, round, state);
+}
+
+// The promises show no row, so the key is absent, and gets need not write that down. Those that came during
+// the prepare are later than the promises, and go into the next round.
+bool RegisterProposer::FoundNothingToWrite(const Round& round) {
+  return round.tally.highest == nullptr && std::ranges::all_of(round.waiting, [](const Waiting& waiting) {
+           return waiting.command.kind == RegisterCommand::Kind::kGet;
+         });
+}
+
+// For a node whose clock is not checked: no expiry is set or judged. False: no call is left to be proposed
+// now.
+bool RegisterProposer::GoesOnWithoutTime(const Turn& turn, Round& round, bool value_expires) {
+  const auto needs_time = [&](const Waiting& waiting) {
+    return value_expires || waiting.command.ttl_ms != 0 || waiting.command.expires_ms != 0;
+  };
+  if (std::ranges::none_of(round.waiting, needs_time)) return true;
+  // Just after a start, the check is one round trip away.
+  if (++round.failures <= kRefusalsMax) {
+    Enter(turn, round, Stage::kPausing, kStragglers);
+    return false;
+  }
+  for (const Waiting& waiting : round.waiting) {
+    if (needs_time(waiting))
+      ended_.push_back(
+          {.id = waiting.id, .status = ClockIsUnchecked(turn), .proposed = waiting.command.proposed_ms != 0});
+  }
+  std::erase_if(round.waiting, needs_time);
+  if (!round.waiting.empty()) return true;
+  Remove(round);
+  return false;
 }
 
 // What came during the prepare goes along: it takes effect with the accept, and that is still to be sent.
 void RegisterProposer::Propose(const Turn& turn, Round& round) {
   absl::StatusOr<std::optional<Register>> base = DecodeRegister(round.tally.highest);
   if (!base.ok()) return GiveUp(round, base.status());
+  if (FoundNothingToWrite(round)) {
+    ++counters_.reads;
+    return Conclude(turn, round, std::make_shared<const Register>());
+  }
+  if (!clock_.checked() && !GoesOnWithoutTime(turn, round, base->has_value() && (*base)->expires_ms != 0))
+    return;
   const uint64_t cut_ms = MillisOfCounter(round.tally.cut);
   RegisterDraft draft(*std::move(base),
                       {round.ballot, std::max(NowMs(turn), cut_ms), cut_ms, clock_.drift_ms});

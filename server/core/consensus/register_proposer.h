@@ -112,6 +112,8 @@ class RegisterProposer {
   void Ask(const Turn& turn, Round& round, Stage stage, const peer::Propose& question);
   void Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote);
   void CountRead(const Turn& turn, Round& round, int slot, const peer::Vote& vote);
+  static bool FoundNothingToWrite(const Round& round);
+  bool GoesOnWithoutTime(const Turn& turn, Round& round, bool value_expires);
   void Propose(const Turn& turn, Round& round);
   void Conclude(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state);
   void Lost(const Turn& turn, Round& round);

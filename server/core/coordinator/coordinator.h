@@ -37,6 +37,7 @@ class Coordinator {
               const AgreedClock& clock, OpId first_op)
       : limits_(limits),
         replica_(replica),
+        clock_(clock),
         next_op_(first_op),
         proposer_(replica, acceptor, clock, next_op_) {}
 
@@ -126,6 +127,8 @@ class Coordinator {
   absl::Status PrepareWrite(const Turn& turn, WriteOp& op) const;
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
+  bool EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, const RecordBytes& base,
+                   const Record& record);
   bool InFullPartition(std::string_view row_key) const;
   bool AddsToFullPartition(const WriteOp& op, const Record& record) const;
   void ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);
@@ -203,6 +206,7 @@ class Coordinator {
 
   const NodeLimits limits_;
   Replica& replica_;
+  const AgreedClock& clock_;
   OpId next_op_;
   RegisterProposer proposer_;
   size_t answer_bytes_ = 0;  // of replicas, held for what has no reply yet; outlives ops_

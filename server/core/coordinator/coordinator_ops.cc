@@ -13,6 +13,17 @@ const std::string kDefaultKeyspace = "default";
 constexpr int64_t kTtlMillisMin = 1000;
 constexpr int64_t kTtlMillisMax = int64_t{100} * 365 * 24 * 3600 * 1000;
 
+absl::Status CheckExpiresAt(uint64_t expires_ms, uint64_t now_ms) {
+  const auto wrong = [&](const char* why) {
+    return absl::InvalidArgumentError("expires_at is " + std::to_string(expires_ms) + " ms since 1970" + why);
+  };
+  // Read as seconds, these are the years 2001 to 5138. As milliseconds they end in 1973.
+  if (expires_ms >= 1'000'000'000 && expires_ms < 100'000'000'000)
+    return wrong(", which is long ago and looks like seconds; multiply it by 1000");
+  if (expires_ms > now_ms + kTtlMillisMax) return wrong("; it must be at most 100 years ahead");
+  return absl::OkStatus();
+}
+
 Acks CountsOf(const Quorum& quorum) { return {quorum.acks(), quorum.need()}; }
 
 std::string CountText(const Quorum& quorum) {
@@ -137,11 +148,9 @@ absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t 
   }
   if (call.expires_ms) {
     if (call.ttl_ms) return absl::InvalidArgumentError("ttl and expires_at exclude each other");
-    if (*call.expires_ms > now_ms + kTtlMillisMax) {
-      return absl::InvalidArgumentError("expires_at is " + std::to_string(*call.expires_ms) +
-                                        " ms since 1970; it must be at most 100 years ahead");
-    }
+    if (absl::Status status = CheckExpiresAt(*call.expires_ms, now_ms); !status.ok()) return status;
   }
+  if (absl::Status status = CheckExpiresAt(call.else_expires_ms, now_ms); !status.ok()) return status;
   if (call.retry && call.write_id.empty()) {
     return absl::InvalidArgumentError(
         "write_id is empty; a retry must carry the write_id of the first attempt");
@@ -155,9 +164,10 @@ absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<Rep
                                     "\" is linearizable and always asks a majority; leave out r and w");
 }
 
-uint64_t ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace, uint64_t now_ms) {
+Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace) {
+  if (call.expires_ms) return {.at_ms = *call.expires_ms};
   const uint64_t ttl_ms = call.ttl_ms ? static_cast<uint64_t>(*call.ttl_ms) : keyspace.ttl_ms;
-  return call.expires_ms.value_or(ttl_ms == 0 ? 0 : now_ms + ttl_ms);
+  return {.at_ms = ttl_ms == 0 ? call.else_expires_ms : 0, .ttl_ms = ttl_ms};
 }
 
 Call AsCall(Operation operation, PutCall&& call) {

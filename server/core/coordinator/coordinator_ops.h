@@ -47,7 +47,12 @@ std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_onl
 absl::Status CheckKey(const std::string& key);
 // The same of its key, value, expiry and write id. Times are milliseconds since 1970.
 absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t now_ms);
-uint64_t ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace, uint64_t now_ms);  // 0: never
+// When the value of a put expires. At most one of the two is set; neither: never.
+struct Expiry {
+  uint64_t at_ms = 0;  // since 1970
+  uint64_t ttl_ms = 0;
+};
+Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace);
 // INVALID_ARGUMENT where a linearizable keyspace is asked for anything else.
 absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<ReplicaCount>& asked);
 // The call of which `call` holds the fields, to be forwarded.

@@ -124,7 +124,7 @@ void Coordinator::SettleRead(const Turn& turn, OpId id, ReadOp& op) {
     op.held.Clear();  // what is kept for late answers has a limit of its own
     if (status.ok()) {
       Reply(turn, op.origin,
-            {.result = GetResult{TakeValues(record, turn.now.wall_ms, false),
+            {.result = GetResult{TakeValues(record, clock_.Ms(turn.now), false),
                                  EncodeContext({.seen = record.seen}, op.keyspace->id, op.call.key)}});
     } else {
       Fail(turn, op.origin, std::move(status));

@@ -104,7 +104,9 @@ absl::StatusOr<RegisterCommand> Coordinator::CommandOf(const Turn& turn, Operati
   }
   const absl::StatusOr<std::optional<uint64_t>> condition = ConditionOf(call, keyspace);
   if (!condition.ok()) return condition.status();
+  const Expiry expiry = ExpiryOf(call, keyspace);
   using enum RegisterCommand::Kind;
+  const bool writes_value = operation != Operation::kGet && operation != Operation::kDelete;
   return RegisterCommand{.kind = operation == Operation::kGet      ? kGet
                                  : operation == Operation::kDelete ? kDelete
                                  : call.delta                      ? kAdd
@@ -112,8 +114,9 @@ absl::StatusOr<RegisterCommand> Coordinator::CommandOf(const Turn& turn, Operati
                          .delta = call.delta.value_or(0),
                          .if_version = *condition,
                          .version_above = call.version_above,
-                         .expires_ms = ExpiryOf(call, keyspace, now_ms),
-                         .keeps_expiry = call.delta.has_value(),
+                         .expires_ms = expiry.at_ms,
+                         .ttl_ms = writes_value ? expiry.ttl_ms : 0,
+                         .keeps_expiry = call.delta.has_value() || call.keep_expiry,
                          .id = call.write_id,
                          .stamp_ms = call.stamp_ms,
                          .retry = call.retry};
@@ -145,6 +148,7 @@ void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& e
         WriteResult{.context = ContextOfVersion(is_delete ? 0 : outcome.version, op.origin.keyspace, op.key),
                     .acks = ended.acks,
                     .is_delete = is_delete,
+                    .was_absent = is_delete && outcome.sum == kDeletedNothing,
                     .version = outcome.version,
                     .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt};
   } else {

@@ -76,7 +76,7 @@ void Coordinator::SettleScan(const Turn& turn, OpId id, ScanOp& op) {
   if (fanout.verdict() == Verdict::kLost) return FailLost(turn, id, op.origin, fanout);
   if (fanout.verdict() == Verdict::kPending) return;
   const absl::StatusOr<ScanMerge::Merged> merged = op.merge.Take(op.keyspace->conflict);
-  const uint64_t now_ms = op.keyspace->linearizable() ? proposer_.NowMs(turn) : turn.now.wall_ms;
+  const uint64_t now_ms = op.keyspace->linearizable() ? proposer_.NowMs(turn) : clock_.Ms(turn.now);
   absl::StatusOr<ScanResult> page =
       merged.ok() ? ResultOfScan(op.call, *op.keyspace, *merged, now_ms) : merged.status();
   const bool narrow = op.merge.page().of_partition && op.merge.page().rows_max < ScanCall::kRowsMax;

@@ -72,7 +72,8 @@ void Coordinator::SettleWrite(const Turn& turn, OpId id, WriteOp& op) {
           {.result = WriteResult{.context = std::move(replicating.context_after),
                                  .acks = quorum.acks(),
                                  .fallbacks = fallbacks,
-                                 .is_delete = op.is_delete}});
+                                 .is_delete = op.is_delete,
+                                 .was_absent = op.was_absent}});
   } else {
     Fail(turn, op.origin, WriteLost(quorum));
   }

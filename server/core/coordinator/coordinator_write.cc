@@ -25,6 +25,16 @@ bool Knows(const Record& record, const CausalContext& context) {
   return record.seen.Covers(context.seen) && (!context.own || record.seen.Covers(context.own->dot));
 }
 
+// Of siblings the latest, so that nothing is lost before its time. nullopt: the key has no value.
+std::optional<uint64_t> ExpiryToKeep(const Record& record, uint64_t now_ms) {
+  std::optional<uint64_t> latest;
+  for (const Version* const version : VisibleVersions(record, now_ms)) {
+    if (version->expires_ms == 0) return 0;
+    latest = std::max(latest.value_or(0), version->expires_ms);
+  }
+  return latest;
+}
+
 }  // namespace
 
 void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall&& call, bool is_delete,
@@ -74,7 +84,8 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall&& call, bo
 
 // Everything that can be said about a write before its row is read.
 absl::Status Coordinator::PrepareWrite(const Turn& turn, WriteOp& op) const {
-  if (absl::Status status = CheckWrite(op.call, limits_, turn.now.wall_ms); !status.ok()) return status;
+  const uint64_t now_ms = clock_.StartOfTtlMs(turn.now);
+  if (absl::Status status = CheckWrite(op.call, limits_, now_ms); !status.ok()) return status;
   if (op.call.if_version || op.call.delta || op.call.version_above != 0) {
     return absl::InvalidArgumentError("keyspace \"" + op.keyspace->name +
                                       "\" knows no conditions and no add; make one that does with: gyre "
@@ -84,7 +95,8 @@ absl::Status Coordinator::PrepareWrite(const Turn& turn, WriteOp& op) const {
     op.call.write_id = {};
     op.call.retry = false;
   }
-  op.expires_ms = ExpiryOf(op.call, *op.keyspace, turn.now.wall_ms);
+  const Expiry expiry = ExpiryOf(op.call, *op.keyspace);
+  op.expires_ms = expiry.ttl_ms == 0 ? expiry.at_ms : now_ms + expiry.ttl_ms;
   if (op.call.context) {
     absl::StatusOr<CausalContext> context = DecodeContext(*op.call.context, op.keyspace->id, op.call.key);
     if (!context.ok()) return context.status();
@@ -168,12 +180,12 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   const bool lacks_own = op->context && op->context->own && !record.seen.Covers(op->context->own->dot);
   const bool may_overwrite = op->context && AddsToFullPartition(*op, record);  // a key that this node missed
   const bool must_read = from_future || lacks_own || op->call.retry || (op->is_delete && !op->context) ||
-                         replica_.filling(op->row_key) || may_overwrite;
+                         replica_.filling(op->row_key) || may_overwrite || op->call.keep_expiry;
   if (must_read && !found.record) {
     const ReplicaSet readers = ReadersOf(turn, *op->keyspace, op->token, op->call.strict);
-    const bool remembered = op->call.retry && op->keyspace->conflict == ConflictRule::kSiblings;
     auto gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
-                                           remembered ? op->call.write_id : WriteId{});
+                                           op->call.retry ? op->call.write_id : WriteId{},
+                                           op->keyspace->conflict == ConflictRule::kSiblings);
     gather->Start(turn, id);
     op->stage = WriteOp::Reading{std::move(gather)};
     AlarmAt(turn.now.steady + fetch_latency_.p95(), id);
@@ -185,11 +197,33 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
         absl::InvalidArgumentError(
             "context is from the future: no replica has seen what it claims. Read the key again"));
   }
+  if (op->call.retry && EndsAsRetry(turn, id, *op, *row, *base, record)) return;
   // Before the actor mints for this row, it must be known whether the row holds all that the actor minted for
   // it.
   replica_.NoticeOwnDots(row->latest, found.record);
   if (op->context) replica_.NoticeOwnDots(row->latest, *op->context);
   ChangeRow(turn, id, *op, *row, std::move(record));
+}
+
+// For a retry whose value the quorum does not hold: either no attempt has arrived, or the value was replaced.
+// False: it may be applied. That includes one which the record names as superseded, for it stays dead.
+bool Coordinator::EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row,
+                              const RecordBytes& base, const Record& record) {
+  if (std::ranges::count(record.superseded, op.call.write_id, &SupersededWrite::write_id) > 0) return false;
+  const Gather::Recall recall = std::get<WriteOp::Preparing>(op.stage).recall;
+  if (recall.replaced && op.keyspace->conflict == ConflictRule::kLastWriteWins && !record.empty()) {
+    Store(turn, id, op, row, base, EncodeContext({.seen = record.seen}, op.keyspace->id, op.call.key));
+    return true;
+  }
+  const uint64_t now_ms = clock_.Ms(turn.now);
+  const uint64_t age_ms = op.call.stamp_ms == 0 ? 0 : now_ms - std::min(now_ms, op.call.stamp_ms);
+  if (!recall.replaced && age_ms <= recall.memory_ms) return false;
+  FailWrite(turn, id,
+            absl::UnknownError(
+                "outcome unknown: the first attempt of this put was " + std::to_string(age_ms / 1000) +
+                " s ago by its stamp, and the replicas no longer know what became of it. This attempt "
+                "changed nothing. Read the key, and if need be put it again under a new write id"));
+  return true;
 }
 
 // What the write builds on, and the row that it changes; without the row (and a meaning) while one must be
@@ -245,7 +279,7 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
     if (!seen.ok()) return FailWrite(turn, id, seen.status());
     op.context = CausalContext{.seen = std::move(seen->seen)};
   }
-  op.stage = WriteOp::Preparing{*std::move(found)};
+  op.stage = WriteOp::Preparing{*std::move(found), gather.recall()};
   Resume(turn, id);
 }
 
@@ -273,7 +307,10 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
   if (!dot) return waiting_for_clock_.push_back(id);
   const size_t siblings_before = record.versions.size();
   const size_t bytes_before = row.latest ? row.latest->size() : 0;
+  if (op.call.keep_expiry) op.expires_ms = ExpiryToKeep(record, clock_.Ms(turn.now)).value_or(op.expires_ms);
   if (op.is_delete) {
+    // With a context of its own it has read no quorum, and cannot tell.
+    op.was_absent = !op.call.context && VisibleVersions(record, clock_.Ms(turn.now)).empty();
     ApplyDelete(record, *dot, *context, op.keyspace->conflict);
   } else {
     ApplyPut(

@@ -1,12 +1,14 @@
 // Gather: reads one row from its replicas.
 #include "server/core/coordinator/gather.h"
 
+#include <algorithm>
+
 namespace gyre {
 
 auto Gather::Ask(const Turn& turn, OpId op) const {
   return [this, &turn, op](NodeId to) {
     const ReplicaSet& replicas = fanout_.replicas();
-    turn.Send(to, op, peer::FetchRow{row_key_, replicas.hint_for(replicas.SlotOf(to)), write_id_});
+    turn.Send(to, op, peer::FetchRow{row_key_, replicas.hint_for(replicas.SlotOf(to)), write_id_, marks_});
   };
 }
 
@@ -22,6 +24,8 @@ Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply 
   const int slot = fanout_.Awaited(from);
   if (slot < 0) return fanout_.verdict();
   if (reply.code != absl::StatusCode::kOk) return fanout_.Failed(turn, slot, Ask(turn, op));
+  recall_.replaced = recall_.replaced || reply.replaced;
+  recall_.memory_ms = std::max(recall_.memory_ms, reply.memory_ms == 0 ? UINT64_MAX : reply.memory_ms);
   records_[static_cast<size_t>(slot)] = {std::move(reply.record), reply.cut};
   good_ = static_cast<uint8_t>(good_ | 1u << slot);
   return fanout_.Yes(turn, slot);

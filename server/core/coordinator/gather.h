@@ -16,9 +16,10 @@ class Gather {
  public:
   Gather() = default;
   // REQUIRES: 1 <= need <= replicas.size().
-  // `write_id`: of the put that is to follow, if it is a retry.
-  Gather(const ReplicaSet& replicas, int need, std::string row_key, const WriteId& write_id = {})
-      : fanout_(replicas, need), row_key_(std::move(row_key)), write_id_(write_id) {}
+  // `write_id`, `marks`: as in peer::FetchRow.
+  Gather(const ReplicaSet& replicas, int need, std::string row_key, const WriteId& write_id = {},
+         bool marks = true)
+      : fanout_(replicas, need), row_key_(std::move(row_key)), write_id_(write_id), marks_(marks) {}
 
   void Start(const Turn& turn, OpId op);
   void AskNext(const Turn& turn, OpId op);
@@ -26,6 +27,13 @@ class Gather {
   // ignored.
   Verdict Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply reply);
   Verdict Lost(const Turn& turn, OpId op, NodeId node);
+
+  // What the replicas that answered remember of the put that is retried.
+  struct Recall {
+    bool replaced = false;   // one has stored it, and holds its value no more
+    uint64_t memory_ms = 0;  // the longest time for which one knows all its puts
+  };
+  Recall recall() const { return recall_; }
 
   const Fanout& fanout() const { return fanout_; }
   size_t bytes() const;  // of all answers so far
@@ -43,6 +51,8 @@ class Gather {
   Fanout fanout_;
   std::string row_key_;
   WriteId write_id_;
+  Recall recall_;
+  bool marks_ = true;
   uint8_t good_ = 0;  // bit per slot: records_ holds its answer
   std::array<CutRecord, Quorum::kReplicasMax> records_;
 };

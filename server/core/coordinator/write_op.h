@@ -23,6 +23,7 @@ struct WriteOp {
   // It waits for its row, or for the clock that mints its dot.
   struct Preparing {
     CutRecord found;  // by Reading; without a record until it has been there
+    Gather::Recall recall;
   };
   // It reads a quorum, for this node's row may lack what it has to build on.
   struct Reading {
@@ -72,7 +73,8 @@ struct WriteOp {
   std::shared_ptr<const View> view;  // keeps `keyspace` alive
   const KeyspaceSpec* keyspace = nullptr;
   bool is_delete = false;
-  PutCall call;  // of a delete: without value
+  bool was_absent = false;  // it found no value to delete
+  PutCall call;             // of a delete: without value
   Token token;
   std::string row_key;
   std::string own_key;       // of what this node changes: the row, or as a fallback its hint

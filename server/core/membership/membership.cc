@@ -208,6 +208,7 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
     }
   }
   Settle(now, out);
+  TendSpreading(now, out);
 }
 
 Micros Membership::next_deadline() const {
@@ -215,6 +216,7 @@ Micros Membership::next_deadline() const {
   Micros next = gossip_at_;
   if (proposer_) next = std::min(next, retry_at_);
   if (moves_.moving()) next = std::min(next, moves_at_);
+  if (!spreading_.empty()) next = std::min(next, ask_epochs_at_);
   for (const Pending& pending : changes_) next = std::min(next, pending.change.deadline);
   return next;
 }

@@ -149,6 +149,13 @@ class Membership {
     bool unasked = false;  // nobody waits for an answer
     Micros since = {};     // when it was asked for
   };
+  // A change that is made, and whose answer waits for the members that have not heard of it.
+  struct Spreading {
+    uint64_t ticket = 0;
+    std::shared_ptr<const View> view;
+    std::set<NodeId> unaware = {};
+    std::optional<Micros> until = {};
+  };
   // Something this node would do by itself, if nobody else does.
   struct Intent {
     size_t kind = 0;  // of LayoutChange::What
@@ -267,6 +274,11 @@ class Membership {
   absl::Status StatusAtDeadline(const Pending& pending) const;
   uint64_t Random();
 
+  // Answers that wait for the other members (membership_spread.cc).
+  void AnswerWhenKnown(uint64_t ticket);
+  void HeardOfEpoch(NodeId from, uint64_t epoch);
+  void TendSpreading(Now now, MembershipOutbox& out);
+
   Config config_;
   AddressBook book_;
   Formation formation_;
@@ -311,6 +323,8 @@ class Membership {
   int refusals_ = 0;                  // in a row
   uint64_t round_ = 0;                // the highest ballot round used or seen
   uint64_t random_state_;
+  std::deque<Spreading> spreading_;
+  Micros ask_epochs_at_;
 
   std::deque<control::Body> to_self_;  // a node talks to itself as to others; handled before a method returns
   std::optional<Intent> intent_;

@@ -62,6 +62,7 @@ struct LayoutChange {
   uint64_t ticket = 0;
   Micros deadline;
   What what;
+  bool until_known = false;  // OK is told when the members that are up have the layout, or two seconds later
 };
 
 // What a change is made of.

@@ -169,6 +169,7 @@ void Membership::Receive(Now now, Sender from, const control::Hello& hello, Memb
     WarnOncePerMinute(now, from.id, "The list of known nodes is full: further nodes are not found.", out);
   }
   NoteWhatVotersKnow(from.id, hello.layout_epoch, out);
+  HeardOfEpoch(from.id, hello.layout_epoch);
   HeardWhatItKnows(now, from.id, hello);
   if (view()) HeardOfLeavers(now, hello);
   if (hello.layout_epoch < epoch()) {

@@ -31,6 +31,9 @@ struct PutCall {
   std::optional<int64_t> delta = {};        // set: it is the call Add
   uint64_t stamp_ms = 0;
   uint64_t version_above = 0;
+  // For all keyspaces.
+  bool keep_expiry = false;
+  uint64_t else_expires_ms = 0;
 };
 struct DeleteCall {
   std::string keyspace;
@@ -77,6 +80,7 @@ struct WriteResult {
   int acks = 0;
   int fallbacks = 0;
   bool is_delete = false;
+  bool was_absent = false;          // of a delete
   uint64_t version = 0;             // in a linearizable keyspace
   std::optional<int64_t> sum = {};  // of an add
 };

@@ -70,13 +70,17 @@ struct StoreReply {
 };
 struct FetchRow {
   std::string row_key;
-  NodeId hint_for;   // set: the receiver is a fallback; NOT_FOUND when it holds nothing for that node
-  WriteId write_id;  // set: of a put that is retried; the record says if it was superseded
+  NodeId hint_for;    // set: the receiver is a fallback; NOT_FOUND when it holds nothing for that node
+  WriteId write_id;   // set: of a put that is retried; the reply says what is remembered of it
+  bool marks = true;  // and if it was superseded, so does the record. Not where the last write wins
 };
 struct FetchReply {
   absl::StatusCode code = absl::StatusCode::kOk;
   RecordBytes record;  // nullptr: no row
   uint64_t cut = 0;    // the stable cut under which it was read
+  // With a write id (replica/recent_writes.h):
+  bool replaced = false;   // the sender has stored that put, and holds its value no more
+  uint64_t memory_ms = 0;  // it knows all puts of so long; 0: it runs 0.2, and does not say
 };
 struct FetchPage {
   static constexpr uint32_t kBytesMax = 1 << 20;
@@ -161,6 +165,9 @@ struct CutState {
   uint64_t all = 0;        // it knows that all members held this
   bool filling = false;
   uint64_t kept_cut = 0;  // while it fills only the ranges that it gains: it holds this cut for the others
+  // For peer_clocks.h; zero: none.
+  Micros steady = {};  // the sender's steady clock
+  Micros echo = {};    // the receiver's, as it last told it, plus the time since that was heard
 };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
 struct Propose {

@@ -1,26 +1,85 @@
-// The median of the members' clocks.
+// The median of the members' clocks, each of which is known to lie between two bounds.
 #include "server/core/repair/peer_clocks.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <vector>
 
 namespace gyre {
 
-int64_t PeerClocks::OffsetMs(const Turn& turn, std::optional<int64_t> expected) const {
-  // As offsets to this node's own clock, which is one of them.
-  std::vector<int64_t> offsets = {0};
-  for (const auto& [node, clock] : clocks_) {
-    const Micros age = turn.now.steady - clock.heard_at;
-    if (node == turn.self || age > kForgottenAfter || turn.view()->ring.IndexOf(node) < 0) continue;
-    offsets.push_back(static_cast<int64_t>(clock.wall_ms) + age.value / 1000 -
-                      static_cast<int64_t>(turn.now.wall_ms));
+void PeerClocks::Stamp(Now now, NodeId node, peer::CutState& state) const {
+  state.wall_ms = now.wall_ms;
+  state.steady = std::max(now.steady, Micros{1});
+  const auto clock = clocks_.find(node);
+  const bool echoes = clock != clocks_.end() && clock->second.its_steady != Micros{};
+  state.echo = echoes ? clock->second.its_steady + (now.steady - clock->second.heard_at) : Micros{};
+}
+
+bool PeerClocks::Heard(Now now, NodeId node, const peer::CutState& state) {
+  const int64_t least = AgreedClock::OffsetOf({now.steady, state.wall_ms});
+  // Steady clocks run at slightly different rates. An echo that is further ahead is of an earlier boot.
+  constexpr Micros kAheadMax = Millis(10);
+  int64_t most = kUnbounded;
+  if (state.steady == Micros{}) {
+    most = least;  // 0.2 sends no echo, and has to be believed
+  } else if (state.echo != Micros{} && state.echo < now.steady + kAheadMax) {
+    most = least + std::max<int64_t>((now.steady - state.echo).value / 1000, 0);
+  }
+  const bool first = clocks_.insert_or_assign(node, Clock{{least, most}, now.steady, state.steady}).second;
+  return state.steady != Micros{} && (first || state.echo == Micros{});
+}
+
+const PeerClocks::Clock* PeerClocks::Find(Now now, NodeId node) const {
+  const auto clock = clocks_.find(node);
+  return clock == clocks_.end() || now.steady - clock->second.heard_at > kForgottenAfter ? nullptr
+                                                                                         : &clock->second;
+}
+
+// A member that was not heard may have any time. With a majority of clocks that agree, the others cannot
+// move the median far. With all clocks, it is known whether they agree or not.
+void PeerClocks::Agree(Now now, NodeId self, std::span<const NodeId> members, AgreedClock& clock) const {
+  if (members.empty()) return;
+  std::vector<int64_t> least;
+  std::vector<int64_t> most;
+  clock.slowest_other.reset();
+  for (const NodeId node : members) {
+    AgreedClock::Offsets offsets = {-kUnbounded, kUnbounded};
+    if (node == self) {
+      offsets.least = offsets.most = AgreedClock::OffsetOf(now);
+    } else if (const Clock* const other = Find(now, node)) {
+      offsets = other->offsets;
+      clock.slowest_other = std::min(clock.slowest_other.value_or(kUnbounded), offsets.least);
+    }
+    least.push_back(offsets.least);
+    most.push_back(offsets.most);
+  }
+  const auto nth = [](std::vector<int64_t>& values, size_t place) {
+    std::ranges::nth_element(values, values.begin() + static_cast<ptrdiff_t>(place));
+    return values[place];
+  };
+  const AgreedClock::Offsets median = {nth(least, (members.size() - 1) / 2), nth(most, members.size() / 2)};
+  const auto drift = static_cast<int64_t>(clock.drift_ms);
+  // Messages that waited somewhere tell less than is known already.
+  if (clock.median && median.least <= clock.median->least && clock.median->most <= median.most) return;
+  if (median.most - median.least <= 2 * drift) {
+    clock.median = median;
+  } else if (clock.median &&
+             (clock.median->most + drift < median.least || clock.median->least - drift > median.most)) {
+    clock.median.reset();  // a majority contradicts it, as after both clocks of this machine stood still
+  }
+}
+
+int64_t PeerClocks::OffsetMs(Now now, std::span<const NodeId> members) const {
+  const int64_t own = AgreedClock::OffsetOf(now);
+  std::vector<int64_t> offsets = {own};
+  for (const NodeId node : members) {
+    const Clock* const clock = Find(now, node);
+    if (clock == nullptr) continue;
+    const auto [least, most] = clock->offsets;
+    if (most - least <= kRoundTripMaxMs) offsets.push_back(least + (most - least) / 2);
   }
   const auto median = offsets.begin() + static_cast<ptrdiff_t>((offsets.size() - 1) / 2);
-  std::nth_element(offsets.begin(), median, offsets.end());
-  if (!expected || offsets.size() % 2 == 1) return -*median;
-  const int64_t faster = *std::min_element(median + 1, offsets.end());
-  return std::abs(faster + *expected) < std::abs(*median + *expected) ? -faster : -*median;
+  std::ranges::nth_element(offsets, median);
+  return own - *median;
 }
 
 }  // namespace gyre

@@ -1,36 +1,51 @@
-// How this node's clock stands to those of the other members.
+// What this node knows of the other members' clocks.
 //
-// A node whose clock is far ahead would mint dots that others can follow only by force, and one whose clock
-// is far behind lets values live too long. Each member says its clock about once a second (stable_cut.h); the
-// median of all is taken for the time. A value driven by its node.
+// Each member tells its clock about once a second (stable_cut.h). A message may be old when it is read: it
+// waits in a socket while this node is paused. So it only proves that the sender's clock is *at least* what
+// it says. To bound its age, it carries an echo of this node's steady clock, as NTP does.
+//
+// A value driven by its node.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 
+#include "server/core/base/agreed_clock.h"
 #include "server/core/base/time.h"
-#include "server/core/message/turn.h"
+#include "server/core/message/message.h"
 
 namespace gyre {
 
 class PeerClocks {
  public:
-  void Heard(const Turn& turn, NodeId node, uint64_t wall_ms) { clocks_[node] = {wall_ms, turn.now.steady}; }
+  // Sets the clocks of a message that leaves for `node` now.
+  void Stamp(Now now, NodeId node, peer::CutState& state) const;
+  // Returns whether the sender is to be answered at once: its last message cannot have had an echo.
+  bool Heard(Now now, NodeId node, const peer::CutState& state);
+  // Its next life may have another clock.
+  void Forget(NodeId node) { clocks_.erase(node); }
 
-  // How many milliseconds this node's clock is ahead of the median of the members' clocks (of two, of the
-  // slower one); negative: behind. 0 while no other clock is known.
-  // With `expected`, of two the one by which the offset is nearer to that.
-  int64_t OffsetMs(const Turn& turn, std::optional<int64_t> expected = {}) const;
+  // Tells `clock` what the clocks of `members` show. This node's own is one of them if `self` is.
+  void Agree(Now now, NodeId self, std::span<const NodeId> members, AgreedClock& clock) const;
+
+  // How many milliseconds this node's clock is ahead of the median of its own and the members' that are known
+  // (of two, of the slower one); negative: behind. 0 while no other clock is known.
+  int64_t OffsetMs(Now now, std::span<const NodeId> members) const;
 
  private:
-  // A clock that was not heard of for so long is not known any more.
-  static constexpr Micros kForgottenAfter = Seconds(60);
+  static constexpr Micros kForgottenAfter = Seconds(10);
+  static constexpr int64_t kRoundTripMaxMs = 1000;  // of a message that OffsetMs goes by
+  static constexpr int64_t kUnbounded = INT64_MAX / 4;
 
   struct Clock {
-    uint64_t wall_ms = 0;
+    AgreedClock::Offsets offsets;
     Micros heard_at;
+    Micros its_steady;  // in that message; zero: it runs 0.2
   };
+  const Clock* Find(Now now, NodeId node) const;
+
   std::map<NodeId, Clock> clocks_;
 };
 

@@ -85,15 +85,13 @@ void StableCut::Tick(const Turn& turn) {
   self_.all = parts_.replica.cuts().all;
   if (turn.now.steady >= publish_at_ || !SameNews(self_, published_)) Publish(turn);
   blockers_ = FindBlockers(turn);
-  clock_offset_ms_ = clocks_.OffsetMs(turn);
+  clock_offset_ms_ = clocks_.OffsetMs(turn.now, MembersOf(turn));
   AgreeOnTime(turn);
   next_at_ = publish_at_;
 }
 
 void StableCut::AgreeOnTime(const Turn& turn) {
-  const auto before = static_cast<int64_t>(turn.now.wall_ms - parts_.clock.Ms(turn.now));
-  parts_.clock.median = {turn.now.steady,
-                         turn.now.wall_ms - static_cast<uint64_t>(clocks_.OffsetMs(turn, before))};
+  clocks_.Agree(turn.now, turn.self, MembersOf(turn), parts_.clock);
 }
 
 // The promise is kept from the moment it is decided, and told once it is durable.
@@ -132,7 +130,7 @@ void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, 
   if (op <= member.op) return;
   member = {op, fence, state};
   parts_.replica.PeerHolds(from, state.filling ? state.kept_cut : state.cut);
-  clocks_.Heard(turn, from, state.wall_ms);
+  if (clocks_.Heard(turn.now, from, state) && turn.Up(from)) PeerUp(turn, from);
   AgreeOnTime(turn);
   HearCuts(turn);
   if (IsOldMember(turn)) joins_ = false;
@@ -149,7 +147,7 @@ bool StableCut::ShowsOlderCopy(const Turn& turn, const peer::CutState& state) co
 // A newcomer may have fetched all before the next round, and takes the cut of those that it has heard by
 // then.
 void StableCut::PeerUp(const Turn& turn, NodeId node) {
-  if (published_.wall_ms != 0) return turn.Send(node, next_op_++, published_);
+  if (published_.wall_ms != 0) return Tell(turn, node, next_op_++);
   next_at_ = publish_at_ = {};
 }
 
@@ -173,6 +171,7 @@ void StableCut::HearCuts(const Turn& turn) {
 }
 
 void StableCut::LayoutsChanged(const Turn& turn) {
+  AgreeOnTime(turn);
   const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
                      turn.view()->ring.IndexOf(turn.self) >= 0;
   if (joins) parts_.replica.DoubtMintFloor();
@@ -260,9 +259,15 @@ void StableCut::Publish(const Turn& turn) {
   published_ = self_;
   publish_at_ = turn.now.steady + kEvery;
   for (const NodeId node : MembersOf(turn)) {
-    if (node != turn.self && turn.Up(node)) turn.Send(node, next_op_, self_);
+    if (node != turn.self && turn.Up(node)) Tell(turn, node, next_op_);
   }
   ++next_op_;
+}
+
+void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
+  peer::CutState state = published_;
+  clocks_.Stamp(turn.now, node, state);
+  turn.Send(node, op, state);
 }
 
 std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const {

@@ -79,7 +79,10 @@ class StableCut {
   // It is told at once what was told last.
   void PeerUp(const Turn& turn, NodeId node);
   // What it said is no news any more: its next life may say less.
-  void PeerLost(NodeId node) { members_.erase(node); }
+  void PeerLost(NodeId node) {
+    members_.erase(node);
+    clocks_.Forget(node);
+  }
   // A batch with `marks` ended.
   void Committed(const CutMarks& marks, bool ok);
   // The members are others. A new one mints nothing before it knows what they have promised.
@@ -129,6 +132,7 @@ class StableCut {
   void Confirm(const Turn& turn);
   void Persist(const Turn& turn);
   void Publish(const Turn& turn);
+  void Tell(const Turn& turn, NodeId node, OpId op) const;
   void HearCuts(const Turn& turn);
   uint64_t CutOfFull(const Turn& turn);
 

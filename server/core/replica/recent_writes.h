@@ -1,44 +1,54 @@
-// The puts that this node stored lately, so that a retry of one whose value has been replaced since does not
-// bring it back. In memory: what it forgets is a second put.
+// The puts that this node stored lately.
+//
+// Alice puts "milk", and the answer is lost. Bob reads it, and replaces it with "eggs". Now the record has no
+// trace of Alice's write id, so her retry would bring "milk" back. This memory tells the retry that it is
+// one.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <vector>
 
+#include "server/core/base/time.h"
 #include "storage/causal/record.h"
 
 namespace gyre {
 
-// Bounded: a later put takes the place of an earlier one, by chance. It holds most of what was stored in the
-// last some seconds, at tens of thousands of puts a second; and retries come within seconds.
+// Exact: it forgets the oldest puts first, and knows how far back it has all of them. It keeps the last
+// kWritesMin, and beyond those all of the last kKept, up to kWritesMax. A put takes 40 bytes.
 //
-// Many are added for one that is looked for. So they lie in the order in which they came, and only a small
-// table is written here and there: in one of 5 MiB each put would wait for memory.
+// Many puts are added for one that is looked for. So adding only appends, and Find makes the index.
 class RecentWrites {
  public:
-  void Add(const NamedWrite& write) {
+  static constexpr size_t kWritesMin = 1 << 17;
+  static constexpr size_t kWritesMax = 1 << 22;
+  static constexpr Micros kKept = Seconds(15);  // three times the SDK's default timeout
+
+  // Nothing was stored before `now` in this life.
+  void Begin(Micros now) { complete_since_ = now; }
+  void Add(const NamedWrite& write, Micros now) {
     if (write.write_id.empty()) return;
-    if (writes_.empty()) {
-      writes_.resize(kPlaces);
-      places_.resize(kPlaces);
-    }
-    writes_[next_] = write;
-    places_[write.write_id.low % kPlaces] = next_;
-    next_ = (next_ + 1) % kPlaces;
+    if (chunks_.empty() || chunks_.back().writes.size() == kChunkWrites) BeginChunk(now);
+    chunks_.back().writes.push_back(write);
   }
-  // Null when it is not known, or not any more.
-  const NamedWrite* Find(const WriteId& id) const {
-    if (writes_.empty() || id.empty()) return nullptr;
-    const NamedWrite& write = writes_[places_[id.low % kPlaces]];
-    return write.write_id == id ? &write : nullptr;
-  }
+  // Null when it is not known, or not any more. Valid until the next Add.
+  const NamedWrite* Find(const WriteId& id);
+  // By the steady clock: every put that was stored after this is found.
+  Micros complete_since() const { return complete_since_; }
 
  private:
-  static constexpr uint32_t kPlaces = 1 << 17;  // 5.5 MiB
+  static constexpr size_t kChunkWrites = 1 << 15;
 
-  std::vector<NamedWrite> writes_;  // a ring
-  std::vector<uint32_t> places_;    // in it, by id
-  uint32_t next_ = 0;
+  struct Chunk {
+    std::vector<NamedWrite> writes;
+    std::vector<uint16_t> index;  // open addressing: places in `writes`, plus one
+    size_t indexed = 0;           // of `writes`
+    Micros full_at;
+  };
+  void BeginChunk(Micros now);
+
+  std::deque<Chunk> chunks_;  // the oldest first
+  Micros complete_since_;
 };
 
 }  // namespace gyre

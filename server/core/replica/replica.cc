@@ -142,6 +142,8 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   if (!HasRoomFor(store, row->latest, merged)) return answer(room_.code());
   if (store.hint_for && !HintFits(key, *row, merged)) return answer(absl::StatusCode::kResourceExhausted);
   if (!below) NoticeOwnDots(row->latest, store.record);
+  // A put may arrive after what has replaced it, and then no commit holds it.
+  if (!below && merged != store.record) Remember(turn, *store.record, nullptr);
   // The sender had less than this node, or what is superseded: it learns that here and not by another round.
   const bool more = store.return_more && (merged == nullptr || *merged != *store.record);
   if (more) {
@@ -241,9 +243,29 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   if (fetch.hint_for && (row->committed == nullptr || IsEmptyRecord(row->committed))) {
     return answer({.code = absl::StatusCode::kNotFound});
   }
-  RecordBytes record = row->committed;
-  if (const NamedWrite* write = recent_.Find(fetch.write_id)) record = WithSuperseded(record, *write);
-  answer({.record = std::move(record), .cut = fetch.hint_for ? 0 : read_cut(key)});
+  peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : read_cut(key)};
+  if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
+  answer(std::move(reply));
+}
+
+// The puts of `record`. Of siblings, only those that `before` had not seen.
+void Replica::Remember(const Turn& turn, const std::string& record, const RecordBytes& before) {
+  const auto puts = PutsOf(record);
+  for (const NamedWrite& put : puts) {
+    if (puts.size() == 1 || before == nullptr || SeenCounter(*before, put.dot.actor) < put.dot.counter)
+      recent_.Add(put, turn.now.steady);
+  }
+}
+
+void Replica::Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply) {
+  const int64_t memory_ms = (turn.now.steady - recent_.complete_since()).value / 1000;
+  reply.memory_ms = static_cast<uint64_t>(std::max<int64_t>(memory_ms, 1));
+  const NamedWrite* const write = recent_.Find(fetch.write_id);
+  if (write == nullptr) return;
+  RecordBytes marked = WithSuperseded(reply.record, *write);
+  // Below the cut, the row may have been collected with all that it had seen.
+  reply.replaced = marked != reply.record || write->dot.counter <= cuts_.all;
+  if (fetch.marks) reply.record = std::move(marked);
 }
 
 void Replica::FetchPage(const Turn& turn, FromPeer input) const {
@@ -290,7 +312,7 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
     if (row.after != nullptr) PrefetchRecord(*row.after);
   }
   for (const RowCommit& row : batch.rows) {  // by itself: a count of references would wait for each store
-    if (ok && row.after != nullptr) recent_.Add(NewestPut(*row.after));
+    if (ok && row.after != nullptr) Remember(turn, *row.after, row.before);
   }
   for (const RowCommit& row : batch.rows) {
     bytes_on_the_way_ -= BytesOf(row.row_key, row.after);

@@ -49,6 +49,9 @@ class Replica {
         rows_(limits.row_cache_bytes),
         clock_(std::move(clock)) {}
 
+  // Before the first row is stored.
+  void Begin(const Turn& turn) { recent_.Begin(turn.now.steady); }
+
   // `input` holds the message of the type that the name says.
   void StoreRow(const Turn& turn, FromPeer&& input);
   void FetchRow(const Turn& turn, FromPeer&& input);
@@ -198,6 +201,8 @@ class Replica {
   void Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after);
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
   bool HasRoomFor(const peer::StoreRow& store, const RecordBytes& before, const RecordBytes& after) const;
+  void Remember(const Turn& turn, const std::string& record, const RecordBytes& before);
+  void Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply);
   bool IsBelowCut(const Turn& turn, const peer::StoreRow& store) const;
   uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
 
