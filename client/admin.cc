@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/admin_stubs.h"
+#include "client/callbacks.h"
 #include "client/credentials.h"
 #include "client/endpoint.h"
 #include "client/wire.h"
@@ -115,6 +116,7 @@ AdminClient::AdminClient(std::vector<std::string> endpoints, milliseconds timeou
 AdminClient::~AdminClient() = default;
 
 absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
+  if (absl::Status status = MayBlock(); !status.ok()) return status;
   const auto deadline = std::chrono::system_clock::now() + timeout_;
   absl::Status failure = absl::UnavailableError("there is no node to ask: give at least one endpoint");
   std::vector<std::string> endpoints;

@@ -20,6 +20,13 @@ std::string NewWriteId(Connection& connection) {
   return id;
 }
 
+absl::Status WrongFirstSentAt(uint64_t now_ms) {
+  return absl::UnknownError(
+      "outcome unknown: the key refuses the first_sent_at_ms of this put, so it cannot tell what became of "
+      "other attempts. The cluster's time is " +
+      std::to_string(now_ms) + " ms; check this machine's clock");
+}
+
 void IfWrite(auto& request, auto visit) {
   if (auto* put = std::get_if<PutRequest>(&request)) visit(*put);
   if (auto* del = std::get_if<DeleteRequest>(&request)) visit(*del);
@@ -35,6 +42,8 @@ Call::Call(std::shared_ptr<Connection> connection, Request request, Settings set
   assert(settings.timeout.count() > 0);
   IfWrite(request_, [&](auto& write) {
     if (write.write_id.empty()) write.write_id = NewWriteId(*connection_);
+    stamp_is_given_ = write.stamp_ms != 0;
+    resumed_without_stamp_ = write.retry && !stamp_is_given_;
   });
   deadline_ = connection_->Now() + settings.timeout;
   if (settings.not_first) tried_.push_back(*settings.not_first);
@@ -55,10 +64,17 @@ bool Call::IsExactWrite() const {
 void Call::Done(AttemptResult result) {
   if (result.fate == Fate::kAnswered && result.status.ok()) return Finish(std::move(result.reply));
   if (result.refusal && !absl::IsUnavailable(result.status)) {  // the last word on all attempts
+    if (absl::IsAborted(result.status) && resumed_without_stamp_) {
+      return End(
+          absl::UnknownError("outcome unknown: the condition does not hold now, but an earlier attempt of "
+                             "this put may be the cause. "
+                             "Read the key; with first_sent_at_ms the key could tell"));
+    }
     if (absl::IsAborted(result.status))
       result.status.SetPayload(kVersionPayload, absl::Cord(std::to_string(result.refusal->version)));
     return End(std::move(result.status));
   }
+  if (result.refusal && stamp_is_given_) return End(WrongFirstSentAt(result.refusal->stamp_ms));
   if (result.refusal) connection_->CorrectStamp(result.refusal->stamp_ms);
   if (result.refusal || IsExactWrite()) plan_.Exact();
   const NextStep next = plan_.After(result.fate, result.status);
@@ -76,7 +92,7 @@ void Call::Attempt(PeerId peer) {
   IfWrite(request_, [&](auto& write) {
     // Also to the same node: its process may be another by now, and it may forward to any coordinator.
     if (plan_.may_have_been_sent()) write.retry = true;
-    if (!write.retry) write.stamp_ms = connection_->Stamp();
+    if (!plan_.may_have_effect() && !stamp_is_given_) write.stamp_ms = connection_->Stamp();
   });
   peer_ = peer;
   if (asked_.size() == kAskedMax) asked_.erase(asked_.begin());

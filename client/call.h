@@ -57,6 +57,9 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
   Request request_;
   const Settings settings_;
   RetryPlan plan_;
+  bool stamp_is_given_ = false;  // by the program, so it cannot be corrected
+  // Its stamp is of now, although an earlier run of the program may have sent it long ago.
+  bool resumed_without_stamp_ = false;
   TimePoint deadline_;
   std::atomic<PeerId> peer_{0};
   std::vector<PeerId> asked_;  // the last kAskedMax

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/call.h"
+#include "client/callbacks.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -21,9 +22,9 @@ class CallOf final : public Call {
   void Finish(absl::StatusOr<Reply> reply) override {
     // Moved out first, so that what the callback owns dies with this call and not with its last reference.
     const std::function<void(absl::StatusOr<Result>)> done = std::move(done_);
-    if (!reply.ok()) return done(reply.status());
-    if (Result* result = std::get_if<Result>(&*reply)) return done(std::move(*result));
-    done(absl::InternalError("the node answered with another kind of reply than was asked for"));
+    if (!reply.ok()) return Answer(done, reply.status());
+    if (Result* result = std::get_if<Result>(&*reply)) return Answer(done, std::move(*result));
+    Answer(done, absl::InternalError("the node answered with another kind of reply than was asked for"));
   }
 
  private:

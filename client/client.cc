@@ -2,13 +2,13 @@
 #include "gyre/client.h"
 
 #include <absl/strings/escaping.h>
-#include <absl/synchronization/notification.h>
 #include <algorithm>
 #include <sstream>
 #include <utility>
 #include <variant>
 
 #include "client/call_of.h"
+#include "client/callbacks.h"
 #include "client/credentials.h"
 #include "client/endpoint.h"
 #include "client/forks.h"
@@ -50,21 +50,13 @@ absl::Status Check(const Request& request, milliseconds timeout) {
 template <typename Result>
 void StartCall(const std::shared_ptr<Connection>& connection, Request request, Call::Settings settings,
                Client::Callback<Result> done) {
-  if (absl::Status status = Check(request, settings.timeout); !status.ok()) return done(std::move(status));
+  if (absl::Status status = Check(request, settings.timeout); !status.ok())
+    return Answer(done, std::move(status));
   std::make_shared<CallOf<Result>>(connection, std::move(request), settings, std::move(done))->Start();
 }
 
-// Waits for the answer of an asynchronous call.
-template <typename Answer>
-Answer Await(const std::function<void(std::function<void(Answer)>)>& start) {
-  std::optional<Answer> answer;
-  absl::Notification answered;
-  start([&](Answer given) {
-    answer.emplace(std::move(given));
-    answered.Notify();
-  });
-  answered.WaitForNotification();
-  return *std::move(answer);
+TimePoint LastStart(Connection& connection, milliseconds timeout) {
+  return connection.Now() + std::min(timeout, kTimeoutMax);
 }
 
 }  // namespace
@@ -176,9 +168,10 @@ Client::Client(std::shared_ptr<Connection> connection, const Options& options)
 
 void Client::AsyncPut(std::string key, std::string value, const PutOptions& options,
                       Callback<PutResult> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   if (options.may_have_been_sent && options.write_id.empty()) {
-    return done(absl::InvalidArgumentError("a put that may have been sent before needs its write_id"));
+    return Answer(done,
+                  absl::InvalidArgumentError("a put that may have been sent before needs its write_id"));
   }
   PutRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                      .key = std::move(key),
@@ -193,7 +186,10 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
                      .beyond_partition_limit = options.beyond_partition_limit,
                      .if_absent = options.if_absent,
                      .if_version = options.if_version,
-                     .version_above = options.version_above};
+                     .version_above = options.version_above,
+                     .stamp_ms = options.may_have_been_sent ? options.first_sent_at_ms : 0,
+                     .keep_expiry = options.keep_expiry,
+                     .else_expires_at_ms = options.else_expires_at_ms};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<PutResult>(handle_->connection, std::move(request),
                        {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_)},
@@ -201,7 +197,7 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
 }
 
 void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   PutRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                      .key = std::move(key),
                      .ttl = options.ttl,
@@ -212,7 +208,7 @@ void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options,
 }
 
 void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetResult> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   GetRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                      .key = std::move(key),
                      .r = options.r,
@@ -237,7 +233,7 @@ void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetRe
 }
 
 void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback<DeleteResult> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   DeleteRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                         .key = std::move(key),
                         .w = options.w,
@@ -251,7 +247,7 @@ void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback
 }
 
 void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done) {
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   ScanRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                       .prefix = options.prefix,
                       .cursor = std::move(cursor),
@@ -265,7 +261,7 @@ void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<
 
 void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done) {
   constexpr uint64_t kPageRowsMax = 1000;
-  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return done(std::move(here));
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   ScanRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                       .prefix = options.prefix,
                       .cursor = std::move(cursor),
@@ -280,10 +276,9 @@ void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callbac
 
 void Client::AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                          std::function<void(absl::Status)> done) {
-  const TimePoint last_start =
-      handle_->connection->Now() + std::min(options.timeout.value_or(timeout_), kTimeoutMax);
-  StartUpdate(std::make_shared<Updating>(Updating{*this, handle_->connection, std::move(key),
-                                                  std::move(resolve), options, std::move(done), last_start}));
+  const TimePoint last_start = LastStart(*handle_->connection, options.timeout.value_or(timeout_));
+  StartUpdate({*this, handle_->connection, std::move(key), options, last_start}, std::move(resolve),
+              std::move(done));
 }
 
 absl::StatusOr<PutResult> Client::Add(std::string key, int64_t delta, const AddOptions& options) {
@@ -307,8 +302,8 @@ absl::StatusOr<DeleteResult> Client::Delete(std::string key, const DeleteOptions
 }
 
 absl::Status Client::Update(std::string key, const Resolver& resolve, const UpdateOptions& options) {
-  return Await<absl::Status>(
-      [&](auto done) { AsyncUpdate(std::move(key), resolve, options, std::move(done)); });
+  const TimePoint last_start = LastStart(*handle_->connection, options.timeout.value_or(timeout_));
+  return RunUpdate({*this, handle_->connection, std::move(key), options, last_start}, resolve);
 }
 
 absl::Status Client::Range(const RangeOptions& options, const std::function<bool(const ScanRow&)>& visit) {

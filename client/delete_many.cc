@@ -1,8 +1,10 @@
 // Deletes many keys, some at a time.
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
+#include <atomic>
 #include <utility>
 
+#include "client/callbacks.h"
 #include "gyre/client.h"
 
 namespace gyre {
@@ -41,22 +43,22 @@ class UnderWay {
 
 // Each row that `find` visits, with the context that it was read with.
 absl::StatusOr<uint64_t> DeleteFound(Client& client, const DeleteOptions& options, const auto& find) {
-  uint64_t deleted = 0;
+  std::atomic<uint64_t> deleted = 0;
   UnderWay under_way;
   absl::Status status = find([&](const ScanRow& row) {
     if (!under_way.Begin()) return false;
     DeleteOptions seen = options;
     seen.context = row.context;
-    client.AsyncDelete(row.key, seen, [&under_way](const absl::StatusOr<DeleteResult>& result) {
+    client.AsyncDelete(row.key, seen, [&](const absl::StatusOr<DeleteResult>& result) {
+      if (result.ok()) ++deleted;
       // Of a linearizable key that was written meanwhile.
       under_way.End(VersionFound(result.status()) ? absl::OkStatus() : result.status());
     });
-    ++deleted;
     return true;
   });
   status.Update(under_way.WaitForAll());
   if (!status.ok()) return status;
-  return deleted;
+  return deleted.load();
 }
 
 }  // namespace
@@ -64,6 +66,7 @@ absl::StatusOr<uint64_t> DeleteFound(Client& client, const DeleteOptions& option
 absl::Status Client::DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options) {
   if (options.context || options.if_version)
     return absl::InvalidArgumentError("a context or version is of one key: give it to Delete");
+  if (absl::Status status = MayBlock(); !status.ok()) return status;
   UnderWay under_way;
   for (const std::string& key : keys) {
     if (!under_way.Begin()) break;

@@ -45,6 +45,8 @@ class RetryPlan {
   // True when the next attempt must be marked: a node may have seen an earlier one; of a kPut, whatever it
   // said to it.
   bool may_have_been_sent() const { return kind_ == CallKind::kPut ? may_have_been_sent_ : may_have_effect_; }
+  // False while every attempt was refused, or not sent.
+  bool may_have_effect() const { return may_have_effect_; }
   // How long to wait before the next attempt: 20 ms, doubling to a second, of which the lower half is sure
   // and the upper half follows `random`. Nothing before another node is tried because the last could not be
   // reached.

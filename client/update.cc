@@ -2,12 +2,18 @@
 #include "client/update.h"
 
 #include <algorithm>
+#include <exception>
+#include <optional>
 #include <utility>
 #include <vector>
+
+#include "client/callbacks.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
 namespace {
+
+using Resolved = std::optional<std::string>;  // nullopt: the key is deleted
 
 // The status of an update that ended before its write: it must not look like a write of unknown outcome.
 absl::Status NothingWritten(const absl::Status& status, const std::string& why) {
@@ -15,58 +21,123 @@ absl::Status NothingWritten(const absl::Status& status, const std::string& why) 
   return absl::UnavailableError("nothing was written, as " + why + ": " + std::string(status.message()));
 }
 
-// A linearizable key refuses the write when another came between. Those that collide wait for different
-// times.
-void UpdateWritten(const std::shared_ptr<Updating>& update, const absl::Status& status) {
-  constexpr int kDoublingsMax = 7;
-  if (!VersionFound(status)) return update->done(status);
-  Connection& connection = *update->connection;
-  const uint64_t most = uint64_t{500} << std::min(update->collisions++, kDoublingsMax);
-  const TimePoint again = connection.Now() + std::chrono::microseconds(connection.Random() % most);
-  if (again >= update->last_start) return update->done(status);
-  connection.RunAt(again, [update, status](Wake wake) {
-    wake == Wake::kTime ? StartUpdate(update) : update->done(status);
-  });
+GetOptions OptionsOfRead(const UpdateOptions& options) {
+  return {.keyspace = options.keyspace, .r = options.r, .strict = options.strict, .timeout = options.timeout};
 }
 
-void UpdateRead(const std::shared_ptr<Updating>& update, absl::StatusOr<GetResult> read) {
-  if (!read.ok()) return update->done(NothingWritten(read.status(), "the key could not be read"));
+// Takes the bytes out of `read`.
+absl::StatusOr<Resolved> Resolve(const Client::Resolver& resolve, absl::StatusOr<GetResult>& read) {
+  if (!read.ok()) return NothingWritten(read.status(), "the key could not be read");
   std::vector<std::string> values;
   values.reserve(read->values.size());
   for (Value& value : read->values) values.push_back(std::move(value.bytes));
-  absl::StatusOr<std::optional<std::string>> made = update->resolve(values);
-  if (!made.ok()) return update->done(NothingWritten(made.status(), "the resolver failed"));
-  const UpdateOptions& options = update->options;
-  const auto written = [update](const auto& result) { UpdateWritten(update, result.status()); };
-  std::optional<std::string>& resolved = *made;
+  absl::StatusOr<Resolved> made = resolve(values);
+  if (!made.ok()) return NothingWritten(made.status(), "the resolver failed");
+  return made;
+}
+
+// Of siblings the latest, so that nothing is lost before its time. 0: never.
+uint64_t ExpiryOf(const GetResult& read) {
+  uint64_t latest = 0;
+  for (const Value& value : read.values) {
+    if (value.expires_at_ms == 0) return 0;
+    latest = std::max(latest, value.expires_at_ms);
+  }
+  return latest;
+}
+
+void Write(Updating& update, GetResult read, Resolved resolved, std::function<void(absl::Status)> done) {
+  const UpdateOptions& options = update.options;
+  const auto written = [done = std::move(done)](const auto& result) { done(result.status()); };
   if (!resolved) {
     const DeleteOptions del{.keyspace = options.keyspace,
                             .w = options.w,
                             .strict = options.strict,
-                            .context = std::move(read->context),
+                            .context = std::move(read.context),
                             .timeout = options.timeout};
-    return update->client.AsyncDelete(update->key, del, written);
+    return update.client.AsyncDelete(update.key, del, written);
   }
+  const uint64_t expiry = ExpiryOf(read);
   const PutOptions put{.keyspace = options.keyspace,
                        .w = options.w,
                        .strict = options.strict,
-                       .context = std::move(read->context),
+                       .context = std::move(read.context),
                        .ttl = options.ttl,
-                       .timeout = options.timeout};
-  update->client.AsyncPut(update->key, *std::move(resolved), put, written);
+                       .timeout = options.timeout,
+                       .else_expires_at_ms = expiry};
+  update.client.AsyncPut(update.key, *std::move(resolved), put, written);
 }
+
+// A linearizable key refuses the write when another came between. Those that collide wait for different
+// times. nullopt: the update ends with `written`.
+std::optional<TimePoint> NextTry(Updating& update, const absl::Status& written) {
+  constexpr int kDoublingsMax = 7;
+  if (!VersionFound(written)) return std::nullopt;
+  Connection& connection = *update.connection;
+  const uint64_t most = uint64_t{500} << std::min(update.collisions++, kDoublingsMax);
+  const TimePoint again = connection.Now() + std::chrono::microseconds(connection.Random() % most);
+  return again < update.last_start ? std::optional(again) : std::nullopt;
+}
+
+class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
+ public:
+  AsyncUpdating(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done)
+      : update_(std::move(update)), resolve_(std::move(resolve)), done_(std::move(done)) {}
+
+  void Start() {
+    update_.client.AsyncGet(
+        update_.key, OptionsOfRead(update_.options),
+        [self = shared_from_this()](absl::StatusOr<GetResult> read) { self->Read(std::move(read)); });
+  }
+
+ private:
+  absl::StatusOr<Resolved> ResolveOrCatch(absl::StatusOr<GetResult>& read) const {
+    try {
+      return Resolve(resolve_, read);
+    } catch (const std::exception& error) {
+      return absl::InternalError(std::string("nothing was written, as the resolver threw: ") + error.what());
+    } catch (...) {
+      return absl::InternalError("nothing was written, as the resolver threw an exception");
+    }
+  }
+
+  void Read(absl::StatusOr<GetResult> read) {
+    absl::StatusOr<Resolved> made = ResolveOrCatch(read);
+    if (!made.ok()) return Answer(done_, made.status());
+    Write(update_, *std::move(read), *std::move(made),
+          [self = shared_from_this()](const absl::Status& status) { self->Written(status); });
+  }
+
+  void Written(const absl::Status& status) {
+    const std::optional<TimePoint> again = NextTry(update_, status);
+    if (!again) return Answer(done_, status);
+    update_.connection->RunAt(*again, [self = shared_from_this(), status](Wake wake) {
+      wake == Wake::kTime ? self->Start() : Answer(self->done_, status);
+    });
+  }
+
+  Updating update_;
+  const Client::Resolver resolve_;
+  const std::function<void(absl::Status)> done_;
+};
 
 }  // namespace
 
-void StartUpdate(const std::shared_ptr<Updating>& update) {
-  const UpdateOptions& options = update->options;
-  const GetOptions get{.keyspace = options.keyspace,
-                       .r = options.r,
-                       .strict = options.strict,
-                       .context = {},
-                       .timeout = options.timeout};
-  update->client.AsyncGet(update->key, get,
-                          [update](absl::StatusOr<GetResult> read) { UpdateRead(update, std::move(read)); });
+absl::Status RunUpdate(Updating update, const Client::Resolver& resolve) {
+  for (;;) {
+    absl::StatusOr<GetResult> read = update.client.Get(update.key, OptionsOfRead(update.options));
+    absl::StatusOr<Resolved> made = Resolve(resolve, read);
+    if (!made.ok()) return made.status();
+    auto status =
+        WaitFor<absl::Status>([&](auto done) { Write(update, *std::move(read), *std::move(made), done); });
+    const std::optional<TimePoint> again = NextTry(update, status);
+    if (!again || WaitFor<Wake>([&](auto done) { update.connection->RunAt(*again, done); }) != Wake::kTime)
+      return status;
+  }
+}
+
+void StartUpdate(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done) {
+  std::make_shared<AsyncUpdating>(std::move(update), std::move(resolve), std::move(done))->Start();
 }
 
 }  // namespace sdk_v1

@@ -16,14 +16,15 @@ struct Updating {
   Client client;
   std::shared_ptr<Connection> connection;
   std::string key;
-  Client::Resolver resolve;
   UpdateOptions options;
-  std::function<void(absl::Status)> done;
   TimePoint last_start;  // no further read begins after it
   int collisions = 0;
 };
 
-void StartUpdate(const std::shared_ptr<Updating>& update);
+// `resolve` runs on the calling thread, and may throw.
+absl::Status RunUpdate(Updating update, const Client::Resolver& resolve);
+// `resolve` runs as a callback.
+void StartUpdate(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done);
 
 }  // namespace sdk_v1
 }  // namespace gyre

@@ -49,7 +49,9 @@ void FillAdd(const PutRequest& r, int64_t delta, v1::AddRequest& add) {
 
 void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   if (r.delta) return FillAdd(r, *r.delta, *wire.mutable_add());
-  v1::PutRequest& put = r.if_absent || r.if_version ? *wire.mutable_put_if() : *wire.mutable_put();
+  v1::PutRequest& put = r.keep_expiry                 ? *wire.mutable_put_keeping()
+                        : r.if_absent || r.if_version ? *wire.mutable_put_if()
+                                                      : *wire.mutable_put();
   put.set_keyspace(r.keyspace);
   put.set_key(r.key);
   put.set_value(r.value);
@@ -62,6 +64,8 @@ void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   put.set_if_absent(r.if_absent);
   if (r.if_version) put.set_if_version(*r.if_version);
   put.set_version_above(r.version_above);
+  put.set_keep_expiry(r.keep_expiry);
+  put.set_else_expires_at_ms(r.else_expires_at_ms);
   put.set_beyond_partition_limit(r.beyond_partition_limit);
 }
 
@@ -140,7 +144,8 @@ Reply ReplyOf(v1::SessionReply& wire) {
       return DeleteResult{.context = std::move(*del.mutable_context()),
                           .acks = del.acks(),
                           .fallbacks = del.fallbacks(),
-                          .version = del.version()};
+                          .version = del.version(),
+                          .was_absent = del.was_absent()};
     }
     case v1::SessionReply::kScan: {
       v1::ScanReply& scan = *wire.mutable_scan();

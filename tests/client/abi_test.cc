@@ -43,7 +43,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(AdminClient), 136u);
   EXPECT_EQ(sizeof(Options), 200u);
   EXPECT_EQ(sizeof(Client), 56u);
-  EXPECT_EQ(sizeof(PutRequest), 288u);
+  EXPECT_EQ(sizeof(PutRequest), 304u);
   EXPECT_EQ(sizeof(GetRequest), 120u);
   EXPECT_EQ(sizeof(DeleteRequest), 200u);
   EXPECT_EQ(sizeof(ScanRequest), 208u);
@@ -52,7 +52,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(Connection), 8u);
   EXPECT_EQ(sizeof(TlsFiles), 96u);
   EXPECT_EQ(sizeof(Replicas), 16u);
-  EXPECT_EQ(sizeof(PutOptions), 224u);
+  EXPECT_EQ(sizeof(PutOptions), 248u);
   EXPECT_EQ(sizeof(GetOptions), 120u);
   EXPECT_EQ(sizeof(AddOptions), 64u);
   EXPECT_EQ(sizeof(DeleteOptions), 136u);
@@ -62,7 +62,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(UpdateOptions), 120u);
   EXPECT_EQ(sizeof(Acknowledgements), 8u);
   EXPECT_EQ(sizeof(PutResult), 56u);
-  EXPECT_EQ(sizeof(DeleteResult), 48u);
+  EXPECT_EQ(sizeof(DeleteResult), 56u);
   EXPECT_EQ(sizeof(Value), 80u);
   EXPECT_EQ(sizeof(GetResult), 56u);
   EXPECT_EQ(sizeof(ScanRow), 88u);

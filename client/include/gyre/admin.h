@@ -20,15 +20,15 @@ inline namespace sdk_v1 {
 
 /// A node as the asked one sees it.
 struct NodeStatus {
-  std::string id;       ///< 16 hexadecimal digits
-  std::string address;  ///< HOST:PORT for clients; empty: not known yet
-  std::string zone;
+  std::string id = {};       ///< 16 hexadecimal digits
+  std::string address = {};  ///< HOST:PORT for clients; empty: not known yet
+  std::string zone = {};
   uint32_t weight = 0;
-  std::string state;      ///< "up", "suspect" or "down", as the asked node sees it
-  uint64_t state_ms = 0;  ///< for how long it has been up, or has not been
-  bool member = false;    ///< while data moves also one that leaves
-  std::string step;       ///< while data moves, how far it is: "none", "ack", "sync", "sync-ack" or "done"
-  std::vector<uint64_t> tokens;
+  std::string state = {};  ///< "up", "suspect" or "down", as the asked node sees it
+  uint64_t state_ms = 0;   ///< for how long it has been up, or has not been
+  bool member = false;     ///< while data moves also one that leaves
+  std::string step = {};   ///< while data moves, how far it is: "none", "ack", "sync", "sync-ack" or "done"
+  std::vector<uint64_t> tokens = {};
   double owned = 0;       ///< fraction of the ring
   double replicated = 0;  ///< fraction of the default keyspace's rows
   uint64_t keys = 0;      ///< an estimate, unless keys_exact
@@ -38,8 +38,8 @@ struct NodeStatus {
   uint64_t collectible = 0;  ///< rows with a tombstone, a value that expires or a retry to remember
   uint64_t hints_held = 0;   ///< for others
   uint64_t hints_owed = 0;   ///< held by others for it
-  std::string version;
-  std::string refuses_writes;        ///< why its disk takes none; empty: it takes them
+  std::string version = {};
+  std::string refuses_writes = {};   ///< why its disk takes none; empty: it takes them
   bool compactions_stopped = false;  ///< its reads get slower, until a damaged store is rebuilt
   bool keys_exact = false;           ///< `keys` is right to the row
   bool dropping = false;             ///< it may hold rows that the layout gives it no more
@@ -54,10 +54,10 @@ struct NodeStatus {
 /// A keyspace and its rules.
 struct KeyspaceInfo {
   uint32_t id = 0;
-  std::string name;
+  std::string name = {};
   uint32_t n = 3;
-  std::optional<Replicas> r;  ///< unset when creating: quorum
-  std::optional<Replicas> w;
+  std::optional<Replicas> r = {};  ///< unset when creating: quorum
+  std::optional<Replicas> w = {};
   std::string conflict = "siblings";  ///< or "last-write-wins", or "linearizable"
   uint64_t ttl_ms = 0;                ///< 0: values do not expire by themselves
   bool strict = false;                ///< only primary replicas count, whatever a call says
@@ -71,37 +71,39 @@ struct KeyspaceInfo {
 struct StableCutInfo {
   /// A member that holds it back, and why.
   struct Blocker {
-    std::string node;
-    std::string why;
+    std::string node = {};
+    std::string why = {};
   };
-  std::optional<uint64_t> lag_ms;   ///< unset: none yet since the asked node started
-  std::vector<Blocker> blocked_by;  ///< members that hold it back
+  std::optional<uint64_t> lag_ms = {};   ///< unset: none yet since the asked node started
+  std::vector<Blocker> blocked_by = {};  ///< members that hold it back
 };
 /// A node that was removed or replaced, and still runs or may hold what nobody else has.
 struct Leaver {
-  NodeStatus node;  ///< of one that is away perhaps no more than its id
+  NodeStatus node = {};  ///< of one that is away perhaps no more than its id
   bool handed_over =
       false;  ///< nothing is with it that others lack: it may be stopped, its data directory may go
 };
 /// One step of the way out of a lasting loss. Take it only if the nodes that are down will not come back.
 struct Advice {
-  std::string kind;  ///< "take-over", "give-up", "accept-loss" or "replace"; later versions may add kinds
-  std::vector<std::string> nodes;  ///< ids: of a take-over those to keep, otherwise those that it is about
-  std::string problem;             ///< sentences
-  std::string command;             ///< as in a shell; NEW stands for a node that has yet to be started
+  std::string kind =
+      {};  ///< "take-over", "give-up", "accept-loss" or "replace"; later versions may add kinds
+  std::vector<std::string> nodes =
+      {};                    ///< ids: of a take-over those to keep, otherwise those that it is about
+  std::string problem = {};  ///< sentences
+  std::string command = {};  ///< as in a shell; NEW stands for a node that has yet to be started
 };
 /// The cluster as the asked node sees it.
 struct ClusterInfo {
   uint64_t cluster_id = 0;  ///< 0: not formed yet
   uint64_t layout_epoch = 0;
-  std::string layout_digest;
+  std::string layout_digest = {};
   uint32_t active_layouts = 0;  ///< 2 while data moves
-  std::string answered_by;
-  std::vector<NodeStatus> nodes;  ///< ordered by id
-  std::vector<KeyspaceInfo> keyspaces;
+  std::string answered_by = {};
+  std::vector<NodeStatus> nodes = {};  ///< ordered by id
+  std::vector<KeyspaceInfo> keyspaces = {};
   bool converged = false;
-  StableCutInfo stable_cut;
-  std::vector<Leaver> leavers;
+  StableCutInfo stable_cut = {};
+  std::vector<Leaver> leavers = {};
   std::vector<uint64_t> former_cluster_ids = {};  ///< before take-overs, oldest first
   std::string layout_blocked = {};       ///< why members and keyspaces cannot be changed now; empty: they can
   std::string rebalance_waits_for = {};  ///< while data moves, a sentence: which nodes, and for which step
@@ -111,30 +113,30 @@ struct ClusterInfo {
 struct Location {
   uint64_t token = 0;
   uint64_t layout_epoch = 0;
-  std::vector<NodeStatus> primaries;  ///< in order of preference, without tokens and sizes
-  std::vector<NodeStatus> fallbacks;
+  std::vector<NodeStatus> primaries = {};  ///< in order of preference, without tokens and sizes
+  std::vector<NodeStatus> fallbacks = {};
   std::string partition = {};  ///< the beginning of the key that was hashed; empty: it is of no partition
 };
 /// What is to change about a keyspace.
 struct KeyspaceChange {
-  std::string name;
-  std::optional<Replicas> r;  ///< unset: unchanged
-  std::optional<Replicas> w;
-  std::optional<uint64_t> ttl_ms;
-  std::optional<bool> strict;
+  std::string name = {};
+  std::optional<Replicas> r = {};  ///< unset: unchanged
+  std::optional<Replicas> w = {};
+  std::optional<uint64_t> ttl_ms = {};
+  std::optional<bool> strict = {};
 };
 /// A keyspace after a change.
 struct KeyspaceResult {
-  KeyspaceInfo keyspace;
+  KeyspaceInfo keyspace = {};
   uint64_t layout_epoch = 0;
 };
 /// The Merkle sum of one range on one node.
 struct RangeDigest {
-  std::string node;
-  std::string keyspace;
+  std::string node = {};
+  std::string keyspace = {};
   uint64_t begin = 0;  ///< tokens in (begin, end]; begin == end: the whole ring
   uint64_t end = 0;
-  std::string sum;  ///< 32 hexadecimal digits; empty while it is recounted
+  std::string sum = {};  ///< 32 hexadecimal digits; empty while it is recounted
 };
 /// A part of the ring.
 struct RepairRange {
@@ -143,43 +145,43 @@ struct RepairRange {
 };
 /// One version of a record, as it is on disk.
 struct DumpedVersion {
-  Value value;
-  std::string write_id;
+  Value value = {};
+  std::string write_id = {};
   bool retried = false;
 };
 /// The record of a key on one node.
 struct RecordDump {
-  std::string node;
+  std::string node = {};
   bool found = false;
-  std::string record;             ///< as on disk
-  std::vector<std::string> seen;  ///< "actor@counter"
-  std::vector<DumpedVersion> versions;
+  std::string record = {};             ///< as on disk
+  std::vector<std::string> seen = {};  ///< "actor@counter"
+  std::vector<DumpedVersion> versions = {};
 };
 /// A recount of the Merkle sums from disk.
 struct Verification {
-  std::string node;
+  std::string node = {};
   uint64_t leaves = 0;
   uint64_t rows = 0;
   uint64_t differences = 0;
 };
 /// How far AdminClient::NodeCompact is.
 struct Compaction {
-  std::string node;
+  std::string node = {};
   bool ended = false;
   uint64_t bytes = 0;  ///< as in NodeStatus, now
 };
 /// A key that clients often ask one node for.
 struct HotKey {
-  std::string keyspace;
-  std::string key;
+  std::string keyspace = {};
+  std::string key = {};
   uint64_t calls = 0;     ///< an estimate from a sample; older calls count half, a quarter and so on
   uint64_t too_many = 0;  ///< by at most so many it may be too high
 };
 
 /// One that is large on a node, or that its clients ask for much.
 struct PartitionStats {
-  std::string keyspace;
-  std::string name;
+  std::string keyspace = {};
+  std::string name = {};
   uint64_t rows = 0;  ///< tombstones included; 0: it is not among the largest
   uint64_t bytes = 0;
   double fullness = 0;          ///< of the nearer limit; from 1 on new keys are refused
@@ -188,16 +190,16 @@ struct PartitionStats {
 
 /// What a node counts, by the names of its metrics.
 struct NodeCounters {
-  std::string node;
-  std::map<std::string, double> counters;
-  std::vector<HotKey> hot_keys;  ///< the hottest first
-  uint64_t calls = 0;            ///< of all keys, in the same sample
+  std::string node = {};
+  std::map<std::string, double> counters = {};
+  std::vector<HotKey> hot_keys = {};  ///< the hottest first
+  uint64_t calls = 0;                 ///< of all keys, in the same sample
   std::vector<PartitionStats> partitions = {};
 };
 
 /// What anti-entropy did on one node since it started.
 struct RepairTotals {
-  std::string node;
+  std::string node = {};
   uint64_t unequal_ranges = 0;  ///< that the last comparison did not find equal
   uint64_t ranges = 0;
   uint64_t records_compared = 0;
@@ -208,8 +210,8 @@ struct RepairTotals {
 
 /// What one node holds for another, to be delivered when that is up.
 struct HintsHeld {
-  std::string holder;
-  std::string node;
+  std::string holder = {};
+  std::string node = {};
   uint64_t hints = 0;
   uint64_t bytes = 0;
   uint64_t delivered = 0;  ///< since the holder started
@@ -217,7 +219,7 @@ struct HintsHeld {
 /// All hints of one holder.
 struct HolderHints {
   bool counted = false;  ///< false: the node has just started and does not know them all yet
-  std::vector<HintsHeld> hints;
+  std::vector<HintsHeld> hints = {};
 };
 
 class NodeBackup;  // client/admin_backup.h, which is not installed

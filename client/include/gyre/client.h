@@ -22,11 +22,11 @@ class Connection;
 /// Of a client, for all its calls.
 struct Options {
   /// HOST:PORT of any nodes; the others are discovered. At least one.
-  std::vector<std::string> endpoints;
+  std::vector<std::string> endpoints = {};
   std::string keyspace = "default";                 ///< for calls that name none
   std::chrono::milliseconds timeout{5000};          ///< for calls that name none; at most an hour
   std::chrono::milliseconds connect_timeout{1000};  ///< for reaching one node, before the next is tried
-  std::optional<TlsFiles> tls;  ///< unset: without encryption, and nobody proves who it is
+  std::optional<TlsFiles> tls = {};  ///< unset: without encryption, and nobody proves who it is
   /// Read your writes: a get of a key sees what this client and its copies last read of it and wrote to it
   /// since (the last eight writes), whichever replicas answer; UNAVAILABLE where no replica that can be
   /// reached has that. It is remembered for the 65,536 keys that were used last; for others holds what their
@@ -61,7 +61,12 @@ GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 ///     absl::StatusOr<gyre::PutResult> put = client->Put("cart", "milk");
 ///
 /// **Threads.** Every method may be called from any thread at any time. Callbacks run on the client's
-/// threads: they must not block, and must not make a synchronous call; they may start asynchronous ones.
+/// threads, and must not block. They may start asynchronous calls. A blocking call, also of AdminClient,
+/// fails there at once with FAILED_PRECONDITION, and sends nothing.
+///
+/// **Exceptions.** One that leaves a callback ends the program by std::terminate, as one that leaves a thread
+/// does. The resolver of Update and the visitors of Scan and Range run on the caller's thread, and their
+/// exceptions reach the caller.
 ///
 /// **Ownership.** A Client is a handle; copies share one connection. When the last is destroyed, calls still
 /// outstanding are answered with CANCELLED (a write that may have been sent: UNKNOWN), within two seconds.
@@ -116,7 +121,7 @@ class GYRE_EXPORT Client {
   /// INVALID_ARGUMENT.
   absl::Status DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options = {});
   /// Deletes every key that begins with `prefix`, as a scan finds it: what others write meanwhile stays.
-  /// Returns how many there were. After an error some are deleted, and it may be called again. An empty
+  /// Returns how many it deleted. After an error some are deleted, and it may be called again. An empty
   /// prefix is INVALID_ARGUMENT: who wants to be rid of all keys drops the keyspace.
   absl::StatusOr<uint64_t> DeletePrefix(const std::string& prefix, const DeleteOptions& options = {});
   /// Calls `visit` for every row, in the order of the keys' tokens, until it returns false. OK means that all
@@ -132,7 +137,8 @@ class GYRE_EXPORT Client {
   /// Reads the key, lets `resolve` make one value of what is there, and writes that with the context of the
   /// read. A concurrent write is never lost: it stays as a sibling, which the next Update is given. The read
   /// is retried, the write as any put; nothing is when the outcome of the write is unknown, as `resolve`
-  /// might then count twice.
+  /// might then count twice. The value keeps its expiry, unless `options` or the keyspace give a ttl.
+  /// `resolve` runs on the calling thread, and may make other calls. If it throws, nothing is written.
   ///
   /// In a linearizable keyspace it is atomic: when another write came between, it reads and calls `resolve`
   /// again, until the timeout; then ABORTED.
@@ -150,7 +156,7 @@ class GYRE_EXPORT Client {
   void AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done);
   /// The same of a range: at most `limit` rows and 1,000, and maybe fewer although there are more.
   void AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done);
-  /// As Update; `resolve` runs on one of the client's threads.
+  /// As Update, but `resolve` runs as a callback does. If it throws, `done` is told INTERNAL.
   void AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                    std::function<void(absl::Status)> done);
 

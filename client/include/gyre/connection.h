@@ -29,38 +29,40 @@ using PeerId = uint32_t;
 
 /// One put as nodes are asked it; its fields are those of PutOptions, as are those below of theirs.
 struct PutRequest {
-  std::string keyspace;
-  std::string key;
-  std::string value;
-  std::optional<Replicas> w;
+  std::string keyspace = {};
+  std::string key = {};
+  std::string value = {};
+  std::optional<Replicas> w = {};
   bool strict = false;
-  std::optional<std::string> context;
-  std::optional<std::chrono::milliseconds> ttl;
-  std::optional<uint64_t> expires_at_ms;
-  std::string write_id;  ///< 16 bytes, the same in each attempt; empty: made by the call
-  bool retry = false;    ///< an earlier attempt may have been sent
+  std::optional<std::string> context = {};
+  std::optional<std::chrono::milliseconds> ttl = {};
+  std::optional<uint64_t> expires_at_ms = {};
+  std::string write_id = {};  ///< 16 bytes, the same in each attempt; empty: made by the call
+  bool retry = false;         ///< an earlier attempt may have been sent
   bool beyond_partition_limit = false;
   bool if_absent = false;
   std::optional<uint64_t> if_version = {};
   uint64_t version_above = 0;
   std::optional<int64_t> delta = {};  ///< set: it is an add
   uint64_t stamp_ms = 0;              ///< Connection::Stamp of the first attempt that may have an effect
+  bool keep_expiry = false;
+  uint64_t else_expires_at_ms = 0;
 };
 /// One get.
 struct GetRequest {
-  std::string keyspace;
-  std::string key;
-  std::optional<Replicas> r;
+  std::string keyspace = {};
+  std::string key = {};
+  std::optional<Replicas> r = {};
   bool strict = false;
-  std::vector<std::string> contexts;  ///< the answer must have seen all that they have
+  std::vector<std::string> contexts = {};  ///< the answer must have seen all that they have
 };
 /// One delete.
 struct DeleteRequest {
-  std::string keyspace;
-  std::string key;
-  std::optional<Replicas> w;
+  std::string keyspace = {};
+  std::string key = {};
+  std::optional<Replicas> w = {};
   bool strict = false;
-  std::optional<std::string> context;
+  std::optional<std::string> context = {};
   std::optional<uint64_t> if_version = {};
   std::string write_id = {};  ///< these three as of a put; linearizable keyspaces heed them
   bool retry = false;
@@ -68,16 +70,16 @@ struct DeleteRequest {
 };
 /// One page of a scan, or of a range.
 struct ScanRequest {
-  std::string keyspace;
-  std::string prefix;
-  std::string cursor;
+  std::string keyspace = {};
+  std::string prefix = {};
+  std::string cursor = {};
   uint32_t page_rows = 0;
   bool keys_only = false;
-  std::optional<Replicas> r;
+  std::optional<Replicas> r = {};
   /// What a range has beside that.
   struct Range {
-    std::string from;
-    std::string to;
+    std::string from = {};
+    std::string to = {};
     bool reverse = false;
   };
   std::optional<Range> range = {};
@@ -99,8 +101,8 @@ enum class Fate : uint8_t {
 /// The end of one attempt.
 struct AttemptResult {
   Fate fate = Fate::kAnswered;
-  absl::Status status;
-  Reply reply;  ///< of the request's kind, when `status` is OK
+  absl::Status status = {};
+  Reply reply = {};  ///< of the request's kind, when `status` is OK
   /// That a linearizable key itself has refused a write; kv.proto says what follows from it.
   struct Refusal {
     uint64_t version = 0;
@@ -130,8 +132,8 @@ class GYRE_EXPORT Connection {
  public:
   /// Of one attempt.
   struct SendOptions {
-    TimePoint deadline;                      ///< of this attempt, if its node is silent
-    std::chrono::milliseconds time_allowed;  ///< of the whole call, from now on; told to the node
+    TimePoint deadline = {};                      ///< of this attempt, if its node is silent
+    std::chrono::milliseconds time_allowed = {};  ///< of the whole call, from now on; told to the node
   };
 
   virtual ~Connection() = default;

@@ -19,9 +19,9 @@ inline namespace sdk_v1 {
 template <typename T>
 struct Codec {
   /// An error for bytes that are none of a T: an Update then ends with it, and writes nothing.
-  std::function<absl::StatusOr<T>(std::string_view)> decode;
+  std::function<absl::StatusOr<T>(std::string_view)> decode = {};
   /// What decode makes the same value of.
-  std::function<std::string(const T&)> encode;
+  std::function<std::string(const T&)> encode = {};
 };
 
 /// A Client::Resolver that works on values of a type.

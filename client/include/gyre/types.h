@@ -15,9 +15,9 @@ inline namespace sdk_v1 {
 /// its subject alternative names. They are read again for each new connection, and may be replaced one after
 /// the other: until they fit together, what was used before stays in use.
 struct TlsFiles {
-  std::string ca;           ///< of the authorities that vouch for the nodes; each may be an intermediate
-  std::string certificate;  ///< and intermediates
-  std::string key;          ///< without a password
+  std::string ca = {};           ///< of the authorities that vouch for the nodes; each may be an intermediate
+  std::string certificate = {};  ///< and intermediates
+  std::string key = {};          ///< without a password
 };
 
 /// How many replicas must answer a call. Whether a number suits the keyspace is for the server to judge.
@@ -48,20 +48,25 @@ class Replicas {
 /// Of one put, as those below are of other calls. What is unset is what the client's Options say, else what
 /// the keyspace says.
 struct PutOptions {
-  std::string keyspace;
-  std::optional<Replicas> w;
-  bool strict = false;                 ///< only primary replicas count toward w
-  std::optional<std::string> context;  ///< of an earlier read or write of this key: what it saw is replaced
-  std::optional<std::chrono::milliseconds> ttl;  ///< one second to a hundred years
+  std::string keyspace = {};
+  std::optional<Replicas> w = {};
+  bool strict = false;  ///< only primary replicas count toward w
+  std::optional<std::string> context =
+      {};  ///< of an earlier read or write of this key: what it saw is replaced
+  std::optional<std::chrono::milliseconds> ttl = {};  ///< one second to a hundred years
   /// Instead of ttl: milliseconds since 1970, at most a hundred years ahead; 0: never, whatever the keyspace
-  /// says.
-  std::optional<uint64_t> expires_at_ms;
+  /// says. A number that is plainly in seconds (from 10^9 to 10^11) is INVALID_ARGUMENT.
+  std::optional<uint64_t> expires_at_ms = {};
   /// By which the nodes know the put again when it is retried: 16 bytes, not all zero. Empty: made at random.
-  /// To be given by a program that goes on after a crash and may have made this put before; then with
-  /// `may_have_been_sent`, and the put happens once.
-  std::string write_id;
+  ///
+  /// A program that must not repeat a put after its own crash saves a write id and the time of day before it
+  /// sends the put. After the crash it makes the put again with `write_id`, `may_have_been_sent` and
+  /// `first_sent_at_ms`. Then the put happens once, or the outcome is unknown because the nodes have
+  /// forgotten. Without `first_sent_at_ms`, a put that they have forgotten happens again
+  /// (docs/consistency.md, "Retries").
+  std::string write_id = {};
   bool may_have_been_sent = false;  ///< see write_id
-  std::optional<std::chrono::milliseconds> timeout;
+  std::optional<std::chrono::milliseconds> timeout = {};
   bool beyond_partition_limit =
       false;  ///< a new key is taken by a full partition: for restoring what was there
   /// Conditions, in linearizable keyspaces, where a context is one, too: at most one of the three. ABORTED
@@ -69,24 +74,32 @@ struct PutOptions {
   bool if_absent = false;
   std::optional<uint64_t> if_version = {};  ///< 0: if absent
   uint64_t version_above = 0;  ///< the new version is above this one, of another cluster: for restoring
+  /// Milliseconds since 1970, no later than the first attempt; see write_id. Used with `may_have_been_sent`.
+  uint64_t first_sent_at_ms = 0;
+  /// The value expires when the one that is there does; of siblings the latest. Where there is none, the
+  /// other options and the keyspace decide. Outside linearizable keyspaces it costs a read. Needs 0.3 on all
+  /// nodes.
+  bool keep_expiry = false;
+  /// As expires_at_ms, if neither these options nor the keyspace give an expiry. A node of 0.2 ignores it.
+  uint64_t else_expires_at_ms = 0;
 };
 /// Of one get.
 struct GetOptions {
-  std::string keyspace;
-  std::optional<Replicas> r;
+  std::string keyspace = {};
+  std::optional<Replicas> r = {};
   bool strict = false;
   /// Of an earlier read or write of this key, by anybody: the answer has seen all that it has. UNAVAILABLE
   /// when no replica that can be reached has.
-  std::optional<std::string> context;
-  std::optional<std::chrono::milliseconds> timeout;
+  std::optional<std::string> context = {};
+  std::optional<std::chrono::milliseconds> timeout = {};
 };
 /// Of one delete.
 struct DeleteOptions {
-  std::string keyspace;
-  std::optional<Replicas> w;
+  std::string keyspace = {};
+  std::optional<Replicas> w = {};
   bool strict = false;
-  std::optional<std::string> context;  ///< unset: what a quorum finds is deleted
-  std::optional<std::chrono::milliseconds> timeout;
+  std::optional<std::string> context = {};  ///< unset: what a quorum finds is deleted
+  std::optional<std::chrono::milliseconds> timeout = {};
   std::optional<uint64_t> if_version = {};  ///< as of a put
 };
 
@@ -99,12 +112,12 @@ struct AddOptions {
 };
 /// Of one scan.
 struct ScanOptions {
-  std::string keyspace;
-  std::string prefix;      ///< only keys that begin with it
-  uint32_t page_rows = 0;  ///< rows fetched at a time, up to 1,000; 0: the server's choice
-  bool keys_only = false;  ///< values come without their bytes
-  std::optional<Replicas> r;
-  std::optional<std::chrono::milliseconds> timeout;  ///< of each page
+  std::string keyspace = {};
+  std::string prefix = {};  ///< only keys that begin with it
+  uint32_t page_rows = 0;   ///< rows fetched at a time, up to 1,000; 0: the server's choice
+  bool keys_only = false;   ///< values come without their bytes
+  std::optional<Replicas> r = {};
+  std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
 };
 /// Of one range: the keys of one partition that meet all three bounds, of which an empty one is none.
 /// `prefix`, or else `from`, must begin with the name of the partition. Keys are compared by their bytes.
@@ -121,12 +134,13 @@ struct RangeOptions {
 };
 /// Of one update.
 struct UpdateOptions {
-  std::string keyspace;
-  std::optional<Replicas> r;
-  std::optional<Replicas> w;
+  std::string keyspace = {};
+  std::optional<Replicas> r = {};
+  std::optional<Replicas> w = {};
   bool strict = false;
-  std::optional<std::chrono::milliseconds> ttl;
-  std::optional<std::chrono::milliseconds> timeout;  ///< of the read and of the write, each
+  /// Unset: that of the keyspace; if it has none, the value keeps its expiry.
+  std::optional<std::chrono::milliseconds> ttl = {};
+  std::optional<std::chrono::milliseconds> timeout = {};  ///< of the read and of the write, each
 };
 
 /// Of a call that failed for want of replicas: how many answered, and how many had to.
@@ -139,7 +153,7 @@ struct Acknowledgements {
 /// What a put or an add did. A context is opaque bytes: keep it, and give it back with the write that builds
 /// on what was seen.
 struct PutResult {
-  std::string context;
+  std::string context = {};
   uint32_t acks = 0;       ///< replicas that hold the write durably, fallbacks included
   uint32_t fallbacks = 0;  ///< how many of those are fallbacks
   uint64_t version = 0;    ///< in a linearizable keyspace: above all that the key ever had, a fencing number
@@ -147,22 +161,25 @@ struct PutResult {
 };
 /// What a delete did.
 struct DeleteResult {
-  std::string context;
+  std::string context = {};
   uint32_t acks = 0;
   uint32_t fallbacks = 0;
   uint64_t version = 0;  ///< as of a put
+  /// The key had no value. Not told by nodes of 0.2, nor with a context unless the keyspace is linearizable.
+  bool was_absent = false;
 };
 /// One version of a key.
 struct Value {
-  std::string bytes;
-  std::string dot;             ///< names the write, for people
+  std::string bytes = {};
+  std::string dot = {};        ///< names the write, for people
   uint64_t expires_at_ms = 0;  ///< milliseconds since 1970; 0: never
   uint64_t version = 0;        ///< in a linearizable keyspace
 };
 /// What a get found.
 struct GetResult {
-  std::vector<Value> values;  ///< empty: not found. Several: siblings, to be resolved by a put with `context`
-  std::string context;        ///< also when nothing was found
+  std::vector<Value> values =
+      {};                    ///< empty: not found. Several: siblings, to be resolved by a put with `context`
+  std::string context = {};  ///< also when nothing was found
   /// False when there is no such key, also after a delete or an expiry.
   bool found() const { return !values.empty(); }
   /// In a linearizable keyspace, for `if_version`; 0 when not found.
@@ -170,14 +187,14 @@ struct GetResult {
 };
 /// One key of a scan.
 struct ScanRow {
-  std::string key;
-  std::vector<Value> values;
-  std::string context;
+  std::string key = {};
+  std::vector<Value> values = {};
+  std::string context = {};
 };
 /// Some keys of a scan, and where it goes on.
 struct ScanPage {
-  std::vector<ScanRow> rows;  ///< may be empty although the scan is not at its end
-  std::string next_cursor;    ///< empty: the scan is complete
+  std::vector<ScanRow> rows = {};  ///< may be empty although the scan is not at its end
+  std::string next_cursor = {};    ///< empty: the scan is complete
 };
 
 }  // namespace sdk_v1

@@ -1,0 +1,52 @@
+// How the SDK calls a program's callbacks, and waits for its own. Internal to the SDK.
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/synchronization/notification.h>
+#include <optional>
+#include <utility>
+
+namespace gyre {
+inline namespace sdk_v1 {
+
+// While one lives, its thread runs code of the program on behalf of the client.
+class InCallback {
+ public:
+  InCallback();
+  ~InCallback();
+  InCallback(const InCallback&) = delete;
+  InCallback& operator=(const InCallback&) = delete;
+};
+
+// FAILED_PRECONDITION within a callback. Its thread has other answers to deliver, maybe the one waited for.
+absl::Status MayBlock();
+
+// An exception ends the program. gRPC would swallow it, and the other calls of a batch would get no answer.
+template <typename Callback, typename Result>
+void Answer(const Callback& done, Result&& result) noexcept {
+  const InCallback in_callback;
+  done(std::forward<Result>(result));
+}
+
+// Calls `start` with a callback, and waits for what that is given.
+template <typename Result, typename Start>
+Result WaitFor(const Start& start) {
+  std::optional<Result> result;
+  absl::Notification answered;
+  start([&](Result given) {
+    result.emplace(std::move(given));
+    answered.Notify();
+  });
+  answered.WaitForNotification();
+  return *std::move(result);
+}
+
+// The same for a call of the program, whose Result can be a status. Within a callback it is not started.
+template <typename Result, typename Start>
+Result Await(const Start& start) {
+  if (absl::Status status = MayBlock(); !status.ok()) return status;
+  return WaitFor<Result>(start);
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre
