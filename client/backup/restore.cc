@@ -15,6 +15,7 @@
 #include "client/backup/merged_rows.h"
 #include "client/backup/place.h"
 #include "client/backup/restore_writer.h"
+#include "client/backup/vacancy.h"
 #include "gyre/admin.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/format/row_key.h"
@@ -183,6 +184,9 @@ absl::Status Restoring::WriteRows() {
       Client::Connect({.endpoints = options_.endpoints, .timeout = options_.timeout, .tls = options_.tls});
   if (!client.ok()) return client.status();
   const Place before = place_;
+  const absl::StatusOr<std::vector<KeyspaceInfo>> keyspaces = admin_.Keyspaces();
+  if (!keyspaces.ok()) return keyspaces.status();
+  Vacancy vacancy(*client);
   RestoreWriter writer(*std::move(client), options_.overwrite);
   MergedRows rows(directory_, manifest_);
   MergedRow row;
@@ -202,6 +206,11 @@ absl::Status Restoring::WriteRows() {
       --maybe_begun_;
       key.begun = true;
     }
+    const auto there = std::ranges::find(*keyspaces, key.keyspace, &KeyspaceInfo::name);
+    // A linearizable value that a scan does not show may still be decided.
+    if (RowKeyParts parts;
+        there != keyspaces->end() && key.linearizable_version == 0 && ParseRowKey(row.row_key, parts))
+      key.absent = vacancy.ContextIfAbsent(key.keyspace, there->id, parts.token, key.key);
     if (!writer.Write(std::move(key))) return writer.Drain();
     if (++keys % kShowAfterKeys == 0) Tell("writing", rows.rows_read(), totals_.rows);
     if (done) continue;

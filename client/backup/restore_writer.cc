@@ -1,4 +1,4 @@
-// Writes keys of a backup: each is read first, which decides.
+// Writes keys of a backup: what the cluster has of each decides.
 #include "client/backup/restore_writer.h"
 
 #include <algorithm>
@@ -61,6 +61,10 @@ bool RestoreWriter::Write(Key key) {
   }
   auto job = std::make_shared<Job>();
   job->key = std::move(key);
+  if (const std::optional<std::string>& absent = job->key.absent) {
+    Read(job, {.context = *absent});
+    return true;
+  }
   const GetOptions options{.keyspace = job->key.keyspace, .r = Replicas::Quorum()};
   client_.AsyncGet(job->key.key, options, [this, job](absl::StatusOr<GetResult> found) {
     // A read has no effect, whatever became of it.

@@ -8,6 +8,7 @@
 #include <absl/synchronization/mutex.h>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,7 +31,8 @@ class RestoreWriter {
     bool begun = false;
     // It has written it whole: it is written again where it is gone, and not counted where it is there.
     bool done = false;
-    uint64_t linearizable_version = 0;  // which the new one has to exceed; 0: another kind of keyspace
+    uint64_t linearizable_version = 0;       // which the new one has to exceed; 0: another kind of keyspace
+    std::optional<std::string> absent = {};  // its context, where it is known not to be there: it is not read
   };
   struct Counts {
     uint64_t written = 0;
