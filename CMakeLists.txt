@@ -42,7 +42,7 @@ gyre_folder(rpc       server/rpc            NEEDS gyre_lane gyre_security gyre_p
 gyre_folder(server    server                NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
 gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format)
-gyre_folder(cli       client/cli            NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB csv
+gyre_folder(cli       client/cli            NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console)
 target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
 target_precompile_headers(gyre_core PRIVATE <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/status/statusor.h>

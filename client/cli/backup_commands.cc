@@ -73,6 +73,8 @@ absl::StatusOr<backup::RestoreResult> RestoreBackup(const Session& session, cons
 }
 
 void Restore(Session& session, const RestoreFlags& flags) {
+  if (session.keyspace != "default" && flags.selection.only.empty())
+    session.Note("all keyspaces of the backup are restored, whatever -k says; --only KEYSPACE chooses");
   const auto restored = RestoreBackup(session, flags);
   if (!restored.ok()) return session.Fail(restored.status(), Effect::kWrite);
   if (session.json) {

@@ -179,7 +179,8 @@ void CanRestart(Session& session, const std::string& beginning, bool wait) {
       return session.Fail(kOtherFailure, "FAILED_PRECONDITION",
                           "node " + id + " should not be restarted now: " + Join(why));
     }
-    if (Join(why) != told) std::fprintf(stderr, "gyre: waiting: %s\n", Join(why).c_str());
+    if (Join(why) != told)
+      std::fprintf(stderr, "gyre: waiting: %s\n", Escaped(Join(why), /*keeps_layout=*/true).c_str());
     told = Join(why);
     Pause(kLookEvery);
   }

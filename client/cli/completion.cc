@@ -119,10 +119,20 @@ void AddOptions(const CLI::App* app, std::vector<Candidate>& candidates) {
 
 constexpr char kBash[] = R"(# Completion of gyre for bash: source <(gyre completion bash)
 _gyre() {
-  local IFS=$'\n'
+  local IFS=$'\n' words=() rest=${COMP_LINE-} word i before
+  # bash takes words apart at : and =, as in --endpoints=host:7400. Those without a blank between them are one.
+  for ((i = 0; i <= COMP_CWORD; i++)); do
+    word=${COMP_WORDS[i]}
+    if ((i > 0)) && [[ -n $word && $rest == "$word"* ]]; then words[${#words[@]} - 1]+=$word; else words+=("$word"); fi
+    rest=${rest#*"$word"}
+  done
+  # bash replaces only what follows the last of these characters.
+  before=${words[${#words[@]} - 1]}
+  before=${before%"${before##*[:=]}"}
   # shellcheck disable=SC2207
-  COMPREPLY=($("${COMP_WORDS[0]}" __complete "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
+  COMPREPLY=($("${words[0]}" __complete "${words[@]:1}" 2>/dev/null))
   COMPREPLY=("${COMPREPLY[@]%%$'\t'*}")
+  COMPREPLY=("${COMPREPLY[@]#"$before"}")
 }
 complete -o default -F _gyre gyre
 )";
@@ -184,6 +194,11 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
   std::vector<Candidate> candidates;
   if (awaits_value != nullptr) {
     AddValues(*app, *awaits_value, source, candidates);
+  } else if (const size_t equals = current.find('=');
+             !only_arguments && current.starts_with("--") && equals != current.npos) {
+    if (const CLI::Option* option = Find(app, current.substr(0, equals)))
+      AddValues(*app, *option, source, candidates);
+    for (Candidate& one : candidates) one.word.insert(0, current, 0, equals + 1);
   } else if (!only_arguments && current.starts_with('-')) {
     AddOptions(app, candidates);
   } else if (takes_more != nullptr) {

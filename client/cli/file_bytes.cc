@@ -57,7 +57,7 @@ absl::Status FileBytes::Read(std::string& bytes) {
   return absl::OkStatus();
 }
 
-// A gzipped file may consist of several, one behind the other; what else stands there is padding.
+// A gzipped file may consist of several, one behind the other; zeros may follow them, as on a tape.
 absl::Status FileBytes::Unpack(std::string& bytes) {
   for (const size_t before = bytes.size(); bytes.size() == before;) {
     if (packed_.empty() && !at_end_) {
@@ -65,11 +65,15 @@ absl::Status FileBytes::Unpack(std::string& bytes) {
     }
     if (packed_.empty() && !whole_)
       return absl::DataLossError("it ends in the middle of its compressed data");
-    if (whole_ && !packed_.starts_with(kGzipBegin.front())) {
-      packed_.clear();
-      return absl::OkStatus();
+    if (whole_) {
+      packed_.erase(0, packed_.find_first_not_of('\0'));
+      if (packed_.empty() && at_end_) return absl::OkStatus();
+      if (packed_.empty()) continue;
+      if (!packed_.starts_with(kGzipBegin.front()))
+        return absl::DataLossError(
+            "its compressed data is followed by something else, such as a damaged second part");
+      inflateReset(&unpacker_);
     }
-    if (whole_) inflateReset(&unpacker_);
     std::array<char, kBlockBytes> room;
     unpacker_.next_in = reinterpret_cast<Bytef*>(packed_.data());
     unpacker_.avail_in = static_cast<uInt>(packed_.size());

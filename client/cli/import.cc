@@ -5,6 +5,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/synchronization/mutex.h>
+#include <absl/time/clock.h>
 #include <memory>
 #include <utility>
 
@@ -19,7 +20,7 @@ constexpr uint64_t kHopeless = 2 * kRowsMax;    // rows that were not taken, one
 
 size_t BytesOf(const Row& row) {
   size_t bytes = row.text.size() + row.key.size();
-  for (const std::string& value : row.values) bytes += value.size();
+  for (const RowValue& value : row.values) bytes += value.bytes.size();
   return bytes;
 }
 
@@ -29,12 +30,22 @@ Json TextJson(const Row& row) {
   AddBytes(json, "text", row.text);
   if (!row.header.empty()) json["header"] = row.header;
   if (!row.form.key.empty()) json["key_field"] = row.form.key;
+  if (!row.form.key_template.empty()) json["key_template"] = row.form.key_template;
   if (!row.form.value.empty()) json["value_field"] = row.form.value;
   if (!row.form.base64.empty()) json["base64"] = absl::StrJoin(row.form.base64, ",");
   return json;
 }
 
+uint64_t MillisSince1970() { return static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())); }
+
 }  // namespace
+
+uint64_t DropExpired(Row& row) {
+  const uint64_t now_ms = MillisSince1970();
+  return std::erase_if(row.values, [&](const RowValue& value) {
+    return value.expires_at_ms.value_or(0) != 0 && *value.expires_at_ms <= now_ms;
+  });
+}
 
 struct Import::Work {
   Row row;
@@ -45,14 +56,17 @@ struct Import::Work {
   ExitCode code ABSL_GUARDED_BY(mutex) = kDone;
 };
 
-Import::Import(Session& session, Client client, OutputFile* rejects)
+Import::Import(Session& session, Client client, OutputFile* rejects,
+               std::optional<std::chrono::milliseconds> ttl)
     : session_(session),
       client_(std::move(client)),
       rejects_(rejects),
+      ttl_(ttl),
       failures_(session),
       calls_(kRowsMax, [this](const std::shared_ptr<Work>& work) { Look(*work); }) {}
 
 void Import::Add(Row row, bool again) {
+  expired_ += DropExpired(row);
   const auto work = std::make_shared<Work>();
   work->row = std::move(row);
   const size_t bytes = BytesOf(work->row);
@@ -61,7 +75,7 @@ void Import::Add(Row row, bool again) {
   const std::shared_ptr<Calls::Call> call = calls_.Add(work);
   ++added_;
   bytes_ += bytes;
-  if (!work->row.status.ok()) return call->done.Notify();
+  if (!work->row.status.ok() || work->row.values.empty()) return call->done.Notify();
   keys_.insert(work->row.key);
   Begin(call, again);
 }
@@ -81,10 +95,12 @@ void Import::Begin(const std::shared_ptr<Calls::Call>& call, bool again) {
     if (last) call->done.Notify();
   };
   // It outlives its calls.
-  const auto put = [client = &client_, call, answered](const PutOptions& options) {
-    for (const std::string& value : call->work->row.values) {
+  const auto put = [client = &client_, ttl = ttl_, call, answered](PutOptions options) {
+    for (const RowValue& value : call->work->row.values) {
+      options.expires_at_ms = value.expires_at_ms;
+      options.ttl = value.expires_at_ms ? std::nullopt : ttl;
       client->AsyncPut(
-          call->work->row.key, value, options,
+          call->work->row.key, value.bytes, options,
           [answered](const absl::StatusOr<PutResult>& result) { answered(result.status(), Effect::kWrite); });
     }
   };
@@ -118,6 +134,7 @@ void Import::Begin(const std::shared_ptr<Calls::Call>& call, bool again) {
 void Import::Look(const Work& work) {
   bytes_ -= BytesOf(work.row);
   if (!work.row.status.ok()) return Failed(work.row, work.row.status, kUsage);
+  if (work.row.values.empty()) return;  // they had expired
   keys_.erase(work.row.key);
   absl::MutexLock lock(&work.mutex);
   imported_ += work.written;
@@ -137,6 +154,9 @@ void Import::Failed(const Row& row, const absl::Status& status, ExitCode code) {
                                          : status.ToString(absl::StatusToStringMode::kWithNoExtraData);
   if (rejects_ != nullptr) {
     Json json = row.values.empty() ? TextJson(row) : RowJson(row.key, row.values);
+    // The file is imported without options, and must not lose what --ttl said.
+    if (ttl_ && !json.contains("expires_at"))
+      json["expires_at"] = MillisSince1970() + static_cast<uint64_t>(ttl_->count());
     json["line"] = row.line;
     json["error"] = why;
     rejects_->Write(LineOf(json)).IgnoreError();  // Finish tells it
@@ -147,7 +167,7 @@ void Import::Failed(const Row& row, const absl::Status& status, ExitCode code) {
 
 bool Import::hopeless() const { return unavailable_ >= kHopeless; }
 
-void Import::Finish(const absl::Status& ended) {
+void Import::Finish(const absl::Status& ended, const Json& remarks) {
   calls_.LookAtAll();
   progress_.Clear();
   if (failures_.count() > Failures::kShown && rejects_ == nullptr) {
@@ -155,9 +175,13 @@ void Import::Finish(const absl::Status& ended) {
                                " failures are shown; --rejects FILE keeps all, to be imported again"));
   }
   if (session_.json) {
-    session_.Print(Json{{"imported", imported_}, {"failed", failures_.count()}});
+    Json json = {{"imported", imported_}, {"failed", failures_.count()}};
+    if (expired_ > 0) json["expired"] = expired_;
+    json.update(remarks);
+    session_.Print(json);
   } else {
-    session_.Print(absl::StrCat("imported ", imported_, ", failed ", failures_.count()));
+    session_.Print(absl::StrCat("imported ", imported_, ", failed ", failures_.count(),
+                                expired_ > 0 ? absl::StrCat(", expired ", expired_) : ""));
   }
   if (!ended.ok()) failures_.End(absl::IsInvalidArgument(ended) ? kUsage : kOtherFailure, ended);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -15,6 +16,9 @@
 
 namespace gyre::cli {
 
+// Removes the values that have expired by this machine's clock, and returns how many there were.
+uint64_t DropExpired(Row& row);
+
 // For one thread. Bounded in calls and in bytes.
 //
 // Rows of one key are written one after another, so that the last one stays. Siblings are written with the
@@ -22,8 +26,8 @@ namespace gyre::cli {
 class Import {
  public:
   // `rejects` may be null; else it gets every row that was not written, with the reason, as JSON lines that
-  // can be imported again.
-  Import(Session& session, Client client, OutputFile* rejects);
+  // can be imported again. `ttl` is for values that say nothing of their expiry.
+  Import(Session& session, Client client, OutputFile* rejects, std::optional<std::chrono::milliseconds> ttl);
 
   // Writes a row, or counts it as failed when it is wrong. `again`: an import before this may have written
   // it; then it is there once, all the same. Waits while too much is under way.
@@ -45,7 +49,7 @@ class Import {
   bool hopeless() const;
   void Show(uint64_t done, uint64_t total) { progress_.Show("importing", done, total); }
   // Waits for all answers, and prints the result, and what ended the import early if anything did.
-  void Finish(const absl::Status& ended);
+  void Finish(const absl::Status& ended, const Json& remarks);
 
  private:
   struct Work;
@@ -59,9 +63,11 @@ class Import {
   Session& session_;
   Client client_;
   OutputFile* const rejects_;
+  const std::optional<std::chrono::milliseconds> ttl_;
   ProgressLine progress_;
   uint64_t added_ = 0;
   uint64_t imported_ = 0;
+  uint64_t expired_ = 0;
   Failures failures_;
   std::optional<Settled> missed_;
   uint64_t unavailable_ = 0;               // rows, one after another

@@ -2,12 +2,14 @@
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
 #include <absl/time/clock.h>
 #include <csignal>
 #include <filesystem>
 #include <memory>
 
 #include "client/cli/import.h"
+#include "client/cli/import_check.h"
 #include "client/cli/import_place.h"
 #include "client/cli/options.h"
 #include "client/cli/text.h"
@@ -17,60 +19,18 @@ namespace {
 
 constexpr uint64_t kSaveRows = 2048;  // at most so many are written again by one that goes on
 constexpr absl::Duration kSaveEvery = absl::Milliseconds(200);
-constexpr uint64_t kShownRows = 5;
-constexpr uint64_t kJudgedRows = 20;
 
 struct ImportFlags {
   std::string path;
   std::string encoding;
   std::string rejects;
+  std::string ttl;
+  std::string columns;
+  std::string separator;
   RowForm form;
   bool resume = false;
   bool dry_run = false;
 };
-
-// Whether values look like base64 that nobody asked to decode, as those of `consul kv export`.
-class Base64Guess {
- public:
-  void Saw(const Row& row) {
-    if (!row.status.ok() || ++rows_ > kJudgedRows) return;
-    for (const std::string& value : row.values) {
-      all_ = all_ && !value.empty() && FromBase64(value).has_value();
-      padded_ = padded_ || value.ends_with('=');
-    }
-  }
-  bool yes() const { return rows_ > 0 && all_ && padded_; }
-
- private:
-  uint64_t rows_ = 0;
-  bool all_ = true;
-  bool padded_ = false;
-};
-
-void NoteBase64(const Session& session, const Base64Guess& guess, const RowForm& form) {
-  if (!form.base64.empty() || !guess.yes()) return;
-  session.Note("the values look like base64, and are taken as they stand; --base64 " +
-               (form.value.empty() ? "value" : form.value) + " decodes them");
-}
-
-// What stands in the first rows, as it would be written. Nothing is.
-void ShowFirst(Session& session, const ImportFlags& flags, Rows& rows) {
-  session.Note(flags.path + " is read as " + rows.what() + "; its first rows, of which nothing is written:");
-  Base64Guess guess;
-  for (uint64_t i = 0; i < kShownRows; ++i) {
-    Row row;
-    const absl::StatusOr<bool> more = rows.Next(row);
-    if (!more.ok()) return session.FailUsage(std::string(more.status().message()));
-    if (!*more) break;
-    if (!row.status.ok()) {
-      session.FailUsage(absl::StrCat("line ", row.line, " ", std::string(row.status.message())));
-      continue;
-    }
-    guess.Saw(row);
-    session.Print(RowJson(row.key, row.values));
-  }
-  NoteBase64(session, guess, flags.form);
-}
 
 volatile std::sig_atomic_t interrupted = 0;
 
@@ -94,11 +54,11 @@ class Importing {
     absl::Status status = FindPlace();
     if (status.ok()) status = OpenRejects();
     if (!status.ok()) return session_.FailHere(status);
-    Import import(session_, *std::move(client), rejects_.get());
+    Import import(session_, *std::move(client), rejects_.get(), TtlOf(flags_.ttl));
     if (place_) EndOnInterrupt();
     status = AddAll(import);
-    import.Finish(status);
-    NoteBase64(session_, guess_, flags_.form);
+    import.Finish(status, remarks_.AsJson(rows_));
+    remarks_.Tell(session_, rows_, flags_.form);
     rejects_kept_ = import.CheckRejects().ok();
     End(import, /*may_go_on=*/!rejects_kept_ || absl::IsUnavailable(status) || absl::IsCancelled(status) ||
                     (rejects_ == nullptr && import.missed()));
@@ -107,10 +67,16 @@ class Importing {
 
  private:
   absl::Status FindPlace() {
-    const std::string how =
+    const RowForm& form = flags_.form;
+    std::string how =
         absl::StrJoin({absl::StrJoin(session_.endpoints, ","), session_.keyspace, flags_.encoding,
                        flags_.form.key, flags_.form.value, absl::StrJoin(flags_.form.base64, ",")},
                       " ");
+    // An import of JSON by 0.2 can go on. In tables that version counted rows differently.
+    if (!form.key_template.empty() || form.skip_lines > 0 || !flags_.ttl.empty() ||
+        !rows_.what().starts_with("JSON"))
+      absl::StrAppend(&how, " ", form.key_template, " ", rows_.what(), form.no_quotes, " ", form.skip_lines,
+                      " ", flags_.ttl);
     place_ = ImportPlace::Of(flags_.path, how);
     if (!flags_.resume) return absl::OkStatus();
     if (!place_) return absl::InvalidArgumentError("--resume needs a file, which can be read again");
@@ -164,7 +130,7 @@ class Importing {
       if (number < before_.done) continue;
       if (interrupted) return absl::CancelledError("interrupted");
       if (absl::Status kept = Save(import, number); !kept.ok()) return kept;
-      guess_.Saw(row);
+      remarks_.Saw(row);
       import.Show(total > 0 ? input_.bytes_read() : number, total);
       import.Add(std::move(row), /*again=*/number < before_.begun);
       if (!import.hopeless()) continue;
@@ -200,18 +166,24 @@ class Importing {
   std::optional<ImportPlace> place_;  // nothing: it cannot go on
   ImportPlace::Rows before_;
   std::unique_ptr<OutputFile> rejects_;
-  Base64Guess guess_;
+  ImportRemarks remarks_;
   bool rejects_kept_ = true;  // all of them; else the place stays that of the last ones that were
   uint64_t begun_ = 0;
   absl::Time save_at_;
 };
 
-void ImportFile(Session& session, const ImportFlags& flags) {
+void ImportFile(Session& session, ImportFlags& flags) {
+  constexpr std::chrono::years kTtlMax{100};
+  if (const auto ttl = TtlOf(flags.ttl); ttl && (*ttl < std::chrono::seconds(1) || *ttl > kTtlMax))
+    throw CLI::ValidationError("--ttl", "must be from 1 second to 100 years");
+  if (!flags.separator.empty())
+    flags.form.separator = flags.separator == "tab" ? '\t' : flags.separator.front();
+  if (!flags.columns.empty()) flags.form.columns = absl::StrSplit(flags.columns, ',');
   const auto input = TextInput::Open(flags.path, flags.encoding);
   if (!input.ok()) return session.FailHere(input.status());
   const auto rows = Rows::Of(**input, flags.form);
   if (!rows.ok()) return session.FailHere(rows.status());
-  if (flags.dry_run) return ShowFirst(session, flags, **rows);
+  if (flags.dry_run) return CheckWholeFile(session, **input, **rows, flags.form);
   Importing(session, flags, **input, **rows).Run();
 }
 
@@ -226,6 +198,28 @@ void AddImportCommand(CLI::App& app, Session& session) {
   command->add_option("--key-field", flags->form.key, "the field or column that is the key (default key)")
       ->check(NotEmpty());
   command
+      ->add_option("--key-template", flags->form.key_template,
+                   "a key of several fields: '{customer}/{date}'; also as --key")
+      ->check(NotEmpty())
+      ->excludes("--key-field");
+  CLI::Option* const no_header =
+      command->add_flag("--no-header", flags->form.no_header,
+                        "the first line of the table is a row; its columns are 1, 2, ...");
+  command->add_option("--columns", flags->columns, "the same, with names for the columns: id,name,city")
+      ->check(NotEmpty())
+      ->excludes(no_header);
+  command
+      ->add_option("--separator", flags->separator,
+                   "between the cells: , ; | or tab (default: whichever fits)")
+      ->check(CLI::IsMember({",", ";", "|", "tab"}).description(""));
+  command->add_flag("--no-quotes", flags->form.no_quotes,
+                    "a quote is a plain character, also at the beginning of a cell");
+  command->add_option("--skip-lines", flags->form.skip_lines, "leave out so many lines at the beginning")
+      ->transform(WholeNumber(0, INT64_MAX));
+  command
+      ->add_option("--ttl", flags->ttl, "values without an expiry of their own expire after: 30s, 5m, 1h, 7d")
+      ->check(NotEmpty());
+  command
       ->add_option("--value-field", flags->form.value,
                    "the one that is the value (default value); *: all but the key, as JSON")
       ->check(NotEmpty());
@@ -234,7 +228,8 @@ void AddImportCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty());
   command->add_option("--encoding", flags->encoding, "of the text, as iconv names it (default UTF-8)")
       ->check(NotEmpty());
-  command->add_flag("--dry-run", flags->dry_run, "show what the first rows are taken for, and write nothing");
+  command->add_flag("--dry-run", flags->dry_run,
+                    "check the whole file, show its first rows, and write nothing");
   command
       ->add_option("--rejects", flags->rejects,
                    "keep the rows that were not written in this file, with the reasons, to be imported again")

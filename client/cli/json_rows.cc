@@ -1,5 +1,7 @@
 // Rows out of JSON: a line each, or objects that end where they end.
+#include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
 #include <algorithm>
 #include <utility>
 
@@ -28,6 +30,17 @@ absl::StatusOr<std::optional<std::string>> TakeText(const std::vector<JsonMember
                             " takes it as it stands"));
 }
 
+absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>& members) {
+  const auto member = std::ranges::find(members, "expires_at", &JsonMember::name);
+  if (member == members.end() || member->value == "null") return std::nullopt;
+  uint64_t ms = 0;
+  const bool is_number = absl::SimpleAtoi(std::string(member->value), &ms);
+  if (is_number && (ms < 1'000'000'000 || ms >= 100'000'000'000)) return ms;
+  return Wrong(absl::StrCat("has an \"expires_at\" that ",
+                            is_number ? "looks like seconds" : "is no whole number",
+                            "; it must be milliseconds since 1970. With --value-field value it is left out"));
+}
+
 // A line of `gyre export`. It may hold other things, which nobody asks for.
 absl::Status TakeExportedRow(const std::vector<JsonMember>& members, Row& row) {
   const auto key = TakeText(members, "key");
@@ -36,15 +49,21 @@ absl::Status TakeExportedRow(const std::vector<JsonMember>& members, Row& row) {
   if ((*key)->empty()) return Wrong("has an empty \"key\"");
   const auto value = TakeText(members, "value");
   if (!value.ok()) return value.status();
-  std::vector<std::string> found;
-  if (*value) found.push_back(**value);
+  const auto expiry = TakeExpiry(members);
+  if (!expiry.ok()) return expiry.status();
+  std::vector<RowValue> found;
+  if (*value) found.push_back({**value, *expiry});
   const auto values = std::ranges::find(members, "values", &JsonMember::name);
   if (found.empty() && values != members.end() && values->value.starts_with('[')) {
     for (const std::string_view element : ElementsOf(values->value)) {
-      const auto sibling = element.starts_with('{') ? TakeBytes(MembersOf(element), "value") : std::nullopt;
+      const std::vector<JsonMember> of_sibling =
+          element.starts_with('{') ? MembersOf(element) : std::vector<JsonMember>();
+      const auto sibling = TakeBytes(of_sibling, "value");
       if (!sibling.ok()) return sibling.status();
       if (!*sibling) return Wrong("has \"values\" that are not objects with a \"value\"");
-      found.push_back(**sibling);
+      const auto own_expiry = TakeExpiry(of_sibling);
+      if (!own_expiry.ok()) return own_expiry.status();
+      found.push_back({**sibling, *own_expiry ? *own_expiry : *expiry});
     }
   }
   if (found.empty()) {
@@ -62,8 +81,12 @@ void ReadAgain(const std::vector<JsonMember>& members, Row& row) {
   const auto take = [&](const char* name) {
     return TakeBytes(members, name).value_or(std::nullopt).value_or("");
   };
-  const RowForm form = {
-      .key = take("key_field"), .value = take("value_field"), .base64 = SplitList(take("base64"))};
+  const RowForm form = {.key = take("key_field"),
+                        .value = take("value_field"),
+                        .base64 = SplitList(take("base64")),
+                        .key_template = take("key_template")};
+  row.status = form.Check();
+  if (!row.status.ok()) return;
   const std::string header = take("header");
   const uint64_t line = row.line;
   if (header.empty()) return Read(take("text"), form, row);
@@ -94,7 +117,14 @@ bool IsRejected(std::string_view text, const RowForm& form) {
 }
 
 void Read(std::string_view text, const RowForm& form, Row& row) {
-  if (IsRejected(text, form)) return ReadAgain(MembersOf(text), row);
+  if (IsRejected(text, form)) {
+    const std::vector<JsonMember> members = MembersOf(text);
+    ReadAgain(members, row);
+    for (RowValue& value : row.values) {
+      if (!value.expires_at_ms) value.expires_at_ms = TakeExpiry(members).value_or(std::nullopt);
+    }
+    return;
+  }
   row.text = text;
   row.status = TakeObject(text, form, row);
   if (!row.status.ok()) row.form = form;
@@ -113,8 +143,7 @@ class LineRows final : public Rows {
       if (line->empty()) return false;
       const size_t begin = line->find_first_not_of(kBlanks);
       if (begin == std::string::npos) continue;
-      row =
-          Row{.line = number_++, .text = {}, .key = {}, .values = {}, .status = {}, .form = {}, .header = {}};
+      row = Row{.line = number_++};
       Read(TrimEnd(*line).substr(begin), form_, row);
       return true;
     }
@@ -171,7 +200,7 @@ class Objects final : public Rows {
 
  private:
   absl::StatusOr<bool> Object(Row& row) {
-    row = Row{.line = line_, .text = {}, .key = {}, .values = {}, .status = {}, .form = {}, .header = {}};
+    row = Row{.line = line_};
     std::string text = "{";
     JsonEnd end;
     end.Take('{');
@@ -228,11 +257,18 @@ bool IsObject(std::string_view line) {
 
 }  // namespace
 
-std::unique_ptr<Rows> JsonRows(TextInput& input, RowForm form, Lines ahead, uint64_t number) {
+absl::StatusOr<std::unique_ptr<Rows>> JsonRows(TextInput& input, RowForm form, Lines ahead, uint64_t number) {
   // Objects that each have their line tell where the next one begins also when one is wrong.
-  if (ahead.size() != 1 || IsObject(ahead.front()))
-    return std::make_unique<LineRows>(input, std::move(form), std::move(ahead), number);
-  return std::make_unique<Objects>(input, std::move(form), std::move(ahead.front()), number);
+  bool by_lines = ahead.size() != 1 || IsObject(ahead.front());
+  // If the first one is the wrong one, the second line shows that. Within an object it would be indented.
+  if (!by_lines && ahead.front().starts_with('{')) {
+    absl::StatusOr<std::string> second = input.NextPiece(TextInput::kLineBytesMax);
+    if (!second.ok()) return second.status();
+    by_lines = second->starts_with('{') && CheckJson(*second).ok();
+    ahead.push_back(*std::move(second));
+  }
+  if (by_lines) return std::make_unique<LineRows>(input, std::move(form), std::move(ahead), number);
+  return std::make_unique<Objects>(input, std::move(form), absl::StrJoin(ahead, ""), number);
 }
 
 }  // namespace gyre::cli

@@ -32,6 +32,7 @@ struct Flags {
   bool strict = false;
   bool siblings = false;
   bool if_absent = false;
+  bool keep_expiry = false;
   std::optional<uint64_t> if_version;
   int64_t delta = 1;
   CLI::Option* value_base64_given = nullptr;
@@ -77,13 +78,6 @@ CLI::Option* AddIfVersion(CLI::App& command, Flags& flags) {
 std::optional<std::string> Base64(const std::string& flag, const std::string& text) {
   if (text.empty()) return std::nullopt;
   return BytesOfBase64(flag, text);
-}
-
-std::optional<std::chrono::milliseconds> TtlOf(const std::string& text) {
-  if (text.empty()) return std::nullopt;
-  const auto ttl = ParseDuration(text);
-  if (!ttl) throw CLI::ValidationError("--ttl", "must be like 30s, 5m, 1h or 7d");
-  return ttl;
 }
 
 std::string KeyOf(const Flags& flags) {
@@ -156,7 +150,8 @@ void Put(Session& session, const Flags& flags) {
                            .ttl = TtlOf(flags.ttl),
                            .timeout = {},
                            .if_absent = flags.if_absent,
-                           .if_version = flags.if_version};
+                           .if_version = flags.if_version,
+                           .keep_expiry = flags.keep_expiry};
   std::string value = ValueOf(flags);
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
@@ -319,6 +314,8 @@ void AddKeyCommands(CLI::App& app, Session& session) {
                     "of an earlier get or put of this key: replaces what that saw")
         ->check(NotEmpty());
     put->add_option("--ttl", flags->ttl, "expires after: 30s, 5m, 1h, 7d")->check(NotEmpty());
+    put->add_flag("--keep-expiry", flags->keep_expiry,
+                  "expires when the value that is there does; --ttl is then for a new key");
     CLI::Option* const if_version = AddIfVersion(*put, *flags);
     put->add_flag("--if-absent", flags->if_absent, "only if the key is not there; else exit 4")
         ->excludes("--context")

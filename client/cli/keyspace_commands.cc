@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "client/cli/options.h"
+#include "client/cli/question.h"
 #include "client/cli/session.h"
 #include "client/cli/text.h"
 
@@ -22,6 +23,7 @@ struct KeyspaceFlags {
   std::string conflict = "siblings";
   std::string ttl;
   bool strict = false;
+  bool sure = false;
   std::string partition_until;
   uint32_t partition_bytes = 0;
 };
@@ -166,9 +168,14 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
                        .ttl_ms = TtlMsOf(flags->ttl),
                        .strict = strict->count() > 0 ? std::optional(flags->strict) : std::nullopt}));
   });
-  CLI::App* drop = keyspace->add_subcommand("drop", "drop a keyspace and what is in it");
+  CLI::App* drop = keyspace->add_subcommand("drop", "drop a keyspace and what is in it; asks on a terminal");
   drop->add_option("NAME", flags->name, "the keyspace")->required();
+  drop->add_flag("--yes", flags->sure, "do not ask");
   drop->callback([&session, flags] {
+    // Scripts have no terminal, and go on as ever.
+    if (!flags->sure && SomebodyCanBeAsked() &&
+        !Agrees("Drop keyspace \"" + flags->name + "\" and all keys in it?"))
+      return session.Fail(kOtherFailure, "CANCELLED", "nothing was dropped");
     const auto dropped = session.Admin().DropKeyspace(flags->name);
     if (!dropped.ok()) return session.Fail(dropped.status(), Effect::kWrite);
     if (session.json) session.Print(Json{{"name", flags->name}, {"layout", dropped->layout_epoch}});

@@ -7,7 +7,6 @@
 
 #include "client/cli/failures.h"
 #include "client/cli/in_order.h"
-#include "client/cli/json_text.h"
 #include "client/cli/question.h"
 #include "client/cli/text.h"
 
@@ -48,9 +47,15 @@ void ForEach(Failures& failures, KeyList& keys, size_t most, Effect effect,
   if (!more.ok()) failures.End(kUsage, more.status());
 }
 
-void SayDeleted(Session& session, uint64_t deleted, uint64_t failed) {
-  if (session.json) return session.Print(Json{{"deleted", deleted}, {"failed", failed}});
-  session.Print(absl::StrCat("deleted ", deleted, failed > 0 ? absl::StrCat(", failed ", failed) : ""));
+void SayDeleted(Session& session, uint64_t deleted, uint64_t failed = 0, uint64_t absent = 0) {
+  if (!session.json) {
+    return session.Print(absl::StrCat("deleted ", deleted,
+                                      absent > 0 ? absl::StrCat(", not there ", absent) : "",
+                                      failed > 0 ? absl::StrCat(", failed ", failed) : ""));
+  }
+  Json json = {{"deleted", deleted}, {"failed", failed}};
+  if (absent > 0) json["absent"] = absent;
+  session.Print(json);
 }
 
 // `find` visits the keys that `erase` deletes, and `which` says in words.
@@ -66,64 +71,17 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
     uint64_t count = 0;
     const absl::Status counted = find(*client, [&](const ScanRow&) { return ++count > 0; });
     if (!counted.ok()) return session.Fail(counted, Effect::kRead);
-    if (count == 0) return SayDeleted(session, 0, 0);
+    if (count == 0) return SayDeleted(session, 0);
     if (!Agrees(absl::StrCat("Delete ", count, count == 1 ? " key" : " keys", " of keyspace \"",
                              session.keyspace, "\" ", which, "?")))
       return session.Fail(kOtherFailure, "CANCELLED", "nothing was deleted");
   }
   const absl::StatusOr<uint64_t> deleted = erase(*client);
   if (!deleted.ok()) return session.Fail(deleted.status(), Effect::kWrite);
-  SayDeleted(session, *deleted, 0);
+  SayDeleted(session, *deleted);
 }
 
 }  // namespace
-
-absl::StatusOr<KeyList> KeyList::Of(const std::string& path) {
-  KeyList list{{}};
-  auto input = TextInput::Open(path, "");
-  if (!input.ok()) return input.status();
-  list.input_ = *std::move(input);
-  return list;
-}
-
-KeyList::Form KeyList::FormOf(const std::string& line) {
-  const size_t behind = line.find_first_not_of(" \t", 1);
-  if (line.front() == '[' && (behind == std::string::npos || line[behind] == '{')) return Form::kArray;
-  return line.front() == '{' && CheckJson(line).ok() ? Form::kJson : Form::kText;
-}
-
-absl::StatusOr<bool> KeyList::Next(std::string& key) {
-  if (input_ == nullptr) {
-    if (next_ == keys_.size()) return false;
-    key = keys_[next_++];
-    return true;
-  }
-  for (;;) {
-    absl::StatusOr<std::string> line = input_->NextLine();
-    if (!line.ok()) return line.status();
-    if (line->empty()) return false;
-    ++line_;
-    while (line->ends_with('\n') || line->ends_with('\r')) line->pop_back();
-    if (line->find_first_not_of(" \t") == std::string::npos) continue;
-    // A key may begin with a bracket, too: the first line says what they are.
-    if (form_ == Form::kUnknown) form_ = FormOf(*line);
-    if (form_ == Form::kArray)
-      return absl::InvalidArgumentError("this is a JSON array: jq -c '.[]' makes a line of each element");
-    if (form_ == Form::kText) {
-      key = *std::move(line);
-      return true;
-    }
-    const auto wrong = [&](const std::string& what) {
-      return absl::InvalidArgumentError(absl::StrCat("line ", line_, " ", what));
-    };
-    if (absl::Status status = CheckJson(*line); !status.ok()) return wrong(std::string(status.message()));
-    const auto named = line->starts_with('{') ? TakeBytes(MembersOf(*line), "key") : std::nullopt;
-    if (!named.ok()) return wrong(std::string(named.status().message()));
-    if (!*named) return wrong("has no \"key\"");
-    key = **named;
-    return true;
-  }
-}
 
 void GetMany(Session& session, KeyList keys, const GetOptions& options,
              const std::function<void(const std::string& key, const GetResult& get)>& print) {
@@ -143,13 +101,17 @@ void DeleteMany(Session& session, KeyList keys, const DeleteOptions& options) {
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   Failures failures(session);
   uint64_t deleted = 0;
+  uint64_t absent = 0;
+  keys.RefuseValues();
   ForEach<DeleteResult>(
       failures, keys, kDeletesMax, Effect::kWrite,
       [&](const std::string& key, Client::Callback<DeleteResult> done) {
         client->AsyncDelete(key, options, std::move(done));
       },
-      [&](const std::string& /*key*/, const DeleteResult& /*result*/) { ++deleted; });
-  SayDeleted(session, deleted, failures.count());
+      [&](const std::string& /*key*/, const DeleteResult& result) {
+        ++(result.was_absent ? absent : deleted);
+      });
+  SayDeleted(session, deleted, failures.count(), absent);
 }
 
 void DeletePrefix(Session& session, const std::string& prefix, bool sure, const DeleteOptions& options) {

@@ -72,6 +72,14 @@ inline std::string BytesOfBase64(const std::string& flag, const std::string& tex
 }
 
 // Nothing when the text is empty. Throws what becomes exit code 2.
+inline std::optional<std::chrono::milliseconds> TtlOf(const std::string& text) {
+  if (text.empty()) return std::nullopt;
+  const auto ttl = ParseDuration(text);
+  if (!ttl) throw CLI::ValidationError("--ttl", "must be like 30s, 5m, 1h or 7d");
+  return ttl;
+}
+
+// The same.
 inline std::optional<Replicas> ReplicasOf(const std::string& flag, const std::string& text) {
   if (text.empty()) return std::nullopt;
   const std::optional<Replicas> replicas = ParseReplicas(text);

@@ -1,7 +1,9 @@
 // Profiles as TOML.
 #include "client/cli/profile.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <absl/status/status.h>
+#include <absl/time/clock.h>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -9,6 +11,7 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <toml++/toml.h>
 #include <unistd.h>
@@ -92,6 +95,39 @@ absl::Status CannotWrite(const fs::path& path) {
   return absl::PermissionDeniedError("cannot write " + path.string() + ": " + std::strerror(errno));
 }
 
+absl::Status WriteProfiles(const fs::path& target, const Profiles& profiles) {
+  toml::table by_name;
+  for (const auto& [name, profile] : profiles.by_name) {
+    toml::table table;
+    toml::array endpoints;
+    for (const std::string& endpoint : profile.endpoints) endpoints.push_back(endpoint);
+    table.insert("endpoints", std::move(endpoints));
+    for (const ProfileText& member : kProfileTexts) {
+      if (!(profile.*member.text).empty()) table.insert(member.name, profile.*member.text);
+    }
+    by_name.insert(name, std::move(table));
+  }
+  toml::table root;
+  if (!profiles.current.empty()) root.insert("current", profiles.current);
+  root.insert("profiles", std::move(by_name));
+  std::ostringstream text;
+  text << kHead << root << "\n";
+
+  const std::string beside = target.string() + "." + std::to_string(getpid());
+  const int file = open(beside.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
+  if (file < 0) return CannotWrite(beside);
+  const std::string bytes = text.str();
+  const ssize_t count = write(file, bytes.data(), bytes.size());
+  bool written = count == static_cast<ssize_t>(bytes.size());
+  if (count >= 0 && !written) errno = ENOSPC;
+  written = written && fsync(file) == 0 && rename(beside.c_str(), target.c_str()) == 0;
+  absl::Status failed = CannotWrite(target);
+  close(file);
+  if (written) return absl::OkStatus();
+  unlink(beside.c_str());
+  return failed;
+}
+
 }  // namespace
 
 std::string ProfilesPath() {
@@ -132,24 +168,7 @@ absl::StatusOr<Profiles> ReadProfiles(const std::string& path) {
   }
 }
 
-absl::Status WriteProfiles(const std::string& path, const Profiles& profiles) {
-  toml::table by_name;
-  for (const auto& [name, profile] : profiles.by_name) {
-    toml::table table;
-    toml::array endpoints;
-    for (const std::string& endpoint : profile.endpoints) endpoints.push_back(endpoint);
-    table.insert("endpoints", std::move(endpoints));
-    for (const ProfileText& member : kProfileTexts) {
-      if (!(profile.*member.text).empty()) table.insert(member.name, profile.*member.text);
-    }
-    by_name.insert(name, std::move(table));
-  }
-  toml::table root;
-  if (!profiles.current.empty()) root.insert("current", profiles.current);
-  root.insert("profiles", std::move(by_name));
-  std::ostringstream text;
-  text << kHead << root << "\n";
-
+absl::Status ChangeProfiles(const std::string& path, const std::function<absl::Status(Profiles&)>& change) {
   // A link to a file that is kept elsewhere stays one.
   std::error_code no_file;
   const fs::path real = fs::canonical(path, no_file);
@@ -157,19 +176,21 @@ absl::Status WriteProfiles(const std::string& path, const Profiles& profiles) {
   for (const fs::path& folder : {target.parent_path().parent_path(), target.parent_path()}) {
     if (mkdir(folder.c_str(), 0700) != 0 && errno != EEXIST) return CannotWrite(folder);
   }
-  const std::string beside = target.string() + "." + std::to_string(getpid());
-  const int file = open(beside.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
-  if (file < 0) return CannotWrite(beside);
-  const std::string bytes = text.str();
-  const ssize_t count = write(file, bytes.data(), bytes.size());
-  bool written = count == static_cast<ssize_t>(bytes.size());
-  if (count >= 0 && !written) errno = ENOSPC;
-  written = written && fsync(file) == 0 && rename(beside.c_str(), target.c_str()) == 0;
-  absl::Status failed = CannotWrite(target);
-  close(file);
-  if (written) return absl::OkStatus();
-  unlink(beside.c_str());
-  return failed;
+  // The folder is locked, because the file is replaced.
+  const int folder = open(target.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (folder < 0) return CannotWrite(target.parent_path());
+  const absl::Cleanup unlock = [folder] { close(folder); };
+  const absl::Time give_up = absl::Now() + absl::Seconds(10);
+  while (flock(folder, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    if (absl::Now() > give_up)
+      return absl::UnavailableError("another program has been changing " + path +
+                                    " for ten seconds; end it, and try again");
+    absl::SleepFor(absl::Milliseconds(5));
+  }
+  absl::StatusOr<Profiles> profiles = ReadProfiles(path);
+  if (!profiles.ok()) return profiles.status();
+  if (absl::Status status = change(*profiles); !status.ok()) return status;
+  return WriteProfiles(target, *profiles);
 }
 
 std::string NoProfile(const Profiles& profiles, const std::string& name) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -45,8 +46,10 @@ std::string ProfilesPath();
 // None when there is no file. INVALID_ARGUMENT says FILE:LINE:COLUMN and what is wrong there.
 absl::StatusOr<Profiles> ReadProfiles(const std::string& path);
 
-// Replaces the file as a whole, and makes its folder; both are for their owner only.
-absl::Status WriteProfiles(const std::string& path, const Profiles& profiles);
+// Reads the file, lets `change` work on it, and replaces it as a whole. Other programs that change it wait
+// meanwhile; UNAVAILABLE when this one has waited ten seconds. Makes the folder; both are for their owner
+// only. Other errors: those of ReadProfiles and of `change`, and PERMISSION_DENIED when it cannot be written.
+absl::Status ChangeProfiles(const std::string& path, const std::function<absl::Status(Profiles&)>& change);
 
 // A sentence: there is no such profile, but those.
 std::string NoProfile(const Profiles& profiles, const std::string& name);

@@ -44,10 +44,11 @@ void Change(Session& session, const std::function<std::string(Profiles&)>& chang
     return session.Fail(kOtherFailure, "FAILED_PRECONDITION",
                         "neither XDG_CONFIG_HOME nor HOME says where profiles are kept");
   }
-  absl::StatusOr<Profiles> profiles = ReadProfiles(path);
-  if (!profiles.ok()) return session.FailUsage(std::string(profiles.status().message()));
-  if (const std::string wrong = change(*profiles); !wrong.empty()) return session.FailUsage(wrong);
-  if (const absl::Status written = WriteProfiles(path, *profiles); !written.ok()) session.FailHere(written);
+  const absl::Status changed = ChangeProfiles(path, [&](Profiles& profiles) {
+    const std::string wrong = change(profiles);
+    return wrong.empty() ? absl::OkStatus() : absl::InvalidArgumentError(wrong);
+  });
+  if (!changed.ok()) session.FailHere(changed);
 }
 
 std::string Add(Profiles& profiles, const std::string& name, Profile profile) {

@@ -4,6 +4,8 @@
 #include <cstdio>
 #include <unistd.h>
 
+#include "client/cli/text.h"
+
 namespace gyre::cli {
 
 bool SomebodyCanBeAsked() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
@@ -11,7 +13,7 @@ bool SomebodyCanBeAsked() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FI
 // Of the person at the terminal, wherever stdin comes from.
 bool Agrees(const std::string& question) {
   std::fflush(stdout);  // what the question is about may go through a pipe
-  std::fputs((question + " [y/N] ").c_str(), stderr);
+  std::fputs((Escaped(question, /*keeps_layout=*/true) + " [y/N] ").c_str(), stderr);
   std::FILE* const terminal = std::fopen("/dev/tty", "re");
   if (terminal == nullptr) return false;
   const int first = std::fgetc(terminal);

@@ -8,7 +8,9 @@
 namespace gyre::cli {
 namespace {
 
-std::string EdnOf(uint64_t number) { return number == 0 ? "nil" : std::to_string(number); }
+// An absent key is 0. Knossos takes a read of nil for one whose value is unknown, and accepts it in any
+// state.
+std::string EdnOf(uint64_t number) { return std::to_string(number); }
 
 }  // namespace
 
@@ -37,7 +39,7 @@ void RegisterLoad::AnyCall(uint64_t index, std::string key, Dice& dice, Done don
           if (get.ok()) Saw(index, seen);
           const absl::Status status =
               OutcomeUnknown(get.status()) ? absl::UnavailableError(get.status().message()) : get.status();
-          Complete(process, status, "read", index, EdnOf(seen.number));
+          Complete(process, status, "read", index, get.ok() ? EdnOf(seen.number) : "nil");
           done(status);
         });
   }

@@ -49,6 +49,26 @@ std::string NamesOf(std::span<const Field> fields) {
   return names;
 }
 
+absl::StatusOr<std::string> KeyOfFields(std::span<const Field> fields, const KeyTemplate& key,
+                                        const RowForm& form) {
+  std::string made = key.first;
+  for (const KeyTemplate::Part& part : key.parts) {
+    const auto field = Find(fields, part.field);
+    if (!field.ok()) return field.status();
+    if (*field == nullptr) return WrongRow("has no \"" + part.field + "\"" + NamesOf(fields));
+    const absl::StatusOr<std::string> bytes = BytesOf(**field, form);
+    if (!bytes.ok()) return bytes.status();
+    if (bytes->empty()) return WrongRow("has an empty \"" + part.field + "\"");
+    // With {a}/{b}, the rows x/y, z and x, y/z would get one key, and one of them would be lost.
+    if (&part != &key.parts.back() && (*bytes + part.then).find(part.then) < bytes->size()) {
+      return WrongRow("has \"" + part.then + "\" within its \"" + part.field +
+                      "\", so another row could get the same key; choose another separator for the key");
+    }
+    made += *bytes + part.then;
+  }
+  return made;
+}
+
 // Whether a line begins an object, or an array of them: a cell may begin with a bracket, too.
 bool BeginsJson(std::string_view line) {
   const size_t bracket = line.find_first_not_of(kBlanks);
@@ -61,9 +81,17 @@ bool BeginsJson(std::string_view line) {
 
 }  // namespace
 
+KeyTemplate RowForm::Key() const {
+  if (!key_template.empty()) return *KeyTemplate::Of(key_template);
+  return {.parts = {{key.empty() ? "key" : key}}};
+}
+
 absl::Status RowForm::Check() const {
+  if (!key_template.empty()) {
+    if (absl::Status status = KeyTemplate::Of(key_template).status(); !status.ok()) return status;
+  }
   for (const std::string& name : base64) {
-    if (name == KeyName() || (name == ValueName() && !TakesAll())) continue;
+    if (Key().Has(name) || (name == ValueName() && !TakesAll())) continue;
     return WrongRow("--base64 " + name +
                     ": it is neither the key nor the value; name them with --key-field and --value-field");
   }
@@ -71,12 +99,9 @@ absl::Status RowForm::Check() const {
 }
 
 absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row& row) {
-  const auto key = Find(fields, form.KeyName());
-  if (!key.ok()) return key.status();
-  if (*key == nullptr) return WrongRow("has no \"" + form.KeyName() + "\"" + NamesOf(fields));
-  absl::StatusOr<std::string> name = BytesOf(**key, form);
+  const KeyTemplate key = form.Key();
+  absl::StatusOr<std::string> name = KeyOfFields(fields, key, form);
   if (!name.ok()) return name.status();
-  if (name->empty()) return WrongRow("has an empty \"" + form.KeyName() + "\"");
   row.key = *std::move(name);
   if (!form.TakesAll()) {
     const auto value = Find(fields, form.ValueName());
@@ -84,23 +109,35 @@ absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row&
     if (*value == nullptr) return WrongRow("has no \"" + form.ValueName() + "\"");
     absl::StatusOr<std::string> bytes = BytesOf(**value, form);
     if (!bytes.ok()) return bytes.status();
-    row.values = {*std::move(bytes)};
+    row.values = {{*std::move(bytes)}};
+    row.leaves_out_expiry = std::ranges::any_of(fields, [&](const Field& field) {
+      return field.name == "expires_at" && &field != *value && field.value != "null";
+    });
     return absl::OkStatus();
   }
   std::string rest;
   for (const Field& field : fields) {
-    if (&field == *key) continue;
+    if (key.Has(field.name)) continue;
     absl::StrAppend(&rest, rest.empty() ? "{" : ",", nlohmann::json(field.name).dump(), ":", JsonOf(field));
   }
-  if (rest.empty()) return WrongRow("has nothing beside \"" + form.KeyName() + "\"");
-  row.values = {rest + "}"};
+  if (rest.empty())
+    return WrongRow("has nothing beside its key; --value-field NAME takes one of its fields as the value");
+  row.values = {{rest + "}"}};
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::unique_ptr<Rows>> Rows::Of(TextInput& input, const RowForm& form) {
-  if (absl::Status status = form.Check(); !status.ok()) return status;
+  RowForm checked = form;
+  if (form.no_header && form.key.empty()) checked.key = "1";
+  if (form.no_header && form.value.empty()) checked.value = "2";
+  if (absl::Status status = checked.Check(); !status.ok()) return status;
   Lines ahead;
   uint64_t first = 1;
+  for (; first <= form.skip_lines; ++first) {
+    const absl::StatusOr<std::string> line = input.NextLine();
+    if (!line.ok()) return line.status();
+    if (line->empty()) return WrongRow(input.name() + " has fewer lines than --skip-lines says");
+  }
   for (size_t bytes = 0; ahead.size() < kLinesAhead && bytes < TextInput::kLineBytesMax;) {
     // An array may stand all in one line, however long that is.
     absl::StatusOr<std::string> line = input.NextPiece(TextInput::kLineBytesMax);
@@ -112,7 +149,7 @@ absl::StatusOr<std::unique_ptr<Rows>> Rows::Of(TextInput& input, const RowForm& 
     }
     bytes += line->size();
     ahead.push_back(*std::move(line));
-    if (!BeginsJson(ahead.back())) continue;
+    if (!form.HasHeader() || !BeginsJson(ahead.back())) continue;
     // Of JSON lines a wrong one costs that line. What is laid out over several would fail in each of them.
     const std::string& begin = ahead.back();
     if (ahead.size() > 1 &&

@@ -1,5 +1,5 @@
 // Keys and values out of people's own files: JSON lines, a JSON array or objects one after another, or a
-// table (CSV, TSV) with a header.
+// table (CSV, TSV).
 #pragma once
 
 #include <absl/status/status.h>
@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "client/cli/key_template.h"
+#include "client/cli/text.h"
 #include "client/cli/text_input.h"
 
 namespace gyre::cli {
@@ -21,29 +23,41 @@ namespace gyre::cli {
 struct RowForm {
   // Empty: "key". In JSON that then has to be a line of `gyre export`: "key" and "value" as text, or with
   // _base64 behind their names, or "values" for siblings.
-  std::string key;
-  // *: all fields but the key, as one JSON object. Empty: "value", or * where `key` is named.
-  std::string value;
-  std::vector<std::string> base64;  // fields that hold base64
+  std::string key = {};
+  // *: all fields but those of the key, as one JSON object. Empty: "value", or * where the key is named.
+  std::string value = {};
+  std::vector<std::string> base64 = {};  // fields that hold base64
+  std::string key_template = {};         // instead of `key`: "{customer}/{date}"
+  uint64_t skip_lines = 0;
+  // Either says that the file is a table without a header. Without names, the columns go by their numbers.
+  bool no_header = false;
+  std::vector<std::string> columns = {};
+  char separator = '\0';   // of a table; zero: found by trying
+  bool no_quotes = false;  // no cell of it is quoted
 
   // Nothing is named: an object is a line of `gyre export`.
-  bool IsExport() const { return key.empty() && value.empty() && base64.empty(); }
-  std::string KeyName() const { return key.empty() ? "key" : key; }
-  std::string ValueName() const { return !value.empty() ? value : key.empty() ? "value" : "*"; }
+  bool IsExport() const { return key.empty() && key_template.empty() && value.empty() && base64.empty(); }
+  bool HasHeader() const { return !no_header && columns.empty(); }
+  // REQUIRES: Check passed.
+  KeyTemplate Key() const;
+  std::string ValueName() const {
+    return !value.empty() ? value : key.empty() && key_template.empty() ? "value" : "*";
+  }
   bool TakesAll() const { return ValueName() == "*"; }
-  // OK unless a field is to be decoded that is neither key nor value.
+  // OK unless the template is wrong, or a field is to be decoded that is neither key nor value.
   absl::Status Check() const;
 };
 
 struct Row {
-  uint64_t line = 0;  // where it begins, from 1
-  std::string text;   // as it is written; blanks and line ends may be missing
-  std::string key;
-  std::vector<std::string> values;  // several: siblings
-  absl::Status status;              // not OK: this row is wrong, and has neither key nor values
+  uint64_t line = 0;      // where it begins, from 1
+  std::string text = {};  // as it is written; blanks and line ends may be missing
+  std::string key = {};
+  std::vector<RowValue> values = {};  // several: siblings
+  bool leaves_out_expiry = false;     // it has a field "expires_at" that was not read
+  absl::Status status = {};           // not OK: this row is wrong, and has neither key nor values
   // How `text` was read, of a wrong row.
-  RowForm form;
-  std::string header;  // the line that names the columns; empty: it is JSON
+  RowForm form = {};
+  std::string header = {};  // the line that names the columns; empty: it is JSON
 };
 
 class Rows {
@@ -54,6 +68,13 @@ class Rows {
   virtual absl::StatusOr<bool> Next(Row& row) = 0;
   // What the file was taken for, in a few words.
   virtual std::string what() const = 0;
+  // Lines so far that were taken for no rows of their own. People are told, because that may be a mistake.
+  struct Skipped {
+    uint64_t title_lines = 0;
+    uint64_t headers = 0;     // that came again
+    uint64_t maybe_rows = 0;  // within a quoted cell of TSV; without quoting they would be rows
+  };
+  virtual Skipped skipped() const { return {}; }
 
   // Finds out what `input` holds: a table unless one of the first lines begins with a bracket.
   // INVALID_ARGUMENT when there is no such column, and says which there are. REQUIRES: `input` is at its
@@ -73,7 +94,7 @@ absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row&
 // What Of chooses from. `ahead` are lines that it read, not empty, of which the first is that of `number`. A
 // table without an input has no others.
 using Lines = std::deque<std::string>;
-std::unique_ptr<Rows> JsonRows(TextInput& input, RowForm form, Lines ahead, uint64_t number);
+absl::StatusOr<std::unique_ptr<Rows>> JsonRows(TextInput& input, RowForm form, Lines ahead, uint64_t number);
 absl::StatusOr<std::unique_ptr<Rows>> TableRows(TextInput* input, RowForm form, Lines ahead, uint64_t number);
 
 }  // namespace gyre::cli

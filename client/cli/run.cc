@@ -43,6 +43,21 @@ void EndIfNobodyReads() {
   std::raise(SIGPIPE);
 }
 
+// --key is the file of a TLS key in all commands. After `import`, one with braces that is no file is a
+// template. The words are reversed, as the parser wants them.
+void PrepareWords(std::vector<std::string>& words) {
+  const auto is_template = [](const std::string& text) {
+    return text.find('{') != text.npos && access(text.c_str(), F_OK) != 0;
+  };
+  constexpr std::string_view kKey = "--key";
+  for (auto word = std::ranges::find(words, "import"); word != words.end() && *word != "--"; ++word) {
+    const bool apart = *word == kKey && word + 1 != words.end() && is_template(word[1]);
+    if (apart || (word->starts_with("--key=") && is_template(word->substr(kKey.size() + 1))))
+      word->insert(kKey.size(), "-template");
+  }
+  std::ranges::reverse(words);
+}
+
 // The tree of commands, over one session.
 class Program {
  public:
@@ -77,7 +92,7 @@ class Program {
   CLI::App& app() { return app_; }
 
   absl::Status Check(std::vector<std::string> words) {
-    std::ranges::reverse(words);  // as the parser wants them
+    PrepareWords(words);
     app_.parse_complete_callback([this] {
       TakeGlobals();
       throw CLI::Success();  // before any command runs
@@ -92,7 +107,7 @@ class Program {
   }
 
   int Run(std::vector<std::string> words) {
-    std::ranges::reverse(words);  // as the parser wants them
+    PrepareWords(words);
     try {
       app_.parse(words);
     } catch (const CLI::Success& help) {

@@ -6,11 +6,21 @@
 #include <unistd.h>
 
 #include "client/cli/characters.h"
+#include "client/cli/text.h"
 
 namespace gyre::cli {
 namespace {
 
-void Write(std::FILE* file, const std::string& bytes) { std::fwrite(bytes.data(), 1, bytes.size(), file); }
+// Keys, values and the contents of files are anybody's. A pipe gets their exact bytes.
+void Write(std::FILE* file, const std::string& bytes) {
+  const bool is_plain =
+      std::ranges::all_of(bytes, [](char c) { return (c >= ' ' && c <= '~') || c == '\n' || c == '\t'; });
+  if (is_plain || isatty(fileno(file)) != 1) {
+    std::fwrite(bytes.data(), 1, bytes.size(), file);
+  } else {
+    std::fputs(Escaped(bytes, /*keeps_layout=*/true).c_str(), file);
+  }
+}
 
 }  // namespace
 

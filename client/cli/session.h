@@ -46,7 +46,7 @@ struct Session {
   // Asks that node alone.
   AdminClient AdminOf(const std::string& address) const { return AdminClient({address}, timeout, tls); }
 
-  // One document, or one line of many, on stdout.
+  // One document, or one line of many, on stdout. All output shows control characters escaped on a terminal.
   void Print(const Json& document) const;
   void Print(const std::string& line) const;
   // With columns as wide as their widest cell, as a terminal shows it. REQUIRES: not empty.

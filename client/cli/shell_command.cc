@@ -25,16 +25,12 @@ constexpr char kHelp[] =
   help           this; COMMAND --help describes one
   exit           ends the shell, as Ctrl-D and the end of its input do
 Words are quoted as in sh: \ keeps the next character; '...' keeps all; "..." keeps all but a \ before $ ` " or \.
-A \ at the end of a line joins the next one, as does an open quote that is typed. Nothing else has a meaning. A line that begins with # is a comment.
+A \ at the end of a line joins the next one, and a quote may go over several lines. A # that begins a word begins a comment.
+A command with ; | & or > outside of quotes is refused. Nothing else has a meaning.
 After each value that get prints comes a newline; -o json gives exact bytes.
 Ctrl-C drops the line, or ends the command that runs.
 A put or delete of a key that was read or written here carries the context of that, so it replaces what was seen
 and no more; --context gives another.)";
-
-bool IsComment(const std::string& line) {
-  const size_t first = line.find_first_not_of(" \t");
-  return first != std::string::npos && line[first] == '#';
-}
 
 std::string HistoryPath() {
   const char* const home = std::getenv("HOME");
@@ -60,7 +56,7 @@ class Shell {
 
   void Run() {
     while (true) {
-      const absl::StatusOr<std::string> command = NextCommand();
+      absl::StatusOr<CommandWords> command = NextCommand();
       if (absl::IsCancelled(command.status())) continue;
       if (absl::IsOutOfRange(command.status())) {
         if (prompt_) session_.Print(std::string());  // the prompt's line ends here
@@ -69,7 +65,7 @@ class Shell {
       if (!command.ok()) {
         session_.FailUsage(std::string(command.status().message()));
         if (!prompt_) return;
-      } else if (!CarryOut(*command)) {
+      } else if (!CarryOut(std::move(*command).Take())) {
         return;
       }
       if (!stop_on_error_ || session_.exit_code == kDone) continue;
@@ -95,33 +91,24 @@ class Shell {
   }
 
   // As the two. A command may take several lines.
-  absl::StatusOr<std::string> NextCommand() {
-    absl::StatusOr<std::string> command = NextLine("gyre:" + session_.keyspace + "> ");
+  absl::StatusOr<CommandWords> NextCommand() {
+    absl::StatusOr<std::string> line = NextLine("gyre:" + ShownKey(session_.keyspace) + "> ");
     if (!prompt_) memory_.line = script_.line();
-    if (!command.ok() || IsComment(*command)) return command;
-    char quote = '\0';
-    // Who types sees that a quote is still open. In a script a forgotten one costs its line, and not all
-    // behind it.
-    const auto goes_on_behind = [&](const std::string& line) {
-      return GoesOn(line, quote) || (prompt_ && quote != '\0');
-    };
-    for (bool goes_on = goes_on_behind(*command); goes_on;) {
-      const absl::StatusOr<std::string> more = NextLine("> ");
-      if (absl::IsOutOfRange(more.status())) break;
-      if (!more.ok()) return more;
-      *command += '\n' + *more;
-      if (command->size() > ShellScript::kLineBytesMax)
+    if (!line.ok()) return line.status();
+    CommandWords command;
+    for (size_t bytes = line->size(); command.Add(*line); bytes += 1 + line->size()) {
+      if (bytes > ShellScript::kLineBytesMax)
         return absl::InvalidArgumentError("the command has more than " +
                                           BytesText(ShellScript::kLineBytesMax));
-      goes_on = goes_on_behind(*more);
+      line = NextLine("> ");
+      if (absl::IsOutOfRange(line.status())) break;
+      if (!line.ok()) return line.status();
     }
     return command;
   }
 
   // False when the shell is to end.
-  bool CarryOut(const std::string& command) {
-    if (IsComment(command)) return true;
-    const auto words = SplitWords(command);
+  bool CarryOut(const absl::StatusOr<std::vector<std::string>>& words) {
     if (!words.ok()) {
       session_.FailUsage(std::string(words.status().message()));
       return true;

@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "client/cli/text.h"
 #include "client/cli/words.h"
 
 namespace gyre::cli {
@@ -33,10 +34,10 @@ std::string ToBytes(const std::wstring& wide) {
 }
 
 // As it has to be typed outside of quotes.
-std::wstring Escaped(const std::wstring& text) {
+std::wstring AsTyped(const std::wstring& text) {
   std::wstring escaped;
   for (const wchar_t c : text) {
-    if (std::wstring_view(L" \t\\'\"").find(c) != std::wstring_view::npos) escaped += L'\\';
+    if (std::wstring_view(L" \t\\'\"#;|&>").find(c) != std::wstring_view::npos) escaped += L'\\';
     escaped += c;
   }
   return escaped;
@@ -44,7 +45,7 @@ std::wstring Escaped(const std::wstring& text) {
 
 void ShowChoices(const std::vector<std::wstring>& choices) {
   std::string text = "\n";
-  for (const std::wstring& choice : choices) text += ToBytes(choice) + "  ";
+  for (const std::wstring& choice : choices) text += ShownKey(ToBytes(choice)) + "  ";
   std::puts(text.c_str());
 }
 
@@ -178,7 +179,8 @@ unsigned char ShellPrompt::Complete(EditLine* editor, int /*key*/) {
   const LineInfoW* const line = el_wline(editor);
   // The word at the cursor may have no characters yet: one more makes sure that it is there.
   auto words = SplitWords(ToBytes(std::wstring(line->buffer, line->cursor)) + "x");
-  if (!words.ok()) return CC_ERROR;
+  if (!words.ok() || words->empty() || !words->back().ends_with('x'))
+    return CC_ERROR;  // or it is in a comment
   words->back().pop_back();
   const std::wstring word = ToWide(words->back());
   std::vector<std::wstring> found;
@@ -189,7 +191,7 @@ unsigned char ShellPrompt::Complete(EditLine* editor, int /*key*/) {
   for (const std::wstring& each : found) {
     shared.erase(std::ranges::mismatch(shared, each).in1, shared.end());
   }
-  std::wstring more = Escaped(shared.substr(std::min(word.size(), shared.size())));
+  std::wstring more = AsTyped(shared.substr(std::min(word.size(), shared.size())));
   if (found.size() == 1) more += L' ';
   if (more.empty()) {
     ShowChoices(found);

@@ -142,7 +142,7 @@ void Watch(Session& session) {
   constexpr absl::Duration kLookEvery = absl::Seconds(2);
   const bool terminal = ObeysCodes(STDOUT_FILENO);
   while (std::ferror(stdout) == 0) {
-    if (terminal) session.PrintBytes("\x1b[H\x1b[2J");
+    if (terminal) std::fputs("\x1b[H\x1b[2J", stdout);
     Status(session);
     std::fflush(stdout);
     Pause(kLookEvery);

@@ -1,6 +1,7 @@
 // Parsing of small texts, base64, UTF-8.
 #include "client/cli/text.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdio>
@@ -140,23 +141,38 @@ void AddBytes(nlohmann::ordered_json& object, const std::string& name, const std
   }
 }
 
-nlohmann::ordered_json RowJson(const std::string& key, const std::vector<std::string>& values) {
+nlohmann::ordered_json RowJson(const std::string& key, const std::vector<RowValue>& values) {
   nlohmann::ordered_json json;
   AddBytes(json, "key", key);
-  if (values.size() == 1) AddBytes(json, "value", values.front());
-  for (size_t i = 0; values.size() > 1 && i < values.size(); ++i) {
-    nlohmann::ordered_json sibling;
-    AddBytes(sibling, "value", values[i]);
-    json["values"].push_back(sibling);
+  for (const RowValue& value : values) {
+    nlohmann::ordered_json& to = values.size() == 1 ? json : json["values"].emplace_back();
+    AddBytes(to, "value", value.bytes);
+    if (value.expires_at_ms) to["expires_at"] = *value.expires_at_ms;
   }
   return json;
 }
 
-std::string ShownKey(const std::string& key) {
-  if (!IsUtf8(key)) return "base64:" + ToBase64(key);
+std::string Escaped(std::string_view text, bool keeps_layout) {
   std::string shown;
-  for (const char c : key) shown += static_cast<unsigned char>(c) < ' ' || c == 0x7f ? '?' : c;
+  while (!text.empty()) {
+    const size_t bytes = SequenceBytes(text);
+    const auto lead = static_cast<uint8_t>(text.front());
+    const auto last = static_cast<uint8_t>(text[std::max<size_t>(bytes, 1) - 1]);
+    const bool is_layout = lead == '\n' || lead == '\t' || text.starts_with("\r\n");
+    if (bytes == 0 || (lead < ' ' && !(keeps_layout && is_layout))) {
+      shown += "\\x" + ToHex(lead).substr(14);
+    } else if (lead == 0x7f || (lead == 0xc2 && last < 0xa0)) {
+      shown += "\\u" + ToHex(last).substr(12);  // JSON does not escape these by itself, and stays valid so
+    } else {
+      shown += text.substr(0, bytes);
+    }
+    text.remove_prefix(std::max<size_t>(bytes, 1));
+  }
   return shown;
+}
+
+std::string ShownKey(const std::string& key) {
+  return IsUtf8(key) ? Escaped(key, /*keeps_layout=*/false) : "base64:" + ToBase64(key);
 }
 
 std::string Percent(double fraction) {

@@ -36,10 +36,19 @@ std::optional<uint64_t> FromHex(std::string_view text);
 // Adds `bytes` as NAME when they are valid UTF-8, else as NAME_base64.
 void AddBytes(nlohmann::ordered_json& object, const std::string& name, const std::string& bytes);
 
-// A line of `gyre export`: {"key","value"}, siblings as "values":[{"value"},...]; no values: the key alone.
-nlohmann::ordered_json RowJson(const std::string& key, const std::vector<std::string>& values);
+struct RowValue {
+  std::string bytes;
+  std::optional<uint64_t> expires_at_ms = {};  // since 1970; 0: never; unset: as the keyspace says
+};
+// A line of `gyre export`: {"key","value","expires_at"}, siblings as "values":[{"value","expires_at"},...];
+// no values: the key alone.
+nlohmann::ordered_json RowJson(const std::string& key, const std::vector<RowValue>& values);
 
-// A key as a column of a table: what would break the line or the terminal is replaced.
+// For a terminal, which would obey control characters. They are written as \x1b, or from U+007F on as \u009b,
+// and so are bytes that are no UTF-8. `keeps_layout`: line ends and tabs stay as they are.
+std::string Escaped(std::string_view text, bool keeps_layout);
+
+// A key as a column of a table: what would break the line or the terminal is escaped.
 std::string ShownKey(const std::string& key);
 
 // "33.3%" of a third.

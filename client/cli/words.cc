@@ -1,54 +1,62 @@
-// Quotes and backslashes.
+// Quotes, backslashes and comments.
 #include "client/cli/words.h"
+
+#include <utility>
 
 namespace gyre::cli {
 
-absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view line) {
-  constexpr std::string_view kEscapedInQuotes = "$`\"\\";
-  std::vector<std::string> words;
-  bool in_word = false;
-  char quote = '\0';
-  for (size_t i = 0; i < line.size(); ++i) {
-    const char c = line[i];
-    const char next = i + 1 < line.size() ? line[i + 1] : '\0';
-    const bool escapes = c == '\\' && quote != '\'' && i + 1 < line.size();
-    if (escapes && next == '\n') {
-      ++i;
-      continue;
-    }
-    if (quote == '\0' && (c == ' ' || c == '\t')) {
-      in_word = false;
-      continue;
-    }
-    if (!in_word) words.emplace_back();
-    in_word = true;
-    if (escapes && (quote == '\0' || kEscapedInQuotes.find(next) != std::string_view::npos)) {
-      words.back() += next;
-      ++i;
-    } else if (quote == '\0' && (c == '\'' || c == '"')) {
-      quote = c;
-    } else if (quote != '\0' && c == quote) {
-      quote = '\0';
-    } else {
-      words.back() += c;
-    }
-  }
-  if (quote != '\0') return absl::InvalidArgumentError(std::string("a quote is not closed: ") + quote);
-  return words;
+void CommandWords::Append(char c) {
+  if (!std::exchange(in_word_, true)) words_.emplace_back();
+  words_.back() += c;
 }
 
-bool GoesOn(std::string_view line, char& quote) {
+bool CommandWords::Add(std::string_view line) {
+  constexpr std::string_view kEscapedInQuotes = "$`\"\\";
+  constexpr std::string_view kOperators = ";|&>";
+  if (!std::exchange(joins_, false) && quote_ != '\0') Append('\n');
   for (size_t i = 0; i < line.size(); ++i) {
     const char c = line[i];
-    if (c == '\\' && quote != '\'') {
-      if (++i == line.size()) return true;
-    } else if (quote == '\0' && (c == '\'' || c == '"')) {
-      quote = c;
-    } else if (c == quote) {
-      quote = '\0';
+    if (c == '\\' && quote_ != '\'') {
+      joins_ = i + 1 == line.size();
+      if (joins_) return true;
+      const bool escapes = quote_ == '\0' || kEscapedInQuotes.find(line[i + 1]) != std::string_view::npos;
+      Append(escapes ? line[++i] : c);
+    } else if (quote_ != '\0') {
+      if (c == quote_) {
+        quote_ = '\0';
+      } else {
+        Append(c);
+      }
+    } else if (c == ' ' || c == '\t') {
+      in_word_ = false;
+    } else if (c == '#' && !in_word_) {
+      break;
+    } else if (c == '\'' || c == '"') {
+      quote_ = c;
+      if (!std::exchange(in_word_, true)) words_.emplace_back();
+    } else {
+      if (refused_ == '\0' && kOperators.find(c) != std::string_view::npos) refused_ = c;
+      Append(c);
     }
   }
-  return false;
+  return quote_ != '\0';
+}
+
+absl::StatusOr<std::vector<std::string>> CommandWords::Take() && {
+  if (quote_ != '\0') return absl::InvalidArgumentError(std::string("a quote is not closed: ") + quote_);
+  if (refused_ != '\0') {
+    return absl::InvalidArgumentError(
+        std::string("this shell has no ") + refused_ +
+        ", and nothing was done. Write one command a line; quote it if it is part of a word");
+  }
+  if (joins_) Append('\\');  // there was no next line
+  return std::move(words_);
+}
+
+absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view line) {
+  CommandWords words;
+  words.Add(line);
+  return std::move(words).Take();
 }
 
 }  // namespace gyre::cli

@@ -8,13 +8,28 @@
 
 namespace gyre::cli {
 
-// The words of a command, by the quoting of POSIX sh: \ keeps the next character; '...' keeps all; "..."
-// keeps all but \ before $ ` " and \, which goes. Before the end of a line \ joins the next one. Nothing else
-// has a meaning, neither $ nor ` nor *. INVALID_ARGUMENT when a quote is not closed.
-absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view line);
+// The words of one command, by the rules of POSIX sh: \ keeps the next character; '...' keeps all; "..."
+// keeps all but \ before $ ` " and \, which goes. Before the end of a line \ joins the next one. A # that
+// begins a word begins a comment. Neither $ nor ` nor * has a meaning.
+class CommandWords {
+ public:
+  // Takes a line without its end. True: the command goes on in the next one.
+  bool Add(std::string_view line);
+  // INVALID_ARGUMENT when a quote is not closed, or the command has ; | & or > outside of quotes. sh would
+  // take what follows those for something else than a word.
+  absl::StatusOr<std::vector<std::string>> Take() &&;
 
-// Whether a command goes on in its next line: this one ends in a \ that means that. `quote` is the one that
-// is open: '\0' before the first line, and then what the line before left there.
-bool GoesOn(std::string_view line, char& quote);
+ private:
+  void Append(char c);
+
+  std::vector<std::string> words_;
+  bool in_word_ = false;
+  bool joins_ = false;  // the last line ended in a backslash
+  char quote_ = '\0';
+  char refused_ = '\0';
+};
+
+// The same for a command of one line.
+absl::StatusOr<std::vector<std::string>> SplitWords(std::string_view line);
 
 }  // namespace gyre::cli

@@ -12,7 +12,7 @@ import typing
 import unittest
 
 from cluster import ENVIRONMENT, GYRED, run, skip, wait_until
-from pages import ROOT, blocks, manual, play, read
+from pages import ROOT, blocks, commands, manual, play, read
 
 COMMAND_SECONDS = 180
 SCRIPT = re.compile(r"^```sh\n.*?^```$", re.MULTILINE | re.DOTALL)
@@ -132,8 +132,9 @@ class Documents(unittest.TestCase):
         rows = {"plain": "value", "schlüssel": "Zoë\nand \"more\"", "path/to": "a,b\\c"}
         for store, script in zip(STORES, blocks(text, "sh"), strict=True):
             with self.subTest(store=store.put):
-                if shutil.which(store.server[0]) is None:
-                    self.skipTest(f"there is no {store.server[0]} here")
+                for tool in (store.server[0], store.put.split()[0]):
+                    if shutil.which(tool) is None:
+                        self.skipTest(f"there is no {tool} here")
                 self.machine.start(*store.server)
                 wait_until("it takes a key", lambda store=store: self.machine.run(f"{store.put} first 1").code == 0)
                 for key, value in rows.items():
@@ -147,6 +148,16 @@ class Documents(unittest.TestCase):
 
 
 class Code(unittest.TestCase):
+    def test_a_recipe_fails_when_its_first_command_does(self):
+        """In a shell without pipefail. A `gyre` that takes a lock fails here, and so does each other store's program."""
+        failing = "".join(f"{name}() {{ return 1; }}; " for name in ("redis-cli", "etcdctl", "consul"))
+        stubs = failing + 'gyre() { [ "$1" = import ]; }; jq() { :; }\n'
+        locks = [command for command, _ in commands(read("docs/linearizable.md")) if "put lock" in command]
+        self.assertEqual(len(locks), 2)
+        for recipe in [*blocks(read("docs/import.md"), "sh"), *locks]:
+            with self.subTest(recipe=recipe), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
+                self.assertEqual(run(["env", f"--chdir={directory}", "bash", "-c", stubs + recipe]).code, 1)
+
     def test_the_example_is_the_one_that_is_tested(self):
         self.assertEqual(blocks(read("docs/client.md"), "cpp"), [read("client/examples/first_steps.cc")])
 

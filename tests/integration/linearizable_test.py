@@ -13,7 +13,7 @@ from cases import ClusterTest
 from cluster import CALL_SECONDS, Cluster, kv_pb2, wait_until
 from moving import id_of
 
-EVENT = re.compile(r"\{:index (\d+), :time \d+, :process (\d+), :type :(\w+), :f :(\w+), :value \[(\d) (nil|\d+|\[(?:nil|\d+) \d+\])\]\}")
+EVENT = re.compile(r"\{:index (\d+), :time \d+, :process (\d+), :type :(\w+), :f :(\w+), :value \[(\d) (nil|\d+|\[\d+ \d+\])\]\}")
 
 
 class Linearizable(ClusterTest):
@@ -96,7 +96,8 @@ class Linearizable(ClusterTest):
         under_way, ends = {}, []
         with open(f"{self.cluster.directory}/history", encoding="ascii") as lines:
             for number, line in enumerate(lines):
-                index, process, kind, function, key, _ = EVENT.fullmatch(line.rstrip()).groups()
+                index, process, kind, function, key, value = EVENT.fullmatch(line.rstrip()).groups()
+                self.assertEqual(value == "nil", function == "read" and kind != "ok", line)  # a checker takes nil for any value
                 self.assertEqual((int(index), under_way.pop(process, None)), (number, None if kind == "invoke" else (function, key)))
                 if kind == "invoke":
                     under_way[process] = function, key

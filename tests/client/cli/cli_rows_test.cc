@@ -29,7 +29,8 @@ class RowsTest : public testing::Test {
     absl::StatusOr<bool> more = true;
     while ((more = (*rows)->Next(row)).value_or(false)) {
       std::string text = row.key;
-      for (const std::string& value : row.values) text += "=" + value;
+      for (const RowValue& value : row.values)
+        text += "=" + value.bytes + (value.expires_at_ms ? "@" + std::to_string(*value.expires_at_ms) : "");
       if (!row.status.ok()) text = std::to_string(row.line) + ": " + std::string(row.status.message());
       found.push_back(text);
     }
@@ -101,6 +102,60 @@ TEST_F(RowsTest, PlainTsvHasNoQuoting) {
               ElementsAre("a=5\" disk", "b={\"x\":\"\"}", "c=1\n\"2"));
 }
 
+TEST_F(RowsTest, OrdinaryFilesAreTakenWhole) {
+  EXPECT_THAT(Read(",id,name\n0,p1,Ann\n", {.key = "id"}), ElementsAre(R"(p1={"1":"0","name":"Ann"})"));
+  EXPECT_THAT(Read("\"\",\"key\",\"value\"\n0,a,x\n1,b,y z\n"), kClean);
+  EXPECT_THAT(Read("key,value\ntv,24\" screen\n"), ElementsAre("tv=24\" screen"));
+  EXPECT_THAT(Read("key\tvalue\na\t\"Hello\" she said\nb\t\"open\nc\t24\n"),
+              ElementsAre("a=\"Hello\" she said", "b=\"open", "c=24"));
+  const char* const either = "key\tvalue\na\t\"one\nx\ty\"\n";
+  EXPECT_THAT(Read(either), ElementsAre("a=one\nx\ty"));
+  EXPECT_THAT(Read(either, {.no_quotes = true}), ElementsAre("a=\"one", "x=y\""));
+  EXPECT_THAT(Read(std::string("{\"key\":\"a\",\"value\":\"1\n") + kLines),
+              ElementsAre(HasSubstr("1: is not JSON"), "a=x", "b=y z"));
+  EXPECT_THAT(Read(Gzip("key,value\na,x\n") + std::string(600'000, '\0') + Gzip("b,y z\n") + '\0'), kClean);
+  EXPECT_THAT(Read(Gzip(kTable) + "rest"), ElementsAre(HasSubstr("followed by something else")));
+}
+
+TEST_F(RowsTest, AHeaderIsNoRowAndARowNoHeader) {
+  const char* const languages = "ID,language\nde,German\nid,Indonesian\nit,Italian\n";
+  EXPECT_THAT(
+      Read(languages, {.key = "id"}),
+      ElementsAre(HasSubstr(
+          "no column \"id\" in line 1. Line 3 holds that word; if it is the header, say --skip-lines 2")));
+  EXPECT_THAT(Read(languages, {.key = "id", .skip_lines = 2}), ElementsAre(R"(it={"Indonesian":"Italian"})"));
+  EXPECT_THAT(Read("Report, 2026\nkey,value\na,x\nkey,value\r\n\xef\xbb\xbf\"key\",value\nb,y z\n"), kClean);
+  EXPECT_THAT(Read("key,value\na,x\nvalue,key\ny,b\n"),
+              ElementsAre("a=x", HasSubstr("line 3 is a header with the columns in another order")));
+  EXPECT_THAT(Read("a;x\nb;y z\n", {.no_header = true}), kClean);
+  EXPECT_THAT(Read("id\ttags\n7\tname,id,x\n", {.key = "id", .value = "tags"}), ElementsAre("7=name,id,x"));
+  EXPECT_THAT(Read("a,1\nb,2\nkey,value\nz,3\n"), ElementsAre(HasSubstr("say --skip-lines 2")));
+  EXPECT_THAT(Read("ann;1,5\n", {.no_header = true}), ElementsAre(HasSubstr("--separator says which")));
+  EXPECT_THAT(Read("ann;1,5\n", {.no_header = true, .separator = ';'}), ElementsAre("ann=1,5"));
+  EXPECT_THAT(Read("1,2\n", {.no_header = true}), ElementsAre("1=2"));
+  EXPECT_THAT(Read("x\ta\ny z\tb\n", {.columns = {"value", "key"}}), kClean);
+}
+
+TEST_F(RowsTest, AKeyOfSeveralFields) {
+  const RowForm form = {.key_template = "o:{customer}/{date}"};
+  EXPECT_THAT(Read("date,customer,sum\n1/2,ann,5\n2,ann/1,6\n,bob,7\n", form),
+              ElementsAre(R"(o:ann/1/2={"sum":"5"})", HasSubstr("3: has \"/\" within its \"customer\""),
+                          "4: has an empty \"date\""));
+  EXPECT_THAT(Read(R"({"customer":"ann","date":3,"sum":5})", form), ElementsAre(R"(o:ann/3={"sum":5})"));
+  for (const char* wrong : {"plain", "{a", "a}", "{}", "{{a}}", "{a}{b}"})
+    EXPECT_THAT(Read(kTable, {.key_template = wrong}),
+                ElementsAre(HasSubstr("it is written like {customer}/{date}")));
+}
+
+TEST_F(RowsTest, EachValueHasItsExpiry) {
+  EXPECT_THAT(
+      Read(
+          R"({"key":"k","values":[{"value":"1","expires_at":1700000000000},{"value":"2","expires_at":null}]})"),
+      ElementsAre("k=1@1700000000000=2"));
+  EXPECT_THAT(Read(R"({"key":"k","value":"1","expires_at":"soon"})"),
+              ElementsAre(HasSubstr("is no whole number")));
+}
+
 TEST_F(RowsTest, AllButTheKeyIsTheValue) {
   const RowForm by_id = {.key = "id", .value = {}, .base64 = {}};
   EXPECT_THAT(Read("id,name,city\n7,Ann,\"K\xc3\xb6ln \"\"x\"\"\"\n", by_id),
@@ -143,7 +198,7 @@ TEST_F(RowsTest, AWrongRowCostsThatRow) {
                           HasSubstr("2: has a \"key\" that is no text: --key-field key takes it"),
                           HasSubstr("3: has a \"value\" that is no text: --value-field value takes it")));
   EXPECT_THAT(
-      Read("key,value\na\nb,1,2\nc,x\"y\nd,\xe9\ne,1\n"),
+      Read("key,value\na\nb,1,2\nc,\"x\"y\nd,\xe9\ne,1\n"),
       ElementsAre("2: has 1 cells, and the header 2", "3: has 3 cells, and the header 2",
                   HasSubstr("4: has a quote where none can be"), HasSubstr("5: is not UTF-8"), "e=1"));
   EXPECT_THAT(Read("key,value\na,\"open\nb,2\nc,\"x\"\nd,4\n"),

@@ -1,4 +1,5 @@
 // Quoting at the prompt and in scripts, as POSIX sh has it.
+#include <absl/strings/str_split.h>
 #include <gtest/gtest.h>
 
 #include "client/cli/words.h"
@@ -19,7 +20,10 @@ TEST(Words, AreQuotedAsInSh) {
       {R"("C:\new\table" "a\nb")", {R"(C:\new\table)", R"(a\nb)"}},
       {R"("\$ \` \" \\ \'")", {R"($ ` " \ \')"}},
       {R"(a"b c"'d e'f)", {"ab cd ef"}},
-      {R"($HOME `x` * ~ | ; & >f "$1")", {"$HOME", "`x`", "*", "~", "|", ";", "&", ">f", "$1"}},
+      {R"($HOME `x` * ~ '|' \; "&" \>f "$1")", {"$HOME", "`x`", "*", "~", "|", ";", "&", ">f", "$1"}},
+      {R"(a#b '#' ""#c # it's; over\)", {"a#b", "#", "#c"}},
+      {"'a\n# b' c", {"a\n# b", "c"}},
+      {"a\\\n#b", {"a#b"}},
       {"K\xc3\xb6ln", {"K\xc3\xb6ln"}},
       {"dir\\", {"dir\\"}},
       {"put k \\\n v", {"put", "k", "v"}},
@@ -27,27 +31,22 @@ TEST(Words, AreQuotedAsInSh) {
       {"'a\\\nb'", {"a\\\nb"}},
   };
   for (const auto& [line, words] : lines) {
-    const auto split = SplitWords(line);
+    CommandWords command;
+    for (const std::string& each : Words(absl::StrSplit(line, '\n'))) command.Add(each);
+    const auto split = std::move(command).Take();
     ASSERT_TRUE(split.ok()) << line;
     EXPECT_EQ(*split, words) << line;
   }
-  for (const char* open : {"put 'k", "\"", R"("a\")", "'a\\'b'"}) {
+  for (const char* open : {"put 'k", "\"", R"("a\")", "'a\\'b'", "a; b", "a|b", "a &", "a >f"}) {
     EXPECT_EQ(SplitWords(open).status().code(), absl::StatusCode::kInvalidArgument) << open;
   }
 }
 
-TEST(Words, ABackslashAtTheEndGoesOn) {
-  const std::pair<const char*, bool> lines[] = {{"a", false},    {"a\\", true},   {"a\\\\", false},
-                                                {"'a\\", false}, {"\"a\\", true}, {"'a' \\", true},
-                                                {"", false}};
-  for (const auto& [line, goes_on] : lines) {
-    char quote = '\0';
-    EXPECT_EQ(GoesOn(line, quote), goes_on) << line;
-  }
-  char quote = '\0';
-  EXPECT_TRUE(GoesOn("put k \"a\\", quote));
-  EXPECT_EQ(quote, '"');
-  EXPECT_FALSE(GoesOn("b\" 'c\\", quote));  // the backslash stands between single quotes
+TEST(Words, ABackslashAtTheEndOrAnOpenQuoteGoesOn) {
+  const std::pair<const char*, bool> lines[] = {{"a", false},        {"a\\", true},   {"a\\\\", false},
+                                                {"'a", true},        {"\"a\\", true}, {"'a' \\", true},
+                                                {"a # 'b\\", false}, {"a; 'b", true}, {"", false}};
+  for (const auto& [line, goes_on] : lines) EXPECT_EQ(CommandWords().Add(line), goes_on) << line;
 }
 
 }  // namespace
