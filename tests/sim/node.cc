@@ -292,7 +292,8 @@ void SimNode::ReadPage(PageRequest request) {
 void SimNode::ReadLate(std::function<Input()> read) {
   const auto a_while = [this] {
     if (world_.plain()) return Micros{20};
-    if (!healed_ && world_.random().Chance(0.005)) return world_.random().Between({20}, Seconds(3));
+    if (!healed_ && world_.random().Chance(0.005))
+      return world_.random().Between({20}, weather_.slow_read_max);
     return world_.random().Skewed({20}, Millis(healed_ ? 1 : 5));
   };
   world_.In(a_while(), [this, life = life_, read = std::move(read), second = a_while()] {

@@ -35,6 +35,7 @@ struct Weather {
   Micros slow_max = Millis(800);
   Micros commit_max = Millis(8);
   Micros slow_commit_max = Millis(300);  // of some disks
+  Micros slow_read_max = Seconds(3);     // of one read in a hundred
   int64_t clock_jump_ms_max = 200;
 
   // Each kind is absent in about half of all simulations, so that each also meets the others' absence.
@@ -91,7 +92,8 @@ inline constexpr FaultKind kFaultKinds[] = {
     {"deaths", [](Weather& w) { w.deaths = false; }},
     {"stores_lost", [](Weather& w) { w.stores_lost = false; }},
     {"older_copies", [](Weather& w) { w.older_copies = false; }},
-    {"slow_disks", [](Weather& w) { w.commit_max = w.slow_commit_max = Weather().commit_max; }},
+    {"slow_disks",
+     [](Weather& w) { w.commit_max = w.slow_commit_max = w.slow_read_max = Weather().commit_max; }},
 };
 
 }  // namespace gyre::sim
