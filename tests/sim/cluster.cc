@@ -262,6 +262,8 @@ void Cluster::Stop(size_t index, Store store) {
     store_damaged_ = true;
   }
   if (store == Store::kIsLost) ++stores_lost_;
+  if (store == Store::kIsLost && view().digest != complete_->digest)
+    invariants_.LostWhileMoving(complete_, node.id());
   switch (store) {
     case Store::kStays:
       node.Crash();

@@ -100,6 +100,19 @@ void Invariants::TurnEnded(const SimNode& node) {
   seen_.clear();
 }
 
+bool Invariants::AllSourcesWereLost(const std::string& row_key) const {
+  RowKeyParts parts;
+  ParseRowKey(row_key, parts);
+  for (const auto& [view, lost] : lost_while_moving_) {
+    const KeyspaceSpec* const keyspace = view->Keyspace(parts.keyspace);
+    if (keyspace == nullptr) continue;
+    const ReplicaSet sources = ReplicaSet::Of(*view, *keyspace, Token{parts.token});
+    if (std::ranges::all_of(sources.ids(), [&nodes = lost](NodeId node) { return nodes.contains(node); }))
+      return true;
+  }
+  return false;
+}
+
 void Invariants::RowDurable(const SimNode& node, const std::string& row_key, const RecordBytes& before,
                             const RecordBytes& after) {
   if (before == nullptr || (after == nullptr && MayDrop(node, row_key))) return;
@@ -110,6 +123,8 @@ void Invariants::RowDurable(const SimNode& node, const std::string& row_key, con
   if (set_back_ && NewestCounter(*before) <= cut) return;
   // And it may have begun to clear a range by the layouts of the copy.
   if (set_back_ && after == nullptr && node.lane().node().replica().filling()) return;
+  const bool below_cut = NewestCounter(*before) <= node.lane().node().replica().mint_floor();
+  if (after == nullptr && below_cut && AllSourcesWereLost(row_key)) return;
   if (!Decode(after).seen.Covers(Decode(lasts).seen)) {
     Fail(node, "forgot something of " + DescribeRowKey(row_key) + ": it held " + DescribeRecord(before) +
                    " and now holds " + DescribeRecord(after));
