@@ -156,6 +156,7 @@ void CatchUp::ErrandEnded(const Turn& turn, bool ok) {
   Duty& duty = duties_[errand_duty_];
   if (!ok) {
     std::ranges::rotate(duty.others, duty.others.begin() + 1);  // another may do
+    advance_at_ = turn.now.steady + kRetryAfter;
     return;
   }
   duty.compared.push_back(node);

@@ -149,6 +149,7 @@ void Dropper::Offer(const Turn& turn) {
 void Dropper::ErrandEnded(const Turn& turn, OpId id, bool ok) {
   const auto errand = errands_.find(id);
   if (errand == errands_.end()) return;
+  if (!ok) Later(turn, kRetryAfter);
   if (ok && leftover_) {
     leftover_->to_ask.erase(errand->second);
     if (leftover_->to_ask.empty()) Later(turn, Micros{});

@@ -275,7 +275,7 @@ void Movement::ErrandEnded(const Turn& turn, OpId id, bool ok) {
       Persist(turn);
     }
     if (!ok && errand.mapped() == task.leaver) run.bad_giver = task.leaver;
-    if (ok && run.errands.empty()) run.next_at = {};
+    if (run.errands.empty()) run.next_at = ok ? Micros{} : turn.now.steady + kRetryAfter;
   }
 }
 

@@ -83,7 +83,8 @@ class Exchange {
 
   // A comparison that somebody asks for beside the rounds: of a range, with one peer, soon. `give_only`: this
   // node will drop the range, and wants nothing of it. It ends once, well (all that was found is confirmed)
-  // or badly.
+  // or badly. Errands go before the rounds, so an asker must pause after one that ended badly: if it asked
+  // again at once, a refill on this node would get one range compared for each attempt.
   struct Errand {
     OpId id = 0;  // the asker's
     NodeId peer;
