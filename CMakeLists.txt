@@ -26,23 +26,26 @@ endif()
 
 gyre_folder(causal    storage/causal        NEEDS absl::inlined_vector)
 gyre_folder(format    storage/format        NEEDS gyre_causal absl::status absl::statusor PkgConfig::xxhash OpenSSL::Crypto)
-gyre_folder(storage   storage               NEEDS gyre_format absl::btree absl::flat_hash_map absl::synchronization RocksDB::rocksdb
+gyre_folder(storage   storage               WITH rescue rocks
+                                            NEEDS gyre_format absl::btree absl::flat_hash_map absl::synchronization RocksDB::rocksdb
                                                   PkgConfig::isal)
-set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks_checksum.cc has ours
+set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks/rocks_checksum.cc has ours
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
 gyre_folder(core      server/core DEEP      NEEDS gyre_ring gyre_format absl::flat_hash_map absl::flat_hash_set)
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
 gyre_protos(peer      proto/peer.proto proto/health.proto)
 target_link_libraries(gyre_peer PUBLIC gyre_proto)
 gyre_folder(http      proto/http            NEEDS absl::statusor PkgConfig::httplib Threads::Threads)
-gyre_folder(console   proto/console         NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto)
-gyre_embed(gyre_console proto/console/page)
+gyre_folder(console   client/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto)
+gyre_embed(gyre_console client/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
-gyre_folder(rpc       server/rpc            NEEDS gyre_lane gyre_security gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
-gyre_folder(server    server                NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
+gyre_folder(front     server/front          NEEDS gyre_lane gyre_security)
+gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_front gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
+gyre_folder(server    server                WITH settings datadir observe
+                                            NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
 gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format)
-gyre_folder(cli       client/cli            NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB
+gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console)
 target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
 target_precompile_headers(gyre_core PRIVATE <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/status/statusor.h>

@@ -7,11 +7,11 @@
 #include <memory>
 #include <string>
 
-#include "server/config.h"
-#include "server/http.h"
-#include "server/recorder.h"
-#include "server/store_damage.h"
-#include "server/watchdog.h"
+#include "server/datadir/store_damage.h"
+#include "server/observe/http.h"
+#include "server/observe/recorder.h"
+#include "server/observe/watchdog.h"
+#include "server/settings/config.h"
 
 namespace gyre {
 
@@ -28,8 +28,8 @@ struct Lasting {
 class Gyred {
  public:
   // Opens the data directory, the store and the ports, and serves. A store that is damaged is rebuilt first,
-  // for as long as `go_on` says (server/node_store.h); `lasting` must outlive the node. Errors are sentences
-  // for the operator: FAILED_PRECONDITION, UNAVAILABLE, DATA_LOSS; CANCELLED after `go_on` said no.
+  // for as long as `go_on` says (server/datadir/node_store.h); `lasting` must outlive the node. Errors are
+  // sentences for the operator: FAILED_PRECONDITION, UNAVAILABLE, DATA_LOSS; CANCELLED after `go_on` said no.
   static absl::StatusOr<std::unique_ptr<Gyred>> Start(const Config& config, Lasting& lasting,
                                                       absl::FunctionRef<bool()> go_on);
   virtual ~Gyred() = default;

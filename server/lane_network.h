@@ -7,13 +7,13 @@
 #include <utility>
 #include <vector>
 
-#include "server/call_meter.h"
+#include "server/front/calls.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/control_thread.h"
 #include "server/lane/courier.h"
 #include "server/lane/runtime.h"
-#include "server/rpc/calls.h"
-#include "server/rpc/peer_links.h"
+#include "server/observe/call_meter.h"
+#include "server/rpc/peer/peer_links.h"
 #include "server/write_refusal.h"
 
 namespace gyre {

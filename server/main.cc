@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "proto/standard_files.h"
-#include "server/config.h"
+#include "server/datadir/identity.h"
 #include "server/gyred.h"
-#include "server/identity.h"
 #include "server/lane/allocator.h"
-#include "server/log.h"
+#include "server/observe/log.h"
+#include "server/settings/config.h"
 
 extern char** environ;
 

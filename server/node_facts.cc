@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "server/config.h"
+#include "server/settings/config.h"
 #include "server/write_refusal.h"
 
 namespace gyre {

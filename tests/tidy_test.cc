@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <iostream>
+#include <map>
 #include <regex>
 #include <set>
 #include <sstream>
@@ -38,7 +39,7 @@ const Floor kFloors[] = {
     {"storage/format/",
      {"storage/format/", "storage/causal/"},
      {"absl/container/", "absl/status/", "xxhash.h", "xxh_x86dispatch.h", "endian.h", "openssl/sha.h"}},
-    {"storage/rocks_",
+    {"storage/rocks/",
      {"storage/"},
      {"absl/", "isa-l/crc.h", "rocksdb/", "fcntl.h", "pthread.h", "pwd.h", "sys/", "unistd.h"}},
     {"storage/", {"storage/"}, {"absl/"}},
@@ -53,20 +54,26 @@ const Floor kFloors[] = {
     {"proto/http/",
      {"proto/http/", "proto/accept_failures.h"},
      {"absl/status/", "httplib.h", "poll.h", "sys/", "unistd.h"}},
-    {"proto/console/", {"proto/", "ring/"}, {"absl/", "grpcpp/", "nlohmann/", "openssl/crypto.h"}},
     {"server/security/",
      {"server/security/", "proto/tls/", "ring/"},
      {"absl/status/", "absl/synchronization/", "absl/time/", "spdlog/"}},
+    {"server/front/",
+     {"server/front/", "server/security/", "server/lane/", "server/core/", "storage/format/"},
+     {"absl/"}},
     {"server/rpc/",
-     {"server/rpc/", "server/security/", "server/lane/", "server/core/", "ring/", "storage/causal/",
-      "storage/format/", "storage/engine.h", "storage/moment_sums.h",  // a backup reads a snapshot
+     {"server/rpc/", "server/front/", "server/security/", "server/lane/", "server/core/", "ring/",
+      "storage/causal/", "storage/format/", "storage/engine.h",
+      "storage/moment_sums.h",  // a backup reads a snapshot
       "proto/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "spdlog/", "netdb.h", "netinet/", "poll.h", "sys/",
       "unistd.h"}},
     {"server/",
-     {"server/", "ring/", "storage/", "proto/"},
+     {"server/", "ring/", "storage/", "proto/", "client/console/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "spdlog/", "toml++/", "prometheus/", "nlohmann/",
       "systemd/", "sys/", "fcntl.h", "poll.h", "regex.h", "sched.h", "signal.h", "unistd.h"}},
+    {"client/console/",
+     {"client/console/", "proto/", "ring/"},
+     {"absl/", "grpcpp/", "nlohmann/", "openssl/crypto.h"}},
     {"client/examples/", {}, {"absl/", "gyre/"}},
     // What is installed must not drag gRPC or the protocol into the builds of the SDK's users.
     {"client/include/gyre/mocks/", {"gyre/"}, {"absl/status/", "gmock/"}},
@@ -83,13 +90,37 @@ const Floor kFloors[] = {
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "pthread.h", "unistd.h"}},
 };
 
-// The folders of the core, from the bottom: a file may include its own and those before it. The node is above
-// all.
-const std::string_view kRooms[] = {"server/core/base/",        "server/core/layout/",
-                                   "server/core/message/",     "server/core/membership/",
-                                   "server/core/replica/",     "server/core/consensus/",
-                                   "server/core/coordinator/", "server/core/repair/",
-                                   "server/core/movement/",    "server/core/"};
+// The rooms of the server and of the command line, each from the bottom. A file may include those of its own
+// room, and of the rooms before it.
+const std::string_view kRooms[] = {"server/core/base/",
+                                   "server/core/layout/",
+                                   "server/core/message/",
+                                   "server/core/membership/",
+                                   "server/core/replica/",
+                                   "server/core/consensus/",
+                                   "server/core/coordinator/",
+                                   "server/core/repair/",
+                                   "server/core/movement/",
+                                   "server/core/",
+                                   "server/lane/",
+                                   "server/security/",
+                                   "server/front/",
+                                   "server/rpc/base/",
+                                   "server/rpc/peer/",
+                                   "server/rpc/kv/",
+                                   "server/rpc/admin/",
+                                   "server/rpc/",
+                                   "server/settings/",
+                                   "server/datadir/",
+                                   "server/observe/",
+                                   "server/",
+                                   "client/cli/base/",
+                                   "client/cli/data/",
+                                   "client/cli/import/",
+                                   "client/cli/cluster/",
+                                   "client/cli/shell/",
+                                   "client/cli/bench/",
+                                   "client/cli/"};
 
 // What the code of files below `folder` must not say.
 struct Ban {
@@ -102,6 +133,8 @@ const std::regex kImpure(
     "_clock::now|absl::Now|clock_gettime|gettimeofday|random_device|getrandom|std::rand\\b|"
     "std::(jthread|thread|mutex|shared_mutex|condition_variable|atomic)\\b|absl::Mutex|<grpc|<rocksdb");
 
+const std::regex kInbox("Inbox<Input>");
+
 const Ban kBans[] = {
     {"server/core/", kImpure, "the arguments of Step and Tick, and the outbox"},
     {"ring/", kImpure, "arguments"},
@@ -109,9 +142,13 @@ const Ban kBans[] = {
     {"storage/format/", kImpure, "arguments"},
     // g++ 12 destroys a temporary twice that is an argument inside a co_await expression.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
+    {"server/front/", kInbox, "Lanes"},
+    {"server/rpc/", kInbox, "Lanes"},
+    {"server/observe/", kInbox, "Lanes"},
+    {"server/gyred", kInbox, "Lanes"},
     // Before RocksDB 10.9 they can wait for ever beside an iterator that ends.
     {"", std::regex("\\b(GetSortedWalFiles|GetLiveFilesStorageInfo|CreateCheckpoint)\\b"),
-     "a listing of the directory, as storage/rocks_logs.cc does"},
+     "a listing of the directory, as storage/rocks/rocks_logs.cc does"},
     {"", std::regex("\\bsleep_(for|until)\\b"), "a deadline"},
 };
 
@@ -138,6 +175,7 @@ const std::string_view kTopLevel[] = {".ci",
                                       "tests"};
 
 constexpr size_t kReadmeLinesMax = 39;
+constexpr size_t kFilesOfFolderMax = 30;
 constexpr size_t kLinesLook = 400;  // worth a look: does it have one job?
 constexpr size_t kLinesMax = 800;
 
@@ -165,7 +203,7 @@ const Floor* FloorOf(std::string_view path) {
   return nullptr;
 }
 
-// The end of kRooms for what is not of the core.
+// The end of kRooms for a file that is in none.
 const std::string_view* RoomOf(std::string_view path) {
   return std::ranges::find_if(kRooms, [&](std::string_view room) { return path.starts_with(room); });
 }
@@ -289,6 +327,17 @@ TEST_F(TidyTest, EveryFolderSaysWhatItIs) {
   }
 }
 
+TEST_F(TidyTest, ALargeFolderSaysWhyItIsOne) {
+  std::map<fs::path, size_t> files;
+  for (const Source& source : AllSources()) ++files[fs::path(source.path).parent_path()];
+  for (const auto& [folder, count] : files) {
+    if (count <= kFilesOfFolderMax) continue;
+    std::ostringstream text;
+    text << std::ifstream(Root() / folder / "README.md").rdbuf();
+    EXPECT_THAT(text.str(), testing::HasSubstr("over 30 files")) << folder << " has " << count << " sources";
+  }
+}
+
 TEST_F(TidyTest, TheRootHoldsNothingElse) {
   for (const auto& entry : fs::directory_iterator(Root())) {
     const std::string name = entry.path().filename();
@@ -304,7 +353,7 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
               ElementsAre("storage/bad.cc:1: storage/ must not include server/core/node.h"));
   EXPECT_THAT(CheckIncludes({"storage/store.cc", "#include <vector>\n#include <rocksdb/db.h>\n"}),
               ElementsAre("storage/store.cc:2: storage/ must not include rocksdb/db.h"));
-  EXPECT_THAT(CheckIncludes({"storage/rocks_engine.cc", "#include <rocksdb/db.h>\n"}), IsEmpty());
+  EXPECT_THAT(CheckIncludes({"storage/rocks/rocks_engine.cc", "#include <rocksdb/db.h>\n"}), IsEmpty());
   EXPECT_THAT(CheckIncludes({"server/core/node.cc", "#include \"storage/store.h\"\n"}),
               ElementsAre("server/core/node.cc:1: server/core/ must not include storage/store.h"));
   EXPECT_THAT(
@@ -314,6 +363,11 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(
       CheckIncludes({"server/core/movement/a.h", "#include \"server/core/node.h\"\n"}),
       ElementsAre("server/core/movement/a.h:1: server/core/movement/ must not include server/core/node.h"));
+  EXPECT_THAT(
+      CheckIncludes({"server/rpc/base/a.h", "#include \"server/rpc/kv/session.h\"\n"}),
+      ElementsAre("server/rpc/base/a.h:1: server/rpc/base/ must not include server/rpc/kv/session.h"));
+  EXPECT_THAT(CheckIncludes({"server/front/a.h", "#include <grpcpp/grpcpp.h>\n"}),
+              ElementsAre("server/front/a.h:1: server/front/ must not include grpcpp/grpcpp.h"));
   EXPECT_THAT(CheckIncludes({"client/client.cc", "#include \"server/core/node.h\"\n"}),
               ElementsAre("client/client.cc:1: client/ must not include server/core/node.h"));
   EXPECT_THAT(

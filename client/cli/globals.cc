@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "client/cli/options.h"
-#include "client/cli/text.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/text.h"
 #include "client/endpoint.h"
 
 namespace gyre::cli {

@@ -4,8 +4,8 @@
 #include <array>
 #include <string>
 
+#include "client/cli/base/session.h"
 #include "client/cli/profile.h"
-#include "client/cli/session.h"
 
 namespace CLI {
 class Option;

@@ -3,8 +3,8 @@
 #include <csignal>
 #include <grpc/support/log.h>
 
-#include "client/cli/characters.h"
-#include "client/cli/session.h"
+#include "client/cli/base/characters.h"
+#include "client/cli/base/session.h"
 #include "proto/standard_files.h"
 
 // jemalloc's settings, read by it at start: large pages, for page faults are dear on virtual machines.

@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <memory>
 
-#include "client/cli/text.h"
+#include "client/cli/base/text.h"
 #include "client/endpoint.h"
 
 namespace gyre::cli {

@@ -3,8 +3,8 @@
 
 #include <functional>
 
+#include "client/cli/base/session.h"
 #include "client/cli/profile.h"
-#include "client/cli/session.h"
 
 namespace gyre::cli {
 

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <unistd.h>
 
-#include "client/cli/completion.h"
+#include "client/cli/base/completion.h"
+#include "client/cli/base/session.h"
 #include "client/cli/globals.h"
 #include "client/cli/man_page.h"
 #include "client/cli/meant.h"
 #include "client/cli/profile_commands.h"
-#include "client/cli/session.h"
 #include "gyre/version.h"
 
 namespace gyre::cli {

@@ -14,10 +14,15 @@ function(gyre_glob result deep pattern)
   set(${result} ${found} PARENT_SCOPE)
 endfunction()
 
-# gyre_folder: the sources of one folder as one library, gyre_NAME; DEEP: also those of its sub-folders. A program's main.cc is left out.
+# gyre_folder: the sources of one folder as one library, gyre_NAME; DEEP: also those of all its sub-folders; WITH: of those named.
+# A program's main.cc is left out.
 function(gyre_folder name folder)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "DEEP" "" "NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "DEEP" "" "WITH;NEEDS")
   gyre_glob(sources ${arg_DEEP} ${folder}/*.cc)
+  foreach(room ${arg_WITH})
+    gyre_glob(more FALSE ${folder}/${room}/*.cc)
+    list(APPEND sources ${more})
+  endforeach()
   list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
   set(scope PUBLIC)
   if(sources)
@@ -124,8 +129,12 @@ endfunction()
 # gyre_tests: each *_test.cc of a test folder is one ctest entry of its name, and one program. In a unity build the folder is
 # one program, tests_FOLDER, of which an entry runs the suites of its file.
 function(gyre_tests folder)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "DEEP" "" "NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "DEEP" "" "WITH;NEEDS")
   gyre_glob(sources ${arg_DEEP} tests/${folder}/*_test.cc)
+  foreach(room ${arg_WITH})
+    gyre_glob(more FALSE tests/${folder}/${room}/*_test.cc)
+    list(APPEND sources ${more})
+  endforeach()
   set(of_folder "")
   string(MAKE_C_IDENTIFIER "tests_${folder}" all)
   foreach(source ${sources})
@@ -172,7 +181,7 @@ endfunction()
 # The headers of GoogleTest and of the core cost up to a third of a test's compilation. Two precompiled headers share that: one for
 # all, and one for those who link the core. Who links gRPC or spdlog is compiled with another option, and does without.
 function(gyre_use_test_pch name)
-  if(arg_NEEDS MATCHES "gyre_(client|console|backup|cli|security|rpc|server)")
+  if(arg_NEEDS MATCHES "gyre_(client|console|backup|cli|security|front|rpc|server)")
     return()
   endif()
   set(pch test_pch)

@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "storage/damage.h"
 #include "storage/format/meta_codec.h"
 #include "storage/format/row_key.h"
 #include "storage/partition_census.h"
+#include "storage/rescue/damage.h"
 
 namespace gyre {
 namespace {

@@ -1,4 +1,4 @@
-// How a thread shows the watchdog (server/watchdog.h) that it makes progress.
+// How a thread shows the watchdog (server/observe/watchdog.h) that it makes progress.
 #pragma once
 
 #include <atomic>

@@ -7,8 +7,8 @@
 #include <grpcpp/resource_quota.h>
 #include <utility>
 
-#include "server/rpc/channel.h"
-#include "server/rpc/reflection.h"
+#include "server/rpc/base/channel.h"
+#include "server/rpc/base/reflection.h"
 
 namespace gyre {
 namespace {

@@ -7,12 +7,12 @@
 #include <string>
 
 #include "proto/parked_poller.h"
-#include "server/rpc/acceptor.h"
-#include "server/rpc/admin_service.h"
-#include "server/rpc/backend.h"
-#include "server/rpc/credentials.h"
-#include "server/rpc/kv_service.h"
-#include "server/rpc/peer_service.h"
+#include "server/rpc/admin/admin_service.h"
+#include "server/rpc/base/acceptor.h"
+#include "server/rpc/base/backend.h"
+#include "server/rpc/base/credentials.h"
+#include "server/rpc/kv/kv_service.h"
+#include "server/rpc/peer/peer_service.h"
 
 namespace gyre {
 

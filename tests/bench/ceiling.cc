@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "storage/format/row_key.h"
-#include "storage/rocks_open.h"
+#include "storage/rocks/rocks_open.h"
 #include "tests/bench/ceiling.grpc.pb.h"
 
 namespace gyre {

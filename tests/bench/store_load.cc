@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "storage/format/row_key.h"
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "storage/store.h"
 
 namespace gyre {

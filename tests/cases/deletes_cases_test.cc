@@ -2,7 +2,7 @@
 #include <set>
 
 #include "tests/cases/scripted_cluster.h"
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre::cases {
 namespace {

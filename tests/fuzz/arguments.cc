@@ -1,9 +1,9 @@
 // What people type to gyre: split into words as a shell does it, parsed, and never carried out.
 #include <optional>
 
-#include "client/cli/session.h"
-#include "client/cli/text.h"
-#include "client/cli/words.h"
+#include "client/cli/base/session.h"
+#include "client/cli/base/text.h"
+#include "client/cli/shell/words.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace gyre::cli {

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "server/core/membership/membership_codec.h"
-#include "server/rpc/convert_control.h"
+#include "server/rpc/base/convert_control.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace gyre {

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "server/core/membership/membership.h"
-#include "server/rpc/convert_control.h"
+#include "server/rpc/base/convert_control.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace gyre {

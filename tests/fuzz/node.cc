@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/rpc/convert_peer.h"
+#include "server/rpc/peer/convert_peer.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/placed.h"
 #include "tests/server/core/turns.h"

@@ -1,7 +1,7 @@
 // Messages of peers: those that are taken say the same when they are sent again.
 #include <optional>
 
-#include "server/rpc/convert_peer.h"
+#include "server/rpc/peer/convert_peer.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/placed.h"
 

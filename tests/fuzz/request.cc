@@ -1,5 +1,5 @@
 // Requests of clients: a call has all that its request says, and a forwarded one says it again.
-#include "server/rpc/convert_kv.h"
+#include "server/rpc/base/convert_kv.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace gyre {

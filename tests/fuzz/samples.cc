@@ -10,9 +10,9 @@
 
 #include "server/core/membership/membership_codec.h"
 #include "server/core/movement/movement_task.h"
-#include "server/rpc/convert_control.h"
-#include "server/rpc/convert_kv.h"
-#include "server/rpc/convert_peer.h"
+#include "server/rpc/base/convert_control.h"
+#include "server/rpc/base/convert_kv.h"
+#include "server/rpc/peer/convert_peer.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/meta_codec.h"

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "proto/typed/host_port.h"
-#include "server/config.h"
+#include "server/settings/config.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace gyre {

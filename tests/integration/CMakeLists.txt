@@ -22,7 +22,7 @@ add_custom_command(
 add_custom_target(integration_stubs ALL DEPENDS ${made})
 
 # A node of before the newest format of links, for upgrade_test.py. What it has itself is not taken from the library.
-set_source_files_properties(${PROJECT_SOURCE_DIR}/server/rpc/peer_format.cc TARGET_DIRECTORY gyre_rpc
+set_source_files_properties(${PROJECT_SOURCE_DIR}/server/rpc/peer/peer_format.cc TARGET_DIRECTORY gyre_rpc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_executable(gyred_older ${PROJECT_SOURCE_DIR}/server/main.cc older/peer_format.cc)
 target_link_libraries(gyred_older PRIVATE gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})

@@ -78,10 +78,10 @@ class Manual(GeneratedPages):
 
     def test_every_alert_leads_to_a_screen_and_a_runbook(self):
         operations = read("docs/operations.md")
-        screens = re.search(r"SCREENS = { (.*) }", read("proto/console/page/app.js"))[1].replace(", ", "|")
+        screens = re.search(r"SCREENS = { (.*) }", read("client/console/page/app.js"))[1].replace(", ", "|")
         led = " ".join(re.findall(rf"^\| (.*) \| (?:{screens}) \| \[.*\]\(.*\) \|$", operations, re.MULTILINE))
         self.assertCountEqual(re.findall(r"\w+", led), re.findall(r"- alert: (\w+)", read("deploy/prometheus/alerts.yaml")))
-        for runbook in re.findall(r'runbook: "(.*?)"', "".join(map(read, ROOT.glob("proto/console/page/*.js")))):
+        for runbook in re.findall(r'runbook: "(.*?)"', "".join(map(read, ROOT.glob("client/console/page/*.js")))):
             self.assertIn(f"\n## {runbook}\n", operations)
 
     def test_pages_are_short(self):

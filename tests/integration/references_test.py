@@ -60,13 +60,13 @@ class References(GeneratedPages):
             node.put(b"key", b"value")
             node.get(b"key")
             table = metric_table(node.http("/metrics")[1])
-        named = {name for source in (ROOT / "server").glob("*.cc") for name in re.findall(r'"(gyre_\w+)"', read(source))}
+        named = {name for source in (ROOT / "server").rglob("*.cc") for name in re.findall(r'"(gyre_\w+)"', read(source))}
         self.assertEqual({name for name in named if f"`{name}`" not in table}, set())
         self.assert_made("docs/metrics.md", table)
 
     def test_json_fields(self):
         """Many fields appear only in an incident, so the page is compared with the sources and not with a run."""
-        sources = "".join(read(source) for source in (ROOT / "client/cli").glob("*.cc") if source.name not in PRINT_NO_JSON)
+        sources = "".join(read(source) for source in (ROOT / "client/cli").rglob("*.cc") if source.name not in PRINT_NO_JSON)
         printed = set(re.findall(r'(?:\{(?="\w+",)|\w\[|AddBytes\([^,]+, )"([a-z0-9_]+)"', sources)) - NO_FIELDS
         page = read("docs/json.md")
         self.assertEqual(printed - set(re.findall(r"\w+", " ".join(re.findall(r"`(.*?)`", page)))), set())

@@ -1,6 +1,6 @@
 // Settings come from file, environment and flags in that precedence, and what is wrong is named with its
 // place.
-#include "server/config.h"
+#include "server/settings/config.h"
 
 #include <filesystem>
 #include <fstream>
@@ -8,7 +8,7 @@
 #include <gtest/gtest.h>
 #include <sstream>
 
-#include "server/settings.h"
+#include "server/settings/settings.h"
 
 namespace gyre {
 namespace {

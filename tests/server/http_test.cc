@@ -1,5 +1,5 @@
 // The HTTP side answers what it promises, refuses a port that is taken, and stops.
-#include "server/http.h"
+#include "server/observe/http.h"
 
 #include <algorithm>
 #include <atomic>

@@ -1,5 +1,5 @@
 // A node stays who it is, belongs to one cluster for ever, and shares its data directory with nobody.
-#include "server/identity.h"
+#include "server/datadir/identity.h"
 
 #include <filesystem>
 #include <fstream>

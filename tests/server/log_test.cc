@@ -1,5 +1,5 @@
 // What a line of the log looks like, for people and for programs.
-#include "server/log.h"
+#include "server/observe/log.h"
 
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>

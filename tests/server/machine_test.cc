@@ -1,11 +1,11 @@
 // How much memory a node finds, and how it divides what it has.
-#include "server/machine.h"
+#include "server/datadir/machine.h"
 
 #include <filesystem>
 #include <fstream>
 #include <gtest/gtest.h>
 
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
 namespace {

@@ -1,5 +1,5 @@
 // The Prometheus text: exact, ordered by name, one family for all labels of a name.
-#include "server/metrics.h"
+#include "server/observe/metrics.h"
 
 #include <gtest/gtest.h>
 

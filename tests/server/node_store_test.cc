@@ -1,6 +1,6 @@
 // A damaged store is rebuilt, at whatever moment that is interrupted, and nothing readable is lost on the
 // way.
-#include "server/node_store.h"
+#include "server/datadir/node_store.h"
 
 #include <filesystem>
 #include <gmock/gmock.h>
@@ -11,7 +11,7 @@
 #include "server/core/movement/movement_task.h"
 #include "storage/format/meta_codec.h"
 #include "tests/server/core/turns.h"
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
 namespace gyre {

@@ -1,5 +1,5 @@
 // A node remembers rates, latencies and since when its conditions hold.
-#include "server/recorder.h"
+#include "server/observe/recorder.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

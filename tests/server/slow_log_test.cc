@@ -1,5 +1,5 @@
 // What took long is in the log, within its budget, and counted.
-#include "server/slow_log.h"
+#include "server/observe/slow_log.h"
 
 #include <algorithm>
 #include <gtest/gtest.h>
@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-#include "server/call_meter.h"
+#include "server/observe/call_meter.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {

@@ -1,5 +1,5 @@
 // A thread that makes no progress is found after the limit, and one that the disk holds up never is.
-#include "server/stall_detector.h"
+#include "server/observe/stall_detector.h"
 
 #include <chrono>
 #include <cstddef>

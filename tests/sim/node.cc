@@ -169,7 +169,7 @@ void SimNode::RebuildStore() {
   ClaimToFill();
 }
 
-// As the real node's store says it (server/node_store.cc).
+// As the real node's store says it (server/datadir/node_store.cc).
 void SimNode::ClaimToFill(bool set_back) {
   stores_ = NextStoreNumber(stores_, set_back, Read().wall_ms);
   const ActorState actor = {.incarnation = FirstIncarnationOf(stores_), .clean = true};

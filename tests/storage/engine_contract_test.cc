@@ -3,7 +3,7 @@
 #include <map>
 
 #include "storage/format/row_key.h"
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
 namespace {

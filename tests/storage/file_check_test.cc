@@ -1,10 +1,10 @@
 // Damage that RocksDB passes over in silence is found in the files; what a crash leaves is not called damage.
-#include "storage/file_check.h"
+#include "storage/rescue/file_check.h"
 
 #include <gtest/gtest.h>
 #include <set>
 
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
 namespace gyre {

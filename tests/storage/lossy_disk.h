@@ -7,8 +7,8 @@
 //
 // Changes of names are lost from the end, as a file system with a journal loses them, and a synced directory
 // takes with it all that was changed before. Unsynced bytes are lost from the end of each file. No garbage
-// takes their place: RocksDB does not promise to tell that from damage (storage/file_check.h), and a node
-// rebuilds its store then.
+// takes their place: RocksDB does not promise to tell that from damage (storage/rescue/file_check.h), and a
+// node rebuilds its store then.
 //
 // Threads: one at a time.
 #pragma once

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "storage/rocks_open.h"
+#include "storage/rocks/rocks_open.h"
 #include "tests/storage/fault_file_system.h"
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
 

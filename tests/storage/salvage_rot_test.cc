@@ -11,10 +11,10 @@
 #include <rocksdb/sst_file_reader.h>
 #include <set>
 
-#include "storage/rocks_open.h"
-#include "storage/rocks_sharing.h"
-#include "storage/salvage.h"
-#include "tests/storage/rocks_world.h"
+#include "storage/rescue/salvage.h"
+#include "storage/rocks/rocks_open.h"
+#include "storage/rocks/rocks_sharing.h"
+#include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
 namespace gyre {

@@ -1,11 +1,11 @@
 // What can be read of a damaged store is copied, and only that; what rests on the whole is left behind.
-#include "storage/salvage.h"
+#include "storage/rescue/salvage.h"
 
 #include <gtest/gtest.h>
 
-#include "storage/damage.h"
 #include "storage/format/meta_codec.h"
-#include "tests/storage/rocks_world.h"
+#include "storage/rescue/damage.h"
+#include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
 namespace gyre {

@@ -4,10 +4,10 @@
 // A seed is a history of some lives of a store. Seed 17 alone: --gtest_filter='Seeds/StoreUnderFire.*/17'.
 #include <gtest/gtest.h>
 
-#include "storage/rocks_engine.h"
+#include "storage/rocks/rocks_engine.h"
 #include "tests/storage/expected_store.h"
 #include "tests/storage/fault_file_system.h"
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
 namespace {

@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 #include <random>
 
-#include "storage/damage.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/format/row_key.h"
 #include "storage/memory_engine.h"
+#include "storage/rescue/damage.h"
 #include "storage/store.h"
 
 namespace gyre {

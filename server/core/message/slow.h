@@ -1,4 +1,5 @@
-// What took long, as values: the core says what and how long, the log tells people (server/slow_log.h).
+// What took long, as values: the core says what and how long, the log tells people
+// (server/observe/slow_log.h).
 #pragma once
 
 #include <absl/status/status.h>

@@ -3,8 +3,8 @@
 #include <cstdio>
 #include <gtest/gtest.h>
 
-#include "client/cli/characters.h"
-#include "client/cli/session.h"
+#include "client/cli/base/characters.h"
+#include "client/cli/base/session.h"
 
 namespace gyre::cli {
 namespace {

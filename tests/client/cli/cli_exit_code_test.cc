@@ -1,7 +1,7 @@
 // Which status ends in which exit code.
 #include <gtest/gtest.h>
 
-#include "client/cli/exit_code.h"
+#include "client/cli/base/exit_code.h"
 
 namespace gyre::cli {
 namespace {

@@ -1,7 +1,7 @@
 // Quantiles are right to within a sixteenth.
 #include <gtest/gtest.h>
 
-#include "client/cli/histogram.h"
+#include "client/cli/bench/histogram.h"
 
 namespace gyre::cli {
 namespace {

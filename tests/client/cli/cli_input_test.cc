@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "client/cli/input.h"
-#include "client/cli/shell_script.h"
+#include "client/cli/base/input.h"
+#include "client/cli/shell/shell_script.h"
 
 namespace gyre::cli {
 namespace {

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 #include <random>
 
-#include "client/cli/key_list.h"
-#include "client/cli/text.h"
+#include "client/cli/base/text.h"
+#include "client/cli/data/key_list.h"
 
 namespace gyre::cli {
 namespace {

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/session.h"
+#include "client/cli/base/session.h"
 #include "tests/client/fake_kv.h"
 
 namespace gyre::cli {

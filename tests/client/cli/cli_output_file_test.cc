@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
-#include "client/cli/output_file.h"
+#include "client/cli/base/output_file.h"
 
 namespace gyre::cli {
 namespace {

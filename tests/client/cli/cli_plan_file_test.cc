@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/plan_file.h"
+#include "client/cli/cluster/plan_file.h"
 
 namespace gyre::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/plan_file.h"
+#include "client/cli/cluster/plan_file.h"
 #include "tests/client/cli/command_test.h"
 #include "tests/client/fake_admin.h"
 

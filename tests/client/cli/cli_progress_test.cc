@@ -1,7 +1,7 @@
 // What a person is shown of how far a command is.
 #include <gtest/gtest.h>
 
-#include "client/cli/progress.h"
+#include "client/cli/base/progress.h"
 
 namespace gyre::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <zlib.h>
 
-#include "client/cli/rows.h"
+#include "client/cli/import/rows.h"
 
 namespace gyre::cli {
 namespace {

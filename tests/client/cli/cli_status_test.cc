@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/session.h"
+#include "client/cli/base/session.h"
 #include "tests/client/fake_admin.h"
 
 namespace gyre::cli {

@@ -1,7 +1,7 @@
 // Small texts of the command line: replicas, durations, base64, byte strings in JSON.
 #include <gtest/gtest.h>
 
-#include "client/cli/text.h"
+#include "client/cli/base/text.h"
 
 namespace gyre::cli {
 namespace {

@@ -2,7 +2,7 @@
 #include <absl/strings/str_split.h>
 #include <gtest/gtest.h>
 
-#include "client/cli/words.h"
+#include "client/cli/shell/words.h"
 
 namespace gyre::cli {
 namespace {

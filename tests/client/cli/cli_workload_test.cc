@@ -4,7 +4,7 @@
 #include <map>
 #include <vector>
 
-#include "client/cli/workload.h"
+#include "client/cli/bench/workload.h"
 
 namespace gyre::cli {
 namespace {

@@ -6,12 +6,12 @@
 #include <grpcpp/grpcpp.h>
 #include <string>
 
-#include "proto/console/console.h"
+#include "client/console/console.h"
 #include "proto/kv.grpc.pb.h"
-#include "server/call_meter.h"
 #include "server/lane/lane_thread.h"
-#include "server/recorder.h"
-#include "server/rpc/cluster_status.h"
+#include "server/observe/call_meter.h"
+#include "server/observe/recorder.h"
+#include "server/rpc/admin/cluster_status.h"
 
 namespace gyre {
 namespace {

@@ -1,5 +1,5 @@
-// In place of server/rpc/peer_format.cc: makes gyred_older, a node that claims to be of before format 2.
-#include "server/rpc/peer_format.h"
+// In place of server/rpc/peer/peer_format.cc: makes gyred_older, a node that claims to be of before format 2.
+#include "server/rpc/peer/peer_format.h"
 
 namespace gyre {
 

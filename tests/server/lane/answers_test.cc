@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-#include "tests/storage/rocks_world.h"
+#include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "storage/format/row_key.h"
 #include "storage/memory_engine.h"
-#include "storage/watched_engine.h"
+#include "storage/rescue/watched_engine.h"
 
 namespace gyre {
 namespace {

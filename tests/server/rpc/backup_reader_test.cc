@@ -1,6 +1,6 @@
 // Chunks of a backup: with the marks of an earlier one they are those that reading everything gives, and what
 // did not change is not read.
-#include "server/rpc/backup_reader.h"
+#include "server/rpc/admin/backup_reader.h"
 
 #include <gtest/gtest.h>
 

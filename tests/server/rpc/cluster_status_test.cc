@@ -1,5 +1,5 @@
 // A cluster is converged when nothing is left to be done for any member.
-#include "server/rpc/cluster_status.h"
+#include "server/rpc/admin/cluster_status.h"
 
 #include <functional>
 #include <gtest/gtest.h>

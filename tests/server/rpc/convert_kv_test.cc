@@ -1,5 +1,5 @@
 // Results on the wire, as a session's reply and as the reply to a forwarded write.
-#include "server/rpc/convert_kv.h"
+#include "server/rpc/base/convert_kv.h"
 
 #include <gtest/gtest.h>
 

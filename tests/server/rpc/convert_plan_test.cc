@@ -1,5 +1,5 @@
 // Plans on the wire: nodes by the beginning of their ids, newcomers as they say of themselves, and back.
-#include "server/rpc/convert_plan.h"
+#include "server/rpc/admin/convert_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,11 +1,11 @@
 // A frame that is written by hand is the one that protobuf would make.
-#include "server/rpc/frame_writer.h"
+#include "server/rpc/peer/frame_writer.h"
 
 #include <gtest/gtest.h>
 #include <random>
 
-#include "server/rpc/convert_peer.h"
-#include "server/rpc/parse.h"
+#include "server/rpc/base/parse.h"
+#include "server/rpc/peer/convert_peer.h"
 
 namespace gyre {
 namespace {

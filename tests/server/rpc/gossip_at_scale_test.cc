@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "server/core/membership/membership_codec.h"
-#include "server/rpc/convert_control.h"
+#include "server/rpc/base/convert_control.h"
 #include "storage/format/meta_codec.h"
 #include "tests/server/core/membership/membership_cluster.h"
 

@@ -1,5 +1,5 @@
 // Messages of strangers: as they were sent, or refused before they take the node's memory.
-#include "server/rpc/parse.h"
+#include "server/rpc/base/parse.h"
 
 #include <gtest/gtest.h>
 

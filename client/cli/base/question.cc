@@ -1,0 +1,25 @@
+// Reads a yes or a no from the terminal.
+#include "client/cli/base/question.h"
+
+#include <cstdio>
+#include <unistd.h>
+
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+
+bool SomebodyCanBeAsked() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
+
+// Of the person at the terminal, wherever stdin comes from.
+bool Agrees(const std::string& question) {
+  std::fflush(stdout);  // what the question is about may go through a pipe
+  std::fputs((Escaped(question, /*keeps_layout=*/true) + " [y/N] ").c_str(), stderr);
+  std::FILE* const terminal = std::fopen("/dev/tty", "re");
+  if (terminal == nullptr) return false;
+  const int first = std::fgetc(terminal);
+  for (int c = first; c != '\n' && c != EOF;) c = std::fgetc(terminal);
+  std::fclose(terminal);
+  return first == 'y' || first == 'Y';
+}
+
+}  // namespace gyre::cli

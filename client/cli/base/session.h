@@ -1,0 +1,105 @@
+// What every command is given: the global options, and where its results and errors go.
+#pragma once
+
+#include <absl/status/status.h>
+#include <chrono>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/cli/base/completion.h"
+#include "client/cli/base/exit_code.h"
+#include "client/cli/base/memory.h"
+#include "gyre/admin.h"
+#include "gyre/client.h"
+
+namespace CLI {
+class App;
+}
+
+namespace gyre::cli {
+
+using Json = nlohmann::ordered_json;
+using Table = std::vector<std::vector<std::string>>;  // rows of as many cells
+
+// `document` and a line end; what is no valid UTF-8 in it, as a message may be, is replaced.
+std::string LineOf(const Json& document);
+
+// Settings are complete before a command runs. `exit_code` is what the program ends with.
+struct Session {
+  std::vector<std::string> endpoints;
+  std::string keyspace;
+  std::chrono::milliseconds timeout{5000};
+  std::optional<TlsFiles> tls;
+  bool json = false;
+  int exit_code = kDone;
+  Memory* memory = nullptr;              // of the shell that runs the command; null: none does
+  std::function<void()> export_globals;  // puts the global options into the environment, for further commands
+
+  // Connects to nothing yet; in a shell, to what an earlier command was connected to. Fails when the options
+  // are wrong.
+  absl::StatusOr<Client> Connect() const;
+  AdminClient Admin() const { return AdminClient(endpoints, timeout, tls); }
+  // Asks that node alone.
+  AdminClient AdminOf(const std::string& address) const { return AdminClient({address}, timeout, tls); }
+
+  // One document, or one line of many, on stdout. All output shows control characters escaped on a terminal.
+  void Print(const Json& document) const;
+  void Print(const std::string& line) const;
+  // With columns as wide as their widest cell, as a terminal shows it. REQUIRES: not empty.
+  void Print(const Table& rows) const;
+  // A title, and each sentence on a line below it; nothing where there is none.
+  void PrintSentences(const std::string& title, const std::vector<std::string>& sentences) const;
+  // The bytes as they are; then a newline where a person reads, and in a shell, whose next output would run
+  // into them.
+  void PrintBytes(const std::string& bytes) const;
+
+  // Something to know, on stderr; nothing for programs that read JSON.
+  void Note(const std::string& message) const;
+
+  // Says the error on stderr, with the line of a shell's script, and sets the exit code.
+  void Fail(const absl::Status& status, Effect effect);
+  void Fail(ExitCode code, const std::string& name, const std::string& what,
+            std::optional<uint64_t> version = {});
+  // What is wrong with a file here, or with what was typed, and not with the cluster.
+  void FailHere(const absl::Status& status) {
+    Fail(absl::IsInvalidArgument(status) ? kUsage : kOtherFailure, CodeName(status.code()),
+         std::string(status.message()));
+  }
+  void FailUsage(const std::string& message) { Fail(kUsage, "INVALID_ARGUMENT", message); }
+};
+
+// One per group of commands. `session` outlives `app`.
+void AddKeyCommands(CLI::App& app, Session& session);
+void AddBulkCommands(CLI::App& app, Session& session);
+void AddImportCommand(CLI::App& app, Session& session);
+void AddBenchCommand(CLI::App& app, Session& session);
+void AddClusterCommands(CLI::App& app, Session& session);
+void AddStatusCommand(CLI::App& cluster, Session& session);  // of `gyre cluster`
+void AddPlanCommands(CLI::App& cluster, Session& session);
+void AddMovesCommand(CLI::App& cluster, Session& session);
+void AddCanRestartCommand(CLI::App& cluster, Session& session);
+void AddAcceptLossCommand(CLI::App& cluster, Session& session);
+void AddGiveUpCommands(CLI::App& cluster, Session& session);
+void AddBackupCommands(CLI::App& cluster, Session& session);
+void AddKeyspaceCommands(CLI::App& app, Session& session);
+void AddNodeCommands(CLI::App& app, Session& session);
+void AddConsoleCommand(CLI::App& app, Session& session);
+void AddShellCommand(CLI::App& app, Session& session);
+void AddCompletionCommand(CLI::App& app, Session& session);
+
+// What may stand as the last of `words`, after the program's name. `memory` may be null.
+std::vector<Candidate> CandidatesFor(const std::vector<std::string>& words, const Memory* memory);
+
+// OK if Run would carry `words` out, or print help; else INVALID_ARGUMENT with what is wrong. Carries nothing
+// out.
+absl::Status Check(const std::vector<std::string>& words);
+
+// Parses and runs one command; returns the exit code. `words` are what follows the program's name.
+int Run(const std::vector<std::string>& words, Memory* memory);
+int Run(int argc, char** argv);
+
+}  // namespace gyre::cli

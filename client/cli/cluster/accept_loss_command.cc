@@ -1,0 +1,46 @@
+// cluster accept-loss: linearizable keys of which a majority of stores is lost go on with what is left.
+#include <CLI/CLI.hpp>
+#include <absl/strings/str_join.h>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/cli/base/session.h"
+
+namespace gyre::cli {
+namespace {
+
+void AcceptLoss(Session& session, bool sure) {
+  const auto info = session.Admin().ClusterStatus();
+  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
+  std::vector<std::string> closed;
+  for (const NodeStatus& node : info->nodes) {
+    if (!node.closed || node.state != "up") continue;
+    closed.push_back(node.id);
+    const absl::Status status = sure ? session.AdminOf(node.address).AcceptLoss() : absl::OkStatus();
+    // The vote of the one before may have been enough for it.
+    if (!status.ok() && !absl::IsFailedPrecondition(status)) return session.Fail(status, Effect::kWrite);
+  }
+  const std::string names = absl::StrJoin(closed, ", ");
+  if (!sure && !closed.empty()) {
+    return session.FailUsage("closed: " + names +
+                             ". To go on may undo acknowledged writes of linearizable keys, so that a lock "
+                             "has two holders or a counter goes back. "
+                             "Stop what relies on them, then repeat this with --yes");
+  }
+  if (session.json) return session.Print(Json{{"accepted", closed}});
+  session.Print(closed.empty() ? "no node is closed: there is no loss to accept"
+                               : "going on with what is left: " + names);
+}
+
+}  // namespace
+
+void AddAcceptLossCommand(CLI::App& cluster, Session& session) {
+  CLI::App* command =
+      cluster.add_subcommand("accept-loss", "open linearizable keys of which too many stores were lost");
+  const auto sure = std::make_shared<bool>(false);
+  command->add_flag("--yes", *sure, "do it; without, it only says what is at stake");
+  command->callback([&session, sure] { AcceptLoss(session, *sure); });
+}
+
+}  // namespace gyre::cli

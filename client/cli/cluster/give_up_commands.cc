@@ -1,0 +1,190 @@
+// cluster give-up, take-over: going on without nodes that never return.
+#include <CLI/CLI.hpp>
+#include <absl/strings/str_join.h>
+#include <absl/time/clock.h>
+#include <algorithm>
+#include <memory>
+
+#include "client/cli/cluster/advice.h"
+#include "client/cli/base/node_name.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/pause.h"
+#include "client/cli/base/question.h"
+#include "client/cli/base/session.h"
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+using Deciding = AdminClient::Deciding;
+
+struct GiveUpFlags {
+  bool take_over = false;
+  std::vector<std::string> nodes;  // to give up; of a take-over, to keep
+  bool sure = false;
+};
+
+// Addresses become ids. A node that has left can be given up, so its address counts, too.
+absl::Status NameByIdsAmongAll(ClusterInfo info, std::vector<std::string>& names) {
+  for (const Leaver& leaver : info.leavers) {
+    if (std::ranges::count(info.nodes, leaver.node.id, &NodeStatus::id) == 0)
+      info.nodes.push_back(leaver.node);
+  }
+  for (std::string& name : names) {
+    absl::StatusOr<std::string> id = IdOfAddress(info, name);
+    if (!id.ok()) return id.status();
+    name = *std::move(id);
+  }
+  return absl::OkStatus();
+}
+
+// Only a kept node can lead a take-over. Where no name fits a node that is up, the endpoints say what is
+// wrong.
+std::vector<std::string> EndpointsOfKept(const Session& session, const ClusterInfo& info,
+                                         const std::vector<std::string>& kept) {
+  std::vector<std::string> addresses;
+  for (const NodeStatus& node : info.nodes) {
+    if (std::ranges::none_of(kept, [&](const std::string& name) { return node.id.starts_with(name); }))
+      continue;
+    if (node.id == info.answered_by) return session.endpoints;
+    if (!node.address.empty()) addresses.push_back(node.address);
+  }
+  return addresses.empty() ? session.endpoints : addresses;
+}
+
+Json GiveUpJson(const GiveUpResult& result, bool applied) {
+  return {{"applied", applied},
+          {"given_up", result.given_up},
+          {"kept", result.kept},
+          {"loss", result.loss},
+          {"warnings", result.warnings}};
+}
+
+// "000000000000000a at 10.0.0.1:7400" for each.
+std::vector<std::string> WithAddresses(const ClusterInfo& info, std::vector<std::string> ids) {
+  for (std::string& id : ids) {
+    const auto node = std::ranges::find(info.nodes, id, &NodeStatus::id);
+    if (node != info.nodes.end() && !node->address.empty()) id += " at " + node->address;
+  }
+  return ids;
+}
+
+void PrintPreview(const Session& session, const ClusterInfo& info, const GiveUpResult& preview) {
+  session.PrintSentences("to be kept, as the only voters", WithAddresses(info, preview.kept));
+  session.PrintSentences("to be given up for good", WithAddresses(info, preview.given_up));
+  session.PrintSentences("may be lost", preview.loss);
+  if (preview.loss.empty()) session.Print(std::string("no key loses a whole write quorum of its replicas"));
+  session.PrintSentences("warnings", preview.warnings);
+}
+
+// False when the command has failed.
+bool Confirm(Session& session, const GiveUpFlags& flags) {
+  if (flags.sure) return true;
+  if (session.json || !SomebodyCanBeAsked()) {
+    session.FailUsage(
+        "nothing was changed. This cannot be undone, and nobody can be asked here: read what may be lost, "
+        "then repeat this with --yes");
+    return false;
+  }
+  if (Agrees(flags.take_over ? "Take over? This cannot be undone."
+                             : "Give up for good? This cannot be undone."))
+    return true;
+  session.Fail(kOtherFailure, "CANCELLED", "nothing was changed");
+  return false;
+}
+
+// The advice that follows from layout `epoch`. The decision stands whether or not this can be had.
+absl::StatusOr<ClusterInfo> StatusAfter(AdminClient& admin, uint64_t epoch) {
+  const absl::Time deadline = absl::Now() + absl::Seconds(2);
+  while (true) {
+    absl::StatusOr<ClusterInfo> info = admin.ClusterStatus();
+    if (!info.ok() || info->layout_epoch >= epoch) return info;
+    if (absl::Now() > deadline) return absl::UnavailableError("the node does not show the new layout yet");
+    Pause(absl::Milliseconds(50));
+  }
+}
+
+void PrintDecision(const Session& session, const GiveUpFlags& flags, const GiveUpResult& done,
+                   const absl::StatusOr<ClusterInfo>& after) {
+  const std::string layout = "layout " + std::to_string(done.layout_epoch);
+  if (flags.take_over) {
+    session.Print(layout + " has taken over, as cluster " + ToHex(done.cluster_id));
+  } else {
+    session.Print(layout + " has given up " + absl::StrJoin(done.given_up, ", "));
+  }
+  if (after.ok() && after->active_layouts > 1) {
+    session.Print(
+        std::string("the rebalance goes on, and must end before the next plan: gyre cluster moves shows it"));
+  }
+  if (after.ok() && !after->advice.empty()) session.Print(AdviceText(after->advice));
+  session.Print(std::string("gyre cluster status says what is left to do, until the cluster is converged"));
+}
+
+void GiveUpOrTakeOver(Session& session, GiveUpFlags flags) {
+  const auto info = session.Admin().ClusterStatus();
+  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
+  if (const absl::Status named = NameByIdsAmongAll(*info, flags.nodes); !named.ok())
+    return session.Fail(named, Effect::kRead);
+  AdminClient admin(flags.take_over ? EndpointsOfKept(session, *info, flags.nodes) : session.endpoints,
+                    session.timeout, session.tls);
+  const auto ask = [&](Deciding deciding) {
+    return flags.take_over ? admin.TakeOver(flags.nodes, deciding) : admin.GiveUp(flags.nodes, deciding);
+  };
+
+  const auto preview = ask(Deciding::kPreview);
+  if (!preview.ok()) return session.Fail(preview.status(), Effect::kRead);
+  if (!session.json) PrintPreview(session, *info, *preview);
+  if (session.json && !flags.sure) session.Print(GiveUpJson(*preview, /*applied=*/false));
+  if (!Confirm(session, flags)) return;
+
+  auto done = ask(Deciding::kApply);
+  if (!done.ok()) return session.Fail(done.status(), Effect::kWrite);
+  // Another node may have failed while the operator read the preview.
+  std::vector<std::string> more = done->loss;
+  std::erase_if(more, [&](const std::string& loss) { return std::ranges::count(preview->loss, loss) > 0; });
+  const auto after = StatusAfter(admin, done->layout_epoch);
+  if (!session.json) {
+    session.PrintSentences("may also be lost, as the cluster has changed meanwhile", more);
+    return PrintDecision(session, flags, *done, after);
+  }
+  done->loss = preview->loss;
+  done->loss.insert(done->loss.end(), more.begin(), more.end());
+  done->warnings = preview->warnings;
+  Json json = GiveUpJson(*done, /*applied=*/true);
+  json["layout"] = done->layout_epoch;
+  json["cluster"] = ToHex(done->cluster_id);
+  json["advice"] = AdviceJson(after.ok() ? after->advice : std::vector<Advice>());
+  session.Print(json);
+}
+
+void AddDecision(CLI::App& command, Session& session, const std::shared_ptr<GiveUpFlags>& flags) {
+  command.add_flag("--yes", flags->sure, "do not ask");
+  command.footer(
+      "A NODE is an id, the beginning of one that no other node has, or an address HOST:PORT.\n"
+      "It first says what may be lost, and asks. Without a terminal, or with -o json, it only says so, "
+      "unless --yes is given.");
+  command.callback([&session, flags] { GiveUpOrTakeOver(session, *flags); });
+}
+
+}  // namespace
+
+void AddGiveUpCommands(CLI::App& cluster, Session& session) {
+  CLI::App* give_up = cluster.add_subcommand(
+      "give-up",
+      "record that nodes never return, so that nothing waits for them; needs a majority of the voters");
+  const auto lost = std::make_shared<GiveUpFlags>();
+  give_up->add_option("NODE", lost->nodes, "nodes that are gone for good")->required()->transform(NodeName());
+  AddDecision(*give_up, session, lost);
+
+  CLI::App* take_over = cluster.add_subcommand(
+      "take-over", "go on with the nodes that are left, when a majority of the voters is gone for good");
+  const auto kept = std::make_shared<GiveUpFlags>();
+  kept->take_over = true;
+  take_over->add_option("--keep", kept->nodes, "all members that are left; the others are given up")
+      ->type_name("NODE")
+      ->required()
+      ->transform(NodeName());
+  AddDecision(*take_over, session, kept);
+}
+
+}  // namespace gyre::cli

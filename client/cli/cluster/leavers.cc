@@ -1,0 +1,79 @@
+// Nodes that left the cluster: whether they may be stopped.
+#include "client/cli/cluster/leavers.h"
+
+#include <absl/time/clock.h>
+#include <algorithm>
+#include <set>
+
+#include "client/cli/base/pause.h"
+#include "client/cli/base/progress.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr absl::Duration kLookAgainEvery = absl::Milliseconds(300);
+constexpr absl::Duration kSilenceMax = absl::Minutes(1);
+constexpr uint64_t kGoneMs = 10'000;  // a link that breaks is back sooner
+
+bool IsGone(const Leaver& leaver) { return leaver.node.state != "up" && leaver.node.state_ms >= kGoneMs; }
+
+}  // namespace
+
+Json LeaverJson(const Leaver& leaver) {
+  return {{"id", leaver.node.id},
+          {"address", leaver.node.address},
+          {"state", leaver.node.state},
+          {"hints_held", leaver.node.hints_held},
+          {"handed_over", leaver.handed_over},
+          {"given_up", leaver.node.given_up}};
+}
+
+std::string LeaverText(const Leaver& leaver) {
+  const std::string name = "node " + leaver.node.id;
+  if (leaver.node.given_up) return name + " has left and was given up: nothing waits for it";
+  if (leaver.handed_over) return name + " has left and handed over all that it had: it may be stopped";
+  if (leaver.node.state == "up") {
+    const std::string hints =
+        leaver.node.hints_held == 0 ? "" : ", " + std::to_string(leaver.node.hints_held) + " hints among it";
+    return name + " has left and hands over what only it has" + hints + ": do not stop it yet";
+  }
+  return name +
+         " has left and is down: what only it has is handed over if it is started again within an hour; it "
+         "then ends by itself. If it is gone for good, gyre cluster give-up " +
+         leaver.node.id + " ends the wait";
+}
+
+absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
+                                                 const std::vector<std::string>& nodes) {
+  std::set<std::string> were_up;
+  absl::Time answered_at = absl::Now();
+  ProgressLine progress;
+  while (!nodes.empty()) {
+    const auto info = session.Admin().ClusterStatus();
+    if (!info.ok()) {
+      if (absl::Now() - answered_at > kSilenceMax) return info.status();
+      Pause(kLookAgainEvery);
+      continue;
+    }
+    answered_at = absl::Now();
+    std::vector<Leaver> leavers;
+    const Leaver* awaited = nullptr;
+    for (const Leaver& leaver : info->leavers) {
+      if (std::ranges::find(nodes, leaver.node.id) == nodes.end()) continue;
+      leavers.push_back(leaver);
+      if (leaver.node.state == "up") were_up.insert(leaver.node.id);
+      if (leaver.handed_over || leaver.node.given_up) continue;
+      if (!IsGone(leaver)) {
+        awaited = &leaver;
+      } else if (were_up.contains(leaver.node.id)) {
+        return absl::AbortedError(LeaverText(leaver));
+      }
+    }
+    if (awaited == nullptr) return leavers;
+    progress.Show("node " + awaited->node.id + " hands over what only it has", awaited->node.hints_held, 0);
+    Pause(kLookAgainEvery);
+  }
+  return std::vector<Leaver>();
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,45 @@
+// Lists of keys: what `scan --keys-only` writes, and `get --from` and `delete --from` read.
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/cli/data/text_input.h"
+
+namespace gyre::cli {
+
+// The line, without its end, that KeyList reads as `key`. That is the key itself, unless it would be taken
+// for something else, such as two keys. Then it is "gyre-base64:" and the key in base64. `first`: of the
+// list, where more is taken for something else.
+std::string LineOfKey(const std::string& key, bool first);
+
+// Keys of the command line, or of a file: one a line, or {"key"} as `gyre scan` and `export` write it.
+class KeyList {
+ public:
+  explicit KeyList(std::vector<std::string> keys) : keys_(std::move(keys)) {}
+  // `path`: - is stdin. INVALID_ARGUMENT when it cannot be read.
+  static absl::StatusOr<KeyList> Of(const std::string& path);
+
+  // False at the end. The first line says which form all have. INVALID_ARGUMENT names a line of another.
+  absl::StatusOr<bool> Next(std::string& key);
+  // From now on a first line with a tab is refused. It is what `scan` writes without --keys-only, and the
+  // further lines of a value would be taken for keys.
+  void RefuseValues() { refuses_values_ = true; }
+
+ private:
+  enum class Form : uint8_t { kUnknown, kText, kJson, kArray };
+  friend std::string LineOfKey(const std::string& key, bool first);
+  static Form FormOf(const std::string& line);
+  absl::StatusOr<std::string> KeyOf(std::string line) const;
+
+  std::vector<std::string> keys_;
+  size_t next_ = 0;
+  std::unique_ptr<TextInput> input_;
+  Form form_ = Form::kUnknown;
+  bool refuses_values_ = false;
+  uint64_t line_ = 0;
+};
+
+}  // namespace gyre::cli

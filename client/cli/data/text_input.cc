@@ -1,0 +1,163 @@
+// Decodes text and takes its lines apart; iconv knows the encodings.
+#include "client/cli/data/text_input.h"
+
+#include <absl/strings/str_cat.h>
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <fcntl.h>
+#include <iconv.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <utility>
+#include <vector>
+
+#include "client/cli/base/input.h"
+#include "proto/typed/file_kind.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr size_t kSignatureBytesMax = 8;
+constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
+
+}  // namespace
+
+// Converts to UTF-8, part by part; what is cut off at the end of one waits for the next.
+struct TextInput::Decoder {
+  explicit Decoder(const std::string& encoding) : handle(iconv_open("UTF-8", encoding.c_str())) {}
+  Decoder(const Decoder&) = delete;
+  Decoder& operator=(const Decoder&) = delete;
+  ~Decoder() {
+    if (known()) iconv_close(handle);
+  }
+  // iconv_open's way to say that it knows no such encoding.
+  bool known() const { return handle != reinterpret_cast<iconv_t>(-1); }  // NOLINT(performance-no-int-to-ptr)
+
+  // False when there is something that the encoding does not have.
+  bool Convert(std::string_view part, std::string& text) {
+    rest.append(part);
+    char* in = rest.data();
+    size_t left = rest.size();
+    while (left > 0) {
+      std::array<char, 1 << 14> out;
+      char* to = out.data();
+      size_t room = out.size();
+      const size_t result = iconv(handle, &in, &left, &to, &room);
+      text.append(out.data(), out.size() - room);
+      if (result != static_cast<size_t>(-1) || errno == E2BIG) continue;
+      if (errno == EINVAL) break;  // cut off
+      return false;
+    }
+    rest.erase(0, rest.size() - left);
+    return true;
+  }
+
+  // What it held back, as a letter that an accent might have followed. False when the text is cut off.
+  bool Finish(std::string& text) {
+    std::array<char, 64> out;
+    char* to = out.data();
+    size_t room = out.size();
+    iconv(handle, nullptr, nullptr, &to, &room);
+    text.append(out.data(), out.size() - room);
+    return rest.empty();
+  }
+
+  iconv_t handle;
+  std::string rest;
+};
+
+TextInput::TextInput(std::string name, int file) : name_(std::move(name)), file_(file) {}
+
+TextInput::~TextInput() = default;
+
+absl::StatusOr<std::unique_ptr<TextInput>> TextInput::Open(const std::string& path,
+                                                           const std::string& encoding) {
+  const bool is_stdin = path == "-";
+  if (absl::Status free = is_stdin ? MayRead(STDIN_FILENO) : absl::OkStatus(); !free.ok()) return free;
+  const int file =
+      is_stdin ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0) : open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  const std::string name = is_stdin ? "stdin" : path;
+  if (file < 0) return absl::InvalidArgumentError("cannot read " + name + ": " + std::strerror(errno));
+  std::unique_ptr<TextInput> input(new TextInput(name, file));
+  if (absl::Status free = MayRead(file); !free.ok()) return free;
+  struct stat facts {};
+  if (fstat(file, &facts) == 0 && S_ISREG(facts.st_mode))
+    input->bytes_ = static_cast<uint64_t>(facts.st_size);
+  if (absl::Status status = input->Begin(encoding); !status.ok()) return status;
+  return input;
+}
+
+absl::Status TextInput::Wrong(const std::string& what) const {
+  return absl::InvalidArgumentError(name_ + " " + what);
+}
+
+// Looks at the first bytes: whether this is text, and in which encoding.
+absl::Status TextInput::Begin(const std::string& encoding) {
+  while (text_.size() < kSignatureBytesMax && text_.find('\n') == std::string::npos && !ended_) {
+    if (absl::Status status = Fill(); !status.ok()) return status;
+  }
+  if (const std::string why = WhyNoText(text_); !why.empty()) return Wrong(why);
+  if (const std::string name(encoding.empty() ? MarkedEncoding(text_) : encoding); !name.empty()) {
+    decoder_ = std::make_unique<Decoder>(name);
+    if (!decoder_->known())
+      return absl::InvalidArgumentError("there is no encoding \"" + name +
+                                        "\"; iconv --list shows which there are");
+    if (absl::Status status = Decode(std::exchange(text_, {})); !status.ok()) return status;
+  } else if (text_.find('\0') != std::string::npos) {
+    return Wrong("holds zero bytes: where it is UTF-16 without a byte order mark, say --encoding UTF-16LE");
+  }
+  if (text_.starts_with(kUtf8Mark)) at_ = kUtf8Mark.size();
+  // The first line says how all end: a line feed may still stand in a cell, or at the end of the file.
+  old_ends_ = text_.find('\r') < std::min(text_.find('\n'), text_.size() - 1) &&
+              text_.find("\r\n") == std::string::npos;
+  if (old_ends_) std::ranges::replace(text_, '\r', '\n');
+  return absl::OkStatus();
+}
+
+absl::Status TextInput::Fill() {
+  std::string bytes;
+  if (absl::Status status = file_.Read(bytes); !status.ok())
+    return absl::DataLossError("cannot read " + name_ + " to its end: " + std::string(status.message()));
+  ended_ = bytes.empty();
+  return Decode(bytes);
+}
+
+absl::Status TextInput::Decode(const std::string& bytes) {
+  const size_t before = text_.size();
+  if (decoder_ == nullptr) {
+    text_ += bytes;
+  } else if (!decoder_->Convert(bytes, text_) || (ended_ && !decoder_->Finish(text_))) {
+    return Wrong("holds bytes that its encoding does not have");
+  }
+  if (old_ends_) std::replace(text_.begin() + static_cast<std::ptrdiff_t>(before), text_.end(), '\r', '\n');
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> TextInput::NextPiece(size_t bytes_max) {
+  size_t searched = at_;
+  for (;;) {
+    const size_t end = std::min(text_.find('\n', searched), text_.size());
+    if (end < text_.size() || ended_ || end - at_ >= bytes_max) {
+      const size_t length = std::min({end + 1, text_.size(), at_ + bytes_max}) - at_;
+      std::string piece = text_.substr(at_, length);
+      at_ += length;
+      return piece;
+    }
+    text_.erase(0, at_);
+    searched = text_.size();
+    at_ = 0;
+    if (absl::Status status = Fill(); !status.ok()) return status;
+  }
+}
+
+absl::StatusOr<std::string> TextInput::NextLine() {
+  absl::StatusOr<std::string> line = NextPiece(kLineBytesMax);
+  if (line.ok() && line->size() == kLineBytesMax && line->back() != '\n') {
+    return Wrong(absl::StrCat("has a line longer than ", kLineBytesMax >> 20, " MiB"));
+  }
+  return line;
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,66 @@
+// Text of a file or of stdin, as people save it: gzipped or not, in UTF-8 or what else they name.
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/cli/data/file_bytes.h"
+
+namespace gyre::cli {
+
+// For one thread. Its memory does not grow with the text.
+class TextInput {
+ public:
+  // A message to a node is at most half of it, and base64 makes a third more of a value.
+  static constexpr size_t kLineBytesMax = size_t{32} << 20;
+
+  // `path`: - is stdin. `encoding`: a name that iconv knows; empty: UTF-8, or UTF-16 where a byte order mark
+  // says so. INVALID_ARGUMENT with a sentence when it cannot be opened, is of another kind (an archive,
+  // UTF-16 without its mark), or has an encoding that is not known; DATA_LOSS when reading it fails.
+  static absl::StatusOr<std::unique_ptr<TextInput>> Open(const std::string& path,
+                                                         const std::string& encoding);
+  TextInput(const TextInput&) = delete;
+  TextInput& operator=(const TextInput&) = delete;
+  ~TextInput();
+
+  // For messages.
+  const std::string& name() const { return name_; }
+
+  // The next line, with its \n if it has one; empty at the end. Fails, each time, when the rest cannot be
+  // read, or a line is longer than kLineBytesMax.
+  absl::StatusOr<std::string> NextLine();
+  // The same, but at most so many bytes of it: for text that is all in one line.
+  absl::StatusOr<std::string> NextPiece(size_t bytes_max);
+
+  // Of the file as it lies on the disk: how far it was given out, more or less, and how long it is; 0 where
+  // that is not known.
+  uint64_t bytes_read() const {
+    return file_.taken() - std::min<uint64_t>(file_.taken(), text_.size() - at_);
+  }
+  uint64_t bytes() const { return bytes_; }
+
+ private:
+  struct Decoder;
+
+  TextInput(std::string name, int file);
+  absl::Status Begin(const std::string& encoding);
+  absl::Status Fill();  // appends to text_; sets ended_
+  absl::Status Decode(const std::string& bytes);
+  absl::Status Wrong(const std::string& what) const;
+
+  std::string name_;
+  FileBytes file_;
+  std::unique_ptr<Decoder> decoder_;  // null: UTF-8
+  std::string text_;                  // decoded, from `at_` on not yet handed out
+  size_t at_ = 0;
+  bool ended_ = false;
+  bool old_ends_ = false;  // its lines end with \r alone
+  uint64_t bytes_ = 0;
+};
+
+}  // namespace gyre::cli

@@ -1,0 +1,189 @@
+// One row after another, as many at a time as there is room for.
+#include "client/cli/import/import.h"
+
+#include <absl/base/thread_annotations.h>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+#include <absl/synchronization/mutex.h>
+#include <absl/time/clock.h>
+#include <memory>
+#include <utility>
+
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr size_t kRowsMax = 512;                // under way
+constexpr size_t kBytesMax = size_t{32} << 20;  // of them
+constexpr uint64_t kHopeless = 2 * kRowsMax;    // rows that were not taken, one after another
+
+size_t BytesOf(const Row& row) {
+  size_t bytes = row.text.size() + row.key.size();
+  for (const RowValue& value : row.values) bytes += value.bytes.size();
+  return bytes;
+}
+
+// A row that is wrong, with all that is needed to read it when it is mended.
+Json TextJson(const Row& row) {
+  Json json;
+  AddBytes(json, "text", row.text);
+  if (!row.header.empty()) json["header"] = row.header;
+  if (!row.form.key.empty()) json["key_field"] = row.form.key;
+  if (!row.form.key_template.empty()) json["key_template"] = row.form.key_template;
+  if (!row.form.value.empty()) json["value_field"] = row.form.value;
+  if (!row.form.base64.empty()) json["base64"] = absl::StrJoin(row.form.base64, ",");
+  return json;
+}
+
+uint64_t MillisSince1970() { return static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())); }
+
+}  // namespace
+
+uint64_t DropExpired(Row& row) {
+  const uint64_t now_ms = MillisSince1970();
+  return std::erase_if(row.values, [&](const RowValue& value) {
+    return value.expires_at_ms.value_or(0) != 0 && *value.expires_at_ms <= now_ms;
+  });
+}
+
+struct Import::Work {
+  Row row;
+  mutable absl::Mutex mutex;  // answers of siblings may come at the same time
+  size_t left ABSL_GUARDED_BY(mutex) = 0;
+  uint64_t written ABSL_GUARDED_BY(mutex) = 0;
+  absl::Status failure ABSL_GUARDED_BY(mutex);
+  ExitCode code ABSL_GUARDED_BY(mutex) = kDone;
+};
+
+Import::Import(Session& session, Client client, OutputFile* rejects,
+               std::optional<std::chrono::milliseconds> ttl)
+    : session_(session),
+      client_(std::move(client)),
+      rejects_(rejects),
+      ttl_(ttl),
+      failures_(session),
+      calls_(kRowsMax, [this](const std::shared_ptr<Work>& work) { Look(*work); }) {}
+
+void Import::Add(Row row, bool again) {
+  expired_ += DropExpired(row);
+  const auto work = std::make_shared<Work>();
+  work->row = std::move(row);
+  const size_t bytes = BytesOf(work->row);
+  while (calls_.size() > 0 && (bytes_ + bytes > kBytesMax || keys_.contains(work->row.key)))
+    calls_.LookAtFirst();
+  const std::shared_ptr<Calls::Call> call = calls_.Add(work);
+  ++added_;
+  bytes_ += bytes;
+  if (!work->row.status.ok() || work->row.values.empty()) return call->done.Notify();
+  keys_.insert(work->row.key);
+  Begin(call, again);
+}
+
+void Import::Begin(const std::shared_ptr<Calls::Call>& call, bool again) {
+  Work& work = *call->work;
+  const auto answered = [call](const absl::Status& status, Effect effect) {
+    Work& done = *call->work;
+    absl::ReleasableMutexLock lock(&done.mutex);
+    if (status.ok()) ++done.written;
+    if (!status.ok() && done.failure.ok()) {
+      done.failure = status;
+      done.code = ExitCodeOf(status, effect);
+    }
+    const bool last = --done.left == 0;
+    lock.Release();
+    if (last) call->done.Notify();
+  };
+  // It outlives its calls.
+  const auto put = [client = &client_, ttl = ttl_, call, answered](PutOptions options) {
+    for (const RowValue& value : call->work->row.values) {
+      options.expires_at_ms = value.expires_at_ms;
+      options.ttl = value.expires_at_ms ? std::nullopt : ttl;
+      client->AsyncPut(
+          call->work->row.key, value.bytes, options,
+          [answered](const absl::StatusOr<PutResult>& result) { answered(result.status(), Effect::kWrite); });
+    }
+  };
+  {
+    absl::MutexLock lock(&work.mutex);
+    work.left = work.row.values.size();
+  }
+  if (work.row.values.size() == 1 && !again) return put(PutOptions{});
+  const auto replace = [call, answered, put](const absl::StatusOr<GetResult>& before) {
+    if (before.ok()) {
+      PutOptions options;
+      options.context = before->context;
+      return put(options);
+    }
+    {
+      absl::MutexLock lock(&call->work->mutex);
+      call->work->left = 1;  // none of them is sent
+    }
+    answered(before.status(), Effect::kRead);
+  };
+  if (!again) return client_.AsyncGet(work.row.key, {}, replace);
+  // A write that broke off may lie on one replica alone, and would stay as a sibling where a quorum misses
+  // it.
+  client_.AsyncGet(work.row.key, {.r = Replicas::All()},
+                   [client = &client_, call, replace](const absl::StatusOr<GetResult>& of_all) {
+                     if (of_all.ok()) return replace(of_all);
+                     client->AsyncGet(call->work->row.key, {}, replace);
+                   });
+}
+
+void Import::Look(const Work& work) {
+  bytes_ -= BytesOf(work.row);
+  if (!work.row.status.ok()) return Failed(work.row, work.row.status, kUsage);
+  if (work.row.values.empty()) return;  // they had expired
+  keys_.erase(work.row.key);
+  absl::MutexLock lock(&work.mutex);
+  imported_ += work.written;
+  unavailable_ = work.code == kUnavailable ? unavailable_ + 1 : 0;
+  if (work.failure.ok()) return;
+  if (!missed_ && work.code != kUsage) missed_ = Answered(1);
+  Failed(work.row, work.failure, work.code);
+}
+
+Import::Settled Import::Answered(uint64_t but) const {
+  return {.rows = added_ - calls_.size() - but,
+          .rejects_bytes = rejects_ == nullptr ? 0 : rejects_->Flush().value_or(0)};
+}
+
+void Import::Failed(const Row& row, const absl::Status& status, ExitCode code) {
+  const std::string why = code == kUsage ? std::string(status.message())
+                                         : status.ToString(absl::StatusToStringMode::kWithNoExtraData);
+  if (rejects_ != nullptr) {
+    Json json = row.values.empty() ? TextJson(row) : RowJson(row.key, row.values);
+    // The file is imported without options, and must not lose what --ttl said.
+    if (ttl_ && !json.contains("expires_at"))
+      json["expires_at"] = MillisSince1970() + static_cast<uint64_t>(ttl_->count());
+    json["line"] = row.line;
+    json["error"] = why;
+    rejects_->Write(LineOf(json)).IgnoreError();  // Finish tells it
+  }
+  progress_.Clear();
+  failures_.Add(code, "IMPORT", absl::StrCat("line ", row.line, ": ", why));
+}
+
+bool Import::hopeless() const { return unavailable_ >= kHopeless; }
+
+void Import::Finish(const absl::Status& ended, const Json& remarks) {
+  calls_.LookAtAll();
+  progress_.Clear();
+  if (failures_.count() > Failures::kShown && rejects_ == nullptr) {
+    session_.Note(absl::StrCat("the first ", Failures::kShown, " of ", failures_.count(),
+                               " failures are shown; --rejects FILE keeps all, to be imported again"));
+  }
+  if (session_.json) {
+    Json json = {{"imported", imported_}, {"failed", failures_.count()}};
+    if (expired_ > 0) json["expired"] = expired_;
+    json.update(remarks);
+    session_.Print(json);
+  } else {
+    session_.Print(absl::StrCat("imported ", imported_, ", failed ", failures_.count(),
+                                expired_ > 0 ? absl::StrCat(", expired ", expired_) : ""));
+  }
+  if (!ended.ok()) failures_.End(absl::IsInvalidArgument(ended) ? kUsage : kOtherFailure, ended);
+}
+
+}  // namespace gyre::cli

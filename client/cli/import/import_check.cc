@@ -1,0 +1,106 @@
+// Remarks on a file, and reading it without writing.
+#include "client/cli/import/import_check.h"
+
+#include <absl/strings/str_cat.h>
+
+#include "client/cli/data/failures.h"
+#include "client/cli/import/import.h"
+#include "client/cli/base/progress.h"
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr uint64_t kShownRows = 5;
+constexpr uint64_t kJudgedRows = 20;
+
+// By the limits that every cluster has.
+absl::Status CheckSizes(const Row& row) {
+  constexpr size_t kLongestKey = 4096;
+  constexpr size_t kLongestValue = 8 << 20;
+  if (row.key.size() > kLongestKey)
+    return absl::InvalidArgumentError(
+        absl::StrCat("has a key of ", row.key.size(), " bytes; the limit is ", kLongestKey));
+  for (const RowValue& value : row.values) {
+    if (value.bytes.size() <= kLongestValue) continue;
+    return absl::InvalidArgumentError(
+        absl::StrCat("has a value of ", value.bytes.size(), " bytes; no cluster takes more than 8 MiB"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void ImportRemarks::Saw(const Row& row) {
+  expiry_left_out_ = expiry_left_out_ || row.leaves_out_expiry;
+  if (!row.status.ok() || ++rows_ > kJudgedRows) return;
+  for (const RowValue& value : row.values) {
+    all_base64_ = all_base64_ && !value.bytes.empty() && FromBase64(value.bytes).has_value();
+    any_padded_ = any_padded_ || value.bytes.ends_with('=');
+  }
+}
+
+void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm& form) const {
+  const Rows::Skipped skipped = rows.skipped();
+  if (skipped.title_lines > 0)
+    session.Note(absl::StrCat("lines above the header that were skipped as a title: ", skipped.title_lines));
+  if (skipped.headers > 0)
+    session.Note(absl::StrCat("lines that were skipped because they repeat the header: ", skipped.headers));
+  if (skipped.maybe_rows > 0)
+    session.Note(absl::StrCat("lines that look like rows, but were taken for the rest of a quoted cell: ",
+                              skipped.maybe_rows, "; --no-quotes takes them for rows"));
+  if (expiry_left_out_)
+    session.Note(
+        "the field expires_at was left out; it sets an expiry only in lines as export writes them, read "
+        "without options for fields");
+  if (form.base64.empty() && all_base64_ && any_padded_) {
+    session.Note("the values look like base64, and are taken as they stand; --base64 " +
+                 (form.value.empty() ? "value" : form.value) + " decodes them");
+  }
+}
+
+Json ImportRemarks::AsJson(const Rows& rows) const {
+  const Rows::Skipped skipped = rows.skipped();
+  Json json = Json::object();
+  if (const uint64_t lines = skipped.title_lines + skipped.headers + skipped.maybe_rows; lines > 0)
+    json["skipped_lines"] = lines;
+  if (expiry_left_out_) json["expiry_left_out"] = true;
+  return json;
+}
+
+void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const RowForm& form) {
+  constexpr size_t kUsualValueLimit = 1 << 20;
+  session.Note(input.name() + " is read as " + rows.what() +
+               "; its first rows, of which nothing is written:");
+  ImportRemarks remarks;
+  Failures failures(session);
+  ProgressLine progress;
+  uint64_t right = 0;
+  uint64_t expired = 0;
+  uint64_t large = 0;
+  Row row;
+  absl::StatusOr<bool> more = true;
+  while ((more = rows.Next(row)).value_or(false)) {
+    if (row.status.ok()) row.status = CheckSizes(row);
+    remarks.Saw(row);
+    if (!row.status.ok()) {
+      progress.Clear();
+      failures.Add(kUsage, "INVALID_ARGUMENT", absl::StrCat("line ", row.line, " ", row.status.message()));
+      continue;
+    }
+    if (++right <= kShownRows) session.Print(RowJson(row.key, row.values));
+    if (right > kShownRows)
+      progress.Show("checking", input.bytes() > 0 ? input.bytes_read() : right, input.bytes());
+    expired += DropExpired(row);
+    for (const RowValue& value : row.values) large += value.bytes.size() > kUsualValueLimit ? 1 : 0;
+  }
+  progress.Clear();
+  if (!more.ok()) failures.End(kUsage, absl::InvalidArgumentError(more.status().message()));
+  session.Note(absl::StrCat(
+      "rows that are right: ", right, ", wrong: ", failures.count(),
+      expired > 0 ? absl::StrCat("; values that have expired: ", expired) : "",
+      large > 0 ? absl::StrCat("; values above the default of limits.value_bytes, 1 MiB: ", large) : ""));
+  remarks.Tell(session, rows, form);
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,241 @@
+// import: keys and values out of people's own files.
+#include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
+#include <absl/time/clock.h>
+#include <csignal>
+#include <filesystem>
+#include <memory>
+
+#include "client/cli/import/import.h"
+#include "client/cli/import/import_check.h"
+#include "client/cli/import/import_place.h"
+#include "client/cli/base/options.h"
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr uint64_t kSaveRows = 2048;  // at most so many are written again by one that goes on
+constexpr absl::Duration kSaveEvery = absl::Milliseconds(200);
+
+struct ImportFlags {
+  std::string path;
+  std::string encoding;
+  std::string rejects;
+  std::string ttl;
+  std::string columns;
+  std::string separator;
+  RowForm form;
+  bool resume = false;
+  bool dry_run = false;
+};
+
+volatile std::sig_atomic_t interrupted = 0;
+
+// Ctrl-C ends an import that can go on between two rows, so that it says so; a second one ends it at once.
+void EndOnInterrupt() {
+  struct sigaction action {};
+  action.sa_handler = [](int) { interrupted = 1; };
+  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  sigaction(SIGINT, &action, nullptr);
+}
+
+// The whole of one import.
+class Importing {
+ public:
+  Importing(Session& session, const ImportFlags& flags, TextInput& input, Rows& rows)
+      : session_(session), flags_(flags), input_(input), rows_(rows) {}
+
+  void Run() {
+    absl::StatusOr<Client> client = session_.Connect();
+    if (!client.ok()) return session_.Fail(client.status(), Effect::kRead);
+    absl::Status status = FindPlace();
+    if (status.ok()) status = OpenRejects();
+    if (!status.ok()) return session_.FailHere(status);
+    Import import(session_, *std::move(client), rejects_.get(), TtlOf(flags_.ttl));
+    if (place_) EndOnInterrupt();
+    status = AddAll(import);
+    import.Finish(status, remarks_.AsJson(rows_));
+    remarks_.Tell(session_, rows_, flags_.form);
+    rejects_kept_ = import.CheckRejects().ok();
+    End(import, /*may_go_on=*/!rejects_kept_ || absl::IsUnavailable(status) || absl::IsCancelled(status) ||
+                    (rejects_ == nullptr && import.missed()));
+    if (absl::IsCancelled(status)) std::raise(SIGINT);  // the handler is used up: this ends it as ever
+  }
+
+ private:
+  absl::Status FindPlace() {
+    const RowForm& form = flags_.form;
+    std::string how =
+        absl::StrJoin({absl::StrJoin(session_.endpoints, ","), session_.keyspace, flags_.encoding,
+                       flags_.form.key, flags_.form.value, absl::StrJoin(flags_.form.base64, ",")},
+                      " ");
+    // An import of JSON by 0.2 can go on. In tables that version counted rows differently.
+    if (!form.key_template.empty() || form.skip_lines > 0 || !flags_.ttl.empty() ||
+        !rows_.what().starts_with("JSON"))
+      absl::StrAppend(&how, " ", form.key_template, " ", rows_.what(), form.no_quotes, " ", form.skip_lines,
+                      " ", flags_.ttl);
+    place_ = ImportPlace::Of(flags_.path, how);
+    if (!flags_.resume) return absl::OkStatus();
+    if (!place_) return absl::InvalidArgumentError("--resume needs a file, which can be read again");
+    const absl::StatusOr<std::optional<ImportPlace::Rows>> found = place_->Load();
+    if (!found.ok()) return found.status();
+    if (*found) before_ = **found;
+    if (before_.done > 0)
+      session_.Note(absl::StrCat("going on behind row ", before_.done, " of ", flags_.path));
+    return absl::OkStatus();
+  }
+
+  absl::Status OpenRejects() {
+    if (flags_.rejects.empty() && before_.rejects_bytes > 0)
+      return absl::InvalidArgumentError(
+          "the import had --rejects FILE, which has rows already: name it again");
+    if (flags_.rejects.empty()) return absl::OkStatus();
+    std::error_code none;
+    if (std::filesystem::equivalent(flags_.rejects, flags_.path, none))
+      return absl::InvalidArgumentError("--rejects names the file that is read; name another one");
+    if (before_.rejects_bytes == 0 && std::filesystem::file_size(flags_.rejects, none) > 0 && !none)
+      return absl::InvalidArgumentError(flags_.rejects +
+                                        " has rows of another import: name another file for --rejects");
+    auto file = before_.rejects_bytes > 0 ? OutputFile::GoOn(flags_.rejects, before_.rejects_bytes)
+                                          : OutputFile::Create(flags_.rejects);
+    if (!file.ok()) return file.status();
+    rejects_ = *std::move(file);
+    return absl::OkStatus();
+  }
+
+  // Leaves what is needed to go on, or nothing.
+  void End(Import& import, bool may_go_on) {
+    const bool goes_on = place_ && may_go_on && (!rejects_kept_ || place_->Save(RowsOf(import)));
+    if (place_ && !goes_on) place_->Remove();
+    if (goes_on) {
+      session_.Note(absl::StrCat("the same command with --resume goes on behind row ", RowsOf(import).done,
+                                 " of ", flags_.path));
+    }
+    if (rejects_ == nullptr) return;
+    if (goes_on) return rejects_->Leave();
+    if (const absl::Status written = rejects_->Finish(); !written.ok()) session_.FailHere(written);
+  }
+
+  // An error: not all rows were tried.
+  absl::Status AddAll(Import& import) {
+    uint64_t total = input_.bytes();
+    for (uint64_t number = 0;; ++number) {
+      Row row;
+      const absl::StatusOr<bool> more = rows_.Next(row);
+      if (!more.ok()) return more.status();
+      if (!*more) return absl::OkStatus();
+      if (number < before_.done) continue;
+      if (interrupted) return absl::CancelledError("interrupted");
+      if (absl::Status kept = Save(import, number); !kept.ok()) return kept;
+      remarks_.Saw(row);
+      import.Show(total > 0 ? input_.bytes_read() : number, total);
+      import.Add(std::move(row), /*again=*/number < before_.begun);
+      if (!import.hopeless()) continue;
+      return absl::UnavailableError("the cluster takes nothing: the import ended at row " +
+                                    std::to_string(number + 1));
+    }
+  }
+
+  // Notes how far the import is, at the latest before a row is begun that a resumed run would not
+  // know of. Fails when rejected rows can no longer be kept.
+  absl::Status Save(Import& import, uint64_t number) {
+    if (number < begun_ && absl::Now() < save_at_) return absl::OkStatus();
+    begun_ = number + kSaveRows;
+    save_at_ = absl::Now() + kSaveEvery;
+    if (absl::Status kept = import.CheckRejects(); !kept.ok()) return kept;
+    if (!place_ || place_->Save(RowsOf(import))) return absl::OkStatus();
+    if (flags_.resume) session_.Note("where the import is cannot be kept beside " + flags_.path);
+    place_.reset();
+    return absl::OkStatus();
+  }
+
+  ImportPlace::Rows RowsOf(const Import& import) const {
+    const Import::Settled settled = import.settled();
+    return {.done = before_.done + settled.rows,
+            .begun = std::max(begun_, before_.begun),
+            .rejects_bytes = settled.rejects_bytes};
+  }
+
+  Session& session_;
+  const ImportFlags& flags_;
+  TextInput& input_;
+  Rows& rows_;
+  std::optional<ImportPlace> place_;  // nothing: it cannot go on
+  ImportPlace::Rows before_;
+  std::unique_ptr<OutputFile> rejects_;
+  ImportRemarks remarks_;
+  bool rejects_kept_ = true;  // all of them; else the place stays that of the last ones that were
+  uint64_t begun_ = 0;
+  absl::Time save_at_;
+};
+
+void ImportFile(Session& session, ImportFlags& flags) {
+  constexpr std::chrono::years kTtlMax{100};
+  if (const auto ttl = TtlOf(flags.ttl); ttl && (*ttl < std::chrono::seconds(1) || *ttl > kTtlMax))
+    throw CLI::ValidationError("--ttl", "must be from 1 second to 100 years");
+  if (!flags.separator.empty())
+    flags.form.separator = flags.separator == "tab" ? '\t' : flags.separator.front();
+  if (!flags.columns.empty()) flags.form.columns = absl::StrSplit(flags.columns, ',');
+  const auto input = TextInput::Open(flags.path, flags.encoding);
+  if (!input.ok()) return session.FailHere(input.status());
+  const auto rows = Rows::Of(**input, flags.form);
+  if (!rows.ok()) return session.FailHere(rows.status());
+  if (flags.dry_run) return CheckWholeFile(session, **input, **rows, flags.form);
+  Importing(session, flags, **input, **rows).Run();
+}
+
+}  // namespace
+
+void AddImportCommand(CLI::App& app, Session& session) {
+  const auto flags = std::make_shared<ImportFlags>();
+  CLI::App* command = app.add_subcommand("import",
+                                         "put what export wrote, or the rows of your own file: JSON lines, a "
+                                         "JSON array, CSV or TSV, also gzipped");
+  command->add_option("FILE", flags->path, "what to read; - is stdin")->required();
+  command->add_option("--key-field", flags->form.key, "the field or column that is the key (default key)")
+      ->check(NotEmpty());
+  command
+      ->add_option("--key-template", flags->form.key_template,
+                   "a key of several fields: '{customer}/{date}'; also as --key")
+      ->check(NotEmpty())
+      ->excludes("--key-field");
+  CLI::Option* const no_header =
+      command->add_flag("--no-header", flags->form.no_header,
+                        "the first line of the table is a row; its columns are 1, 2, ...");
+  command->add_option("--columns", flags->columns, "the same, with names for the columns: id,name,city")
+      ->check(NotEmpty())
+      ->excludes(no_header);
+  command
+      ->add_option("--separator", flags->separator,
+                   "between the cells: , ; | or tab (default: whichever fits)")
+      ->check(CLI::IsMember({",", ";", "|", "tab"}).description(""));
+  command->add_flag("--no-quotes", flags->form.no_quotes,
+                    "a quote is a plain character, also at the beginning of a cell");
+  command->add_option("--skip-lines", flags->form.skip_lines, "leave out so many lines at the beginning")
+      ->transform(WholeNumber(0, INT64_MAX));
+  command
+      ->add_option("--ttl", flags->ttl, "values without an expiry of their own expire after: 30s, 5m, 1h, 7d")
+      ->check(NotEmpty());
+  command
+      ->add_option("--value-field", flags->form.value,
+                   "the one that is the value (default value); *: all but the key, as JSON")
+      ->check(NotEmpty());
+  command->add_option("--base64", flags->form.base64, "a field that holds base64; may be repeated")
+      ->allow_extra_args(false)
+      ->check(NotEmpty());
+  command->add_option("--encoding", flags->encoding, "of the text, as iconv names it (default UTF-8)")
+      ->check(NotEmpty());
+  command->add_flag("--dry-run", flags->dry_run,
+                    "check the whole file, show its first rows, and write nothing");
+  command
+      ->add_option("--rejects", flags->rejects,
+                   "keep the rows that were not written in this file, with the reasons, to be imported again")
+      ->check(NotEmpty());
+  command->add_flag("--resume", flags->resume, "go on where an import of the file was interrupted");
+  command->callback([&session, flags] { ImportFile(session, *flags); });
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,274 @@
+// Rows out of JSON: a line each, or objects that end where they end.
+#include <absl/strings/numbers.h>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+#include <algorithm>
+#include <utility>
+
+#include "client/cli/data/json_text.h"
+#include "client/cli/import/rows.h"
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr size_t kPieceBytes = size_t{64} << 10;
+
+absl::Status Wrong(const std::string& what) { return absl::InvalidArgumentError(what); }
+absl::Status At(uint64_t line, const std::string& what) {
+  return Wrong(absl::StrCat("line ", line, " ", what));
+}
+
+std::string_view TrimEnd(std::string_view text) { return text.substr(0, text.find_last_not_of(kBlanks) + 1); }
+
+// As TakeBytes, for what `export` never writes.
+absl::StatusOr<std::optional<std::string>> TakeText(const std::vector<JsonMember>& members,
+                                                    const std::string& name) {
+  absl::StatusOr<std::optional<std::string>> text = TakeBytes(members, name);
+  if (text.ok() || std::ranges::find(members, name, &JsonMember::name) == members.end()) return text;
+  return Wrong(absl::StrCat(std::string(text.status().message()), ": --", name, "-field ", name,
+                            " takes it as it stands"));
+}
+
+absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>& members) {
+  const auto member = std::ranges::find(members, "expires_at", &JsonMember::name);
+  if (member == members.end() || member->value == "null") return std::nullopt;
+  uint64_t ms = 0;
+  const bool is_number = absl::SimpleAtoi(std::string(member->value), &ms);
+  if (is_number && (ms < 1'000'000'000 || ms >= 100'000'000'000)) return ms;
+  return Wrong(absl::StrCat("has an \"expires_at\" that ",
+                            is_number ? "looks like seconds" : "is no whole number",
+                            "; it must be milliseconds since 1970. With --value-field value it is left out"));
+}
+
+// A line of `gyre export`. It may hold other things, which nobody asks for.
+absl::Status TakeExportedRow(const std::vector<JsonMember>& members, Row& row) {
+  const auto key = TakeText(members, "key");
+  if (!key.ok()) return key.status();
+  if (!*key) return Wrong("has no \"key\": --key-field NAME says which field it is");
+  if ((*key)->empty()) return Wrong("has an empty \"key\"");
+  const auto value = TakeText(members, "value");
+  if (!value.ok()) return value.status();
+  const auto expiry = TakeExpiry(members);
+  if (!expiry.ok()) return expiry.status();
+  std::vector<RowValue> found;
+  if (*value) found.push_back({**value, *expiry});
+  const auto values = std::ranges::find(members, "values", &JsonMember::name);
+  if (found.empty() && values != members.end() && values->value.starts_with('[')) {
+    for (const std::string_view element : ElementsOf(values->value)) {
+      const std::vector<JsonMember> of_sibling =
+          element.starts_with('{') ? MembersOf(element) : std::vector<JsonMember>();
+      const auto sibling = TakeBytes(of_sibling, "value");
+      if (!sibling.ok()) return sibling.status();
+      if (!*sibling) return Wrong("has \"values\" that are not objects with a \"value\"");
+      const auto own_expiry = TakeExpiry(of_sibling);
+      if (!own_expiry.ok()) return own_expiry.status();
+      found.push_back({**sibling, *own_expiry ? *own_expiry : *expiry});
+    }
+  }
+  if (found.empty()) {
+    return Wrong("has no \"value\": --value-field NAME says which field it is, and * takes all but the key");
+  }
+  row.key = **key;
+  row.values = std::move(found);
+  return absl::OkStatus();
+}
+
+void Read(std::string_view text, const RowForm& form, Row& row);
+
+// A row that an import before rejected because of its text, which somebody may have mended.
+void ReadAgain(const std::vector<JsonMember>& members, Row& row) {
+  const auto take = [&](const char* name) {
+    return TakeBytes(members, name).value_or(std::nullopt).value_or("");
+  };
+  const RowForm form = {.key = take("key_field"),
+                        .value = take("value_field"),
+                        .base64 = SplitList(take("base64")),
+                        .key_template = take("key_template")};
+  row.status = form.Check();
+  if (!row.status.ok()) return;
+  const std::string header = take("header");
+  const uint64_t line = row.line;
+  if (header.empty()) return Read(take("text"), form, row);
+  const auto rows = TableRows(nullptr, form, {header, take("text")}, 1);
+  row.status = rows.status();
+  if (!rows.ok()) return;
+  Row more;
+  if (!(*rows)->Next(row).value_or(false)) row.status = Wrong("has an empty \"text\"");
+  if ((*rows)->Next(more).value_or(false)) row.status = Wrong("has several rows in its \"text\"");
+  row.line = line;
+}
+
+absl::Status TakeObject(std::string_view text, const RowForm& form, Row& row) {
+  if (!text.starts_with('{')) return Wrong("is not a JSON object");
+  if (absl::Status status = CheckJson(text); !status.ok()) return status;
+  const std::vector<JsonMember> members = MembersOf(text);
+  if (form.IsExport()) return TakeExportedRow(members, row);
+  std::vector<Field> fields;
+  fields.reserve(members.size());
+  for (const JsonMember& member : members) fields.push_back({member.name, member.value, /*is_json=*/true});
+  return TakeFields(fields, form, row);
+}
+
+bool IsRejected(std::string_view text, const RowForm& form) {
+  if (!form.IsExport() || !text.starts_with("{\"text") || !CheckJson(text).ok()) return false;
+  const std::vector<JsonMember> members = MembersOf(text);
+  return std::ranges::find(members, "error", &JsonMember::name) != members.end();
+}
+
+void Read(std::string_view text, const RowForm& form, Row& row) {
+  if (IsRejected(text, form)) {
+    const std::vector<JsonMember> members = MembersOf(text);
+    ReadAgain(members, row);
+    for (RowValue& value : row.values) {
+      if (!value.expires_at_ms) value.expires_at_ms = TakeExpiry(members).value_or(std::nullopt);
+    }
+    return;
+  }
+  row.text = text;
+  row.status = TakeObject(text, form, row);
+  if (!row.status.ok()) row.form = form;
+}
+
+// A wrong line costs that line.
+class LineRows final : public Rows {
+ public:
+  LineRows(TextInput& input, RowForm form, Lines ahead, uint64_t number)
+      : input_(input), form_(std::move(form)), ahead_(std::move(ahead)), number_(number) {}
+
+  absl::StatusOr<bool> Next(Row& row) override {
+    for (;; ++number_) {
+      absl::StatusOr<std::string> line = NextLine();
+      if (!line.ok()) return line.status();
+      if (line->empty()) return false;
+      const size_t begin = line->find_first_not_of(kBlanks);
+      if (begin == std::string::npos) continue;
+      row = Row{.line = number_++};
+      Read(TrimEnd(*line).substr(begin), form_, row);
+      return true;
+    }
+  }
+
+  std::string what() const override { return "JSON lines"; }
+
+ private:
+  absl::StatusOr<std::string> NextLine() {
+    if (ahead_.empty()) return input_.NextLine();
+    std::string line = std::move(ahead_.front());
+    ahead_.pop_front();
+    return line;
+  }
+
+  TextInput& input_;
+  const RowForm form_;
+  Lines ahead_;
+  uint64_t number_;  // of the next line
+};
+
+// Objects laid out over several lines, or the elements of an array, or both one after another.
+class Objects final : public Rows {
+ public:
+  Objects(TextInput& input, RowForm form, std::string first, uint64_t number)
+      : input_(input), form_(std::move(form)), piece_(std::move(first)), line_(number) {}
+
+  absl::StatusOr<bool> Next(Row& row) override {
+    for (;;) {
+      const int c = Take();
+      if (c == kEnd) {
+        if (!status_.ok()) return status_;
+        if (in_array_) return At(line_, "ends the file in the middle of its array");
+        return false;
+      }
+      if (c == ' ' || c == '\t' || c == '\r' || c == '\n') continue;
+      const bool wants_comma = in_array_ && after_element_;
+      if (c == '{' && !wants_comma) return Object(row);
+      if (c == '[' && !in_array_) {
+        in_array_ = true;
+        after_element_ = false;
+      } else if (c == ']' && in_array_) {
+        in_array_ = false;
+      } else if (c == ',' && wants_comma) {
+        after_element_ = false;
+      } else {
+        return At(line_, std::string("has '") + static_cast<char>(c) + "' where " +
+                             (wants_comma ? "a comma" : "an object") + " should stand");
+      }
+    }
+  }
+
+  std::string what() const override { return "JSON objects"; }
+
+ private:
+  absl::StatusOr<bool> Object(Row& row) {
+    row = Row{.line = line_};
+    std::string text = "{";
+    JsonEnd end;
+    end.Take('{');
+    for (;;) {
+      const int c = Take();
+      if (c == kEnd) return status_.ok() ? At(row.line, "begins an object that does not end") : status_;
+      text += static_cast<char>(c);
+      if (end.Take(static_cast<char>(c))) break;
+      if (text.size() > TextInput::kLineBytesMax) {
+        return At(row.line,
+                  absl::StrCat("begins an object longer than ", TextInput::kLineBytesMax >> 20, " MiB"));
+      }
+    }
+    after_element_ = true;
+    Read(text, form_, row);
+    return true;
+  }
+
+  // The next character, or kEnd at the end and after a failure, which is in status_ then.
+  int Take() {
+    if (at_ == piece_.size()) {
+      absl::StatusOr<std::string> next = input_.NextPiece(kPieceBytes);
+      status_ = next.status();
+      piece_ = std::move(next).value_or(std::string());
+      at_ = 0;
+      if (piece_.empty()) return kEnd;
+    }
+    const char c = piece_[at_++];
+    if (c == '\n') ++line_;
+    return static_cast<unsigned char>(c);
+  }
+
+  static constexpr int kEnd = -1;
+
+  TextInput& input_;
+  const RowForm form_;
+  absl::Status status_;
+  std::string piece_;
+  size_t at_ = 0;
+  uint64_t line_;
+  bool in_array_ = false;
+  bool after_element_ = false;
+};
+
+// Whether a line holds an object from its begin to its end.
+bool IsObject(std::string_view line) {
+  const size_t begin = line.find_first_not_of(kBlanks);
+  JsonEnd end;
+  for (size_t i = begin; i < line.size(); ++i) {
+    if (end.Take(line[i])) return line[begin] == '{';
+  }
+  return false;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Rows>> JsonRows(TextInput& input, RowForm form, Lines ahead, uint64_t number) {
+  // Objects that each have their line tell where the next one begins also when one is wrong.
+  bool by_lines = ahead.size() != 1 || IsObject(ahead.front());
+  // If the first one is the wrong one, the second line shows that. Within an object it would be indented.
+  if (!by_lines && ahead.front().starts_with('{')) {
+    absl::StatusOr<std::string> second = input.NextPiece(TextInput::kLineBytesMax);
+    if (!second.ok()) return second.status();
+    by_lines = second->starts_with('{') && CheckJson(*second).ok();
+    ahead.push_back(*std::move(second));
+  }
+  if (by_lines) return std::make_unique<LineRows>(input, std::move(form), std::move(ahead), number);
+  return std::make_unique<Objects>(input, std::move(form), absl::StrJoin(ahead, ""), number);
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,168 @@
+// What a file holds, and which fields of it are keys and values.
+#include "client/cli/import/rows.h"
+
+#include <absl/strings/str_cat.h>
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "client/cli/data/json_text.h"
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr size_t kLinesAhead = 20;  // titles and blank lines often stand above a header
+
+absl::Status WrongRow(const std::string& what) { return absl::InvalidArgumentError(what); }
+
+// The one field of that name, or none; several would be several meanings.
+absl::StatusOr<const Field*> Find(std::span<const Field> fields, std::string_view name) {
+  const auto is = [&](const Field& field) { return field.name == name; };
+  const auto found = std::ranges::find_if(fields, is);
+  if (found == fields.end()) return nullptr;
+  if (std::any_of(found + 1, fields.end(), is)) return WrongRow("has \"" + std::string(name) + "\" twice");
+  return &*found;
+}
+
+// Text as it is, anything else as its JSON.
+absl::StatusOr<std::string> BytesOf(const Field& field, const RowForm& form) {
+  const std::string name(field.name);
+  if (field.is_json && field.value == "null") return WrongRow("has null as \"" + name + "\"");
+  std::string bytes(field.value);
+  if (field.is_json) bytes = StringOf(field.value).value_or(Compact(field.value));
+  if (std::ranges::find(form.base64, name) == form.base64.end()) return bytes;
+  std::optional<std::string> decoded = FromBase64(bytes);
+  if (!decoded) return WrongRow("has a \"" + name + "\" that is not base64");
+  return *std::move(decoded);
+}
+
+std::string JsonOf(const Field& field) {
+  return field.is_json ? Compact(field.value) : nlohmann::json(field.value).dump();
+}
+
+// For messages: what there is to choose from.
+std::string NamesOf(std::span<const Field> fields) {
+  constexpr size_t kShown = 20;
+  std::string names;
+  for (const Field& field : fields.first(std::min(fields.size(), kShown)))
+    names.append(names.empty() ? ", only " : ", ").append(field.name);
+  return names;
+}
+
+absl::StatusOr<std::string> KeyOfFields(std::span<const Field> fields, const KeyTemplate& key,
+                                        const RowForm& form) {
+  std::string made = key.first;
+  for (const KeyTemplate::Part& part : key.parts) {
+    const auto field = Find(fields, part.field);
+    if (!field.ok()) return field.status();
+    if (*field == nullptr) return WrongRow("has no \"" + part.field + "\"" + NamesOf(fields));
+    const absl::StatusOr<std::string> bytes = BytesOf(**field, form);
+    if (!bytes.ok()) return bytes.status();
+    if (bytes->empty()) return WrongRow("has an empty \"" + part.field + "\"");
+    // With {a}/{b}, the rows x/y, z and x, y/z would get one key, and one of them would be lost.
+    if (&part != &key.parts.back() && (*bytes + part.then).find(part.then) < bytes->size()) {
+      return WrongRow("has \"" + part.then + "\" within its \"" + part.field +
+                      "\", so another row could get the same key; choose another separator for the key");
+    }
+    made += *bytes + part.then;
+  }
+  return made;
+}
+
+// Whether a line begins an object, or an array of them: a cell may begin with a bracket, too.
+bool BeginsJson(std::string_view line) {
+  const size_t bracket = line.find_first_not_of(kBlanks);
+  if (bracket == line.npos || (line[bracket] != '{' && line[bracket] != '[')) return false;
+  const size_t next = line.find_first_not_of(kBlanks, bracket + 1);
+  if (next == line.npos) return true;
+  return line[bracket] == '{' ? line[next] == '"' || line[next] == '}'
+                              : line[next] == '{' || line[next] == ']';
+}
+
+}  // namespace
+
+KeyTemplate RowForm::Key() const {
+  if (!key_template.empty()) return *KeyTemplate::Of(key_template);
+  return {.parts = {{key.empty() ? "key" : key}}};
+}
+
+absl::Status RowForm::Check() const {
+  if (!key_template.empty()) {
+    if (absl::Status status = KeyTemplate::Of(key_template).status(); !status.ok()) return status;
+  }
+  for (const std::string& name : base64) {
+    if (Key().Has(name) || (name == ValueName() && !TakesAll())) continue;
+    return WrongRow("--base64 " + name +
+                    ": it is neither the key nor the value; name them with --key-field and --value-field");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row& row) {
+  const KeyTemplate key = form.Key();
+  absl::StatusOr<std::string> name = KeyOfFields(fields, key, form);
+  if (!name.ok()) return name.status();
+  row.key = *std::move(name);
+  if (!form.TakesAll()) {
+    const auto value = Find(fields, form.ValueName());
+    if (!value.ok()) return value.status();
+    if (*value == nullptr) return WrongRow("has no \"" + form.ValueName() + "\"");
+    absl::StatusOr<std::string> bytes = BytesOf(**value, form);
+    if (!bytes.ok()) return bytes.status();
+    row.values = {{*std::move(bytes)}};
+    row.leaves_out_expiry = std::ranges::any_of(fields, [&](const Field& field) {
+      return field.name == "expires_at" && &field != *value && field.value != "null";
+    });
+    return absl::OkStatus();
+  }
+  std::string rest;
+  for (const Field& field : fields) {
+    if (key.Has(field.name)) continue;
+    absl::StrAppend(&rest, rest.empty() ? "{" : ",", nlohmann::json(field.name).dump(), ":", JsonOf(field));
+  }
+  if (rest.empty())
+    return WrongRow("has nothing beside its key; --value-field NAME takes one of its fields as the value");
+  row.values = {{rest + "}"}};
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<Rows>> Rows::Of(TextInput& input, const RowForm& form) {
+  RowForm checked = form;
+  if (form.no_header && form.key.empty()) checked.key = "1";
+  if (form.no_header && form.value.empty()) checked.value = "2";
+  if (absl::Status status = checked.Check(); !status.ok()) return status;
+  Lines ahead;
+  uint64_t first = 1;
+  for (; first <= form.skip_lines; ++first) {
+    const absl::StatusOr<std::string> line = input.NextLine();
+    if (!line.ok()) return line.status();
+    if (line->empty()) return WrongRow(input.name() + " has fewer lines than --skip-lines says");
+  }
+  for (size_t bytes = 0; ahead.size() < kLinesAhead && bytes < TextInput::kLineBytesMax;) {
+    // An array may stand all in one line, however long that is.
+    absl::StatusOr<std::string> line = input.NextPiece(TextInput::kLineBytesMax);
+    if (!line.ok()) return line.status();
+    if (line->empty()) break;
+    if (ahead.empty() && line->find_first_not_of(kBlanks) == std::string::npos) {
+      ++first;
+      continue;
+    }
+    bytes += line->size();
+    ahead.push_back(*std::move(line));
+    if (!form.HasHeader() || !BeginsJson(ahead.back())) continue;
+    // Of JSON lines a wrong one costs that line. What is laid out over several would fail in each of them.
+    const std::string& begin = ahead.back();
+    if (ahead.size() > 1 &&
+        (begin[begin.find_first_not_of(kBlanks)] == '[' || begin.find('"') == begin.npos)) {
+      return WrongRow(input.name() + " has other text above its JSON, which begins in line " +
+                      std::to_string(first + ahead.size() - 1) + ": remove that");
+    }
+    return JsonRows(input, form, std::move(ahead), first);
+  }
+  if (ahead.empty()) return JsonRows(input, form, {}, first);
+  auto table = TableRows(&input, form, std::move(ahead), first);
+  if (!table.ok()) return WrongRow(input.name() + " " + std::string(table.status().message()));
+  return table;
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,224 @@
+// Tells a header from a title and from a row of data.
+#include "client/cli/import/table_header.h"
+
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_replace.h>
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr std::array kSeparators = {',', ';', '\t', '|'};
+constexpr size_t kColumnsShown = 20;
+
+struct RowAhead {
+  size_t begin = 0;  // places of its lines
+  size_t end = 0;
+  absl::Status status = {};
+  Cells cells = {};  // as a header
+};
+
+std::vector<RowAhead> RowsAhead(const Lines& ahead, char separator) {
+  std::vector<RowAhead> rows;
+  for (size_t begin = 0; begin < ahead.size(); begin = rows.back().end) {
+    RowAhead& row = rows.emplace_back(RowAhead{.begin = begin, .end = begin});
+    CellParser parser({.separator = separator, .padded = true});
+    absl::StatusOr<bool> whole = false;
+    while (whole.ok() && !*whole && row.end < ahead.size()) whole = parser.Add(ahead[row.end++], row.cells);
+    if (whole.value_or(false)) {
+      row.cells = AsHeader(std::move(row.cells));
+    } else {  // a title may be anything
+      row = {.begin = begin, .end = begin + 1, .status = whole.status()};
+    }
+  }
+  return rows;
+}
+
+absl::Status WrongColumns(const std::string& what, Cells cells) {
+  if (cells.empty())
+    return absl::InvalidArgumentError(what + "; it is neither JSON nor a table with a header");
+  if (cells.size() > kColumnsShown) cells.resize(kColumnsShown);
+  return absl::InvalidArgumentError(
+      what +
+      "; --key-field NAME says which is the key, --value-field NAME which the value, or * all but the key; "
+      "--no-header, that the first line is a row. Its header has: " +
+      absl::StrJoin(cells, ", "));
+}
+
+// A title has fewer cells than the header.
+absl::Status NoSuchColumn(const Lines& ahead, const std::string& name) {
+  Cells widest;
+  for (const char separator : kSeparators) {
+    for (RowAhead& row : RowsAhead(ahead, separator)) {
+      if (absl::IsOutOfRange(row.status))
+        return absl::InvalidArgumentError(
+            absl::StrCat("has more than ", kCellsMax, " columns, which is the limit"));
+      if (row.cells.size() > std::max<size_t>(widest.size(), 1)) widest = std::move(row.cells);
+    }
+  }
+  return WrongColumns("has no column \"" + name + "\"", std::move(widest));
+}
+
+Cells Numbered(Cells names) {
+  for (size_t i = 0; i < names.size(); ++i) {
+    if (names[i].empty()) names[i] = std::to_string(i + 1);
+  }
+  return names;
+}
+
+bool HasColumn(const Cells& names, const std::string& name) { return std::ranges::count(names, name) > 0; }
+
+// The row above `header` that shows it to be a row of data: one that is as wide, with no blank line between.
+// So many such rows are `borne` as a title.
+const RowAhead* RowOfTheSameTable(const std::vector<RowAhead>& rows, size_t header, size_t borne) {
+  const RowAhead* topmost = nullptr;
+  size_t wide = 0;
+  for (size_t i = header; i-- > 0 && !(rows[i].status.ok() && rows[i].cells.empty());) {
+    if (rows[i].cells.size() >= rows[header].cells.size() && ++wide > borne) topmost = &rows[i];
+  }
+  return topmost;
+}
+
+TableHeader HeaderAt(const Lines& ahead, const RowAhead& row, char separator) {
+  TableHeader header = {.style = {.separator = separator},
+                        .names = Numbered(row.cells),
+                        .written = row.cells,
+                        .lines = row.end};
+  for (size_t i = 0; i < row.end; ++i) {
+    if (i >= row.begin) header.text += ahead[i];
+    if (i < row.begin && ahead[i].find_first_not_of(std::string(" \r\n") + separator) != std::string::npos)
+      ++header.title_lines;
+  }
+  Cells cells;
+  CellParser({.separator = separator}).Add(header.text, cells).IgnoreError();
+  header.style.padded =
+      cells.size() > 1 && std::all_of(cells.begin() + 1, cells.end(),
+                                      [](const std::string& cell) { return cell.starts_with(' '); });
+  return header;
+}
+
+std::string SeparatorsOf(const RowForm& form) {
+  return form.separator != '\0' ? std::string(1, form.separator)
+                                : std::string(kSeparators.begin(), kSeparators.end());
+}
+
+// The first line that names the key's column, with any separator.
+absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, const RowForm& form) {
+  const KeyTemplate key = form.Key();
+  const std::string& name = key.parts.front().field;
+  std::vector<RowAhead> rows;
+  size_t at = 0;
+  char found_with = '\0';
+  for (const char separator : SeparatorsOf(form)) {
+    std::vector<RowAhead> tried = RowsAhead(ahead, separator);
+    const auto row = std::ranges::find_if(
+        tried, [&](const RowAhead& each) { return HasColumn(Numbered(each.cells), name); });
+    if (row == tried.end() || (found_with != '\0' && row->begin >= rows[at].begin)) continue;
+    at = static_cast<size_t>(row - tried.begin());
+    rows = std::move(tried);
+    found_with = separator;
+  }
+  if (found_with == '\0') return NoSuchColumn(ahead, name);
+  // A row of data may hold one name by chance, but hardly two.
+  const Cells& cells = rows[at].cells;
+  const bool has_two = key.parts.size() > 1 ? HasColumn(cells, key.parts[1].field)
+                                            : !form.TakesAll() && HasColumn(cells, form.ValueName());
+  const RowAhead* const above = RowOfTheSameTable(rows, at, has_two ? 1 : 0);
+  if (above == nullptr) return HeaderAt(ahead, rows[at], found_with);
+  const uint64_t line = first + rows[at].begin;
+  return WrongColumns(
+      absl::StrCat("has no column \"", name, "\" in line ", first + above->begin, ". Line ", line,
+                   " holds that word; if it is the header, say --skip-lines ", line - 1),
+      above->cells);
+}
+
+// With the separator that gives the most lines as many cells as there are columns, or as the first line has.
+absl::StatusOr<TableHeader> GivenHeader(const Lines& ahead, RowForm& form) {
+  TableHeader header;
+  std::pair<size_t, size_t> best;  // such lines, and their cells
+  bool is_tied = false;
+  for (const char separator : SeparatorsOf(form)) {
+    std::vector<size_t> widths;
+    for (const std::string& line : ahead) {
+      Cells cells;
+      const absl::StatusOr<bool> whole =
+          CellParser({.separator = separator, .quotes = !form.no_quotes}).Add(line, cells);
+      if (absl::IsOutOfRange(whole.status())) return NoSuchColumn(ahead, "");
+      if (whole.value_or(false)) widths.push_back(cells.size());
+    }
+    const size_t width = !form.columns.empty() ? form.columns.size() : widths.empty() ? 0 : widths.front();
+    const size_t lines = width > 1 ? std::ranges::count(widths, width) : 0;
+    if (lines == 0 || lines < best.first) continue;
+    is_tied = lines == best.first;
+    best = {lines, width};
+    header.style.separator = separator;
+  }
+  if (is_tied)
+    return absl::InvalidArgumentError(
+        "can be read with more than one separator; --separator says which it is");
+  if (best.first == 0) {
+    return absl::InvalidArgumentError(
+        form.columns.empty() ? "has no separator in its first line: a comma, a semicolon, a tab or |"
+                             : absl::StrCat("has no row of ", form.columns.size(),
+                                            " cells, as --columns names them, in its first lines"));
+  }
+  header.written = form.columns;
+  header.names = Numbered(form.columns.empty() ? Cells(best.second) : form.columns);
+  for (const std::string& name : header.names) {
+    if (!header.text.empty()) header.text += header.style.separator;
+    header.text += '"' + absl::StrReplaceAll(name, {{"\"", "\"\""}}) + '"';
+  }
+  if (form.columns.empty() && form.key.empty() && form.key_template.empty()) {
+    form.key = "1";
+    if (form.value.empty() && header.names.size() == 2) form.value = "2";
+  }
+  return header;
+}
+
+absl::Status CheckColumns(const TableHeader& header, const RowForm& form) {
+  const Cells& names = header.names;
+  std::set<std::string> seen;
+  for (const std::string& name : names) {
+    if (!IsUtf8(name)) return absl::InvalidArgumentError(kNotUtf8);
+    if (!seen.insert(name).second) return WrongColumns("has two columns \"" + name + "\"", names);
+  }
+  for (const KeyTemplate key = form.Key(); const KeyTemplate::Part& part : key.parts) {
+    if (!seen.contains(part.field)) return WrongColumns("has no column \"" + part.field + "\"", names);
+  }
+  if (names.size() == 1) return WrongColumns("has nothing beside its keys", names);
+  if (form.TakesAll()) return absl::OkStatus();
+  if (!seen.contains(form.ValueName()))
+    return WrongColumns("has no column \"" + form.ValueName() + "\"", names);
+  // To leave columns out unasked would lose them. A first one without a name only numbers the rows.
+  const size_t numbering = !header.written.empty() && header.written.front().empty() ? 1 : 0;
+  if (form.value.empty() && names.size() > 2 + numbering)
+    return WrongColumns("has more columns than key and value", names);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Cells AsHeader(Cells cells) {
+  for (std::string& cell : cells) cell = std::string(Trimmed(cell));
+  while (!cells.empty() && cells.back().empty()) cells.pop_back();
+  return cells;
+}
+
+absl::StatusOr<TableHeader> FindHeader(const Lines& ahead, uint64_t first, RowForm& form) {
+  absl::StatusOr<TableHeader> header =
+      form.HasHeader() ? WrittenHeader(ahead, first, form) : GivenHeader(ahead, form);
+  if (!header.ok()) return header;
+  header->style.quotes = !form.no_quotes;
+  if (absl::Status status = CheckColumns(*header, form); !status.ok()) return status;
+  return header;
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,34 @@
+// What the machine offers a node, and how large the node makes its store's parts for that.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "storage/rocks/rocks_engine.h"
+
+namespace gyre {
+
+// 0: not known.
+struct Machine {
+  uint64_t memory_bytes = 0;  // of the machine, or the lowest limit of this process's control groups
+  int cores = 0;              // on which this process may run
+  uint64_t open_files = 0;    // that this process may have
+  uint64_t disk_bytes = 0;    // of the file system
+};
+Machine LookAtMachine(const std::string& data_dir);
+
+// Reads /proc and /sys/fs/cgroup, of either version, below the directory `root`. 0: neither tells.
+uint64_t MemoryAllowed(const std::string& root = "");
+
+// The least that a share of the machine's memory comes to.
+inline constexpr uint64_t kStoreMemoryMin = 16 << 20;
+
+struct StoreSizes {
+  RocksOptions rocks;
+  size_t row_cache_bytes = 0;
+};
+// Block cache, memtables and row cache together take `memory_bytes`.
+StoreSizes SizesFor(uint64_t memory_bytes, const Machine& machine);
+
+}  // namespace gyre

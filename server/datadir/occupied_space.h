@@ -1,0 +1,37 @@
+// How much of its disk a node occupies: its store with the logs, and stores that were set aside.
+#pragma once
+
+#include <absl/time/clock.h>
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "server/datadir/files.h"
+
+namespace gyre {
+
+// Threads: Look from one, bytes from any.
+class OccupiedSpace {
+ public:
+  explicit OccupiedSpace(std::string data_dir) : data_dir_(std::move(data_dir)) { Look(); }
+
+  // To be called often. A terabyte has 16,000 files, so it lists them for a hundredth of the time at most.
+  void Look() {
+    const absl::Time begun = absl::Now();
+    if (begun < rest_until_ && begun >= looked_at_) return;
+    bytes_ = BytesBelow(data_dir_);
+    looked_at_ = absl::Now();
+    rest_until_ = looked_at_ + std::min(100 * (looked_at_ - begun), absl::Minutes(1));
+  }
+  uint64_t bytes() const { return bytes_; }
+
+ private:
+  const std::string data_dir_;
+  std::atomic<uint64_t> bytes_ = 0;
+  absl::Time looked_at_;
+  absl::Time rest_until_;
+};
+
+}  // namespace gyre

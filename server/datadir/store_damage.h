@@ -1,0 +1,97 @@
+// Why a node cannot go on with the store that it has: damage that was met in it, its loss, or that it is
+// behind. It outlives the node, which is started anew because of it.
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/status/status.h>
+#include <absl/synchronization/mutex.h>
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <utility>
+
+#include "storage/rescue/sst_survey.h"
+
+namespace gyre {
+
+// Threads: any.
+class StoreDamage {
+ public:
+  // REQUIRES: `what` is DATA_LOSS.
+  void Met(const absl::Status& what) {
+    met_.fetch_add(1, std::memory_order_relaxed);
+    const absl::MutexLock lock(&mutex_);
+    if (first_.ok()) first_ = what;
+  }
+  // How often, since the process started.
+  uint64_t met() const { return met_.load(std::memory_order_relaxed); }
+
+  // What was met first in the store that is in use; OK: nothing.
+  absl::Status first() const {
+    const absl::MutexLock lock(&mutex_);
+    return first_;
+  }
+  // What is known of the SST files of the store that is in use; at first nothing.
+  void Surveyed(SstSurvey survey) {
+    const absl::MutexLock lock(&mutex_);
+    survey_ = std::move(survey);
+  }
+  SstSurvey survey() const {
+    const absl::MutexLock lock(&mutex_);
+    return survey_;
+  }
+  // The store that was in use is not in its place any more (Engine::CheckPlace).
+  void Lost() {
+    const absl::MutexLock lock(&mutex_);
+    lost_ = true;
+  }
+  bool lost() const {
+    const absl::MutexLock lock(&mutex_);
+    return lost_;
+  }
+  // Another process of this node had this generation, and has ended: the store that is in use lacks what that
+  // one confirmed.
+  void Outlived(uint64_t generation) {
+    const absl::MutexLock lock(&mutex_);
+    outlived_ = std::max(outlived_, generation);
+    behind_ = true;
+  }
+  // The latest such generation since the process started; 0: none.
+  uint64_t outlived() const {
+    const absl::MutexLock lock(&mutex_);
+    return outlived_;
+  }
+  // The store that is in use is an older copy. True the first time.
+  bool OlderCopy() {
+    const absl::MutexLock lock(&mutex_);
+    return !std::exchange(behind_, true);
+  }
+  bool behind() const {
+    const absl::MutexLock lock(&mutex_);
+    return behind_;
+  }
+  // It fills now.
+  void Fills() {
+    const absl::MutexLock lock(&mutex_);
+    behind_ = false;
+  }
+  // The store that is in use is another one now, which fills.
+  void Forget() {
+    const absl::MutexLock lock(&mutex_);
+    first_ = absl::OkStatus();
+    survey_ = {};
+    lost_ = false;
+    behind_ = false;
+  }
+
+ private:
+  std::atomic<uint64_t> met_ = 0;
+  mutable absl::Mutex mutex_;
+  absl::Status first_ ABSL_GUARDED_BY(mutex_);
+  SstSurvey survey_ ABSL_GUARDED_BY(mutex_);
+  bool lost_ ABSL_GUARDED_BY(mutex_) = false;
+  uint64_t outlived_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool behind_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace gyre

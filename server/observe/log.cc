@@ -1,0 +1,110 @@
+// Sets up spdlog: lines on stderr, as text or JSON.
+#include "server/observe/log.h"
+
+#include <grpc/support/log.h>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+#include <string>
+#include <utility>
+
+namespace gyre {
+namespace {
+
+constexpr char kTimePattern[] = "%Y-%m-%dT%H:%M:%S.%eZ";
+
+// Of the line that this thread writes. spdlog hands its formatters nothing but a text.
+thread_local const std::vector<LogField>* fields_of_line = nullptr;
+
+spdlog::level::level_enum LevelOf(LogLevel level) {
+  switch (level) {
+    case LogLevel::kDebug:
+      return spdlog::level::debug;
+    case LogLevel::kInfo:
+      return spdlog::level::info;
+    case LogLevel::kWarning:
+      return spdlog::level::warn;
+    case LogLevel::kError:
+      return spdlog::level::err;
+  }
+  return spdlog::level::info;
+}
+
+// One JSON object a line. A pattern could not: it does not escape.
+class JsonFormatter : public spdlog::formatter {
+ public:
+  void format(const spdlog::details::log_msg& entry, spdlog::memory_buf_t& out) override {
+    spdlog::memory_buf_t time;
+    time_.format(entry, time);
+    const auto level = spdlog::level::to_string_view(entry.level);
+    nlohmann::ordered_json line = {{"time", std::string(time.data(), time.size())},
+                                   {"level", std::string(level.data(), level.size())},
+                                   {"message", std::string(entry.payload.data(), entry.payload.size())}};
+    if (fields_of_line != nullptr) {
+      for (const LogField& field : *fields_of_line) {
+        std::visit([&](const auto& value) { line[field.name] = value; }, field.value);
+      }
+    }
+    const std::string text = line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+    out.append(text.data(), text.data() + text.size());
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<JsonFormatter>(); }
+
+ private:
+  spdlog::pattern_formatter time_{kTimePattern, spdlog::pattern_time_type::utc, ""};
+};
+
+// Appends the line's fields to what people read.
+class FieldsFlag : public spdlog::custom_flag_formatter {
+ public:
+  void format(const spdlog::details::log_msg&, const std::tm&, spdlog::memory_buf_t& out) override {
+    if (fields_of_line == nullptr) return;
+    for (const LogField& field : *fields_of_line) {
+      fmt::format_to(std::back_inserter(out), " {}=", field.name);
+      if (const auto* text = std::get_if<std::string>(&field.value)) {
+        out.append(nlohmann::json(*text).dump(-1, ' ', true, nlohmann::json::error_handler_t::replace));
+      } else {
+        fmt::format_to(std::back_inserter(out), "{}", std::get<int64_t>(field.value));
+      }
+    }
+  }
+  std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<FieldsFlag>(); }
+};
+
+}  // namespace
+
+void SetUpLog(LogLevel level, LogFormat format) {
+  auto logger = std::make_shared<spdlog::logger>("gyred", std::make_shared<spdlog::sinks::stderr_sink_mt>());
+  if (format == LogFormat::kJson) {
+    logger->set_formatter(std::make_unique<JsonFormatter>());
+  } else {
+    auto formatter = std::make_unique<spdlog::pattern_formatter>(spdlog::pattern_time_type::utc);
+    formatter->add_flag<FieldsFlag>('*').set_pattern(std::string(kTimePattern) + " %-7l %v%*");
+    logger->set_formatter(std::move(formatter));
+  }
+  logger->set_level(LevelOf(level));
+  spdlog::set_default_logger(std::move(logger));
+  gpr_set_log_function([](gpr_log_func_args* said) { spdlog::debug("gRPC: {}", said->message); });
+}
+
+void LogWarning(const std::string& sentence, const std::vector<LogField>& fields) {
+  fields_of_line = &fields;
+  spdlog::warn("{}", sentence);
+  fields_of_line = nullptr;
+}
+
+std::string LogBytes(std::string_view bytes) {
+  std::string text;
+  for (const char c : bytes.substr(0, kLogBytesMax)) {
+    if (c >= ' ' && c <= '~' && c != '\\') {
+      text.push_back(c);
+    } else {
+      text += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+    }
+  }
+  return bytes.size() > kLogBytesMax ? text + "..." : text;
+}
+
+}  // namespace gyre

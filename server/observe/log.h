@@ -1,0 +1,34 @@
+// The process's log: lines on stderr, as text or JSON.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "server/settings/config.h"
+
+namespace gyre {
+
+// Makes spdlog's default logger write to stderr from `level` up, one line an entry: text for people
+// ("2026-01-31T12:00:00.000Z info   sentence") or one JSON object {"time", "level", "message"}. A newline in
+// a message never makes a second line of JSON. Called once by main, before other threads start; logging
+// itself is thread-safe. What gRPC has to say goes the same way, as debug: anybody who connects can make it
+// say something.
+void SetUpLog(LogLevel level, LogFormat format);
+
+// What a line says beside its sentence, for programs: name="value" behind the sentence, in JSON a member.
+// Names are letters and '_', and none of time, level and message.
+struct LogField {
+  const char* name;
+  std::variant<std::string, int64_t> value;
+};
+void LogWarning(const std::string& sentence, const std::vector<LogField>& fields);
+
+// Bytes as a field's value: what is not printable ASCII, and '\', as \xNN; from kLogBytesMax bytes on cut
+// short, and "..." says so.
+inline constexpr size_t kLogBytesMax = 128;
+std::string LogBytes(std::string_view bytes);
+
+}  // namespace gyre

@@ -1,0 +1,127 @@
+// The cluster as this node sees it, for operators.
+#include "server/rpc/admin/cluster_status.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+
+#include "ring/ownership.h"
+#include "server/rpc/base/convert_control.h"
+#include "server/rpc/base/topology.h"
+
+namespace gyre {
+namespace {
+
+void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
+  const uint64_t now_ms = outlook.clock.Read().wall_ms;
+  const uint64_t cut_ms = outlook.lane_stats.stable_cut_ms;
+  if (cut_ms > 0) cut.set_lag_ms(now_ms - std::min(now_ms, cut_ms));
+  for (const CutBlockerStats& blocker : outlook.lane_stats.cut_blockers()) {
+    v1::CutBlocker& to = *cut.add_blocked_by();
+    to.set_node(ToString(blocker.node));
+    to.set_why(blocker.why);
+  }
+}
+
+// Who is waited for, and who still runs although it may be stopped.
+void FillLeavers(const Outlook& outlook, v1::ClusterStatusReply& status) {
+  const Layouts layouts = outlook.state.layouts();
+  const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
+  std::set<NodeId> leavers(layouts.leaving.begin(), layouts.leaving.end());
+  for (const NodeId node : layouts.view->layout.removed) {
+    if (node != outlook.self && !layouts.HasMember(node) && known->contains(node)) leavers.insert(node);
+  }
+  for (const NodeId node : leavers) {
+    v1::Leaver& to = *status.add_leavers();
+    to.set_handed_over(!std::ranges::binary_search(layouts.leaving, node));
+    const auto info = known->find(node);
+    FillNode(outlook, node, info == known->end() ? nullptr : &info->second, *to.mutable_node());
+    if (info != known->end()) FromFacts(info->second.facts, *to.mutable_node()->mutable_facts());
+  }
+}
+
+void FillDiagnosis(const Outlook& outlook, v1::ClusterStatusReply& status) {
+  const Diagnosis diagnosis = DiagnosisOf(outlook);
+  status.set_layout_blocked(diagnosis.layout_blocked);
+  status.set_rebalance_waits_for(RebalanceWaitsFor(outlook, diagnosis));
+  if (!diagnosis.layout_blocked.empty()) status.set_converged(false);
+  for (const Advice& advice : diagnosis.advice) {
+    v1::Advice& to = *status.add_advice();
+    to.set_kind(std::string(NameOf(advice.kind)));
+    for (const NodeId node : advice.nodes) to.add_nodes(ToString(node));
+    to.set_problem(advice.problem);
+    to.set_command(advice.command);
+  }
+}
+
+}  // namespace
+
+ClusterStatistics StatisticsOf(const Outlook& outlook) {
+  ClusterStatistics statistics;
+  const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
+  for (const auto& [id, info] : *known) {
+    uint64_t hints = 0;
+    for (const auto& [node, count] : info.facts.hints_for) hints += count;
+    statistics[id] = {.up = LivenessOf(outlook, id).state == Liveness::State::kUp,
+                      .filling = info.facts.filling,
+                      .dropping = info.facts.dropping,
+                      .rows = info.facts.rows,
+                      .hints = hints,
+                      .partitions = info.facts.partitions,
+                      .vote_lost = info.facts.layout_vote_lost,
+                      .closed = info.facts.closed,
+                      .version = info.facts.version};
+  }
+  return statistics;
+}
+
+Diagnosis DiagnosisOf(const Outlook& outlook) {
+  const Layouts layouts = outlook.state.layouts();
+  if (layouts.view == nullptr) return {};
+  return Diagnose(layouts, StatisticsOf(outlook), outlook.state.standing().taking_over);
+}
+
+bool RebalanceIsBlocked(const Outlook& outlook, const Diagnosis& diagnosis) {
+  if (diagnosis.away.empty()) return false;
+  const std::vector<NodeId> awaited = outlook.state.standing().awaited;
+  return std::ranges::any_of(awaited, [&](NodeId node) {
+    return node == outlook.self ? !outlook.lane_stats.moves_advance
+                                : std::ranges::binary_search(diagnosis.away, node);
+  });
+}
+
+std::string RebalanceWaitsFor(const Outlook& outlook, const Diagnosis& diagnosis) {
+  const std::string progress = outlook.state.standing().progress;
+  if (progress.empty() || diagnosis.away.empty()) return progress;
+  return progress + "; " + NodeNames(diagnosis.away) + " cannot be reached";
+}
+
+bool IsConverged(const v1::Topology& topology) {
+  if (topology.layout_epoch() == 0 || topology.active_layouts() != 1) return false;
+  return std::ranges::all_of(topology.nodes(), [&](const v1::Node& node) {
+    const v1::NodeFacts& facts = node.facts();
+    return !node.member() ||
+           (node.state() == v1::Node::UP && facts.layout_epoch() == topology.layout_epoch() &&
+            !facts.filling() && !facts.abstains() && !facts.layout_vote_lost() && !facts.dropping() &&
+            facts.hints_held() == 0 && facts.unequal_ranges() == 0);
+  });
+}
+
+void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, bool brief) {
+  FillTopology(outlook, *status.mutable_topology(), brief);
+  const std::shared_ptr<const View> view = outlook.state.view();
+  status.set_converged(view != nullptr && IsFinished(view->layout) && IsConverged(status.topology()));
+  FillStableCut(outlook, *status.mutable_stable_cut());
+  if (view == nullptr) return;
+  FillLeavers(outlook, status);
+  FillDiagnosis(outlook, status);
+  if (brief) return;
+  const KeyspaceSpec* keyspace = view->Keyspace("default");
+  for (const Share& share : SharesOf(view->ring, static_cast<size_t>(keyspace ? keyspace->n : 1))) {
+    v1::Share& to = *status.add_shares();
+    to.set_owned(FractionOf(share.owned));
+    to.set_replicated(FractionOf(share.replicated));
+  }
+}
+
+}  // namespace gyre

@@ -1,0 +1,26 @@
+// What `cluster status` and the console show: the cluster as this node sees it.
+#pragma once
+
+#include "proto/admin.grpc.pb.h"
+#include "server/core/layout/losses.h"
+#include "server/rpc/base/backend.h"
+
+namespace gyre {
+
+// What this node knows of each node that it has heard of.
+ClusterStatistics StatisticsOf(const Outlook& outlook);
+// Empty before the cluster has formed.
+Diagnosis DiagnosisOf(const Outlook& outlook);
+// Data moves, and this node waits for one that is away: for its step, or for its rows.
+bool RebalanceIsBlocked(const Outlook& outlook, const Diagnosis& diagnosis);
+// One sentence while data moves; otherwise empty.
+std::string RebalanceWaitsFor(const Outlook& outlook, const Diagnosis& diagnosis);
+
+// No data moves, and all members are up, know the same layout, hold only what it gives them, and found all
+// that they share equal.
+bool IsConverged(const v1::Topology& topology);
+
+// `brief`: as in ClusterStatusRequest.
+void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, bool brief = false);
+
+}  // namespace gyre

@@ -1,0 +1,363 @@
+// Between the public protocol and the core's calls and results.
+#include "server/rpc/base/convert_kv.h"
+
+#include <string>
+#include <utility>
+
+#include "storage/format/register_codec.h"
+
+namespace gyre {
+namespace {
+
+uint64_t LoadBigEndian(const std::string& bytes, size_t at) {
+  uint64_t value = 0;
+  for (size_t i = 0; i < 8; ++i) value = value << 8 | static_cast<uint8_t>(bytes[at + i]);
+  return value;
+}
+
+void AppendBigEndian(uint64_t value, std::string& bytes) {
+  for (int shift = 56; shift >= 0; shift -= 8) bytes.push_back(static_cast<char>(value >> shift));
+}
+
+template <typename Reply>
+void FromWrite(WriteResult&& result, uint64_t layout_epoch, Reply& reply) {
+  reply.set_context(std::move(result.context));
+  reply.set_acks(static_cast<uint32_t>(result.acks));
+  reply.set_fallbacks(static_cast<uint32_t>(result.fallbacks));
+  reply.set_version(result.version);
+  reply.set_layout_epoch(layout_epoch);
+}
+
+template <typename Reply>
+WriteResult ToWrite(Reply& reply, bool is_delete) {
+  return {.context = std::move(*reply.mutable_context()),
+          .acks = static_cast<int>(reply.acks()),
+          .fallbacks = static_cast<int>(reply.fallbacks()),
+          .is_delete = is_delete,
+          .version = reply.version()};
+}
+
+void FromValues(std::vector<ReadValue>&& values, google::protobuf::RepeatedPtrField<v1::Value>& out) {
+  out.Reserve(static_cast<int>(values.size()));
+  for (ReadValue& value : values) {
+    v1::Value& to = *out.Add();
+    to.set_value(std::move(value.value));
+    to.set_dot(ToString(value.dot));
+    to.set_expires_at_ms(value.expires_ms);
+    if (value.dot.actor == kRegisterActor) to.set_version(value.dot.counter);
+  }
+}
+
+absl::StatusOr<Call> ToScan(auto& request, std::optional<ScanCall::Range> range) {
+  auto r = ToReplicaCount("r", request.has_r(), request.r());
+  if (!r.ok()) return r.status();
+  return ScanCall{.keyspace = std::move(*request.mutable_keyspace()),
+                  .prefix = std::move(*request.mutable_prefix()),
+                  .cursor = std::move(*request.mutable_cursor()),
+                  .limit = request.limit(),
+                  .keys_only = request.keys_only(),
+                  .r = *r,
+                  .range = std::move(range)};
+}
+
+// By which a write is known again.
+absl::Status ToAttempt(const auto& request, auto& call) {
+  const absl::StatusOr<WriteId> write_id = ToWriteId(request.write_id());
+  call.write_id = write_id.value_or(WriteId{});
+  call.retry = request.retry();
+  call.stamp_ms = request.stamp_ms();
+  return write_id.status();
+}
+
+void FromAttempt(const auto& call, auto& request) {
+  request.set_write_id(FromWriteId(call.write_id));
+  request.set_retry(call.retry);
+  request.set_stamp_ms(call.stamp_ms);
+}
+
+// Only those of linearizable keys are forwarded.
+GetResult ToGet(v1::GetReply& reply) {
+  GetResult get = {.context = std::move(*reply.mutable_context())};
+  for (v1::Value& value : *reply.mutable_values()) {
+    get.values.push_back(
+        {std::move(*value.mutable_value()), {kRegisterActor, value.version()}, value.expires_at_ms()});
+  }
+  return get;
+}
+
+void SetCount(const std::optional<ReplicaCount>& count, auto mutable_field) {
+  if (count) FromReplicaCount(*count, *mutable_field());
+}
+
+}  // namespace
+
+absl::StatusOr<WriteId> ToWriteId(const std::string& bytes) {
+  if (bytes.empty()) return WriteId{};
+  if (bytes.size() != 16) {
+    return absl::InvalidArgumentError("write_id has " + std::to_string(bytes.size()) +
+                                      " bytes; it must have 16 or none");
+  }
+  return WriteId{LoadBigEndian(bytes, 0), LoadBigEndian(bytes, 8)};
+}
+
+std::string FromWriteId(const WriteId& id) {
+  std::string bytes;
+  if (id.empty()) return bytes;
+  AppendBigEndian(id.high, bytes);
+  AppendBigEndian(id.low, bytes);
+  return bytes;
+}
+
+absl::StatusOr<std::optional<ReplicaCount>> ToReplicaCount(const char* field, bool set,
+                                                           const v1::Replicas& replicas) {
+  using How = ReplicaCount::How;
+  if (!set) return std::nullopt;
+  if (replicas.how_case() == v1::Replicas::kCount) return ReplicaCount{How::kCount, replicas.count()};
+  if (replicas.how_case() == v1::Replicas::kName) {
+    switch (replicas.name()) {
+      case v1::Replicas::ONE:
+        return ReplicaCount{How::kOne};
+      case v1::Replicas::QUORUM:
+        return ReplicaCount{How::kQuorum};
+      case v1::Replicas::ALL:
+        return ReplicaCount{How::kAll};
+      default:
+        break;
+    }
+  }
+  return absl::InvalidArgumentError(std::string(field) +
+                                    " names no number of replicas; give one, quorum, all or a count");
+}
+
+void FromReplicaCount(const ReplicaCount& count, v1::Replicas& replicas) {
+  switch (count.how) {
+    case ReplicaCount::How::kOne:
+      return replicas.set_name(v1::Replicas::ONE);
+    case ReplicaCount::How::kQuorum:
+      return replicas.set_name(v1::Replicas::QUORUM);
+    case ReplicaCount::How::kAll:
+      return replicas.set_name(v1::Replicas::ALL);
+    case ReplicaCount::How::kCount:
+      return replicas.set_count(count.count);
+  }
+}
+
+absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
+  auto w = ToReplicaCount("w", request.has_w(), request.w());
+  if (!w.ok()) return w.status();
+  if (request.if_absent() && request.has_if_version())
+    return absl::InvalidArgumentError("if_absent and if_version exclude each other");
+  PutCall call = {.keyspace = std::move(*request.mutable_keyspace()),
+                  .key = std::move(*request.mutable_key()),
+                  .value = std::move(*request.mutable_value()),
+                  .w = *w,
+                  .strict = request.strict(),
+                  .beyond_partition_limit = request.beyond_partition_limit(),
+                  .version_above = request.version_above(),
+                  .keep_expiry = request.keep_expiry(),
+                  .else_expires_ms = request.else_expires_at_ms()};
+  if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
+  if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
+  if (request.has_context()) call.context = std::move(*request.mutable_context());
+  if (request.has_ttl_ms()) call.ttl_ms = request.ttl_ms();
+  if (request.has_expires_at_ms()) call.expires_ms = request.expires_at_ms();
+  return call;
+}
+
+absl::StatusOr<Call> ToCall(v1::GetRequest&& request) {
+  auto r = ToReplicaCount("r", request.has_r(), request.r());
+  if (!r.ok()) return r.status();
+  GetCall call = {.keyspace = std::move(*request.mutable_keyspace()),
+                  .key = std::move(*request.mutable_key()),
+                  .r = *r,
+                  .strict = request.strict()};
+  call.contexts.assign(request.contexts().begin(), request.contexts().end());
+  return call;
+}
+
+absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
+  auto w = ToReplicaCount("w", request.has_w(), request.w());
+  if (!w.ok()) return w.status();
+  DeleteCall call = {.keyspace = std::move(*request.mutable_keyspace()),
+                     .key = std::move(*request.mutable_key()),
+                     .w = *w,
+                     .strict = request.strict()};
+  if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
+  if (request.has_if_version()) call.if_version = request.if_version();
+  if (request.has_context()) call.context = std::move(*request.mutable_context());
+  return call;
+}
+
+absl::StatusOr<Call> ToCall(v1::AddRequest&& request) {
+  PutCall call = {.keyspace = std::move(*request.mutable_keyspace()),
+                  .key = std::move(*request.mutable_key()),
+                  .delta = request.delta()};
+  if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
+  if (request.has_ttl_ms()) call.ttl_ms = request.ttl_ms();
+  return call;
+}
+
+absl::StatusOr<Call> ToCall(v1::ScanRequest&& request) { return ToScan(request, std::nullopt); }
+
+absl::StatusOr<Call> ToCall(v1::RangeRequest&& request) {
+  return ToScan(request, ScanCall::Range{std::move(*request.mutable_from()), std::move(*request.mutable_to()),
+                                         request.reverse()});
+}
+
+absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
+  switch (request.call_case()) {
+    case v1::SessionRequest::kPut:
+      return ToCall(std::move(*request.mutable_put()));
+    case v1::SessionRequest::kGet:
+      return ToCall(std::move(*request.mutable_get()));
+    case v1::SessionRequest::kDelete:
+      return ToCall(std::move(*request.mutable_delete_()));
+    case v1::SessionRequest::kScan:
+      return ToCall(std::move(*request.mutable_scan()));
+    case v1::SessionRequest::kRange:
+      return ToCall(std::move(*request.mutable_range()));
+    case v1::SessionRequest::kAdd:
+      return ToCall(std::move(*request.mutable_add()));
+    case v1::SessionRequest::kPutIf:
+      return ToCall(std::move(*request.mutable_put_if()));
+    case v1::SessionRequest::kPutKeeping:
+      return ToCall(std::move(*request.mutable_put_keeping()));
+    case v1::SessionRequest::kDeleteIf:
+      return ToCall(std::move(*request.mutable_delete_if()));
+    case v1::SessionRequest::CALL_NOT_SET:
+      break;
+  }
+  return absl::InvalidArgumentError("call is none that this server knows; it may be older than the client");
+}
+
+void FromCall(PutCall&& call, v1::PutRequest& request) {
+  request.set_keyspace(std::move(call.keyspace));
+  request.set_key(std::move(call.key));
+  request.set_value(std::move(call.value));
+  SetCount(call.w, [&] { return request.mutable_w(); });
+  request.set_strict(call.strict);
+  if (call.context) request.set_context(*std::move(call.context));
+  if (call.ttl_ms) request.set_ttl_ms(*call.ttl_ms);
+  if (call.expires_ms) request.set_expires_at_ms(*call.expires_ms);
+  FromAttempt(call, request);
+  if (call.if_version) request.set_if_version(*call.if_version);
+  request.set_version_above(call.version_above);
+  request.set_keep_expiry(call.keep_expiry);
+  request.set_else_expires_at_ms(call.else_expires_ms);
+  request.set_beyond_partition_limit(call.beyond_partition_limit);
+}
+
+void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {
+  request.set_keyspace(std::move(call.keyspace));
+  request.set_key(std::move(call.key));
+  SetCount(call.w, [&] { return request.mutable_w(); });
+  request.set_strict(call.strict);
+  if (call.context) request.set_context(*std::move(call.context));
+  FromAttempt(call, request);
+  if (call.if_version) request.set_if_version(*call.if_version);
+}
+
+void FromCall(PutCall&& call, v1::AddRequest& request) {
+  request.set_keyspace(std::move(call.keyspace));
+  request.set_key(std::move(call.key));
+  request.set_delta(call.delta.value_or(0));
+  if (call.ttl_ms) request.set_ttl_ms(*call.ttl_ms);
+  FromAttempt(call, request);
+}
+
+void FromCall(GetCall&& call, v1::GetRequest& request) {
+  request.set_keyspace(std::move(call.keyspace));
+  request.set_key(std::move(call.key));
+}
+
+void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::AddReply& reply) {
+  reply.set_value(result.sum.value_or(0));
+  reply.set_acks(static_cast<uint32_t>(result.acks));
+  reply.set_version(result.version);
+  reply.set_context(std::move(result.context));
+  reply.set_layout_epoch(layout_epoch);
+}
+
+void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::PutReply& reply) {
+  FromWrite(std::move(result), layout_epoch, reply);
+}
+
+void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::DeleteReply& reply) {
+  reply.set_was_absent(result.was_absent);
+  FromWrite(std::move(result), layout_epoch, reply);
+}
+
+void FromResult(GetResult&& result, uint64_t layout_epoch, v1::GetReply& reply) {
+  FromValues(std::move(result.values), *reply.mutable_values());
+  reply.set_context(std::move(result.context));
+  reply.set_layout_epoch(layout_epoch);
+}
+
+void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply) {
+  reply.mutable_rows()->Reserve(static_cast<int>(result.rows.size()));
+  for (ScanRow& row : result.rows) {
+    v1::ScanRow& to = *reply.add_rows();
+    to.set_key(std::move(row.key));
+    FromValues(std::move(row.values), *to.mutable_values());
+    to.set_context(std::move(row.context));
+  }
+  reply.set_next_cursor(std::move(result.next_cursor));
+  reply.set_layout_epoch(layout_epoch);
+}
+
+void FromRefusal(const KeyRefusal& refusal, v1::Refusal& wire) {
+  wire.set_version(refusal.version);
+  wire.set_stamp_ms(refusal.stamp_ms);
+}
+
+void FromAcks(const Acks& acks, v1::Acknowledgements& wire) {
+  wire.set_got(static_cast<uint32_t>(acks.got));
+  wire.set_needed(static_cast<uint32_t>(acks.needed));
+}
+
+void FromResult(CallResult&& result, v1::SessionReply& reply) {
+  const uint64_t epoch = result.layout_epoch;
+  if (!result.status.ok()) {
+    reply.set_code(static_cast<uint32_t>(result.status.code()));
+    reply.set_message(std::string(result.status.message()));
+    if (result.refusal) FromRefusal(*result.refusal, *reply.mutable_refusal());
+    if (const std::optional<Acks> acks = AcksOf(result.status))
+      FromAcks(*acks, *reply.mutable_acknowledgements());
+  } else if (auto* write = std::get_if<WriteResult>(&result.result)) {
+    if (write->sum) return FromResult(std::move(*write), epoch, *reply.mutable_add());
+    if (write->is_delete) return FromResult(std::move(*write), epoch, *reply.mutable_delete_());
+    FromResult(std::move(*write), epoch, *reply.mutable_put());
+  } else if (auto* get = std::get_if<GetResult>(&result.result)) {
+    FromResult(std::move(*get), epoch, *reply.mutable_get());
+  } else {
+    FromResult(std::get<ScanResult>(std::move(result.result)), epoch, *reply.mutable_scan());
+  }
+}
+
+CallResult ToResult(v1::SessionReply&& reply) {
+  if (reply.code() != 0) {
+    CallResult failed = {.status =
+                             absl::Status(static_cast<absl::StatusCode>(reply.code()), reply.message())};
+    if (reply.has_refusal()) failed.refusal = {reply.refusal().version(), reply.refusal().stamp_ms()};
+    if (!reply.has_acknowledgements()) return failed;
+    const v1::Acknowledgements& acks = reply.acknowledgements();
+    failed.status =
+        WithAcks(std::move(failed.status), {static_cast<int>(acks.got()), static_cast<int>(acks.needed())});
+    return failed;
+  }
+  if (reply.has_get()) return {.result = ToGet(*reply.mutable_get())};
+  if (const v1::AddReply& add = reply.add(); reply.has_add()) {
+    return {.result = WriteResult{.context = add.context(),
+                                  .acks = static_cast<int>(add.acks()),
+                                  .version = add.version(),
+                                  .sum = add.value()}};
+  }
+  if (reply.has_delete_()) {
+    WriteResult deleted = ToWrite(*reply.mutable_delete_(), true);
+    deleted.was_absent = reply.delete_().was_absent();
+    return {.result = std::move(deleted)};
+  }
+  return {.result = ToWrite(*reply.mutable_put(), false)};
+}
+
+}  // namespace gyre

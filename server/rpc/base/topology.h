@@ -1,0 +1,20 @@
+// The cluster as this node sees it, for clients and operators.
+#pragma once
+
+#include "proto/kv.grpc.pb.h"
+#include "server/rpc/base/backend.h"
+
+namespace gyre {
+
+// Members in the order of the ring's, then those that leave while data moves, then announced nodes that are
+// no members. Before the cluster has formed: all nodes known, and layout_epoch 0.
+// `brief`: as in ClusterStatusRequest.
+void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief = false);
+
+// What this node thinks of another one: a member by its link, another by when it was last heard of.
+Liveness LivenessOf(const Outlook& outlook, NodeId id);
+
+// One node; without tokens. `info` may be nullptr: nothing was heard of it.
+void FillNode(const Outlook& outlook, NodeId id, const NodeInfoValue* info, v1::Node& node);
+
+}  // namespace gyre

@@ -1,0 +1,160 @@
+// The public service.
+#include "server/rpc/kv/kv_service.h"
+
+#include <optional>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "server/core/coordinator/coordinator_ops.h"
+#include "server/rpc/base/convert_kv.h"
+#include "server/rpc/base/parse.h"
+#include "server/rpc/kv/session.h"
+#include "server/rpc/base/status.h"
+#include "server/rpc/base/topology.h"
+#include "server/front/unary_calls.h"
+
+namespace gyre {
+namespace {
+
+constexpr char kAcksTrailer[] = "gyre-acknowledgements-bin";
+constexpr char kRefusalTrailer[] = "gyre-refusal-bin";
+
+// A reply on its way: what it takes is given back when it has left.
+class Answer : public grpc::ServerUnaryReactor {
+ public:
+  Answer(Admission& admission, Admission::Share& share) : admission_(admission), share_(share) {}
+  void Leave(const grpc::Status& status, size_t cost, size_t bytes) {
+    bytes_ = bytes;
+    admission_.Answered(share_, cost, bytes);
+    Finish(status);
+  }
+  void OnDone() override {
+    admission_.Left(share_, bytes_);
+    delete this;
+  }
+
+ private:
+  Admission& admission_;
+  Admission::Share& share_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace
+
+Micros TimeoutOf(const grpc::CallbackServerContext& context) {
+  using std::chrono::milliseconds;
+  const auto left =
+      std::chrono::duration_cast<milliseconds>(context.deadline() - std::chrono::system_clock::now());
+  const bool bounded = left < std::chrono::hours(24);
+  return ServerTimeout(bounded ? std::max<int64_t>(left.count(), 1) : 0);
+}
+
+KvService::KvService(Backend& backend)
+    : backend_(backend), unary_(std::make_shared<UnaryCalls>()), unary_number_(backend.calls.Add(unary_)) {}
+
+KvService::~KvService() { backend_.calls.Remove(unary_number_); }
+
+void KvService::EndCalls() { unary_->End(); }
+
+// The lane answers every call by its deadline, and EndCalls what it left, so that no reactor waits for ever;
+// a client that went away is answered too, and gRPC drops it.
+template <typename Result, typename Request, typename Reply>
+grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
+                                          const grpc::ByteBuffer& request, grpc::ByteBuffer* reply) {
+  backend_.counters.unary_calls.fetch_add(1, std::memory_order_relaxed);
+  Request parsed;
+  if (absl::Status status = Parse(request, parsed); !status.ok()) return Finished(context, status);
+  absl::StatusOr<Call> call = ToCall(std::move(parsed));
+  if (!call.ok()) return Finished(context, call.status());
+  if (absl::Status status = CheckMembersKnow(backend_.state, *call); !status.ok())
+    return Finished(context, status);
+  if (absl::Status status = CheckRights(backend_.access.RightsOf(*context), *call); !status.ok()) {
+    backend_.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
+    return Finished(context, status);
+  }
+  const Micros timeout = TimeoutOf(*context);
+  const size_t cost = backend_.admission.CostOf(*call);
+  auto* const reactor = new Answer(backend_.admission, share_);  // deletes itself
+  const auto done = [this, context, reactor, reply, cost](CallResult result) {
+    constexpr bool kReads = !std::is_same_v<Result, WriteResult>;
+    if (kReads && result.status.ok() && !backend_.admission.HasRoomForReply()) {
+      result.status = Session::TooManyReplies();
+    }
+    if (result.status.ok()) {
+      Reply wire;
+      FromResult(std::get<Result>(std::move(result.result)), result.layout_epoch, wire);
+      *reply = Serialize(wire);
+      if constexpr (std::is_same_v<Result, GetResult>) backend_.admission.NoteGets(reply->Length(), 1);
+    } else {
+      backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
+      if (result.refusal) {
+        v1::Refusal wire;
+        FromRefusal(*result.refusal, wire);
+        context->AddTrailingMetadata(kRefusalTrailer, wire.SerializeAsString());
+      }
+      if (const std::optional<Acks> acks = AcksOf(result.status)) {
+        v1::Acknowledgements wire;
+        FromAcks(*acks, wire);
+        context->AddTrailingMetadata(kAcksTrailer, wire.SerializeAsString());
+      }
+    }
+    reactor->Leave(ToGrpc(result.status), cost, reply->Length());
+  };
+  const std::optional<uint32_t> place = unary_->Add(done, std::is_same_v<Result, WriteResult>);
+  if (!place) {
+    reactor->Leave(ToGrpc(UnaryCalls::ShuttingDown()), 0, 0);
+    return reactor;
+  }
+  const Micros now = backend_.clock.Read().steady;
+  backend_.counters.NoteKeys(*call, backend_.state, now);
+  std::vector<Input> calls;
+  calls.push_back(ClientCall{Calls::TicketFor(unary_number_, *place), *std::move(call), now + timeout, now});
+  backend_.admission.Submit(share_, std::move(calls), {&cost, 1});
+  return reactor;
+}
+
+grpc::ServerUnaryReactor* KvService::Put(grpc::CallbackServerContext* context,
+                                         const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<WriteResult, v1::PutRequest, v1::PutReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Get(grpc::CallbackServerContext* context,
+                                         const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<GetResult, v1::GetRequest, v1::GetReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Delete(grpc::CallbackServerContext* context,
+                                            const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<WriteResult, v1::DeleteRequest, v1::DeleteReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Add(grpc::CallbackServerContext* context,
+                                         const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<WriteResult, v1::AddRequest, v1::AddReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Scan(grpc::CallbackServerContext* context,
+                                          const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<ScanResult, v1::ScanRequest, v1::ScanReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Range(grpc::CallbackServerContext* context,
+                                           const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<ScanResult, v1::RangeRequest, v1::ScanReply>(context, *request, reply);
+}
+
+grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context, const grpc::ByteBuffer*,
+                                              grpc::ByteBuffer* reply) {
+  v1::TopologyReply wire;
+  FillTopology(backend_.outlook(), *wire.mutable_topology());
+  *reply = Serialize(wire);
+  return Finished(context, absl::OkStatus());
+}
+
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* KvService::Session(
+    grpc::CallbackServerContext* context) {
+  return Session::Start(backend_, context).get();
+}
+
+}  // namespace gyre

@@ -1,0 +1,226 @@
+// A session: one client's stream of calls.
+#include "server/rpc/kv/session.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/rpc/base/convert_kv.h"
+#include "server/rpc/base/parse.h"
+#include "server/rpc/base/status.h"
+
+namespace gyre {
+namespace {
+
+constexpr int64_t kDefaultTimeoutMs = 5000;
+constexpr int64_t kTimeoutMsMax = 10 * 60 * 1000;
+
+}  // namespace
+
+Micros ServerTimeout(int64_t client_timeout_ms) {
+  const int64_t asked =
+      client_timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(client_timeout_ms, kTimeoutMsMax);
+  return Micros{std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1)};
+}
+
+std::shared_ptr<Session> Session::Start(Backend& backend, grpc::CallbackServerContext* context) {
+  std::shared_ptr<Session> session(new Session(backend, context));
+  session->number_ = backend.calls.Add(session);
+  backend.counters.sessions_open.fetch_add(1, std::memory_order_relaxed);
+  session->StartRead(&session->incoming_);
+  return session;
+}
+
+void Session::OnReadDone(bool ok) {
+  absl::Status parsed;
+  if (ok) {
+    parsed = Parse(std::move(incoming_), *batch_);
+    incoming_.Clear();
+  }
+  std::vector<Input> calls;
+  std::vector<size_t> costs;
+  {
+    const Now now = backend_.clock.Read();
+    const absl::MutexLock lock(&mutex_);
+    if (!ok || !parsed.ok() || gone_) {
+      reading_ = false;
+      half_closed_ = true;
+      if (end_.ok()) end_ = parsed;
+      return FinishIfOver();
+    }
+    calls.reserve(static_cast<size_t>(batch_->requests_size()));
+    costs.reserve(calls.capacity());
+    backend_.counters.session_calls.fetch_add(calls.capacity(), std::memory_order_relaxed);
+    size_t reply_bytes = 0;
+    for (v1::SessionRequest& request : *batch_->mutable_requests()) {
+      const uint64_t id = request.id();
+      const Micros deadline = now.steady + ServerTimeout(request.timeout_ms());
+      absl::StatusOr<Call> call = ToCall(std::move(request));
+      if (absl::Status status = call.ok() ? CheckMembersKnow(backend_.state, *call) : call.status();
+          !status.ok()) {
+        reply_bytes += AddReply(id, {.status = std::move(status)});
+        continue;
+      }
+      if (absl::Status status = CheckRights(rights_, *call); !status.ok()) {
+        backend_.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
+        reply_bytes += AddReply(id, {.status = std::move(status)});
+        continue;
+      }
+      backend_.counters.NoteKeys(*call, backend_.state, now.steady);
+      const uint32_t place = next_place_++;
+      costs.push_back(backend_.admission.CostOf(*call));
+      asked_[place] = {id, costs.back()};
+      calls.push_back(ClientCall{Calls::TicketFor(number_, place), *std::move(call), deadline, now.steady});
+    }
+    backend_.admission.Answered(share_, 0, reply_bytes);
+    WriteNext();
+    looking_ = true;
+  }
+  batch_.Clear();
+  if (!calls.empty()) backend_.admission.Submit(share_, std::move(calls), costs);
+  bool gone = false;
+  {
+    const absl::MutexLock lock(&mutex_);
+    looking_ = reading_ = false;
+    gone = gone_;
+    ReadNext();
+    if (!gone) FinishIfOver();
+  }
+  if (!gone) return;
+  backend_.admission.Drop(share_);  // its client left while these were submitted
+  const absl::MutexLock lock(&mutex_);
+  FinishIfOver();
+}
+
+void Session::ReadNext() {
+  if (reading_ || half_closed_ || finished_ || asked_.size() >= backend_.calls_in_flight_max) return;
+  reading_ = true;
+  StartRead(&incoming_);
+}
+
+void Session::Answered(std::vector<Outbox::Reply> replies) {
+  bool over = false;
+  {
+    const absl::MutexLock lock(&mutex_);
+    size_t cost = 0;
+    size_t bytes = 0;
+    size_t get_bytes = 0;
+    size_t gets = 0;
+    for (Outbox::Reply& reply : replies) {
+      const auto asked = asked_.find(Calls::PlaceOf(reply.ticket));
+      if (asked == asked_.end()) continue;
+      cost += asked->second.cost;
+      if (!gone_) {
+        const bool is_get = std::holds_alternative<GetResult>(reply.result.result);
+        const size_t of_reply = AddReply(asked->second.id, std::move(reply.result));
+        bytes += of_reply;
+        if (is_get) get_bytes += of_reply;
+        if (is_get) ++gets;
+      }
+      asked_.erase(asked);
+    }
+    backend_.admission.NoteGets(get_bytes, gets);
+    backend_.admission.Answered(share_, cost, bytes);
+    WriteNext();
+    ReadNext();
+    FinishIfOver();
+    over = done_ && asked_.empty();
+  }
+  if (over) backend_.calls.Remove(number_);
+}
+
+absl::Status Session::TooManyReplies() {
+  return absl::ResourceExhaustedError(
+      "this node holds all the replies that it may (limits.call_bytes) until their clients read them; read "
+      "faster, or less at a time");
+}
+
+// The bytes of the reply.
+size_t Session::AddReply(uint64_t id, CallResult result) {
+  if (outgoing_.empty() || outgoing_.back().bytes > kReplyBytesMax) outgoing_.emplace_back();
+  v1::SessionReply& reply = *outgoing_.back().message->add_replies();
+  reply.set_id(id);
+  const bool failed = !result.status.ok();
+  FromResult(std::move(result), reply);
+  size_t bytes = reply.ByteSizeLong();
+  if (!failed && bytes > kSmallReplyBytes && !backend_.admission.HasRoomForReply()) {
+    reply.Clear();
+    reply.set_id(id);
+    FromResult({.status = TooManyReplies()}, reply);
+    bytes = reply.ByteSizeLong();
+  }
+  if (failed) backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
+  outgoing_.back().bytes += bytes;
+  return bytes;
+}
+
+void Session::WriteNext() {
+  if (writing_ || finished_ || outgoing_.empty()) return;
+  writing_ = true;
+  written_ = Serialize(*outgoing_.front().message);
+  written_bytes_ = outgoing_.front().bytes;
+  written_at_ = backend_.clock.Read().steady;
+  outgoing_.pop_front();
+  StartWrite(&written_);
+}
+
+void Session::OnWriteDone(bool ok) {
+  const absl::MutexLock lock(&mutex_);
+  writing_ = false;
+  written_.Clear();
+  backend_.admission.Left(share_, std::exchange(written_bytes_, 0));
+  if (!ok) DropReplies();
+  WriteNext();
+  FinishIfOver();
+}
+
+void Session::DropReplies() {
+  half_closed_ = true;
+  gone_ = true;
+  size_t bytes = 0;
+  for (const Outgoing& outgoing : outgoing_) bytes += outgoing.bytes;
+  outgoing_.clear();
+  backend_.admission.Left(share_, bytes);
+}
+
+// The client went away: what the lane has goes on, nobody is told; what it has not is not begun.
+void Session::OnCancel() {
+  {
+    const absl::MutexLock lock(&mutex_);
+    DropReplies();
+    FinishIfOver();
+  }
+  backend_.admission.Drop(share_);
+}
+
+void Session::GiveUpStalled() {
+  {
+    const absl::MutexLock lock(&mutex_);
+    const Micros patience = kStalled + Seconds(static_cast<int64_t>(written_bytes_ / kBytesPerSecondLeast));
+    if (finished_ || !writing_ || backend_.clock.Read().steady - written_at_ < patience) return;
+    cancelling_ = true;  // the context lives at least until this is over
+  }
+  context_->TryCancel();  // without the lock, as gRPC may react at once
+  const absl::MutexLock lock(&mutex_);
+  cancelling_ = false;
+  FinishIfOver();
+}
+
+void Session::FinishIfOver() {
+  if (!half_closed_ || finished_ || writing_ || looking_ || cancelling_) return;
+  if (!gone_ && (!outgoing_.empty() || !asked_.empty())) return;
+  finished_ = true;
+  Finish(ToGrpc(end_));
+}
+
+void Session::OnDone() {
+  backend_.counters.sessions_open.fetch_sub(1, std::memory_order_relaxed);
+  bool over = false;
+  {
+    const absl::MutexLock lock(&mutex_);
+    done_ = true;
+    over = asked_.empty();
+  }
+  if (over) backend_.calls.Remove(number_);
+}
+
+}  // namespace gyre

@@ -1,0 +1,262 @@
+// From the peers' protocol to the core's messages.
+#include "server/rpc/peer/convert_peer.h"
+
+#include <algorithm>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "ring/token.h"
+#include "server/rpc/base/convert_kv.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+namespace {
+
+absl::Status Refused(const char* why) {
+  return absl::InvalidArgumentError(std::string("peer message: ") + why);
+}
+
+// Whether its token is its key's depends on its keyspace, which the core knows.
+bool GoodRowKey(const std::string& row_key) {
+  RowKeyParts parts;
+  return row_key.size() <= kRowKeyBytesMax && ParseRowKey(row_key, parts) && !parts.key.empty();
+}
+
+RecordBytes ToRecord(std::string&& bytes) {
+  return bytes.empty() ? nullptr : std::make_shared<const std::string>(std::move(bytes));
+}
+
+absl::Status ToRows(google::protobuf::RepeatedPtrField<v1::Row>& from, std::vector<Row>& to) {
+  to.reserve(static_cast<size_t>(from.size()));
+  for (v1::Row& row : from) {
+    if (!GoodRowKey(row.row_key())) return Refused("a row key of a page is not one");
+    if (!to.empty() && row.row_key() <= to.back().row_key) return Refused("a page is not in order");
+    if (row.record().empty()) return Refused("a row of a page has no record");
+    to.push_back({std::move(*row.mutable_row_key()), ToRecord(std::move(*row.mutable_record()))});
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<peer::Forward> ToForward(v1::ForwardCall&& from) {
+  if (from.call_case() == v1::ForwardCall::CALL_NOT_SET) return Refused("a forwarded call is empty");
+  absl::StatusOr<Call> call = from.has_put()   ? ToCall(std::move(*from.mutable_put()))
+                              : from.has_add() ? ToCall(std::move(*from.mutable_add()))
+                              : from.has_get() ? ToCall(std::move(*from.mutable_get()))
+                                               : ToCall(std::move(*from.mutable_delete_()));
+  if (!call.ok()) return call.status();
+  return peer::Forward{*std::move(call), Millis(from.timeout_ms())};
+}
+
+absl::StatusOr<peer::FetchPageReply> ToPageReply(v1::FetchPageReply&& from) {
+  peer::FetchPageReply reply = {.code = static_cast<absl::StatusCode>(from.code()),
+                                .complete = from.complete(),
+                                .skipped = from.skipped(),
+                                .cut = from.cut(),
+                                .queues = from.queues()};
+  if (absl::Status status = ToRows(*from.mutable_rows(), reply.rows); !status.ok()) return status;
+  return reply;
+}
+
+bool GoodSpan(const std::string& after, const std::string& end) {
+  return after.size() <= kRowKeyBytesMax + 1 && end.size() <= kRowKeyBytesMax + 1 && after < end;
+}
+
+absl::StatusOr<peer::CompareSums> ToCompareBlocks(const v1::CompareSums& from) {
+  if (from.slices_size() > 0 || static_cast<size_t>(from.blocks_size()) > peer::CompareSums::kBlocksMax) {
+    return Refused("too many blocks to compare");
+  }
+  peer::CompareSums to = {.edges = {from.blocks_begin()}};
+  for (const v1::Block& block : from.blocks()) {
+    if (!GoodSpan(to.edges.back(), block.end())) return Refused("blocks to compare are not in order");
+    to.edges.push_back(block.end());
+    to.sums.push_back({block.sum_high(), block.sum_low()});
+  }
+  return to;
+}
+
+absl::StatusOr<peer::CompareSums> ToCompareSums(const v1::CompareSums& from) {
+  if (from.blocks_size() > 0) return ToCompareBlocks(from);
+  if (static_cast<size_t>(from.slices_size()) > peer::CompareSums::kSlicesMax) {
+    return Refused("too many sums to compare");
+  }
+  peer::CompareSums to;
+  to.slices.reserve(static_cast<size_t>(from.slices_size()));
+  to.sums.reserve(static_cast<size_t>(from.slices_size()));
+  for (const v1::Slice& slice : from.slices()) {
+    to.slices.push_back({slice.keyspace_id(), Token{slice.begin()}, Token{slice.end()}});
+    to.sums.push_back({slice.sum_high(), slice.sum_low()});
+  }
+  return to;
+}
+
+absl::StatusOr<peer::CompareRows> ToCompareRows(v1::CompareRows&& from) {
+  peer::CompareRows to = {std::move(*from.mutable_after()), std::move(*from.mutable_end())};
+  if (!GoodSpan(to.after, to.end)) return Refused("rows to compare end before they begin");
+  if (static_cast<size_t>(from.rows_size()) > ScanCall::kRowsMax) return Refused("too many rows to compare");
+  to.give_only = from.give_only();
+  to.newer_than = from.newer_than();
+  to.rows.reserve(static_cast<size_t>(from.rows_size()));
+  for (v1::RowDigest& row : *from.mutable_rows()) {
+    const std::string& last = to.rows.empty() ? to.after : to.rows.back().row_key;
+    if (!GoodRowKey(row.row_key()) || row.row_key() <= last || row.row_key() >= to.end) {
+      return Refused("rows to compare are not in order");
+    }
+    to.rows.push_back({std::move(*row.mutable_row_key()), {row.hash_high(), row.hash_low()}, row.newest()});
+  }
+  return to;
+}
+
+}  // namespace
+
+absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
+  Message message = {.op = from.op()};
+  switch (from.body_case()) {
+    case v1::PeerMessage::kForward: {
+      absl::StatusOr<peer::Forward> forward = ToForward(std::move(*from.mutable_forward()));
+      if (!forward.ok()) return forward.status();
+      message.body = *std::move(forward);
+      return message;
+    }
+    case v1::PeerMessage::kForwardReply:
+      message.body = peer::ForwardReply{ToResult(std::move(*from.mutable_forward_reply()->mutable_reply()))};
+      return message;
+    case v1::PeerMessage::kStore: {
+      v1::StoreRow& store = *from.mutable_store();
+      if (!GoodRowKey(store.row_key())) return Refused("the row key of a store is not one");
+      if (store.record().empty()) return Refused("a store has no record");
+      message.body = peer::StoreRow{std::move(*store.mutable_row_key()),
+                                    ToRecord(std::move(*store.mutable_record())),
+                                    store.cut(),
+                                    NodeId{store.hint_for()},
+                                    store.repair(),
+                                    store.return_more()};
+      return message;
+    }
+    case v1::PeerMessage::kStoreReply:
+      message.body = peer::StoreReply{static_cast<absl::StatusCode>(from.store_reply().code()),
+                                      from.store_reply().more()};
+      return message;
+    case v1::PeerMessage::kFetch: {
+      if (!GoodRowKey(from.fetch().row_key())) return Refused("the row key of a fetch is not one");
+      const bool marks = from.fetch().unmarked_write_id().empty();
+      const absl::StatusOr<WriteId> write_id =
+          ToWriteId(marks ? from.fetch().write_id() : from.fetch().unmarked_write_id());
+      if (!write_id.ok()) return write_id.status();
+      message.body = peer::FetchRow{std::move(*from.mutable_fetch()->mutable_row_key()),
+                                    NodeId{from.fetch().hint_for()}, *write_id, marks};
+      return message;
+    }
+    case v1::PeerMessage::kFetchReply: {
+      v1::FetchReply& reply = *from.mutable_fetch_reply();
+      message.body = peer::FetchReply{static_cast<absl::StatusCode>(reply.code()),
+                                      ToRecord(std::move(*reply.mutable_record())), reply.cut(),
+                                      reply.replaced(), reply.memory_ms()};
+      return message;
+    }
+    case v1::PeerMessage::kFetchPage: {
+      v1::FetchPage& page = *from.mutable_fetch_page();
+      if (!GoodSpan(page.after(), page.end())) return Refused("a page ends before it begins");
+      message.body = peer::FetchPage{std::move(*page.mutable_after()),
+                                     std::move(*page.mutable_end()),
+                                     page.rows_max(),
+                                     page.bytes_max(),
+                                     /*skip_damage=*/false,
+                                     page.move(),
+                                     page.of_partition(),
+                                     page.reverse(),
+                                     page.without_values()};
+      return message;
+    }
+    case v1::PeerMessage::kFetchPageReply: {
+      absl::StatusOr<peer::FetchPageReply> reply = ToPageReply(std::move(*from.mutable_fetch_page_reply()));
+      if (!reply.ok()) return reply.status();
+      message.body = *std::move(reply);
+      return message;
+    }
+    case v1::PeerMessage::kCompareSums: {
+      absl::StatusOr<peer::CompareSums> sums = ToCompareSums(from.compare_sums());
+      if (!sums.ok()) return sums.status();
+      message.body = *std::move(sums);
+      return message;
+    }
+    case v1::PeerMessage::kCompareSumsReply: {
+      const v1::CompareSumsReply& reply = from.compare_sums_reply();
+      // Each slice once: the asker looks into all of them.
+      if (static_cast<size_t>(reply.unequal_size()) > peer::CompareSums::kSlicesMax ||
+          std::ranges::adjacent_find(reply.unequal(), std::greater_equal<>()) != reply.unequal().end()) {
+        return Refused("unequal slices are not in order");
+      }
+      message.body = peer::CompareSumsReply{{reply.unequal().begin(), reply.unequal().end()},
+                                            reply.in_doubt(),
+                                            reply.filling(),
+                                            reply.knows_blocks(),
+                                            reply.streamed_to()};
+      return message;
+    }
+    case v1::PeerMessage::kCompareRows: {
+      absl::StatusOr<peer::CompareRows> rows = ToCompareRows(std::move(*from.mutable_compare_rows()));
+      if (!rows.ok()) return rows.status();
+      message.body = *std::move(rows);
+      return message;
+    }
+    case v1::PeerMessage::kCompareRowsReply: {
+      v1::CompareRowsReply& reply = *from.mutable_compare_rows_reply();
+      peer::CompareRowsReply to = {static_cast<absl::StatusCode>(reply.code()),
+                                   std::move(*reply.mutable_covered_to())};
+      if (static_cast<size_t>(reply.wanted_size()) > ScanCall::kRowsMax)
+        return Refused("too many rows wanted");
+      for (std::string& row_key : *reply.mutable_wanted()) to.wanted.push_back(std::move(row_key));
+      if (absl::Status status = ToRows(*reply.mutable_rows(), to.rows); !status.ok()) return status;
+      to.cut = reply.cut();
+      message.body = std::move(to);
+      return message;
+    }
+    case v1::PeerMessage::kCutState: {
+      const v1::CutState& state = from.cut_state();
+      if (std::max({state.ready(), state.confirmed(), state.exchanged(), state.cut(), state.all(),
+                    state.kept_cut()}) > kCounterMax ||
+          std::max({state.wall_ms(), state.steady_us() / 1000, state.echo_us() / 1000}) >
+              MillisOfCounter(kCounterMax)) {
+        return Refused("a counter or a clock is beyond all time");
+      }
+      message.body = peer::CutState{.wall_ms = state.wall_ms(),
+                                    .ready = state.ready(),
+                                    .confirmed = state.confirmed(),
+                                    .exchanged = state.exchanged(),
+                                    .cut = state.cut(),
+                                    .all = state.all(),
+                                    .filling = state.filling(),
+                                    .kept_cut = state.kept_cut(),
+                                    .steady = {static_cast<int64_t>(state.steady_us())},
+                                    .echo = {static_cast<int64_t>(state.echo_us())}};
+      return message;
+    }
+    case v1::PeerMessage::kPropose: {
+      v1::Propose& asked = *from.mutable_propose();
+      if (!GoodRowKey(asked.row_key()) || asked.ballot() > kBallotMax)
+        return Refused("a proposal has no row key, or a ballot beyond all time");
+      message.body = peer::Propose{std::move(*asked.mutable_row_key()), asked.ballot(), asked.known(),
+                                   ToRecord(std::move(*asked.mutable_record()))};
+      return message;
+    }
+    case v1::PeerMessage::kVote: {
+      v1::Vote& vote = *from.mutable_vote();
+      message.body = peer::Vote{static_cast<absl::StatusCode>(vote.code()), vote.ballot(),
+                                ToRecord(std::move(*vote.mutable_record())), vote.cut(), vote.counts()};
+      return message;
+    }
+    case v1::PeerMessage::kReach: {
+      const v1::Reach& said = from.reach();
+      if (std::max(said.reach(), said.of_you()) > kBallotMax) return Refused("a reach is beyond all time");
+      message.body = peer::Reach{said.reach(), said.of_you(), said.votes(), said.asks(), said.answers()};
+      return message;
+    }
+    case v1::PeerMessage::BODY_NOT_SET:
+      break;
+  }
+  return Refused("it is of a kind that this version does not know");
+}
+
+}  // namespace gyre

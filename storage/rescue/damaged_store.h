@@ -1,0 +1,42 @@
+// A damaged store of RocksDB, whose whole SST files a new store can take over without copying them.
+//
+// Threads and ownership: as Remains.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+#include <cstdint>
+#include <string>
+
+#include "storage/rescue/remains.h"
+#include "storage/rescue/sst_survey.h"
+
+namespace gyre {
+
+class DamagedStore : public Remains {
+ public:
+  struct Findings {
+    uint64_t damaged_files = 0;
+    uint64_t damaged_bytes = 0;
+    // False where the survey says so, where the index of collectible rows is damaged, or where the keys of
+    // two damaged files overlap.
+    bool can_share = false;
+  };
+
+  // Reads the SST files that `survey` does not know to be whole. Asks `go_on` before each; CANCELLED when
+  // that says no. REQUIRES: survey.must_copy, unless CanShareFiles.
+  virtual absl::StatusOr<Findings> Examine(const SstSurvey& survey, absl::FunctionRef<bool()> go_on) = 0;
+
+  // Makes a store in the new directory `path`, of hard links to the whole files of all tables but the small
+  // facts. From then on Scan reads only the keys that the damaged files hold, so Salvage adds the rest.
+  //
+  // What a damaged file erased is not known any more, even from its whole blocks. So older versions of such
+  // rows are in the new store; storage/rescue/salvage.h says why that is safe. They need their entries in the index
+  // of collectible rows again, so all rows within the keys of a damaged file are read once.
+  //
+  // Errors: those of RocksEngine::Open, and CANCELLED when `go_on` says no.
+  // REQUIRES: Examine found that it can share.
+  virtual absl::Status ShareWholeFiles(const std::string& path, absl::FunctionRef<bool()> go_on) = 0;
+};
+
+}  // namespace gyre

@@ -1,0 +1,371 @@
+// When the sweeper compacts, and which files.
+#include "storage/rocks/rocks_sweeper.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <pthread.h>
+#include <rocksdb/metadata.h>
+#include <rocksdb/table_properties.h>
+#include <sys/resource.h>
+
+#include "storage/rocks/rocks_open.h"
+#include "storage/rocks/rocks_pressure.h"
+
+namespace gyre {
+namespace {
+
+using Properties = rocksdb::DB::Properties;
+
+constexpr uint64_t kGarbageMin = 8 << 20;
+constexpr uint64_t kEarlyFlushMin = 2 << 20;
+// Tidy is called about once a second. At this rate a flush of 128 MiB comes every ten minutes.
+constexpr uint64_t kQuietBytes = 200 << 10;
+constexpr int kQuietTicks = 5;
+constexpr uint64_t kLevel0BytesMin = 8 << 20;  // less than that stays in the block cache anyway
+constexpr int kOvertakenMax = 3600;            // in a row; each waits for a call of Tidy
+constexpr absl::Duration kAgainWithoutRoom = absl::Seconds(3);
+constexpr absl::Duration kAgainAfterFailure = absl::Seconds(30);
+constexpr Table kAllTables[] = {Table::kRows, Table::kHints, Table::kMeta, Table::kCollect};
+
+std::optional<int> LevelOf(const rocksdb::ColumnFamilyMetaData& files, const std::string& name) {
+  for (const rocksdb::LevelMetaData& level : files.levels) {
+    if (std::ranges::find(level.files, name, &rocksdb::SstFileMetaData::name) != level.files.end())
+      return level.level;
+  }
+  return std::nullopt;
+}
+
+// Another compaction has some of the files, or has just replaced them.
+bool WasOvertaken(const rocksdb::Status& status) { return status.IsAborted() || status.IsInvalidArgument(); }
+
+bool DoesNotFit(const rocksdb::Status& status) { return status.subcode() == rocksdb::Status::kSpaceLimit; }
+
+}  // namespace
+
+Sweeper::Sweeper(std::string path, OpenedRocks& opened, bool by_itself)
+    : path_(std::move(path)),
+      db_(*opened.db),
+      families_(opened.families),
+      merging_(*opened.merging),
+      blobs_(*opened.blobs),
+      fences_(*opened.fences),
+      options_(db_.GetOptions(Family(Table::kRows))),
+      by_itself_(by_itself),
+      garbage_(path_),
+      thread_([this] { Loop(); }) {}
+
+Sweeper::~Sweeper() {
+  {
+    const absl::MutexLock lock(&mutex_);
+    stopping_ = true;
+  }
+  thread_.join();
+}
+
+void Sweeper::Applied(std::span<const EngineWrite> writes) {
+  uint64_t bytes = 0;
+  for (const EngineWrite& write : writes) bytes += write.key.size() + (write.value ? write.value->size() : 0);
+  written_.fetch_add(bytes, std::memory_order_relaxed);
+  garbage_.Add(writes);
+}
+
+void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
+  if (may_flush) Flush(space);
+  PostponeMergesWithoutRoom(space);
+  const absl::MutexLock lock(&mutex_);
+  space_ = space;
+  const bool quiet = written_.exchange(0, std::memory_order_relaxed) < kQuietBytes;
+  quiet_ticks_ = quiet ? std::min(quiet_ticks_ + 1, kQuietTicks) : 0;
+  ticked_ = true;
+}
+
+// For a sweep, or early because the disk fills up: until its flush ends, a memtable's bytes are on disk
+// twice.
+void Sweeper::Flush(const Engine::Space& space) {
+  uint64_t unflushed = 0;
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    if (PropertyOf(db_, family, Properties::kMemTableFlushPending) > 0) return;
+    unflushed += PropertyOf(db_, family, Properties::kCurSizeAllMemTables);
+  }
+  if (PropertyOf(db_, Family(Table::kRows), Properties::kNumRunningFlushes) > 0) return;
+  const uint64_t room = space.free_bytes - std::min(space.free_bytes, space.reserve_bytes);
+  bool due = unflushed > std::max(room / 2, kEarlyFlushMin) && unflushed < space.free_bytes;
+  {
+    const absl::MutexLock lock(&mutex_);
+    flush_steps_ = std::max(flush_steps_ - 1, 0);
+    due = due || flush_steps_ > 0;
+  }
+  if (!due) return;
+  rocksdb::FlushOptions flush;
+  flush.wait = false;
+  flush.allow_write_stall = true;
+  for (rocksdb::ColumnFamilyHandle* family : families_) db_.Flush(flush, family).PermitUncheckedError();
+}
+
+// The largest merge is that of level 0 with the level below. If it ran into the end of the disk, so would the
+// write-ahead log.
+void Sweeper::PostponeMergesWithoutRoom(const Engine::Space& space) {
+  if (space.free_bytes / 8 > options_.max_bytes_for_level_base + space.reserve_bytes / 8) return;
+  for (const Table table : kAllTables) {
+    if (FilesAtLevel(db_, Family(table), 0) + 2 < kFlushesPerCompaction) continue;
+    const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+    const uint64_t needed = files.levels[0].size + files.levels[static_cast<size_t>(FirstLevel(table))].size;
+    if (needed + space.reserve_bytes / 2 > space.free_bytes)
+      merging_.Postpone(*Family(table), absl::Seconds(5));
+  }
+}
+
+void Sweeper::CompactAll() {
+  const absl::MutexLock lock(&mutex_);
+  ++all_asked_;
+}
+
+absl::StatusOr<bool> Sweeper::CompactedAll() const {
+  const absl::MutexLock lock(&mutex_);
+  if (all_asked_ == 0)
+    return absl::AbortedError("no compaction was started since the store in " + path_ +
+                              " was opened; start it again");
+  if (all_answered_ < all_asked_) return false;
+  if (!all_status_.ok()) return all_status_;
+  return true;
+}
+
+void Sweeper::Loop() {
+  pthread_setname_np(pthread_self(), "rocksdb:sweep");
+  setpriority(PRIO_PROCESS, 0, kBackgroundNice);
+  if (!garbage_.loaded() && AwaitTick()) EstimateGarbage();
+  while (AwaitTick()) {
+    garbage_.Save();
+    CompactAllNow();
+    if (!by_itself_ || merging_.stopped() || absl::Now() < rest_until_) continue;
+    if (!SweepWhatIsDue() && !MergeLevel0IfQuiet()) RewriteOneOldFile();
+  }
+  garbage_.Save();
+}
+
+// False when the sweeper ends.
+bool Sweeper::AwaitTick() {
+  const absl::MutexLock lock(&mutex_);
+  const auto woken = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return ticked_ || stopping_; };
+  mutex_.Await(absl::Condition(&woken));
+  ticked_ = false;
+  return !stopping_;
+}
+
+// For a store without saved counts, such as one of 0.2. Each deletion in it stands for an entry of average
+// size.
+void Sweeper::EstimateGarbage() {
+  for (const Table table : kAllTables) {
+    const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+    uint64_t deletions = 0;
+    uint64_t values = 0;
+    uint64_t bytes = 0;  // RocksDB has not read the numbers of every file
+    for (const rocksdb::LevelMetaData& level : files.levels) {
+      for (const rocksdb::SstFileMetaData& file : level.files) {
+        if (level.level != files.levels.back().level) deletions += file.num_deletions;
+        values += file.num_entries - file.num_deletions;
+        if (file.num_entries > 0) bytes += file.size;
+      }
+    }
+    if (values > 0 && deletions > 0) garbage_.Add({table, ""}, bytes / values * deletions);
+  }
+}
+
+void Sweeper::CompactAllNow() {
+  uint64_t asked = 0;
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (all_asked_ == all_answered_) return;
+    asked = all_asked_;
+  }
+  const Garbage::Counts garbage = garbage_.counts();
+  const uint64_t sequence = db_.GetLatestSequenceNumber();
+  if (!AwaitFlush()) return;
+  rocksdb::Status status;
+  for (const Table table : kAllTables) {
+    const rocksdb::LevelMetaData last = FilesOf(table).levels.back();
+    if (status.ok()) status = PushDown({table, ""}, sequence, /*live_share=*/1);
+    // Those that nothing was pushed into.
+    for (const rocksdb::SstFileMetaData& file : last.files) {
+      if (status.ok()) status = Rewrite(table, {file.name, last.level});
+      if (WasOvertaken(status)) status = rocksdb::Status::OK();
+    }
+  }
+  for (const auto& [area, bytes] : garbage) {
+    if (status.ok()) garbage_.Remove(area, bytes);
+  }
+  const absl::MutexLock lock(&mutex_);
+  all_answered_ = asked;
+  all_status_ = StatusOf(status, path_);
+}
+
+bool Sweeper::SweepWhatIsDue() {
+  const absl::Time begun = absl::Now();
+  Garbage::Counts due = garbage_.counts();
+  bool short_of_space = false;
+  {
+    const absl::MutexLock lock(&mutex_);
+    short_of_space = space_.free_bytes / 2 < space_.reserve_bytes;
+  }
+  const uint64_t sequence = db_.GetLatestSequenceNumber();
+  std::erase_if(due, [&](const auto& each) {
+    const auto& [area, garbage] = each;
+    if (garbage < (short_of_space ? kGarbageMin / 8 : kGarbageMin)) return true;
+    return BytesOnDisk(area, garbage) < BytesOf(area) / (short_of_space ? 32 : 4);
+  });
+  // Looking copies the list of all files, which is long in a large store.
+  if (due.empty()) rest_until_ = absl::Now() + 20 * (absl::Now() - begun);
+  if (due.empty() || !AwaitFlush()) return false;
+  for (const auto& [area, garbage] : due) Sweep(area, garbage, sequence);
+  return true;
+}
+
+void Sweeper::Sweep(const Area& area, uint64_t garbage, uint64_t sequence) {
+  const absl::Time begun = absl::Now();
+  const uint64_t before = std::max<uint64_t>(BytesOf(area), 1);
+  const uint64_t freed = std::min(BytesOnDisk(area, garbage), before);
+  const rocksdb::Status status =
+      PushDown(area, sequence, 1 - static_cast<double>(freed) / static_cast<double>(before));
+  if (!status.ok()) {
+    rest_until_ = absl::Now() + (DoesNotFit(status) ? kAgainWithoutRoom : kAgainAfterFailure);
+    return;
+  }
+  if (BytesOf(area) > before - before / 16) rest_until_ = absl::Now() + 4 * (absl::Now() - begun);
+  garbage_.Remove(area, garbage);
+}
+
+// Whole files, because a sweep rewrites them with all other keyspaces that they hold.
+uint64_t Sweeper::BytesOf(const Area& area) const {
+  const auto& [table, prefix] = area;
+  uint64_t bytes = PropertyOf(db_, Family(table), Properties::kCurSizeAllMemTables);
+  const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+  for (const rocksdb::LevelMetaData& level : files.levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files)
+      bytes += HasKeysWith(file, prefix) ? file.size : 0;
+  }
+  return bytes;
+}
+
+// Garbage is counted before compression. It is taken to have shrunk as much as the rows that are left.
+// 0 while those are being counted.
+uint64_t Sweeper::BytesOnDisk(const Area& area, uint64_t garbage) const {
+  uint64_t written = garbage;
+  if (area.first == Table::kRows) {
+    const absl::MutexLock lock(&mutex_);
+    const auto live = space_.live_bytes.find(area.second);
+    if (live != space_.live_bytes.end() && !live->second) return 0;
+    if (live != space_.live_bytes.end()) written += *live->second;
+  }
+  const uint64_t on_disk = BytesOf(area);
+  if (on_disk >= written) return garbage;
+  return static_cast<uint64_t>(static_cast<double>(garbage) / static_cast<double>(written) *
+                               static_cast<double>(on_disk));
+}
+
+// Two flushes, as RocksDB may lose the first request, and a third step that sees them ended. False when the
+// sweeper ends.
+bool Sweeper::AwaitFlush() {
+  const absl::MutexLock lock(&mutex_);
+  flush_steps_ = 3;
+  const auto over = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return flush_steps_ == 0 || stopping_; };
+  mutex_.Await(absl::Condition(&over));
+  return !stopping_;
+}
+
+rocksdb::Status Sweeper::PushDown(const Area& area, uint64_t sequence, double live_share) {
+  for (int overtaken = 0;;) {
+    const auto next = NextStepDown(FilesOf(area.first), FirstLevel(area.first), area.second, sequence);
+    if (!next) return rocksdb::Status::OK();
+    rocksdb::Status status = Rewrite(area.first, *next, live_share);
+    garbage_.Save();  // a sweep can take hours
+    overtaken = WasOvertaken(status) ? overtaken + 1 : 0;
+    if (status.ok()) continue;
+    if (overtaken == 0 || overtaken > kOvertakenMax || !AwaitTick()) return status;
+  }
+}
+
+// `live_share`: how much of the step's files will be left. If that ran into the end of the disk, so would the
+// write-ahead log.
+rocksdb::Status Sweeper::Rewrite(Table table, const CompactionStep& step, double live_share) {
+  const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
+  const double needed = live_share * static_cast<double>(BytesOfStep(files, step));
+  {
+    const absl::MutexLock lock(&mutex_);
+    const uint64_t room = space_.free_bytes - std::min(space_.free_bytes, space_.reserve_bytes / 8);
+    if (needed > static_cast<double>(room)) {
+      return rocksdb::Status::SpaceLimit("a compaction needs " +
+                                         std::to_string((static_cast<uint64_t>(needed) >> 20) + 1) + " MiB");
+    }
+  }
+  rocksdb::CompactionOptions compaction;
+  compaction.compression = rocksdb::kDisableCompressionOption;  // as the level has it
+  compaction.output_file_size_limit = options_.target_file_size_base;
+  fences_.SetFor(files, step.level);
+  rocksdb::Status status = db_.CompactFiles(compaction, Family(table), {step.file}, step.level);
+  fences_.Clear();
+  if (status.ok() && table == Table::kRows) blobs_.Wake();
+  return status;
+}
+
+// Rows lie in the order of their tokens, so each file of level 0 covers all keys, and a get asks each of
+// them. RocksDB merges them when there are eight. After a bulk load, the eighth may never come.
+bool Sweeper::MergeLevel0IfQuiet() {
+  uint64_t room = 0;  // this merge can wait, so it leaves the reserve alone
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (quiet_ticks_ < kQuietTicks) return false;
+    room = space_.free_bytes - std::min(space_.free_bytes, space_.reserve_bytes);
+  }
+  if (absl::Now() < merge_again_at_ || FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
+  const rocksdb::ColumnFamilyMetaData files = FilesOf(Table::kRows);
+  const rocksdb::LevelMetaData& level0 = files.levels.front();
+  if (level0.size < kLevel0BytesMin) return false;
+  const CompactionStep step = {level0.files.front().name, FirstLevel(Table::kRows)};
+  if (BytesOfStep(files, step) > room) return false;
+  const absl::Time begun = absl::Now();
+  if (Rewrite(Table::kRows, step).ok()) return true;
+  // A merge that meets a bad block would else be tried without a pause.
+  merge_again_at_ = absl::Now() + kAgainAfterFailure + 100 * (absl::Now() - begun);
+  return false;
+}
+
+// It rests as long as the file took, so that an upgrade takes at most half of the disk.
+void Sweeper::RewriteOneOldFile() {
+  const absl::Time begun = absl::Now();
+  if (!old_files_) {
+    old_files_.emplace();
+    for (const Table table : kAllTables) {
+      rocksdb::TablePropertiesCollection files;
+      db_.GetPropertiesOfAllTables(Family(table), &files)
+          .PermitUncheckedError();  // the next start looks again
+      for (const auto& [path, properties] : files) {
+        if (properties->index_partitions == 0)
+          old_files_->emplace_back(table, "/" + std::filesystem::path(path).filename().string());
+      }
+    }
+  }
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (old_files_->empty() || space_.free_bytes < space_.reserve_bytes + 2 * options_.target_file_size_base)
+      return;
+  }
+  const auto [table, file] = std::move(old_files_->back());
+  old_files_->pop_back();
+  // Files of level 0 are few, and soon merged anyway.
+  if (const int level = LevelOf(FilesOf(table), file).value_or(0); level > 0)
+    Rewrite(table, {file, level}).PermitUncheckedError();
+  rest_until_ = absl::Now() + (absl::Now() - begun);
+}
+
+// Into which RocksDB merges level 0. In a store that was just compacted, that level is empty.
+int Sweeper::FirstLevel(Table table) const {
+  return std::max(1, static_cast<int>(PropertyOf(db_, Family(table), Properties::kBaseLevel)));
+}
+
+rocksdb::ColumnFamilyMetaData Sweeper::FilesOf(Table table) const {
+  rocksdb::ColumnFamilyMetaData files;
+  db_.GetColumnFamilyMetaData(Family(table), &files);
+  return files;
+}
+
+}  // namespace gyre

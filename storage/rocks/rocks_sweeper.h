@@ -1,0 +1,106 @@
+// Gives back the space of what was erased: for storage/rocks_*.cc only.
+//
+// RocksDB compacts when a level outgrows its size. A deletion is tiny, so deleting a terabyte outgrows
+// nothing, and the terabyte stays on disk. The sweeper therefore counts the bytes that writes free, by
+// keyspace. When they are a quarter of a keyspace it pushes that keyspace's SST files down to the last level,
+// where deletions meet the values. So it rewrites about three bytes for each byte that comes back. It rests
+// longer after a sweep that found little, as when ordinary compactions were quicker.
+//
+// It does one small compaction at a time (rocks_steps.h), by CompactFiles. CompactRange would first wait for
+// a flush, and RocksDB 7.8 can lose a request to flush several memtables.
+//
+// When it has nothing else to do, it makes reads cheaper. It merges level 0 while few writes come, and it
+// rewrites the files of earlier releases, whose indexes are not partitioned.
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
+#include <absl/time/time.h>
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <rocksdb/db.h>
+#include <span>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "storage/engine.h"
+#include "storage/rocks/rocks_blobs.h"
+#include "storage/rocks/rocks_garbage.h"
+#include "storage/rocks/rocks_merging.h"
+#include "storage/rocks/rocks_steps.h"
+
+namespace gyre {
+
+struct OpenedRocks;
+
+// Threads: Applied and Tidy from the thread that writes, the others from any.
+class Sweeper {
+ public:
+  // `opened` must outlive this. Unless `by_itself`, it compacts only when it is asked to.
+  Sweeper(std::string path, OpenedRocks& opened, bool by_itself);
+  // Waits for the compaction under way.
+  ~Sweeper();
+
+  void Applied(std::span<const EngineWrite> writes);
+  // As Engine::Tidy. Nothing happens between its calls but what was begun.
+  void Tidy(const Engine::Space& space, bool may_flush);
+
+  // As Engine::StartCompaction and Engine::CompactionEnded.
+  void CompactAll();
+  absl::StatusOr<bool> CompactedAll() const;
+
+ private:
+  using Area = Garbage::Area;
+
+  void Loop();
+  bool AwaitTick();
+  void EstimateGarbage();
+  void CompactAllNow();
+  bool SweepWhatIsDue();
+  void Sweep(const Area& area, uint64_t garbage, uint64_t sequence);
+  uint64_t BytesOf(const Area& area) const;
+  uint64_t BytesOnDisk(const Area& area, uint64_t garbage) const;
+  bool AwaitFlush();
+  rocksdb::Status PushDown(const Area& area, uint64_t sequence, double live_share);
+  rocksdb::Status Rewrite(Table table, const CompactionStep& step, double live_share = 1);
+  bool MergeLevel0IfQuiet();
+  void RewriteOneOldFile();
+  void Flush(const Engine::Space& space);
+  void PostponeMergesWithoutRoom(const Engine::Space& space);
+  rocksdb::ColumnFamilyHandle* Family(Table table) const { return families_[static_cast<size_t>(table)]; }
+  rocksdb::ColumnFamilyMetaData FilesOf(Table table) const;
+  int FirstLevel(Table table) const;
+
+  const std::string path_;
+  rocksdb::DB& db_;
+  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
+  Merging& merging_;
+  BlobSweeper& blobs_;
+  Fences& fences_;
+  const rocksdb::Options options_;
+  const bool by_itself_;
+  Garbage garbage_;
+  std::atomic<uint64_t> written_ = 0;  // bytes, since the last call of Tidy
+
+  mutable absl::Mutex mutex_;
+  Engine::Space space_ ABSL_GUARDED_BY(mutex_);
+  bool ticked_ ABSL_GUARDED_BY(mutex_) = false;
+  int quiet_ticks_ ABSL_GUARDED_BY(mutex_) = 0;     // calls of Tidy in a row, with few writes between them
+  int flush_steps_ ABSL_GUARDED_BY(mutex_) = 0;     // that Tidy has yet to take for AwaitFlush
+  uint64_t all_asked_ ABSL_GUARDED_BY(mutex_) = 0;  // counts the calls of CompactAll
+  uint64_t all_answered_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Status all_status_ ABSL_GUARDED_BY(mutex_);
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+
+  // Of the sweeper's thread.
+  absl::Time rest_until_ = absl::InfinitePast();
+  absl::Time merge_again_at_ = absl::InfinitePast();
+  std::optional<std::vector<std::pair<Table, std::string>>> old_files_;  // nullopt: not looked for yet
+  std::thread thread_;
+};
+
+}  // namespace gyre
