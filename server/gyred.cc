@@ -121,8 +121,8 @@ class RunningNode : public Gyred {
                .took = [this](absl::Duration time) { commit_seconds_.Observe(absl::ToDoubleSeconds(time)); },
                .turned = LogDisk,
                .pulse = watchdog_.commit()},
-              inbox_),
-        links_(identity_.node(), clock_, inbox_, {counters_, credentials_, access()}),
+              lanes_.of_the_lane()),
+        links_(identity_.node(), clock_, lanes_, {counters_, credentials_, access()}),
         teller_(credentials_),
         network_(links_, calls_, meter_, clock_, state_) {}
 
@@ -168,7 +168,7 @@ class RunningNode : public Gyred {
   OccupiedSpace occupied_{identity_.data_dir()};
   Surveyor surveyor_{identity_.store_dir(), damage_};
   MachineClock clock_;
-  Inbox<Input> inbox_;
+  Lanes lanes_;
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
   const Permissions permissions_;
   RpcCounters counters_;
@@ -185,8 +185,9 @@ class RunningNode : public Gyred {
   Admission admission_{
       {.bytes = config_.limits.call_bytes, .waiting_calls = config_.limits.requests_in_flight},
       clock_,
-      inbox_,
+      lanes_,
       calls_};
+  Front front_{clock_, state_, admission_, calls_, counters_};
   std::unique_ptr<Engine> engine_;
   Store store_;
   CommitThread disk_;
@@ -249,8 +250,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .known =
           [this](const ClusterState::Known& known, const std::vector<NodeId>& suspects) {
             LogClock();
-            admission_.Tick();
-            if (admission_.tight()) calls_.GiveUpStalled();
+            front_.Tick();
             const Layouts layouts = state_.layouts();
             if (layouts.view == nullptr) return;
             CountPartitions(layouts.view);
@@ -325,7 +325,7 @@ void RunningNode::Joined(const Layouts& layouts) {
   }
   EraseDropped(layouts);
   CountPartitions(layouts.view);
-  inbox_.Push(NewLayouts{layouts});
+  lanes_.ToAll(NewLayouts{layouts});
 }
 
 // Nobody asks this node for anything any more.
@@ -352,15 +352,17 @@ absl::Status RunningNode::Serve() {
 
   lane_stats_.filling = opened_.filling;
   lane_.emplace(node, ActorClock(identity_.node().value, actor, now.wall_ms),
-                Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, inbox_, watchdog_.lane());
+                Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, lanes_.of_the_lane(),
+                watchdog_.lane());
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
   network_.SetControl(&*control_);
-  AddNodeMetrics(metrics_, {counters_, lane_stats_, disk_, *engine_, state_, inbox_, admission_, links_,
+  AddNodeMetrics(metrics_, {counters_, lane_stats_, disk_, *engine_, state_, lanes_, admission_, links_,
                             occupied_, damage_, certificate_.get(), [this] { return backend_->outlook(); }});
   watchdog_.AddMetrics(metrics_);
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
-                           .lane = inbox_,
+                           .lanes = lanes_,
+                           .front = front_,
                            .calls = calls_,
                            .admission = admission_,
                            .state = state_,
@@ -516,7 +518,7 @@ void RunningNode::Drain() {
   http_.Ask(NotReady("this node is going out of service"));
   if (servers_ != nullptr) servers_->SetServing(false);
   admission_.End();
-  inbox_.Close();
+  lanes_.Close();
   std::optional<ActorState> clean;
   if (lane_) clean = lane_->Join();
   network_.Flush();

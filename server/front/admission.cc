@@ -71,7 +71,7 @@ void Admission::Submit(Share& share, std::vector<Input> calls, std::span<const s
   const size_t cost = std::accumulate(costs.begin(), costs.end(), size_t{0});
   if (ended_ || (waiting_ == 0 && Allows(share) && used_ + cost <= limits_.bytes)) {
     Charge(share, cost);  // others may do so at the same time: the limit is not exact
-    return lane_.PushAll(std::move(calls));
+    return lanes_.ToKeys(std::move(calls));
   }
   const Micros now = clock_.Read().steady;
   std::vector<Input> small;
@@ -100,7 +100,7 @@ void Admission::Submit(Share& share, std::vector<Input> calls, std::span<const s
     }
     Pump();
   }
-  if (!small.empty()) lane_.PushAll(std::move(small));
+  if (!small.empty()) lanes_.ToKeys(std::move(small));
   Refuse(share, std::move(refused));
 }
 
@@ -135,7 +135,7 @@ void Admission::Pump() {
     passed = allowed ? 0 : passed + 1;
     if (!share.waiting_.empty()) line_.push_back(&share);
   }
-  if (!calls.empty()) lane_.PushAll(std::move(calls));
+  if (!calls.empty()) lanes_.ToKeys(std::move(calls));
 }
 
 // Of two at a time one may be lost.

@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "server/core/message/message.h"
-#include "server/lane/inbox.h"
-#include "server/lane/runtime.h"
 #include "server/front/calls.h"
+#include "server/lane/lanes.h"
+#include "server/lane/runtime.h"
 
 namespace gyre {
 
@@ -50,8 +50,8 @@ class Admission {
   };
 
   // What is given by reference must outlive this.
-  Admission(Limits limits, Clock& clock, Inbox<Input>& lane, Calls& calls)
-      : limits_(limits), clock_(clock), lane_(lane), calls_(calls) {}
+  Admission(Limits limits, Clock& clock, Lanes& lanes, Calls& calls)
+      : limits_(limits), clock_(clock), lanes_(lanes), calls_(calls) {}
 
   // What `call` is charged until its reply is known.
   size_t CostOf(const Call& call) const;
@@ -92,7 +92,7 @@ class Admission {
 
   const Limits limits_;
   Clock& clock_;
-  Inbox<Input>& lane_;
+  Lanes& lanes_;
   Calls& calls_;
   std::atomic<size_t> used_ = 0;             // may be above the limit: what is there is counted
   std::atomic<size_t> reply_bytes_ = 0;      // of used_

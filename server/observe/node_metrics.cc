@@ -5,10 +5,10 @@
 #include <atomic>
 #include <memory>
 
-#include "server/settings/config.h"
 #include "server/core/layout/layout_line.h"
-#include "server/rpc/admin/cluster_status.h"
 #include "server/observe/thread_times.h"
+#include "server/rpc/admin/cluster_status.h"
+#include "server/settings/config.h"
 
 namespace gyre {
 namespace {
@@ -85,7 +85,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   total("gyre_calls_refused_total", "Calls refused for want of memory (limits.call_bytes).",
         [&admission = parts.admission] { return admission.refused(); });
   gauge("gyre_lane_inputs_waiting", "Calls, messages and other inputs that wait for the lane.",
-        [&inbox = parts.inbox] { return inbox.size(); });
+        [&lanes = parts.lanes] { return lanes.inputs_waiting(); });
   gauge("gyre_peer_waiting_bytes", "Bytes of messages to peers that wait for their links.",
         [&links = parts.links] { return links.WaitingBytes(); });
   gauge("gyre_filling", "1 while this node fills a store that was lost, and answers no reads.",

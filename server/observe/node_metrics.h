@@ -1,18 +1,18 @@
 // Which of a node's numbers are shown at /metrics, and by what name.
 #pragma once
 
+#include "server/datadir/occupied_space.h"
+#include "server/datadir/store_damage.h"
+#include "server/front/admission.h"
+#include "server/front/rpc_counters.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
-#include "server/lane/inbox.h"
 #include "server/lane/lane_stats.h"
+#include "server/lane/lanes.h"
 #include "server/observe/metrics.h"
-#include "server/datadir/occupied_space.h"
-#include "server/front/admission.h"
 #include "server/rpc/base/backend.h"
 #include "server/rpc/peer/peer_links.h"
-#include "server/front/rpc_counters.h"
 #include "server/security/certificate_watch.h"
-#include "server/datadir/store_damage.h"
 #include "storage/engine.h"
 
 namespace gyre {
@@ -24,7 +24,7 @@ struct MeasuredParts {
   CommitThread& disk;
   Engine& engine;
   ClusterState& state;
-  const Inbox<Input>& inbox;  // the lane's
+  const Lanes& lanes;
   const Admission& admission;
   const PeerLinks& links;
   const OccupiedSpace& occupied;

@@ -15,7 +15,6 @@
 #include "server/rpc/admin/cluster_status.h"
 #include "server/rpc/base/convert_control.h"
 #include "server/rpc/base/convert_kv.h"
-#include "server/rpc/kv/kv_service.h"
 #include "server/rpc/base/status.h"
 #include "server/rpc/base/topology.h"
 #include "storage/format/row_key.h"
@@ -151,8 +150,8 @@ grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* cont
       },
       false);
   if (place) {
-    const Micros deadline = backend_.clock.Read().steady + TimeoutOf(*context);
-    backend_.lane.Push(ask(Calls::TicketFor(unary_number_, *place), deadline));
+    const Micros deadline = backend_.clock.Read().steady + ServerTimeout(MillisLeft(*context));
+    backend_.lanes.ToKeeper(ask(Calls::TicketFor(unary_number_, *place), deadline));
   } else {
     reactor->Finish(ToGrpc(UnaryCalls::ShuttingDown()));
   }
@@ -195,7 +194,7 @@ grpc::ServerUnaryReactor* AdminService::Repair(grpc::CallbackServerContext* cont
   std::optional<TokenRange> range;
   if (request->has_range()) range = {Token{request->range().begin()}, Token{request->range().end()}};
   if (!request->start() || !request->wait()) {
-    if (request->start()) backend_.lane.Push(RepairNow{.range = range});
+    if (request->start()) backend_.lanes.ToKeeper(RepairNow{.range = range});
     FillRepair(backend_.lane_stats, *reply);
     return Finished(context, absl::OkStatus());
   }
@@ -315,7 +314,7 @@ grpc::ServerUnaryReactor* AdminService::AcceptLoss(grpc::CallbackServerContext* 
     return Finished(context,
                     absl::FailedPreconditionError("this node is not closed: it has no loss to accept"));
   backend_.access.LogChange(*context, *request);
-  backend_.lane.Push(gyre::AcceptLoss{});
+  backend_.lanes.ToKeeper(gyre::AcceptLoss{});
   return Finished(context, absl::OkStatus());
 }
 

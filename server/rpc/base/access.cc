@@ -1,11 +1,9 @@
 // Asks a connection who it is, and the permissions what that means for a call.
 #include "server/rpc/base/access.h"
 
-#include <array>
 #include <grpc/grpc_security_constants.h>
 #include <spdlog/spdlog.h>
 #include <string_view>
-#include <variant>
 #include <vector>
 
 #include "server/rpc/base/status.h"
@@ -20,18 +18,6 @@ absl::StatusOr<Principal> Identify(const grpc::AuthContext& caller) {
   for (const grpc::string_ref& uri : found) uris.emplace_back(uri.data(), uri.size());
   return PrincipalOf(uris);
 }
-
-struct VerbOf {
-  Verb verb;
-  std::string_view name;
-};
-// By the place of a call in its variant.
-constexpr std::array<VerbOf, std::variant_size_v<Call>> kVerbs = {
-    {{Verb::kWrite, "write"}, {Verb::kRead, "read"}, {Verb::kDelete, "delete"}, {Verb::kScan, "scan"}}};
-static_assert(std::is_same_v<std::variant_alternative_t<0, Call>, PutCall>);
-static_assert(std::is_same_v<std::variant_alternative_t<1, Call>, GetCall>);
-static_assert(std::is_same_v<std::variant_alternative_t<2, Call>, DeleteCall>);
-static_assert(std::is_same_v<std::variant_alternative_t<3, Call>, ScanCall>);
 
 }  // namespace
 
@@ -65,20 +51,6 @@ void Access::LogChange(const grpc::ServerContextBase& context,
     if (principal.ok()) who = ToString(*principal) + " at " + who;
   }
   spdlog::info("{}: {} {}", who, request.GetDescriptor()->name(), BoundedMessage(request.ShortDebugString()));
-}
-
-absl::Status CheckRights(const Rights* rights, const Call& call) {
-  if (rights == nullptr) return absl::OkStatus();
-  const std::string& keyspace =
-      std::visit([](const auto& c) -> const std::string& { return c.keyspace; }, call);
-  const auto* const put = std::get_if<PutCall>(&call);
-  const bool would_read =
-      put != nullptr && put->delta && !rights->May(Verb::kRead, keyspace);  // an add tells the sum
-  const VerbOf& verb = kVerbs[would_read ? 1 : call.index()];
-  if (rights->May(verb.verb, keyspace)) return absl::OkStatus();
-  return absl::PermissionDeniedError("no permission to " + std::string(verb.name) + " in keyspace " +
-                                     (keyspace.empty() ? "default" : keyspace) +
-                                     ": an operator can give it by security.permissions of the nodes");
 }
 
 }  // namespace gyre

@@ -6,7 +6,6 @@
 #include <grpcpp/grpcpp.h>
 #include <string>
 
-#include "server/core/message/call.h"
 #include "server/security/permissions.h"
 #include "server/security/principal.h"
 
@@ -33,8 +32,5 @@ class Access {
  private:
   const Permissions* permissions_;
 };
-
-// Whether one call is within `rights` (nullptr: every call is). PERMISSION_DENIED, a sentence.
-absl::Status CheckRights(const Rights* rights, const Call& call);
 
 }  // namespace gyre

@@ -6,16 +6,17 @@
 
 #include "proto/admin.pb.h"
 #include "server/core/message/message.h"
+#include "server/front/admission.h"
+#include "server/front/calls.h"
+#include "server/front/front.h"
+#include "server/front/rpc_counters.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
-#include "server/lane/inbox.h"
 #include "server/lane/lane_stats.h"
+#include "server/lane/lanes.h"
 #include "server/rpc/base/access.h"
-#include "server/front/admission.h"
-#include "server/front/calls.h"
 #include "server/rpc/base/liveness.h"
-#include "server/front/rpc_counters.h"
 
 namespace gyre {
 
@@ -32,7 +33,8 @@ struct Outlook {
 struct Backend {
   NodeId self;
   Clock& clock;
-  Inbox<Input>& lane;
+  Lanes& lanes;
+  Front& front;
   Calls& calls;
   Admission& admission;  // between clients and the lane
   ClusterState& state;
@@ -48,17 +50,5 @@ struct Backend {
 
   Outlook outlook() const { return {self, clock, state, lane_stats, liveness}; }
 };
-
-// FAILED_PRECONDITION for a call that a member of the release before would carry out wrongly.
-inline absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
-  const auto* const put = std::get_if<PutCall>(&call);
-  if (put == nullptr || !put->keep_expiry) return absl::OkStatus();
-  const std::shared_ptr<const View> view = state.view();
-  if (view == nullptr || !AnyMemberRuns02(*view, *state.known())) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "keep_expiry needs version 0.3.0 on every member, but one runs 0.2; nothing was changed. Upgrade it, "
-      "or read the "
-      "key and give its expiry");
-}
 
 }  // namespace gyre

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <algorithm>
+#include <chrono>
 #include <string>
 #include <string_view>
 
@@ -27,6 +29,14 @@ inline grpc::Status ToGrpc(const absl::Status& status) {
 
 inline absl::Status NotFormed() {
   return absl::UnavailableError("this node has not joined a cluster yet: it still looks for the others");
+}
+
+// What is left of a unary call's deadline: at least 1, or 0 if it has none.
+inline int64_t MillisLeft(const grpc::CallbackServerContext& context) {
+  using std::chrono::milliseconds;
+  const auto left =
+      std::chrono::duration_cast<milliseconds>(context.deadline() - std::chrono::system_clock::now());
+  return left < std::chrono::hours(24) ? std::max<int64_t>(left.count(), 1) : 0;
 }
 
 // Ends a unary call with a status.

@@ -1,18 +1,19 @@
 // The public service.
 #include "server/rpc/kv/kv_service.h"
 
+#include <functional>
 #include <optional>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/front/unary_calls.h"
 #include "server/rpc/base/convert_kv.h"
 #include "server/rpc/base/parse.h"
-#include "server/rpc/kv/session.h"
 #include "server/rpc/base/status.h"
 #include "server/rpc/base/topology.h"
-#include "server/front/unary_calls.h"
+#include "server/rpc/kv/session.h"
 
 namespace gyre {
 namespace {
@@ -42,14 +43,6 @@ class Answer : public grpc::ServerUnaryReactor {
 
 }  // namespace
 
-Micros TimeoutOf(const grpc::CallbackServerContext& context) {
-  using std::chrono::milliseconds;
-  const auto left =
-      std::chrono::duration_cast<milliseconds>(context.deadline() - std::chrono::system_clock::now());
-  const bool bounded = left < std::chrono::hours(24);
-  return ServerTimeout(bounded ? std::max<int64_t>(left.count(), 1) : 0);
-}
-
 KvService::KvService(Backend& backend)
     : backend_(backend), unary_(std::make_shared<UnaryCalls>()), unary_number_(backend.calls.Add(unary_)) {}
 
@@ -65,18 +58,8 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   backend_.counters.unary_calls.fetch_add(1, std::memory_order_relaxed);
   Request parsed;
   if (absl::Status status = Parse(request, parsed); !status.ok()) return Finished(context, status);
-  absl::StatusOr<Call> call = ToCall(std::move(parsed));
-  if (!call.ok()) return Finished(context, call.status());
-  if (absl::Status status = CheckMembersKnow(backend_.state, *call); !status.ok())
-    return Finished(context, status);
-  if (absl::Status status = CheckRights(backend_.access.RightsOf(*context), *call); !status.ok()) {
-    backend_.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
-    return Finished(context, status);
-  }
-  const Micros timeout = TimeoutOf(*context);
-  const size_t cost = backend_.admission.CostOf(*call);
   auto* const reactor = new Answer(backend_.admission, share_);  // deletes itself
-  const auto done = [this, context, reactor, reply, cost](CallResult result) {
+  const auto done = [this, context, reactor, reply](size_t cost, CallResult result) {
     constexpr bool kReads = !std::is_same_v<Result, WriteResult>;
     if (kReads && result.status.ok() && !backend_.admission.HasRoomForReply()) {
       result.status = Session::TooManyReplies();
@@ -101,16 +84,14 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
     }
     reactor->Leave(ToGrpc(result.status), cost, reply->Length());
   };
-  const std::optional<uint32_t> place = unary_->Add(done, std::is_same_v<Result, WriteResult>);
-  if (!place) {
-    reactor->Leave(ToGrpc(UnaryCalls::ShuttingDown()), 0, 0);
-    return reactor;
-  }
-  const Micros now = backend_.clock.Read().steady;
-  backend_.counters.NoteKeys(*call, backend_.state, now);
-  std::vector<Input> calls;
-  calls.push_back(ClientCall{Calls::TicketFor(unary_number_, *place), *std::move(call), now + timeout, now});
-  backend_.admission.Submit(share_, std::move(calls), {&cost, 1});
+  const auto expect = [&](std::span<const size_t> costs) {
+    const auto place = unary_->Add(std::bind_front(done, costs[0]), std::is_same_v<Result, WriteResult>);
+    if (!place) reactor->Leave(ToGrpc(UnaryCalls::ShuttingDown()), 0, 0);
+    return place;
+  };
+  std::vector<Front::Request> one;
+  one.push_back({ToCall(std::move(parsed)), MillisLeft(*context)});
+  backend_.front.Submit({unary_number_, backend_.access.RightsOf(*context), share_}, std::move(one), expect);
   return reactor;
 }
 

@@ -4,13 +4,10 @@
 #include <memory>
 
 #include "proto/kv.grpc.pb.h"
-#include "server/rpc/base/backend.h"
 #include "server/front/unary_calls.h"
+#include "server/rpc/base/backend.h"
 
 namespace gyre {
-
-// What is left of a unary call's deadline, a little less, so that the answer still arrives in time.
-Micros TimeoutOf(const grpc::CallbackServerContext& context);
 
 // Calls come as bytes, so that they are parsed with a bound.
 using KvMethods = v1::Kv::WithRawCallbackMethod_Put<

@@ -9,18 +9,6 @@
 #include "server/rpc/base/status.h"
 
 namespace gyre {
-namespace {
-
-constexpr int64_t kDefaultTimeoutMs = 5000;
-constexpr int64_t kTimeoutMsMax = 10 * 60 * 1000;
-
-}  // namespace
-
-Micros ServerTimeout(int64_t client_timeout_ms) {
-  const int64_t asked =
-      client_timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(client_timeout_ms, kTimeoutMsMax);
-  return Micros{std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1)};
-}
 
 std::shared_ptr<Session> Session::Start(Backend& backend, grpc::CallbackServerContext* context) {
   std::shared_ptr<Session> session(new Session(backend, context));
@@ -36,10 +24,7 @@ void Session::OnReadDone(bool ok) {
     parsed = Parse(std::move(incoming_), *batch_);
     incoming_.Clear();
   }
-  std::vector<Input> calls;
-  std::vector<size_t> costs;
   {
-    const Now now = backend_.clock.Read();
     const absl::MutexLock lock(&mutex_);
     if (!ok || !parsed.ok() || gone_) {
       reading_ = false;
@@ -47,36 +32,9 @@ void Session::OnReadDone(bool ok) {
       if (end_.ok()) end_ = parsed;
       return FinishIfOver();
     }
-    calls.reserve(static_cast<size_t>(batch_->requests_size()));
-    costs.reserve(calls.capacity());
-    backend_.counters.session_calls.fetch_add(calls.capacity(), std::memory_order_relaxed);
-    size_t reply_bytes = 0;
-    for (v1::SessionRequest& request : *batch_->mutable_requests()) {
-      const uint64_t id = request.id();
-      const Micros deadline = now.steady + ServerTimeout(request.timeout_ms());
-      absl::StatusOr<Call> call = ToCall(std::move(request));
-      if (absl::Status status = call.ok() ? CheckMembersKnow(backend_.state, *call) : call.status();
-          !status.ok()) {
-        reply_bytes += AddReply(id, {.status = std::move(status)});
-        continue;
-      }
-      if (absl::Status status = CheckRights(rights_, *call); !status.ok()) {
-        backend_.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
-        reply_bytes += AddReply(id, {.status = std::move(status)});
-        continue;
-      }
-      backend_.counters.NoteKeys(*call, backend_.state, now.steady);
-      const uint32_t place = next_place_++;
-      costs.push_back(backend_.admission.CostOf(*call));
-      asked_[place] = {id, costs.back()};
-      calls.push_back(ClientCall{Calls::TicketFor(number_, place), *std::move(call), deadline, now.steady});
-    }
-    backend_.admission.Answered(share_, 0, reply_bytes);
-    WriteNext();
     looking_ = true;
   }
-  batch_.Clear();
-  if (!calls.empty()) backend_.admission.Submit(share_, std::move(calls), costs);
+  SubmitBatch();
   bool gone = false;
   {
     const absl::MutexLock lock(&mutex_);
@@ -89,6 +47,27 @@ void Session::OnReadDone(bool ok) {
   backend_.admission.Drop(share_);  // its client left while these were submitted
   const absl::MutexLock lock(&mutex_);
   FinishIfOver();
+}
+
+void Session::SubmitBatch() {
+  const auto count = static_cast<size_t>(batch_->requests_size());
+  backend_.counters.session_calls.fetch_add(count, std::memory_order_relaxed);
+  std::vector<uint64_t> ids;
+  std::vector<Front::Request> requests;
+  ids.reserve(count);
+  requests.reserve(count);
+  for (v1::SessionRequest& request : *batch_->mutable_requests()) {
+    ids.push_back(request.id());
+    const int64_t timeout_ms = request.timeout_ms();
+    requests.push_back({ToCall(std::move(request)), timeout_ms});
+  }
+  batch_.Clear();
+  backend_.front.Submit({number_, rights_, share_}, std::move(requests), [&](std::span<const size_t> costs) {
+    const absl::MutexLock lock(&mutex_);
+    const uint32_t first = next_place_;
+    for (size_t i = 0; i < count; ++i) asked_[next_place_++] = {ids[i], costs[i]};
+    return first;
+  });
 }
 
 void Session::ReadNext() {

@@ -42,6 +42,7 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
 
   Session(Backend& backend, grpc::CallbackServerContext* context)
       : backend_(backend), context_(context), rights_(backend.access.RightsOf(*context)) {}
+  void SubmitBatch() ABSL_LOCKS_EXCLUDED(mutex_);
   size_t AddReply(uint64_t id, CallResult result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ReadNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -82,8 +83,5 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
   bool done_ ABSL_GUARDED_BY(mutex_) = false;  // gRPC has let go
 };
-
-// Milliseconds that the server gives itself of a client's timeout, so that its answer still arrives in time.
-Micros ServerTimeout(int64_t client_timeout_ms);
 
 }  // namespace gyre

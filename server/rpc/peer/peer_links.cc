@@ -22,8 +22,8 @@ bool MayLink(const Layouts& layouts, NodeId node) {
   return layouts.HasMember(node) || std::ranges::binary_search(layouts.view->layout.removed, node);
 }
 
-PeerLinks::PeerLinks(NodeId self, Clock& clock, Inbox<Input>& lane, PeerLink::World world)
-    : self_(self), clock_(clock), started_(clock.Read().steady), lane_(lane), world_(world) {}
+PeerLinks::PeerLinks(NodeId self, Clock& clock, Lanes& lanes, PeerLink::World world)
+    : self_(self), clock_(clock), started_(clock.Read().steady), lanes_(lanes), world_(world) {}
 
 std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const ClusterState::Known& known,
                                            const std::vector<NodeId>& suspects) {
@@ -109,9 +109,9 @@ void PeerLinks::TellLane(NodeId node, Peer& peer) {
   const bool up = linked && !peer.suspected;
   if (std::exchange(peer.asked, up) == up) return;
   if (up) {
-    lane_.Push(PeerUp{node});
+    lanes_.ToAll(PeerUp{node});
   } else {
-    lane_.Push(PeerDown{node});
+    lanes_.ToAll(PeerDown{node});
   }
 }
 
@@ -136,7 +136,7 @@ void PeerLinks::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {
   for (Message& refusal : link->Send(layout, std::move(batch))) {
     refusals.push_back(FromPeer{to, layout, std::move(refusal)});
   }
-  if (!refusals.empty()) lane_.PushAll(std::move(refusals));
+  if (!refusals.empty()) lanes_.ToKeys(std::move(refusals));
 }
 
 Liveness PeerLinks::LivenessOf(NodeId node) const {

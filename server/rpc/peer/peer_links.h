@@ -16,7 +16,7 @@
 #include "proto/peer.grpc.pb.h"
 #include "server/core/message/message.h"
 #include "server/lane/cluster_state.h"
-#include "server/lane/inbox.h"
+#include "server/lane/lanes.h"
 #include "server/lane/runtime.h"
 #include "server/rpc/base/liveness.h"
 #include "server/rpc/peer/peer_link.h"
@@ -28,7 +28,7 @@ bool MayLink(const Layouts& layouts, NodeId node);
 
 class PeerLinks {
  public:
-  PeerLinks(NodeId self, Clock& clock, Inbox<Input>& lane, PeerLink::World world);
+  PeerLinks(NodeId self, Clock& clock, Lanes& lanes, PeerLink::World world);
   ~PeerLinks() { Stop(); }
 
   // Who the members are, where they live and (sorted by id) who of them is suspected: opens, re-opens and
@@ -74,7 +74,7 @@ class PeerLinks {
   const NodeId self_;
   Clock& clock_;
   const Micros started_;
-  Inbox<Input>& lane_;
+  Lanes& lanes_;
   const PeerLink::World world_;
 
   mutable absl::Mutex mutex_;

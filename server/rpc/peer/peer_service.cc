@@ -6,11 +6,11 @@
 
 #include "proto/arena_message.h"
 #include "server/rpc/base/convert_control.h"
+#include "server/rpc/base/status.h"
 #include "server/rpc/peer/convert_peer.h"
 #include "server/rpc/peer/peer_format.h"
 #include "server/rpc/peer/peer_link.h"
 #include "server/rpc/peer/peer_links.h"
-#include "server/rpc/base/status.h"
 
 namespace gyre {
 namespace {
@@ -153,7 +153,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     }
     backend_.counters.peer_frames_received.fetch_add(1, std::memory_order_relaxed);
     backend_.counters.peer_messages_received.fetch_add(received, std::memory_order_relaxed);
-    backend_.lane.PushAll(std::move(inputs));
+    backend_.lanes.ToKeys(std::move(inputs));
   }
 
   Backend& backend_;

@@ -1,0 +1,106 @@
+// From a client's call to an input of a lane, or to a refusal.
+#include "server/front/front.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "server/core/base/overloaded.h"
+
+namespace gyre {
+namespace {
+
+constexpr int64_t kDefaultTimeoutMs = 5000;
+constexpr int64_t kTimeoutMsMax = 10 * 60 * 1000;
+
+absl::Status CheckRight(const Rights& rights, Verb verb, const char* name, const std::string& keyspace) {
+  if (rights.May(verb, keyspace)) return absl::OkStatus();
+  return absl::PermissionDeniedError("no permission to " + std::string(name) + " in keyspace " +
+                                     (keyspace.empty() ? "default" : keyspace) +
+                                     ": an operator can give it by security.permissions of the nodes");
+}
+
+absl::Status CheckRights(const Rights& rights, const Call& call) {
+  return std::visit(
+      Overloaded{
+          [&](const PutCall& put) {
+            absl::Status status;
+            if (put.delta)
+              status = CheckRight(rights, Verb::kRead, "read", put.keyspace);  // it tells the sum
+            status.Update(CheckRight(rights, Verb::kWrite, "write", put.keyspace));
+            return status;
+          },
+          [&](const GetCall& get) { return CheckRight(rights, Verb::kRead, "read", get.keyspace); },
+          [&](const DeleteCall& del) { return CheckRight(rights, Verb::kDelete, "delete", del.keyspace); },
+          [&](const ScanCall& scan) { return CheckRight(rights, Verb::kScan, "scan", scan.keyspace); }},
+      call);
+}
+
+absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
+  const auto* const put = std::get_if<PutCall>(&call);
+  if (put == nullptr || !put->keep_expiry) return absl::OkStatus();
+  const std::shared_ptr<const View> view = state.view();
+  if (view == nullptr || !AnyMemberRuns02(*view, *state.known())) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "keep_expiry needs version 0.3.0 on every member, but one runs 0.2; nothing was changed. "
+      "Upgrade it, or read the key and give its expiry");
+}
+
+}  // namespace
+
+Micros ServerTimeout(int64_t client_timeout_ms) {
+  const int64_t asked =
+      client_timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(client_timeout_ms, kTimeoutMsMax);
+  return Micros{std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1)};
+}
+
+absl::Status Front::Check(const Caller& caller, const Call& call) {
+  if (caller.rights != nullptr) {
+    if (absl::Status status = CheckRights(*caller.rights, call); !status.ok()) {
+      counters_.calls_denied.fetch_add(1, std::memory_order_relaxed);
+      return status;
+    }
+  }
+  return CheckMembersKnow(state_, call);
+}
+
+void Front::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {
+  std::vector<size_t> costs;
+  costs.reserve(requests.size());
+  for (Request& request : requests) {
+    if (request.call.ok()) {
+      if (absl::Status status = Check(caller, *request.call); !status.ok()) request.call = std::move(status);
+    }
+    costs.push_back(request.call.ok() ? admission_.CostOf(*request.call) : 0);
+  }
+  const std::optional<uint32_t> first = expect(costs);
+  if (!first) return;
+
+  const Micros now = clock_.Read().steady;
+  std::vector<Input> calls;
+  calls.reserve(requests.size());
+  std::vector<Outbox::Reply> refusals;
+  uint32_t place = *first;
+  for (Request& request : requests) {
+    const Ticket ticket = Calls::TicketFor(caller.waiter, place++);
+    if (!request.call.ok()) {
+      refusals.push_back({.ticket = ticket, .result = {.status = std::move(request.call).status()}});
+      continue;
+    }
+    counters_.NoteKeys(*request.call, state_, now);
+    calls.push_back(
+        ClientCall{ticket, *std::move(request.call), now + ServerTimeout(request.timeout_ms), now});
+  }
+  if (!refusals.empty()) {
+    std::erase(costs, 0);  // a call that is submitted always costs something
+    calls_.Answer(std::move(refusals));
+  }
+  if (!calls.empty()) admission_.Submit(caller.share, std::move(calls), costs);
+}
+
+void Front::Tick() {
+  admission_.Tick();
+  if (admission_.tight()) calls_.GiveUpStalled();
+}
+
+}  // namespace gyre
