@@ -246,7 +246,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .tell = [this](const std::string& address,
                      const control::Message& message) { teller_.Tell(address, message); },
       .new_layouts = [this](const Layouts& layouts) { Joined(layouts); },
-      .steps = [this] { return lane_stats_.steps(); },
+      .steps = [this] { return lane_stats_.Read().steps; },
       .known =
           [this](const ClusterState::Known& known, const std::vector<NodeId>& suspects) {
             LogClock();
@@ -257,7 +257,9 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
       .facts =
-          [this] { return FactsOfNode(lane_stats_, disk_, *engine_, state_.layouts(), occupied_.bytes()); },
+          [this] {
+            return FactsOfNode(lane_stats_.Read(), disk_, *engine_, state_.layouts(), occupied_.bytes());
+          },
       .log = Log,
       .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },
@@ -276,11 +278,11 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
 
 // Once when the clock goes wrong, and once when it is right again.
 void RunningNode::LogClock() {
-  const bool off = lane_stats_.clock_is_off;
+  const bool off = lane_stats_.Read().clock_is_off;
   if (std::exchange(clock_was_off_, off) == off) return;
   if (off) {
     Warn(
-        "this node's clock differs by " + std::to_string(lane_stats_.clock_offset_ms) +
+        "this node's clock differs by " + std::to_string(lane_stats_.Read().clock_offset_ms) +
         " ms from the median of the members' clocks, more than limits.clock_drift_ms: other nodes coordinate "
         "its "
         "writes until it is set right");
@@ -350,7 +352,7 @@ absl::Status RunningNode::Serve() {
   absl::StatusOr<Membership> membership = MakeMembership();
   if (!membership.ok()) return membership.status();
 
-  lane_stats_.filling = opened_.filling;
+  lane_stats_.Publish({.filling = opened_.filling});
   lane_.emplace(node, ActorClock(identity_.node().value, actor, now.wall_ms),
                 Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, lanes_.of_the_lane(),
                 watchdog_.lane());
@@ -405,7 +407,7 @@ absl::Status RunningNode::Serve() {
 absl::Status RunningNode::TellReady() {
   const absl::MutexLock lock(&ready_mutex_);
   absl::Status ready = watchdog_.alive();
-  ready.Update(ReadinessOf(lane_stats_));
+  ready.Update(ReadinessOf(lane_stats_.Read()));
   servers_->SetServing(ready.ok());
   return ready;
 }
@@ -432,7 +434,7 @@ void RunningNode::Tend() {
   if (const std::shared_ptr<const View> view = state_.view()) {
     partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
   }
-  if (const bool closed = lane_stats_.closed; !std::exchange(was_closed_, closed) && closed) {
+  if (const bool closed = lane_stats_.Read().closed; !std::exchange(was_closed_, closed) && closed) {
     spdlog::error(
         "linearizable keys are closed: too few of their replicas have their stores to tell what was decided. "
         "Bring those back, or go on without: gyre cluster accept-loss");
@@ -495,7 +497,7 @@ bool RunningNode::DiskIsFull() const {
 // compaction replaces, and a node whose disk is full would never get that far.
 void RunningNode::LetGoOfSetAside() {
   if (!opened_.set_aside) return;
-  const bool full = !lane_stats_.filling &&
+  const bool full = !lane_stats_.Read().filling &&
                     absl::IsNotFound(engine_->Get(Table::kMeta, kMetaFilling).status()) &&
                     engine_->Sync().ok();
   if (!full && !DiskIsFull()) return;

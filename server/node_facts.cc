@@ -8,19 +8,18 @@
 
 namespace gyre {
 
-NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engine& engine,
+NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, Engine& engine,
                            const Layouts& layouts, uint64_t occupied_bytes) {
   const Engine::Size size = engine.EstimateSize();
   std::map<NodeId, uint64_t> hints_for;
-  for (const auto& [node, hints] : lane.hints()) {
+  for (const auto& [node, hints] : *lane.hints) {
     if (hints.hints > 0) hints_for[node] = hints.hints;
   }
   const std::map<uint32_t, RowTotals> rows = disk.totals();
   uint64_t counted = 0;
   for (const auto& [keyspace, totals] : rows) counted += totals.rows;
-  // Until the lane goes by the newest layouts it does not know what they do not give it. First its
-  // steps, for what it says after them is not older.
-  const bool adopts = lane.steps().stamp != layouts.stamp;
+  // Until the lane goes by the newest layouts it does not know what they do not give it.
+  const bool adopts = lane.steps.stamp != layouts.stamp;
   NodeFactsValue facts = {.keys = rows.empty() ? size.keys : counted,
                           .keys_exact = !rows.empty() && disk.totals_are_exact(),
                           .bytes = size.bytes,
@@ -45,9 +44,9 @@ NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engi
   return facts;
 }
 
-absl::Status ReadinessOf(const LaneStats& lane) {
+absl::Status ReadinessOf(const NodeNumbers& lane) {
   // The lane serves, and it hears of the layout after the state that all threads see.
-  if (lane.steps().epoch == 0) return absl::UnavailableError("not in a cluster yet");
+  if (lane.steps.epoch == 0) return absl::UnavailableError("not in a cluster yet");
   if (!lane.confirmed) {
     return absl::UnavailableError(
         "no other member has said yet that this process of the node still belongs to the cluster: it has "

@@ -4,16 +4,16 @@
 #include "server/core/membership/membership_messages.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
-#include "server/lane/lane_stats.h"
+#include "server/lane/node_numbers.h"
 
 namespace gyre {
 
 // Cheap enough for every round. Any thread.
-NodeFactsValue FactsOfNode(const LaneStats& lane, const CommitThread& disk, Engine& engine,
+NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, Engine& engine,
                            const Layouts& layouts, uint64_t occupied_bytes);
 
 // OK, or UNAVAILABLE with why the node is not to be counted on yet.
-absl::Status ReadinessOf(const LaneStats& lane);
+absl::Status ReadinessOf(const NodeNumbers& lane);
 
 // `configured`, or less while a member is known to run 0.2: that lists a whole partition to repair one row.
 RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterState::Known& known);

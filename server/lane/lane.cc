@@ -74,7 +74,7 @@ void Lane::Arrived(Now now, const Input& input) {
     if (!batch->status.ok()) Rebase(now, batch->rows, again_);
   } else if (const auto* row = std::get_if<RowRead>(&input)) {
     --rows_on_disk_;
-    ++(row->from_file ? disk_reads_ : cached_reads_);
+    ++(row->from_file ? numbers_.disk_reads : numbers_.cached_reads);
     taken_bytes_ += BytesRead(row->record);
   } else if (const auto* page = std::get_if<PageRead>(&input)) {
     --PagesOf(page->request).reading;
@@ -105,7 +105,7 @@ void Lane::ReadRows(Now now) {
     rows_.pop_front();
     const bool looks = ++looks_ <= kLooksMax || runtime_.disk.ReadsWait();
     if (auto record = looks ? runtime_.disk.ReadCachedRow(row_key) : std::nullopt) {
-      ++cached_reads_;
+      ++numbers_.cached_reads;
       read_bytes_ += BytesRead(*record);
       node_.Step(now, RowRead{std::move(row_key), *std::move(record)}, out_);
     } else {
@@ -203,84 +203,66 @@ void Lane::StartCommit() {
 
 void Lane::Publish(Now now) {
   const Exchange& exchange = node_.exchange();
-  const ExchangeCounters& counters = exchange.counters();
-  const auto set = [](auto& to, auto value) { to.store(value, std::memory_order_relaxed); };
-  set(runtime_.stats.calls_in_flight, node_.calls_in_flight());
-  set(runtime_.stats.peer_messages_refused, node_.peer_messages_refused());
-  set(runtime_.stats.row_cache_hits, node_.replica().rows().hits());
-  set(runtime_.stats.cached_reads, cached_reads_);
-  set(runtime_.stats.disk_reads, disk_reads_);
-  set(runtime_.stats.disk_reads_waiting, rows_on_disk_);
-  set(runtime_.stats.ranges_compared, counters.ranges_compared);
-  set(runtime_.stats.records_compared, counters.records_compared);
-  set(runtime_.stats.records_sent, counters.records_sent);
-  set(runtime_.stats.repair_bytes_sent, counters.bytes_sent);
-  set(runtime_.stats.hash_bytes_sent, counters.hash_bytes);
-  set(runtime_.stats.unequal_ranges, exchange.unequal());
-  set(runtime_.stats.exchange_busy, exchange.busy());
-  runtime_.stats.exchange_rounds.store(counters.rounds, std::memory_order_release);
-  LaneStats::Hints hints;
+  numbers_.calls_in_flight = node_.calls_in_flight();
+  numbers_.peer_messages_refused = node_.peer_messages_refused();
+  numbers_.row_cache_hits = node_.replica().rows().hits();
+  numbers_.disk_reads_waiting = rows_on_disk_;
+  numbers_.unequal_ranges = exchange.unequal();
+  numbers_.repair_busy = exchange.busy();
+  numbers_.repair = exchange.counters();
+  NodeNumbers::Hints hints;
   uint64_t held = 0;
   for (const auto& [node, count] : node_.replica().hints()) {
     hints[node] = {.hints = count.hints, .bytes = count.bytes};
     held += count.hints;
   }
   for (const auto& [node, delivered] : node_.replica().hints_delivered()) hints[node].delivered = delivered;
-  set(runtime_.stats.hints_held, held);
-  set(runtime_.stats.confirmed, node_.confirmed());
-  set(runtime_.stats.abstains, node_.catch_up().abstains());
-  set(runtime_.stats.closed, node_.catch_up().closed());
-  set(runtime_.stats.rounds_read, node_.consensus().reads);
-  set(runtime_.stats.rounds_decided, node_.consensus().decided);
-  set(runtime_.stats.rounds_failed, node_.consensus().failed);
-  set(runtime_.stats.filling, exchange.filling());
-  set(runtime_.stats.dropping, !node_.dropper().done());
-  set(runtime_.stats.hints_refused, node_.replica().hints_refused());
-  set(runtime_.stats.hints_counted, node_.handoff().counted());
-  set(runtime_.stats.clock_offset_ms, node_.stable_cut().clock_offset_ms());
-  set(runtime_.stats.clock_is_off, node_.stable_cut().clock_is_off());
-  set(runtime_.stats.records_from_the_future, node_.replica().records_from_the_future());
-  set(runtime_.stats.stable_cut_ms, MillisOfCounter(node_.replica().cuts().all));
-  runtime_.stats.SetSteps(node_.steps());
-  PublishMoves(now);
-  if (hints != hints_) {
-    hints_ = hints;
-    runtime_.stats.SetHints(std::move(hints));
-  }
-  if (node_.stable_cut().blockers() != blockers_) {
-    blockers_ = node_.stable_cut().blockers();
-    LaneStats::Blockers blockers;
-    for (const StableCut::Blocker& each : blockers_) blockers.push_back({each.node, each.why});
-    runtime_.stats.SetCutBlockers(std::move(blockers));
-  }
+  numbers_.hints_held = held;
+  numbers_.confirmed = node_.confirmed();
+  numbers_.abstains = node_.catch_up().abstains();
+  numbers_.closed = node_.catch_up().closed();
+  numbers_.consensus = node_.consensus();
+  numbers_.filling = exchange.filling();
+  numbers_.dropping = !node_.dropper().done();
+  numbers_.hints_refused = node_.replica().hints_refused();
+  numbers_.hints_counted = node_.handoff().counted();
+  numbers_.clock_offset_ms = node_.stable_cut().clock_offset_ms();
+  numbers_.clock_is_off = node_.stable_cut().clock_is_off();
+  numbers_.records_from_the_future = node_.replica().records_from_the_future();
+  numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().all);
+  numbers_.steps = node_.steps();
+  CountMoves(now);
+  if (hints != *numbers_.hints) numbers_.hints = std::make_shared<const NodeNumbers::Hints>(std::move(hints));
+  if (const auto& blockers = node_.stable_cut().blockers(); blockers != *numbers_.cut_blockers)
+    numbers_.cut_blockers = std::make_shared<const NodeNumbers::Blockers>(blockers);
+  runtime_.stats.Publish(numbers_);
 }
 
-void Lane::PublishMoves(Now now) {
+void Lane::CountMoves(Now now) {
   const Movement& movement = node_.movement();
   const Refill& refill = node_.refill();
-  const auto set = [](auto& to, auto value) { to.store(value, std::memory_order_relaxed); };
   const uint64_t bound = movement.control().bytes_per_second;
-  set(runtime_.stats.move_keys_received, node_.moved().keys_received());
-  set(runtime_.stats.move_bytes_received, node_.moved().bytes_received());
-  set(runtime_.stats.refill_keys_received, node_.refilled().keys_received());
-  set(runtime_.stats.refill_bytes_received, node_.refilled().bytes_received());
-  set(runtime_.stats.moves_advance, movement.advances());
-  set(runtime_.stats.moves_paused, movement.control().paused);
-  set(runtime_.stats.move_bytes_per_second, bound == 0 ? Headroom::kRateMax : bound);
-  set(runtime_.stats.taken_bytes_per_second, node_.taking().Measured(now.steady));
-  set(runtime_.stats.headroom_bytes_per_second, node_.headroom().rate());
+  numbers_.move_keys_received = node_.moved().keys_received();
+  numbers_.move_bytes_received = node_.moved().bytes_received();
+  numbers_.refill_keys_received = node_.refilled().keys_received();
+  numbers_.refill_bytes_received = node_.refilled().bytes_received();
+  numbers_.moves_advance = movement.advances();
+  numbers_.moves_paused = movement.control().paused;
+  numbers_.move_bytes_per_second = bound == 0 ? Headroom::kRateMax : bound;
+  numbers_.taken_bytes_per_second = node_.taking().Measured(now.steady);
+  numbers_.headroom_bytes_per_second = node_.headroom().rate();
   const size_t tasks = movement.tasks().size() + refill.tasks().size();
   // With hundreds of keyspaces, the list would cost more than the rest of a turn.
   constexpr size_t kTasksEachTurnMax = 500;
-  const bool same_tasks = std::exchange(moves_published_, tasks) == tasks;
+  const bool same_tasks = numbers_.moves->size() == tasks;
   if (same_tasks && (tasks == 0 || (tasks > kTasksEachTurnMax && now.steady < publish_moves_at_))) return;
   publish_moves_at_ = now.steady + Millis(100);
-  LaneStats::Moves moves;
+  NodeNumbers::Moves moves;
   for (size_t i = 0; i < movement.tasks().size(); ++i)
     moves.push_back(StatsOf(movement.tasks()[i], movement.running(i)));
   for (size_t i = 0; i < refill.tasks().size(); ++i)
     moves.emplace_back(StatsOf(refill.tasks()[i], refill.running(i))).refill = true;
-  runtime_.stats.SetMoves(std::move(moves));
+  numbers_.moves = std::make_shared<const NodeNumbers::Moves>(std::move(moves));
 }
 
 void Lane::SendAll() {

@@ -66,7 +66,7 @@ class Lane {
   void Collect(Now now, std::vector<Input>& to_self);
   void StartCommit();
   void Publish(Now now);
-  void PublishMoves(Now now);
+  void CountMoves(Now now);
   void SendAll();
 
   NodeId self_;
@@ -85,14 +85,10 @@ class Lane {
   size_t looks_ = 0;        // into the caches, in this turn
   size_t read_bytes_ = 0;   // from the caches, in this turn
   size_t taken_bytes_ = 0;  // of rows from the disk, in this turn
-  uint64_t cached_reads_ = 0;
-  uint64_t disk_reads_ = 0;
-  Disk::Batch waiting_;  // for the disk
+  Disk::Batch waiting_;     // for the disk
   bool committing_ = false;
   NodeId layout_wanted_from_;
-  LaneStats::Hints hints_;                    // as last published
-  std::vector<StableCut::Blocker> blockers_;  // the same
-  size_t moves_published_ = 0;                // how many
+  NodeNumbers numbers_;
   Micros publish_moves_at_;
 };
 

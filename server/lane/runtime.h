@@ -8,7 +8,7 @@
 
 #include "server/core/base/time.h"
 #include "server/core/message/message.h"
-#include "server/lane/lane_stats.h"
+#include "server/lane/node_numbers.h"
 
 namespace gyre {
 

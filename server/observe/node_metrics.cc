@@ -15,18 +15,19 @@ namespace {
 
 void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
   using Kind = Metrics::Kind;
-  const auto from = [&](const char* place, const std::atomic<uint64_t>& reads) {
+  const auto from = [&](const char* place, uint64_t NodeNumbers::*reads) {
     metrics.AddCallback(Kind::kCounter, "gyre_row_reads_total",
                         "Rows that were needed, by where they came from. block_cache includes memtables, and "
                         "rows that a filter ruled out; disk includes the page cache.",
-                        [&reads] { return static_cast<double>(reads.load()); }, {{"from", place}});
+                        [&lane = parts.lane, reads] { return static_cast<double>(lane.Read().*reads); },
+                        {{"from", place}});
   };
-  from("row_cache", parts.lane.row_cache_hits);
-  from("block_cache", parts.lane.cached_reads);
-  from("disk", parts.lane.disk_reads);
+  from("row_cache", &NodeNumbers::row_cache_hits);
+  from("block_cache", &NodeNumbers::cached_reads);
+  from("disk", &NodeNumbers::disk_reads);
   metrics.AddCallback(Kind::kGauge, "gyre_row_reads_waiting",
                       "Rows that wait for a reader, or are being read.",
-                      [&lane = parts.lane] { return static_cast<double>(lane.disk_reads_waiting.load()); });
+                      [&lane = parts.lane] { return static_cast<double>(lane.Read().disk_reads_waiting); });
   metrics.AddCallback(Kind::kCounter, "gyre_row_reads_refused_total",
                       "Rows that were not read, because they had waited a second for their turn.",
                       [&disk = parts.disk] { return static_cast<double>(disk.reads_refused()); });
@@ -56,7 +57,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
     metrics.AddCallback(Metrics::Kind::kCounter, name, help, [read] { return static_cast<double>(read()); });
   };
   RpcCounters& rpc = parts.counters;
-  LaneStats& lane = parts.lane;
+  const LaneStats& lane = parts.lane;
   count("gyre_session_calls_total", "Calls received on session streams.", rpc.session_calls);
   count("gyre_unary_calls_total", "Calls received one by one.", rpc.unary_calls);
   count("gyre_calls_failed_total", "Calls answered with an error.", rpc.calls_failed);
@@ -67,7 +68,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         rpc.peer_messages_dropped);
   total("gyre_peer_messages_refused_total",
         "Messages refused: garbled, of a foreign cluster or a stranger, or nonsense.",
-        [&rpc, &lane] { return rpc.peer_messages_refused.load() + lane.peer_messages_refused.load(); });
+        [&rpc, &lane] { return rpc.peer_messages_refused.load() + lane.Read().peer_messages_refused; });
   count("gyre_peer_links_broken_total", "Links to peers that broke.", rpc.links_broken);
   count("gyre_connections_refused_total", "Connections closed at once, at limits.connections.",
         rpc.connections_refused);
@@ -77,7 +78,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&rpc] { return rpc.sessions_open.load(std::memory_order_relaxed); });
 
   gauge("gyre_calls_in_flight", "Calls that this node works on.",
-        [&lane] { return lane.calls_in_flight.load(); });
+        [&lane] { return lane.Read().calls_in_flight; });
   gauge("gyre_call_bytes", "Memory that calls of clients and their replies are charged for.",
         [&admission = parts.admission] { return admission.used(); });
   gauge("gyre_calls_waiting", "Calls that wait until others have let go of memory (limits.call_bytes).",
@@ -89,75 +90,84 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_peer_waiting_bytes", "Bytes of messages to peers that wait for their links.",
         [&links = parts.links] { return links.WaitingBytes(); });
   gauge("gyre_filling", "1 while this node fills a store that was lost, and answers no reads.",
-        [&lane] { return lane.filling.load() ? 1 : 0; });
+        [&lane] { return lane.Read().filling ? 1 : 0; });
   gauge("gyre_consensus_abstains", "1 while this node has no vote in linearizable keyspaces.",
-        [&lane] { return lane.abstains.load() ? 1 : 0; });
+        [&lane] { return lane.Read().abstains ? 1 : 0; });
   gauge("gyre_consensus_closed", "1 while it cannot get its vote without gyre cluster accept-loss.",
-        [&lane] { return lane.closed.load() ? 1 : 0; });
-  count("gyre_consensus_reads_total", "Rounds of linearizable keys that wrote nothing.", lane.rounds_read);
-  count("gyre_consensus_decided_total", "Rounds of linearizable keys that were accepted.",
-        lane.rounds_decided);
-  count("gyre_consensus_failed_total", "Rounds that were outbid, late or without a majority.",
-        lane.rounds_failed);
+        [&lane] { return lane.Read().closed ? 1 : 0; });
+  total("gyre_consensus_reads_total", "Rounds of linearizable keys that wrote nothing.",
+        [&lane] { return lane.Read().consensus.reads; });
+  total("gyre_consensus_decided_total", "Rounds of linearizable keys that were accepted.",
+        [&lane] { return lane.Read().consensus.decided; });
+  total("gyre_consensus_failed_total", "Rounds that were outbid, late or without a majority.",
+        [&lane] { return lane.Read().consensus.failed; });
   gauge("gyre_stable_cut_seconds",
         "Unix time up to which nobody can bring back what was deleted or superseded; 0: not known yet.",
-        [&lane] { return lane.stable_cut_ms.load() / 1000; });
+        [&lane] { return lane.Read().stable_cut_ms / 1000; });
   gauge("gyre_stable_cut_blockers", "Members that hold the stable cut back.",
-        [&lane] { return lane.cut_blockers().size(); });
+        [&lane] { return lane.Read().cut_blockers->size(); });
   gauge("gyre_hints_held", "Hints that this node holds for others.",
-        [&lane] { return lane.hints_held.load(); });
+        [&lane] { return lane.Read().hints_held; });
   gauge("gyre_hints_held_bytes", "Bytes of these hints.", [&lane] {
     uint64_t bytes = 0;
-    for (const auto& [node, hints] : lane.hints()) bytes += hints.bytes;
+    const NodeNumbers numbers = lane.Read();
+    for (const auto& [node, hints] : *numbers.hints) bytes += hints.bytes;
     return bytes;
   });
   total("gyre_hints_delivered_total", "Hints that were delivered, and erased.", [&lane] {
     uint64_t delivered = 0;
-    for (const auto& [node, hints] : lane.hints()) delivered += hints.delivered;
+    const NodeNumbers numbers = lane.Read();
+    for (const auto& [node, hints] : *numbers.hints) delivered += hints.delivered;
     return delivered;
   });
-  count("gyre_hints_refused_total", "Hints refused at the limit: anti-entropy does their work.",
-        lane.hints_refused);
-  count("gyre_repair_rounds_total", "Rounds of anti-entropy that ended.", lane.exchange_rounds);
-  count("gyre_repair_ranges_compared_total", "Ranges whose sums were compared with a peer's.",
-        lane.ranges_compared);
-  count("gyre_repair_records_compared_total", "Records compared by hash.", lane.records_compared);
-  count("gyre_repair_records_sent_total", "Records sent because a peer lacked them.", lane.records_sent);
-  count("gyre_repair_sent_bytes_total", "Bytes of these records.", lane.repair_bytes_sent);
-  count("gyre_repair_hash_sent_bytes_total", "Bytes of sums and row hashes sent.", lane.hash_bytes_sent);
+  total("gyre_hints_refused_total", "Hints refused at the limit: anti-entropy does their work.",
+        [&lane] { return lane.Read().hints_refused; });
+  total("gyre_repair_rounds_total", "Rounds of anti-entropy that ended.",
+        [&lane] { return lane.Read().repair.rounds; });
+  total("gyre_repair_ranges_compared_total", "Ranges whose sums were compared with a peer's.",
+        [&lane] { return lane.Read().repair.ranges_compared; });
+  total("gyre_repair_records_compared_total", "Records compared by hash.",
+        [&lane] { return lane.Read().repair.records_compared; });
+  total("gyre_repair_records_sent_total", "Records sent because a peer lacked them.",
+        [&lane] { return lane.Read().repair.records_sent; });
+  total("gyre_repair_sent_bytes_total", "Bytes of these records.",
+        [&lane] { return lane.Read().repair.bytes_sent; });
+  total("gyre_repair_hash_sent_bytes_total", "Bytes of sums and row hashes sent.",
+        [&lane] { return lane.Read().repair.hash_bytes; });
   gauge("gyre_repair_unequal_ranges", "Pairs of range and peer that were not found equal when last compared.",
-        [&lane] { return lane.unequal_ranges.load(); });
+        [&lane] { return lane.Read().unequal_ranges; });
 
-  count("gyre_move_keys_received_total", "Keys fetched because a layout gave them to this node.",
-        lane.move_keys_received);
-  count("gyre_move_received_bytes_total", "Bytes of these keys and their records.", lane.move_bytes_received);
-  count("gyre_refill_keys_received_total", "Keys fetched in bulk because this node's store was lost.",
-        lane.refill_keys_received);
-  count("gyre_refill_received_bytes_total", "Bytes of these keys and their records.",
-        lane.refill_bytes_received);
+  total("gyre_move_keys_received_total", "Keys fetched because a layout gave them to this node.",
+        [&lane] { return lane.Read().move_keys_received; });
+  total("gyre_move_received_bytes_total", "Bytes of these keys and their records.",
+        [&lane] { return lane.Read().move_bytes_received; });
+  total("gyre_refill_keys_received_total", "Keys fetched in bulk because this node's store was lost.",
+        [&lane] { return lane.Read().refill_keys_received; });
+  total("gyre_refill_received_bytes_total", "Bytes of these keys and their records.",
+        [&lane] { return lane.Read().refill_bytes_received; });
   gauge("gyre_headroom_bytes_per_second",
         "How fast clients let this node rebalance, refill, deliver hints and back up; a row counts as 1 KiB "
         "at least.",
-        [&lane] { return lane.headroom_bytes_per_second.load(); });
+        [&lane] { return lane.Read().headroom_bytes_per_second; });
   gauge("gyre_move_ranges_left", "Ranges that this node has still to fetch.", [&lane] {
-    const LaneStats::Moves moves = lane.moves();
-    return std::ranges::count_if(
-        moves, [](const MoveStats& m) { return !m.refill && m.state != MoveStats::State::kDone; });
+    return std::ranges::count_if(*lane.Read().moves, [](const MoveStats& m) {
+      return !m.refill && m.state != MoveStats::State::kDone;
+    });
   });
   gauge("gyre_move_dropping", "1 while this node may hold rows that the layout gives to it no more.",
-        [&lane] { return lane.dropping.load() ? 1 : 0; });
+        [&lane] { return lane.Read().dropping ? 1 : 0; });
   gauge("gyre_moves_paused", "1 while an operator has paused what this node fetches.",
-        [&lane] { return lane.moves_paused.load() ? 1 : 0; });
+        [&lane] { return lane.Read().moves_paused ? 1 : 0; });
 
   gauge("gyre_clock_offset_seconds",
         "How far this node's clock is ahead of the median of the members' clocks; negative: behind.",
-        [&lane] { return static_cast<double>(lane.clock_offset_ms.load()) / 1000; });
+        [&lane] { return static_cast<double>(lane.Read().clock_offset_ms) / 1000; });
   gauge("gyre_clock_is_off",
         "1 while that is more than limits.clock_drift_ms: other nodes coordinate its writes.",
-        [&lane] { return lane.clock_is_off.load() ? 1 : 0; });
-  count("gyre_records_from_the_future_total",
+        [&lane] { return lane.Read().clock_is_off ? 1 : 0; });
+  total("gyre_records_from_the_future_total",
         "Records taken with a counter further ahead of this node's clock than limits.clock_drift_ms.",
-        lane.records_from_the_future);
+        [&lane] { return lane.Read().records_from_the_future; });
 
   CommitThread& disk = parts.disk;
   gauge("gyre_collectible_rows",

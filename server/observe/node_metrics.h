@@ -7,8 +7,8 @@
 #include "server/front/rpc_counters.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
-#include "server/lane/lane_stats.h"
 #include "server/lane/lanes.h"
+#include "server/lane/node_numbers.h"
 #include "server/observe/metrics.h"
 #include "server/rpc/base/backend.h"
 #include "server/rpc/peer/peer_links.h"
@@ -20,7 +20,7 @@ namespace gyre {
 // All of it must be there as long as the metrics are read.
 struct MeasuredParts {
   RpcCounters& counters;
-  LaneStats& lane;
+  const LaneStats& lane;
   CommitThread& disk;
   Engine& engine;
   ClusterState& state;

@@ -10,8 +10,7 @@ namespace gyre {
 namespace {
 
 TEST(NodeFacts, ANodeWithoutItsVoteIsNotReady) {
-  LaneStats lane;
-  lane.SetSteps({.epoch = 1});
+  NodeNumbers lane = {.steps = {.epoch = 1}};
   lane.confirmed = true;
   lane.abstains = true;
   EXPECT_EQ(ReadinessOf(lane).message(),

@@ -22,20 +22,20 @@
 namespace gyre {
 namespace {
 
-void FillRepair(const LaneStats& stats, v1::RepairReply& reply) {
-  reply.set_rounds(stats.exchange_rounds);
-  reply.set_busy(stats.exchange_busy);
+void FillRepair(const NodeNumbers& stats, v1::RepairReply& reply) {
+  reply.set_rounds(stats.repair.rounds);
+  reply.set_busy(stats.repair_busy);
   reply.set_unequal_ranges(stats.unequal_ranges);
-  reply.set_ranges(stats.ranges_compared);
-  reply.set_records_compared(stats.records_compared);
-  reply.set_records_sent(stats.records_sent);
-  reply.set_bytes_sent(stats.repair_bytes_sent);
-  reply.set_hash_bytes(stats.hash_bytes_sent);
+  reply.set_ranges(stats.repair.ranges_compared);
+  reply.set_records_compared(stats.repair.records_compared);
+  reply.set_records_sent(stats.repair.records_sent);
+  reply.set_bytes_sent(stats.repair.bytes_sent);
+  reply.set_hash_bytes(stats.repair.hash_bytes);
 }
 
-void FillHints(const LaneStats& stats, v1::HintsReply& reply) {
+void FillHints(const NodeNumbers& stats, v1::HintsReply& reply) {
   reply.set_counted(stats.hints_counted);
-  for (const auto& [node, hints] : stats.hints()) {
+  for (const auto& [node, hints] : *stats.hints) {
     v1::HintsFor& to = *reply.add_hints();
     to.set_node(ToString(node));
     to.set_hints(hints.hints);
@@ -195,11 +195,11 @@ grpc::ServerUnaryReactor* AdminService::Repair(grpc::CallbackServerContext* cont
   if (request->has_range()) range = {Token{request->range().begin()}, Token{request->range().end()}};
   if (!request->start() || !request->wait()) {
     if (request->start()) backend_.lanes.ToKeeper(RepairNow{.range = range});
-    FillRepair(backend_.lane_stats, *reply);
+    FillRepair(backend_.lane_stats.Read(), *reply);
     return Finished(context, absl::OkStatus());
   }
   return OnLane(
-      context, [this, reply] { FillRepair(backend_.lane_stats, *reply); },
+      context, [this, reply] { FillRepair(backend_.lane_stats.Read(), *reply); },
       [range](Ticket ticket, Micros deadline) {
         return RepairNow{ticket, deadline, range};
       });
@@ -269,11 +269,11 @@ grpc::ServerUnaryReactor* AdminService::Hints(grpc::CallbackServerContext* conte
                                               const v1::HintsRequest* request, v1::HintsReply* reply) {
   reply->set_node(ToString(backend_.self));
   if (!request->wait()) {
-    FillHints(backend_.lane_stats, *reply);
+    FillHints(backend_.lane_stats.Read(), *reply);
     return Finished(context, absl::OkStatus());
   }
   return OnLane(
-      context, [this, reply] { FillHints(backend_.lane_stats, *reply); },
+      context, [this, reply] { FillHints(backend_.lane_stats.Read(), *reply); },
       [](Ticket ticket, Micros deadline) {
         return AwaitHints{ticket, deadline};
       });
@@ -310,7 +310,7 @@ grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply>* AdminService::Backu
 grpc::ServerUnaryReactor* AdminService::AcceptLoss(grpc::CallbackServerContext* context,
                                                    const v1::AcceptLossRequest* request,
                                                    v1::AcceptLossReply*) {
-  if (!backend_.lane_stats.closed)
+  if (!backend_.lane_stats.Read().closed)
     return Finished(context,
                     absl::FailedPreconditionError("this node is not closed: it has no loss to accept"));
   backend_.access.LogChange(*context, *request);

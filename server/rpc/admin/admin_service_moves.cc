@@ -57,7 +57,7 @@ class MoveTeller {
  public:
   MoveTeller(const Backend& backend, const Layouts& layouts, bool stands_still)
       : stands_still_(stands_still),
-        stats_(backend.lane_stats),
+        stats_(backend.lane_stats.Read()),
         view_(*layouts.view),
         giving_(layouts.moving() ? *layouts.other : *layouts.view),
         known_(backend.state.known()) {}
@@ -115,7 +115,7 @@ class MoveTeller {
   }
 
   const bool stands_still_;  // for a node that is away
-  const LaneStats& stats_;
+  const NodeNumbers stats_;
   const View& view_;
   const View& giving_;
   const std::shared_ptr<const ClusterState::Known> known_;
@@ -267,13 +267,14 @@ grpc::ServerUnaryReactor* AdminService::Moves(grpc::CallbackServerContext* conte
   reply->set_active_layouts(layouts.moving() ? 2 : 1);
   reply->set_going_back(layouts.view->layout.abort);
   reply->set_finished(!layouts.moving() && IsFinished(layouts.view->layout));
-  reply->set_paused(backend_.lane_stats.moves_paused);
-  reply->set_bytes_per_second(backend_.lane_stats.move_bytes_per_second);
+  const NodeNumbers numbers = backend_.lane_stats.Read();
+  reply->set_paused(numbers.moves_paused);
+  reply->set_bytes_per_second(numbers.move_bytes_per_second);
   const Diagnosis diagnosis = DiagnosisOf(backend_.outlook());
   reply->set_waits_for(RebalanceWaitsFor(backend_.outlook(), diagnosis));
-  MoveTeller teller(backend_, layouts, /*stands_still=*/layouts.moving() && !diagnosis.away.empty() &&
-                                           !backend_.lane_stats.moves_advance);
-  for (const MoveStats& move : backend_.lane_stats.moves()) teller.Tell(move, *reply->add_moves());
+  MoveTeller teller(backend_, layouts,
+                    /*stands_still=*/layouts.moving() && !diagnosis.away.empty() && !numbers.moves_advance);
+  for (const MoveStats& move : *numbers.moves) teller.Tell(move, *reply->add_moves());
   return Finished(context, absl::OkStatus());
 }
 

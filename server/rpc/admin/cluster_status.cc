@@ -14,9 +14,10 @@ namespace {
 
 void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
   const uint64_t now_ms = outlook.clock.Read().wall_ms;
-  const uint64_t cut_ms = outlook.lane_stats.stable_cut_ms;
+  const NodeNumbers numbers = outlook.lane_stats.Read();
+  const uint64_t cut_ms = numbers.stable_cut_ms;
   if (cut_ms > 0) cut.set_lag_ms(now_ms - std::min(now_ms, cut_ms));
-  for (const CutBlockerStats& blocker : outlook.lane_stats.cut_blockers()) {
+  for (const StableCut::Blocker& blocker : *numbers.cut_blockers) {
     v1::CutBlocker& to = *cut.add_blocked_by();
     to.set_node(ToString(blocker.node));
     to.set_why(blocker.why);
@@ -85,7 +86,7 @@ bool RebalanceIsBlocked(const Outlook& outlook, const Diagnosis& diagnosis) {
   if (diagnosis.away.empty()) return false;
   const std::vector<NodeId> awaited = outlook.state.standing().awaited;
   return std::ranges::any_of(awaited, [&](NodeId node) {
-    return node == outlook.self ? !outlook.lane_stats.moves_advance
+    return node == outlook.self ? !outlook.lane_stats.Read().moves_advance
                                 : std::ranges::binary_search(diagnosis.away, node);
   });
 }

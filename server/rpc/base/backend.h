@@ -13,8 +13,8 @@
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
-#include "server/lane/lane_stats.h"
 #include "server/lane/lanes.h"
+#include "server/lane/node_numbers.h"
 #include "server/rpc/base/access.h"
 #include "server/rpc/base/liveness.h"
 
@@ -41,7 +41,7 @@ struct Backend {
   ControlThread& control;
   CommitThread& disk;
   RpcCounters& counters;
-  LaneStats& lane_stats;
+  const LaneStats& lane_stats;
   Access access;
   size_t calls_in_flight_max = 0;                        // of one session
   std::function<void(NodeId, bool open)> incoming_link;  // a peer's link to this node was opened or ended

@@ -88,7 +88,7 @@ class LaneTest : public testing::Test,
     sent_.push_back({to, std::move(batch)});
   }
   void Reply(std::vector<Outbox::Reply> replies) override {
-    calls_in_flight_at_reply_ = stats_.calls_in_flight.load();
+    calls_in_flight_at_reply_ = stats_.Read().calls_in_flight;
     for (Outbox::Reply& reply : replies) replies_.push_back(std::move(reply));
   }
   void WantLayout(NodeId) override { ++layouts_wanted_; }
@@ -199,7 +199,7 @@ TEST_F(LaneTest, NobodyIsToldBeforeItIsDurable) {
 
 TEST_F(LaneTest, NumbersAreRightWhenSomebodyIsTold) {
   Turn(PutOf(1, "k", "v"));
-  EXPECT_EQ(stats_.calls_in_flight.load(), 1u);
+  EXPECT_EQ(stats_.Read().calls_in_flight, 1u);
   calls_in_flight_at_reply_ = 99;
   EndCommit();
   EXPECT_EQ(calls_in_flight_at_reply_, 0u);
@@ -275,15 +275,15 @@ TEST_F(LaneTest, ACachedRowDoesNotWaitForThoseOnDisk) {
   Turn(FetchOf(1, "a"), FetchOf(2, "b"), FetchOf(3, "a"), FetchOf(4, "cached"));
   EXPECT_EQ(reads_, (std::vector<std::vector<std::string>>{{RowKeyOf("a"), RowKeyOf("b")}}));
   EXPECT_EQ(answered(), std::vector<OpId>{4});
-  EXPECT_EQ(stats_.disk_reads_waiting.load(), 2u);
+  EXPECT_EQ(stats_.Read().disk_reads_waiting, 2u);
   EXPECT_FALSE(lane_.idle());
 
   const RecordBytes record = Encoded(RecordOf("v", kB, 7));
   Turn(RowRead{RowKeyOf("b"), RecordBytes()}, RowRead{RowKeyOf("a"), record}, FetchOf(5, "cached"));
   EXPECT_EQ(answered(), (std::vector<OpId>{2, 1, 3, 5}));
   EXPECT_EQ(taken_bytes_, record->size());
-  EXPECT_EQ(stats_.disk_reads.load(), 2u);
-  EXPECT_EQ(stats_.disk_reads_waiting.load(), 0u);
+  EXPECT_EQ(stats_.Read().disk_reads, 2u);
+  EXPECT_EQ(stats_.Read().disk_reads_waiting, 0u);
   EXPECT_TRUE(lane_.idle());
 }
 
@@ -304,8 +304,8 @@ TEST_F(LaneTest, ReadersThatDoNotWaitGetMostRowsOfABusyTurn) {
 
   Turn(RowRead{reads_[0][0], RecordBytes(), /*from_file=*/false}, RowRead{reads_[0][1], RecordBytes()},
        FetchOf(21, "next turn"));
-  EXPECT_EQ(stats_.cached_reads.load(), 20 + Lane::kLooksMax + 2);
-  EXPECT_EQ(stats_.disk_reads.load(), 1u);
+  EXPECT_EQ(stats_.Read().cached_reads, 20 + Lane::kLooksMax + 2);
+  EXPECT_EQ(stats_.Read().disk_reads, 1u);
 }
 
 TEST_F(LaneTest, ANewerLayoutIsAskedForOnceATurn) {

@@ -102,8 +102,8 @@ TEST(LaneThread, AnswersEveryCallOnceAndKeepsWhatItAcknowledged) {
         if (i % 100 == 0) {
           EXPECT_TRUE(node.disk().Run([](Store& store) { store.RecountSome(100); }).ok());
         }
-        EXPECT_LE(node.stats().calls_in_flight.load(), kPushers * kCallsEach);
-        EXPECT_TRUE(node.stats().hints().empty());
+        EXPECT_LE(node.stats().Read().calls_in_flight, kPushers * kCallsEach);
+        EXPECT_TRUE(node.stats().Read().hints->empty());
       }
     });
   }
