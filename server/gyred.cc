@@ -3,7 +3,6 @@
 
 #include <absl/synchronization/mutex.h>
 #include <algorithm>
-#include <atomic>
 #include <grpcpp/grpcpp.h>
 #include <map>
 #include <optional>
@@ -17,12 +16,11 @@
 #include "server/datadir/machine.h"
 #include "server/datadir/node_store.h"
 #include "server/datadir/occupied_space.h"
-#include "server/datadir/surveyor.h"
+#include "server/keyspace_chores.h"
 #include "server/lane/answers.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
 #include "server/lane/lane_thread.h"
-#include "server/lane/write_limits.h"
 #include "server/lane_network.h"
 #include "server/node_facts.h"
 #include "server/observe/http.h"
@@ -30,12 +28,14 @@
 #include "server/observe/node_metrics.h"
 #include "server/observe/partition_watch.h"
 #include "server/observe/slow_log.h"
+#include "server/observe/state_log.h"
 #include "server/rpc/base/credentials.h"
 #include "server/rpc/peer/peer_links.h"
 #include "server/rpc/peer/teller.h"
 #include "server/rpc/servers.h"
 #include "server/security/certificate_watch.h"
 #include "server/security/permissions.h"
+#include "server/store_watch.h"
 #include "storage/format/meta_codec.h"
 
 namespace gyre {
@@ -130,27 +130,19 @@ class RunningNode : public Gyred {
 
   absl::Status Serve();
   void Tend() override;
-  bool WantsNewStart() override;
+  bool WantsNewStart() override { return store_watch_.WantsNewStart(); }
   void Drain() override;
   absl::Status end() const override {
     absl::MutexLock lock(&end_mutex_);
-    return end_;
+    return end_.ok() ? store_watch_.end() : end_;
   }
 
  private:
   Access access() const { return Access(certificate_ ? &permissions_ : nullptr); }
-  void LetGoOfSetAside();
-  bool DiskIsFull() const;
-  bool AllUp(const View& view) const;
   absl::StatusOr<Membership> MakeMembership();
   ControlThread::Hooks MembershipHooks();
-  void LogClock();
-  void CountPartitions(const std::shared_ptr<const View>& view);
   void Joined(const Layouts& layouts);
-  void EraseDropped(const Layouts& layouts);
-  bool StoreIsLost();
   void Removed(const std::string& why);
-  void End(absl::Status why);
   absl::Status TellReady();
 
   const Config config_;
@@ -160,13 +152,7 @@ class RunningNode : public Gyred {
   StoreDamage& damage_;
   HttpServer& http_;
   Recorder& recorder_;
-  std::string obstacle_;               // to rebuilding a damaged store, as last told
-  std::atomic<bool> erasing_ = false;  // dropped keyspaces; it stays so after a failure
-  std::pair<std::shared_ptr<const View>, RowTotals> counted_;  // as the control thread last told the store
-  bool clock_was_off_ = false;
-  bool was_closed_ = false;
   OccupiedSpace occupied_{identity_.data_dir()};
-  Surveyor surveyor_{identity_.store_dir(), damage_};
   MachineClock clock_;
   Lanes lanes_;
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
@@ -194,6 +180,10 @@ class RunningNode : public Gyred {
   PeerLinks links_;
   Teller teller_;
   LaneNetwork network_;
+  KeyspaceChores chores_{disk_, {config_.limits.partition_rows, config_.limits.partition_bytes}};
+  StoreWatch store_watch_{{identity_, opened_, *engine_, damage_, occupied_, disk_, lane_stats_, state_,
+                           links_, clock_, config_.limits.disk_reserve_bytes}};
+  StateLog state_log_;
   std::optional<LaneThread> lane_;
   std::optional<ControlThread> control_;
   std::optional<Backend> backend_;
@@ -249,11 +239,10 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .steps = [this] { return lane_stats_.Read().steps; },
       .known =
           [this](const ClusterState::Known& known, const std::vector<NodeId>& suspects) {
-            LogClock();
             front_.Tick();
             const Layouts layouts = state_.layouts();
             if (layouts.view == nullptr) return;
-            CountPartitions(layouts.view);
+            chores_.CountPartitions(layouts.view, known);
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
       .facts =
@@ -276,69 +265,22 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
   };
 }
 
-// Once when the clock goes wrong, and once when it is right again.
-void RunningNode::LogClock() {
-  const bool off = lane_stats_.Read().clock_is_off;
-  if (std::exchange(clock_was_off_, off) == off) return;
-  if (off) {
-    Warn(
-        "this node's clock differs by " + std::to_string(lane_stats_.Read().clock_offset_ms) +
-        " ms from the median of the members' clocks, more than limits.clock_drift_ms: other nodes coordinate "
-        "its "
-        "writes until it is set right");
-  } else {
-    Log("this node's clock is right again");
-  }
-}
-
-// Also of what was dropped while this node was away, or shortly before it died. Some rows at a time: what
-// came meanwhile goes first.
-void RunningNode::EraseDropped(const Layouts& layouts) {
-  erasing_ = true;
-  disk_.Start([this, layouts](Store& store) {
-    for (const uint32_t keyspace : store.keyspaces()) {
-      if (!layouts.HasDropped(keyspace)) continue;
-      const absl::Status status = store.DropSome(keyspace).status();
-      if (status.ok()) return EraseDropped(layouts);
-      return spdlog::error("{}: rows of keyspaces that were dropped stay until the next start",
-                           std::string(status.message()));
-    }
-    erasing_ = false;
-  });
-}
-
-void RunningNode::CountPartitions(const std::shared_ptr<const View>& view) {
-  const RowTotals limits = PartitionLimits({config_.limits.partition_rows, config_.limits.partition_bytes},
-                                           *view, *state_.known());
-  if (view == counted_.first && limits == counted_.second) return;
-  counted_ = {view, limits};
-  disk_.Start([view, limits](Store& store) {
-    for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
-      if (keyspace.partition) store.CountPartitions(keyspace.id, limits);
-    }
-  });
-}
-
 void RunningNode::Joined(const Layouts& layouts) {
   if (absl::Status status =
           identity_.SetCluster(layouts.view->layout.cluster_id, layouts.view->layout.former_ids);
       !status.ok()) {
     spdlog::error("{}", std::string(status.message()));
   }
-  EraseDropped(layouts);
-  CountPartitions(layouts.view);
+  chores_.EraseDropped(layouts);
+  chores_.CountPartitions(layouts.view, *state_.known());
   lanes_.ToAll(NewLayouts{layouts});
 }
 
 // Nobody asks this node for anything any more.
 void RunningNode::Removed(const std::string& why) {
   spdlog::error("{}", why);
-  End(absl::FailedPreconditionError(why));
-}
-
-void RunningNode::End(absl::Status why) {
   absl::MutexLock lock(&end_mutex_);
-  end_ = std::move(why);
+  end_ = absl::FailedPreconditionError(why);
 }
 
 absl::Status RunningNode::Serve() {
@@ -412,105 +354,18 @@ absl::Status RunningNode::TellReady() {
   return ready;
 }
 
-// Then this node ends, or begins anew: as one whose store is lost.
-bool RunningNode::StoreIsLost() {
-  const absl::Status there = engine_->CheckPlace();
-  if (there.ok()) return false;
-  const std::shared_ptr<const View> view = state_.view();
-  const std::string alone = view == nullptr ? "" : NoOtherReplica(*view);
-  if (!alone.empty()) {
-    End(absl::DataLossError(std::string(there.message()) + ". This node exits, because " + alone +
-                            ": put back that directory, or start again without what only this node had"));
-    return true;
-  }
-  spdlog::error("{}. This node goes out of service, and begins anew: it fills from the other replicas",
-                std::string(there.message()));
-  damage_.Lost();
-  return true;
-}
-
 void RunningNode::Tend() {
   TellReady().IgnoreError();
   if (const std::shared_ptr<const View> view = state_.view()) {
     partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
   }
-  if (const bool closed = lane_stats_.Read().closed; !std::exchange(was_closed_, closed) && closed) {
-    spdlog::error(
-        "linearizable keys are closed: too few of their replicas have their stores to tell what was decided. "
-        "Bring those back, or go on without: gyre cluster accept-loss");
-  }
+  state_log_.Look(lane_stats_.Read());
   recorder_.Look(metrics_, clock_.Read());
   occupied_.Look();
-  LetGoOfSetAside();
+  store_watch_.LetGoOfSetAside();
   // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.
-  if (const Layouts layouts = state_.layouts(); layouts.view != nullptr && !erasing_) EraseDropped(layouts);
-}
-
-// Says once why a damaged store is not rebuilt.
-bool RunningNode::WantsNewStart() {
-  if (StoreIsLost()) return end().ok();
-  if (damage_.behind()) {
-    Log("this node begins anew, and fills from the other replicas: its store may lack what it confirmed, "
-        "because "
-        "it is an older copy, or another process of this node ran meanwhile");
-    return true;
-  }
-  const absl::Status damage = damage_.first();
-  if (damage.ok()) return false;
-  const std::shared_ptr<const View> view = state_.view();
-  std::string obstacle = ObstacleToRebuild(opened_, view.get(), view != nullptr && AllUp(*view),
-                                           RoomToRebuild(identity_, damage_.survey()), clock_.Read().wall_ms);
-  if (obstacle.empty() && view != nullptr)
-    obstacle = WhoElseAbstains(*view, *state_.known(), identity_.node());
-  if (obstacle.empty() && DiskIsFull())
-    obstacle = "the disk is too full to take the missing rows: free some space";
-  if (obstacle.empty()) {
-    if (!surveyor_.HasFreshSurvey()) return false;
-    spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from them",
-                  std::string(damage.message()));
-    return true;
-  }
-  if (std::exchange(obstacle_, obstacle) != obstacle) {
-    spdlog::error(
-        "{}: the store is not rebuilt yet, because {}. Writes go on. Until the store is rebuilt, reads get "
-        "slower and "
-        "overwritten values keep their space",
-        std::string(damage.message()), obstacle);
-  }
-  return false;
-}
-
-bool RunningNode::AllUp(const View& view) const {
-  return std::ranges::all_of(view.layout.members, [&](const Member& member) {
-    return member.id == identity_.node() || view.layout.GaveUp(member.id) ||
-           links_.LivenessOf(member.id).state == Liveness::State::kUp;
-  });
-}
-
-bool RunningNode::DiskIsFull() const {
-  return absl::IsResourceExhausted(disk_.health()) &&
-         disk_.free_bytes() <=
-             ReserveFor(std::max<uint64_t>(config_.limits.disk_reserve_bytes, 1), occupied_.bytes());
-}
-
-// The damaged store is kept until this node is durably full. But it holds on to each shared file that a
-// compaction replaces, and a node whose disk is full would never get that far.
-void RunningNode::LetGoOfSetAside() {
-  if (!opened_.set_aside) return;
-  const bool full = !lane_stats_.Read().filling &&
-                    absl::IsNotFound(engine_->Get(Table::kMeta, kMetaFilling).status()) &&
-                    engine_->Sync().ok();
-  if (!full && !DiskIsFull()) return;
-  opened_.set_aside = false;
-  if (absl::Status status = RemoveSetAside(identity_); !status.ok()) {
-    spdlog::warn("{}", std::string(status.message()));
-  } else if (full) {
-    Log("this node is full again: the damaged store that was set aside is removed");
-  } else {
-    Warn(
-        "the disk is full, so the damaged store that was set aside is removed early. The new store has what "
-        "could be read of it");
-  }
+  if (const Layouts layouts = state_.layouts(); layouts.view != nullptr && !chores_.erasing())
+    chores_.EraseDropped(layouts);
 }
 
 // From the outside in: no new calls, the last answers, the last batch, the sums, the mark of a clean end.

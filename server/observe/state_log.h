@@ -1,0 +1,35 @@
+// Log lines about states of the core that an operator has to end. Each is told once, when it begins.
+#pragma once
+
+#include <spdlog/spdlog.h>
+#include <utility>
+
+#include "server/lane/node_numbers.h"
+
+namespace gyre {
+
+// For one thread.
+class StateLog {
+ public:
+  void Look(const NodeNumbers& numbers) {
+    const bool clock_was_off = std::exchange(clock_was_off_, numbers.clock_is_off);
+    if (numbers.clock_is_off && !clock_was_off) {
+      spdlog::warn(
+          "this node's clock differs by {} ms from the median of the members' clocks, more than "
+          "limits.clock_drift_ms: other nodes coordinate its writes until it is set right",
+          numbers.clock_offset_ms);
+    }
+    if (!numbers.clock_is_off && clock_was_off) spdlog::info("this node's clock is right again");
+    if (!std::exchange(was_closed_, numbers.closed) && numbers.closed) {
+      spdlog::error(
+          "linearizable keys are closed: too few of their replicas have their stores to tell what was "
+          "decided. Bring those back, or go on without: gyre cluster accept-loss");
+    }
+  }
+
+ private:
+  bool clock_was_off_ = false;
+  bool was_closed_ = false;
+};
+
+}  // namespace gyre

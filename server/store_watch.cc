@@ -1,0 +1,98 @@
+// When a node goes out of service for its store, and when the damaged store may go.
+#include "server/store_watch.h"
+
+#include <algorithm>
+#include <spdlog/spdlog.h>
+#include <utility>
+
+#include "server/lane/write_limits.h"
+#include "server/node_facts.h"
+#include "storage/format/meta_codec.h"
+
+namespace gyre {
+
+// Then this node ends, or begins anew: as one whose store is lost.
+bool StoreWatch::StoreIsLost() {
+  const absl::Status there = parts_.engine.CheckPlace();
+  if (there.ok()) return false;
+  const std::shared_ptr<const View> view = parts_.state.view();
+  const std::string alone = view == nullptr ? "" : NoOtherReplica(*view);
+  if (!alone.empty()) {
+    end_ = absl::DataLossError(std::string(there.message()) + ". This node exits, because " + alone +
+                               ": put back that directory, or start again without what only this node had");
+    return true;
+  }
+  spdlog::error("{}. This node goes out of service, and begins anew: it fills from the other replicas",
+                std::string(there.message()));
+  parts_.damage.Lost();
+  return true;
+}
+
+// Says once why a damaged store is not rebuilt.
+bool StoreWatch::WantsNewStart() {
+  if (StoreIsLost()) return end_.ok();
+  if (parts_.damage.behind()) {
+    spdlog::info(
+        "this node begins anew, and fills from the other replicas: its store may lack what it confirmed, "
+        "because it is an older copy, or another process of this node ran meanwhile");
+    return true;
+  }
+  const absl::Status damage = parts_.damage.first();
+  if (damage.ok()) return false;
+  const std::shared_ptr<const View> view = parts_.state.view();
+  std::string obstacle =
+      ObstacleToRebuild(parts_.opened, view.get(), view != nullptr && AllUp(*view),
+                        RoomToRebuild(parts_.identity, parts_.damage.survey()), parts_.clock.Read().wall_ms);
+  if (obstacle.empty() && view != nullptr)
+    obstacle = WhoElseAbstains(*view, *parts_.state.known(), parts_.identity.node());
+  if (obstacle.empty() && DiskIsFull())
+    obstacle = "the disk is too full to take the missing rows: free some space";
+  if (obstacle.empty()) {
+    if (!surveyor_.HasFreshSurvey()) return false;
+    spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from them",
+                  std::string(damage.message()));
+    return true;
+  }
+  if (std::exchange(obstacle_, obstacle) != obstacle) {
+    spdlog::error(
+        "{}: the store is not rebuilt yet, because {}. Writes go on. Until the store is rebuilt, reads get "
+        "slower and overwritten values keep their space",
+        std::string(damage.message()), obstacle);
+  }
+  return false;
+}
+
+bool StoreWatch::AllUp(const View& view) const {
+  return std::ranges::all_of(view.layout.members, [&](const Member& member) {
+    return member.id == parts_.identity.node() || view.layout.GaveUp(member.id) ||
+           parts_.links.LivenessOf(member.id).state == Liveness::State::kUp;
+  });
+}
+
+bool StoreWatch::DiskIsFull() const {
+  return absl::IsResourceExhausted(parts_.disk.health()) &&
+         parts_.disk.free_bytes() <=
+             ReserveFor(std::max<uint64_t>(parts_.disk_reserve_bytes, 1), parts_.occupied.bytes());
+}
+
+// The damaged store is kept until this node is durably full. But it holds on to each shared file that a
+// compaction replaces, and a node whose disk is full would never get that far.
+void StoreWatch::LetGoOfSetAside() {
+  if (!parts_.opened.set_aside) return;
+  const bool full = !parts_.lane_stats.Read().filling &&
+                    absl::IsNotFound(parts_.engine.Get(Table::kMeta, kMetaFilling).status()) &&
+                    parts_.engine.Sync().ok();
+  if (!full && !DiskIsFull()) return;
+  parts_.opened.set_aside = false;
+  if (absl::Status status = RemoveSetAside(parts_.identity); !status.ok()) {
+    spdlog::warn("{}", std::string(status.message()));
+  } else if (full) {
+    spdlog::info("this node is full again: the damaged store that was set aside is removed");
+  } else {
+    spdlog::warn(
+        "the disk is full, so the damaged store that was set aside is removed early. The new store has what "
+        "could be read of it");
+  }
+}
+
+}  // namespace gyre
