@@ -8,6 +8,18 @@
 
 namespace gyre::sim {
 
+// The call of which `fields` holds the fields.
+static Call CallOf(Operation operation, const PutCall& fields) {
+  if (operation == Operation::kGet) return GetCall{.keyspace = fields.keyspace, .key = fields.key};
+  if (operation != Operation::kDelete) return fields;
+  return DeleteCall{.keyspace = fields.keyspace,
+                    .key = fields.key,
+                    .if_version = fields.if_version,
+                    .write_id = fields.write_id,
+                    .retry = fields.retry,
+                    .stamp_ms = fields.stamp_ms};
+}
+
 void RegisterClients::Begin(Micros end) {
   for (Client& client : clients_) {
     client.clock_ahead_ms = static_cast<int64_t>(world_.random().Below(2000)) - 1000;
@@ -92,7 +104,7 @@ void RegisterClients::Attempt(Entry& entry) {
   cluster_.Ask({.node = client != nullptr && random.Chance(0.2)
                             ? random.Below(cluster_.size())
                             : members[random.Below(members.size())]->id().value - 1,
-                .call = AsCall(entry.operation, PutCall(entry.call)),
+                .call = CallOf(entry.operation, entry.call),
                 .timeout = client == nullptr ? Seconds(5) : random.Skewed(Millis(20), Seconds(2)),
                 .answered = [](const CallResult&) {},
                 .done = done});

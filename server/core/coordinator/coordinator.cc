@@ -2,6 +2,7 @@
 #include "server/core/coordinator/coordinator.h"
 
 #include <algorithm>
+#include <cassert>
 #include <functional>
 #include <utility>
 
@@ -11,19 +12,20 @@ namespace gyre {
 namespace {
 
 Operation OperationOf(const Call& call) {
-  if (const auto* put = std::get_if<PutCall>(&call); put != nullptr && put->delta) return Operation::kAdd;
-  const auto* const scan = std::get_if<ScanCall>(&call);
-  return scan != nullptr && scan->range ? Operation::kRange : static_cast<Operation>(call.index());
+  return std::visit(
+      Overloaded{[](const PutCall& put) { return put.delta ? Operation::kAdd : Operation::kPut; },
+                 [](const GetCall&) { return Operation::kGet; },
+                 [](const DeleteCall&) { return Operation::kDelete; },
+                 [](const ScanCall& scan) { return scan.range ? Operation::kRange : Operation::kScan; }},
+      call);
 }
 
 std::optional<ReplicaCount::How> QuorumOf(const Call& call) {
-  const auto how = [](const std::optional<ReplicaCount>& count) {
-    return count ? std::optional(count->how) : std::nullopt;
-  };
-  if (const auto* put = std::get_if<PutCall>(&call)) return how(put->w);
-  if (const auto* del = std::get_if<DeleteCall>(&call)) return how(del->w);
-  if (const auto* get = std::get_if<GetCall>(&call)) return how(get->r);
-  return how(std::get<ScanCall>(call).r);
+  const std::optional<ReplicaCount> count = std::visit(
+      Overloaded{[](const PutCall& put) { return put.w; }, [](const GetCall& get) { return get.r; },
+                 [](const DeleteCall& del) { return del.w; }, [](const ScanCall& scan) { return scan.r; }},
+      call);
+  return count ? std::optional(count->how) : std::nullopt;
 }
 
 }  // namespace
@@ -54,46 +56,37 @@ void Coordinator::Begin(const Turn& turn, Origin origin, Call&& call, Micros dea
                 absl::ResourceExhaustedError("this node works on " + std::to_string(calls_in_flight()) +
                                              " calls already, its limit; send more slowly"));
   }
-  if (auto* put = std::get_if<PutCall>(&call))
-    return BeginWrite(turn, origin, std::move(*put), false, deadline);
-  if (auto* del = std::get_if<DeleteCall>(&call)) {
-    PutCall write = {.keyspace = std::move(del->keyspace),
-                     .key = std::move(del->key),
-                     .w = del->w,
-                     .strict = del->strict,
-                     .context = std::move(del->context),
-                     .write_id = del->write_id,
-                     .retry = del->retry,
-                     .if_version = del->if_version,
-                     .stamp_ms = del->stamp_ms};
-    return BeginWrite(turn, origin, std::move(write), true, deadline);
-  }
-  if (auto* get = std::get_if<GetCall>(&call)) return BeginRead(turn, origin, std::move(*get), deadline);
-  BeginScan(turn, origin, std::get<ScanCall>(std::move(call)), deadline);
+  std::visit(Overloaded{[&](PutCall& put) { BeginWrite(turn, origin, std::move(put), deadline); },
+                        [&](DeleteCall& del) { BeginWrite(turn, origin, std::move(del), deadline); },
+                        [&](GetCall& get) { BeginRead(turn, origin, std::move(get), deadline); },
+                        [&](ScanCall& scan) { BeginScan(turn, origin, std::move(scan), deadline); }},
+             call);
 }
 
 void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::FetchReply reply) {
   // What may go is gone on some replicas and not yet on others: that is no difference.
   reply.record = Collected(std::move(reply.record), replica_.cuts().all);
-  Op* const op = FindAny(id);
-  if (auto* write = std::get_if<WriteOp>(op)) {
-    const auto* const reading = write->In<WriteOp::Reading>();
-    if (reading == nullptr) return;
-    if (reply.code == kWrongLayout) return BeginAnewSoon(turn, id, *write);
-    reading->gather->Answer(turn, id, from, reply);
-    SettleGather(turn, id, *write);
-  } else if (auto* read = std::get_if<ReadOp>(op)) {
-    if (!read->replied && (reply.code == kWrongLayout || read->behind)) {
-      return BeginAnewSoon(turn, id, *read);
-    }
-    read->refused_for_room |= reply.code == absl::StatusCode::kResourceExhausted;
-    if (!read->replied) {
-      fetch_latency_.Add(turn.now.steady - read->started);
-      if (!Hold(turn, id, *read, reply.record ? reply.record->size() : 0)) return;
-    }
-    read->gather.Answer(turn, id, from, std::move(reply));
-    SettleRead(turn, id, *read);
-  }
+  Visit(
+      id,
+      [&](WriteOp& write) {
+        const auto* const reading = write.In<WriteOp::Reading>();
+        if (reading == nullptr) return;
+        if (reply.code == kWrongLayout) return BeginAnewSoon(turn, id, write);
+        reading->gather->Answer(turn, id, from, reply);
+        SettleGather(turn, id, write);
+      },
+      [&](ReadOp& read) {
+        if (!read.replied && (reply.code == kWrongLayout || read.behind))
+          return BeginAnewSoon(turn, id, read);
+        read.refused_for_room |= reply.code == absl::StatusCode::kResourceExhausted;
+        if (!read.replied) {
+          fetch_latency_.Add(turn.now.steady - read.started);
+          if (!Hold(turn, id, read, reply.record ? reply.record->size() : 0)) return;
+        }
+        read.gather.Answer(turn, id, from, std::move(reply));
+        SettleRead(turn, id, read);
+      },
+      [](ScanOp&) {}, [](ForwardOp&) {}, [](RegisterOp&) {});
 }
 
 void Coordinator::FetchPageReply(const Turn& turn, NodeId from, OpId id, peer::FetchPageReply reply) {
@@ -110,10 +103,12 @@ void Coordinator::FetchPageReply(const Turn& turn, NodeId from, OpId id, peer::F
 void Coordinator::Forward(const Turn& turn, Origin origin, NodeId to, Call call, Micros deadline) {
   const OpId id = origin.op = next_op_++;
   ForwardOp op = {origin, to, {}, {}};
-  std::visit([&](const auto& each) { op.keyspace = each.keyspace; }, call);
-  if (const auto* put = std::get_if<PutCall>(&call)) op.key = put->key;
-  if (const auto* del = std::get_if<DeleteCall>(&call)) op.key = del->key;
-  if (const auto* get = std::get_if<GetCall>(&call)) op.key = get->key;
+  std::visit(Overloaded{[&](const ScanCall& scan) { op.keyspace = scan.keyspace; },
+                        [&](const auto& one) {
+                          op.keyspace = one.keyspace;
+                          op.key = one.key;
+                        }},
+             call);
   Add(id, std::move(op), deadline);
   // Its word of what it lacked is to come before this node waits no more.
   const Micros left = deadline - turn.now.steady;
@@ -148,24 +143,30 @@ void Coordinator::PeerLost(const Turn& turn, NodeId node) {
   for (const auto& [id, op] : ops_) ids.push_back(id);
   std::sort(ids.begin(), ids.end());  // the map's order is no one's business
   for (const OpId id : ids) {
-    if (auto* write = Find<WriteOp>(id)) {
-      if (const auto* reading = write->In<WriteOp::Reading>()) {
-        reading->gather->Lost(turn, id, node);
-        SettleGather(turn, id, *write);
-      } else if (write->sent() != nullptr) {
-        StoreReply(turn, node, id, absl::StatusCode::kUnavailable);
-      }
-    } else if (auto* read = Find<ReadOp>(id)) {
-      if (read->behind && !read->replied) continue;
-      read->gather.Lost(turn, id, node);
-      SettleRead(turn, id, *read);
-    } else if (auto* scan = Find<ScanOp>(id)) {
-      if (scan->behind) continue;
-      scan->merge.Lost(turn, id, node);
-      SettleScan(turn, id, *scan);
-    } else if (auto* forward = Find<ForwardOp>(id); forward != nullptr && forward->to == node) {
-      OnTimer(turn, id);
-    }
+    Visit(
+        id,
+        [&](WriteOp& write) {
+          if (const auto* reading = write.In<WriteOp::Reading>()) {
+            reading->gather->Lost(turn, id, node);
+            SettleGather(turn, id, write);
+          } else if (write.sent() != nullptr) {
+            StoreReply(turn, node, id, absl::StatusCode::kUnavailable);
+          }
+        },
+        [&](ReadOp& read) {
+          if (read.behind && !read.replied) return;
+          read.gather.Lost(turn, id, node);
+          SettleRead(turn, id, read);
+        },
+        [&](ScanOp& scan) {
+          if (scan.behind) return;
+          scan.merge.Lost(turn, id, node);
+          SettleScan(turn, id, scan);
+        },
+        [&](ForwardOp& forward) {
+          if (forward.to == node) OnTimer(turn, id, forward);
+        },
+        [](RegisterOp&) {});  // the proposer was told
   }
 }
 
@@ -187,7 +188,7 @@ void Coordinator::Tick(const Turn& turn) {
     const OpId id = alarms_.front().id;
     std::pop_heap(alarms_.begin(), alarms_.end(), std::greater<>());
     alarms_.pop_back();
-    if (ops_.contains(id)) OnTimer(turn, id);
+    OnTimer(turn, id);
   }
 }
 
@@ -198,44 +199,50 @@ std::optional<Micros> Coordinator::next_deadline() const {
 }
 
 void Coordinator::OnTimer(const Turn& turn, OpId id) {
-  if (const auto* call = Find<RegisterOp>(id)) {
-    return EndRegister(turn,
-                       {.id = id,
-                        .status = absl::UnavailableError("no majority of the key's replicas agreed in time"),
-                        .proposed = proposer_.Withdraw(id, call->row_key)});
+  Visit(id, [&](auto& op) { OnTimer(turn, id, op); });
+}
+
+void Coordinator::OnTimer(const Turn& turn, OpId id, WriteOp& op) {
+  if (turn.now.steady < op.deadline) {
+    if (op.In<WriteOp::AwaitingLayout>()) return BeginAnew(turn, id);
+    if (const auto* reading = op.In<WriteOp::Reading>()) reading->gather->AskNext(turn, id);
+    return;
   }
-  if (auto* read = Find<ReadOp>(id); read != nullptr && turn.now.steady < read->deadline) {
-    if (read->behind && !read->replied) return BeginAnew(turn, id);
-    if (!read->replied) read->gather.AskNext(turn, id);
-    return AlarmAt(read->deadline, id);
+  if (op.sent() == nullptr) return FailWrite(turn, id, WriteNotBegun(op.need.need));
+  if (op.In<WriteOp::Replicating>()) Fail(turn, op.origin, WriteTimedOut(op.sent()->quorum));
+  EndWrite(turn, id);
+}
+
+void Coordinator::OnTimer(const Turn& turn, OpId id, ReadOp& op) {
+  if (turn.now.steady < op.deadline) {
+    if (op.behind && !op.replied) return BeginAnew(turn, id);
+    if (!op.replied) op.gather.AskNext(turn, id);
+    return AlarmAt(op.deadline, id);
   }
-  if (auto* scan = Find<ScanOp>(id); scan != nullptr && turn.now.steady < scan->deadline) {
-    if (scan->behind) return BeginAnew(turn, id);
-    return scan->merge.AskNext(turn, id);
-  }
-  if (auto* write = Find<WriteOp>(id)) {
-    if (turn.now.steady < write->deadline) {
-      if (write->In<WriteOp::AwaitingLayout>()) return BeginAnew(turn, id);
-      if (const auto* reading = write->In<WriteOp::Reading>()) reading->gather->AskNext(turn, id);
-      return;
-    }
-    if (write->sent() == nullptr) return FailWrite(turn, id, WriteNotBegun(write->need.need));
-    if (write->In<WriteOp::Replicating>()) Fail(turn, write->origin, WriteTimedOut(write->sent()->quorum));
-    return EndWrite(turn, id);
-  }
-  if (auto* read = Find<ReadOp>(id)) {
-    if (read->replied) return EndRead(turn, id, read->gather.Merged(read->keyspace->conflict));
-    const Fanout& fanout = read->gather.fanout();
-    const bool behind = fanout.verdict() == Verdict::kMet;
-    Fail(turn, read->origin, behind ? NotSeenYet() : ReadTimedOut(fanout.quorum()));
-  } else if (auto* scan = Find<ScanOp>(id)) {
-    Fail(turn, scan->origin, ReadTimedOut(scan->merge.fanout().quorum()));
-  } else if (auto* forward = Find<ForwardOp>(id)) {
-    const std::string why = "node " + ToString(forward->to) + ", which coordinates this key, did not answer";
-    const bool reads = forward->origin.operation == Operation::kGet;
-    Fail(turn, forward->origin, reads ? absl::UnavailableError(why) : OutcomeUnknown(why));
-  }
+  if (op.replied) return EndRead(turn, id, op.gather.Merged(op.keyspace->conflict));
+  const Fanout& fanout = op.gather.fanout();
+  const bool behind = fanout.verdict() == Verdict::kMet;
+  Fail(turn, op.origin, behind ? NotSeenYet() : ReadTimedOut(fanout.quorum()));
   ops_.erase(id);
+}
+
+void Coordinator::OnTimer(const Turn& turn, OpId id, ScanOp& op) {
+  if (turn.now.steady < op.deadline) return op.behind ? BeginAnew(turn, id) : op.merge.AskNext(turn, id);
+  Fail(turn, op.origin, ReadTimedOut(op.merge.fanout().quorum()));
+  ops_.erase(id);
+}
+
+void Coordinator::OnTimer(const Turn& turn, OpId id, ForwardOp& op) {
+  const std::string why = "node " + ToString(op.to) + ", which coordinates this key, did not answer";
+  const bool reads = op.origin.operation == Operation::kGet;
+  Fail(turn, op.origin, reads ? absl::UnavailableError(why) : OutcomeUnknown(why));
+  ops_.erase(id);
+}
+
+void Coordinator::OnTimer(const Turn& turn, OpId id, RegisterOp& op) {
+  EndRegister(turn, {.id = id,
+                     .status = absl::UnavailableError("no majority of the key's replicas agreed in time"),
+                     .proposed = proposer_.Withdraw(id, op.row_key)});
 }
 
 void Coordinator::Linger(const Turn& turn, OpId id, size_t bytes) {
@@ -249,11 +256,12 @@ void Coordinator::Linger(const Turn& turn, OpId id, size_t bytes) {
 void Coordinator::EndOldest(const Turn& turn) {
   const OpId id = lingerers_.front();
   lingerers_.pop_front();
-  if (const auto* read = Find<ReadOp>(id)) {
-    EndRead(turn, id, read->gather.Merged(read->keyspace->conflict));
-  } else if (Find<WriteOp>(id) != nullptr) {
-    EndWrite(turn, id);
-  }
+  const auto never_lingers = [] { assert(false); };
+  Visit(
+      id, [&](WriteOp&) { EndWrite(turn, id); },
+      [&](ReadOp& read) { EndRead(turn, id, read.gather.Merged(read.keyspace->conflict)); },
+      [&](ScanOp&) { never_lingers(); }, [&](ForwardOp&) { never_lingers(); },
+      [&](RegisterOp&) { never_lingers(); });
 }
 
 void Coordinator::Forget(size_t bytes) {
@@ -285,14 +293,17 @@ void Coordinator::NoteSlow(const Turn& turn, const Origin& origin, absl::StatusC
       slow.keyspace = keyspace;
       slow.key = key;
     };
-    if (const auto* write = std::get_if<WriteOp>(&op)) say(write->call.keyspace, write->call.key);
-    if (const auto* read = std::get_if<ReadOp>(&op)) say(read->call.keyspace, read->call.key);
-    if (const auto* scan = std::get_if<ScanOp>(&op)) say(scan->call.keyspace, scan->call.beginning());
-    if (const auto* call = std::get_if<RegisterOp>(&op)) say(call->keyspace, call->key);
-    if (const auto* forward = std::get_if<ForwardOp>(&op)) {
-      say(forward->keyspace, forward->key);
-      slow.forwarded_to = forward->to;
-    }
+    std::visit(Overloaded{[&](const WriteOp& write) {
+                            std::visit([&](const auto& call) { say(call.keyspace, call.key); }, write.call);
+                          },
+                          [&](const ReadOp& read) { say(read.call.keyspace, read.call.key); },
+                          [&](const ScanOp& scan) { say(scan.call.keyspace, scan.call.beginning()); },
+                          [&](const RegisterOp& call) { say(call.keyspace, call.key); },
+                          [&](const ForwardOp& forward) {
+                            say(forward.keyspace, forward.key);
+                            slow.forwarded_to = forward.to;
+                          }},
+               op);
   }
   turn.out.slow.push_back(std::move(slow));
 }

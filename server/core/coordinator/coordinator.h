@@ -15,6 +15,7 @@
 #include <variant>
 #include <vector>
 
+#include "server/core/base/overloaded.h"
 #include "server/core/base/pool.h"
 #include "server/core/consensus/register_proposer.h"
 #include "server/core/coordinator/gather.h"
@@ -123,8 +124,11 @@ class Coordinator {
   using Op = std::variant<WriteOp, ReadOp, ScanOp, ForwardOp, RegisterOp>;
 
   // coordinator_write.cc
-  void BeginWrite(const Turn& turn, Origin origin, PutCall&& call, bool is_delete, Micros deadline);
-  absl::Status PrepareWrite(const Turn& turn, WriteOp& op) const;
+  template <typename Write>
+  void BeginWrite(const Turn& turn, Origin origin, Write call, Micros deadline);
+  void RouteWrite(const Turn& turn, Pool<Op>::Pointer made);
+  absl::Status Prepare(const Turn& turn, WriteOp& op, PutCall& put) const;
+  absl::Status Prepare(const Turn& turn, WriteOp& op, const DeleteCall& del) const;
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
   bool EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, const RecordBytes& base,
@@ -151,10 +155,9 @@ class Coordinator {
   void BeginScan(const Turn& turn, Origin origin, ScanCall call, Micros deadline, bool wide = false);
   void SettleScan(const Turn& turn, OpId id, ScanOp& op);
   // coordinator_register.cc
-  void BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, PutCall call,
+  template <typename KeyCall>
+  void BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, KeyCall call,
                      Micros deadline);
-  absl::StatusOr<RegisterCommand> CommandOf(const Turn& turn, Operation operation,
-                                            const KeyspaceSpec& keyspace, const PutCall& call) const;
   void EndRegister(const Turn& turn, const RegisterProposer::Ended& ended);
 
   // coordinator_layouts.cc
@@ -169,6 +172,11 @@ class Coordinator {
   void NoteSlow(const Turn& turn, const Origin& origin, absl::StatusCode code) const;
   void Fail(const Turn& turn, const Origin& origin, absl::Status status);
   void OnTimer(const Turn& turn, OpId id);
+  void OnTimer(const Turn& turn, OpId id, WriteOp& op);
+  void OnTimer(const Turn& turn, OpId id, ReadOp& op);
+  void OnTimer(const Turn& turn, OpId id, ScanOp& op);
+  void OnTimer(const Turn& turn, OpId id, ForwardOp& op);
+  void OnTimer(const Turn& turn, OpId id, RegisterOp& op);
   // What was replied to is no call any more, and is kept, with `bytes`, for late answers. Beyond the limits
   // the oldest ends, which may be this very one.
   void Linger(const Turn& turn, OpId id, size_t bytes);
@@ -181,6 +189,12 @@ class Coordinator {
   template <typename T>
   T* Find(OpId id) {
     return std::get_if<T>(FindAny(id));
+  }
+  // Does nothing if the operation has ended. `cases` must name every kind, so that a new one is not
+  // forgotten.
+  template <typename... Cases>
+  void Visit(OpId id, Cases... cases) {
+    if (Op* const op = FindAny(id)) std::visit(Overloaded{cases...}, *op);
   }
   template <typename T>
   T& Add(OpId id, T&& op, Micros deadline) {

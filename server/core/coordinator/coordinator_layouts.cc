@@ -1,6 +1,7 @@
 // The coordinator when layouts change under what is under way.
 #include <algorithm>
 #include <bit>
+#include <cassert>
 #include <utility>
 
 #include "server/core/coordinator/coordinator.h"
@@ -46,14 +47,18 @@ void Coordinator::BeginAnew(const Turn& turn, OpId id) {
   const auto found = ops_.find(id);
   const Pool<Op>::Pointer op = std::move(found->second);
   ops_.erase(found);
-  if (auto* write = std::get_if<WriteOp>(op.get())) {
-    return BeginWrite(turn, write->origin, std::move(write->call), write->is_delete, write->deadline);
-  }
-  if (auto* read = std::get_if<ReadOp>(op.get())) {
-    return BeginRead(turn, read->origin, std::move(read->call), read->deadline);
-  }
-  auto& scan = std::get<ScanOp>(*op);
-  BeginScan(turn, scan.origin, std::move(scan.call), scan.deadline);
+  std::visit(
+      Overloaded{[&](WriteOp& write) {
+                   assert(write.sent() == nullptr);
+                   std::visit(
+                       [&](auto& call) { BeginWrite(turn, write.origin, std::move(call), write.deadline); },
+                       write.call);
+                 },
+                 [&](ReadOp& read) { BeginRead(turn, read.origin, std::move(read.call), read.deadline); },
+                 [&](ScanOp& scan) { BeginScan(turn, scan.origin, std::move(scan.call), scan.deadline); },
+                 [](ForwardOp&) { assert(false); },    // the node that has the call begins it anew
+                 [](RegisterOp&) { assert(false); }},  // the proposer starts over
+      *op);
 }
 
 void Coordinator::Extend(const Turn& turn, OpId id, WriteOp& op) {
@@ -66,7 +71,7 @@ void Coordinator::Extend(const Turn& turn, OpId id, WriteOp& op) {
   const Quorum::Slots to_resend = std::exchange(replicating.to_resend, 0);
   op.view = turn.view();
   op.keyspace = keyspace;
-  op.replicas = HoldersOf(turn, *keyspace, op.token, op.call.strict);
+  op.replicas = HoldersOf(turn, *keyspace, op.token, op.strict);
   // Too few that can be reached are no reason to give up: what was sent takes effect.
   PrepareQuorum(turn, op).IgnoreError();
   if (op.need.slots != op.replicas.first()) {  // there are fewer replicas now than must answer

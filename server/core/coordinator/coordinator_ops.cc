@@ -24,6 +24,12 @@ absl::Status CheckExpiresAt(uint64_t expires_ms, uint64_t now_ms) {
   return absl::OkStatus();
 }
 
+absl::Status CheckRetry(bool retry, const WriteId& write_id) {
+  if (!retry || !write_id.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      "write_id is empty; a retry must carry the write_id of the first attempt");
+}
+
 Acks CountsOf(const Quorum& quorum) { return {quorum.acks(), quorum.need()}; }
 
 std::string CountText(const Quorum& quorum) {
@@ -151,11 +157,12 @@ absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t 
     if (absl::Status status = CheckExpiresAt(*call.expires_ms, now_ms); !status.ok()) return status;
   }
   if (absl::Status status = CheckExpiresAt(call.else_expires_ms, now_ms); !status.ok()) return status;
-  if (call.retry && call.write_id.empty()) {
-    return absl::InvalidArgumentError(
-        "write_id is empty; a retry must carry the write_id of the first attempt");
-  }
-  return absl::OkStatus();
+  return CheckRetry(call.retry, call.write_id);
+}
+
+absl::Status CheckWrite(const DeleteCall& call) {
+  if (absl::Status status = CheckKey(call.key); !status.ok()) return status;
+  return CheckRetry(call.retry, call.write_id);
 }
 
 absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<ReplicaCount>& asked) {
@@ -168,15 +175,6 @@ Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace) {
   if (call.expires_ms) return {.at_ms = *call.expires_ms};
   const uint64_t ttl_ms = call.ttl_ms ? static_cast<uint64_t>(*call.ttl_ms) : keyspace.ttl_ms;
   return {.at_ms = ttl_ms == 0 ? call.else_expires_ms : 0, .ttl_ms = ttl_ms};
-}
-
-Call AsCall(Operation operation, PutCall&& call) {
-  if (operation == Operation::kGet)
-    return GetCall{.keyspace = std::move(call.keyspace), .key = std::move(call.key)};
-  if (operation != Operation::kDelete) return std::move(call);
-  return DeleteCall{
-      std::move(call.keyspace), std::move(call.key), call.w,     call.strict,  std::move(call.context),
-      call.if_version,          call.write_id,       call.retry, call.stamp_ms};
 }
 
 absl::Status PartitionIsFull() {

@@ -47,6 +47,7 @@ std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_onl
 absl::Status CheckKey(const std::string& key);
 // The same of its key, value, expiry and write id. Times are milliseconds since 1970.
 absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t now_ms);
+absl::Status CheckWrite(const DeleteCall& call);
 // When the value of a put expires. At most one of the two is set; neither: never.
 struct Expiry {
   uint64_t at_ms = 0;  // since 1970
@@ -55,8 +56,6 @@ struct Expiry {
 Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace);
 // INVALID_ARGUMENT where a linearizable keyspace is asked for anything else.
 absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<ReplicaCount>& asked);
-// The call of which `call` holds the fields, to be forwarded.
-Call AsCall(Operation operation, PutCall&& call);
 // RESOURCE_EXHAUSTED.
 absl::Status PartitionIsFull();
 // The keyspace of a call, or nullptr. The empty name stands for "default".

@@ -27,9 +27,8 @@ void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micro
   if (!keyspace.ok()) return Fail(turn, origin, keyspace.status());
   origin.keyspace = (*keyspace)->id;
   if ((*keyspace)->linearizable()) {  // its answer has seen all that any context has
-    return BeginRegister(turn, origin, **keyspace,
-                         {.keyspace = std::move(call.keyspace), .key = std::move(call.key), .w = call.r},
-                         deadline);
+    call.contexts.clear();
+    return BeginRegister(turn, origin, **keyspace, std::move(call), deadline);
   }
   if (absl::Status status = CheckKey(call.key); !status.ok()) return Fail(turn, origin, std::move(status));
   const Token token = (*keyspace)->partition.TokenOf(call.key);

@@ -20,13 +20,62 @@ std::string ContextOfVersion(uint64_t version, uint32_t keyspace, const std::str
 }
 
 // The version that the key must have, 0 for none.
-absl::StatusOr<std::optional<uint64_t>> ConditionOf(const PutCall& call, const KeyspaceSpec& keyspace) {
+template <typename Write>
+absl::StatusOr<std::optional<uint64_t>> ConditionOf(const Write& call, const KeyspaceSpec& keyspace) {
   if (!call.context) return call.if_version;
   if (call.if_version)
     return absl::InvalidArgumentError("a context is a condition here; give it, or if_absent or if_version");
   const absl::StatusOr<CausalContext> context = DecodeContext(*call.context, keyspace.id, call.key);
   if (!context.ok()) return context.status();
   return context->Max();
+}
+
+struct Setting {
+  const KeyspaceSpec& keyspace;
+  const NodeLimits& limits;
+  uint64_t now_ms = 0;
+};
+
+absl::StatusOr<RegisterCommand> CommandOf(const GetCall& get, const Setting& in) {
+  if (absl::Status status = CheckKey(get.key); !status.ok()) return status;
+  if (absl::Status status = CheckMajority(in.keyspace, get.r); !status.ok()) return status;
+  return RegisterCommand{.kind = RegisterCommand::Kind::kGet};
+}
+
+absl::StatusOr<RegisterCommand> CommandOf(const DeleteCall& del, const Setting& in) {
+  if (absl::Status status = CheckWrite(del); !status.ok()) return status;
+  if (absl::Status status = CheckMajority(in.keyspace, del.w); !status.ok()) return status;
+  const absl::StatusOr<std::optional<uint64_t>> condition = ConditionOf(del, in.keyspace);
+  if (!condition.ok()) return condition.status();
+  return RegisterCommand{.kind = RegisterCommand::Kind::kDelete,
+                         .if_version = *condition,
+                         .id = del.write_id,
+                         .stamp_ms = del.stamp_ms,
+                         .retry = del.retry};
+}
+
+// Without the value, which stays with the call until it is known that this node coordinates.
+absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in) {
+  if (absl::Status status = CheckWrite(put, in.limits, in.now_ms); !status.ok()) return status;
+  if (absl::Status status = CheckMajority(in.keyspace, put.w); !status.ok()) return status;
+  if (put.version_above > FirstVersionOf(CounterOfMillis(in.now_ms + kVersionAheadMsMax))) {
+    return absl::FailedPreconditionError(
+        "version " + std::to_string(put.version_above) +
+        " is more than a minute ahead of this cluster's clocks; set them right, or wait");
+  }
+  const absl::StatusOr<std::optional<uint64_t>> condition = ConditionOf(put, in.keyspace);
+  if (!condition.ok()) return condition.status();
+  const Expiry expiry = ExpiryOf(put, in.keyspace);
+  return RegisterCommand{.kind = put.delta ? RegisterCommand::Kind::kAdd : RegisterCommand::Kind::kPut,
+                         .delta = put.delta.value_or(0),
+                         .if_version = *condition,
+                         .version_above = put.version_above,
+                         .expires_ms = expiry.at_ms,
+                         .ttl_ms = expiry.ttl_ms,
+                         .keeps_expiry = put.delta.has_value() || put.keep_expiry,
+                         .id = put.write_id,
+                         .stamp_ms = put.stamp_ms,
+                         .retry = put.retry};
 }
 
 absl::Status StatusOf(const WriteOutcome& outcome) {
@@ -61,10 +110,10 @@ absl::Status StatusOf(const WriteOutcome& outcome) {
 
 }  // namespace
 
-// A get comes as a PutCall without a value, as a delete does.
-void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, PutCall call,
+template <typename KeyCall>
+void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, KeyCall call,
                                 Micros deadline) {
-  absl::StatusOr<RegisterCommand> command = CommandOf(turn, origin.operation, keyspace, call);
+  absl::StatusOr<RegisterCommand> command = CommandOf(call, {keyspace, limits_, proposer_.NowMs(turn)});
   if (!command.ok()) return Fail(turn, origin, command.status());
 
   // All go to the first replica that is up, so that two compete only while they disagree on who that is.
@@ -77,50 +126,24 @@ void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceS
                 WithAcks(absl::UnavailableError(DescribeMissing(turn, replicas, majority)), {0, majority}));
   }
   if (*first != turn.self && !origin.forwarded_by) {
-    return Forward(turn, origin, *first, AsCall(origin.operation, std::move(call)), deadline);
+    return Forward(turn, origin, *first, std::move(call), deadline);
   }
 
   const OpId id = origin.op = next_op_++;
   std::string row_key = MakeRowKey(keyspace.id, token.value, call.key);
-  command->value = std::move(call.value);
-  command->may_create = call.beyond_partition_limit || !InFullPartition(row_key);
+  if constexpr (std::is_same_v<KeyCall, PutCall>) {
+    command->value = std::move(call.value);
+    command->may_create = call.beyond_partition_limit || !InFullPartition(row_key);
+  }
   if (command->id.empty()) command->id = {turn.self.value, id};  // its rounds may be several
   const RegisterOp& op =
       Add(id, RegisterOp{origin, std::move(call.keyspace), std::move(call.key), std::move(row_key), majority},
           deadline);
   proposer_.Submit(turn, id, op.row_key, *std::move(command));
 }
-
-absl::StatusOr<RegisterCommand> Coordinator::CommandOf(const Turn& turn, Operation operation,
-                                                       const KeyspaceSpec& keyspace,
-                                                       const PutCall& call) const {
-  const uint64_t now_ms = proposer_.NowMs(turn);
-  if (absl::Status status = CheckWrite(call, limits_, now_ms); !status.ok()) return status;
-  if (absl::Status status = CheckMajority(keyspace, call.w); !status.ok()) return status;
-  if (call.version_above > FirstVersionOf(CounterOfMillis(now_ms + kVersionAheadMsMax))) {
-    return absl::FailedPreconditionError(
-        "version " + std::to_string(call.version_above) +
-        " is more than a minute ahead of this cluster's clocks; set them right, or wait");
-  }
-  const absl::StatusOr<std::optional<uint64_t>> condition = ConditionOf(call, keyspace);
-  if (!condition.ok()) return condition.status();
-  const Expiry expiry = ExpiryOf(call, keyspace);
-  using enum RegisterCommand::Kind;
-  const bool writes_value = operation != Operation::kGet && operation != Operation::kDelete;
-  return RegisterCommand{.kind = operation == Operation::kGet      ? kGet
-                                 : operation == Operation::kDelete ? kDelete
-                                 : call.delta                      ? kAdd
-                                                                   : kPut,
-                         .delta = call.delta.value_or(0),
-                         .if_version = *condition,
-                         .version_above = call.version_above,
-                         .expires_ms = expiry.at_ms,
-                         .ttl_ms = writes_value ? expiry.ttl_ms : 0,
-                         .keeps_expiry = call.delta.has_value() || call.keep_expiry,
-                         .id = call.write_id,
-                         .stamp_ms = call.stamp_ms,
-                         .retry = call.retry};
-}
+template void Coordinator::BeginRegister(const Turn&, Origin, const KeyspaceSpec&, PutCall, Micros);
+template void Coordinator::BeginRegister(const Turn&, Origin, const KeyspaceSpec&, GetCall, Micros);
+template void Coordinator::BeginRegister(const Turn&, Origin, const KeyspaceSpec&, DeleteCall, Micros);
 
 void Coordinator::ReplyToEnded(const Turn& turn) {
   if (!proposer_.has_ended()) return;

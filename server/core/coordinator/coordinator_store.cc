@@ -19,7 +19,7 @@ void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry&
   }
   op.stage = WriteOp::Replicating{.sent = {record, Quorum(op.replicas.size(), op.need, op.need_other)},
                                   .context_after = std::move(context_after)};
-  op.call.value = {};  // it is in the record now
+  if (PutCall* const put = op.put()) put->value = {};  // it is in the record now
   replica_.Commit(turn, turn.self, id, op.own_key, row, record, false, turn.now.steady);
   for (int slot = 0; slot < op.replicas.size(); ++slot) {
     if (op.replicas[slot] != turn.self) SendTo(turn, id, op, slot);
@@ -72,7 +72,7 @@ void Coordinator::SettleWrite(const Turn& turn, OpId id, WriteOp& op) {
           {.result = WriteResult{.context = std::move(replicating.context_after),
                                  .acks = quorum.acks(),
                                  .fallbacks = fallbacks,
-                                 .is_delete = op.is_delete,
+                                 .is_delete = op.put() == nullptr,
                                  .was_absent = op.was_absent}});
   } else {
     Fail(turn, op.origin, WriteLost(quorum));

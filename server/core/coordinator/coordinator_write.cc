@@ -35,19 +35,47 @@ std::optional<uint64_t> ExpiryToKeep(const Record& record, uint64_t now_ms) {
   return latest;
 }
 
+absl::Status KnowsNoConditions(const KeyspaceSpec& keyspace) {
+  return absl::InvalidArgumentError("keyspace \"" + keyspace.name +
+                                    "\" knows no conditions and no add; make one that does with: gyre "
+                                    "keyspace create NAME --conflict linearizable");
+}
+
+absl::Status TakeContext(const std::optional<std::string>& encoded, WriteOp& op) {
+  if (!encoded) return absl::OkStatus();
+  absl::StatusOr<CausalContext> context = DecodeContext(*encoded, op.keyspace->id, op.key());
+  if (!context.ok()) return context.status();
+  op.context = *std::move(context);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
-void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall&& call, bool is_delete,
-                             Micros deadline) {
+template <typename Write>
+void Coordinator::BeginWrite(const Turn& turn, Origin origin, Write call, Micros deadline) {
   const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
   if (!keyspace.ok()) return Fail(turn, origin, keyspace.status());
   origin.keyspace = (*keyspace)->id;
   if ((*keyspace)->linearizable()) return BeginRegister(turn, origin, **keyspace, std::move(call), deadline);
-  Pool<Op>::Pointer made = pool_.Make(std::in_place_type<WriteOp>, origin, turn.view(), **keyspace, is_delete,
-                                      std::move(call), deadline);
+  Pool<Op>::Pointer made =
+      pool_.Make(std::in_place_type<WriteOp>, origin, turn.view(), **keyspace, std::move(call), deadline);
   auto& op = std::get<WriteOp>(*made);
-  if (absl::Status status = PrepareWrite(turn, op); !status.ok())
-    return Fail(turn, op.origin, std::move(status));
+  if (absl::Status status = Prepare(turn, op, std::get<Write>(op.call)); !status.ok())
+    return Fail(turn, origin, std::move(status));
+  RouteWrite(turn, std::move(made));
+}
+template void Coordinator::BeginWrite(const Turn&, Origin, PutCall, Micros);
+template void Coordinator::BeginWrite(const Turn&, Origin, DeleteCall, Micros);
+
+// Coordinates the write, or forwards it to a better node.
+void Coordinator::RouteWrite(const Turn& turn, Pool<Op>::Pointer made) {
+  auto& op = std::get<WriteOp>(*made);
+  const Origin& origin = op.origin;
+  op.token = op.keyspace->partition.TokenOf(op.key());
+  op.row_key = MakeRowKey(op.keyspace->id, op.token.value, op.key());
+  op.replicas = HoldersOf(turn, *op.keyspace, op.token, op.strict);
+  if (absl::Status status = PrepareQuorum(turn, op); !status.ok())
+    return Fail(turn, origin, std::move(status));
   // A primary, or where none is up, who stands in for one.
   const int own = op.replicas.SlotOf(turn.self);
   // Of those that are up, one whose clock is right.
@@ -73,60 +101,51 @@ void Coordinator::BeginWrite(const Turn& turn, Origin origin, PutCall&& call, bo
                   absl::UnavailableError("the nodes disagree on who holds this key or on who is up, "
                                          "which passes. Nothing was changed; try again"));
     }
-    return Forward(turn, op.origin, to, AsCall(origin.operation, std::move(op.call)), deadline);
+    return std::visit([&](auto& call) { Forward(turn, origin, to, std::move(call), op.deadline); }, op.call);
   }
   const NodeId hint_for = op.replicas.hint_for(own);
   op.own_key = hint_for ? MakeHintKey(hint_for.value, op.row_key) : op.row_key;
   const OpId id = op.origin.op = next_op_++;
-  Keep(id, std::move(made), deadline);
+  Keep(id, std::move(made), op.deadline);
   Resume(turn, id);
 }
 
-// Everything that can be said about a write before its row is read.
-absl::Status Coordinator::PrepareWrite(const Turn& turn, WriteOp& op) const {
+// These two check all that can be said about a call before its row is read.
+absl::Status Coordinator::Prepare(const Turn& turn, WriteOp& op, PutCall& put) const {
   const uint64_t now_ms = clock_.StartOfTtlMs(turn.now);
-  if (absl::Status status = CheckWrite(op.call, limits_, now_ms); !status.ok()) return status;
-  if (op.call.if_version || op.call.delta || op.call.version_above != 0) {
-    return absl::InvalidArgumentError("keyspace \"" + op.keyspace->name +
-                                      "\" knows no conditions and no add; make one that does with: gyre "
-                                      "keyspace create NAME --conflict linearizable");
-  }
-  if (op.is_delete) {  // which is known again in linearizable keyspaces only
-    op.call.write_id = {};
-    op.call.retry = false;
-  }
-  const Expiry expiry = ExpiryOf(op.call, *op.keyspace);
+  if (absl::Status status = CheckWrite(put, limits_, now_ms); !status.ok()) return status;
+  if (put.if_version || put.delta || put.version_above != 0) return KnowsNoConditions(*op.keyspace);
+  const Expiry expiry = ExpiryOf(put, *op.keyspace);
   op.expires_ms = expiry.ttl_ms == 0 ? expiry.at_ms : now_ms + expiry.ttl_ms;
-  if (op.call.context) {
-    absl::StatusOr<CausalContext> context = DecodeContext(*op.call.context, op.keyspace->id, op.call.key);
-    if (!context.ok()) return context.status();
-    op.context = *std::move(context);
-    // Who has seen this very write and sends it again does not supersede it.
-    if (op.context->own && !op.call.write_id.empty() && op.context->own->write_id == op.call.write_id) {
-      op.context->own.reset();
-      op.call.retry = true;
-    }
-  } else if (op.call.retry) {
-    op.context.emplace();  // a retry supersedes nothing that its first attempt may not have seen
+  if (absl::Status status = TakeContext(put.context, op); !status.ok()) return status;
+  // Who has seen this very write and sends it again does not supersede it.
+  if (op.context && op.context->own && !put.write_id.empty() && op.context->own->write_id == put.write_id) {
+    op.context->own.reset();
+    put.retry = true;
   }
-  op.token = op.keyspace->partition.TokenOf(op.call.key);
-  op.row_key = MakeRowKey(op.keyspace->id, op.token.value, op.call.key);
-  op.replicas = HoldersOf(turn, *op.keyspace, op.token, op.call.strict);
-  return PrepareQuorum(turn, op);
+  // A retry supersedes nothing that its first attempt may not have seen.
+  if (put.retry && !op.context) op.context.emplace();
+  return absl::OkStatus();
+}
+
+absl::Status Coordinator::Prepare(const Turn&, WriteOp& op, const DeleteCall& del) const {
+  if (absl::Status status = CheckWrite(del); !status.ok()) return status;
+  if (del.if_version) return KnowsNoConditions(*op.keyspace);
+  return TakeContext(del.context, op);
 }
 
 // How many of `replicas` must confirm, by each active layout; whether so many can be reached.
 absl::Status Coordinator::PrepareQuorum(const Turn& turn, WriteOp& op) const {
   const ReplicaSet& replicas = op.replicas;
   const absl::StatusOr<int> need =
-      NeededReplicas("w", op.call.w, op.keyspace->w, *op.keyspace, std::popcount(replicas.first()));
+      NeededReplicas("w", op.w, op.keyspace->w, *op.keyspace, std::popcount(replicas.first()));
   if (!need.ok()) return need.status();
   op.need = {replicas.first(), static_cast<uint8_t>(*need)};
   op.need_other = {};
   if (replicas.second() != 0) {
     // A layout with fewer replicas asks for no more than it has.
     const int size = std::popcount(replicas.second());
-    const ReplicaCount& count = op.call.w ? *op.call.w : op.keyspace->w;
+    const ReplicaCount& count = op.w ? *op.w : op.keyspace->w;
     const int there = CountOf(count, size);
     op.need_other = {replicas.second(), static_cast<uint8_t>(there == 0 ? size : there)};
   }
@@ -148,7 +167,8 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   WriteOp* op = Find<WriteOp>(id);
   if (op == nullptr) return;  // its deadline passed while it waited
   const CutRecord& found = std::get<WriteOp::Preparing>(op->stage).found;
-  if (const absl::Status& health = op->is_delete ? replica_.health() : replica_.room(); !health.ok()) {
+  const PutCall* const put = op->put();
+  if (const absl::Status& health = put == nullptr ? replica_.health() : replica_.room(); !health.ok()) {
     return FailWrite(turn, id,
                      absl::Status(health.code(), "node " + ToString(turn.self) +
                                                      " refuses writes: " + std::string(health.message())));
@@ -163,13 +183,13 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
     if (!decoded.ok()) return FailWrite(turn, id, decoded.status());
     record = *std::move(decoded);
   }
-  if (const Version* known = FindWrite(record, op->call.write_id)) {
+  if (const Version* known = put ? FindWrite(record, put->write_id) : nullptr) {
     // A retry of a put that arrived: answer with what it did, once enough replicas have it, and know that
     // there may be more of it.
     std::string context_after =
         EncodeContext(ContextAfterWrite(record, known->dot, op->context ? &*op->context : nullptr),
-                      op->keyspace->id, op->call.key);
-    const bool marked = op->call.retry && MarkRetried(record, op->call.write_id);
+                      op->keyspace->id, op->key());
+    const bool marked = op->is_retry() && MarkRetried(record, put->write_id);
     return Store(turn, id, *op, *row,
                  marked ? std::make_shared<const std::string>(EncodeRecord(record)) : *base,
                  std::move(context_after));
@@ -179,12 +199,12 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   // Who has its writer's last write knows what that superseded, which the context need not say.
   const bool lacks_own = op->context && op->context->own && !record.seen.Covers(op->context->own->dot);
   const bool may_overwrite = op->context && AddsToFullPartition(*op, record);  // a key that this node missed
-  const bool must_read = from_future || lacks_own || op->call.retry || (op->is_delete && !op->context) ||
-                         replica_.filling(op->row_key) || may_overwrite || op->call.keep_expiry;
+  const bool must_read = from_future || lacks_own || op->is_retry() || (put == nullptr && !op->context) ||
+                         replica_.filling(op->row_key) || may_overwrite || (put && put->keep_expiry);
   if (must_read && !found.record) {
-    const ReplicaSet readers = ReadersOf(turn, *op->keyspace, op->token, op->call.strict);
+    const ReplicaSet readers = ReadersOf(turn, *op->keyspace, op->token, op->strict);
     auto gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
-                                           op->call.retry ? op->call.write_id : WriteId{},
+                                           op->is_retry() ? put->write_id : WriteId{},
                                            op->keyspace->conflict == ConflictRule::kSiblings);
     gather->Start(turn, id);
     op->stage = WriteOp::Reading{std::move(gather)};
@@ -197,7 +217,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
         absl::InvalidArgumentError(
             "context is from the future: no replica has seen what it claims. Read the key again"));
   }
-  if (op->call.retry && EndsAsRetry(turn, id, *op, *row, *base, record)) return;
+  if (op->is_retry() && EndsAsRetry(turn, id, *op, *row, *base, record)) return;
   // Before the actor mints for this row, it must be known whether the row holds all that the actor minted for
   // it.
   replica_.NoticeOwnDots(row->latest, found.record);
@@ -209,14 +229,14 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
 // False: it may be applied. That includes one which the record names as superseded, for it stays dead.
 bool Coordinator::EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row,
                               const RecordBytes& base, const Record& record) {
-  if (std::ranges::count(record.superseded, op.call.write_id, &SupersededWrite::write_id) > 0) return false;
+  if (std::ranges::count(record.superseded, op.put()->write_id, &SupersededWrite::write_id) > 0) return false;
   const Gather::Recall recall = std::get<WriteOp::Preparing>(op.stage).recall;
   if (recall.replaced && op.keyspace->conflict == ConflictRule::kLastWriteWins && !record.empty()) {
-    Store(turn, id, op, row, base, EncodeContext({.seen = record.seen}, op.keyspace->id, op.call.key));
+    Store(turn, id, op, row, base, EncodeContext({.seen = record.seen}, op.keyspace->id, op.key()));
     return true;
   }
   const uint64_t now_ms = clock_.Ms(turn.now);
-  const uint64_t age_ms = op.call.stamp_ms == 0 ? 0 : now_ms - std::min(now_ms, op.call.stamp_ms);
+  const uint64_t age_ms = op.put()->stamp_ms == 0 ? 0 : now_ms - std::min(now_ms, op.put()->stamp_ms);
   if (!recall.replaced && age_ms <= recall.memory_ms) return false;
   FailWrite(turn, id,
             absl::UnknownError(
@@ -274,7 +294,7 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
   absl::StatusOr<CutRecord> found = gather.Merged(op.keyspace->conflict);
   if (!found.ok()) return FailWrite(turn, id, found.status());
   if (found->record == nullptr) found->record = EmptyRecord();
-  if (op.is_delete && !op.context) {
+  if (op.put() == nullptr && !op.context) {
     absl::StatusOr<Record> seen = DecodeRecord(*found->record);
     if (!seen.ok()) return FailWrite(turn, id, seen.status());
     op.context = CausalContext{.seen = std::move(seen->seen)};
@@ -288,7 +308,7 @@ bool Coordinator::InFullPartition(std::string_view row_key) const {
 }
 
 bool Coordinator::AddsToFullPartition(const WriteOp& op, const Record& record) const {
-  return record.empty() && !op.is_delete && !op.call.beyond_partition_limit && InFullPartition(op.row_key);
+  return record.empty() && op.put() && !op.put()->beyond_partition_limit && InFullPartition(op.row_key);
 }
 
 void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
@@ -307,22 +327,26 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
   if (!dot) return waiting_for_clock_.push_back(id);
   const size_t siblings_before = record.versions.size();
   const size_t bytes_before = row.latest ? row.latest->size() : 0;
-  if (op.call.keep_expiry) op.expires_ms = ExpiryToKeep(record, clock_.Ms(turn.now)).value_or(op.expires_ms);
-  if (op.is_delete) {
-    // With a context of its own it has read no quorum, and cannot tell.
-    op.was_absent = !op.call.context && VisibleVersions(record, clock_.Ms(turn.now)).empty();
-    ApplyDelete(record, *dot, *context, op.keyspace->conflict);
-  } else {
-    ApplyPut(
-        record,
-        {.dot = *dot,
-         // Its writer must be able to name it.
-         .write_id = op.call.write_id.empty() ? WriteId{dot->actor.node, dot->counter} : op.call.write_id,
-         .retried = op.call.retry,
-         .expires_ms = op.expires_ms,
-         .value = std::move(op.call.value)},
-        context, op.keyspace->conflict);
-  }
+  std::visit(Overloaded{[&](PutCall& put) {
+                          if (put.keep_expiry)
+                            op.expires_ms = ExpiryToKeep(record, clock_.Ms(turn.now)).value_or(op.expires_ms);
+                          ApplyPut(record,
+                                   {.dot = *dot,
+                                    // Its writer must be able to name it.
+                                    .write_id = put.write_id.empty() ? WriteId{dot->actor.node, dot->counter}
+                                                                     : put.write_id,
+                                    .retried = put.retry,
+                                    .expires_ms = op.expires_ms,
+                                    .value = std::move(put.value)},
+                                   context, op.keyspace->conflict);
+                        },
+                        [&](const DeleteCall& del) {
+                          // With a context of its own it has read no quorum, and cannot tell.
+                          op.was_absent =
+                              !del.context && VisibleVersions(record, clock_.Ms(turn.now)).empty();
+                          ApplyDelete(record, *dot, *context, op.keyspace->conflict);
+                        }},
+             op.call);
   const size_t siblings = record.versions.size();
   if (siblings > limits_.siblings && siblings > siblings_before) {
     return FailWrite(turn, id,
@@ -345,7 +369,7 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
             "hints that it may (limits.hint_bytes), or has little disk left; nothing was changed"));
   }
   Store(turn, id, op, row, std::move(bytes),
-        EncodeContext(ContextAfterWrite(record, *dot, context), op.keyspace->id, op.call.key));
+        EncodeContext(ContextAfterWrite(record, *dot, context), op.keyspace->id, op.key()));
 }
 
 }  // namespace gyre

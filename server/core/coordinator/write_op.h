@@ -48,14 +48,26 @@ struct WriteOp {
     Sent sent;
   };
 
-  WriteOp(const Origin& from, std::shared_ptr<const View> layout, const KeyspaceSpec& in, bool deletes,
-          PutCall&& asked, Micros until)
+  // `asked` is a PutCall or a DeleteCall.
+  template <typename Write>
+  WriteOp(const Origin& from, std::shared_ptr<const View> layout, const KeyspaceSpec& in, Write&& asked,
+          Micros until)
       : origin(from),
         view(std::move(layout)),
         keyspace(&in),
-        is_delete(deletes),
-        call(std::move(asked)),
+        w(asked.w),
+        strict(asked.strict),
+        call(std::forward<Write>(asked)),
         deadline(until) {}
+
+  // nullptr: it is a delete.
+  PutCall* put() { return std::get_if<PutCall>(&call); }
+  const PutCall* put() const { return std::get_if<PutCall>(&call); }
+  const std::string& key() const {
+    return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
+  }
+  // Deletes are never retries here: only linearizable keyspaces recognise them again.
+  bool is_retry() const { return put() != nullptr && put()->retry; }
 
   // The stage, or nullptr while it is in another.
   template <typename Stage>
@@ -72,9 +84,10 @@ struct WriteOp {
   Origin origin;
   std::shared_ptr<const View> view;  // keeps `keyspace` alive
   const KeyspaceSpec* keyspace = nullptr;
-  bool is_delete = false;
+  std::optional<ReplicaCount> w;  // these two as the call has them
+  bool strict = false;
   bool was_absent = false;  // it found no value to delete
-  PutCall call;             // of a delete: without value
+  std::variant<PutCall, DeleteCall> call;
   Token token;
   std::string row_key;
   std::string own_key;       // of what this node changes: the row, or as a fallback its hint
