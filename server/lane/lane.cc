@@ -2,6 +2,7 @@
 #include "server/lane/lane.h"
 
 #include <algorithm>
+#include <cassert>
 #include <iterator>
 #include <span>
 #include <utility>
@@ -70,13 +71,16 @@ void Lane::Settle(Now now, std::vector<Input>& inputs) {
 // What the disk was asked for has ended.
 void Lane::Arrived(Now now, const Input& input) {
   if (const auto* batch = std::get_if<Committed>(&input)) {
+    assert(committing_);  // one batch at a time, so that changes of a row reach the disk in their order
     committing_ = false;
     if (!batch->status.ok()) Rebase(now, batch->rows, again_);
   } else if (const auto* row = std::get_if<RowRead>(&input)) {
+    assert(rows_on_disk_ > 0);
     --rows_on_disk_;
     ++(row->from_file ? numbers_.disk_reads : numbers_.cached_reads);
     taken_bytes_ += BytesRead(row->record);
   } else if (const auto* page = std::get_if<PageRead>(&input)) {
+    assert(PagesOf(page->request).reading > 0);
     --PagesOf(page->request).reading;
   }
 }

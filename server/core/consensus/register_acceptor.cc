@@ -2,6 +2,7 @@
 #include "server/core/consensus/register_acceptor.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "storage/format/bytes.h"
@@ -110,6 +111,8 @@ uint64_t RegisterAcceptor::Bar(const std::string& row_key) const {
 }
 
 void RegisterAcceptor::Promise(const std::string& row_key, uint64_t ballot) {
+  // A promise only rises. It is not written down, so a restart must be able to cover it by the reach on disk.
+  assert(ballot > Promised(row_key) && ballot <= durable_.reach);
   if (promise_bytes_ > kPromiseBytesMax) {  // as at a start
     floor_ = std::max(floor_, durable_.reach);
     promises_.clear();

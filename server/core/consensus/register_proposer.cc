@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cassert>
 
 #include "ring/rendezvous.h"
 #include "storage/format/row_key.h"
@@ -72,6 +73,7 @@ void RegisterProposer::Submit(const Turn& turn, OpId id, const std::string& row_
 bool RegisterProposer::Withdraw(OpId id, const std::string& row_key) {
   Round& round = *by_key_.at(row_key);
   const auto waiting = std::ranges::find(round.waiting, id, &Waiting::id);
+  assert(waiting != round.waiting.end());
   const bool proposed = waiting->command.proposed_ms != 0;
   round.waiting.erase(waiting);
   if (round.waiting.empty()) Remove(round);
@@ -105,6 +107,7 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
   if (round.bar >= kBallotMax)
     return GiveUp(round, absl::DataLossError("the key has the last ballot there is"));
   round.ballot = BallotAbove(round.bar);
+  assert(round.ballot > known);  // no ballot of this key is used twice
   Ask(turn, round, Stage::kPreparing, {.row_key = round.row_key, .ballot = round.ballot, .known = known});
 }
 
@@ -164,6 +167,7 @@ void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::
   if (tally.quorum.Yes(slot) != Verdict::kMet) return;
   if (round.stage == Stage::kPreparing) return Propose(turn, round);
 
+  assert(round.stage == Stage::kAccepting && round.proposed != nullptr);
   ++counters_.decided;
   for (const NodeId node : round.replicas.ids()) {
     if (!turn.Up(node)) replica_.Owe(turn, node, round.row_key, EmptyRecord());
@@ -234,6 +238,8 @@ bool RegisterProposer::GoesOnWithoutTime(const Turn& turn, Round& round, bool va
 
 // What came during the prepare goes along: it takes effect with the accept, and that is still to be sent.
 void RegisterProposer::Propose(const Turn& turn, Round& round) {
+  // Only a majority of promises shows every value that may have been decided.
+  assert(round.stage == Stage::kPreparing && round.tally.quorum.verdict() == Verdict::kMet);
   absl::StatusOr<std::optional<Register>> base = DecodeRegister(round.tally.highest);
   if (!base.ok()) return GiveUp(round, base.status());
   if (FoundNothingToWrite(round)) {

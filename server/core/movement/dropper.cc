@@ -2,6 +2,7 @@
 #include "server/core/movement/dropper.h"
 
 #include <algorithm>
+#include <cassert>
 #include <limits>
 #include <utility>
 
@@ -164,6 +165,8 @@ void Dropper::EraseNext(const Turn& turn, const KeySpan& span) {
 
 // Done when a pass from the beginning finds nothing: a row may have failed, or been written meanwhile.
 void Dropper::Erase(const Turn& turn, const peer::FetchPageReply& page) {
+  // Rows of a leftover range go only when each of their replicas has been offered them.
+  assert(!clear_.empty() || (leftover_->erasing && leftover_->to_ask.empty()));
   if (page.rows.empty() && page.complete && erased_to_.empty()) return SpanErased(turn);
   erased_to_ = page.complete || page.rows.empty() ? std::string() : page.rows.back().row_key;
   std::vector<OpId> begun;

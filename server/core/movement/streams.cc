@@ -2,6 +2,7 @@
 #include "server/core/movement/streams.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace gyre {
@@ -38,6 +39,7 @@ void Streams::AskMore(const Turn& turn, Id id, uint64_t cut) {
   const std::optional<Micros> due = next_ask(id);
   if (!due || turn.now.steady < *due) return;
   Stream& stream = streams_.at(id);
+  assert(!stream.asked);  // each page begins where the one before it ended
   peer::FetchPage page = {.after = stream.after, .end = stream.end, .move = true};
   page.rows_max = peer::FetchPage::kMovedRowsMax;
   page.bytes_max = peer::FetchPage::kBytesMax;
@@ -149,6 +151,7 @@ void Streams::RowStored(OpId op, absl::StatusCode code) {
   // Below this node's stable cut nothing is news.
   if (code != absl::StatusCode::kOk && code != absl::StatusCode::kOutOfRange)
     return Fail(id, replica_.takes_repairs() ? News::Kind::kFailed : News::Kind::kNoRoom);
+  assert(page->unconfirmed > 0);
   if (--page->unconfirmed == 0) EndPages(id);
 }
 

@@ -1,5 +1,6 @@
 // Anti-entropy, where leaves differ: their rows are compared, and what one side lacks is moved and confirmed.
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "server/core/repair/exchange.h"
@@ -227,12 +228,14 @@ void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::St
   const bool no_news =
       work_->task.errand != 0 && from == turn.self && reply.code == absl::StatusCode::kOutOfRange;
   if (!given && !no_news && (reply.code != absl::StatusCode::kOk || reply.more)) work_->succeeded = false;
+  assert(work_->questions.at(question).unconfirmed > 0);
   if (--work_->questions.at(question).unconfirmed == 0) EndPage(turn, question);
 }
 
 void Exchange::EndPage(const Turn& turn, OpId op) {
   Work& work = *work_;
   const Question& question = work.questions.at(op);
+  assert(question.unconfirmed == 0);  // an exchange proves only what the receivers have confirmed
   if (!work.task.give_only) {
     rows_with_ = work.task.peer;
     rows_until_ = turn.now.steady + kRowsArrive;

@@ -2,6 +2,7 @@
 #include "server/core/repair/stable_cut.h"
 
 #include <algorithm>
+#include <cassert>
 #include <limits>
 #include <utility>
 
@@ -78,6 +79,7 @@ void StableCut::Tick(const Turn& turn) {
   const bool past = full <= CounterOfMillis(turn.now.wall_ms + drift_ms_);
   const uint64_t reached = filling ? 0 : std::max(exchanged, past ? full : 0);
   if (reached > sent_.cut) {
+    assert(!filling);  // a cut says that every row below it is here
     sent_.cut = reached;
     Persist(turn);
   }
@@ -105,6 +107,7 @@ void StableCut::Confirm(const Turn& turn) {
     begun_before_ = parts_.coordinator.next_op();
   }
   if (parts_.coordinator.AnyBefore(begun_before_) || !parts_.replica.holds_no_data_hints()) return;
+  assert(!turn.layouts.cut_rests() && !hands_over_);  // rows that still move could pass for old ones
   sent_.confirmed = std::exchange(candidate_, 0);
   parts_.replica.Promise(sent_.confirmed);
   Persist(turn);
