@@ -26,8 +26,9 @@ endif()
 
 gyre_folder(causal    storage/causal        NEEDS absl::inlined_vector)
 gyre_folder(format    storage/format        NEEDS gyre_causal absl::status absl::statusor PkgConfig::xxhash OpenSSL::Crypto)
+gyre_folder(files     storage/files)
 gyre_folder(storage   storage               WITH rescue rocks
-                                            NEEDS gyre_format absl::btree absl::flat_hash_map absl::synchronization RocksDB::rocksdb
+                                            NEEDS gyre_format gyre_files absl::btree absl::flat_hash_map absl::synchronization RocksDB::rocksdb
                                                   PkgConfig::isal)
 set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks/rocks_checksum.cc has ours
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
@@ -44,7 +45,7 @@ gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_front gyre_proto gyre_pee
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
-gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format)
+gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format gyre_files)
 gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console)
 target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)

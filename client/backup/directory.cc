@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "storage/files/replace.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/format/sha256.h"
 
@@ -84,20 +85,9 @@ absl::StatusOr<std::string> ReadAll(int folder, const std::string& name, const s
 
 absl::Status WriteWhole(int folder, const std::string& name, const std::string& path,
                         std::string_view content, bool sync) {
-  const std::string part = name + std::string(kPart);
-  const Fd file(
-      openat(folder, part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, kFileMode));
-  if (file.get() < 0) return Failed("write", path);
-  while (!content.empty()) {
-    const ssize_t put = write(file.get(), content.data(), content.size());
-    if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return Failed("write", path);
-    content.remove_prefix(static_cast<size_t>(put));
-  }
-  if (sync && fsync(file.get()) != 0) return Failed("write", path);
-  if (renameat(folder, part.c_str(), folder, name.c_str()) != 0) return Failed("write", path);
-  if (sync && fsync(folder) != 0) return Failed("write", path);
-  return absl::OkStatus();
+  if (ReplaceFile({folder, name, name + std::string(kPart), sync}, content, kFileMode))
+    return absl::OkStatus();
+  return Failed("write", path);
 }
 
 absl::Status ListFolder(int folder, const std::string& path,

@@ -19,6 +19,7 @@
 #include "client/endpoint.h"
 #include "proto/typed/file_kind.h"
 #include "proto/typed/toml_text.h"
+#include "storage/files/replace.h"
 
 namespace gyre::cli {
 namespace {
@@ -114,18 +115,8 @@ absl::Status WriteProfiles(const fs::path& target, const Profiles& profiles) {
   text << kHead << root << "\n";
 
   const std::string beside = target.string() + "." + std::to_string(getpid());
-  const int file = open(beside.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
-  if (file < 0) return CannotWrite(beside);
-  const std::string bytes = text.str();
-  const ssize_t count = write(file, bytes.data(), bytes.size());
-  bool written = count == static_cast<ssize_t>(bytes.size());
-  if (count >= 0 && !written) errno = ENOSPC;
-  written = written && fsync(file) == 0 && rename(beside.c_str(), target.c_str()) == 0;
-  absl::Status failed = CannotWrite(target);
-  close(file);
-  if (written) return absl::OkStatus();
-  unlink(beside.c_str());
-  return failed;
+  if (ReplaceFile({AT_FDCWD, target, beside}, text.str(), 0600)) return absl::OkStatus();
+  return CannotWrite(target);
 }
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "proto/typed/toml_text.h"
 #include "server/datadir/files.h"
 #include "storage/causal/actor_clock.h"
+#include "storage/files/replace.h"
 
 namespace gyre {
 namespace {
@@ -69,22 +70,6 @@ absl::StatusOr<int> Lock(const std::string& dir) {
     return status;
   }
   return lock;
-}
-
-// Replaces `path` by `content` so that after a crash it is either the old or the new one, and durable on
-// return.
-absl::Status Replace(const std::string& dir, const std::string& path, const std::string& content) {
-  const std::string fresh = path + ".new";
-  const int fd = open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (fd < 0) return SystemError("the file " + fresh + " cannot be made");
-  const bool written =
-      write(fd, content.data(), content.size()) == static_cast<ssize_t>(content.size()) && fsync(fd) == 0;
-  const auto status = written ? absl::OkStatus() : SystemError("the file " + fresh + " cannot be written");
-  close(fd);
-  if (!status.ok()) return status;
-  if (rename(fresh.c_str(), path.c_str()) != 0)
-    return SystemError("the file " + path + " cannot be replaced");
-  return SyncDirectory(dir);
 }
 
 absl::StatusOr<uint64_t> RandomId() {
@@ -173,7 +158,9 @@ absl::Status Identity::Save() const {
       "# Who this node is. Keep it: a node without it is another node.\nnode = \"" + ToString(node_) + "\"\n";
   if (cluster_ != 0) content += "cluster = \"" + ToString(NodeId{cluster_}) + "\"\n";
   if (stores_ != 0) content += "stores = \"" + ToString(NodeId{stores_}) + "\"\n";
-  return Replace(data_dir_, data_dir_ + "/identity", content);
+  const std::string path = data_dir_ + "/identity";
+  if (ReplaceFile({AT_FDCWD, path, path + ".new"}, content, 0600)) return absl::OkStatus();
+  return SystemError("the file " + path + " cannot be written");
 }
 
 absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known) {

@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <cassert>
 #include <cstdio>
+#include <fcntl.h>
 #include <fstream>
 #include <optional>
 #include <sstream>
 
+#include "storage/files/replace.h"
 #include "storage/format/bytes.h"
 
 namespace gyre {
@@ -79,11 +81,8 @@ void Garbage::Remove(const Area& area, uint64_t bytes) {
 void Garbage::Save() {
   Counts now = counts();
   if (now == saved_) return;
-  const std::string next = file_ + ".new";
-  std::ofstream out(next, std::ios::binary);
-  out << EncodeCounts(now);
-  out.close();
-  if (out && std::rename(next.c_str(), file_.c_str()) == 0) saved_ = std::move(now);
+  if (ReplaceFile({AT_FDCWD, file_, file_ + ".new", /*sync=*/false}, EncodeCounts(now), 0666))
+    saved_ = std::move(now);
 }
 
 }  // namespace gyre

@@ -11,6 +11,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "storage/files/replace.h"
+
 namespace gyre::cli {
 namespace {
 
@@ -32,15 +34,6 @@ std::string PlaceOf(const std::string& path) {
 bool IsStdout(const struct stat& file) {
   struct stat opened {};
   return fstat(STDOUT_FILENO, &opened) == 0 && opened.st_dev == file.st_dev && opened.st_ino == file.st_ino;
-}
-
-// So that the name lasts. Some file systems cannot, and need not.
-void SyncFolderOf(const std::string& path) {
-  const std::filesystem::path folder = std::filesystem::path(path).parent_path();
-  const int file = open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (file < 0) return;
-  fsync(file);
-  close(file);
 }
 
 absl::Status CannotWrite(const std::string& path, int error) {
@@ -145,10 +138,7 @@ absl::Status OutputFile::Finish() {
   if (bytes_ == 0) Write({}).IgnoreError();  // which empties what was there
   // Closed last, which lets others write it.
   bool done = error_ == 0 && std::fflush(file_) == 0;
-  if (!part_.empty()) {
-    done = done && fdatasync(fileno(file_)) == 0 && rename(part_.c_str(), path_.c_str()) == 0;
-    if (done) SyncFolderOf(path_);
-  }
+  if (!part_.empty()) done = done && PutInPlace({AT_FDCWD, path_, part_}, fileno(file_));
   const int error = error_ == 0 ? errno : error_;
   if (!done && !part_.empty()) unlink(part_.c_str());
   std::fclose(std::exchange(file_, nullptr));

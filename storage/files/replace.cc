@@ -1,0 +1,57 @@
+// Write, sync, rename, and sync the directory.
+#include "storage/files/replace.h"
+
+#include <cerrno>
+#include <cstdio>
+#include <fcntl.h>
+#include <filesystem>
+#include <unistd.h>
+
+namespace gyre {
+namespace {
+
+bool CloseAfter(int file, bool ok) {
+  const int error = errno;
+  close(file);
+  errno = error;
+  return ok;
+}
+
+// Some directories may be written but not read, and some file systems cannot sync one.
+bool SyncFolder(const Replacing& how) {
+  const std::filesystem::path parent = std::filesystem::path(how.name).parent_path();
+  const int folder =
+      openat(how.folder, parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (folder < 0) return errno == EACCES;
+  return CloseAfter(folder, fsync(folder) == 0 || errno == EINVAL);
+}
+
+bool WriteAll(int file, std::string_view content) {
+  while (!content.empty()) {
+    const ssize_t written = write(file, content.data(), content.size());
+    if (written < 0 && errno != EINTR) return false;
+    if (written > 0) content.remove_prefix(static_cast<size_t>(written));
+  }
+  return true;
+}
+
+}  // namespace
+
+bool PutInPlace(const Replacing& how, int file) {
+  return (!how.sync || fsync(file) == 0) &&
+         renameat(how.folder, how.part.c_str(), how.folder, how.name.c_str()) == 0 &&
+         (!how.sync || SyncFolder(how));
+}
+
+bool ReplaceFile(const Replacing& how, std::string_view content, mode_t mode) {
+  const int file =
+      openat(how.folder, how.part.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);
+  if (file < 0) return false;
+  if (CloseAfter(file, WriteAll(file, content) && PutInPlace(how, file))) return true;
+  const int error = errno;
+  unlinkat(how.folder, how.part.c_str(), 0);
+  errno = error;
+  return false;
+}
+
+}  // namespace gyre
