@@ -9,6 +9,7 @@
 #include "client/credentials.h"
 #include "client/endpoint.h"
 #include "client/wire.h"
+#include "proto/channel.h"
 #include "ring/partition.h"
 #include "ring/token.h"
 
@@ -132,13 +133,11 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
   const auto credentials = MakeCredentials(tls_);
   if (!credentials.ok()) return credentials.status();
   for (const std::string& endpoint : endpoints) {
-    grpc::ChannelArguments arguments;
-    arguments.SetMaxReceiveMessageSize(kAnswerBytesMax);
-    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kKeepaliveMs);  // for streams, which have no deadline
-    arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kKeepaliveMs);
-    arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-    const auto channel = grpc::CreateCustomChannel(endpoint, credentials->channel, arguments);
+    // With pings, because streams have no deadline.
+    const auto channel = ChannelTo(endpoint, credentials->channel,
+                                   {.receive_bytes_max = kAnswerBytesMax,
+                                    .keepalive_ms = kKeepaliveMs,
+                                    .keepalive_timeout_ms = kKeepaliveMs});
     auto stubs = std::make_unique<Stubs>(
         Stubs{channel, v1::Kv::NewStub(channel), v1::Admin::NewStub(channel), deadline});
     grpc::ClientContext context;

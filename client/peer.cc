@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/wire.h"
+#include "proto/channel.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -29,19 +30,13 @@ constexpr milliseconds kProbePauseMax{1000};
 
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseconds connect_timeout,
                                            const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
-  grpc::ChannelArguments arguments;
-  arguments.SetMaxReceiveMessageSize(kMessageBytesMax);
-  arguments.SetMaxSendMessageSize(kMessageBytesMax);
-  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
-  arguments.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kLookaheadBytes);
-  arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectFirstMs);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
-                   static_cast<int>(kTimeoutsPerConnect * connect_timeout.count()));
-  arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, kReconnectMaxMs);
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL,
-                   1);  // no state shared with other clients of this process
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  return grpc::CreateCustomChannel(address, credentials, arguments);
+  return ChannelTo(address, credentials,
+                   {.receive_bytes_max = kMessageBytesMax,
+                    .send_bytes_max = kMessageBytesMax,
+                    .window_bytes = kLookaheadBytes,
+                    .connect_ms = static_cast<int>(kTimeoutsPerConnect * connect_timeout.count()),
+                    .reconnect_first_ms = kReconnectFirstMs,
+                    .reconnect_max_ms = kReconnectMaxMs});
 }
 
 absl::Status Disowned(const std::string& address) {

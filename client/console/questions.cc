@@ -4,6 +4,8 @@
 #include <deque>
 #include <utility>
 
+#include "proto/channel.h"
+
 namespace gyre {
 namespace {
 
@@ -31,12 +33,8 @@ std::unique_ptr<v1::Admin::Stub> Questions::StubOf(const std::string& address) {
   const absl::MutexLock lock(&mutex_);
   if (const auto kept = channels_.find(address); kept != channels_.end())
     return v1::Admin::NewStub(kept->second);
-  grpc::ChannelArguments arguments;
-  arguments.SetMaxReceiveMessageSize(kAnswerBytesMax);
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10'000);  // or one to a machine that is gone would stay
-  const auto channel = grpc::CreateCustomChannel(address, credentials_, arguments);
+  const auto channel =
+      ChannelTo(address, credentials_, {.receive_bytes_max = kAnswerBytesMax, .keepalive_ms = 10'000});
   if (channels_.size() < kChannelsMax) channels_[address] = channel;
   return v1::Admin::NewStub(channel);
 }
