@@ -123,15 +123,10 @@ void Survey::TakeStats(const std::string& node, v1::NodeStatsReply reply, int64_
 std::vector<double> Survey::Copies(size_t n, bool (*able)(const v1::Node&)) const {
   if (!ring) return {};
   n = std::clamp<size_t>(n, 1, Ring::kPreferencesMax);
-  std::vector<uint8_t> counts;
-  for (const v1::Node& node : status.topology().nodes()) counts.push_back(able(node) ? 1 : 0);
+  std::vector<bool> counts;
+  for (const v1::Node& node : status.topology().nodes()) counts.push_back(able(node));
   counts.resize(ring->members().size());
-  std::vector<Positions> widths(ring->PrimariesOfArc(0, n).size() + 1);
-  for (size_t arc = 0; arc < ring->arc_count(); ++arc) {
-    size_t copies = 0;
-    for (const MemberIndex member : ring->PrimariesOfArc(arc, n)) copies += counts[member];
-    widths[copies] += TokenRange{ring->ArcBegin(arc), ring->ArcEnd(arc)}.width();
-  }
+  const std::vector<Positions> widths = CopiesLeft(*ring, n, counts);
   std::vector<double> fractions(widths.size());
   std::ranges::transform(widths, fractions.begin(), FractionOf);
   return fractions;

@@ -2,13 +2,13 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <memory>
-#include <set>
 
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "ring/ownership.h"
 #include "ring/ring.h"
 
 namespace gyre::cli {
@@ -82,7 +82,7 @@ absl::StatusOr<std::vector<std::string>> Obstacles(const ClusterInfo& info, cons
   }
   const auto ring = RingOf(info);
   if (!ring.ok()) return ring.status();
-  std::set<MemberIndex> away;
+  std::vector<bool> stays(ring->members().size(), true);
   std::string others;
   for (const NodeStatus& node : info.nodes) {
     NodeId parsed;
@@ -90,17 +90,13 @@ absl::StatusOr<std::vector<std::string>> Obstacles(const ClusterInfo& info, cons
     const int index = ring->IndexOf(parsed);
     const std::string unfit = Unfit(node);
     if (index < 0 || (node.id != id && unfit.empty())) continue;
-    away.insert(static_cast<MemberIndex>(index));
+    stays[static_cast<size_t>(index)] = false;
     if (node.id != id) others += "; node " + node.id + " " + unfit;
   }
   for (const Needs& needs : NeedsOf(info, ring->members().size())) {
-    size_t fewest = needs.replicas;
-    for (size_t arc = 0; arc < ring->arc_count(); ++arc) {
-      const auto primaries = ring->PrimariesOfArc(arc, needs.replicas);
-      const auto left = static_cast<size_t>(
-          std::ranges::count_if(primaries, [&](MemberIndex member) { return !away.contains(member); }));
-      fewest = std::min(fewest, left);
-    }
+    const std::vector<Positions> left = CopiesLeft(*ring, needs.replicas, stays);
+    const auto fewest = static_cast<size_t>(
+        std::ranges::find_if(left, [](Positions width) { return width != 0; }) - left.begin());
     if (fewest >= needs.answers) continue;
     why.push_back("keyspace \"" + needs.keyspace + "\" needs " + std::to_string(needs.answers) + " of its " +
                   std::to_string(needs.replicas) + " replicas, and some keys would have " +
