@@ -51,7 +51,7 @@ struct BackupChunk {
   std::string hints_for;           // the node for which these rows are hints; empty: the node's own rows
   bool known = false;              // the content is left out
   bool unread = false;             // and the node did not even read it: it is as it was
-  std::string content;             // docs/backup-format.md; not checked against `sha256`
+  std::string content;             // docs/design/backup-format.md; not checked against `sha256`
   std::optional<BackupMark> mark;  // nullopt: of hints, or from a node that gives none
 };
 

@@ -9,7 +9,7 @@
 
 namespace gyre {
 
-// So many tokens spread the load to within some 20 % of even; see the table in docs/placement.md.
+// So many tokens spread the load to within some 20 % of even; see the table in docs/design/placement.md.
 inline constexpr size_t kTokensPerWeight = 128;
 
 // The number of tokens for a member of this weight: kTokensPerWeight for each unit, at most

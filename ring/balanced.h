@@ -14,7 +14,8 @@
 
 namespace gyre {
 
-// So many tokens bring the largest replicated share to within some 5 % of the best; see docs/placement.md.
+// So many tokens bring the largest replicated share to within some 5 % of the best; see
+// docs/design/placement.md.
 inline constexpr size_t kBalancedTokensPerWeight = 16;
 
 // The number of tokens for a member of this weight in a new ring: kBalancedTokensPerWeight for each unit, at

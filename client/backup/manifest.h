@@ -1,4 +1,5 @@
-// The manifest of a backup: what it is of, and which chunks make it. Its bytes are in docs/backup-format.md.
+// The manifest of a backup: what it is of, and which chunks make it. Its bytes are in
+// docs/design/backup-format.md.
 #pragma once
 
 #include <absl/status/statusor.h>

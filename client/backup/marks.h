@@ -1,5 +1,5 @@
 // What a backup notes for the next one, in a small file beside the manifest: so that nodes need not read
-// again, nor who takes it merge again, what did not change. Its bytes are in docs/backup-format.md.
+// again, nor who takes it merge again, what did not change. Its bytes are in docs/design/backup-format.md.
 //
 // It is only ever a help: without it, or with one that is damaged or of another manifest, all is read.
 #pragma once

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "proto/admin.pb.h"
 #include "client/console/history.h"
+#include "proto/admin.pb.h"
 #include "ring/ring.h"
 
 namespace gyre {

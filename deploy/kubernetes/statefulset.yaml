@@ -12,7 +12,7 @@ spec:
   template:
     metadata:
       labels:
-        job: gyre  # for the alerts of deploy/prometheus: see docs/install.md
+        job: gyre  # for the alerts of deploy/prometheus: see docs/operating/install.md
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "7402"
@@ -54,7 +54,7 @@ spec:
             - {name: GYRE_CLUSTER_BOOTSTRAP_EXPECT, value: "3"}
             - {name: GYRE_CLUSTER_SEEDS, value: "gyre-0.gyre-nodes:7401,gyre-1.gyre-nodes:7401,gyre-2.gyre-nodes:7401"}
             - {name: GYRE_LOG_FORMAT, value: json}
-            # Without certificates the network policy is what keeps others away; see docs/install.md.
+            # Without certificates the network policy is what keeps others away; see docs/operating/install.md.
             - {name: GYRE_SECURITY_ALLOW_INSECURE, value: "true"}
           ports:
             - {name: client, containerPort: 7400}

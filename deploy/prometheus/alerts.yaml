@@ -111,7 +111,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} answers calls that take longer than its log.slow_request_ms"
-          action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/monitoring.md, A slow request."
+          action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/operating/monitoring.md, A slow request."
       - alert: GyreStoreFallsBehind
         expr: gyre_store_writes_slowed == 1
         for: 5m
@@ -151,13 +151,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires in {{ $value | humanizeDuration }}"
-          action: "Its log says which of both. Replace it without a restart: docs/security.md, Rotate certificates."
+          action: "Its log says which of both. Replace it without a restart: docs/operating/security.md, Rotate certificates."
       - alert: GyreCertificateExpiresSoon
         expr: gyre_certificate_expiry_seconds - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires within three days"
-          action: "Then nobody can connect to it: docs/security.md, Rotate certificates."
+          action: "Then nobody can connect to it: docs/operating/security.md, Rotate certificates."
       - alert: GyreCertificateRefused
         expr: increase(gyre_certificate_reload_failures_total[10m]) > 0
         labels: {severity: warning}

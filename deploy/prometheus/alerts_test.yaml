@@ -23,7 +23,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "the certificate of a, or its authority, expires in 29d 23h 55m 0s"
-              action: "Its log says which of both. Replace it without a restart: docs/security.md, Rotate certificates."
+              action: "Its log says which of both. Replace it without a restart: docs/operating/security.md, Rotate certificates."
       - {eval_time: 2m, alertname: GyrePeersDown, exp_alerts: []}
       - eval_time: 4m
         alertname: GyrePeersDown
@@ -55,7 +55,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "a answers calls that take longer than its log.slow_request_ms"
-              action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/monitoring.md, A slow request."
+              action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/operating/monitoring.md, A slow request."
       - {eval_time: 5m, alertname: GyreStoreFallsBehind, exp_alerts: []}
       - eval_time: 9m
         alertname: GyreStoreFallsBehind
@@ -95,7 +95,7 @@ tests:
           - exp_labels: {job: gyre, severity: critical, instance: a}
             exp_annotations:
               summary: "the certificate of a, or its authority, expires within three days"
-              action: "Then nobody can connect to it: docs/security.md, Rotate certificates."
+              action: "Then nobody can connect to it: docs/operating/security.md, Rotate certificates."
   - interval: 30s
     input_series:
       - {series: 'gyre_certificate_reload_failures_total{job="gyre", instance="a"}', values: "0x12 1x30"}

@@ -1,8 +1,8 @@
 // A Node is the protocol of one node as a value: inputs in, obligations out.
 //
 // It is driven and never drives. It owns no thread, clock, socket or file; the same inputs at the same times
-// always give the same outbox. It sends to itself as it sends to any peer, so that local and remote replicas
-// are one code path. NOT thread-safe: one lane owns it.
+// always give the same outbox. It sends to itself as it sends to any peer. Only a write that it coordinates
+// goes to its own disk directly. NOT thread-safe: one lane owns it.
 #pragma once
 
 #include <absl/container/flat_hash_set.h>

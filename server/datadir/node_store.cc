@@ -15,9 +15,9 @@
 #include "server/datadir/files.h"
 #include "server/lane/answers.h"
 #include "storage/format/meta_codec.h"
-#include "storage/rocks/rocks_engine.h"
 #include "storage/rescue/salvage.h"
 #include "storage/rescue/watched_engine.h"
+#include "storage/rocks/rocks_engine.h"
 
 namespace gyre {
 namespace {

@@ -4,9 +4,9 @@
 #include <atomic>
 #include <cstdint>
 
-#include "server/lane/cluster_state.h"
 #include "server/front/hot_keys.h"
 #include "server/front/large_keys.h"
+#include "server/lane/cluster_state.h"
 
 namespace gyre {
 

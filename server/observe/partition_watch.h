@@ -9,8 +9,8 @@
 
 #include "proto/admin.pb.h"
 #include "server/core/base/time.h"
-#include "server/observe/metrics.h"
 #include "server/front/hot_keys.h"
+#include "server/observe/metrics.h"
 #include "storage/store.h"
 
 namespace gyre {

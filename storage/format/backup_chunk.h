@@ -1,7 +1,7 @@
 // A chunk of a backup: rows that follow one another, in bytes of their own with a checksum.
 //
 // Where a chunk ends depends on its rows' keys, and not on who writes it: so replicas of a range write
-// equal chunks, and so does the next backup where nothing changed. Layout in docs/backup-format.md.
+// equal chunks, and so does the next backup where nothing changed. Layout in docs/design/backup-format.md.
 #pragma once
 
 #include <absl/status/statusor.h>

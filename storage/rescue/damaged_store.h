@@ -31,8 +31,8 @@ class DamagedStore : public Remains {
   // facts. From then on Scan reads only the keys that the damaged files hold, so Salvage adds the rest.
   //
   // What a damaged file erased is not known any more, even from its whole blocks. So older versions of such
-  // rows are in the new store; storage/rescue/salvage.h says why that is safe. They need their entries in the index
-  // of collectible rows again, so all rows within the keys of a damaged file are read once.
+  // rows are in the new store; storage/rescue/salvage.h says why that is safe. They need their entries in the
+  // index of collectible rows again, so all rows within the keys of a damaged file are read once.
   //
   // Errors: those of RocksEngine::Open, and CANCELLED when `go_on` says no.
   // REQUIRES: Examine found that it can share.

@@ -8,8 +8,8 @@
 #include <memory>
 #include <string>
 
-#include "storage/rescue/damaged_store.h"
 #include "storage/engine.h"
+#include "storage/rescue/damaged_store.h"
 
 namespace rocksdb {
 class Env;

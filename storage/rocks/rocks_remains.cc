@@ -19,13 +19,13 @@
 #include <utility>
 #include <vector>
 
+#include "storage/format/bytes.h"
 #include "storage/rescue/damage.h"
 #include "storage/rescue/damaged_store.h"
 #include "storage/rescue/file_check.h"
-#include "storage/format/bytes.h"
+#include "storage/rescue/salvage.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_sharing.h"
-#include "storage/rescue/salvage.h"
 
 namespace gyre {
 namespace {

@@ -7,8 +7,8 @@
 #include <rocksdb/sst_file_reader.h>
 #include <utility>
 
-#include "storage/rocks/rocks_open.h"
 #include "storage/rescue/sst_survey.h"
+#include "storage/rocks/rocks_open.h"
 
 namespace gyre {
 namespace {

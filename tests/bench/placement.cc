@@ -1,5 +1,5 @@
-// Prints how schemes of placement compare, and how even the two allocators of the ring are: the tables that
-// docs/placement.md quotes.
+// Prints how schemes of placement compare, and how even the two allocators of the ring are.
+// docs/design/placement.md quotes the latter.
 //
 // Usage: placement [--nodes-max 1000]
 #include <cstdio>

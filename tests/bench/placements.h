@@ -32,7 +32,7 @@ struct PlacementScheme {
   std::string_view clients;  // what it asks of whoever looks up
 };
 
-// In the order of the table of docs/placement.md.
+// In the order in which they are printed.
 const std::vector<PlacementScheme>& PlacementSchemes();
 
 // REQUIRES: there is such a scheme.

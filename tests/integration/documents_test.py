@@ -26,7 +26,7 @@ class Store(typing.NamedTuple):
     more_keys: int = 0
 
 
-# In the order of docs/import.md.
+# In the order of docs/using/import.md.
 STORES = [
     Store(["redis-server", "--save", ""], "redis-cli -e set",
           "redis-cli -e eval 'redis.call(\"RPUSH\", \"list\", 1) for i = 1, 2500 do redis.call(\"SET\", i, i) end' 0", 2500),
@@ -91,16 +91,16 @@ class Documents(unittest.TestCase):
         play(read("README.md"), self.machine.run)
 
     def test_install(self):
-        play(read("docs/install.md"), self.machine.run)
+        play(read("docs/operating/install.md"), self.machine.run)
 
     def test_security(self):
-        play(read("docs/security.md"), self.machine.run)
+        play(read("docs/operating/security.md"), self.machine.run)
 
     def test_other_languages(self):
         for tool in ("grpcurl", "protoc-gen-go", "protoc-gen-go-grpc", "grpc_java_plugin"):
             if shutil.which(tool) is None:
                 self.skipTest(f"there is no {tool} here")
-        play(read("docs/other-languages.md"), self.machine.run)
+        play(read("docs/using/other-languages.md"), self.machine.run)
 
     def test_operations(self):
         self.play(read("docs/operations.md"))
@@ -109,11 +109,11 @@ class Documents(unittest.TestCase):
         """On a machine of its own. With "Replace a dead node" these are all that the table of losses leads to."""
         table = read("docs/operations.md").partition("## What is lost")[2].partition("\n## ")[0]
         played = ["#replace-a-dead-node"]
-        for section in read("docs/recovery.md").split("\n## "):
+        for section in read("docs/operating/recovery.md").split("\n## "):
             if not blocks(section, "console"):
                 continue
             title = section.partition("\n")[0]
-            played.append("recovery.md#" + title.lower().replace(" ", "-"))
+            played.append("operating/recovery.md#" + title.lower().replace(" ", "-"))
             with self.subTest(runbook=title), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
                 with contextlib.closing(Machine(directory)) as machine:
                     play(section, machine.run)
@@ -127,7 +127,7 @@ class Documents(unittest.TestCase):
 
     def test_import(self):
         """Its scripts, one for each store, are run against that store."""
-        text = read("docs/import.md")
+        text = read("docs/using/import.md")
         self.play(SCRIPT.sub("", text))
         rows = {"plain": "value", "schlüssel": "Zoë\nand \"more\"", "path/to": "a,b\\c"}
         for store, script in zip(STORES, blocks(text, "sh"), strict=True):
@@ -152,14 +152,14 @@ class Code(unittest.TestCase):
         """In a shell without pipefail. A `gyre` that takes a lock fails here, and so does each other store's program."""
         failing = "".join(f"{name}() {{ return 1; }}; " for name in ("redis-cli", "etcdctl", "consul"))
         stubs = failing + 'gyre() { [ "$1" = import ]; }; jq() { :; }\n'
-        locks = [command for command, _ in commands(read("docs/linearizable.md")) if "put lock" in command]
+        locks = [command for command, _ in commands(read("docs/using/linearizable.md")) if "put lock" in command]
         self.assertEqual(len(locks), 2)
-        for recipe in [*blocks(read("docs/import.md"), "sh"), *locks]:
+        for recipe in [*blocks(read("docs/using/import.md"), "sh"), *locks]:
             with self.subTest(recipe=recipe), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
                 self.assertEqual(run(["env", f"--chdir={directory}", "bash", "-c", stubs + recipe]).code, 1)
 
     def test_the_example_is_the_one_that_is_tested(self):
-        self.assertEqual(blocks(read("docs/client.md"), "cpp"), [read("client/examples/first_steps.cc")])
+        self.assertEqual(blocks(read("docs/using/client.md"), "cpp"), [read("client/examples/first_steps.cc")])
 
     def test_no_block_hides_from_these_tests(self):
         self.assertEqual([page for page in manual() if blocks(read(page), "", "bash", "shell")], [])

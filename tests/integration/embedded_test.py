@@ -1,4 +1,4 @@
-"""The SDK alone, without what the server and the tests need: inside another project as docs/client.md has it, and installed."""
+"""The SDK alone, without what the server and the tests need: inside another project as docs/using/client.md has it, and installed."""
 
 import pathlib
 import re
@@ -27,7 +27,7 @@ class SdkAlone(ClusterTest):
         return {path.name for path in (self.directory / "prefix").rglob("*") if path.is_file()}
 
     def test_by_fetch_content(self):
-        page = pages.read("docs/client.md")
+        page = pages.read("docs/using/client.md")
         (self.directory / "main.cc").write_text(pages.blocks(page, "cpp")[0])
         (self.directory / "CMakeLists.txt").write_text(pages.blocks(page, "cmake")[0].replace(
             "include(FetchContent)", "add_compile_options(-Wall -Wconversion -Wshadow)\ninclude(FetchContent)"))

@@ -1,4 +1,4 @@
-"""docs/three-machines.md, as written, on hosts of their own with the real packages; and what removing and purging them leaves."""
+"""docs/operating/three-machines.md, as written, on hosts of their own with the real packages; and what removing and purging them leaves."""
 
 import os
 import tempfile
@@ -22,7 +22,7 @@ class ThreeMachines(unittest.TestCase):
         self.hosts = Hosts(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")), [*NODES, "desk"])
         self.addCleanup(self.hosts.close)
         os.symlink(os.path.dirname(GYRED), self.hosts.directory / "desk/home/build")
-        pages.play(pages.read("docs/three-machines.md"), lambda command: self.hosts.run("desk", "set -eo pipefail; " + command))
+        pages.play(pages.read("docs/operating/three-machines.md"), lambda command: self.hosts.run("desk", "set -eo pipefail; " + command))
         self.assertIn("is down", (self.hosts.directory / "db1/gyred.log").read_text(), "db3 was not cut off")
 
         for host in ("db1", "db2"):  # hosts see each other's processes, and a user who has some cannot be deleted

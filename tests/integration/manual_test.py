@@ -59,7 +59,7 @@ class Manual(GeneratedPages):
         self.assert_made("docs/architecture.md", include_graph())
 
     def test_the_settings_are_those_of_gyred(self):
-        self.assert_made("docs/configuration.md", settings_table())
+        self.assert_made("docs/operating/configuration.md", settings_table())
 
     def test_no_link_is_dead(self):
         for page in PAGES:

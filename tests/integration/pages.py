@@ -17,7 +17,7 @@ def read(path):
 
 
 def manual():
-    return ["README.md", *sorted(f"docs/{page.name}" for page in ROOT.glob("docs/*.md"))]
+    return ["README.md", *sorted(str(page.relative_to(ROOT)) for page in ROOT.glob("docs/**/*.md"))]
 
 
 def blocks(text, *languages):

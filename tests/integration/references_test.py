@@ -52,7 +52,7 @@ def metric_table(text):
 
 class References(GeneratedPages):
     def test_commands(self):
-        self.assert_made("docs/commands.md", "\n".join(command_sections()))
+        self.assert_made("docs/using/commands.md", "\n".join(command_sections()))
 
     def test_metrics(self):
         with SecuredCluster(1) as cluster:  # some exist only with certificates
@@ -62,13 +62,13 @@ class References(GeneratedPages):
             table = metric_table(node.http("/metrics")[1])
         named = {name for source in (ROOT / "server").rglob("*.cc") for name in re.findall(r'"(gyre_\w+)"', read(source))}
         self.assertEqual({name for name in named if f"`{name}`" not in table}, set())
-        self.assert_made("docs/metrics.md", table)
+        self.assert_made("docs/operating/metrics.md", table)
 
     def test_json_fields(self):
         """Many fields appear only in an incident, so the page is compared with the sources and not with a run."""
         sources = "".join(read(source) for source in (ROOT / "client/cli").rglob("*.cc") if source.name not in PRINT_NO_JSON)
         printed = set(re.findall(r'(?:\{(?="\w+",)|\w\[|AddBytes\([^,]+, )"([a-z0-9_]+)"', sources)) - NO_FIELDS
-        page = read("docs/json.md")
+        page = read("docs/using/json.md")
         self.assertEqual(printed - set(re.findall(r"\w+", " ".join(re.findall(r"`(.*?)`", page)))), set())
         listed = set(re.findall(r"\w+", " ".join(re.findall(r"^\| (`.*?`) \|", page, re.MULTILINE))))
         self.assertEqual({name for name in listed if f'"{name}"' not in sources + read("client/cli/profile.h")}, set())

@@ -1,4 +1,4 @@
-// How even the load is for a number of tokens: the table that docs/placement.md quotes.
+// How even the load is for a number of tokens: the table that docs/design/placement.md quotes.
 #include <algorithm>
 #include <cstdio>
 #include <fstream>
@@ -53,9 +53,9 @@ TEST(Load, IsWhatTheReadmeSaysAndTightensWithTokens) {
   }
   std::cout << "Keys on the fullest node / average, " << kDrawnKeys << " keys\n" << table;
 
-  std::ifstream file(GYRE_SOURCE_DIR "/docs/placement.md");
+  std::ifstream file(GYRE_SOURCE_DIR "/docs/design/placement.md");
   const std::string readme(std::istreambuf_iterator<char>(file), {});
-  EXPECT_NE(readme.find(table), std::string::npos) << "docs/placement.md must quote the table above.";
+  EXPECT_NE(readme.find(table), std::string::npos) << "docs/design/placement.md must quote the table above.";
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
-// The bound that docs/linearizable.md gives for expiry: a lock ends by the time of most members, give or take
-// twice the allowed drift. That holds if each node which has checked its clock is within one drift of that
-// time.
+// The bound that docs/using/linearizable.md gives for expiry: a lock ends by the time of most members, give
+// or take twice the allowed drift. That holds if each node which has checked its clock is within one drift of
+// that time.
 #pragma once
 
 #include <cstdint>

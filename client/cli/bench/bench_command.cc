@@ -10,10 +10,10 @@
 #include <optional>
 #include <random>
 
-#include "client/cli/bench/histogram.h"
 #include "client/cli/base/options.h"
-#include "client/cli/bench/register_load.h"
 #include "client/cli/base/session.h"
+#include "client/cli/bench/histogram.h"
+#include "client/cli/bench/register_load.h"
 #include "client/cli/bench/workload.h"
 #include "proto/parked_poller.h"
 

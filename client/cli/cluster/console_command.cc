@@ -13,8 +13,8 @@
 
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
-#include "client/credentials.h"
 #include "client/console/console.h"
+#include "client/credentials.h"
 
 namespace gyre::cli {
 namespace {

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <memory>
 
-#include "client/cli/cluster/advice.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/cluster/advice.h"
 
 namespace gyre::cli {
 namespace {

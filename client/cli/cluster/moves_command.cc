@@ -6,11 +6,11 @@
 #include <map>
 #include <memory>
 
-#include "client/cli/cluster/advice.h"
-#include "client/cli/cluster/leavers.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/cluster/advice.h"
+#include "client/cli/cluster/leavers.h"
 
 namespace gyre::cli {
 namespace {

@@ -8,17 +8,17 @@
 #include <sstream>
 #include <utility>
 
-#include "client/cli/cluster/advice.h"
 #include "client/cli/base/input.h"
-#include "client/cli/cluster/leavers.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/pause.h"
-#include "client/cli/cluster/plan_file.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/cluster/advice.h"
+#include "client/cli/cluster/leavers.h"
+#include "client/cli/cluster/plan_file.h"
 #include "client/endpoint.h"
 
 namespace gyre::cli {

@@ -4,12 +4,12 @@
 #include <memory>
 #include <unistd.h>
 
-#include "client/cli/cluster/advice.h"
-#include "client/cli/cluster/leavers.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/cluster/advice.h"
+#include "client/cli/cluster/leavers.h"
 
 namespace gyre::cli {
 namespace {

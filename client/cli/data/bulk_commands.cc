@@ -7,13 +7,13 @@
 #include <unistd.h>
 #include <utility>
 
-#include "client/cli/data/gzip.h"
-#include "client/cli/data/many_keys.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/gzip.h"
+#include "client/cli/data/many_keys.h"
 #include "ring/partition.h"
 
 namespace gyre::cli {

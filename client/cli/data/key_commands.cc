@@ -3,10 +3,10 @@
 #include <memory>
 
 #include "client/cli/base/input.h"
-#include "client/cli/data/many_keys.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/many_keys.h"
 
 namespace gyre::cli {
 namespace {

@@ -4,8 +4,8 @@
 #include <absl/strings/str_cat.h>
 #include <utility>
 
-#include "client/cli/data/json_text.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/json_text.h"
 #include "proto/typed/file_kind.h"
 
 namespace gyre::cli {

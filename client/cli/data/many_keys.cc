@@ -5,10 +5,10 @@
 #include <cstdio>
 #include <utility>
 
-#include "client/cli/data/failures.h"
-#include "client/cli/data/in_order.h"
 #include "client/cli/base/question.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/failures.h"
+#include "client/cli/data/in_order.h"
 
 namespace gyre::cli {
 namespace {

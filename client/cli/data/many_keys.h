@@ -4,8 +4,8 @@
 #include <functional>
 #include <string>
 
-#include "client/cli/data/key_list.h"
 #include "client/cli/base/session.h"
+#include "client/cli/data/key_list.h"
 
 namespace gyre::cli {
 

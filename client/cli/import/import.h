@@ -7,12 +7,12 @@
 #include <optional>
 #include <string>
 
-#include "client/cli/data/failures.h"
-#include "client/cli/data/in_order.h"
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/progress.h"
-#include "client/cli/import/rows.h"
 #include "client/cli/base/session.h"
+#include "client/cli/data/failures.h"
+#include "client/cli/data/in_order.h"
+#include "client/cli/import/rows.h"
 
 namespace gyre::cli {
 

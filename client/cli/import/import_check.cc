@@ -3,10 +3,10 @@
 
 #include <absl/strings/str_cat.h>
 
-#include "client/cli/data/failures.h"
-#include "client/cli/import/import.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/failures.h"
+#include "client/cli/import/import.h"
 
 namespace gyre::cli {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "client/cli/import/rows.h"
 #include "client/cli/base/session.h"
+#include "client/cli/import/rows.h"
 
 namespace gyre::cli {
 

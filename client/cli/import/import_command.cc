@@ -8,11 +8,11 @@
 #include <filesystem>
 #include <memory>
 
+#include "client/cli/base/options.h"
+#include "client/cli/base/text.h"
 #include "client/cli/import/import.h"
 #include "client/cli/import/import_check.h"
 #include "client/cli/import/import_place.h"
-#include "client/cli/base/options.h"
-#include "client/cli/base/text.h"
 
 namespace gyre::cli {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cli/base/text.h"
 #include "client/cli/data/json_text.h"
 #include "client/cli/import/rows.h"
-#include "client/cli/base/text.h"
 
 namespace gyre::cli {
 namespace {

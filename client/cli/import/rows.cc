@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "client/cli/data/json_text.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/json_text.h"
 
 namespace gyre::cli {
 namespace {

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/import/key_template.h"
 #include "client/cli/base/text.h"
 #include "client/cli/data/text_input.h"
+#include "client/cli/import/key_template.h"
 
 namespace gyre::cli {
 

@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
+#include "client/cli/base/text.h"
 #include "client/cli/import/rows.h"
 #include "client/cli/import/table_header.h"
-#include "client/cli/base/text.h"
 
 namespace gyre::cli {
 namespace {

@@ -10,10 +10,10 @@
 #include "client/cli/base/input.h"
 #include "client/cli/base/memory.h"
 #include "client/cli/base/session.h"
+#include "client/cli/base/text.h"
 #include "client/cli/shell/shell_prompt.h"
 #include "client/cli/shell/shell_script.h"
 #include "client/cli/shell/shell_worker.h"
-#include "client/cli/base/text.h"
 #include "client/cli/shell/words.h"
 
 namespace gyre::cli {

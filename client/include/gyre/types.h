@@ -63,7 +63,7 @@ struct PutOptions {
   /// sends the put. After the crash it makes the put again with `write_id`, `may_have_been_sent` and
   /// `first_sent_at_ms`. Then the put happens once, or the outcome is unknown because the nodes have
   /// forgotten. Without `first_sent_at_ms`, a put that they have forgotten happens again
-  /// (docs/consistency.md, "Retries").
+  /// (docs/using/consistency.md, "Retries").
   std::string write_id = {};
   bool may_have_been_sent = false;  ///< see write_id
   std::optional<std::chrono::milliseconds> timeout = {};

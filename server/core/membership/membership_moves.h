@@ -6,7 +6,7 @@
 // but for a node that loses its store, and with it what it fetched. Its steps begin anew, and count for more,
 // unless it had reached kSyncAck: that is a promise, and holds without the store.
 //
-// Why the order is what it is (the models in the design show what breaks otherwise):
+// Why the order is what it is:
 // - Nothing is fetched before all operations also go by the new layout (kAck): what is fetched earlier would
 //   lack what is written later by the old one alone.
 // - Nobody reads by the new layout before all new members have everything (kSync).

@@ -404,7 +404,7 @@ struct Outbox {
   std::vector<RowCommit> commits;       // one batch with what else waits; answered by a Committed
   std::optional<ActorState> actor;      // to be made durable with the next batch
   std::optional<CutMarks> cuts;         // the same
-  std::optional<std::string> moves;     // the same (movement_codec.h)
+  std::optional<std::string> moves;     // the same (server/core/movement/movement_task.h)
   std::optional<std::string> refill;    // the same; nobody is told when it is durable
   std::optional<VoterState> voter;      // the same
   std::vector<std::string> stale;       // collect keys of no row, to be erased with the next batch

@@ -18,7 +18,7 @@
 // (membership_leavers.h), for below a cut that would pass for old. What all members hold decides what is
 // collected. So one member that is away holds everything back, visibly, and nobody has to lead. Records carry
 // the cut under which they were read, so that one which was long on its way is recognised
-// (Replica::StoreRow). The rules, and traces that break weaker ones, were explored in a model; a node that
+// (Replica::StoreRow). tests/cases/cut_traces_test.cc has traces that break weaker rules. A node that
 // fills holds no cut, and when it is full takes that of the replicas it filled from.
 //
 // A member that is given up is left out of the minima, but only among members that all refuse it.

@@ -5,9 +5,9 @@
 #include <memory>
 
 #include "proto/admin.grpc.pb.h"
-#include "server/rpc/base/backend.h"
-#include "server/rpc/admin/planner.h"
 #include "server/front/unary_calls.h"
+#include "server/rpc/admin/planner.h"
+#include "server/rpc/base/backend.h"
 
 namespace gyre {
 

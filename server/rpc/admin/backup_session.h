@@ -11,8 +11,8 @@
 #include <thread>
 
 #include "proto/admin.grpc.pb.h"
-#include "server/rpc/base/backend.h"
 #include "server/rpc/admin/backup_reader.h"
+#include "server/rpc/base/backend.h"
 #include "storage/moment_sums.h"
 
 namespace gyre {

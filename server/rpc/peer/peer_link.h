@@ -17,11 +17,11 @@
 
 #include "proto/peer.grpc.pb.h"
 #include "server/core/message/message.h"
+#include "server/front/rpc_counters.h"
 #include "server/rpc/base/access.h"
 #include "server/rpc/base/credentials.h"
 #include "server/rpc/peer/frame_writer.h"
 #include "server/rpc/peer/peer_format.h"
-#include "server/front/rpc_counters.h"
 
 namespace gyre {
 
