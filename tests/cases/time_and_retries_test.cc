@@ -148,6 +148,23 @@ TEST_P(Retries, OneThatReachedTheReplicasAfterALaterPutIsRememberedToo) {
   EXPECT_EQ(Values(), "third");
 }
 
+TEST_P(Retries, OneWhoseValueOnlyAStaleReplicaHoldsStaysReplaced) {
+  const std::string row_key = cluster.RowKeyOf("bag", "k");
+  const uint64_t now = CounterOfMillis(cluster.node(0).Time().wall_ms);
+  cluster.Kill(1);
+  Record record;
+  ApplyPut(record, {.dot = {{kStranger, 1}, now + 1}, .write_id = {3, 1}, .value = "milk"}, nullptr);
+  cluster.Inject(0, row_key, record);
+  const CausalContext read = {.seen = record.seen};
+  ApplyPut(record, {.dot = {{kStranger + 1, 1}, now + 2}, .write_id = {3, 2}, .value = "tea"}, &read);
+  cluster.Inject(2, row_key, record);
+
+  cluster.Put(2, {.keyspace = "k", .key = "bag", .value = "milk", .write_id = {3, 1}, .retry = true});
+  const std::vector<ReadValue> values = cluster.Get(2, {.keyspace = "k", .key = "bag"}).values;
+  ASSERT_EQ(values.size(), 1u);
+  EXPECT_EQ(values[0].value, "tea");
+}
+
 INSTANTIATE_TEST_SUITE_P(BothRules, Retries,
                          testing::Values(ConflictRule::kSiblings, ConflictRule::kLastWriteWins));
 

@@ -132,7 +132,7 @@ class Coordinator {
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
   bool EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, const RecordBytes& base,
-                   const Record& record);
+                   Record& record);
   bool InFullPartition(std::string_view row_key) const;
   bool AddsToFullPartition(const WriteOp& op, const Record& record) const;
   void ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);

@@ -228,9 +228,14 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
 // For a retry whose value the quorum does not hold: either no attempt has arrived, or the value was replaced.
 // False: it may be applied. That includes one which the record names as superseded, for it stays dead.
 bool Coordinator::EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row,
-                              const RecordBytes& base, const Record& record) {
+                              const RecordBytes& base, Record& record) {
+  Gather::Recall recall = std::get<WriteOp::Preparing>(op.stage).recall;
+  if (recall.held) {  // one replica has the value, and another the write that replaced it
+    recall.replaced = true;
+    if (op.keyspace->conflict == ConflictRule::kSiblings)
+      NoteSuperseded(record, {*recall.held, op.put()->write_id});
+  }
   if (std::ranges::count(record.superseded, op.put()->write_id, &SupersededWrite::write_id) > 0) return false;
-  const Gather::Recall recall = std::get<WriteOp::Preparing>(op.stage).recall;
   if (recall.replaced && op.keyspace->conflict == ConflictRule::kLastWriteWins && !record.empty()) {
     Store(turn, id, op, row, base, EncodeContext({.seen = record.seen}, op.keyspace->id, op.key()));
     return true;

@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 #include <array>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,8 +31,9 @@ class Gather {
 
   // What the replicas that answered remember of the put that is retried.
   struct Recall {
-    bool replaced = false;   // one has stored it, and holds its value no more
-    uint64_t memory_ms = 0;  // the longest time for which one knows all its puts
+    bool replaced = false;    // one has stored it, and holds its value no more
+    uint64_t memory_ms = 0;   // the longest time for which one knows all its puts
+    std::optional<Dot> held;  // one still holds its value, which a merge with the others may drop
   };
   Recall recall() const { return recall_; }
 
