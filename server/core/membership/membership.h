@@ -152,7 +152,9 @@ class Membership {
   // A change that is made, and whose answer waits for the members that have not heard of it.
   struct Spreading {
     uint64_t ticket = 0;
+    absl::Status status;
     std::shared_ptr<const View> view;
+    Micros deadline;  // the caller's
     std::set<NodeId> unaware = {};
     std::optional<Micros> until = {};
   };
@@ -275,7 +277,7 @@ class Membership {
   uint64_t Random();
 
   // Answers that wait for the other members (membership_spread.cc).
-  void AnswerWhenKnown(uint64_t ticket);
+  void AnswerWhenKnown(const LayoutChange& asked, absl::Status status);
   void HeardOfEpoch(NodeId from, uint64_t epoch);
   void TendSpreading(Now now, MembershipOutbox& out);
 

@@ -62,7 +62,9 @@ struct LayoutChange {
   uint64_t ticket = 0;
   Micros deadline;
   What what;
-  bool until_known = false;  // OK is told when the members that are up have the layout, or two seconds later
+  // OK and ALREADY_EXISTS are told when the members that are up have the layout. That is waited for until
+  // the deadline, and for two seconds at most.
+  bool until_known = false;
 };
 
 // What a change is made of.

@@ -209,8 +209,8 @@ void Membership::Heed(Now now, Proposer::Verdict verdict, MembershipOutbox& out)
 void Membership::AnswerFirst(absl::Status status, MembershipOutbox& out) {
   if (changes_.front().unasked) {
     TellOfUnasked(status, out);
-  } else if (status.ok() && changes_.front().change.until_known) {
-    AnswerWhenKnown(changes_.front().change.ticket);
+  } else if (changes_.front().change.until_known && (status.ok() || absl::IsAlreadyExists(status))) {
+    AnswerWhenKnown(changes_.front().change, std::move(status));
   } else {
     const bool ok = status.ok();
     out.answers.push_back({changes_.front().change.ticket, std::move(status), ok ? view() : nullptr});

@@ -120,6 +120,7 @@ class MembershipCluster {
     Change(i, ticket, time, std::move(what));
     return ticket;
   }
+  bool until_known = false;  // of the changes that are asked for
   static std::string NameOf(uint64_t ticket) { return "k" + std::to_string(ticket); }
   const absl::Status* AnswerTo(uint64_t ticket) const {
     const auto found = answers_.find(ticket);
@@ -220,7 +221,7 @@ class MembershipCluster {
 
   void Change(int i, uint64_t ticket, Micros time, LayoutChange::What what) {
     MembershipOutbox out;
-    nodes_[i].membership->Change(now_both(), {ticket, now_ + time, std::move(what)}, out);
+    nodes_[i].membership->Change(now_both(), {ticket, now_ + time, std::move(what), until_known}, out);
     Deliver(i, out);
   }
 

@@ -48,6 +48,23 @@ const Body* FirstSent(const MembershipOutbox& out) {
   return nullptr;
 }
 
+TEST(NewKeyspace, IsAnsweredInTimeWhileADeadMemberIsNotSuspectedYet) {
+  Three cluster;
+  cluster.until_known = true;
+  cluster.Crash(2);
+  const uint64_t first = cluster.Create(0, Seconds(1));
+  cluster.Run(Millis(500));
+  // Whoever loses the race to create it will use it at once, too.
+  const uint64_t second =
+      cluster.Change(0, Seconds(1), LayoutChange::Create{{.name = Three::NameOf(first), .r = {}, .w = {}}});
+  cluster.Run(Millis(400));
+  EXPECT_TRUE(cluster.answers().empty());
+  cluster.Run(Millis(650));
+  ASSERT_EQ(cluster.answers().size(), 2u);
+  EXPECT_EQ(*cluster.AnswerTo(first), absl::OkStatus());
+  EXPECT_EQ(cluster.AnswerTo(second)->code(), absl::StatusCode::kAlreadyExists);
+}
+
 TEST(Forming, OneNodeFormsAloneAtOnce) {
   MembershipCluster cluster(1);
   cluster.Add(1, {"a0"});
