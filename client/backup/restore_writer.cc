@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
+#include <random>
 #include <utility>
 
 namespace gyre::backup {
@@ -44,6 +45,7 @@ int WeightOf(const RestoreWriter::Key& key) {
 // One key under way.
 struct RestoreWriter::Job {
   Key key;
+  bool anew = false;  // its write ids have been changed
   std::atomic<size_t> puts_left = 0;
   absl::Mutex mutex;
   absl::Status failure ABSL_GUARDED_BY(mutex);
@@ -63,15 +65,31 @@ bool RestoreWriter::Write(Key key) {
   job->key = std::move(key);
   if (const std::optional<std::string>& absent = job->key.absent) {
     Read(job, {.context = *absent});
-    return true;
+  } else {
+    Get(job);
   }
+  return true;
+}
+
+void RestoreWriter::Get(const std::shared_ptr<Job>& job) {
   const GetOptions options{.keyspace = job->key.keyspace, .r = Replicas::Quorum()};
   client_.AsyncGet(job->key.key, options, [this, job](absl::StatusOr<GetResult> found) {
     // A read has no effect, whatever became of it.
     if (!found.ok()) return Done(*job, absl::UnavailableError(found.status().message()), false);
     Read(job, *found);
   });
-  return true;
+}
+
+// An interrupted restore wrote the key, and then somebody dropped its keyspace. The replicas still remember
+// the write ids, and would answer every retry with "outcome unknown". So the key gets other ids.
+void RestoreWriter::BeginAnew(const Job& failed) {
+  auto job = std::make_shared<Job>();
+  job->key = failed.key;
+  job->anew = true;
+  std::random_device random;
+  for (Version& version : job->key.versions)
+    std::ranges::generate(version.write_id, [&] { return static_cast<char>(random()); });
+  Get(job);
 }
 
 // With the context of this read a version supersedes what was read and nothing else. The others of an
@@ -117,7 +135,9 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
       if (!put.ok()) job->failure.Update(put.status());
       failure = job->failure;
     }
-    if (--job->puts_left == 0) Done(*job, failure, true);
+    if (--job->puts_left != 0) return;
+    if (absl::IsUnknown(failure) && job->key.begun && !job->anew) return BeginAnew(*job);
+    Done(*job, failure, true);
   });
 }
 

@@ -53,6 +53,8 @@ class RestoreWriter {
   static constexpr int kInFlightMax = 1024;
   struct Job;
 
+  void Get(const std::shared_ptr<Job>& job);
+  void BeginAnew(const Job& failed);
   void Read(const std::shared_ptr<Job>& job, const GetResult& found);
   void Put(const std::shared_ptr<Job>& job, size_t version, const std::optional<std::string>& context,
            bool may_have_been_sent);

@@ -94,6 +94,24 @@ TEST(RestoreWriter, WritesByWhatItFinds) {
   }
 }
 
+TEST(RestoreWriter, AResumedPutThatTheClusterWillNotRepeatGetsAnotherId) {
+  auto connection = std::make_shared<MockConnection>(1);
+  connection->script = {
+      {.fate = Fate::kAnswered, .status = {}, .reply = GetResult{}},
+      {.fate = Fate::kAnswered, .status = absl::UnknownError("outcome unknown"), .reply = {}},
+      {.fate = Fate::kAnswered, .status = {}, .reply = GetResult{}},
+      {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{}}};
+  RestoreWriter writer(Client(connection, {}), false);
+  ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = {kMilk}, .begun = true}));
+  ASSERT_EQ(writer.Drain(), absl::OkStatus());
+  EXPECT_EQ(writer.counts().written, 1u);
+  ASSERT_EQ(connection->sent.size(), 4u);
+  const auto& again = std::get<PutRequest>(connection->sent[3].request);
+  EXPECT_EQ(again.value, "milk");
+  EXPECT_EQ(again.write_id.size(), 16u);
+  EXPECT_NE(again.write_id, kMilk.write_id);
+}
+
 TEST(RestoreWriter, AFailureNamesItsKeyAndEndsIt) {
   auto connection = std::make_shared<MockConnection>(1);
   connection->script.push_back({.fate = Fate::kAnswered, .status = {}, .reply = GetResult{}});
