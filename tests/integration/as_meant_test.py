@@ -171,6 +171,11 @@ class CommandLine(Caller):
         self.assert_exit(2, self.cluster.cli("shell", stdin=script), "line 5: this shell has no ;")
         self.assertEqual([self.nodes[0].values(key) for key in (b"precious", b"note")], [[b"v"], [b"1\ndelete precious\n2"]])
 
+    def test_a_script_ends_when_it_could_not_change_the_keyspace(self):
+        self.gyre("put", "kept", "v")
+        self.assert_exit(2, self.cluster.cli("shell", stdin=b"use other;\ndelete kept\n"), "the shell stops here")
+        self.assertEqual(self.nodes[0].values(b"kept"), [b"v"])
+
     def test_dropping_a_keyspace_asks_on_a_terminal(self):
         self.cluster.create_keyspace("asked", n=3)
         for answer, code in (("\n", 1), ("y\n", 0)):

@@ -59,14 +59,14 @@ class RowPrinter {
     if (keys_only_) return PrintKey(row.key);
     // The first line must have its tab, by which `delete --from` refuses these lines.
     const bool first = std::exchange(first_, false);
-    const std::string key = on_terminal_ ? ShownKey(row.key) : first ? LineOfKey(row.key, false) : row.key;
+    const std::string key = on_terminal_ ? ShownKey(row.key) : first ? LineOfKey(row.key) : row.key;
     for (const Value& value : row.values) session_.Print(key + "\t" + value.bytes);
   }
 
  private:
   // Only whole lines leave. If this program is killed, half a key would be another key.
   void PrintKey(const std::string& key) {
-    const std::string line = on_terminal_ ? ShownKey(key) : LineOfKey(key, std::exchange(first_, false));
+    const std::string line = on_terminal_ ? ShownKey(key) : LineOfKey(key);
     unflushed_ += line.size() + 1;
     if (unflushed_ > PIPE_BUF) {
       std::fflush(stdout);

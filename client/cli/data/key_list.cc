@@ -17,15 +17,12 @@ bool IsBlankLine(const std::string& line) { return line.find_first_not_of(" \t")
 
 }  // namespace
 
-std::string LineOfKey(const std::string& key, bool first) {
-  // A line of JSON with a "key" would name another key, if sort or grep made it the first.
-  bool misread = key.find_first_of(std::string_view("\n\r\0", 3)) != std::string::npos || IsBlankLine(key) ||
-                 key.starts_with(kEncodedKey) || key.starts_with("\xef\xbb\xbf") ||
-                 (key.starts_with('{') && key.find("\"key") != std::string::npos);
-  if (first && !misread) {
-    misread = KeyList::FormOf(key) != KeyList::Form::kText || key.find('\t') != std::string::npos ||
-              key.starts_with("\x1f\x8b") || !WhyNoUtf8(key + '\n').empty();
-  }
+std::string LineOfKey(const std::string& key) {
+  // The first line decides how a list is read, and sort or grep can make any line the first.
+  const bool misread = key.find_first_of(std::string_view("\n\r\t\0", 4)) != std::string::npos ||
+                       IsBlankLine(key) || key.starts_with(kEncodedKey) || key.starts_with("\xef\xbb\xbf") ||
+                       key.starts_with("\x1f\x8b") || KeyList::FormOf(key) != KeyList::Form::kText ||
+                       !WhyNoUtf8(key + '\n').empty();
   return misread ? std::string(kEncodedKey) + ToBase64(key) : key;
 }
 
@@ -33,6 +30,16 @@ absl::StatusOr<KeyList> KeyList::Of(const std::string& path) {
   KeyList list{{}};
   auto input = TextInput::Open(path, "");
   if (!input.ok()) return input.status();
+  // The checksum of a compressed file stands at its end.
+  if (path != "-" && (*input)->bytes() > 0) {
+    absl::StatusOr<std::string> line;
+    do {
+      line = (*input)->NextLine();
+    } while (line.ok() && !line->empty());
+    if (!line.ok()) return line.status();
+    input = TextInput::Open(path, "");
+    if (!input.ok()) return input.status();
+  }
   list.input_ = *std::move(input);
   return list;
 }

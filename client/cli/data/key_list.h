@@ -11,15 +11,15 @@
 namespace gyre::cli {
 
 // The line, without its end, that KeyList reads as `key`. That is the key itself, unless it would be taken
-// for something else, such as two keys. Then it is "gyre-base64:" and the key in base64. `first`: of the
-// list, where more is taken for something else.
-std::string LineOfKey(const std::string& key, bool first);
+// for something else, such as two keys. Then it is "gyre-base64:" and the key in base64.
+std::string LineOfKey(const std::string& key);
 
 // Keys of the command line, or of a file: one a line, or {"key"} as `gyre scan` and `export` write it.
 class KeyList {
  public:
   explicit KeyList(std::vector<std::string> keys) : keys_(std::move(keys)) {}
-  // `path`: - is stdin. INVALID_ARGUMENT when it cannot be read.
+  // `path`: - is stdin. INVALID_ARGUMENT when it cannot be opened. A file that has a name is read to its end
+  // once, so that damage shows before any key is used: DATA_LOSS.
   static absl::StatusOr<KeyList> Of(const std::string& path);
 
   // False at the end. The first line says which form all have. INVALID_ARGUMENT names a line of another.
@@ -30,7 +30,7 @@ class KeyList {
 
  private:
   enum class Form : uint8_t { kUnknown, kText, kJson, kArray };
-  friend std::string LineOfKey(const std::string& key, bool first);
+  friend std::string LineOfKey(const std::string& key);
   static Form FormOf(const std::string& line);
   absl::StatusOr<std::string> KeyOf(std::string line) const;
 

@@ -26,7 +26,7 @@ constexpr char kHelp[] =
   exit           ends the shell, as Ctrl-D and the end of its input do
 Words are quoted as in sh: \ keeps the next character; '...' keeps all; "..." keeps all but a \ before $ ` " or \.
 A \ at the end of a line joins the next one, and a quote may go over several lines. A # that begins a word begins a comment.
-A command with ; | & or > outside of quotes is refused. Nothing else has a meaning.
+A command with ; | & or > outside of quotes is refused, as is a word that begins with <. Nothing else has a meaning.
 After each value that get prints comes a newline; -o json gives exact bytes.
 Ctrl-C drops the line, or ends the command that runs.
 A put or delete of a key that was read or written here carries the context of that, so it replaces what was seen
@@ -62,13 +62,15 @@ class Shell {
         if (prompt_) session_.Print(std::string());  // the prompt's line ends here
         return;
       }
+      // After a `use` that failed, the rest of a script would work on the wrong keyspace.
+      const bool must_succeed = stop_on_error_ || (!prompt_ && command.ok() && command->BeginsWith("use"));
       if (!command.ok()) {
         session_.FailUsage(std::string(command.status().message()));
         if (!prompt_) return;
       } else if (!CarryOut(std::move(*command).Take())) {
         return;
       }
-      if (!stop_on_error_ || session_.exit_code == kDone) continue;
+      if (!must_succeed || session_.exit_code == kDone) continue;
       const int code = session_.exit_code;
       session_.Fail(kOtherFailure, "ABORTED",
                     "the shell stops here, as this failed with " + std::to_string(code));

@@ -35,7 +35,8 @@ bool CommandWords::Add(std::string_view line) {
       quote_ = c;
       if (!std::exchange(in_word_, true)) words_.emplace_back();
     } else {
-      if (refused_ == '\0' && kOperators.find(c) != std::string_view::npos) refused_ = c;
+      const bool is_operator = kOperators.find(c) != std::string_view::npos || (c == '<' && !in_word_);
+      if (refused_ == '\0' && is_operator) refused_ = c;
       Append(c);
     }
   }

@@ -15,9 +15,11 @@ class CommandWords {
  public:
   // Takes a line without its end. True: the command goes on in the next one.
   bool Add(std::string_view line);
-  // INVALID_ARGUMENT when a quote is not closed, or the command has ; | & or > outside of quotes. sh would
-  // take what follows those for something else than a word.
+  // INVALID_ARGUMENT when a quote is not closed, or the command has ; | & or > outside of quotes, or a word
+  // that begins with <. sh would take what follows those for something else than a word.
   absl::StatusOr<std::vector<std::string>> Take() &&;
+  // Also of a command that Take refuses.
+  bool BeginsWith(std::string_view word) const { return !words_.empty() && words_.front() == word; }
 
  private:
   void Append(char c);

@@ -2,6 +2,7 @@
 #include <fstream>
 #include <gtest/gtest.h>
 #include <random>
+#include <zlib.h>
 
 #include "client/cli/base/text.h"
 #include "client/cli/data/key_list.h"
@@ -13,7 +14,7 @@ std::vector<std::string> WrittenAndRead(const std::vector<std::string>& keys) {
   const std::string path = testing::TempDir() + "gyre_key_list_test";
   {
     std::ofstream file(path, std::ios::binary);
-    for (const std::string& key : keys) file << LineOfKey(key, &key == &keys.front()) << '\n';
+    for (const std::string& key : keys) file << LineOfKey(key) << '\n';
   }
   absl::StatusOr<KeyList> list = KeyList::Of(path);
   if (!list.ok()) return {list.status().ToString()};
@@ -43,9 +44,19 @@ TEST(KeyList, AnyKeysComeBack) {
   }
 }
 
+TEST(KeyList, ADamagedFileGivesNoKey) {
+  const std::string path = testing::TempDir() + "gyre_key_list_test.gz";
+  gzFile packed = gzopen(path.c_str(), "wb0");  // stored as it is, so that damage changes one key
+  for (int i = 0; i < 300'000; ++i) gzputs(packed, "abcdefghij\n");
+  ASSERT_EQ(gzclose(packed), Z_OK);
+  ASSERT_EQ(KeyList::Of(path).status(), absl::OkStatus());
+  std::fstream(path).seekp(20).put('X');
+  EXPECT_EQ(KeyList::Of(path).status().code(), absl::StatusCode::kDataLoss);
+}
+
 TEST(KeyList, OrdinaryKeysStandAsTheyAre) {
   for (const char* key : {"user:1", " a b ", "[x]", "{tag}1", "K\xc3\xb6ln", "\xff\x1b[0m", "base64:YQ=="})
-    EXPECT_EQ(LineOfKey(key, /*first=*/true), key);
+    EXPECT_EQ(LineOfKey(key), key);
 }
 
 TEST(Escaped, NoControlCharacterIsLeft) {

@@ -37,7 +37,7 @@ TEST(Words, AreQuotedAsInSh) {
     ASSERT_TRUE(split.ok()) << line;
     EXPECT_EQ(*split, words) << line;
   }
-  for (const char* open : {"put 'k", "\"", R"("a\")", "'a\\'b'", "a; b", "a|b", "a &", "a >f"}) {
+  for (const char* open : {"put 'k", "\"", R"("a\")", "'a\\'b'", "a; b", "a|b", "a &", "a >f", "a < f"}) {
     EXPECT_EQ(SplitWords(open).status().code(), absl::StatusCode::kInvalidArgument) << open;
   }
 }
