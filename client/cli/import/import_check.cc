@@ -51,7 +51,7 @@ void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm
                               skipped.maybe_rows, "; --no-quotes takes them for rows"));
   if (expiry_left_out_)
     session.Note(
-        "the field expires_at was left out; it sets an expiry only in lines as export writes them, read "
+        "the field expires_at has set no expiry; it does so only in lines as export writes them, read "
         "without options for fields");
   if (form.base64.empty() && all_base64_ && any_padded_) {
     session.Note("the values look like base64, and are taken as they stand; --base64 " +

@@ -40,6 +40,12 @@ std::string JsonOf(const Field& field) {
   return field.is_json ? Compact(field.value) : nlohmann::json(field.value).dump();
 }
 
+bool HasExpiry(std::span<const Field> fields, const Field* value) {
+  return std::ranges::any_of(fields, [&](const Field& field) {
+    return field.name == "expires_at" && &field != value && field.value != "null";
+  });
+}
+
 // For messages: what there is to choose from.
 std::string NamesOf(std::span<const Field> fields) {
   constexpr size_t kShown = 20;
@@ -110,9 +116,7 @@ absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row&
     absl::StatusOr<std::string> bytes = BytesOf(**value, form);
     if (!bytes.ok()) return bytes.status();
     row.values = {{*std::move(bytes)}};
-    row.leaves_out_expiry = std::ranges::any_of(fields, [&](const Field& field) {
-      return field.name == "expires_at" && &field != *value && field.value != "null";
-    });
+    row.leaves_out_expiry = HasExpiry(fields, *value);
     return absl::OkStatus();
   }
   std::string rest;
@@ -123,6 +127,7 @@ absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row&
   if (rest.empty())
     return WrongRow("has nothing beside its key; --value-field NAME takes one of its fields as the value");
   row.values = {{rest + "}"}};
+  row.leaves_out_expiry = HasExpiry(fields, nullptr);
   return absl::OkStatus();
 }
 

@@ -69,7 +69,9 @@ absl::Status NoSuchColumn(const Lines& ahead, const std::string& name) {
 
 Cells Numbered(Cells names) {
   for (size_t i = 0; i < names.size(); ++i) {
-    if (names[i].empty()) names[i] = std::to_string(i + 1);
+    if (!names[i].empty()) continue;
+    const std::string number = std::to_string(i + 1);
+    names[i] = std::ranges::count(names, number) == 0 ? number : "_" + number;  // pandas writes ",0,1"
   }
   return names;
 }

@@ -103,6 +103,7 @@ TEST_F(RowsTest, PlainTsvHasNoQuoting) {
 }
 
 TEST_F(RowsTest, OrdinaryFilesAreTakenWhole) {
+  EXPECT_THAT(Read(",0,1\n7,p1,Ann\n", {.key = "0"}), ElementsAre(R"(p1={"_1":"7","1":"Ann"})"));
   EXPECT_THAT(Read(",id,name\n0,p1,Ann\n", {.key = "id"}), ElementsAre(R"(p1={"1":"0","name":"Ann"})"));
   EXPECT_THAT(Read("\"\",\"key\",\"value\"\n0,a,x\n1,b,y z\n"), kClean);
   EXPECT_THAT(Read("key,value\ntv,24\" screen\n"), ElementsAre("tv=24\" screen"));
