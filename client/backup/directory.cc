@@ -85,7 +85,8 @@ absl::StatusOr<std::string> ReadAll(int folder, const std::string& name, const s
 
 absl::Status WriteWhole(int folder, const std::string& name, const std::string& path,
                         std::string_view content, bool sync) {
-  if (ReplaceFile({folder, name, name + std::string(kPart), sync}, content, kFileMode))
+  if (ReplaceFile({folder, name, name + std::string(kPart), sync ? Durable::kSurely : Durable::kNo}, content,
+                  kFileMode))
     return absl::OkStatus();
   return Failed("write", path);
 }

@@ -115,7 +115,8 @@ absl::Status WriteProfiles(const fs::path& target, const Profiles& profiles) {
   text << kHead << root << "\n";
 
   const std::string beside = target.string() + "." + std::to_string(getpid());
-  if (ReplaceFile({AT_FDCWD, target, beside}, text.str(), 0600)) return absl::OkStatus();
+  if (ReplaceFile({AT_FDCWD, target, beside, Durable::kIfPossible}, text.str(), 0600))
+    return absl::OkStatus();
   return CannotWrite(target);
 }
 

@@ -17,13 +17,11 @@ bool CloseAfter(int file, bool ok) {
   return ok;
 }
 
-// Some directories may be written but not read, and some file systems cannot sync one.
 bool SyncFolder(const Replacing& how) {
   const std::filesystem::path parent = std::filesystem::path(how.name).parent_path();
   const int folder =
       openat(how.folder, parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (folder < 0) return errno == EACCES;
-  return CloseAfter(folder, fsync(folder) == 0 || errno == EINVAL);
+  return folder >= 0 && CloseAfter(folder, fsync(folder) == 0);
 }
 
 bool WriteAll(int file, std::string_view content) {
@@ -38,9 +36,10 @@ bool WriteAll(int file, std::string_view content) {
 }  // namespace
 
 bool PutInPlace(const Replacing& how, int file) {
-  return (!how.sync || fsync(file) == 0) &&
+  const bool sync = how.durable != Durable::kNo;
+  return (!sync || fsync(file) == 0) &&
          renameat(how.folder, how.part.c_str(), how.folder, how.name.c_str()) == 0 &&
-         (!how.sync || SyncFolder(how));
+         (!sync || SyncFolder(how) || how.durable == Durable::kIfPossible);
 }
 
 bool ReplaceFile(const Replacing& how, std::string_view content, mode_t mode) {

@@ -1,20 +1,28 @@
 // Replaces a file by writing another beside it, and renaming that.
 //
 // Names count from the open directory `folder`, which may be AT_FDCWD. On failure these return false, and
-// errno says why. With `sync`, the new file survives a power cut once they have returned true.
+// errno says why.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <sys/types.h>
 
 namespace gyre {
 
+// Whether the new file survives a power cut once the call has returned true.
+enum class Durable : uint8_t {
+  kNo,
+  kIfPossible,  // for files of users: some directories cannot be read, and some file systems cannot sync one
+  kSurely,
+};
+
 struct Replacing {
   int folder;
   std::string name;
   std::string part;  // where the new content is written first; on the same file system
-  bool sync = true;
+  Durable durable = Durable::kSurely;
 };
 
 // Writes `content` as a file with the permissions `mode`. Only one process may do so for a name at a time.

@@ -81,7 +81,7 @@ void Garbage::Remove(const Area& area, uint64_t bytes) {
 void Garbage::Save() {
   Counts now = counts();
   if (now == saved_) return;
-  if (ReplaceFile({AT_FDCWD, file_, file_ + ".new", /*sync=*/false}, EncodeCounts(now), 0666))
+  if (ReplaceFile({AT_FDCWD, file_, file_ + ".new", Durable::kNo}, EncodeCounts(now), 0666))
     saved_ = std::move(now);
 }
 

@@ -138,7 +138,8 @@ absl::Status OutputFile::Finish() {
   if (bytes_ == 0) Write({}).IgnoreError();  // which empties what was there
   // Closed last, which lets others write it.
   bool done = error_ == 0 && std::fflush(file_) == 0;
-  if (!part_.empty()) done = done && PutInPlace({AT_FDCWD, path_, part_}, fileno(file_));
+  if (!part_.empty())
+    done = done && PutInPlace({AT_FDCWD, path_, part_, Durable::kIfPossible}, fileno(file_));
   const int error = error_ == 0 ? errno : error_;
   if (!done && !part_.empty()) unlink(part_.c_str());
   std::fclose(std::exchange(file_, nullptr));
