@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "server/core/base/overloaded.h"
+
 namespace gyre {
 namespace {
 
@@ -20,19 +22,21 @@ constexpr size_t kSmallCost = 8 << 10;      // so small ones do not wait behind 
 constexpr size_t kGetBytesLeast = 1 << 10;  // however small the last ones were
 
 size_t PayloadOf(const Call& call) {
-  if (const auto* put = std::get_if<PutCall>(&call)) {
-    return put->key.size() + put->value.size() + (put->context ? put->context->size() : 0);
-  }
-  if (const auto* del = std::get_if<DeleteCall>(&call)) {
-    return del->key.size() + (del->context ? del->context->size() : 0);
-  }
-  if (const auto* get = std::get_if<GetCall>(&call)) {
-    const auto add = [](size_t sum, const std::string& context) { return sum + context.size(); };
-    return std::accumulate(get->contexts.begin(), get->contexts.end(), get->key.size(), add);
-  }
-  const auto& scan = std::get<ScanCall>(call);
-  return scan.prefix.size() + scan.cursor.size() +
-         (scan.range ? scan.range->from.size() + scan.range->to.size() : 0);
+  const auto add = [](size_t sum, const std::string& context) { return sum + context.size(); };
+  return std::visit(
+      Overloaded{
+          [](const PutCall& put) {
+            return put.key.size() + put.value.size() + (put.context ? put.context->size() : 0);
+          },
+          [](const DeleteCall& del) { return del.key.size() + (del.context ? del.context->size() : 0); },
+          [&](const GetCall& get) {
+            return std::accumulate(get.contexts.begin(), get.contexts.end(), get.key.size(), add);
+          },
+          [](const ScanCall& scan) {
+            return scan.prefix.size() + scan.cursor.size() +
+                   (scan.range ? scan.range->from.size() + scan.range->to.size() : 0);
+          }},
+      call);
 }
 
 absl::Status Full() {
