@@ -157,18 +157,6 @@ std::vector<TokenBoard::ShareChange> TokenBoard::ChangesWithout(size_t i) const 
   return changes;
 }
 
-Units TokenBoard::LossWithout(size_t i) const {
-  const MemberIndex member = slots_[i].member;
-  Primaries without = primaries_[After(i)];
-  Units loss = without.Has(member) ? 0 : WidthOf(i);
-  for (size_t j = Before(i); j != i; j = Before(j)) {
-    without = WithFirst(slots_[j].member, without);
-    if (without == primaries_[j]) break;
-    if (!without.Has(member)) loss += WidthOf(j);
-  }
-  return loss;
-}
-
 std::vector<Token> TokenBoard::TokensOf(MemberIndex member) const {
   std::vector<Token> tokens;
   for (const Slot& slot : slots_) {

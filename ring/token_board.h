@@ -99,9 +99,6 @@ class TokenBoard {
   };
   std::vector<ShareChange> ChangesWithout(size_t i) const;
 
-  // How much less the member of slot i would hold without this token.
-  Units LossWithout(size_t i) const;
-
   std::vector<Token> TokensOf(MemberIndex member) const;
 
  private:

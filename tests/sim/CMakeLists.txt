@@ -3,7 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(main|_test)\\.cc$")
 add_library(gyre_sim_world STATIC ${sources})
 target_include_directories(gyre_sim_world PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(gyre_sim_world PUBLIC gyre_lane)
+target_link_libraries(gyre_sim_world PUBLIC gyre_lane gyre_describe)
 
 add_executable(gyre_sim main.cc)
 target_link_libraries(gyre_sim PRIVATE gyre_sim_world ${GYRE_ALLOCATOR})

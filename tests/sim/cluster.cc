@@ -5,7 +5,7 @@
 #include <cassert>
 #include <utility>
 
-#include "server/core/message/describe.h"
+#include "tests/server/core/describe.h"
 
 namespace gyre::sim {
 namespace {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "server/core/layout/layout_line.h"
-#include "server/core/message/describe.h"
 #include "storage/format/row_key.h"
+#include "tests/server/core/describe.h"
 #include "tests/sim/cluster.h"
 
 namespace gyre::sim {

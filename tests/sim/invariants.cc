@@ -4,9 +4,9 @@
 #include <algorithm>
 
 #include "server/core/layout/replica_set.h"
-#include "server/core/message/describe.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
+#include "tests/server/core/describe.h"
 
 namespace gyre::sim {
 namespace {

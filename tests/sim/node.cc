@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "server/core/membership/membership.h"
-#include "server/core/message/describe.h"
 #include "server/lane/answers.h"
 #include "storage/format/meta_codec.h"
 #include "storage/format/row_key.h"
+#include "tests/server/core/describe.h"
 
 namespace gyre::sim {
 namespace {

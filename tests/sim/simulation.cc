@@ -6,8 +6,8 @@
 #include <numeric>
 
 #include "server/core/coordinator/coordinator_ops.h"
-#include "server/core/message/describe.h"
 #include "storage/format/row_key.h"
+#include "tests/server/core/describe.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/operator.h"

@@ -1,5 +1,6 @@
 // cluster can-restart: whether every key keeps its quorum while one node is away.
 #include <CLI/CLI.hpp>
+#include <absl/strings/str_join.h>
 #include <algorithm>
 #include <memory>
 
@@ -119,12 +120,6 @@ absl::StatusOr<std::string> MemberOf(const ClusterInfo& info, const std::string&
       "\": see gyre cluster status");
 }
 
-std::string Join(const std::vector<std::string>& sentences) {
-  std::string text;
-  for (const std::string& sentence : sentences) text += (text.empty() ? "" : "; ") + sentence;
-  return text;
-}
-
 // Whether the node could not be restarted even if all members that can return were well: no wait helps then.
 bool BarredByGivenUp(ClusterInfo info, const std::string& id) {
   if (info.active_layouts > 1 || std::ranges::none_of(info.nodes, &NodeStatus::given_up)) return false;
@@ -173,11 +168,12 @@ void CanRestart(Session& session, const std::string& beginning, bool wait) {
         return;
       }
       return session.Fail(kOtherFailure, "FAILED_PRECONDITION",
-                          "node " + id + " should not be restarted now: " + Join(why));
+                          "node " + id + " should not be restarted now: " + absl::StrJoin(why, "; "));
     }
-    if (Join(why) != told)
-      std::fprintf(stderr, "gyre: waiting: %s\n", Escaped(Join(why), /*keeps_layout=*/true).c_str());
-    told = Join(why);
+    if (absl::StrJoin(why, "; ") != told)
+      std::fprintf(stderr, "gyre: waiting: %s\n",
+                   Escaped(absl::StrJoin(why, "; "), /*keeps_layout=*/true).c_str());
+    told = absl::StrJoin(why, "; ");
     Pause(kLookEvery);
   }
 }

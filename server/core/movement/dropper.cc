@@ -183,7 +183,6 @@ void Dropper::Resume(const Turn& turn, OpId op) {
   if (found == rows_.end()) return;
   RowTable::Entry* const row = replica_.rows().Find(found->second);
   if (row == nullptr) return replica_.rows().Park(found->second, ResumeDrop{op}, turn.out);
-  ++rows_dropped_;
   replica_.Commit(turn, turn.self, op, found->second, *row, nullptr);
 }
 

@@ -36,7 +36,6 @@ class Dropper {
   bool cleared() const { return clear_.empty(); }
   // Nothing is left that is not this node's.
   bool done() const { return done_; }
-  uint64_t rows_dropped() const { return rows_dropped_; }
 
   void Tick(const Turn& turn);
   std::optional<Micros> next_deadline() const;
@@ -89,7 +88,6 @@ class Dropper {
   bool failed_ = false;               // one of them could not be
   std::map<OpId, NodeId> errands_;
   Micros next_at_;
-  uint64_t rows_dropped_ = 0;
 };
 
 }  // namespace gyre

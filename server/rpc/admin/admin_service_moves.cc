@@ -1,4 +1,5 @@
 // The operators' service: plans, applying them, and the movement of data that follows.
+#include <absl/strings/str_join.h>
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -26,12 +27,6 @@ std::string ProgressOf(const Layouts& layouts, const std::vector<control::Member
   return "data still moves to layout " + std::to_string(layouts.view->layout.epoch) + ": " +
          std::to_string(synced) + " of " + std::to_string(steps.size()) +
          " members have got all that it gives them";
-}
-
-std::string Joined(const std::vector<std::string>& sentences) {
-  std::string text;
-  for (const std::string& sentence : sentences) text += (text.empty() ? "" : "; ") + sentence;
-  return text;
 }
 
 uint64_t Total(uint64_t done, double fraction, uint64_t estimate) {
@@ -210,17 +205,17 @@ absl::StatusOr<LayoutChange::Members> AdminService::PlannedAnew(const Layouts& l
       !obstacles.empty()) {
     if (!plan->loss.empty() && !request.force())
       return absl::FailedPreconditionError("the plan may lose data, and nothing was applied: " +
-                                           Joined(obstacles));
+                                           absl::StrJoin(obstacles, "; "));
     // A caller may try the same plan again when the voters are back, and UNAVAILABLE tells it so.
     const std::vector<Advice> advice = Diagnose(layouts, statistics, /*taking_over=*/false).advice;
     const bool no_majority = !advice.empty() && advice.front().kind == Advice::Kind::kTakeOver;
     return absl::Status(no_majority ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
-                        "nothing was applied: " + Joined(obstacles));
+                        "nothing was applied: " + absl::StrJoin(obstacles, "; "));
   }
   if (!plan->loss.empty() && !request.force()) {
     return absl::FailedPreconditionError(
         "the plan may lose data, and nothing was applied: start the nodes that are down, or use --force. " +
-        Joined(plan->loss));
+        absl::StrJoin(plan->loss, "; "));
   }
   if (request.force()) plan->next.lost = changes->lost = plan->leaving_down;
   return LayoutChange::Members{.changes = *std::move(changes),

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "server/core/layout/replica_set.h"
-#include "server/core/message/describe.h"
 #include "server/core/message/turn.h"
+#include "tests/server/core/describe.h"
 
 namespace gyre {
 

@@ -1,5 +1,5 @@
 // Says what inputs, messages and results are.
-#include "server/core/message/describe.h"
+#include "tests/server/core/describe.h"
 
 #include <string_view>
 #include <utility>
