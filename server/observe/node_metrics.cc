@@ -50,10 +50,10 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
     metrics.AddCallback(Metrics::Kind::kCounter, name, help,
                         [&value] { return static_cast<double>(value.load(std::memory_order_relaxed)); });
   };
-  const auto gauge = [&](const char* name, const char* help, auto read) {
+  const auto gauge = [&](const char* name, const char* help, const auto& read) {
     metrics.AddCallback(Metrics::Kind::kGauge, name, help, [read] { return static_cast<double>(read()); });
   };
-  const auto total = [&](const char* name, const char* help, auto read) {
+  const auto total = [&](const char* name, const char* help, const auto& read) {
     metrics.AddCallback(Metrics::Kind::kCounter, name, help, [read] { return static_cast<double>(read()); });
   };
   RpcCounters& rpc = parts.counters;

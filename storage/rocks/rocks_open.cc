@@ -249,6 +249,7 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
     database.track_and_verify_wals_in_manifest = false;
   }
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  descriptors.reserve(kTables);
   for (int table = 0; table < kTables; ++table)
     descriptors.emplace_back(FamilyOf(static_cast<Table>(table)), family);
   rocksdb::ColumnFamilyOptions& rows = descriptors[static_cast<size_t>(Table::kRows)].options;

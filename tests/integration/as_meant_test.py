@@ -124,7 +124,8 @@ class Protocol(Caller):
 
     def test_a_retry_from_before_all_memory_has_an_unknown_outcome(self):
         retry = {"write_id": b"0123456789abcdef", "retry": True}
-        self.assert_status(grpc.StatusCode.UNKNOWN, "changed nothing", self.nodes[0].put, b"old", b"v", stamp_ms=now_ms() - HOUR_MS, **retry)
+        self.assert_status(grpc.StatusCode.UNKNOWN, "changed nothing", self.nodes[0].put, b"old", b"v",
+                           stamp_ms=now_ms() - HOUR_MS, **retry)
         self.assertEqual(self.nodes[0].values(b"old"), [])
         self.nodes[0].put(b"old", b"v", **retry)
         self.assertEqual(self.nodes[0].values(b"old"), [b"v"])

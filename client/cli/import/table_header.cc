@@ -83,7 +83,8 @@ bool HasColumn(const Cells& names, const std::string& name) { return std::ranges
 const RowAhead* RowOfTheSameTable(const std::vector<RowAhead>& rows, size_t header, size_t borne) {
   const RowAhead* topmost = nullptr;
   size_t wide = 0;
-  for (size_t i = header; i-- > 0 && !(rows[i].status.ok() && rows[i].cells.empty());) {
+  for (size_t i = header; i-- > 0;) {
+    if (rows[i].status.ok() && rows[i].cells.empty()) break;
     if (rows[i].cells.size() >= rows[header].cells.size() && ++wide > borne) topmost = &rows[i];
   }
   return topmost;

@@ -283,6 +283,7 @@ class GYRE_EXPORT AdminClient {
   /// The sums of all its ranges; an empty name: of all keyspaces.
   absl::StatusOr<std::vector<RangeDigest>> Digests(const std::string& keyspace);
   /// Look at the totals only; begin a round; begin one and wait until it has ended.
+  // NOLINTNEXTLINE(performance-enum-size): its size was released
   enum class Repairing { kLook, kStart, kStartAndWait };
   /// Compares the node with its peers, and makes equal what differs: all that they share, or of that a range.
   absl::StatusOr<RepairTotals> Repair(Repairing what, const std::optional<RepairRange>& range = std::nullopt);

@@ -92,7 +92,7 @@ bool RebalanceIsBlocked(const Outlook& outlook, const Diagnosis& diagnosis) {
 }
 
 std::string RebalanceWaitsFor(const Outlook& outlook, const Diagnosis& diagnosis) {
-  const std::string progress = outlook.state.standing().progress;
+  std::string progress = outlook.state.standing().progress;
   if (progress.empty() || diagnosis.away.empty()) return progress;
   return progress + "; " + NodeNames(diagnosis.away) + " cannot be reached";
 }

@@ -21,7 +21,7 @@ std::shared_ptr<Session> Session::Start(Backend& backend, grpc::CallbackServerCo
 void Session::OnReadDone(bool ok) {
   absl::Status parsed;
   if (ok) {
-    parsed = Parse(std::move(incoming_), *batch_);
+    parsed = Parse(incoming_, *batch_);
     incoming_.Clear();
   }
   {
