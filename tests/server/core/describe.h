@@ -1,4 +1,5 @@
-// Says what inputs, messages and results are, in one line each: for the messages of tests, and for traces of the simulator.
+// Says what inputs, messages and results are, in one line each: for the messages of tests, and for traces of
+// the simulator.
 #pragma once
 
 #include <string>
