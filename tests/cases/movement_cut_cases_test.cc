@@ -1,6 +1,7 @@
 // Section E, membership and rebalancing, as far as data that moves meets the stable cut: nothing old comes
 // back, and nothing is taken for old that is not.
 #include <algorithm>
+#include <functional>
 #include <gtest/gtest.h>
 #include <variant>
 
@@ -76,22 +77,27 @@ TEST(CasesE, WhatANodeKeptFromBeforeItLeftIsErasedWhenItIsGivenTheRangeAgain) {
   m.cluster.Quiesce();
 }
 
+// Only node 3 hears that all have exchanged. So its cut passes every key, and the others hold none.
+void PutTheCutOfNode3Ahead(Moving& m) {
+  m.cluster.SetFilter([](size_t, size_t to, const Message& message) {
+    const auto* const state = std::get_if<peer::CutState>(&message.body);
+    return to == 3 || state == nullptr || state->exchanged == 0;
+  });
+  const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().held; };
+  uint64_t newest = 0;
+  for (int i = 0; i < m.keys; ++i) {
+    newest = std::max(newest, m.cluster.OnDisk(m.cluster.ReplicasOf(KeyOf(i))[0], KeyOf(i)).seen.Max());
+  }
+  ASSERT_TRUE(m.cluster.RunUntil([&] { return held(3) > newest; }));
+  ASSERT_EQ(held(1), 0u);
+}
+
 // The cut rises on one member after the other, and a change of the members stops it where it is. Who is ahead
 // took the rows that it was given for old ones, and had the others drop them.
 TEST(CasesE, AMemberWhoseStableCutIsAheadGetsWhatItIsGiven) {
   for (const bool leaver_is_dead : {false, true}) {
     Moving m(4, 4, 200);
-    m.cluster.SetFilter([](size_t, size_t to, const Message& message) {
-      const auto* const state = std::get_if<peer::CutState>(&message.body);
-      return to == 3 || state == nullptr || state->exchanged == 0;
-    });
-    const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().held; };
-    uint64_t newest = 0;
-    for (int i = 0; i < m.keys; ++i) {
-      newest = std::max(newest, m.cluster.OnDisk(m.cluster.ReplicasOf(KeyOf(i))[0], KeyOf(i)).seen.Max());
-    }
-    ASSERT_TRUE(m.cluster.RunUntil([&] { return held(3) > newest; }));
-    ASSERT_EQ(held(1), 0u);
+    ASSERT_NO_FATAL_FAILURE(PutTheCutOfNode3Ahead(m));
     if (leaver_is_dead) m.cluster.Kill(0);
     m.cluster.BeginMove(m.cluster.WithMembers({1, 2, 3}));
     m.cluster.SetFilter([](size_t, size_t, const Message&) { return true; });
@@ -100,6 +106,48 @@ TEST(CasesE, AMemberWhoseStableCutIsAheadGetsWhatItIsGiven) {
     m.cluster.Quiesce();
     for (int i = 0; i < m.keys; ++i) EXPECT_EQ(m.cluster.OnDisk(3, KeyOf(i)).versions.size(), 1u) << KeyOf(i);
   }
+}
+
+// Node 3 is ahead with its cut when the members change, and says 0 while it fetches. It finishes first, and
+// tells its cut again while pages are on their way to nodes 1 and 2. Those pages were asked for under the
+// lower cut, so their rows are refused as old. They must be fetched again, or they count as deleted.
+TEST(CasesE, RowsAreFetchedAgainIfTheStableCutRisesWhileTheyAreOnTheirWay) {
+  for (const int64_t page_ms : {700, 1300, 2900}) {
+    Moving m(4, 4, 200);
+    ASSERT_NO_FATAL_FAILURE(PutTheCutOfNode3Ahead(m));
+    m.cluster.BeginMove(m.cluster.WithMembers({1, 2, 3}));
+    m.cluster.SetFilter([](size_t, size_t, const Message&) { return true; });
+    m.cluster.SetDelay([&](size_t, size_t to, const Message& message) {
+      const bool page = std::holds_alternative<peer::FetchPageReply>(message.body);
+      return page ? Millis(to == 3 ? page_ms / 2 : page_ms) : Micros{300};
+    });
+    ASSERT_TRUE(m.cluster.RunUntilMoved(Seconds(600)));
+    for (const size_t node : {1, 2, 3}) EXPECT_EQ(m.cluster.RowsOnDisk(node), 200u) << page_ms << " ms";
+    m.cluster.Quiesce();
+    m.ExpectAllReadable({1});
+  }
+}
+
+// The giver cannot send any row, so each taker gets them all by comparing with the other replicas. Their cut
+// is lower than that of node 3.
+TEST(CasesE, AMemberWhoseStableCutIsAheadGetsByComparingWhatItsSourcePassedOver) {
+  Moving m(4, 4, 200);
+  ASSERT_NO_FATAL_FAILURE(PutTheCutOfNode3Ahead(m));
+  m.cluster.BeginMove(m.cluster.WithMembers({1, 2, 3}));
+  m.cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
+    const auto* const page = std::get_if<peer::FetchPageReply>(&message.body);
+    if (page == nullptr || to != 3) return true;
+    const Message skipped = {message.op, peer::FetchPageReply{.complete = true, .skipped = true}};
+    m.cluster.node(3).Push(FromPeer{m.cluster.node(from).id(), m.cluster.core(3).mark(), skipped});
+    return false;
+  });
+  const auto gains = [&] { return m.cluster.core(3).replica().gaining(); };
+  ASSERT_TRUE(m.cluster.RunUntil(gains));
+  ASSERT_TRUE(m.cluster.RunUntil(std::not_fn(gains)));
+  EXPECT_EQ(m.cluster.RowsOnDisk(3), 200u);
+  ASSERT_TRUE(m.cluster.RunUntilMoved());
+  m.cluster.Quiesce();
+  m.ExpectAllReadable({3});
 }
 
 // Tombstones go away after a movement as before one.

@@ -212,7 +212,7 @@ void Movement::Fetch(const Turn& turn, MoveTask& task, Run& run) {
   }
   // For a cut that one member holds all have exchanged, also a giver that does not hold it yet. So what the
   // page has is good under the highest cut that this node knows now.
-  streams_.AskMore(turn, run.stream, std::max(replica_.cuts().held, replica_.cuts().full));
+  streams_.AskMore(turn, run.stream, replica_.CutToMeet(turn, task.span.begin));
 }
 
 void Movement::StreamMoved(const Turn& turn, const Streams::News& news) {

@@ -148,8 +148,9 @@ void Streams::StorePage(const Turn& turn, Page& page, const peer::FetchPageReply
 void Streams::RowStored(OpId op, absl::StatusCode code) {
   const auto [id, page] = FindPage(op);
   if (page == nullptr) return;
-  // Below this node's stable cut nothing is news.
-  if (code != absl::StatusCode::kOk && code != absl::StatusCode::kOutOfRange)
+  // That includes OUT_OF_RANGE: this node has heard of a higher cut since it asked. It does not have the row,
+  // and under that cut a missing row counts as deleted. So it must ask again.
+  if (code != absl::StatusCode::kOk)
     return Fail(id, replica_.takes_repairs() ? News::Kind::kFailed : News::Kind::kNoRoom);
   assert(page->unconfirmed > 0);
   if (--page->unconfirmed == 0) EndPages(id);

@@ -263,6 +263,11 @@ void Exchange::LookAgain(const Turn& turn) {
   NextQuestion(turn);
 }
 
+// The task is an errand for ranges that a rebalance gives this node.
+bool Exchange::Fetches() const {
+  return replica_.gaining() && work_->task.errand != 0 && KindOf(work_->task.errand) != OpKind::kExchange;
+}
+
 bool Exchange::ComparesRowsWithAnother(const Turn& turn, NodeId than) const {
   // Only a filling node is asked by whom it asks. Then the lower id goes first.
   // To who gives only, no row comes.
@@ -327,9 +332,7 @@ void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
   const Question* const question = AnsweredBy(turn, from, op, /*about_rows=*/false);
   if (question == nullptr) return;
   // It may be an older copy, whose deleted values a node that gains ranges has no cut to tell from live ones.
-  const bool fetches =
-      replica_.gaining() && work_->task.errand != 0 && KindOf(work_->task.errand) != OpKind::kExchange;
-  if (reply.filling && fetches) return Abandon(turn);
+  if (reply.filling && Fetches()) return Abandon(turn);
   if (reply.streamed_to) return Abandon(turn);
   if (reply.filling) work_->succeeded = false;
   if (question->about == Question::About::kBlocks) return BlocksReply(turn, *question, op, reply);

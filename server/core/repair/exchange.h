@@ -206,6 +206,7 @@ class Exchange {
     size_t question_bytes = 0;             // about the most of the last ones
     // Rows that were sent: by the store's operation, its question and its receiver.
     absl::flat_hash_map<OpId, std::pair<OpId, NodeId>> unconfirmed;
+    std::set<OpId> lacked;  // those of them that this node gains, and had no row for
     bool succeeded = true;  // all that was found is confirmed
   };
 
@@ -249,6 +250,7 @@ class Exchange {
   bool GlanceLater(const Turn& turn);
   void LookLater(const Turn& turn);
   void LookAgain(const Turn& turn);
+  bool Fetches() const;
   bool ComparesRowsWithAnother(const Turn& turn, NodeId than) const;
   OpId Pose(const Turn& turn, Question question);
   Question* Answered(const Turn& turn, OpId op, Question::Awaits by);

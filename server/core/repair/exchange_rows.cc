@@ -197,6 +197,11 @@ void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, co
   RowKeyParts parts;
   ParseRowKey(row.row_key, parts);
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
+  // The peer has exchanged for each cut that any member holds, even if it does not hold that cut yet. So a
+  // row that a rebalance gives this node is good under this node's cut, as one of a stream is.
+  const bool lacked =
+      own.record == nullptr && Fetches() && !replica_.filling() && replica_.filling(row.row_key);
+  if (lacked) cut = std::max(cut, replica_.CutToMeet(turn, row.row_key));
   const CutRecord theirs = {row.record, cut};
   const absl::StatusOr<CutRecord> merged =
       replica_.Merge(own, theirs, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
@@ -204,6 +209,7 @@ void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, co
     work_->succeeded = false;
     return;
   }
+  if (lacked) work_->lacked.insert(next_op_);
   Store(turn, question, turn.self,
         {.row_key = row.row_key, .record = row.record, .cut = cut, .repair = true});
   // This node may hold an older row that it has not read. It must not claim, under its cut, to hold none.
@@ -225,8 +231,9 @@ void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::St
                      (reply.code == absl::StatusCode::kOk || reply.code == absl::StatusCode::kOutOfRange);
   if (given && reply.code == absl::StatusCode::kOutOfRange) ++counters_.too_old;
   // Nor does an errand need what is no news to this node. A peer without a cut may offer that for ever.
+  const bool lacked = work_->lacked.erase(op) > 0;
   const bool no_news =
-      work_->task.errand != 0 && from == turn.self && reply.code == absl::StatusCode::kOutOfRange;
+      !lacked && work_->task.errand != 0 && from == turn.self && reply.code == absl::StatusCode::kOutOfRange;
   if (!given && !no_news && (reply.code != absl::StatusCode::kOk || reply.more)) work_->succeeded = false;
   assert(work_->questions.at(question).unconfirmed > 0);
   if (--work_->questions.at(question).unconfirmed == 0) EndPage(turn, question);

@@ -71,13 +71,17 @@ uint64_t Replica::CutOfReplicas(const Turn& turn, std::string_view row_key) cons
   return cut;
 }
 
-// All of it was known or superseded when this node's cut rose, though there may be nothing left that says so.
-bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
+uint64_t Replica::CutToMeet(const Turn& turn, std::string_view row_key) const {
   // What this node held of its own when it lost its store says nothing. What it holds beside what it gains
   // does.
-  const bool borrows = filling_ || (lacks_cut_of_all() && !filling(store.row_key));
-  const uint64_t held = borrows ? CutOfReplicas(turn, store.row_key) : cuts_.held;
-  const uint64_t cut = filling(store.row_key) ? std::max(cuts_.full, held) : held;
+  const bool borrows = filling_ || (lacks_cut_of_all() && !filling(row_key));
+  const uint64_t held = borrows ? CutOfReplicas(turn, row_key) : cuts_.held;
+  return filling(row_key) ? std::max(cuts_.full, held) : held;
+}
+
+// All of it was known or superseded when this node's cut rose, though there may be nothing left that says so.
+bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
+  const uint64_t cut = CutToMeet(turn, store.row_key);
   if (store.cut >= cut || IsEmptyRecord(store.record)) return false;
   return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
 }

@@ -161,6 +161,9 @@ class Replica {
   uint64_t read_cut(std::string_view begin, std::string_view end) const {
     return filling(begin, end) ? 0 : cuts_.held;
   }
+  // StoreRow refuses a record with OUT_OF_RANGE if it was read under a lower cut than this, and holds nothing
+  // above it.
+  uint64_t CutToMeet(const Turn& turn, std::string_view row_key) const;
   // This node does not hold the cut that all members once held. It has refilled or joined since, or still
   // does.
   bool lacks_cut_of_all() const { return filling_ || cuts_.held < cuts_.all; }
