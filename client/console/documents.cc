@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "ring/replica_count.h"
+
 namespace gyre {
 namespace {
 
@@ -135,6 +137,12 @@ Json ReplicasOf(const v1::Replicas& replicas) {
   return replicas.has_count() ? Json(replicas.count()) : Json(v1::Replicas::Name_Name(replicas.name()));
 }
 
+ReplicaCount RuleOf(const v1::Replicas& replicas) {
+  if (replicas.has_count()) return {ReplicaCount::How::kCount, replicas.count()};
+  if (replicas.name() == v1::Replicas::ONE) return {ReplicaCount::How::kOne};
+  return {replicas.name() == v1::Replicas::ALL ? ReplicaCount::How::kAll : ReplicaCount::How::kQuorum};
+}
+
 Json KeyspacesOf(const Survey& survey) {
   std::map<std::string_view, double> calls;
   for (const v1::Node& node : survey.status.topology().nodes()) {
@@ -142,6 +150,7 @@ Json KeyspacesOf(const Survey& survey) {
     if (report == survey.reports.end() || node.state() != v1::Node::UP) continue;
     for (const auto& [keyspace, each] : report->second.calls) calls[keyspace] += each.per_second;
   }
+  const size_t members = survey.ring ? survey.ring->members().size() : 0;
   Json keyspaces = Json::array();
   for (const v1::Keyspace& keyspace : survey.status.topology().keyspaces()) {
     Json& json = keyspaces.emplace_back();
@@ -149,6 +158,9 @@ Json KeyspacesOf(const Survey& survey) {
     json["n"] = keyspace.n();
     json["r"] = ReplicasOf(keyspace.r());
     json["w"] = ReplicasOf(keyspace.w());
+    const auto replicas = static_cast<int>(std::min<size_t>(keyspace.n(), members));
+    json["reads_need"] = AnswersNeeded(RuleOf(keyspace.r()), replicas);
+    json["writes_need"] = AnswersNeeded(RuleOf(keyspace.w()), replicas);
     json["conflict"] = keyspace.conflict();
     json["ttl_ms"] = keyspace.ttl_ms();
     json["strict"] = keyspace.strict();

@@ -10,6 +10,7 @@
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "ring/ownership.h"
+#include "ring/replica_count.h"
 #include "ring/ring.h"
 
 namespace gyre::cli {
@@ -17,20 +18,12 @@ namespace {
 
 constexpr absl::Duration kLookEvery = absl::Milliseconds(500);
 
-// How many of `n` replicas have to answer. What is unset is a quorum.
-size_t Needed(const std::optional<Replicas>& replicas, size_t n) {
-  if (!replicas) return n / 2 + 1;
-  switch (replicas->kind()) {
-    case Replicas::Kind::kCount:
-      return static_cast<size_t>(std::max<int64_t>(replicas->count(), 1));
-    case Replicas::Kind::kOne:
-      return 1;
-    case Replicas::Kind::kQuorum:
-      return n / 2 + 1;
-    case Replicas::Kind::kAll:
-      return n;
-  }
-  return n;
+// What is unset is a quorum.
+ReplicaCount RuleOf(const std::optional<Replicas>& replicas) {
+  if (!replicas || *replicas == Replicas::Quorum()) return {ReplicaCount::How::kQuorum};
+  if (*replicas == Replicas::One()) return {ReplicaCount::How::kOne};
+  if (*replicas == Replicas::All()) return {ReplicaCount::How::kAll};
+  return {ReplicaCount::How::kCount, replicas->count()};
 }
 
 // Why a member cannot stand in for the one that is restarted; "" when it can.
@@ -56,8 +49,10 @@ std::vector<Needs> NeedsOf(const ClusterInfo& info, size_t members) {
   std::vector<Needs> needs;
   for (const KeyspaceInfo& keyspace : info.keyspaces) {
     const size_t replicas = std::min<size_t>(keyspace.n, members);
-    needs.push_back(
-        {keyspace.name, replicas, std::max(Needed(keyspace.r, keyspace.n), Needed(keyspace.w, keyspace.n))});
+    const auto answers = [&](const std::optional<Replicas>& need) {
+      return static_cast<size_t>(AnswersNeeded(RuleOf(need), static_cast<int>(replicas)));
+    };
+    needs.push_back({keyspace.name, replicas, std::max(answers(keyspace.r), answers(keyspace.w))});
   }
   return needs;
 }

@@ -4,7 +4,6 @@ import { percent, some, sum } from "./words.js";
 export const isUp = (node) => node.state === "UP";
 export const isDamaged = (node) => node.since?.damage || (isUp(node) && node.compactions_stopped);
 
-const needed = (count, replicas) => ({ ONE: 1, QUORUM: Math.floor(replicas / 2) + 1, ALL: replicas })[count] ?? count;
 const copiesText = (copies) => ["no copy", "one copy", "two copies"][copies] ?? `${copies} copies`;
 const inKeyspaces = (found) => `${found.length === 1 ? "keyspace" : "keyspaces"} ${some(found.map((each) => each.name))}`;
 
@@ -13,10 +12,9 @@ const WHILE_MOVING = { level: "warning", data: "How many copies are left cannot 
 
 // By keyspace; `parts[k]` is the share of its keys with k copies.
 function coverage(cluster, kind) {
-  return cluster.keyspaces.map(({ name, n, r, w, strict }) => {
+  return cluster.keyspaces.map(({ name, n, reads_need: r, writes_need: w, strict }) => {
     const parts = cluster.copies[n][kind];
-    const replicas = parts.length - 1;
-    return { name, strict, replicas, parts, r: needed(r, replicas), w: needed(w, replicas) };
+    return { name, strict, replicas: parts.length - 1, parts, r, w };
   });
 }
 

@@ -125,21 +125,6 @@ absl::Status NoSuchKeyspace(std::string_view name) {
 
 }  // namespace
 
-int CountOf(const ReplicaCount& need, int n) {
-  if (n < 1) return 0;
-  switch (need.how) {
-    case ReplicaCount::How::kQuorum:
-      return n / 2 + 1;
-    case ReplicaCount::How::kOne:
-      return 1;
-    case ReplicaCount::How::kAll:
-      return n;
-    case ReplicaCount::How::kCount:
-      return need.count >= 1 && need.count <= n ? static_cast<int>(need.count) : 0;
-  }
-  return 0;
-}
-
 absl::Status CheckKeyspace(const KeyspaceSpec& keyspace) {
   if (const absl::Status status = CheckName(keyspace.name); !status.ok()) return status;
   if (keyspace.n < 1 || keyspace.n > KeyspaceSpec::kReplicasMax) {

@@ -11,22 +11,11 @@
 #include <vector>
 
 #include "ring/partition.h"
+#include "ring/replica_count.h"
 #include "ring/ring.h"
 #include "storage/causal/record.h"
 
 namespace gyre {
-
-// How many replicas must answer, as the user said it.
-struct ReplicaCount {
-  enum class How : uint8_t { kQuorum = 0, kOne, kAll, kCount };
-  How how = How::kQuorum;
-  int64_t count = 0;  // for kCount
-  bool operator==(const ReplicaCount&) const = default;
-};
-
-// The number of answers that `need` means with n replicas; 0 when it asks for none or for more than there
-// are.
-int CountOf(const ReplicaCount& need, int n);
 
 struct KeyspaceSpec {
   static constexpr size_t kNameBytesMax = 64;

@@ -55,6 +55,12 @@ TEST_F(CanRestartTest, OneOfThreeThatAreWell) {
   EXPECT_EQ(out, "{\"node\":\"0000000000000002\",\"can_restart\":true,\"why_not\":[]}\n");
 }
 
+// The nodes ask for a quorum of the three replicas that there are, and not of five.
+TEST_F(CanRestartTest, AQuorumIsOfTheMembersIfTheyAreFewerThanN) {
+  topology.mutable_keyspaces(0)->set_n(5);
+  EXPECT_EQ(CanRestart("0000000000000002"), kDone) << err;
+}
+
 TEST_F(CanRestartTest, NotWhileAnotherIsAway) {
   topology.mutable_nodes(0)->set_state(v1::Node::DOWN);
   EXPECT_EQ(CanRestart("0000000000000002"), kOtherFailure);
