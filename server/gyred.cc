@@ -316,6 +316,7 @@ absl::Status RunningNode::Serve() {
                            .lane_stats = lane_stats_,
                            .access = access(),
                            .calls_in_flight_max = config_.limits.requests_in_flight,
+                           .clock_drift_ms = static_cast<uint64_t>(config_.limits.clock_drift.count()),
                            .incoming_link = [this](NodeId from, bool open) { links_.Incoming(from, open); },
                            .liveness = [this](NodeId node) { return links_.LivenessOf(node); },
                            .stats =

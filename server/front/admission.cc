@@ -50,12 +50,18 @@ absl::Status Full() {
 size_t Admission::CostOf(const Call& call) const {
   const size_t payload = PayloadOf(call);
   const size_t row = std::max(get_bytes_.load(std::memory_order_relaxed), kGetBytesLeast);
-  if (std::holds_alternative<GetCall>(call)) return kCallBytes + payload + kCopiesOfRead * row;
-  if (const auto* scan = std::get_if<ScanCall>(&call)) {
-    const size_t rows = scan->limit == 0 ? ScanCall::kRowsMax : scan->limit;
-    return kCallBytes + payload + kCopiesOfPage * std::min<size_t>(rows * row, peer::FetchPage::kBytesMax);
-  }
-  return kCallBytes + kCopiesOfWrite * payload;
+  const auto of_write = [&](const auto& write) {
+    return kCopiesOfWrite * payload + (write.tell_value_found ? kCopiesOfRead * row : 0);
+  };
+  const auto of_scan = [&](const ScanCall& scan) {
+    const size_t rows = scan.limit == 0 ? ScanCall::kRowsMax : scan.limit;
+    return payload + kCopiesOfPage * std::min<size_t>(rows * row, peer::FetchPage::kBytesMax);
+  };
+  return kCallBytes +
+         std::visit(Overloaded{[&](const PutCall& put) { return of_write(put); },
+                               [&](const DeleteCall& del) { return of_write(del); },
+                               [&](const GetCall&) { return payload + kCopiesOfRead * row; }, of_scan},
+                    call);
 }
 
 void Admission::Charge(Share& share, size_t cost) {

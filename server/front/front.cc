@@ -21,26 +21,34 @@ absl::Status CheckRight(const Rights& rights, Verb verb, const char* name, const
 }
 
 absl::Status CheckRights(const Rights& rights, const Call& call) {
+  const auto of_write = [&](Verb verb, const char* name, const std::string& keyspace, bool reads) {
+    absl::Status status = reads ? CheckRight(rights, Verb::kRead, "read", keyspace) : absl::OkStatus();
+    status.Update(CheckRight(rights, verb, name, keyspace));
+    return status;
+  };
   return std::visit(
       Overloaded{
-          [&](const PutCall& put) {
-            absl::Status status;
-            if (put.delta)
-              status = CheckRight(rights, Verb::kRead, "read", put.keyspace);  // it tells the sum
-            status.Update(CheckRight(rights, Verb::kWrite, "write", put.keyspace));
-            return status;
+          [&](const PutCall& put) {  // an add tells the sum
+            return of_write(Verb::kWrite, "write", put.keyspace, put.delta || put.tell_value_found);
           },
           [&](const GetCall& get) { return CheckRight(rights, Verb::kRead, "read", get.keyspace); },
-          [&](const DeleteCall& del) { return CheckRight(rights, Verb::kDelete, "delete", del.keyspace); },
+          [&](const DeleteCall& del) {
+            return of_write(Verb::kDelete, "delete", del.keyspace, del.tell_value_found);
+          },
           [&](const ScanCall& scan) { return CheckRight(rights, Verb::kScan, "scan", scan.keyspace); }},
       call);
 }
 
 absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
   const auto* const put = std::get_if<PutCall>(&call);
-  if (put == nullptr || !put->keep_expiry) return absl::OkStatus();
+  if (put == nullptr || (!put->keep_expiry && put->bounds == SumBounds{})) return absl::OkStatus();
   const std::shared_ptr<const View> view = state.view();
   if (view == nullptr || !AnyMemberRuns02(*view, *state.known())) return absl::OkStatus();
+  if (put->delta) {
+    return absl::FailedPreconditionError(
+        "the bounds of an add need version 0.3.0 on every member, but one runs 0.2; nothing was changed. "
+        "Upgrade it, or read the counter and put the sum on the condition of its version");
+  }
   return absl::FailedPreconditionError(
       "keep_expiry needs version 0.3.0 on every member, but one runs 0.2; nothing was changed. "
       "Upgrade it, or read the key and give its expiry");

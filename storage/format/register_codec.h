@@ -33,7 +33,7 @@ constexpr uint64_t CounterOfVersion(uint64_t version) { return version * (kBallo
 struct WriteOutcome {
   enum class Kind : uint8_t {
     kDone,
-    kNotSo,  // its condition
+    kNotSo,  // its condition, or the bounds of an add
     kNoNumber,
     kOverflow,
     kPartitionFull,
@@ -43,7 +43,7 @@ struct WriteOutcome {
   };
   Kind kind = Kind::kDone;
   uint64_t version = 0;  // that it made; or that it found, 0: none
-  int64_t sum = 0;       // that an add made; of a delete, 1 if it found no value
+  int64_t sum = 0;       // that an add made, or found if it was refused; of a delete, 1 if it found no value
 
   bool operator==(const WriteOutcome&) const = default;
 };

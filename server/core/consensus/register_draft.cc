@@ -37,6 +37,8 @@ WriteOutcome RegisterDraft::Write(RegisterCommand& command) {
   if (const std::optional<WriteOutcome> recalled = Recall(command)) return *recalled;
   if (command.ttl_ms != 0) command.expires_ms = moment_.now_ms + std::exchange(command.ttl_ms, 0);
   const WriteOutcome outcome = Carry(command);
+  command.made_version = outcome.version;
+  command.made_expires_ms = state_.expires_ms;
   if (HasExpired(state_, moment_.now_ms)) Erase();
   // A retry that is refused is remembered, too: its first attempt must not succeed after that was told.
   if (outcome.kind != WriteOutcome::Kind::kDone && !command.retry) return outcome;
@@ -79,6 +81,7 @@ WriteOutcome RegisterDraft::Carry(const RegisterCommand& command) {
     const std::optional<int64_t> number = NumberIn(state_);
     if (!number) return {kNoNumber, found};
     if (__builtin_add_overflow(*number, command.delta, &sum)) return {kOverflow, found};
+    if (sum < command.bounds.lowest || sum > command.bounds.highest) return {kNotSo, found, *number};
     state_.value = std::to_string(sum);
   } else {
     state_.value = command.value;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "server/core/message/call.h"
 #include "storage/format/register_codec.h"
 
 namespace gyre {
@@ -18,6 +19,7 @@ struct RegisterCommand {
   Kind kind = Kind::kGet;
   std::string value;
   int64_t delta = 0;
+  SumBounds bounds = {};
   std::optional<uint64_t> if_version;  // 0: if absent
   uint64_t version_above = 0;
   uint64_t expires_ms = 0;
@@ -29,6 +31,9 @@ struct RegisterCommand {
   uint64_t stamp_ms = 0;  // the same on all attempts; 0: its client gives none
   bool retry = false;
   uint64_t proposed_ms = 0;  // set: a row went out that remembers it with this stamp, and may be decided
+  // The version that it last made in a draft, and when that expires. The row remembers only the version.
+  uint64_t made_version = 0;
+  uint64_t made_expires_ms = 0;
 };
 
 // The lowest stamp that a first attempt may have, and the time.
@@ -51,8 +56,8 @@ class RegisterDraft {
   // `base`: of the highest row that the promises showed.
   RegisterDraft(std::optional<Register> base, Moment moment);
 
-  // Sets `proposed_ms` of a write that the row now remembers. REQUIRES: no get; at most kWritesPerBallot
-  // times.
+  // Sets `proposed_ms` of a write that the row now remembers, and what it made. REQUIRES: no get; at most
+  // kWritesPerBallot times.
   WriteOutcome Write(RegisterCommand& command);
   // The register to be accepted. Nothing is written after it.
   Register Finish();

@@ -40,6 +40,13 @@ const char* WhyNoVote(const Turn& turn, NodeId node, absl::StatusCode code) {
                                        : " has a disk that is full, behind or failing";
 }
 
+std::optional<uint64_t> ExpiryMade(const RegisterCommand& command, const WriteOutcome& outcome,
+                                   const Register& state) {
+  if (outcome.version == command.made_version) return command.made_expires_ms;
+  if (outcome.version == state.version) return state.expires_ms;  // an earlier attempt made it
+  return std::nullopt;
+}
+
 absl::Status ClockIsUnchecked(const Turn& turn) {
   return absl::UnavailableError(
       "node " + ToString(turn.self) +
@@ -55,9 +62,11 @@ uint64_t RegisterProposer::NowMs(const Turn& turn) const {
 
 void RegisterProposer::Submit(const Turn& turn, OpId id, const std::string& row_key,
                               RegisterCommand command) {
-  if (const WriteOutcome* outcome = command.retry ? decided_.Find(row_key, command.id) : nullptr) {
-    return ended_.push_back(
-        {.id = id, .outcome = *outcome, .acks = MajoritiesOf(VotersOf(turn.layouts, row_key)).need()});
+  if (const DecidedWrites::Write* write = command.retry ? decided_.Find(row_key, command.id) : nullptr) {
+    return ended_.push_back({.id = id,
+                             .outcome = write->outcome,
+                             .acks = MajoritiesOf(VotersOf(turn.layouts, row_key)).need(),
+                             .expires_ms = write->expires_ms});
   }
   if (const auto busy = by_key_.find(row_key); busy != by_key_.end()) {
     return busy->second->waiting.push_back({id, std::move(command)});
@@ -268,10 +277,13 @@ void RegisterProposer::Conclude(const Turn& turn, Round& round,
                                 const std::shared_ptr<const Register>& state) {
   for (const Waiting& waiting : round.waiting) {
     if (!waiting.in_round) continue;
-    ended_.push_back(
-        {.id = waiting.id, .outcome = waiting.outcome, .state = state, .acks = round.tally.quorum.acks()});
+    ended_.push_back({.id = waiting.id,
+                      .outcome = waiting.outcome,
+                      .state = state,
+                      .acks = round.tally.quorum.acks(),
+                      .expires_ms = ExpiryMade(waiting.command, waiting.outcome, *state)});
     if (waiting.command.proposed_ms != 0 && waiting.outcome.kind == WriteOutcome::Kind::kDone) {
-      decided_.Add(round.row_key, waiting.command.id, waiting.outcome);
+      decided_.Add(round.row_key, waiting.command.id, waiting.outcome, ended_.back().expires_ms);
     }
   }
   std::erase_if(round.waiting, [](const Waiting& waiting) { return waiting.in_round; });

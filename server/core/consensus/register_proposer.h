@@ -43,6 +43,7 @@ class RegisterProposer {
     WriteOutcome outcome;
     std::shared_ptr<const Register> state;  // after the round; nullptr for a retry that needed none
     int acks = 0;
+    std::optional<uint64_t> expires_ms = {};  // of the version that it made, if that is still known
   };
 
   // `next_op` names the rounds, too. All outlive this.

@@ -274,6 +274,7 @@ void Coordinator::Reply(const Turn& turn, const Origin& origin, CallResult resul
   if (limits_.slow.value > 0 && origin.arrived.value > 0 &&
       turn.now.steady - origin.arrived >= limits_.slow) {
     NoteSlow(turn, origin, result.status.code());
+    if (!origin.forwarded_by) result.slow = {turn.self, origin.op};
   }
   if (origin.forwarded_by) {
     turn.Send(origin.forwarded_by, origin.forwarded_op, peer::ForwardReply{std::move(result)});

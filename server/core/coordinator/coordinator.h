@@ -120,12 +120,13 @@ class Coordinator {
     std::string key;
     std::string row_key;
     int majority = 0;
+    bool tells_value_found = false;
   };
   using Op = std::variant<WriteOp, ReadOp, ScanOp, ForwardOp, RegisterOp>;
 
   // coordinator_write.cc
   template <typename Write>
-  void BeginWrite(const Turn& turn, Origin origin, Write call, Micros deadline);
+  void BeginWrite(const Turn& turn, Origin origin, Write&& call, Micros deadline);
   void RouteWrite(const Turn& turn, Pool<Op>::Pointer made);
   absl::Status Prepare(const Turn& turn, WriteOp& op, PutCall& put) const;
   absl::Status Prepare(const Turn& turn, WriteOp& op, const DeleteCall& del) const;

@@ -58,6 +58,11 @@ absl::StatusOr<RegisterCommand> CommandOf(const DeleteCall& del, const Setting& 
 absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in) {
   if (absl::Status status = CheckWrite(put, in.limits, in.now_ms); !status.ok()) return status;
   if (absl::Status status = CheckMajority(in.keyspace, put.w); !status.ok()) return status;
+  if (put.bounds.lowest > put.bounds.highest) {
+    return absl::InvalidArgumentError("lowest is " + std::to_string(put.bounds.lowest) + " and highest " +
+                                      std::to_string(put.bounds.highest) +
+                                      ", so no sum could be within them");
+  }
   if (put.version_above > FirstVersionOf(CounterOfMillis(in.now_ms + kVersionAheadMsMax))) {
     return absl::FailedPreconditionError(
         "version " + std::to_string(put.version_above) +
@@ -68,6 +73,7 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
   const Expiry expiry = ExpiryOf(put, in.keyspace);
   return RegisterCommand{.kind = put.delta ? RegisterCommand::Kind::kAdd : RegisterCommand::Kind::kPut,
                          .delta = put.delta.value_or(0),
+                         .bounds = put.bounds,
                          .if_version = *condition,
                          .version_above = put.version_above,
                          .expires_ms = expiry.at_ms,
@@ -78,11 +84,22 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
                          .retry = put.retry};
 }
 
-absl::Status StatusOf(const WriteOutcome& outcome) {
+GetResult ResultOfGet(const Register& state, uint32_t keyspace, const std::string& key) {
+  GetResult got = {.context = ContextOfVersion(state.version, keyspace, key)};
+  if (state.version != 0)
+    got.values.push_back({state.value, {kRegisterActor, state.version}, state.expires_ms});
+  return got;
+}
+
+absl::Status StatusOf(const WriteOutcome& outcome, Operation operation) {
   switch (outcome.kind) {
     case WriteOutcome::Kind::kDone:
       break;
     case WriteOutcome::Kind::kNotSo:
+      if (operation == Operation::kAdd) {
+        return absl::AbortedError("the sum would be out of its bounds: the counter is " +
+                                  std::to_string(outcome.sum) + "; nothing was changed");
+      }
       return absl::AbortedError(
           "the condition does not hold: the key " +
           (outcome.version == 0 ? "is absent" : "has version " + std::to_string(outcome.version)) +
@@ -136,9 +153,10 @@ void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceS
     command->may_create = call.beyond_partition_limit || !InFullPartition(row_key);
   }
   if (command->id.empty()) command->id = {turn.self.value, id};  // its rounds may be several
-  const RegisterOp& op =
+  RegisterOp& op =
       Add(id, RegisterOp{origin, std::move(call.keyspace), std::move(call.key), std::move(row_key), majority},
           deadline);
+  if constexpr (!std::is_same_v<KeyCall, GetCall>) op.tells_value_found = call.tell_value_found;
   proposer_.Submit(turn, id, op.row_key, *std::move(command));
 }
 template void Coordinator::BeginRegister(const Turn&, Origin, const KeyspaceSpec&, PutCall, Micros);
@@ -154,17 +172,13 @@ void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& e
   const RegisterOp& op = *Find<RegisterOp>(ended.id);
   const Operation operation = op.origin.operation;
   const WriteOutcome& outcome = ended.outcome;
-  CallResult reply = {.status = StatusOf(outcome)};
+  CallResult reply = {.status = StatusOf(outcome, operation)};
   if (!ended.status.ok()) {
     const std::string why(ended.status.message());
     reply.status = ended.proposed ? OutcomeUnknown(why)
                                   : absl::Status(ended.status.code(), why + "; nothing was changed");
   } else if (operation == Operation::kGet) {
-    const Register& state = *ended.state;
-    auto& got = reply.result.emplace<GetResult>();
-    if (state.version != 0)
-      got.values.push_back({state.value, {kRegisterActor, state.version}, state.expires_ms});
-    got.context = ContextOfVersion(state.version, op.origin.keyspace, op.key);
+    reply.result = ResultOfGet(*ended.state, op.origin.keyspace, op.key);
   } else if (reply.status.ok()) {
     const bool is_delete = operation == Operation::kDelete;
     reply.result =
@@ -173,9 +187,12 @@ void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& e
                     .is_delete = is_delete,
                     .was_absent = is_delete && outcome.sum == kDeletedNothing,
                     .version = outcome.version,
-                    .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt};
+                    .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt,
+                    .expires_ms = is_delete ? std::nullopt : ended.expires_ms};
   } else {
     reply.refusal = {outcome.version, FreshStamp(*ended.state, proposer_.NowMs(turn))};
+    if (op.tells_value_found && outcome.kind == WriteOutcome::Kind::kNotSo)
+      reply.result = ResultOfGet(*ended.state, op.origin.keyspace, op.key);
   }
   if (absl::IsUnavailable(reply.status)) reply.status = WithAcks(std::move(reply.status), {0, op.majority});
   Reply(turn, op.origin, std::move(reply));

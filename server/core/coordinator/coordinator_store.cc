@@ -73,7 +73,8 @@ void Coordinator::SettleWrite(const Turn& turn, OpId id, WriteOp& op) {
                                  .acks = quorum.acks(),
                                  .fallbacks = fallbacks,
                                  .is_delete = op.put() == nullptr,
-                                 .was_absent = op.was_absent}});
+                                 .was_absent = op.was_absent,
+                                 .expires_ms = op.expires_ms}});
   } else {
     Fail(turn, op.origin, WriteLost(quorum));
   }

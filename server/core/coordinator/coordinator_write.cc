@@ -52,20 +52,21 @@ absl::Status TakeContext(const std::optional<std::string>& encoded, WriteOp& op)
 }  // namespace
 
 template <typename Write>
-void Coordinator::BeginWrite(const Turn& turn, Origin origin, Write call, Micros deadline) {
+void Coordinator::BeginWrite(const Turn& turn, Origin origin, Write&& call, Micros deadline) {
   const absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
   if (!keyspace.ok()) return Fail(turn, origin, keyspace.status());
   origin.keyspace = (*keyspace)->id;
-  if ((*keyspace)->linearizable()) return BeginRegister(turn, origin, **keyspace, std::move(call), deadline);
-  Pool<Op>::Pointer made =
-      pool_.Make(std::in_place_type<WriteOp>, origin, turn.view(), **keyspace, std::move(call), deadline);
+  if ((*keyspace)->linearizable())
+    return BeginRegister(turn, origin, **keyspace, std::forward<Write>(call), deadline);
+  Pool<Op>::Pointer made = pool_.Make(std::in_place_type<WriteOp>, origin, turn.view(), **keyspace,
+                                      std::forward<Write>(call), deadline);
   auto& op = std::get<WriteOp>(*made);
   if (absl::Status status = Prepare(turn, op, std::get<Write>(op.call)); !status.ok())
     return Fail(turn, origin, std::move(status));
   RouteWrite(turn, std::move(made));
 }
-template void Coordinator::BeginWrite(const Turn&, Origin, PutCall, Micros);
-template void Coordinator::BeginWrite(const Turn&, Origin, DeleteCall, Micros);
+template void Coordinator::BeginWrite(const Turn&, Origin, PutCall&&, Micros);
+template void Coordinator::BeginWrite(const Turn&, Origin, DeleteCall&&, Micros);
 
 // Coordinates the write, or forwards it to a better node.
 void Coordinator::RouteWrite(const Turn& turn, Pool<Op>::Pointer made) {
@@ -189,6 +190,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
     std::string context_after =
         EncodeContext(ContextAfterWrite(record, known->dot, op->context ? &*op->context : nullptr),
                       op->keyspace->id, op->key());
+    op->expires_ms = known->expires_ms;
     const bool marked = op->is_retry() && MarkRetried(record, put->write_id);
     return Store(turn, id, *op, *row,
                  marked ? std::make_shared<const std::string>(EncodeRecord(record)) : *base,
@@ -237,6 +239,7 @@ bool Coordinator::EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::
   }
   if (std::ranges::count(record.superseded, op.put()->write_id, &SupersededWrite::write_id) > 0) return false;
   if (recall.replaced && op.keyspace->conflict == ConflictRule::kLastWriteWins && !record.empty()) {
+    op.expires_ms.reset();
     Store(turn, id, op, row, base, EncodeContext({.seen = record.seen}, op.keyspace->id, op.key()));
     return true;
   }
@@ -332,26 +335,27 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
   if (!dot) return waiting_for_clock_.push_back(id);
   const size_t siblings_before = record.versions.size();
   const size_t bytes_before = row.latest ? row.latest->size() : 0;
-  std::visit(Overloaded{[&](PutCall& put) {
-                          if (put.keep_expiry)
-                            op.expires_ms = ExpiryToKeep(record, clock_.Ms(turn.now)).value_or(op.expires_ms);
-                          ApplyPut(record,
-                                   {.dot = *dot,
-                                    // Its writer must be able to name it.
-                                    .write_id = put.write_id.empty() ? WriteId{dot->actor.node, dot->counter}
-                                                                     : put.write_id,
-                                    .retried = put.retry,
-                                    .expires_ms = op.expires_ms,
-                                    .value = std::move(put.value)},
-                                   context, op.keyspace->conflict);
-                        },
-                        [&](const DeleteCall& del) {
-                          // With a context of its own it has read no quorum, and cannot tell.
-                          op.was_absent =
-                              !del.context && VisibleVersions(record, clock_.Ms(turn.now)).empty();
-                          ApplyDelete(record, *dot, *context, op.keyspace->conflict);
-                        }},
-             op.call);
+  std::visit(
+      Overloaded{[&](PutCall& put) {
+                   if (put.keep_expiry)
+                     op.expires_ms = ExpiryToKeep(record, clock_.Ms(turn.now)).value_or(*op.expires_ms);
+                   ApplyPut(record,
+                            {.dot = *dot,
+                             // Its writer must be able to name it.
+                             .write_id =
+                                 put.write_id.empty() ? WriteId{dot->actor.node, dot->counter} : put.write_id,
+                             .retried = put.retry,
+                             .expires_ms = *op.expires_ms,
+                             .value = std::move(put.value)},
+                            context, op.keyspace->conflict);
+                   if (put.retry && FindWrite(record, put.write_id) == nullptr) op.expires_ms.reset();
+                 },
+                 [&](const DeleteCall& del) {
+                   // With a context of its own it has read no quorum, and cannot tell.
+                   op.was_absent = !del.context && VisibleVersions(record, clock_.Ms(turn.now)).empty();
+                   ApplyDelete(record, *dot, *context, op.keyspace->conflict);
+                 }},
+      op.call);
   const size_t siblings = record.versions.size();
   if (siblings > limits_.siblings && siblings > siblings_before) {
     return FailWrite(turn, id,

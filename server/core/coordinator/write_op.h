@@ -95,7 +95,7 @@ struct WriteOp {
   Quorum::Group need;        // by the newest layout
   Quorum::Group need_other;  // and while data moves, by the other one
   Micros deadline;
-  uint64_t expires_ms = 0;
+  std::optional<uint64_t> expires_ms;  // of a put; unset for a retry whose value was replaced
   std::optional<CausalContext> context;
   std::variant<Preparing, Reading, AwaitingLayout, Replicating, Lingering> stage;
 };

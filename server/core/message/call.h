@@ -8,10 +8,18 @@
 #include <variant>
 #include <vector>
 
+#include "server/core/base/request_id.h"
 #include "server/core/layout/layout.h"
 #include "storage/causal/record.h"
 
 namespace gyre {
+
+// Both are inclusive.
+struct SumBounds {
+  int64_t lowest = INT64_MIN;
+  int64_t highest = INT64_MAX;
+  bool operator==(const SumBounds&) const = default;
+};
 
 // Fields as in proto/kv.proto. An absent count means what the keyspace says.
 struct PutCall {
@@ -33,7 +41,9 @@ struct PutCall {
   uint64_t version_above = 0;
   // For all keyspaces.
   bool keep_expiry = false;
+  bool tell_value_found = false;
   uint64_t else_expires_ms = 0;
+  SumBounds bounds = {};  // of an add
 };
 struct DeleteCall {
   std::string keyspace;
@@ -46,6 +56,7 @@ struct DeleteCall {
   WriteId write_id = {};
   bool retry = false;
   uint64_t stamp_ms = 0;
+  bool tell_value_found = false;
 };
 struct GetCall {
   static constexpr size_t kContextsMax = 64;
@@ -80,9 +91,10 @@ struct WriteResult {
   int acks = 0;
   int fallbacks = 0;
   bool is_delete = false;
-  bool was_absent = false;          // of a delete
-  uint64_t version = 0;             // in a linearizable keyspace
-  std::optional<int64_t> sum = {};  // of an add
+  bool was_absent = false;                  // of a delete
+  uint64_t version = 0;                     // in a linearizable keyspace
+  std::optional<int64_t> sum = {};          // of an add
+  std::optional<uint64_t> expires_ms = {};  // of a put or an add, unless that is no longer known
 };
 struct ReadValue {
   std::string value;
@@ -109,12 +121,14 @@ struct KeyRefusal {
   uint64_t stamp_ms = 0;
 };
 
-// `status` uses the codes that proto/kv.proto names; only with OK is there a result.
+// `status` uses the codes that proto/kv.proto names; only with OK is there a result. The one exception is a
+// refusal that tells the value found, which is a GetResult.
 struct CallResult {
   absl::Status status;
   std::variant<std::monostate, WriteResult, GetResult, ScanResult> result;
   uint64_t layout_epoch = 0;
   std::optional<KeyRefusal> refusal = {};
+  RequestId slow = {};  // its name in the slow log; op 0: it is not there
 };
 
 }  // namespace gyre

@@ -43,7 +43,8 @@ struct Backend {
   RpcCounters& counters;
   const LaneStats& lane_stats;
   Access access;
-  size_t calls_in_flight_max = 0;                        // of one session
+  size_t calls_in_flight_max = 0;  // of one session
+  uint64_t clock_drift_ms = 0;
   std::function<void(NodeId, bool open)> incoming_link;  // a peer's link to this node was opened or ended
   std::function<Liveness(NodeId)> liveness;              // what this node thinks of one
   std::function<void(const v1::NodeStatsRequest&, v1::NodeStatsReply&)> stats;  // what comes of the metrics

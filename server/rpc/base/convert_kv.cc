@@ -37,6 +37,10 @@ WriteResult ToWrite(Reply& reply, bool is_delete) {
           .version = reply.version()};
 }
 
+std::optional<uint64_t> ToExpiry(const auto& reply) {
+  return reply.has_expires_at_ms() ? std::optional(reply.expires_at_ms()) : std::nullopt;
+}
+
 void FromValues(std::vector<ReadValue>&& values, google::protobuf::RepeatedPtrField<v1::Value>& out) {
   out.Reserve(static_cast<int>(values.size()));
   for (ReadValue& value : values) {
@@ -155,6 +159,7 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .beyond_partition_limit = request.beyond_partition_limit(),
                   .version_above = request.version_above(),
                   .keep_expiry = request.keep_expiry(),
+                  .tell_value_found = request.tell_value_found(),
                   .else_expires_ms = request.else_expires_at_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
@@ -181,7 +186,8 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
   DeleteCall call = {.keyspace = std::move(*request.mutable_keyspace()),
                      .key = std::move(*request.mutable_key()),
                      .w = *w,
-                     .strict = request.strict()};
+                     .strict = request.strict(),
+                     .tell_value_found = request.tell_value_found()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -191,7 +197,10 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
 absl::StatusOr<Call> ToCall(v1::AddRequest&& request) {
   PutCall call = {.keyspace = std::move(*request.mutable_keyspace()),
                   .key = std::move(*request.mutable_key()),
-                  .delta = request.delta()};
+                  .delta = request.delta(),
+                  .tell_value_found = request.has_lowest() || request.has_highest()};
+  if (request.has_lowest()) call.bounds.lowest = request.lowest();
+  if (request.has_highest()) call.bounds.highest = request.highest();
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.has_ttl_ms()) call.ttl_ms = request.ttl_ms();
   return call;
@@ -218,6 +227,8 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
       return ToCall(std::move(*request.mutable_range()));
     case v1::SessionRequest::kAdd:
       return ToCall(std::move(*request.mutable_add()));
+    case v1::SessionRequest::kAddWithin:
+      return ToCall(std::move(*request.mutable_add_within()));
     case v1::SessionRequest::kPutIf:
       return ToCall(std::move(*request.mutable_put_if()));
     case v1::SessionRequest::kPutKeeping:
@@ -243,6 +254,7 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   if (call.if_version) request.set_if_version(*call.if_version);
   request.set_version_above(call.version_above);
   request.set_keep_expiry(call.keep_expiry);
+  request.set_tell_value_found(call.tell_value_found);
   request.set_else_expires_at_ms(call.else_expires_ms);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
@@ -255,12 +267,17 @@ void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {
   if (call.context) request.set_context(*std::move(call.context));
   FromAttempt(call, request);
   if (call.if_version) request.set_if_version(*call.if_version);
+  request.set_tell_value_found(call.tell_value_found);
 }
 
 void FromCall(PutCall&& call, v1::AddRequest& request) {
   request.set_keyspace(std::move(call.keyspace));
   request.set_key(std::move(call.key));
   request.set_delta(call.delta.value_or(0));
+  if (call.bounds != SumBounds{}) {
+    request.set_lowest(call.bounds.lowest);
+    request.set_highest(call.bounds.highest);
+  }
   if (call.ttl_ms) request.set_ttl_ms(*call.ttl_ms);
   FromAttempt(call, request);
 }
@@ -272,6 +289,7 @@ void FromCall(GetCall&& call, v1::GetRequest& request) {
 
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::AddReply& reply) {
   reply.set_value(result.sum.value_or(0));
+  if (result.expires_ms) reply.set_expires_at_ms(*result.expires_ms);
   reply.set_acks(static_cast<uint32_t>(result.acks));
   reply.set_version(result.version);
   reply.set_context(std::move(result.context));
@@ -279,6 +297,7 @@ void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::AddReply& reply
 }
 
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::PutReply& reply) {
+  if (result.expires_ms) reply.set_expires_at_ms(*result.expires_ms);
   FromWrite(std::move(result), layout_epoch, reply);
 }
 
@@ -305,9 +324,11 @@ void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply
   reply.set_layout_epoch(layout_epoch);
 }
 
-void FromRefusal(const KeyRefusal& refusal, v1::Refusal& wire) {
-  wire.set_version(refusal.version);
-  wire.set_stamp_ms(refusal.stamp_ms);
+void FromRefusal(CallResult&& refused, v1::Refusal& wire) {
+  wire.set_version(refused.refusal->version);
+  wire.set_stamp_ms(refused.refusal->stamp_ms);
+  if (auto* const found = std::get_if<GetResult>(&refused.result))
+    FromResult(std::move(*found), refused.layout_epoch, *wire.mutable_found());
 }
 
 void FromAcks(const Acks& acks, v1::Acknowledgements& wire) {
@@ -317,12 +338,13 @@ void FromAcks(const Acks& acks, v1::Acknowledgements& wire) {
 
 void FromResult(CallResult&& result, v1::SessionReply& reply) {
   const uint64_t epoch = result.layout_epoch;
+  if (result.slow.op != 0) reply.set_slow_request(ToString(result.slow));
   if (!result.status.ok()) {
     reply.set_code(static_cast<uint32_t>(result.status.code()));
     reply.set_message(std::string(result.status.message()));
-    if (result.refusal) FromRefusal(*result.refusal, *reply.mutable_refusal());
     if (const std::optional<Acks> acks = AcksOf(result.status))
       FromAcks(*acks, *reply.mutable_acknowledgements());
+    if (result.refusal) FromRefusal(std::move(result), *reply.mutable_refusal());
   } else if (auto* write = std::get_if<WriteResult>(&result.result)) {
     if (write->sum) return FromResult(std::move(*write), epoch, *reply.mutable_add());
     if (write->is_delete) return FromResult(std::move(*write), epoch, *reply.mutable_delete_());
@@ -339,6 +361,7 @@ CallResult ToResult(v1::SessionReply&& reply) {
     CallResult failed = {.status =
                              absl::Status(static_cast<absl::StatusCode>(reply.code()), reply.message())};
     if (reply.has_refusal()) failed.refusal = {reply.refusal().version(), reply.refusal().stamp_ms()};
+    if (reply.refusal().has_found()) failed.result = ToGet(*reply.mutable_refusal()->mutable_found());
     if (!reply.has_acknowledgements()) return failed;
     const v1::Acknowledgements& acks = reply.acknowledgements();
     failed.status =
@@ -350,14 +373,17 @@ CallResult ToResult(v1::SessionReply&& reply) {
     return {.result = WriteResult{.context = add.context(),
                                   .acks = static_cast<int>(add.acks()),
                                   .version = add.version(),
-                                  .sum = add.value()}};
+                                  .sum = add.value(),
+                                  .expires_ms = ToExpiry(add)}};
   }
   if (reply.has_delete_()) {
     WriteResult deleted = ToWrite(*reply.mutable_delete_(), true);
     deleted.was_absent = reply.delete_().was_absent();
     return {.result = std::move(deleted)};
   }
-  return {.result = ToWrite(*reply.mutable_put(), false)};
+  WriteResult put = ToWrite(*reply.mutable_put(), false);
+  put.expires_ms = ToExpiry(reply.put());
+  return {.result = std::move(put)};
 }
 
 }  // namespace gyre

@@ -30,7 +30,7 @@ void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::DeleteReply& re
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::AddReply& reply);
 void FromResult(GetResult&& result, uint64_t layout_epoch, v1::GetReply& reply);
 void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply);
-void FromRefusal(const KeyRefusal& refusal, v1::Refusal& wire);
+void FromRefusal(CallResult&& refused, v1::Refusal& wire);  // REQUIRES: it has a refusal
 void FromAcks(const Acks& acks, v1::Acknowledgements& wire);
 // Into a session's reply, all but its id.
 void FromResult(CallResult&& result, v1::SessionReply& reply);

@@ -20,6 +20,7 @@ namespace {
 
 constexpr char kAcksTrailer[] = "gyre-acknowledgements-bin";
 constexpr char kRefusalTrailer[] = "gyre-refusal-bin";
+constexpr size_t kFoundBytesMax = 4 << 10;  // gRPC's clients take 8 KiB of trailers by default
 
 // A reply on its way: what it takes is given back when it has left.
 class Answer : public grpc::ServerUnaryReactor {
@@ -73,7 +74,8 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
       backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
       if (result.refusal) {
         v1::Refusal wire;
-        FromRefusal(*result.refusal, wire);
+        FromRefusal({.result = std::move(result.result), .refusal = result.refusal}, wire);
+        if (wire.found().ByteSizeLong() > kFoundBytesMax) wire.clear_found();
         context->AddTrailingMetadata(kRefusalTrailer, wire.SerializeAsString());
       }
       if (const std::optional<Acks> acks = AcksOf(result.status)) {
@@ -129,6 +131,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
                                               grpc::ByteBuffer* reply) {
   v1::TopologyReply wire;
   FillTopology(backend_.outlook(), *wire.mutable_topology());
+  wire.mutable_topology()->set_clock_drift_ms(backend_.clock_drift_ms);
   *reply = Serialize(wire);
   return Finished(context, absl::OkStatus());
 }

@@ -121,10 +121,14 @@ size_t Session::AddReply(uint64_t id, CallResult result) {
   const bool failed = !result.status.ok();
   FromResult(std::move(result), reply);
   size_t bytes = reply.ByteSizeLong();
-  if (!failed && bytes > kSmallReplyBytes && !backend_.admission.HasRoomForReply()) {
-    reply.Clear();
-    reply.set_id(id);
-    FromResult({.status = TooManyReplies()}, reply);
+  if (bytes > kSmallReplyBytes && !backend_.admission.HasRoomForReply()) {
+    if (!failed) {
+      reply.Clear();
+      reply.set_id(id);
+      FromResult({.status = TooManyReplies()}, reply);
+    } else if (reply.has_refusal()) {
+      reply.mutable_refusal()->clear_found();
+    }
     bytes = reply.ByteSizeLong();
   }
   if (failed) backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);

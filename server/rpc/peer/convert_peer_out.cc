@@ -1,7 +1,9 @@
 // From the core's messages to the peers' protocol.
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
+#include "server/core/base/overloaded.h"
 #include "server/rpc/base/convert_kv.h"
 #include "server/rpc/peer/convert_peer.h"
 #include "storage/format/row_key.h"
@@ -113,12 +115,14 @@ struct ToWire {
   void operator()(peer::Forward& from) const {
     v1::ForwardCall& call = *to.mutable_forward();
     call.set_timeout_ms(static_cast<uint32_t>(std::max<int64_t>(from.timeout.value / 1000, 1)));
-    if (auto* get = std::get_if<GetCall>(&from.call)) return FromCall(std::move(*get), *call.mutable_get());
-    if (auto* del = std::get_if<DeleteCall>(&from.call))
-      return FromCall(std::move(*del), *call.mutable_delete_());
-    auto& put = std::get<PutCall>(from.call);
-    if (put.delta) return FromCall(std::move(put), *call.mutable_add());
-    FromCall(std::move(put), *call.mutable_put());
+    std::visit(Overloaded{[&](PutCall& put) {
+                            if (put.delta) return FromCall(std::move(put), *call.mutable_add());
+                            FromCall(std::move(put), *call.mutable_put());
+                          },
+                          [&](GetCall& get) { FromCall(std::move(get), *call.mutable_get()); },
+                          [&](DeleteCall& del) { FromCall(std::move(del), *call.mutable_delete_()); },
+                          [](ScanCall&) { assert(false); }},  // any node coordinates a scan
+               from.call);
   }
   void operator()(peer::ForwardReply& from) const {
     FromResult(std::move(from.result), *to.mutable_forward_reply()->mutable_reply());
