@@ -4,8 +4,12 @@
 #include <algorithm>
 #include <cassert>
 #include <cstring>
+#include <functional>
 #include <string>
 #include <utility>
+
+#include "client/callbacks.h"
+#include "client/found.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -27,6 +31,16 @@ absl::Status WrongFirstSentAt(uint64_t now_ms) {
       std::to_string(now_ms) + " ms; check this machine's clock");
 }
 
+std::string_view NameOfKind(const Request& request) {
+  struct Names {
+    std::string_view operator()(const PutRequest& put) const { return put.delta ? "add" : "put"; }
+    std::string_view operator()(const GetRequest&) const { return "get"; }
+    std::string_view operator()(const DeleteRequest&) const { return "delete"; }
+    std::string_view operator()(const ScanRequest& scan) const { return scan.range ? "range" : "scan"; }
+  };
+  return std::visit(Names(), request);
+}
+
 void IfWrite(auto& request, auto visit) {
   if (auto* put = std::get_if<PutRequest>(&request)) visit(*put);
   if (auto* del = std::get_if<DeleteRequest>(&request)) visit(*del);
@@ -37,16 +51,17 @@ void IfWrite(auto& request, auto visit) {
 Call::Call(std::shared_ptr<Connection> connection, Request request, Settings settings)
     : connection_(std::move(connection)),
       request_(std::move(request)),
-      settings_(settings),
-      plan_(settings.kind) {
-  assert(settings.timeout.count() > 0);
+      settings_(std::move(settings)),
+      ticket_(settings_.watch),
+      plan_(settings_.kind) {
+  assert(settings_.timeout.count() > 0);
   IfWrite(request_, [&](auto& write) {
     if (write.write_id.empty()) write.write_id = NewWriteId(*connection_);
     stamp_is_given_ = write.stamp_ms != 0;
     resumed_without_stamp_ = write.retry && !stamp_is_given_;
   });
-  deadline_ = connection_->Now() + settings.timeout;
-  if (settings.not_first) tried_.push_back(*settings.not_first);
+  deadline_ = connection_->Now() + settings_.timeout;
+  if (settings_.not_first) tried_.push_back(*settings_.not_first);
 }
 
 void Call::Start() { AttemptElsewhere(); }
@@ -62,7 +77,9 @@ bool Call::IsExactWrite() const {
 }
 
 void Call::Done(AttemptResult result) {
-  if (result.fate == Fate::kAnswered && result.status.ok()) return Finish(std::move(result.reply));
+  slow_request_ = std::move(result.slow_request);
+  Tell(&Observer::OnAttempt, result.status, attempt_begun_);
+  if (result.fate == Fate::kAnswered && result.status.ok()) return Conclude(std::move(result.reply));
   if (result.refusal && !absl::IsUnavailable(result.status)) {  // the last word on all attempts
     if (absl::IsAborted(result.status) && resumed_without_stamp_) {
       return End(
@@ -72,6 +89,8 @@ void Call::Done(AttemptResult result) {
     }
     if (absl::IsAborted(result.status))
       result.status.SetPayload(kVersionPayload, absl::Cord(std::to_string(result.refusal->version)));
+    if (const auto* const found = std::get_if<GetResult>(&result.reply))
+      AttachValueFound(*found, result.status);
     return End(std::move(result.status));
   }
   if (result.refusal && stamp_is_given_) return End(WrongFirstSentAt(result.refusal->stamp_ms));
@@ -95,6 +114,8 @@ void Call::Attempt(PeerId peer) {
     if (!plan_.may_have_effect() && !stamp_is_given_) write.stamp_ms = connection_->Stamp();
   });
   peer_ = peer;
+  ++attempts_;
+  attempt_begun_ = now;
   if (asked_.size() == kAskedMax) asked_.erase(asked_.begin());
   asked_.push_back(peer);
   // Rounded up, so that the node is never told 0, which means something else.
@@ -136,7 +157,34 @@ void Call::End(absl::Status status) {
     asked += connection_->AddressOf(peer);
   }
   if (!asked.empty()) status.SetPayload(kAskedPayload, absl::Cord(asked));
-  Finish(std::move(status));
+  Conclude(std::move(status));
+}
+
+void Call::Conclude(absl::StatusOr<Reply> reply) {
+  ticket_.End([&] {
+    if (!settings_.races) TellEnd(reply.status(), deadline_ - settings_.timeout);
+    Finish(std::move(reply));
+  });
+}
+
+void Call::TellEnd(const absl::Status& status, TimePoint begun) const {
+  Tell(&Observer::OnCall, status, begun);
+}
+
+void Call::Tell(void (Observer::*method)(const CallEvent&), const absl::Status& status,
+                TimePoint begun) const {
+  Observer* const observer = settings_.watch->observer();
+  if (observer == nullptr) return;
+  const std::string node = attempts_ == 0 ? std::string() : connection_->AddressOf(peer());
+  const CallEvent event = {
+      .kind = NameOfKind(request_),
+      .keyspace = std::visit([](const auto& each) -> std::string_view { return each.keyspace; }, request_),
+      .node = node,
+      .time = connection_->Now() - begun,
+      .status = status,
+      .attempts = attempts_,
+      .slow_request = slow_request_};
+  Answer(std::bind_front(method, observer), event);
 }
 
 }  // namespace sdk_v1

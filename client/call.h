@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/retry.h"
+#include "client/watch.h"
 #include "gyre/connection.h"
 
 namespace gyre {
@@ -25,6 +26,8 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
     CallKind kind = CallKind::kRead;
     std::chrono::milliseconds timeout{0};
     std::optional<PeerId> not_first;  // of the first round: this node is asked already
+    std::shared_ptr<Watch> watch;
+    bool races = false;  // with another for one answer: whoever started both calls TellEnd
   };
   // A write that has no write id is given one here.
   Call(std::shared_ptr<Connection> connection, Request request, Settings settings);
@@ -37,6 +40,9 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
 
   // The node that is, or was last, asked. Any thread.
   PeerId peer() const { return peer_.load(std::memory_order_relaxed); }
+  // Tells the observer the result of the program's call, which began at `begun`. REQUIRES: no attempt is
+  // outstanding.
+  void TellEnd(const absl::Status& status, TimePoint begun) const;
 
  protected:
   // Called exactly once.
@@ -52,15 +58,21 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
   void AttemptElsewhere();
   void Later(NextStep next);
   void End(absl::Status status);
+  void Conclude(absl::StatusOr<Reply> reply);
+  void Tell(void (Observer::*method)(const CallEvent&), const absl::Status& status, TimePoint begun) const;
 
   const std::shared_ptr<Connection> connection_;
   Request request_;
   const Settings settings_;
+  Watch::Ticket ticket_;
   RetryPlan plan_;
   bool stamp_is_given_ = false;  // by the program, so it cannot be corrected
   // Its stamp is of now, although an earlier run of the program may have sent it long ago.
   bool resumed_without_stamp_ = false;
   TimePoint deadline_;
+  uint32_t attempts_ = 0;
+  TimePoint attempt_begun_;
+  std::string slow_request_;  // of the last attempt
   std::atomic<PeerId> peer_{0};
   std::vector<PeerId> asked_;  // the last kAskedMax
   std::vector<PeerId> tried_;  // in this round

@@ -16,7 +16,7 @@ class CallOf final : public Call {
  public:
   CallOf(const std::shared_ptr<Connection>& connection, Request request, Settings settings,
          std::function<void(absl::StatusOr<Result>)> done)
-      : Call(connection, std::move(request), settings), done_(std::move(done)) {}
+      : Call(connection, std::move(request), std::move(settings)), done_(std::move(done)) {}
 
  protected:
   void Finish(absl::StatusOr<Reply> reply) override {

@@ -13,6 +13,8 @@ InCallback::InCallback() { ++callbacks_entered; }
 
 InCallback::~InCallback() { --callbacks_entered; }
 
+absl::Status StoppedByToken() { return absl::CancelledError("the call was ended by its stop token"); }
+
 absl::Status MayBlock() {
   if (callbacks_entered == 0) return absl::OkStatus();
   return absl::FailedPreconditionError(

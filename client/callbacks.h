@@ -3,7 +3,11 @@
 
 #include <absl/status/status.h>
 #include <absl/synchronization/notification.h>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
 #include <optional>
+#include <stop_token>
 #include <utility>
 
 namespace gyre {
@@ -46,6 +50,38 @@ template <typename Result, typename Start>
 Result Await(const Start& start) {
   if (absl::Status status = MayBlock(); !status.ok()) return status;
   return WaitFor<Result>(start);
+}
+
+absl::Status StoppedByToken();
+
+// As WaitFor, but nullopt as soon as `stop` is requested. What was started goes on, and its result is
+// dropped.
+template <typename Result, typename Start>
+std::optional<Result> WaitUnlessStopped(const std::stop_token& stop, const Start& start) {
+  if (stop.stop_requested()) return std::nullopt;
+  struct Shared {
+    std::mutex mutex;
+    std::condition_variable_any answered;
+    std::optional<Result> result;
+  };
+  const auto shared = std::make_shared<Shared>();
+  start([shared](Result given) {
+    const std::lock_guard lock(shared->mutex);
+    shared->result.emplace(std::move(given));
+    shared->answered.notify_one();
+  });
+  std::unique_lock lock(shared->mutex);
+  if (!shared->answered.wait(lock, stop, [&] { return shared->result.has_value(); })) return std::nullopt;
+  return std::move(shared->result);
+}
+
+// As Await, for a read that `stop` may end.
+template <typename Result, typename Start>
+Result AwaitRead(const std::stop_token& stop, const Start& start) {
+  if (absl::Status status = MayBlock(); !status.ok()) return status;
+  std::optional<Result> result = WaitUnlessStopped<Result>(stop, start);
+  if (!result) return StoppedByToken();
+  return *std::move(result);
 }
 
 }  // namespace sdk_v1

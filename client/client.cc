@@ -1,4 +1,4 @@
-// The Client's calls, each over the retry loop of call.h.
+// The Client's asynchronous calls, each over the retry loop of call.h.
 #include "gyre/client.h"
 
 #include <absl/strings/escaping.h>
@@ -13,8 +13,7 @@
 #include "client/endpoint.h"
 #include "client/forks.h"
 #include "client/grpc_connection.h"
-#include "client/hedge.h"
-#include "client/session_contexts.h"
+#include "client/handle.h"
 #include "client/update.h"
 #include "client/wire.h"
 
@@ -52,7 +51,8 @@ void StartCall(const std::shared_ptr<Connection>& connection, Request request, C
                Client::Callback<Result> done) {
   if (absl::Status status = Check(request, settings.timeout); !status.ok())
     return Answer(done, std::move(status));
-  std::make_shared<CallOf<Result>>(connection, std::move(request), settings, std::move(done))->Start();
+  std::make_shared<CallOf<Result>>(connection, std::move(request), std::move(settings), std::move(done))
+      ->Start();
 }
 
 TimePoint LastStart(Connection& connection, milliseconds timeout) {
@@ -123,28 +123,6 @@ absl::StatusOr<Client> Client::Connect(Options options) {
   return Client(std::move(connection), options);
 }
 
-struct Client::Handle {
-  Handle(std::shared_ptr<Connection> owned, const Options& options)
-      : connection(std::move(owned)),
-        hedging{options.hedge_after, std::make_shared<HedgeBudget>(options.hedge_budget)},
-        contexts(options.read_your_writes ? std::make_shared<SessionContexts>() : nullptr) {}
-  Handle(const Handle&) = delete;
-  Handle& operator=(const Handle&) = delete;
-
-  // What the last client does. In a forked child all of it stays where it is: threads that are not there
-  // would be waited for, and what they were changing at that moment may be half changed.
-  static void Release(Handle* handle) {
-    if (!InItsProcess(handle->forks).ok()) return;
-    handle->connection->Shutdown();
-    delete handle;
-  }
-
-  const uint64_t forks = Forks();
-  const std::shared_ptr<Connection> connection;
-  const Hedging hedging;
-  const std::shared_ptr<SessionContexts> contexts;  // null: none are remembered
-};
-
 namespace {
 
 // `done`, after the context of a write was remembered.
@@ -189,11 +167,13 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
                      .version_above = options.version_above,
                      .stamp_ms = options.may_have_been_sent ? options.first_sent_at_ms : 0,
                      .keep_expiry = options.keep_expiry,
-                     .else_expires_at_ms = options.else_expires_at_ms};
+                     .else_expires_at_ms = options.else_expires_at_ms,
+                     .tell_value_found = options.tell_value_found};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
-  StartCall<PutResult>(handle_->connection, std::move(request),
-                       {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_)},
-                       std::move(done));
+  StartCall<PutResult>(
+      handle_->connection, std::move(request),
+      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      std::move(done));
 }
 
 void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done) {
@@ -201,10 +181,13 @@ void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options,
   PutRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                      .key = std::move(key),
                      .ttl = options.ttl,
-                     .delta = delta};
-  StartCall<PutResult>(handle_->connection, std::move(request),
-                       {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_)},
-                       std::move(done));
+                     .delta = delta,
+                     .lowest = options.lowest,
+                     .highest = options.highest};
+  StartCall<PutResult>(
+      handle_->connection, std::move(request),
+      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      std::move(done));
 }
 
 void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetResult> done) {
@@ -224,12 +207,13 @@ void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetRe
       done(std::move(result));
     };
   }
-  const Call::Settings settings{.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_)};
+  Call::Settings settings{
+      .kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch};
   if (handle_->hedging.after.count() > 0 && Check(request, settings.timeout).ok()) {
-    return StartHedgedGet(handle_->connection, std::move(request), settings, handle_->hedging,
+    return StartHedgedGet(handle_->connection, std::move(request), std::move(settings), handle_->hedging,
                           std::move(done));
   }
-  StartCall<GetResult>(handle_->connection, std::move(request), settings, std::move(done));
+  StartCall<GetResult>(handle_->connection, std::move(request), std::move(settings), std::move(done));
 }
 
 void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback<DeleteResult> done) {
@@ -239,29 +223,34 @@ void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback
                         .w = options.w,
                         .strict = options.strict,
                         .context = options.context,
-                        .if_version = options.if_version};
+                        .if_version = options.if_version,
+                        .tell_value_found = options.tell_value_found};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
-  StartCall<DeleteResult>(handle_->connection, std::move(request),
-                          {.kind = CallKind::kDelete, .timeout = options.timeout.value_or(timeout_)},
-                          std::move(done));
+  StartCall<DeleteResult>(
+      handle_->connection, std::move(request),
+      {.kind = CallKind::kDelete, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      std::move(done));
 }
 
 void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done) {
   if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
+  if (options.stop.stop_requested()) return Answer(done, StoppedByToken());
   ScanRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                       .prefix = options.prefix,
                       .cursor = std::move(cursor),
                       .page_rows = options.page_rows,
                       .keys_only = options.keys_only,
                       .r = options.r};
-  StartCall<ScanPage>(handle_->connection, std::move(request),
-                      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_)},
-                      std::move(done));
+  StartCall<ScanPage>(
+      handle_->connection, std::move(request),
+      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      std::move(done));
 }
 
 void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done) {
   constexpr uint64_t kPageRowsMax = 1000;
   if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
+  if (options.stop.stop_requested()) return Answer(done, StoppedByToken());
   ScanRequest request{.keyspace = options.keyspace.empty() ? keyspace_ : options.keyspace,
                       .prefix = options.prefix,
                       .cursor = std::move(cursor),
@@ -269,70 +258,24 @@ void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callbac
                       .keys_only = options.keys_only,
                       .r = options.r,
                       .range = {{options.from, options.to, options.reverse}}};
-  StartCall<ScanPage>(handle_->connection, std::move(request),
-                      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_)},
-                      std::move(done));
+  StartCall<ScanPage>(
+      handle_->connection, std::move(request),
+      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      std::move(done));
 }
 
 void Client::AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                          std::function<void(absl::Status)> done) {
+  if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   const TimePoint last_start = LastStart(*handle_->connection, options.timeout.value_or(timeout_));
-  StartUpdate({*this, handle_->connection, std::move(key), options, last_start}, std::move(resolve),
-              std::move(done));
-}
-
-absl::StatusOr<PutResult> Client::Add(std::string key, int64_t delta, const AddOptions& options) {
-  return Await<absl::StatusOr<PutResult>>(
-      [&](auto done) { AsyncAdd(std::move(key), delta, options, std::move(done)); });
-}
-
-absl::StatusOr<PutResult> Client::Put(std::string key, std::string value, const PutOptions& options) {
-  return Await<absl::StatusOr<PutResult>>(
-      [&](auto done) { AsyncPut(std::move(key), std::move(value), options, std::move(done)); });
-}
-
-absl::StatusOr<GetResult> Client::Get(std::string key, const GetOptions& options) {
-  return Await<absl::StatusOr<GetResult>>(
-      [&](auto done) { AsyncGet(std::move(key), options, std::move(done)); });
-}
-
-absl::StatusOr<DeleteResult> Client::Delete(std::string key, const DeleteOptions& options) {
-  return Await<absl::StatusOr<DeleteResult>>(
-      [&](auto done) { AsyncDelete(std::move(key), options, std::move(done)); });
+  BeginUpdate({*this, handle_->connection, handle_->watch, std::move(key), options, last_start},
+              std::move(resolve), std::move(done));
 }
 
 absl::Status Client::Update(std::string key, const Resolver& resolve, const UpdateOptions& options) {
   const TimePoint last_start = LastStart(*handle_->connection, options.timeout.value_or(timeout_));
-  return RunUpdate({*this, handle_->connection, std::move(key), options, last_start}, resolve);
-}
-
-absl::Status Client::Range(const RangeOptions& options, const std::function<bool(const ScanRow&)>& visit) {
-  RangeOptions rest = options;
-  std::string cursor;
-  do {
-    auto page = Await<absl::StatusOr<ScanPage>>(
-        [&](auto done) { AsyncRange(rest, std::move(cursor), std::move(done)); });
-    if (!page.ok()) return page.status();
-    for (const ScanRow& row : page->rows) {
-      if (!visit(row) || (rest.limit != 0 && --rest.limit == 0)) return absl::OkStatus();
-    }
-    cursor = std::move(page->next_cursor);
-  } while (!cursor.empty());
-  return absl::OkStatus();
-}
-
-absl::Status Client::Scan(const ScanOptions& options, const std::function<bool(const ScanRow&)>& visit) {
-  std::string cursor;
-  do {
-    absl::StatusOr<ScanPage> page = Await<absl::StatusOr<ScanPage>>(
-        [&](auto done) { AsyncScan(options, std::move(cursor), std::move(done)); });
-    if (!page.ok()) return page.status();
-    for (const ScanRow& row : page->rows) {
-      if (!visit(row)) return absl::OkStatus();
-    }
-    cursor = std::move(page->next_cursor);
-  } while (!cursor.empty());
-  return absl::OkStatus();
+  return RunUpdate({*this, handle_->connection, handle_->watch, std::move(key), options, last_start},
+                   resolve);
 }
 
 }  // namespace sdk_v1

@@ -153,6 +153,10 @@ class GrpcConnection final : public Connection,
   }
   uint64_t Stamp() override { return WallMs() + stamp_offset_ms_.load(std::memory_order_relaxed); }
   void CorrectStamp(uint64_t stamp_ms) override { stamp_offset_ms_ = stamp_ms - WallMs(); }
+  milliseconds ClockDrift() override {
+    const std::lock_guard lock(mutex_);
+    return drift_ == milliseconds(0) ? Connection::ClockDrift() : drift_;
+  }
 
   bool OnTopology(PeerId peer, const v1::Topology& topology) override;
   void OnEpoch(PeerId peer, uint64_t layout_epoch) override {
@@ -253,6 +257,7 @@ class GrpcConnection final : public Connection,
   std::vector<PeerId> members_;  // of routing_
   std::vector<PeerId> absent_;   // where those of them that are not up may be
   size_t next_absent_ = 0;
+  milliseconds drift_{0};  // the highest that a node has told
   TimePoint topology_at_;
   bool all_up_ = true;
   bool ended_ = false;
@@ -271,6 +276,7 @@ bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
     const std::lock_guard lock(mutex_);
     origins_[peer] = origin;
     if (lineage_.Disowns(origin)) return false;
+    drift_ = std::max(drift_, milliseconds(topology.clock_drift_ms()));
     if (origin.cluster == 0) return true;  // not formed: there is nothing to place keys by
     const bool behind = routing_ && topology.layout_epoch() < routing_->epoch();
     if (behind && !lineage_.IsSucceededBy(origin)) return true;

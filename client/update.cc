@@ -48,6 +48,7 @@ uint64_t ExpiryOf(const GetResult& read) {
 
 void Write(Updating& update, GetResult read, Resolved resolved, std::function<void(absl::Status)> done) {
   const UpdateOptions& options = update.options;
+  if (options.stop.stop_requested()) return done(StoppedByToken());
   const auto written = [done = std::move(done)](const auto& result) { done(result.status()); };
   if (!resolved) {
     const DeleteOptions del{.keyspace = options.keyspace,
@@ -82,9 +83,13 @@ std::optional<TimePoint> NextTry(Updating& update, const absl::Status& written) 
 class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
  public:
   AsyncUpdating(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done)
-      : update_(std::move(update)), resolve_(std::move(resolve)), done_(std::move(done)) {}
+      : update_(std::move(update)),
+        ticket_(update_.watch),
+        resolve_(std::move(resolve)),
+        done_(std::move(done)) {}
 
   void Start() {
+    if (update_.options.stop.stop_requested()) return End(StoppedByToken());
     update_.client.AsyncGet(
         update_.key, OptionsOfRead(update_.options),
         [self = shared_from_this()](absl::StatusOr<GetResult> read) { self->Read(std::move(read)); });
@@ -103,20 +108,25 @@ class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
 
   void Read(absl::StatusOr<GetResult> read) {
     absl::StatusOr<Resolved> made = ResolveOrCatch(read);
-    if (!made.ok()) return Answer(done_, made.status());
+    if (!made.ok()) return End(made.status());
     Write(update_, *std::move(read), *std::move(made),
           [self = shared_from_this()](const absl::Status& status) { self->Written(status); });
   }
 
   void Written(const absl::Status& status) {
     const std::optional<TimePoint> again = NextTry(update_, status);
-    if (!again) return Answer(done_, status);
+    if (!again) return End(status);
     update_.connection->RunAt(*again, [self = shared_from_this(), status](Wake wake) {
-      wake == Wake::kTime ? self->Start() : Answer(self->done_, status);
+      wake == Wake::kTime ? self->Start() : self->End(status);
     });
   }
 
+  void End(const absl::Status& status) {
+    ticket_.End([&] { Answer(done_, status); });
+  }
+
   Updating update_;
+  Watch::Ticket ticket_;  // it is under way between its calls, too
   const Client::Resolver resolve_;
   const std::function<void(absl::Status)> done_;
 };
@@ -125,7 +135,9 @@ class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
 
 absl::Status RunUpdate(Updating update, const Client::Resolver& resolve) {
   for (;;) {
-    absl::StatusOr<GetResult> read = update.client.Get(update.key, OptionsOfRead(update.options));
+    auto read = AwaitRead<absl::StatusOr<GetResult>>(update.options.stop, [&](auto done) {
+      update.client.AsyncGet(update.key, OptionsOfRead(update.options), std::move(done));
+    });
     absl::StatusOr<Resolved> made = Resolve(resolve, read);
     if (!made.ok()) return made.status();
     auto status =
@@ -136,7 +148,7 @@ absl::Status RunUpdate(Updating update, const Client::Resolver& resolve) {
   }
 }
 
-void StartUpdate(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done) {
+void BeginUpdate(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done) {
   std::make_shared<AsyncUpdating>(std::move(update), std::move(resolve), std::move(done))->Start();
 }
 

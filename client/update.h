@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "client/watch.h"
 #include "gyre/client.h"
 #include "gyre/connection.h"
 
@@ -15,6 +16,7 @@ inline namespace sdk_v1 {
 struct Updating {
   Client client;
   std::shared_ptr<Connection> connection;
+  std::shared_ptr<Watch> watch;
   std::string key;
   UpdateOptions options;
   TimePoint last_start;  // no further read begins after it
@@ -24,7 +26,7 @@ struct Updating {
 // `resolve` runs on the calling thread, and may throw.
 absl::Status RunUpdate(Updating update, const Client::Resolver& resolve);
 // `resolve` runs as a callback.
-void StartUpdate(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done);
+void BeginUpdate(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done);
 
 }  // namespace sdk_v1
 }  // namespace gyre

@@ -44,11 +44,14 @@ void FillAdd(const PutRequest& r, int64_t delta, v1::AddRequest& add) {
   add.set_key(r.key);
   add.set_delta(delta);
   if (r.ttl) add.set_ttl_ms(r.ttl->count());
+  if (r.lowest) add.set_lowest(*r.lowest);
+  if (r.highest) add.set_highest(*r.highest);
   FillAttempt(r, add);
 }
 
 void Fill(const PutRequest& r, v1::SessionRequest& wire) {
-  if (r.delta) return FillAdd(r, *r.delta, *wire.mutable_add());
+  if (r.delta)
+    return FillAdd(r, *r.delta, r.lowest || r.highest ? *wire.mutable_add_within() : *wire.mutable_add());
   v1::PutRequest& put = r.keep_expiry                 ? *wire.mutable_put_keeping()
                         : r.if_absent || r.if_version ? *wire.mutable_put_if()
                                                       : *wire.mutable_put();
@@ -65,6 +68,7 @@ void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   if (r.if_version) put.set_if_version(*r.if_version);
   put.set_version_above(r.version_above);
   put.set_keep_expiry(r.keep_expiry);
+  put.set_tell_value_found(r.tell_value_found);
   put.set_else_expires_at_ms(r.else_expires_at_ms);
   put.set_beyond_partition_limit(r.beyond_partition_limit);
 }
@@ -86,6 +90,7 @@ void Fill(const DeleteRequest& r, v1::SessionRequest& wire) {
   del.set_strict(r.strict);
   if (r.context) del.set_context(*r.context);
   if (r.if_version) del.set_if_version(*r.if_version);
+  del.set_tell_value_found(r.tell_value_found);
   FillAttempt(r, del);
 }
 
@@ -120,6 +125,10 @@ std::vector<Value> ValuesOf(Wires& wires) {
   return values;
 }
 
+std::optional<uint64_t> ExpiryTold(const auto& reply) {
+  return reply.has_expires_at_ms() ? std::optional(reply.expires_at_ms()) : std::nullopt;
+}
+
 Reply ReplyOf(v1::SessionReply& wire) {
   switch (wire.result_case()) {
     case v1::SessionReply::kPut: {
@@ -127,18 +136,17 @@ Reply ReplyOf(v1::SessionReply& wire) {
       return PutResult{.context = std::move(*put.mutable_context()),
                        .acks = put.acks(),
                        .fallbacks = put.fallbacks(),
-                       .version = put.version()};
+                       .version = put.version(),
+                       .expires_at_ms = ExpiryTold(put)};
     }
     case v1::SessionReply::kAdd:
       return PutResult{.context = wire.add().context(),
                        .acks = wire.add().acks(),
                        .version = wire.add().version(),
-                       .sum = wire.add().value()};
-    case v1::SessionReply::kGet: {
-      v1::GetReply& get = *wire.mutable_get();
-      return GetResult{.values = ValuesOf(*get.mutable_values()),
-                       .context = std::move(*get.mutable_context())};
-    }
+                       .sum = wire.add().value(),
+                       .expires_at_ms = ExpiryTold(wire.add())};
+    case v1::SessionReply::kGet:
+      return FromWire(*wire.mutable_get());
     case v1::SessionReply::kDelete: {
       v1::DeleteReply& del = *wire.mutable_delete_();
       return DeleteResult{.context = std::move(*del.mutable_context()),
@@ -210,8 +218,12 @@ void ToWire(const Request& request, v1::SessionRequest& wire) {
   std::visit([&](const auto& r) { Fill(r, wire); }, request);
 }
 
+GetResult FromWire(v1::GetReply& wire) {
+  return {.values = ValuesOf(*wire.mutable_values()), .context = std::move(*wire.mutable_context())};
+}
+
 AttemptResult FromWire(v1::SessionReply& wire) {
-  if (wire.code() == 0) return {.fate = Fate::kAnswered, .status = absl::OkStatus(), .reply = ReplyOf(wire)};
+  if (wire.code() == 0) return {.reply = ReplyOf(wire), .slow_request = wire.slow_request()};
   const int code =
       wire.code() <= kCodeMax ? static_cast<int>(wire.code()) : static_cast<int>(absl::StatusCode::kUnknown);
   absl::Status status(static_cast<absl::StatusCode>(code), wire.message());
@@ -219,8 +231,9 @@ AttemptResult FromWire(v1::SessionReply& wire) {
     status = WithAcknowledgements(std::move(status),
                                   {wire.acknowledgements().got(), wire.acknowledgements().needed()});
   }
-  AttemptResult failed = {.fate = Fate::kAnswered, .status = std::move(status), .reply = {}};
+  AttemptResult failed = {.status = std::move(status), .slow_request = wire.slow_request()};
   if (wire.has_refusal()) failed.refusal = {wire.refusal().version(), wire.refusal().stamp_ms()};
+  if (wire.refusal().has_found()) failed.reply = FromWire(*wire.mutable_refusal()->mutable_found());
   return failed;
 }
 

@@ -31,6 +31,7 @@ void ToWire(const Request& request, v1::SessionRequest& wire);
 
 // Takes the bytes out of `wire`.
 AttemptResult FromWire(v1::SessionReply& wire);
+GetResult FromWire(v1::GetReply& wire);
 
 // The layout that the answering node knows; 0 when the reply does not say.
 uint64_t LayoutEpochOf(const v1::SessionReply& wire);

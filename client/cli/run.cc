@@ -50,7 +50,8 @@ void PrepareWords(std::vector<std::string>& words) {
     return text.find('{') != text.npos && access(text.c_str(), F_OK) != 0;
   };
   constexpr std::string_view kKey = "--key";
-  for (auto word = std::ranges::find(words, "import"); word != words.end() && *word != "--"; ++word) {
+  const auto end = std::ranges::find(words, "--");
+  for (auto word = std::find(words.begin(), end, "import"); word != end; ++word) {
     const bool apart = *word == kKey && word + 1 != words.end() && is_template(word[1]);
     if (apart || (word->starts_with("--key=") && is_template(word->substr(kKey.size() + 1))))
       word->insert(kKey.size(), "-template");
@@ -69,6 +70,7 @@ class Program {
     // Before any command runs, and before an error is told: both depend on it.
     app_.parse_complete_callback([this] { TakeGlobals(); });
     AddKeyCommands(app_, session);
+    AddLockCommand(app_, session);
     AddBulkCommands(app_, session);
     AddImportCommand(app_, session);
     AddBenchCommand(app_, session);

@@ -1,70 +1,53 @@
 // A shopping cart that loses nothing: two devices add to it at once, and their siblings are merged by union.
 #include <cstdio>
-#include <gyre/client.h>
-#include <gyre/resolvers.h>
+#include <gyre/typed.h>
 #include <set>
-#include <string>
+#include <sstream>
 
 namespace {
 
 using Cart = std::set<std::string>;
 
 // One item a line.
-gyre::Codec<Cart> CartCodec() {
-  return {.decode = [](std::string_view text) -> absl::StatusOr<Cart> {
-            Cart cart;
-            while (!text.empty()) {
-              const size_t end = text.find('\n');
-              if (end == text.npos) return absl::DataLossError("a cart does not end with a line's end");
-              cart.emplace(text.substr(0, end));
-              text.remove_prefix(end + 1);
-            }
-            return cart;
-          },
-          .encode =
-              [](const Cart& cart) {
-                std::string text;
-                for (const std::string& item : cart) text += item + "\n";
-                return text;
-              }};
+absl::StatusOr<Cart> Decode(std::string_view bytes) {
+  Cart cart;
+  std::istringstream lines{std::string(bytes)};
+  for (std::string item; std::getline(lines, item);) cart.insert(item);
+  return cart;
+}
+std::string Encode(const Cart& cart) {
+  std::string bytes;
+  for (const std::string& item : cart) bytes += item + "\n";
+  return bytes;
+}
+// An addition is never lost. An item that one device removed while another changed the cart may come back.
+Cart Union(Cart all, Cart more) {
+  all.merge(more);
+  return all;
 }
 
-// What was in any sibling is in the cart, and `item` too. (As in the Dynamo paper an item that was removed on
-// one device while another changed the cart may come back; an addition is never lost.)
-gyre::Client::Resolver Add(const std::string& item) {
-  return gyre::Typed<Cart>(CartCodec(), [item](std::vector<Cart> siblings) -> std::optional<Cart> {
-    Cart cart = {item};
-    for (const Cart& sibling : siblings) cart.insert(sibling.begin(), sibling.end());
-    return cart;
-  });
-}
+int Fail(const absl::Status& status) { return std::fprintf(stderr, "%s\n", status.ToString().c_str()), 1; }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::string endpoint = argc > 1 ? argv[1] : "127.0.0.1:7400";
-  const auto client = gyre::Client::Connect({.endpoints = {endpoint}});
-  if (!client.ok()) return std::fprintf(stderr, "%s\n", client.status().ToString().c_str()), 1;
-  gyre::Client store = *client;
-  const std::string key = "cart:7";
+  const auto client = gyre::Client::Connect({.endpoints = {argc > 1 ? argv[1] : "127.0.0.1:7400"}});
+  if (!client.ok()) return Fail(client.status());
+  gyre::TypedClient<Cart> carts(*client, {Decode, Encode}, Union);
 
   // A phone and a laptop have both read the empty cart, and neither sees what the other then puts into it.
-  const auto empty = store.Get(key);
-  if (!empty.ok()) return std::fprintf(stderr, "%s\n", empty.status().ToString().c_str()), 1;
-  for (const char* item : {"milk\n", "bread\n"}) {
-    const auto put = store.Put(key, item, {.context = empty->context});
-    if (!put.ok()) return std::fprintf(stderr, "%s\n", put.status().ToString().c_str()), 1;
+  const auto empty = carts.Get("cart:7");
+  if (!empty.ok()) return Fail(empty.status());
+  for (const char* item : {"milk", "bread"}) {
+    if (const auto put = carts.Put("cart:7", {item}, {.context = empty->context}); !put.ok())
+      return Fail(put.status());
   }
-  const auto both = store.Get(key);
-  if (!both.ok()) return std::fprintf(stderr, "%s\n", both.status().ToString().c_str()), 1;
-  std::printf("siblings: %zu\n", both->values.size());
+  const absl::Status added = carts.Update(
+      "cart:7", [](const std::optional<Cart>& cart) { return Union(cart.value_or(Cart()), {"eggs"}); });
+  if (!added.ok()) return Fail(added);
 
-  if (const absl::Status added = store.Update(key, Add("eggs")); !added.ok()) {
-    // After an unknown outcome, look before you repeat: a union may simply be added to once more.
-    return std::fprintf(stderr, "%s\n", added.ToString().c_str()), 1;
-  }
-  const auto cart = store.Get(key);
-  if (!cart.ok() || !cart->found()) return 1;
-  std::printf("siblings: %zu\n%s", cart->values.size(), cart->values[0].bytes.c_str());
+  const auto cart = carts.Get("cart:7");
+  if (!cart.ok()) return Fail(cart.status());
+  std::fputs(Encode(cart->value.value_or(Cart())).c_str(), stdout);
   return 0;
 }

@@ -53,3 +53,6 @@ if(benchmark_FOUND)
   add_executable(micro micro.cc)
   target_link_libraries(micro PRIVATE gyre_core gyre_storage benchmark::benchmark ${GYRE_ALLOCATOR})
 endif()
+
+add_executable(bench_many_keys many_keys.cc)
+target_link_libraries(bench_many_keys PRIVATE gyre_client)

@@ -7,6 +7,7 @@
 #include "gyre/admin.h"
 #include "gyre/client.h"
 #include "gyre/connection.h"
+#include "gyre/lock.h"
 
 namespace gyre {
 namespace {
@@ -41,32 +42,35 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(NodeMoves), 112u);
   EXPECT_EQ(sizeof(MovesControl), 24u);
   EXPECT_EQ(sizeof(AdminClient), 136u);
-  EXPECT_EQ(sizeof(Options), 200u);
+  EXPECT_EQ(sizeof(Options), 216u);
   EXPECT_EQ(sizeof(Client), 56u);
-  EXPECT_EQ(sizeof(PutRequest), 304u);
+  EXPECT_EQ(sizeof(PutRequest), 344u);
   EXPECT_EQ(sizeof(GetRequest), 120u);
-  EXPECT_EQ(sizeof(DeleteRequest), 200u);
+  EXPECT_EQ(sizeof(DeleteRequest), 208u);
   EXPECT_EQ(sizeof(ScanRequest), 208u);
-  EXPECT_EQ(sizeof(AttemptResult), 104u);
+  EXPECT_EQ(sizeof(AttemptResult), 152u);
   EXPECT_EQ(sizeof(Exchange), 8u);
   EXPECT_EQ(sizeof(Connection), 8u);
   EXPECT_EQ(sizeof(TlsFiles), 96u);
   EXPECT_EQ(sizeof(Replicas), 16u);
-  EXPECT_EQ(sizeof(PutOptions), 248u);
+  EXPECT_EQ(sizeof(PutOptions), 256u);
   EXPECT_EQ(sizeof(GetOptions), 120u);
-  EXPECT_EQ(sizeof(AddOptions), 64u);
-  EXPECT_EQ(sizeof(DeleteOptions), 136u);
-  EXPECT_EQ(sizeof(ScanOptions), 112u);
-  EXPECT_EQ(sizeof(RangeOptions), 184u);
+  EXPECT_EQ(sizeof(AddOptions), 96u);
+  EXPECT_EQ(sizeof(DeleteOptions), 144u);
+  EXPECT_EQ(sizeof(ScanOptions), 120u);
+  EXPECT_EQ(sizeof(RangeOptions), 192u);
   EXPECT_EQ(sizeof(PartitionStats), 96u);
-  EXPECT_EQ(sizeof(UpdateOptions), 120u);
+  EXPECT_EQ(sizeof(UpdateOptions), 128u);
   EXPECT_EQ(sizeof(Acknowledgements), 8u);
-  EXPECT_EQ(sizeof(PutResult), 56u);
+  EXPECT_EQ(sizeof(PutResult), 72u);
   EXPECT_EQ(sizeof(DeleteResult), 56u);
   EXPECT_EQ(sizeof(Value), 80u);
   EXPECT_EQ(sizeof(GetResult), 56u);
   EXPECT_EQ(sizeof(ScanRow), 88u);
   EXPECT_EQ(sizeof(ScanPage), 56u);
+  EXPECT_EQ(sizeof(PutEntry), 104u);
+  EXPECT_EQ(sizeof(CallEvent), 88u);
+  EXPECT_EQ(sizeof(LockOptions), 112u);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 # Tests of real processes: each *_test.py is one ctest entry of the same name. One runs at a time, for their clusters share the
 # machine's two cores; beside it one of those that wait for most of their time, and look at no clock. They have other ports.
 set(patient accept as_meant backup campaign collect counters documents embedded linearizable local machines manual moves package packages
-    partitions ranges readers references space take_over)
+    partitions ranges readers references sdk space take_over)
 set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})
@@ -31,6 +31,13 @@ target_link_libraries(gyred_older PRIVATE gyre_server PkgConfig::libsystemd ${GY
 add_executable(large_cluster large/main.cc)
 target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
 gyre_build_fast(large_cluster)
+
+# Programs over the SDK, for sdk_test.py and tests/campaign/locks.py.
+add_executable(sdk_contract sdk/contract.cc)
+target_link_libraries(sdk_contract PRIVATE gyre_client GTest::gmock GTest::gtest_main)
+add_executable(lock_holder sdk/lock_holder.cc)
+target_link_libraries(lock_holder PRIVATE gyre_client)
+gyre_build_fast(sdk_contract lock_holder)
 
 # Makes listeners fail, for accept_test.py.
 add_library(failing_accept MODULE failing_accept.cc)

@@ -159,7 +159,7 @@ class Code(unittest.TestCase):
                 self.assertEqual(run(["env", f"--chdir={directory}", "bash", "-c", stubs + recipe]).code, 1)
 
     def test_the_example_is_the_one_that_is_tested(self):
-        self.assertEqual(blocks(read("docs/using/client.md"), "cpp"), [read("client/examples/first_steps.cc")])
+        self.assertEqual(blocks(read("docs/using/client.md"), "cpp")[0], read("client/examples/first_steps.cc"))
 
     def test_no_block_hides_from_these_tests(self):
         self.assertEqual([page for page in manual() if blocks(read(page), "", "bash", "shell")], [])

@@ -1,6 +1,7 @@
 """The SDK as a package: installed, and linked by an application outside the tree, by CMake and by pkg-config."""
 
 import os
+import re
 import shlex
 import subprocess
 import tempfile
@@ -8,6 +9,7 @@ import unittest
 
 from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRED, kv_pb2, run, wait_until
+from pages import blocks, read
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.dirname(os.path.abspath(GYRED))
@@ -16,10 +18,27 @@ BUILD_SECONDS = 240
 
 SAID = {
     "first_steps": "bread,milk\n",
-    "shopping_cart": "siblings: 2\nsiblings: 1\nbread\neggs\nmilk\n",
+    "shopping_cart": "bread\neggs\nmilk\n",
+    "leader_election": "".join(f"term {term}, step {step}\n" for term in (1, 2, 3) for step in (1, 2)),
+    "rate_limiter": "admitted, 2 left\nadmitted, 1 left\nadmitted, 0 left\nrefused\n",
+    "prometheus": "# TYPE gyre_client_call_seconds summary\n" + "".join(
+        f'gyre_client_call_seconds_count{{kind="put",code="{code}"}} {count}\n'
+        f'gyre_client_call_seconds_sum{{kind="put",code="{code}"}} SECONDS\n' for code, count in (("INVALID_ARGUMENT", 1), ("OK", 2))),
     "pipeline": "written 5000, failed 0\n",
     "session_store": "begun: ada\nunused for a second: nobody\nlogged out: nobody\n",
 }
+AROUND_THE_PIECES = """
+#include <gyre/lock.h>
+#include <gyre/testing/in_memory.h>
+#include <gyre/typed.h>
+#include <iostream>
+#include <set>
+using Cart = std::set<std::string>;
+absl::StatusOr<Cart> Decode(std::string_view);
+std::string Encode(const Cart&);
+void Greet(const std::string&), SayOutOfStock(), Lead(uint64_t);
+extern gyre::Client client;
+"""
 USES = {
     "members": "3 members, client 0.3.0\n",
     "deletes": "d/e\n",
@@ -60,7 +79,16 @@ class Package(ClusterTest):
         source = os.path.join(self.prefix, "share/doc/libgyre-dev/examples")
         self.assertEqual({name.removesuffix(".cc") for name in os.listdir(source) if name.endswith(".cc")}, set(SAID))
         build = self.built(source)
-        self.assertEqual({name: self.tool(os.path.join(build, name), self.nodes[0].address) for name in SAID}, SAID)
+        self.cluster.create_keyspace("exact", n=3, conflict="linearizable")
+        said = {name: self.tool(os.path.join(build, name), self.nodes[0].address) for name in SAID}
+        self.assertEqual({name: re.sub(r"\d+\.\d{6}", "SECONDS", text) for name, text in said.items()}, SAID)
+
+    def test_the_pieces_of_the_guide_compile(self):
+        pieces = blocks(read("docs/using/client.md"), "cpp")[1:]
+        self.assertGreater(len(pieces), 5)
+        source = AROUND_THE_PIECES + "".join(f"absl::Status Piece{i}() {{\n{piece}return {{}};\n}}\n" for i, piece in enumerate(pieces))
+        self.assert_exit(0, run(["g++", "-std=c++20", "-fsyntax-only", f"-I{self.prefix}/include", "-x", "c++", "-"], source.encode(),
+                                BUILD_SECONDS))
 
     def test_units_and_scripts_follow_the_prefix(self):
         for unit in ("gyred.service", "gyred@.service"):

@@ -74,6 +74,7 @@ struct Session {
 
 // One per group of commands. `session` outlives `app`.
 void AddKeyCommands(CLI::App& app, Session& session);
+void AddLockCommand(CLI::App& app, Session& session);
 void AddBulkCommands(CLI::App& app, Session& session);
 void AddImportCommand(CLI::App& app, Session& session);
 void AddBenchCommand(CLI::App& app, Session& session);

@@ -35,6 +35,8 @@ struct Flags {
   bool keep_expiry = false;
   std::optional<uint64_t> if_version;
   int64_t delta = 1;
+  std::optional<int64_t> lowest;
+  std::optional<int64_t> highest;
   CLI::Option* value_base64_given = nullptr;
   CLI::Option* file_given = nullptr;
 };
@@ -141,6 +143,10 @@ Json ValueJson(const Value& value) {
   return json;
 }
 
+void AddExpiry(Json& json, const PutResult& put) {
+  if (put.expires_at_ms.value_or(0) != 0) json["expires_at"] = *put.expires_at_ms;
+}
+
 void Put(Session& session, const Flags& flags) {
   const std::string key = KeyOf(flags);
   const PutOptions options{.keyspace = {},
@@ -165,12 +171,13 @@ void Put(Session& session, const Flags& flags) {
   json["acks"] = put->acks;
   json["fallbacks"] = put->fallbacks;
   if (put->version != 0) json["version"] = put->version;
+  AddExpiry(json, *put);
   session.Print(json);
 }
 
 void Add(Session& session, const Flags& flags) {
   const std::string key = KeyOf(flags);
-  const gyre::AddOptions options{.ttl = TtlOf(flags.ttl)};
+  const gyre::AddOptions options{.ttl = TtlOf(flags.ttl), .lowest = flags.lowest, .highest = flags.highest};
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const auto added = client->Add(key, flags.delta, options);
@@ -181,6 +188,7 @@ void Add(Session& session, const Flags& flags) {
   AddBytes(json, "key", key);
   json["value"] = added->sum;
   json["version"] = added->version;
+  AddExpiry(json, *added);
   session.Print(json);
 }
 
@@ -334,6 +342,10 @@ void AddKeyCommands(CLI::App& app, Session& session) {
         ->excludes(number);
     add->add_option("--ttl", flags->ttl, "a counter that this makes expires after: 30s, 5m, 1h, 7d")
         ->check(NotEmpty());
+    add->add_option("--lowest", flags->lowest, "if the sum would be below this, change nothing and exit 4")
+        ->transform(SignedNumber());
+    add->add_option("--highest", flags->highest, "the same, if it would be above this")
+        ->transform(SignedNumber());
     add->callback([&session, flags] { Add(session, *flags); });
   }
   {

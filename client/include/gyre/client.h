@@ -6,12 +6,16 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
 #include "gyre/export.h"
+#include "gyre/observer.h"
+#include "gyre/rows.h"
 #include "gyre/types.h"
 
 namespace gyre {
@@ -39,6 +43,8 @@ struct Options {
   /// At most so many hedges for each get, on average, so that a cluster that is slow as a whole is not asked
   /// twice as much; above 0, at most 1.
   double hedge_budget = .05;
+  std::shared_ptr<Observer> observer =
+      {};  ///< is told of each call and attempt; kept until the last has ended
 };
 
 /// True when a write with this status may or may not have happened, or may still happen.
@@ -55,6 +61,11 @@ GYRE_EXPORT std::optional<Acknowledgements> AcknowledgementsOf(const absl::Statu
 /// Of a write whose condition did not hold: the version that the key had, 0 when it was absent. Else nothing.
 GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 
+/// Of a write whose condition did not hold, with `tell_value_found`, and of an add that would have passed a
+/// bound: what a get would have returned just then. Nothing for any other status, and nothing if a node of
+/// 0.2 answered or the node was short of memory; then get the key.
+GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
+
 /// Reads and writes keys.
 ///
 ///     absl::StatusOr<gyre::Client> client = gyre::Client::Connect({.endpoints = {"127.0.0.1:7400"}});
@@ -70,6 +81,7 @@ GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 ///
 /// **Ownership.** A Client is a handle; copies share one connection. When the last is destroyed, calls still
 /// outstanding are answered with CANCELLED (a write that may have been sent: UNKNOWN), within two seconds.
+/// Call Flush before, to let them finish.
 ///
 /// **Fork.** A client belongs to the process that made it: in a child every call fails at once with
 /// FAILED_PRECONDITION, and nothing is sent. While a client lives, or anything else that uses gRPC, a child
@@ -79,7 +91,8 @@ GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 /// - INVALID_ARGUMENT, NOT_FOUND (keyspace): the request is wrong; nothing changed.
 /// - RESOURCE_EXHAUSTED: a limit, here or at the server; nothing changed.
 /// - UNAVAILABLE: no node, or too few replicas, reached; certainly without effect.
-/// - ABORTED: a condition does not hold; nothing changed. See VersionFound.
+/// - ABORTED: a condition does not hold; nothing changed. See VersionFound and ValueFound.
+/// - CANCELLED: by a stop token, or the client was destroyed; nothing changed.
 /// - UNKNOWN, DEADLINE_EXCEEDED: for a write, OutcomeUnknown(status) is true.
 ///
 /// A key that is not there is no error: GetResult::found() is false. NodesAsked and AcknowledgementsOf say
@@ -94,15 +107,15 @@ class GYRE_EXPORT Client {
   using Callback = std::function<void(absl::StatusOr<Result>)>;
   /// Makes the value that replaces `values` (none: not found; several: siblings), or nullopt to delete the
   /// key. May be called again by a later Update, so it should depend on its argument only. An error ends the
-  /// update with it, and nothing is written. For values of a type, see resolvers.h.
+  /// update with it, and nothing is written. For values of a type, see typed.h.
   using Resolver =
       std::function<absl::StatusOr<std::optional<std::string>>(const std::vector<std::string>& values)>;
 
   /// Checks `options` (INVALID_ARGUMENT; of `tls`, UNAUTHENTICATED) and returns at once: nodes are connected
   /// to when first needed.
   static absl::StatusOr<Client> Connect(Options options);
-  /// A client over a connection of your own, such as a mock. Only `keyspace` and `timeout` of `options` are
-  /// used.
+  /// A client over a connection of your own, such as a mock. `endpoints`, `connect_timeout` and `tls` of
+  /// `options` are not used.
   Client(std::shared_ptr<Connection> connection, const Options& options);
 
   /// Without a context a put overwrites what its coordinator holds; a concurrent write stays as a sibling.
@@ -116,6 +129,19 @@ class GYRE_EXPORT Client {
   /// Adds to a decimal number of 64 bits in a linearizable keyspace, once, also when it is retried. An absent
   /// key is 0. FAILED_PRECONDITION when the value is no such number, OUT_OF_RANGE when the sum is none.
   absl::StatusOr<PutResult> Add(std::string key, int64_t delta, const AddOptions& options = {});
+  /// Gets each of `keys`, many at a time. Element i of the result is what Get would return for key i.
+  ///
+  /// At most 1,024 calls and about 16 MiB are under way at once. A key that was not sent gets CANCELLED after
+  /// `stop`, and UNAVAILABLE once no node has answered any call well for two timeouts. A context is of one
+  /// key, so with one in `options` each key gets INVALID_ARGUMENT.
+  [[nodiscard]] std::vector<absl::StatusOr<GetResult>> GetMany(const std::vector<std::string>& keys,
+                                                               const GetOptions& options = {},
+                                                               const std::stop_token& stop = {});
+  /// As GetMany, for puts. It is not atomic: some may succeed and others fail. Entries with the same key are
+  /// put one after the other. `options` may have no context, version or write id.
+  [[nodiscard]] std::vector<absl::StatusOr<PutResult>> PutMany(const std::vector<PutEntry>& entries,
+                                                               const PutOptions& options = {},
+                                                               const std::stop_token& stop = {});
   /// Deletes each of `keys` as Delete does, many at a time, and not atomically: after an error, of which the
   /// first is returned, some are deleted. A context is of one key, so that one in `options` is
   /// INVALID_ARGUMENT.
@@ -132,6 +158,10 @@ class GYRE_EXPORT Client {
   /// each page of up to 1,000 rows is of a moment of its own. INVALID_ARGUMENT where the bounds name no
   /// partition.
   absl::Status Range(const RangeOptions& options, const std::function<bool(const ScanRow&)>& visit);
+  /// The rows that Scan visits, for a loop. Nothing is read before the loop begins.
+  [[nodiscard]] RowStream Rows(const ScanOptions& options);
+  /// The rows that Range visits.
+  [[nodiscard]] RowStream Rows(const RangeOptions& options);
   /// As DeletePrefix, for the keys that Range finds. Their keyspace is that of `which`, or else of `options`.
   absl::StatusOr<uint64_t> DeleteRange(const RangeOptions& which, const DeleteOptions& options = {});
   /// Reads the key, lets `resolve` make one value of what is there, and writes that with the context of the
@@ -160,7 +190,29 @@ class GYRE_EXPORT Client {
   void AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                    std::function<void(absl::Status)> done);
 
+  /// As AsyncPut, answered by a future. Dropping the future does not end the call. Never wait for one within
+  /// a callback: that thread may be the one that would deliver the answer.
+  std::future<absl::StatusOr<PutResult>> StartPut(std::string key, std::string value,
+                                                  const PutOptions& options = {});
+  /// As AsyncGet.
+  std::future<absl::StatusOr<GetResult>> StartGet(std::string key, const GetOptions& options = {});
+  /// As AsyncDelete.
+  std::future<absl::StatusOr<DeleteResult>> StartDelete(std::string key, const DeleteOptions& options = {});
+  /// As AsyncAdd.
+  std::future<absl::StatusOr<PutResult>> StartAdd(std::string key, int64_t delta,
+                                                  const AddOptions& options = {});
+  /// As AsyncUpdate.
+  std::future<absl::Status> StartUpdate(std::string key, Resolver resolve, const UpdateOptions& options = {});
+
+  /// Waits until the calls that this client and its copies have under way are answered, and their callbacks
+  /// have returned. It also waits for calls that those callbacks start, but not for other later ones. OK does
+  /// not mean that they succeeded. DEADLINE_EXCEEDED says how many are left; they go on.
+  absl::Status Flush(std::chrono::steady_clock::time_point deadline);
+  /// The same, for at most so long.
+  absl::Status Flush(std::chrono::milliseconds timeout);
+
  private:
+  friend class Lock;
   struct Handle;  ///< shuts the connection down when the last client goes
   std::shared_ptr<Handle> handle_;
   std::string keyspace_;

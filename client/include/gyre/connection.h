@@ -47,6 +47,9 @@ struct PutRequest {
   uint64_t stamp_ms = 0;              ///< Connection::Stamp of the first attempt that may have an effect
   bool keep_expiry = false;
   uint64_t else_expires_at_ms = 0;
+  bool tell_value_found = false;
+  std::optional<int64_t> lowest = {};  ///< these two of an add
+  std::optional<int64_t> highest = {};
 };
 /// One get.
 struct GetRequest {
@@ -67,6 +70,7 @@ struct DeleteRequest {
   std::string write_id = {};  ///< these three as of a put; linearizable keyspaces heed them
   bool retry = false;
   uint64_t stamp_ms = 0;
+  bool tell_value_found = false;
 };
 /// One page of a scan, or of a range.
 struct ScanRequest {
@@ -102,13 +106,14 @@ enum class Fate : uint8_t {
 struct AttemptResult {
   Fate fate = Fate::kAnswered;
   absl::Status status = {};
-  Reply reply = {};  ///< of the request's kind, when `status` is OK
+  Reply reply = {};  ///< of the request's kind, when `status` is OK; with a refusal, the GetResult found
   /// That a linearizable key itself has refused a write; kv.proto says what follows from it.
   struct Refusal {
     uint64_t version = 0;
     uint64_t stamp_ms = 0;
   };
   std::optional<Refusal> refusal = {};
+  std::string slow_request = {};  ///< as in CallEvent
 };
 
 /// One call that attempts are made for. It lives while an attempt is outstanding.
@@ -164,6 +169,8 @@ class GYRE_EXPORT Connection {
   virtual uint64_t Stamp() { return 0; }
   /// A node found a stamp wrong, and says this one instead.
   virtual void CorrectStamp(uint64_t /*stamp_ms*/) {}
+  /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. Its default until a node has said.
+  virtual std::chrono::milliseconds ClockDrift() { return std::chrono::seconds(2); }
 };
 
 }  // namespace sdk_v1

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -82,6 +83,14 @@ struct PutOptions {
   bool keep_expiry = false;
   /// As expires_at_ms, if neither these options nor the keyspace give an expiry. A node of 0.2 ignores it.
   uint64_t else_expires_at_ms = 0;
+  /// If the condition does not hold, ValueFound(status) has what the key holds. Needs the permission to read.
+  bool tell_value_found = false;
+};
+/// One key of Client::PutMany.
+struct PutEntry {
+  std::string key = {};
+  std::string value = {};
+  std::optional<std::string> context = {};  ///< as in PutOptions
 };
 /// Of one get.
 struct GetOptions {
@@ -101,6 +110,7 @@ struct DeleteOptions {
   std::optional<std::string> context = {};  ///< unset: what a quorum finds is deleted
   std::optional<std::chrono::milliseconds> timeout = {};
   std::optional<uint64_t> if_version = {};  ///< as of a put
+  bool tell_value_found = false;            ///< as of a put
 };
 
 /// Of one add.
@@ -109,6 +119,10 @@ struct AddOptions {
   std::optional<std::chrono::milliseconds> ttl =
       {};  ///< of a key that it makes; one that is there keeps its expiry
   std::optional<std::chrono::milliseconds> timeout = {};
+  /// The sum may equal these bounds. If it would be beyond one, the add ends with ABORTED and changes
+  /// nothing; ValueFound(status) then has the counter. Needs 0.3 on all nodes.
+  std::optional<int64_t> lowest = {};
+  std::optional<int64_t> highest = {};
 };
 /// Of one scan.
 struct ScanOptions {
@@ -118,6 +132,7 @@ struct ScanOptions {
   bool keys_only = false;   ///< values come without their bytes
   std::optional<Replicas> r = {};
   std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
+  std::stop_token stop = {};  ///< ends it with CANCELLED, also while it waits for a page
 };
 /// Of one range: the keys of one partition that meet all three bounds, of which an empty one is none.
 /// `prefix`, or else `from`, must begin with the name of the partition. Keys are compared by their bytes.
@@ -131,6 +146,7 @@ struct RangeOptions {
   bool keys_only = false;  ///< values come without their bytes
   std::optional<Replicas> r = {};
   std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
+  std::stop_token stop = {};  ///< ends it with CANCELLED, also while it waits for a page
 };
 /// Of one update.
 struct UpdateOptions {
@@ -141,6 +157,8 @@ struct UpdateOptions {
   /// Unset: that of the keyspace; if it has none, the value keeps its expiry.
   std::optional<std::chrono::milliseconds> ttl = {};
   std::optional<std::chrono::milliseconds> timeout = {};  ///< of the read and of the write, each
+  /// Ends it with CANCELLED, and then nothing was written. A write that was sent already is waited for.
+  std::stop_token stop = {};
 };
 
 /// Of a call that failed for want of replicas: how many answered, and how many had to.
@@ -158,6 +176,9 @@ struct PutResult {
   uint32_t fallbacks = 0;  ///< how many of those are fallbacks
   uint64_t version = 0;    ///< in a linearizable keyspace: above all that the key ever had, a fencing number
   int64_t sum = 0;         ///< of an add
+  /// When the value expires, in milliseconds since 1970; 0: never. Unset if a node of 0.2 answered, or if the
+  /// call was retried and its value has been replaced since.
+  std::optional<uint64_t> expires_at_ms = {};
 };
 /// What a delete did.
 struct DeleteResult {

@@ -30,7 +30,7 @@ namespace mocks {
 class MockConnection : public Connection {
  public:
   MockConnection() {
-    using testing::_;
+    using ::testing::_;
     ON_CALL(*this, Pick(_, _)).WillByDefault([](const Request&, std::span<const PeerId> avoid) {
       return avoid.empty() ? std::optional<PeerId>(0) : std::nullopt;
     });

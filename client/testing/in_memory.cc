@@ -1,0 +1,174 @@
+// The connections to a cluster in memory, and its faults.
+#include "gyre/testing/in_memory.h"
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <random>
+#include <utility>
+
+#include "client/testing/memory_keyspace.h"
+#include "client/testing/test_clock.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace testing {
+namespace {
+
+constexpr size_t kWritesRemembered = 65536;
+
+// A callback may start the next call, whose callback starts another, a million times. So an attempt that is
+// made within an answer waits until that answer has been given.
+void RunWithoutNesting(std::function<void()> attempt) {
+  thread_local std::deque<std::function<void()>>* waiting = nullptr;
+  if (waiting != nullptr) return waiting->push_back(std::move(attempt));
+  std::deque<std::function<void()>> attempts;
+  attempts.push_back(std::move(attempt));
+  waiting = &attempts;
+  for (; !attempts.empty(); attempts.pop_front()) attempts.front()();
+  waiting = nullptr;
+}
+
+}  // namespace
+
+struct InMemory::State {
+  uint64_t NowMs() const {
+    return static_cast<uint64_t>((start + clock.advanced()).time_since_epoch() /
+                                 std::chrono::milliseconds(1));
+  }
+
+  AttemptResult Attempt(const Request& request) {
+    const std::lock_guard lock(mutex);
+    if (faults_left == 0 || (fails && !fails(request))) return CarryOut(request);
+    if (faults_left != kAlways) --faults_left;
+    if (fault == Fault::kAnswerLost) CarryOut(request);
+    const Fate fate = fault == Fault::kUnreachable      ? Fate::kNotSent
+                      : fault == Fault::kTooFewReplicas ? Fate::kAnswered
+                                                        : Fate::kLost;
+    return {.fate = fate, .status = absl::UnavailableError("the test has asked for this fault")};
+  }
+
+  AttemptResult CarryOut(const Request& request) {
+    return std::visit(
+        [&](const auto& each) -> AttemptResult {
+          const auto keyspace = keyspaces.find(each.keyspace.empty() ? "default" : each.keyspace);
+          if (keyspace == keyspaces.end()) {
+            return {.status = absl::InvalidArgumentError("keyspace \"" + each.keyspace +
+                                                         "\" does not exist; create it with CreateKeyspace")};
+          }
+          if constexpr (requires { each.write_id; }) {
+            return Once(each.keyspace + '/' + each.key + each.write_id,
+                        [&] { return keyspace->second.Answer(each, NowMs()); });
+          } else {
+            return keyspace->second.Answer(each, NowMs());
+          }
+        },
+        request);
+  }
+
+  // A retry of a write that was done gets the first answer.
+  AttemptResult Once(const std::string& write, const std::function<AttemptResult()>& carry_out) {
+    if (const auto known = done.find(write); known != done.end()) return {.reply = known->second};
+    AttemptResult result = carry_out();
+    if (!result.status.ok()) return result;
+    done_in_order.push_back(done.emplace(write, result.reply).first);
+    if (done_in_order.size() > kWritesRemembered) {
+      done.erase(done_in_order.front());
+      done_in_order.pop_front();
+    }
+    return result;
+  }
+
+  const std::chrono::system_clock::time_point start = std::chrono::system_clock::now();
+  TestClock clock;
+
+  std::mutex mutex;  // guards what follows
+  std::map<std::string, MemoryKeyspace> keyspaces;
+  std::map<std::string, Reply> done;
+  std::deque<std::map<std::string, Reply>::iterator> done_in_order;
+  Fault fault = Fault::kUnreachable;
+  uint64_t faults_left = 0;
+  std::function<bool(const Request&)> fails;
+  std::mt19937_64 random;  // the same numbers in each run
+};
+
+// To one node, number 0.
+class InMemory::Link final : public Connection {
+ public:
+  explicit Link(std::shared_ptr<State> state) : state_(std::move(state)) {}
+
+  std::optional<PeerId> Pick(const Request&, std::span<const PeerId> avoid) override {
+    return avoid.empty() ? std::optional<PeerId>(0) : std::nullopt;
+  }
+  std::string AddressOf(PeerId) override { return "in-memory"; }
+  void Send(PeerId, std::shared_ptr<Exchange> exchange, SendOptions) override {
+    RunWithoutNesting([this, exchange = std::move(exchange)] {  // the exchange keeps this alive
+      if (shut_down_)
+        return exchange->Done({Fate::kNotSent, absl::CancelledError("the client was destroyed")});
+      exchange->Done(state_->Attempt(exchange->request()));
+    });
+  }
+
+  TimePoint Now() override { return state_->clock.Now(); }
+  void RunAt(TimePoint time, std::function<void(Wake)> task) override {
+    state_->clock.RunAt(owner_, time, std::move(task));
+  }
+  uint64_t Random() override {
+    const std::lock_guard lock(state_->mutex);
+    return state_->random();
+  }
+  void Shutdown() override {
+    shut_down_ = true;
+    state_->clock.Stop(owner_);
+  }
+
+  bool IsLinearizable(const std::string& name) override {
+    const std::lock_guard lock(state_->mutex);
+    const auto keyspace = state_->keyspaces.find(name);
+    return keyspace != state_->keyspaces.end() && keyspace->second.linearizable();
+  }
+  uint64_t Stamp() override { return state_->NowMs(); }
+
+ private:
+  const std::shared_ptr<State> state_;
+  TestClock::Owner owner_;
+  std::atomic<bool> shut_down_ = false;
+};
+
+InMemory::InMemory() : state_(std::make_shared<State>()) {
+  CreateKeyspace({.name = "default"}).IgnoreError();
+}
+
+absl::Status InMemory::CreateKeyspace(const Keyspace& keyspace) {
+  if (keyspace.name.empty() || keyspace.ttl.count() < 0)
+    return absl::InvalidArgumentError("a keyspace needs a name, and its ttl cannot be negative");
+  if (!keyspace.partition_until.empty() && keyspace.partition_bytes != 0)
+    return absl::InvalidArgumentError("partition_until and partition_bytes exclude each other");
+  const std::lock_guard lock(state_->mutex);
+  if (state_->keyspaces.try_emplace(keyspace.name, keyspace).second) return absl::OkStatus();
+  return absl::AlreadyExistsError("keyspace \"" + keyspace.name + "\" exists already");
+}
+
+Client InMemory::Connect(const Options& options) { return {std::make_shared<Link>(state_), options}; }
+
+uint64_t InMemory::now_ms() const { return state_->NowMs(); }
+
+void InMemory::Advance(std::chrono::milliseconds time) {
+  state_->clock.Advance(std::max(time, std::chrono::milliseconds(0)));
+}
+
+void InMemory::Fail(Fault fault, uint64_t attempts, std::function<bool(const Request&)> which) {
+  const std::lock_guard lock(state_->mutex);
+  state_->fault = fault;
+  state_->faults_left = attempts;
+  state_->fails = std::move(which);
+}
+
+void InMemory::Mend() { Fail(Fault::kUnreachable, 0); }
+
+}  // namespace testing
+}  // namespace sdk_v1
+}  // namespace gyre

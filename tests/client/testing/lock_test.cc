@@ -1,0 +1,97 @@
+// A lock under faults, on a clock that the test moves.
+#include "gyre/lock.h"
+
+#include <gtest/gtest.h>
+
+#include "gyre/testing/in_memory.h"
+
+namespace {
+
+using namespace std::chrono_literals;
+using gyre::testing::Fault;
+using gyre::testing::InMemory;
+
+// The ttl is long, so that the real time which a test takes does not matter.
+struct LockTest : testing::Test {
+  LockTest() { EXPECT_TRUE(cluster.CreateKeyspace({"locks", InMemory::Conflict::kLinearizable}).ok()); }
+  absl::StatusOr<gyre::Lock> Take() { return gyre::Lock::Acquire(client, "k", {.ttl = 604s, .wait = 0s}); }
+  static bool IsPut(const gyre::Request& request) {
+    return std::holds_alternative<gyre::PutRequest>(request);
+  }
+
+  InMemory cluster;
+  gyre::Client client = cluster.Connect({.keyspace = "locks"});
+};
+
+TEST_F(LockTest, RenewalsKeepTheLockAndItsToken) {
+  const gyre::Lock lock = Take().value();
+  const uint64_t token = lock.token();
+  cluster.Advance(10h);
+  EXPECT_TRUE(lock.held());
+  EXPECT_EQ(lock.token(), token);
+  EXPECT_GT(client.Get("k")->version(), token + 100);
+  EXPECT_TRUE(absl::IsAborted(Take().status()));
+}
+
+TEST_F(LockTest, AHolderThatIsCutOffIsToldBeforeTheKeyCanExpire) {
+  gyre::Lock lock = Take().value();
+  const uint64_t expires_ms = client.Get("k")->values.at(0).expires_at_ms;
+  uint64_t told_ms = 0;
+  const std::stop_callback told(lock.lost(), [&] { told_ms = cluster.now_ms(); });
+  cluster.Fail(Fault::kUnreachable);
+  cluster.Advance(400s);
+  EXPECT_TRUE(lock.held());
+  cluster.Advance(300s);
+  ASSERT_NE(told_ms, 0u);
+  EXPECT_GE(expires_ms - told_ms, 154'000u);  // the notice, and twice the drift
+  cluster.Mend();
+  const gyre::Lock next = Take().value();
+  EXPECT_FALSE(lock.held());
+  EXPECT_TRUE(absl::IsAborted(lock.Release()));
+  EXPECT_EQ(client.Get("k")->version(), next.token());
+}
+
+TEST_F(LockTest, AHolderThatIsRefusedByItsOwnRenewalGoesOn) {
+  gyre::Lock lock = Take().value();
+  cluster.Fail(Fault::kAnswerLost, InMemory::kAlways, IsPut);
+  cluster.Advance(250s);
+  cluster.Mend();
+  cluster.Advance(1h);
+  EXPECT_TRUE(lock.held());
+  cluster.Fail(Fault::kAnswerLost, InMemory::kAlways, IsPut);
+  cluster.Advance(250s);
+  EXPECT_TRUE(lock.Release().ok());
+  EXPECT_FALSE(client.Get("k")->found());
+}
+
+TEST_F(LockTest, AKeyThatSomebodyElseReplacedIsLostAndLeftAlone) {
+  gyre::Lock lock = Take().value();
+  ASSERT_TRUE(client.Put("k", "other").ok());
+  cluster.Advance(210s);
+  EXPECT_TRUE(lock.lost().stop_requested());
+  EXPECT_TRUE(absl::IsAborted(lock.Release()));
+  EXPECT_EQ(client.Get("k")->values.at(0).bytes, "other");
+}
+
+TEST_F(LockTest, AWaiterOnlyReadsAndEndsWhenItIsStopped) {
+  const gyre::Lock lock = Take().value();
+  std::stop_source stop;
+  int reads = 0;
+  cluster.Fail(Fault::kUnreachable, 1, [&](const gyre::Request& request) {
+    EXPECT_FALSE(IsPut(request));
+    if (++reads == 3) stop.request_stop();
+    return false;
+  });
+  EXPECT_TRUE(absl::IsCancelled(gyre::Lock::Acquire(client, "k", {.stop = stop.get_token()}).status()));
+  EXPECT_EQ(reads, 3);
+  cluster.Mend();
+}
+
+TEST_F(LockTest, ALockThatEndsWithinACallbackIsReleased) {
+  std::optional<gyre::Lock> lock = Take().value();
+  client.AsyncGet("k", {}, [&](const auto&) { lock.reset(); });
+  ASSERT_TRUE(client.Flush(1min).ok());
+  EXPECT_FALSE(client.Get("k")->found());
+}
+
+}  // namespace
