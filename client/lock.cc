@@ -25,6 +25,7 @@ constexpr milliseconds kSafeTimeMin{1000};
 constexpr milliseconds kLockTtlMax = std::chrono::hours(24);
 constexpr milliseconds kLockWaitMax = std::chrono::years(100);
 constexpr size_t kHolderBytesMax = 256;
+constexpr int kDeleteTries = 3;  // each refusal is by a renewal that was still on its way
 // A call of this length asks the next node after a second.
 constexpr milliseconds kLockCallTimeout{3000};
 
@@ -120,6 +121,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
   absl::Status Release(bool waits) {
     // The lock stays with the parent. One of its threads may have held mutex_ when this child was forked.
     if (absl::Status status = InItsProcess(forks_); !status.ok()) return status;
+    const std::shared_ptr<Holding> self = shared_from_this();  // who is told may destroy the Lock
     uint64_t version = 0;
     absl::Status before;
     {
@@ -132,7 +134,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
     }
     TellLost();
     if (!waits) {
-      client_.AsyncDelete(key_, OfDelete(version), [client = client_](const auto&) {});
+      StartDelete(version, kDeleteTries);
       return before;
     }
     before.Update(DeleteOwn(version));
@@ -255,9 +257,8 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
 
   // `version`: what the key should have; unset, it is read first.
   absl::Status DeleteOwn(std::optional<uint64_t> version) {
-    constexpr int kTries = 3;  // each refusal is by a renewal that was still on its way
     absl::Status status;
-    for (int i = 0; i < kTries; ++i) {
+    for (int i = 0; i < kDeleteTries; ++i) {
       if (!version) {
         const absl::StatusOr<GetResult> found = client_.Get(key_, OfRead());
         if (!found.ok()) return found.status();
@@ -268,6 +269,18 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
       if (!VersionFound(status)) break;
     }
     return status;
+  }
+
+  // The same, where nobody may wait.
+  void StartDelete(uint64_t version, int tries) {
+    DeleteOptions options = OfDelete(version);
+    options.tell_value_found = true;
+    client_.AsyncDelete(key_, options,
+                        [self = shared_from_this(), tries](const absl::StatusOr<DeleteResult>& deleted) {
+                          const std::optional<GetResult> found = ValueFound(deleted.status());
+                          if (tries > 1 && found && self->IsOwn(*found))
+                            self->StartDelete(found->version(), tries - 1);
+                        });
   }
 
   // REQUIRES, these two: mutex_ is held.

@@ -122,13 +122,13 @@ class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
   }
 
   void End(const absl::Status& status) {
-    ticket_.End([&] { Answer(done_, status); });
+    ticket_.End([&] { Answer(std::exchange(done_, nullptr), status); });
   }
 
   Updating update_;
   Watch::Ticket ticket_;  // it is under way between its calls, too
   const Client::Resolver resolve_;
-  const std::function<void(absl::Status)> done_;
+  std::function<void(absl::Status)> done_;
 };
 
 }  // namespace

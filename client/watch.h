@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 
+#include "client/callbacks.h"
 #include "gyre/connection.h"
 #include "gyre/observer.h"
 
@@ -29,9 +30,11 @@ class Watch {
     Ticket(const Ticket&) = delete;
     Ticket& operator=(const Ticket&) = delete;
 
-    // Runs `answer`, which gives the program its result.
+    // Runs `answer`, which gives the program its result. What the program's callback owns is destroyed in
+    // there, too, and its destructors must not block either.
     template <typename Answer>
     void End(const Answer& answer) {
+      const InCallback in_callback;
       const Ticket* const outer = Answering(this);
       answer();
       Answering(outer);

@@ -62,10 +62,10 @@ class Sdk(ClusterTest):
     def lock(self, key, *words):
         return self.cluster.cli("-k", "exact", "lock", key, *words)
 
-    def holding(self, key):
+    def holding(self, key, *through):
         """A `gyre lock`, and a child of its command. Neither of those two ends for SIGTERM."""
         words = ["--endpoints", self.cluster.endpoints(), "-k", "exact", "lock", key, "--ttl", "8s", "--holder", "ada", "--",
-                 "sh", "-c", "trap '' TERM; sleep 120 & echo $!; wait"]
+                 *through, "sh", "-c", "trap '' TERM; sleep 120 & echo $!; wait"]
         holder = self.enterContext(subprocess.Popen([*DIE_WITH_PARENT, GYRE, *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                                     stderr=subprocess.PIPE, env=ENVIRONMENT))
         self.addCleanup(holder.kill)
@@ -83,8 +83,8 @@ class Sdk(ClusterTest):
         self.assertEqual(self.nodes[0].values(b"job", keyspace="exact"), [])
 
     def test_the_command_is_gone_before_the_lock_passes_on(self):
-        for number in (signal.SIGKILL, signal.SIGSTOP):
-            holder, child = self.holding(number.name)
+        for number, through in ((signal.SIGKILL, []), (signal.SIGSTOP, ["timeout", "100"])):  # that makes a group of its own
+            holder, child = self.holding(number.name, *through)
             self.assert_exit(4, self.lock(number.name, "--wait", "0", "--", "true"), 'held by "ada ')
             holder.send_signal(number)
             self.assert_exit(0, self.lock(number.name, "--", "true"))

@@ -15,8 +15,19 @@
 namespace gyre::cli {
 namespace {
 
+// What the guard is told. It is short enough for a pipe to carry it in one piece.
+struct GuardOrder {
+  GuardedCommand::TimePoint deadline;
+  pid_t command = 0;  // 0: not started yet
+};
+
+// Unless it is in `group`: then it gets the signal with that.
+void SignalOutside(pid_t group, pid_t command, int number) {
+  if (command != 0 && getpgid(command) != group && kill(-command, number) != 0) kill(command, number);
+}
+
 // Runs in a child that was forked from a process with threads, so it may make only system calls.
-[[noreturn]] void Guard(int pipe, GuardedCommand::TimePoint deadline) {
+[[noreturn]] void Guard(int pipe, GuardOrder order) {
   constexpr int64_t kLongestPollMs = 60'000;
   constexpr int kDescriptorsClosed = 1024;
   if (setpgid(0, 0) != 0) _exit(1);
@@ -25,12 +36,13 @@ namespace {
   for (int descriptor = 1; descriptor < kDescriptorsClosed; ++descriptor) close(descriptor);
   for (;;) {
     const auto left =
-        std::chrono::floor<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+        std::chrono::floor<std::chrono::milliseconds>(order.deadline - std::chrono::steady_clock::now());
     pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
     const int ready = poll(&input, 1, static_cast<int>(std::clamp<int64_t>(left.count(), 0, kLongestPollMs)));
     if (ready == 0 && left.count() <= 0) break;
-    if (ready > 0 && read(STDIN_FILENO, &deadline, sizeof deadline) != sizeof deadline) break;
+    if (ready > 0 && read(STDIN_FILENO, &order, sizeof order) != sizeof order) break;
   }
+  SignalOutside(getpid(), order.command, SIGKILL);
   kill(0, SIGKILL);
   _exit(1);
 }
@@ -44,7 +56,7 @@ pid_t ForkGuard(int read_end, int write_end, GuardedCommand::TimePoint deadline)
   const pid_t guard = fork();
   if (guard == 0) {
     close(write_end);
-    Guard(read_end, deadline);
+    Guard(read_end, {deadline});
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (guard > 0) setpgid(guard, guard);  // the command joins this group, perhaps before the guard has run
@@ -126,6 +138,7 @@ absl::StatusOr<std::unique_ptr<GuardedCommand>> GuardedCommand::Start(const std:
   if (const int error = SpawnInGroup(guard, words, variable, command); error != 0)
     return CannotRun(words.front(), error);
   started->command_ = command;
+  started->SetDeadline(deadline);
   return started;
 }
 
@@ -134,26 +147,26 @@ GuardedCommand::~GuardedCommand() {
   Signal(SIGKILL);
   close(pipe_);
   waitpid(guard_, nullptr, 0);
+  if (command_ != 0) waitpid(command_, nullptr, 0);
 }
 
 void GuardedCommand::SetDeadline(TimePoint deadline) {
   // A guard that does not get it keeps an earlier one, and it is told again.
-  if (deadline != deadline_ && write(pipe_, &deadline, sizeof deadline) == sizeof deadline)
-    deadline_ = deadline;
+  const GuardOrder order = {deadline, command_};
+  if (deadline != deadline_ && write(pipe_, &order, sizeof order) == sizeof order) deadline_ = deadline;
 }
 
-// The guard is not waited for before the end, so its id cannot have passed to another process.
 void GuardedCommand::Signal(int number) const {
+  SignalOutside(guard_, command_, number);
   kill(-guard_, number);
-  if (command_ != 0 && getpgid(command_) != guard_) kill(command_, number);  // it has left the group
 }
 
-std::optional<int> GuardedCommand::Ended() {
+std::optional<int> GuardedCommand::Ended() const {
   constexpr int kSignalled = 128;
-  int status = 0;
-  if (waitpid(command_, &status, WNOHANG) != command_) return std::nullopt;
-  command_ = 0;
-  return WIFEXITED(status) ? WEXITSTATUS(status) : kSignalled + WTERMSIG(status);
+  siginfo_t end = {};
+  waitid(P_PID, static_cast<id_t>(command_), &end, WEXITED | WNOHANG | WNOWAIT);
+  if (end.si_pid == 0) return std::nullopt;
+  return end.si_code == CLD_EXITED ? end.si_status : kSignalled + end.si_status;
 }
 
 }  // namespace gyre::cli

@@ -13,7 +13,8 @@ namespace gyre::cli {
 
 // The command runs in a process group of its own, together with a *guard* process. The guard reads deadlines
 // from a pipe. It kills the whole group when the last deadline passes, or when the pipe closes because this
-// process has died. A process that leaves the group, as a daemon does, escapes it.
+// process has died. A command that makes a group of its own, as `timeout` does, is killed with that group. A
+// child of it that leaves the group escapes.
 //
 // Not thread-safe.
 class GuardedCommand {
@@ -34,14 +35,14 @@ class GuardedCommand {
   // To the command and its children.
   void Signal(int number) const;
   // Once it has ended, its exit code as a shell tells it: 128 and the number for a signal. Does not wait.
-  std::optional<int> Ended();
+  std::optional<int> Ended() const;
 
  private:
   GuardedCommand(pid_t guard, int pipe) : guard_(guard), pipe_(pipe) {}
 
   const pid_t guard_;  // also the id of the group
   const int pipe_;
-  pid_t command_ = 0;  // 0: none runs
+  pid_t command_ = 0;  // not waited for before the end, so that its id cannot pass to another process
   TimePoint deadline_;
   bool has_terminal_ = false;
 };

@@ -92,7 +92,8 @@ GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 /// - RESOURCE_EXHAUSTED: a limit, here or at the server; nothing changed.
 /// - UNAVAILABLE: no node, or too few replicas, reached; certainly without effect.
 /// - ABORTED: a condition does not hold; nothing changed. See VersionFound and ValueFound.
-/// - CANCELLED: by a stop token, or the client was destroyed; nothing changed.
+/// - CANCELLED: by a stop token, or the client was destroyed. Nothing changed, except that DeleteRange may
+///   have deleted some keys.
 /// - UNKNOWN, DEADLINE_EXCEEDED: for a write, OutcomeUnknown(status) is true.
 ///
 /// A key that is not there is no error: GetResult::found() is false. NodesAsked and AcknowledgementsOf say

@@ -44,6 +44,9 @@ struct LockOptions {
 /// that. So pass `token()` with each write, and let the guarded resource refuse a token below the highest it
 /// has seen.
 ///
+/// The token is also the only guard after a machine was suspended: its steady clock stood still, so `held()`
+/// can be true for some seconds after it wakes.
+///
 /// Waiters are served in no particular order. It is not reentrant: a second Acquire waits for the first.
 ///
 /// Threads: every method may be called from any thread. Ownership: it keeps a copy of the client. A lock that

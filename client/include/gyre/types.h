@@ -132,7 +132,9 @@ struct ScanOptions {
   bool keys_only = false;   ///< values come without their bytes
   std::optional<Replicas> r = {};
   std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
-  std::stop_token stop = {};  ///< ends it with CANCELLED, also while it waits for a page
+  /// Ends it with CANCELLED, also while it waits for a page. An asynchronous call looks at it only at its
+  /// start.
+  std::stop_token stop = {};
 };
 /// Of one range: the keys of one partition that meet all three bounds, of which an empty one is none.
 /// `prefix`, or else `from`, must begin with the name of the partition. Keys are compared by their bytes.
@@ -146,7 +148,9 @@ struct RangeOptions {
   bool keys_only = false;  ///< values come without their bytes
   std::optional<Replicas> r = {};
   std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
-  std::stop_token stop = {};  ///< ends it with CANCELLED, also while it waits for a page
+  /// Ends it with CANCELLED, also while it waits for a page. An asynchronous call looks at it only at its
+  /// start.
+  std::stop_token stop = {};
 };
 /// Of one update.
 struct UpdateOptions {

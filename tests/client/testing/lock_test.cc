@@ -88,9 +88,18 @@ TEST_F(LockTest, AWaiterOnlyReadsAndEndsWhenItIsStopped) {
 }
 
 TEST_F(LockTest, ALockThatEndsWithinACallbackIsReleased) {
-  std::optional<gyre::Lock> lock = Take().value();
-  client.AsyncGet("k", {}, [&](const auto&) { lock.reset(); });
+  auto lock = std::make_shared<gyre::Lock>(Take().value());
+  cluster.Fail(Fault::kAnswerLost, InMemory::kAlways, IsPut);  // so the version that it knows is old
+  cluster.Advance(250s);
+  client.AsyncGet("k", {}, [lock = std::move(lock)](const auto&) {});
   ASSERT_TRUE(client.Flush(1min).ok());
+  EXPECT_FALSE(client.Get("k")->found());
+}
+
+TEST_F(LockTest, WhoIsToldOfTheReleaseMayDestroyTheLock) {
+  std::optional<gyre::Lock> lock = Take().value();
+  const std::stop_callback told(lock->lost(), [&] { lock.reset(); });
+  EXPECT_TRUE(lock->Release().ok());
   EXPECT_FALSE(client.Get("k")->found());
 }
 
