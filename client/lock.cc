@@ -98,7 +98,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
                    : status;
       }
       const TimePoint again = std::min(last, connection_->Now() + LockPause(*connection_));
-      const auto sleep = [&](auto done) { connection_->RunAt(again, done); };
+      const auto sleep = [&](auto done) { connection_->RunAt(again, std::move(done)); };
       if (WaitUnlessStopped<Wake>(options_.stop, sleep) != Wake::kTime) return StoppedByToken();
     }
   }

@@ -133,7 +133,8 @@ class Program {
   }
 
   std::string WhatIsWrong(const CLI::ParseError& error) {
-    const std::vector<std::string> unknown = app_.remaining(true);
+    std::vector<std::string> unknown = app_.remaining(true);
+    std::erase(unknown, "--");  // the parser lists it among the words that it does not know
     const CLI::App& command = Deepest();
     if (unknown.empty()) {
       const std::string what = error.what();

@@ -221,6 +221,9 @@ AttemptResult MemoryKeyspace::Answer(const ScanRequest& scan, uint64_t now_ms) {
   if (scan.page_rows > kMostPageRows) return Invalid("limit must be 1 to 1000, or 0 for the server's choice");
   const ScanRequest::Range range = scan.range.value_or(ScanRequest::Range{});
   const std::string partition(partition_.PartitionOf(scan.prefix.empty() ? range.from : scan.prefix));
+  if (scan.range && !partition_)
+    return Invalid("keyspace \"" + settings_.name +
+                   "\" has no partitions; scan it, or make one with partition_until");
   if (scan.range && partition.empty())
     return Invalid("prefix, or else from, must name a partition of keyspace \"" + settings_.name + "\"");
   if (scan.prefix.empty() && !range.to.empty() && !range.to.starts_with(partition))

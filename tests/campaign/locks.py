@@ -135,7 +135,7 @@ def main() -> int:
     options = parser.parse_args()
     network.enter()
     net, resource = network.Network(NODES + HOLDERS), Resource()
-    with Cluster(NODES, network=net) as cluster:
+    with Cluster(NODES, {"security": {"allow_insecure": True}}, network=net) as cluster:
         cluster.create_keyspace("locks", n=NODES, conflict="linearizable")
         unwell = disturb(cluster, net, resource, random.Random(options.seed), options.minutes * 60)
     with resource.mutex:

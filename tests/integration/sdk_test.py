@@ -78,6 +78,8 @@ class Sdk(ClusterTest):
         self.assertGreater(int(second.stdout.split()[0]), int(first.stdout.split()[0]))
         self.assert_exit(127, self.lock("job", "--", "no-such-program"), "cannot be run")
         self.assert_exit(2, self.lock("job"), "COMMAND")
+        self.assert_exit(2, self.lock("job", "echo", "--wait", "0"), "must follow --")
+        self.assert_exit(2, self.lock("job", "--ttl", "15", "--", "true"), "--ttl: must be like")
         self.assert_exit(2, self.lock("job", "--ttl", "4s", "--", "true"), "from 5000 ms")
         self.assert_exit(2, self.cluster.cli("lock", "job", "--", "true"), "--conflict linearizable")
         self.assertEqual(self.nodes[0].values(b"job", keyspace="exact"), [])

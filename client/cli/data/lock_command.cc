@@ -1,5 +1,6 @@
 // lock: runs a command while it holds a lock.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <memory>
@@ -125,8 +126,11 @@ void AddLockCommand(CLI::App& app, Session& session) {
   lock->add_option("--wait", flags->wait, "give up after: 0, 30s, 5m (default: never)")->check(NotEmpty());
   lock->add_option("--holder", flags->holder, "what those who wait are told (default: host and process id)")
       ->check(NotEmpty());
-  lock->callback([&session, flags] {
+  lock->callback([&app, &session, flags] {
     if (flags->command.empty()) throw CLI::RequiredError("COMMAND");
+    if (std::ranges::count(app.remaining(true), "--") == 0)
+      throw CLI::ValidationError("COMMAND",
+                                 "must follow --, or its options would be taken for those of gyre");
     RunLocked(session, *flags);
   });
 }

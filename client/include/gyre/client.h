@@ -64,6 +64,8 @@ GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 /// Of a write whose condition did not hold, with `tell_value_found`, and of an add that would have passed a
 /// bound: what a get would have returned just then. Nothing for any other status, and nothing if a node of
 /// 0.2 answered or the node was short of memory; then get the key.
+///
+/// The result has no values if the key is absent. Status::ToString prints the value, so log `message()`.
 GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 
 /// Reads and writes keys.
@@ -88,7 +90,7 @@ GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 /// cannot make one of its own either, unless it execs a program: so fork first, then connect.
 ///
 /// **Errors.** An absl::Status with the code of the protocol:
-/// - INVALID_ARGUMENT, NOT_FOUND (keyspace): the request is wrong; nothing changed.
+/// - INVALID_ARGUMENT: the request is wrong, or its keyspace does not exist; nothing changed.
 /// - RESOURCE_EXHAUSTED: a limit, here or at the server; nothing changed.
 /// - UNAVAILABLE: no node, or too few replicas, reached; certainly without effect.
 /// - ABORTED: a condition does not hold; nothing changed. See VersionFound and ValueFound.

@@ -88,7 +88,8 @@ class TypedClient {
     for (const std::string& bytes : siblings) {
       absl::StatusOr<T> one = codec_.decode(bytes);
       if (!one.ok()) return one.status();
-      all.emplace(all ? merge_(*std::move(all), *std::move(one)) : *std::move(one));
+      T merged = all ? merge_(std::move(*all), *std::move(one)) : *std::move(one);
+      all.emplace(std::move(merged));
     }
     return absl::StatusOr<std::optional<T>>(absl::in_place, std::move(all));
   }
