@@ -133,6 +133,7 @@ TEST(Session, APutOutlivesItsSession) {
   });
   Client client = ClientOf({node.address()});
   EXPECT_TRUE(client.Put("k", "v").ok());
+  EXPECT_EQ(node.handled(), 2);
   EXPECT_EQ(retries, (std::vector<bool>{false, true}));
   EXPECT_EQ(write_ids.size(), 1u);
 }

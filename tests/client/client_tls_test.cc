@@ -82,7 +82,7 @@ TEST_F(TlsTest, ManyCertificatesFollowOneAnother) {
     old_.Make("client shop");
     EXPECT_TRUE(client.Put("k", "v").ok());
   }
-  EXPECT_EQ(batches, 10);
+  EXPECT_EQ(node->handled(), 10);
 }
 
 }  // namespace

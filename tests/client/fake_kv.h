@@ -32,7 +32,10 @@ class FakeKv final : private v1::Kv::Service {
     server_ = builder.BuildAndStart();
     address_ = "127.0.0.1:" + std::to_string(port);
   }
-  ~FakeKv() override { Stop(); }
+  ~FakeKv() override {
+    Stop();
+    handled();
+  }
 
   const std::string& address() const { return address_; }
   void Stop() { server_->Shutdown(std::chrono::system_clock::now()); }
@@ -49,6 +52,12 @@ class FakeKv final : private v1::Kv::Service {
   std::vector<int> batch_sizes() {
     const std::lock_guard lock(mutex_);
     return batch_sizes_;
+  }
+  // Batches for which the handler has returned. Call it before reading what the handler wrote:
+  // ThreadSanitizer cannot see that a reply on a socket came after that.
+  int handled() {
+    const std::lock_guard lock(mutex_);
+    return handled_;
   }
   // That were begun.
   int sessions() {
@@ -77,8 +86,12 @@ class FakeKv final : private v1::Kv::Service {
         batch_sizes_.push_back(batch.requests_size());
       }
       v1::SessionReplies replies;
-      if (!handler_(batch, replies))
-        return grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node is going away");
+      const bool goes_on = handler_(batch, replies);
+      {
+        const std::lock_guard lock(mutex_);
+        ++handled_;
+      }
+      if (!goes_on) return grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node is going away");
       if (replies.replies_size() > 0) stream->Write(replies);
     }
     return grpc::Status::OK;
@@ -92,6 +105,7 @@ class FakeKv final : private v1::Kv::Service {
   v1::Topology topology_;
   int topologies_ = 0;
   int sessions_ = 0;
+  int handled_ = 0;
   std::vector<int> batch_sizes_;
 };
 

@@ -52,12 +52,16 @@ TEST_F(LockTest, AHolderThatIsCutOffIsToldBeforeTheKeyCanExpire) {
 }
 
 TEST_F(LockTest, AHolderThatIsRefusedByItsOwnRenewalGoesOn) {
-  gyre::Lock lock = Take().value();
+  const gyre::Lock lock = Take().value();
   cluster.Fail(Fault::kAnswerLost, InMemory::kAlways, IsPut);
   cluster.Advance(250s);
   cluster.Mend();
   cluster.Advance(1h);
   EXPECT_TRUE(lock.held());
+}
+
+TEST_F(LockTest, AReleaseThatIsRefusedByItsOwnRenewalGoesOn) {
+  gyre::Lock lock = Take().value();
   cluster.Fail(Fault::kAnswerLost, InMemory::kAlways, IsPut);
   cluster.Advance(250s);
   EXPECT_TRUE(lock.Release().ok());
