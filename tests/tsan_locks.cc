@@ -12,6 +12,7 @@ extern "C" void AnnotateIgnoreReadsEnd(const char* file, int line);
 #define REAL(name) asm("__real_" name)
 #define WRAP(name) asm("__wrap_" name)
 #define LOCK "_ZN4absl7debian35Mutex4LockEv"
+#define LOCK_WHEN "_ZN4absl7debian35Mutex8LockWhenERKNS0_9ConditionE"
 #define UNLOCK "_ZN4absl7debian35Mutex6UnlockEv"
 #define READER_LOCK "_ZN4absl7debian35Mutex10ReaderLockEv"
 #define READER_UNLOCK "_ZN4absl7debian35Mutex12ReaderUnlockEv"
@@ -69,6 +70,12 @@ void Await(absl::Mutex* mutex, const absl::Condition& condition) {
   __tsan_release(mutex);
   RealAwait(mutex, absl::Condition(&Quietly, &condition));
   __tsan_acquire(mutex);
+}
+
+void LockWhen(absl::Mutex* mutex, const absl::Condition& condition) WRAP(LOCK_WHEN);
+void LockWhen(absl::Mutex* mutex, const absl::Condition& condition) {
+  Lock(mutex);
+  Await(mutex, condition);
 }
 
 bool RealAwaitUntil(absl::Mutex* mutex, const absl::Condition& condition, absl::Time deadline)
