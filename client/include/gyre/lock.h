@@ -60,6 +60,7 @@ class GYRE_EXPORT Lock {
   /// read, write and delete.
   static absl::StatusOr<Lock> Acquire(Client client, std::string key, const LockOptions& options = {});
 
+  /// The renewals go on, for the new owner.
   Lock(Lock&& other) noexcept = default;
   /// Releases what this one holds first.
   Lock& operator=(Lock&& other) noexcept;

@@ -34,8 +34,8 @@ class GYRE_EXPORT RowStream {
   /// An input iterator.
   class Iterator {
    public:
-    using value_type = absl::StatusOr<ScanRow>;
-    using difference_type = std::ptrdiff_t;
+    using value_type = absl::StatusOr<ScanRow>;  ///< a row, or the error that ends the rows
+    using difference_type = std::ptrdiff_t;      ///< std::input_iterator asks for it
 
     /// The row may be moved from.
     value_type& operator*() const { return *stream_->current_; }
@@ -44,6 +44,7 @@ class GYRE_EXPORT RowStream {
       stream_->Next();
       return *this;
     }
+    /// The same.
     void operator++(int) { ++*this; }
     bool operator==(std::default_sentinel_t) const { return !stream_->current_; }
 
@@ -55,6 +56,7 @@ class GYRE_EXPORT RowStream {
 
   /// Reads the first page. Called again, it returns the place that the loop has reached.
   Iterator begin();
+  /// An iterator equals this after the last row, or after an error.
   static std::default_sentinel_t end() { return {}; }
 
  private:

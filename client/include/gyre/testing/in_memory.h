@@ -51,7 +51,7 @@ class GYRE_EXPORT InMemory {
     std::string partition_until = {};
     uint32_t partition_bytes = 0;
   };
-  static constexpr uint64_t kAlways = UINT64_MAX;
+  static constexpr uint64_t kAlways = UINT64_MAX;  ///< attempts, for Fail
 
   /// It has the keyspace "default", with siblings.
   InMemory();
