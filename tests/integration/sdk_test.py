@@ -8,7 +8,7 @@ import unittest
 import grpc
 
 from cases import ClusterTest
-from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, kv_pb2, run, wait_until
+from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, Cluster, kv_pb2, run, wait_until
 
 CONTRACT = os.environ.get("SDK_CONTRACT", os.path.join(os.path.dirname(GYRED), "tests/integration/sdk_contract"))
 
@@ -94,6 +94,21 @@ class Sdk(ClusterTest):
         holder.send_signal(signal.SIGCONT)
         self.assertEqual(holder.wait(30), 6)
         self.assertIn(b"the lock was lost", holder.stderr.read())
+
+
+@unittest.skipUnless("GYRED_RELEASED" in os.environ, "the gyred of 0.2.0 is not there")
+class BesideTheRelease(unittest.TestCase):
+    def test_what_a_node_of_0_2_would_ignore_is_refused(self):
+        cluster = Cluster(3)
+        cluster.nodes[2].program = os.environ["GYRED_RELEASED"]
+        with cluster:
+            cluster.create_keyspace("exact", n=3, conflict="linearizable")
+            for i in range(12):  # the old node coordinates some of them
+                for words in (["add", f"key{i}", "5", "--highest", "4"], ["put", f"key{i}", "v", "--keep-expiry"]):
+                    result = cluster.cli("-k", "exact", *words)
+                    self.assertRegex(result.stderr, "one runs 0.2|older than the client", result)
+                    self.assertNotEqual(result.code, 0)
+            self.assertEqual(cluster.nodes[0].scan(keyspace="exact"), [])
 
 
 if __name__ == "__main__":

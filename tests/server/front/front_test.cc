@@ -106,6 +106,19 @@ TEST_F(FrontTest, ACallWithoutTheRightChangesNothing) {
   EXPECT_TRUE(std::get<GetResult>(Ask({{Get()}}).at(0).result).values.empty());
 }
 
+TEST_F(FrontTest, TheValueFoundIsOnlyForWhoMayRead) {
+  const std::vector<std::string> texts = {"shop default write+delete"};
+  const absl::StatusOr<Permissions> permissions = Permissions::Parse(texts);
+  ASSERT_EQ(permissions.status(), absl::OkStatus());
+  const std::vector<CallResult> results = Ask({{Put("milk")},
+                                               {Call(PutCall{.key = "cart", .tell_value_found = true})},
+                                               {Call(DeleteCall{.key = "cart", .tell_value_found = true})}},
+                                              &permissions->Of("shop"));
+  EXPECT_EQ(results.at(0).status, absl::OkStatus());
+  EXPECT_EQ(results.at(1).status.code(), absl::StatusCode::kPermissionDenied);
+  EXPECT_EQ(results.at(2).status.code(), absl::StatusCode::kPermissionDenied);
+}
+
 TEST_F(FrontTest, NothingIsSubmittedForAWaiterThatHasEnded) {
   front_.Submit({number_, nullptr, share_}, {{Put("milk")}},
                 [](std::span<const size_t>) { return std::nullopt; });
