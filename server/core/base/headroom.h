@@ -23,7 +23,7 @@ inline constexpr uint64_t kRowCostMin = 1024;
 class Headroom {
  public:
   // Bulk work must end however busy the clients are: a missing replica is a risk to their data.
-  static constexpr uint64_t kRateMin = 16 << 20;
+  static constexpr uint64_t kRateMin = 8 << 20;
   static constexpr uint64_t kRateMax = uint64_t{16} << 30;  // as good as none
   static constexpr Micros kWindow = Millis(250);
 
