@@ -17,8 +17,11 @@ struct VerbName {
   std::string_view name;
   Verb verb;
 };
-constexpr VerbName kVerbs[] = {
-    {"read", Verb::kRead}, {"write", Verb::kWrite}, {"delete", Verb::kDelete}, {"scan", Verb::kScan}};
+constexpr VerbName kVerbs[] = {{"read", Verb::kRead},
+                               {"write", Verb::kWrite},
+                               {"delete", Verb::kDelete},
+                               {"scan", Verb::kScan},
+                               {"manage", Verb::kManage}};
 
 // CLIENT, KEYSPACE and VERBS, when there are so many.
 std::vector<std::string> WordsOf(std::string_view text) {
@@ -30,6 +33,10 @@ std::vector<std::string> WordsOf(std::string_view text) {
 
 // As server/core has them, which this folder does not know.
 bool IsKeyspaceName(std::string_view text) { return IsPrincipalName(text) && text.find('@') == text.npos; }
+
+std::string_view WithoutStar(std::string_view text) {
+  return text.substr(0, text.size() - (text.ends_with(kAll) ? 1 : 0));
+}
 
 std::optional<uint8_t> ParseVerbs(std::string_view text) {
   uint8_t verbs = 0;
@@ -62,24 +69,28 @@ std::string WhyNeverMatches(std::string_view text) {
            " (1 to 64 letters, digits and any of . _ - @; or * alone, for all)";
   }
   const std::string& keyspace = words.at(1);
-  if (keyspace == kAll || IsKeyspaceName(keyspace)) return "";
+  if (keyspace == kAll || IsKeyspaceName(WithoutStar(keyspace))) return "";
   return quoted + "no keyspace can be called " + keyspace +
-         " (1 to 64 letters, digits and any of . _ -; or * alone, for all)";
+         " (1 to 64 letters, digits and any of . _ -; a * at the end stands for any rest)";
 }
 
 bool Rights::May(Verb verb, std::string_view keyspace) const {
   const auto bit = static_cast<uint8_t>(verb);
-  if ((everywhere_ & bit) != 0) return true;
-  const auto verbs = verbs_.find(keyspace.empty() ? std::string_view("default") : keyspace);
+  if (keyspace.empty()) keyspace = "default";
+  for (const auto& [prefix, verbs] : by_prefix_) {
+    if ((verbs & bit) != 0 && keyspace.starts_with(prefix)) return true;
+  }
+  const auto verbs = verbs_.find(keyspace);
   return verbs != verbs_.end() && (verbs->second & bit) != 0;
 }
 
 void Rights::Add(uint8_t verbs, std::string_view keyspace) {
-  (keyspace == kAll ? everywhere_ : verbs_[std::string(keyspace)]) |= verbs;
+  (keyspace.ends_with(kAll) ? by_prefix_[std::string(WithoutStar(keyspace))]
+                            : verbs_[std::string(keyspace)]) |= verbs;
 }
 
 void Rights::Add(const Rights& other) {
-  everywhere_ |= other.everywhere_;
+  for (const auto& [prefix, verbs] : other.by_prefix_) by_prefix_[prefix] |= verbs;
   for (const auto& [keyspace, verbs] : other.verbs_) verbs_[keyspace] |= verbs;
 }
 
@@ -91,7 +102,7 @@ absl::StatusOr<Permissions> Permissions::Parse(std::span<const std::string> text
     if (!verbs) {
       return absl::InvalidArgumentError("\"" + text +
                                         "\" is no permission: write CLIENT KEYSPACE VERBS, the verbs read, "
-                                        "write, delete and scan joined by +");
+                                        "write, delete, scan and manage joined by +");
     }
     (words[0] == kAll ? permissions.all_ : permissions.clients_[words[0]]).Add(*verbs, words[1]);
   }

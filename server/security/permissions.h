@@ -1,8 +1,9 @@
 // What clients may do, by keyspace and verb; what is not said is denied.
 //
 // A permission is a text "CLIENT KEYSPACE VERB[+VERB...]": who (the NAME of gyre:client:NAME), where, and
-// what of read, write, delete and scan. CLIENT and KEYSPACE may be `*`, which stands for all of them. What
-// several permissions say adds up.
+// what of read, write, delete, scan and manage (create and drop the keyspace). CLIENT may be `*`, which
+// stands for all. KEYSPACE may end with `*`, and then stands for all names that begin with what comes before.
+// What several permissions say adds up.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -17,7 +18,7 @@ namespace gyre {
 // Why a permission gives nobody anything: a sentence that quotes it, or nothing. REQUIRES: Parse takes it.
 std::string WhyNeverMatches(std::string_view text);
 
-enum class Verb : uint8_t { kRead = 1, kWrite = 2, kDelete = 4, kScan = 8 };
+enum class Verb : uint8_t { kRead = 1, kWrite = 2, kDelete = 4, kScan = 8, kManage = 16 };
 
 // What one client may do. A value; reading is thread-safe.
 class Rights {
@@ -29,7 +30,7 @@ class Rights {
   void Add(uint8_t verbs, std::string_view keyspace);
   void Add(const Rights& other);
 
-  uint8_t everywhere_ = 0;
+  std::map<std::string, uint8_t> by_prefix_;
   std::map<std::string, uint8_t, std::less<>> verbs_;  // by keyspace
 };
 

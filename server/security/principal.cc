@@ -22,6 +22,9 @@ struct Service {
 const Service kServices[] = {
     {"/gyre.v1.Kv/", {Role::kClient, Role::kAdmin}},
     {"/gyre.v1.Admin/", {Role::kAdmin}},
+    // These two ask for the verb "manage" themselves.
+    {"/gyre.v1.Admin/CreateKeyspace", {Role::kClient}},
+    {"/gyre.v1.Admin/DropKeyspace", {Role::kClient}},
     {"/gyre.v1.Peer/", {Role::kNode}},
     {"/grpc.health.v1.Health/", {Role::kClient, Role::kAdmin, Role::kNode}},
     // The newer one, too: only UNIMPLEMENTED makes a tool try the older, which gRPC 1.51 has.
@@ -76,7 +79,7 @@ absl::StatusOr<Principal> PrincipalOf(std::span<const std::string_view> uris) {
 
 absl::Status Authorize(const Principal& principal, std::string_view path) {
   for (const Service& service : kServices) {
-    if (!path.starts_with(service.prefix)) continue;
+    if (service.prefix.ends_with('/') ? !path.starts_with(service.prefix) : path != service.prefix) continue;
     if (std::find(service.roles.begin(), service.roles.end(), principal.role) != service.roles.end()) {
       return absl::OkStatus();
     }

@@ -95,9 +95,22 @@ grpc::ServerUnaryReactor* AdminService::Change(grpc::CallbackServerContext* cont
   return reactor;
 }
 
+namespace {
+
+absl::Status MayManage(Backend& backend, const grpc::CallbackServerContext& context,
+                       const std::string& keyspace) {
+  absl::Status status = backend.access.MayManage(context, keyspace);
+  if (!status.ok()) backend.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
+  return status;
+}
+
+}  // namespace
+
 grpc::ServerUnaryReactor* AdminService::CreateKeyspace(grpc::CallbackServerContext* context,
                                                        const v1::CreateKeyspaceRequest* request,
                                                        v1::KeyspaceReply* reply) {
+  if (absl::Status status = MayManage(backend_, *context, request->keyspace().name()); !status.ok())
+    return Finished(context, status);
   backend_.access.LogChange(*context, *request);
   absl::StatusOr<KeyspaceSpec> keyspace = ToKeyspace(request->keyspace());
   if (!keyspace.ok()) return Finished(context, keyspace.status());
@@ -124,6 +137,8 @@ grpc::ServerUnaryReactor* AdminService::SetKeyspace(grpc::CallbackServerContext*
 grpc::ServerUnaryReactor* AdminService::DropKeyspace(grpc::CallbackServerContext* context,
                                                      const v1::DropKeyspaceRequest* request,
                                                      v1::KeyspaceReply* reply) {
+  if (absl::Status status = MayManage(backend_, *context, request->name()); !status.ok())
+    return Finished(context, status);
   backend_.access.LogChange(*context, *request);
   return Change(context, LayoutChange::Drop{request->name()}, request->name(), reply);
 }

@@ -30,6 +30,16 @@ const Rights* Access::RightsOf(const grpc::ServerContextBase& context) const {
   return &permissions_->Of(principal->name);
 }
 
+absl::Status Access::MayManage(const grpc::ServerContextBase& context, const std::string& keyspace) const {
+  const Rights* const rights = RightsOf(context);
+  if (rights == nullptr || rights->May(Verb::kManage, keyspace)) return absl::OkStatus();
+  const absl::StatusOr<Principal> principal = Identify(*context.auth_context());
+  if (!principal.ok()) return principal.status();
+  return absl::PermissionDeniedError(ToString(*principal) + " may not call for keyspace \"" + keyspace +
+                                     "\" to be created or dropped: use an admin's certificate, or have an "
+                                     "operator give it the verb manage by security.permissions of the nodes");
+}
+
 absl::Status Access::SpeaksFor(const grpc::AuthContext& caller, NodeId node) const {
   if (permissions_ == nullptr) return absl::OkStatus();
   const absl::StatusOr<Principal> principal = Identify(caller);

@@ -20,6 +20,9 @@ class Access {
   // What a call or a session may do; nullptr: everything. Lives as long as the permissions.
   const Rights* RightsOf(const grpc::ServerContextBase& context) const;
 
+  // Whether the caller may create and drop that keyspace: PERMISSION_DENIED, a sentence.
+  absl::Status MayManage(const grpc::ServerContextBase& context, const std::string& keyspace) const;
+
   // Whether the caller may speak for that node: PERMISSION_DENIED, a sentence.
   absl::Status SpeaksFor(const grpc::AuthContext& caller, NodeId node) const;
   // The same of who answers a call of our own.

@@ -44,6 +44,17 @@ TEST(PermissionsTest, NothingIsAllowedThatIsNotSaid) {
   EXPECT_EQ(May(permissions, "shop", "*"), "");
 }
 
+TEST(PermissionsTest, AStarAtTheEndStandsForAnyRest) {
+  const Permissions permissions = Parsed({"shop shop.* read+manage", "* shop.carts write", "* def* scan"});
+  EXPECT_EQ(May(permissions, "shop", "shop.carts"), "rw");
+  EXPECT_EQ(May(permissions, "shop", "shop."), "r");
+  EXPECT_EQ(May(permissions, "shop", "shop"), "");
+  EXPECT_EQ(May(permissions, "shop", ""), "s");
+  EXPECT_TRUE(permissions.Of("shop").May(Verb::kManage, "shop.new"));
+  EXPECT_FALSE(permissions.Of("shop").May(Verb::kManage, "other"));
+  EXPECT_FALSE(permissions.Of("other").May(Verb::kManage, "shop.carts"));
+}
+
 TEST(PermissionsTest, NoKeyspaceIsTheDefaultOne) {
   EXPECT_EQ(May(Parsed({"shop default write"}), "shop", ""), "w");
   EXPECT_EQ(May(Parsed({"* * read+write+delete+scan"}), "anyone", ""), "rwds");
