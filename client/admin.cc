@@ -201,8 +201,21 @@ absl::StatusOr<std::vector<KeyspaceInfo>> AdminClient::Keyspaces() {
   const auto stubs = Reach();
   if (!stubs.ok()) return stubs.status();
   std::vector<KeyspaceInfo> keyspaces;
-  for (const v1::Keyspace& keyspace : (*stubs)->reached.topology().keyspaces())
-    keyspaces.push_back(KeyspaceOf(keyspace));
+  const v1::Topology& topology = (*stubs)->reached.topology();
+  std::map<uint32_t, std::pair<uint64_t, uint64_t>> held;  // rows and bytes, by keyspace
+  for (const v1::Node& node : topology.nodes()) {
+    for (const v1::KeyspaceRows& rows : node.facts().rows()) {
+      held[rows.keyspace()].first += rows.rows();
+      held[rows.keyspace()].second += rows.bytes();
+    }
+  }
+  const auto members = static_cast<uint32_t>(std::ranges::count_if(topology.nodes(), &v1::Node::member));
+  for (const v1::Keyspace& wire : topology.keyspaces()) {
+    KeyspaceInfo& keyspace = keyspaces.emplace_back(KeyspaceOf(wire));
+    const uint32_t copies = std::max(std::min(keyspace.n, members), 1u);
+    keyspace.rows = held[keyspace.id].first / copies;
+    keyspace.bytes = held[keyspace.id].second / copies;
+  }
   return keyspaces;
 }
 

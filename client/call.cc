@@ -70,7 +70,7 @@ void Call::Start() { AttemptElsewhere(); }
 bool Call::IsExactWrite() const {
   bool exact = false;
   IfWrite(request_, [&](const auto& write) {
-    exact = write.if_version || connection_->IsLinearizable(write.keyspace);
+    exact = write.if_version || write.not_after_ms != 0 || connection_->IsLinearizable(write.keyspace);
   });
   const auto* const put = std::get_if<PutRequest>(&request_);
   return exact || (put != nullptr && (put->if_absent || put->delta));

@@ -9,11 +9,13 @@
 
 #include "client/call_of.h"
 #include "client/callbacks.h"
+#include "client/cork.h"
 #include "client/credentials.h"
 #include "client/endpoint.h"
 #include "client/forks.h"
 #include "client/grpc_connection.h"
 #include "client/handle.h"
+#include "client/settle.h"
 #include "client/update.h"
 #include "client/wire.h"
 
@@ -24,6 +26,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr char kAcknowledgementsPayload[] = "gyre/acknowledgements";
+constexpr char kReasonPayload[] = "gyre/reason";
 constexpr milliseconds kTimeoutMax = std::chrono::hours(1);
 
 bool IsTimeout(milliseconds timeout) { return timeout > milliseconds(0) && timeout <= kTimeoutMax; }
@@ -55,6 +58,12 @@ void StartCall(const std::shared_ptr<Connection>& connection, Request request, C
       ->Start();
 }
 
+void StartPage(const std::shared_ptr<Connection>& connection, ScanRequest request, Call::Settings settings,
+               Client::Callback<ScanPage> done) {
+  if (request.mark_unsettled) done = AfterSettling(connection, request, settings, std::move(done));
+  StartCall<ScanPage>(connection, std::move(request), std::move(settings), std::move(done));
+}
+
 TimePoint LastStart(Connection& connection, milliseconds timeout) {
   return connection.Now() + std::min(timeout, kTimeoutMax);
 }
@@ -80,6 +89,17 @@ std::optional<Acknowledgements> AcknowledgementsOf(const absl::Status& status) {
   std::string of;
   text >> acknowledgements.got >> of >> acknowledgements.needed;
   return acknowledgements;
+}
+
+absl::Status WithReason(absl::Status status, Reason reason) {
+  if (reason != Reason::kUntold)
+    status.SetPayload(kReasonPayload, absl::Cord(std::to_string(static_cast<int>(reason))));
+  return status;
+}
+
+Reason ReasonOf(const absl::Status& status) {
+  const absl::optional<absl::Cord> payload = status.GetPayload(kReasonPayload);
+  return payload ? static_cast<Reason>(std::stoi(std::string(*payload))) : Reason::kUntold;
 }
 
 std::optional<uint64_t> VersionFound(const absl::Status& status) {
@@ -144,6 +164,14 @@ Client::Client(std::shared_ptr<Connection> connection, const Options& options)
       keyspace_(options.keyspace),
       timeout_(options.timeout) {}
 
+milliseconds Client::ClockDrift() const { return handle_->connection->ClockDrift(); }
+
+void Client::Together(const std::function<void()>& start_calls) {
+  const Cork cork;
+  const InCallback in_callback;
+  start_calls();
+}
+
 void Client::AsyncPut(std::string key, std::string value, const PutOptions& options,
                       Callback<PutResult> done) {
   if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
@@ -168,7 +196,8 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
                      .stamp_ms = options.may_have_been_sent ? options.first_sent_at_ms : 0,
                      .keep_expiry = options.keep_expiry,
                      .else_expires_at_ms = options.else_expires_at_ms,
-                     .tell_value_found = options.tell_value_found};
+                     .tell_value_found = options.tell_value_found,
+                     .not_after_ms = options.not_after_ms};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<PutResult>(
       handle_->connection, std::move(request),
@@ -224,7 +253,8 @@ void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback
                         .strict = options.strict,
                         .context = options.context,
                         .if_version = options.if_version,
-                        .tell_value_found = options.tell_value_found};
+                        .tell_value_found = options.tell_value_found,
+                        .not_after_ms = options.not_after_ms};
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<DeleteResult>(
       handle_->connection, std::move(request),
@@ -240,11 +270,14 @@ void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<
                       .cursor = std::move(cursor),
                       .page_rows = options.page_rows,
                       .keys_only = options.keys_only,
-                      .r = options.r};
-  StartCall<ScanPage>(
-      handle_->connection, std::move(request),
-      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
-      std::move(done));
+                      .r = options.r,
+                      .mark_unsettled = options.settled,
+                      .after_key = options.after_key,
+                      .first_token = options.first_token,
+                      .last_token = options.last_token};
+  StartPage(handle_->connection, std::move(request),
+            {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+            std::move(done));
 }
 
 void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done) {
@@ -257,11 +290,11 @@ void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callbac
                       .page_rows = static_cast<uint32_t>(std::min(options.limit, kPageRowsMax)),
                       .keys_only = options.keys_only,
                       .r = options.r,
-                      .range = {{options.from, options.to, options.reverse}}};
-  StartCall<ScanPage>(
-      handle_->connection, std::move(request),
-      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
-      std::move(done));
+                      .range = {{options.from, options.to, options.reverse}},
+                      .mark_unsettled = options.settled};
+  StartPage(handle_->connection, std::move(request),
+            {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+            std::move(done));
 }
 
 void Client::AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,

@@ -29,7 +29,7 @@ size_t PayloadBytes(const DeleteRequest& r) {
   return r.keyspace.size() + r.key.size() + (r.context ? r.context->size() : 0);
 }
 size_t PayloadBytes(const ScanRequest& r) {
-  return r.keyspace.size() + r.prefix.size() + r.cursor.size() +
+  return r.keyspace.size() + r.prefix.size() + r.cursor.size() + r.after_key.size() +
          (r.range ? r.range->from.size() + r.range->to.size() : 0);
 }
 
@@ -52,9 +52,9 @@ void FillAdd(const PutRequest& r, int64_t delta, v1::AddRequest& add) {
 void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   if (r.delta)
     return FillAdd(r, *r.delta, r.lowest || r.highest ? *wire.mutable_add_within() : *wire.mutable_add());
-  v1::PutRequest& put = r.keep_expiry                 ? *wire.mutable_put_keeping()
-                        : r.if_absent || r.if_version ? *wire.mutable_put_if()
-                                                      : *wire.mutable_put();
+  v1::PutRequest& put = r.keep_expiry || r.not_after_ms != 0 ? *wire.mutable_put_keeping()
+                        : r.if_absent || r.if_version        ? *wire.mutable_put_if()
+                                                             : *wire.mutable_put();
   put.set_keyspace(r.keyspace);
   put.set_key(r.key);
   put.set_value(r.value);
@@ -70,6 +70,7 @@ void Fill(const PutRequest& r, v1::SessionRequest& wire) {
   put.set_keep_expiry(r.keep_expiry);
   put.set_tell_value_found(r.tell_value_found);
   put.set_else_expires_at_ms(r.else_expires_at_ms);
+  put.set_not_after_ms(r.not_after_ms);
   put.set_beyond_partition_limit(r.beyond_partition_limit);
 }
 
@@ -83,7 +84,9 @@ void Fill(const GetRequest& r, v1::SessionRequest& wire) {
 }
 
 void Fill(const DeleteRequest& r, v1::SessionRequest& wire) {
-  v1::DeleteRequest& del = r.if_version ? *wire.mutable_delete_if() : *wire.mutable_delete_();
+  v1::DeleteRequest& del = r.not_after_ms != 0 ? *wire.mutable_delete_in_time()
+                           : r.if_version      ? *wire.mutable_delete_if()
+                                               : *wire.mutable_delete_();
   del.set_keyspace(r.keyspace);
   del.set_key(r.key);
   if (r.w) ToWire(*r.w, *del.mutable_w());
@@ -91,6 +94,7 @@ void Fill(const DeleteRequest& r, v1::SessionRequest& wire) {
   if (r.context) del.set_context(*r.context);
   if (r.if_version) del.set_if_version(*r.if_version);
   del.set_tell_value_found(r.tell_value_found);
+  del.set_not_after_ms(r.not_after_ms);
   FillAttempt(r, del);
 }
 
@@ -100,12 +104,21 @@ void FillPage(const ScanRequest& r, auto& scan) {
   scan.set_cursor(r.cursor);
   scan.set_limit(r.page_rows);
   scan.set_keys_only(r.keys_only);
+  scan.set_mark_unsettled(r.mark_unsettled);
   if (r.r) ToWire(*r.r, *scan.mutable_r());
 }
 
 void Fill(const ScanRequest& r, v1::SessionRequest& wire) {
-  if (!r.range) return FillPage(r, *wire.mutable_scan());
-  v1::RangeRequest& range = *wire.mutable_range();
+  if (!r.range) {
+    if (!r.mark_unsettled && r.after_key.empty() && r.first_token == 0 && r.last_token == UINT64_MAX)
+      return FillPage(r, *wire.mutable_scan());
+    v1::ScanRequest& scan = *wire.mutable_scan_exactly();
+    scan.set_after_key(r.after_key);
+    scan.set_first_token(r.first_token);
+    scan.set_last_token(r.last_token);
+    return FillPage(r, scan);
+  }
+  v1::RangeRequest& range = r.mark_unsettled ? *wire.mutable_range_exactly() : *wire.mutable_range();
   FillPage(r, range);
   range.set_from(r.range->from);
   range.set_to(r.range->to);
@@ -162,7 +175,8 @@ Reply ReplyOf(v1::SessionReply& wire) {
       for (v1::ScanRow& row : *scan.mutable_rows()) {
         page.rows.push_back({.key = std::move(*row.mutable_key()),
                              .values = ValuesOf(*row.mutable_values()),
-                             .context = std::move(*row.mutable_context())});
+                             .context = std::move(*row.mutable_context()),
+                             .unsettled = row.unsettled()});
       }
       page.next_cursor = std::move(*scan.mutable_next_cursor());
       return page;
@@ -219,7 +233,9 @@ void ToWire(const Request& request, v1::SessionRequest& wire) {
 }
 
 GetResult FromWire(v1::GetReply& wire) {
-  return {.values = ValuesOf(*wire.mutable_values()), .context = std::move(*wire.mutable_context())};
+  return {.values = ValuesOf(*wire.mutable_values()),
+          .context = std::move(*wire.mutable_context()),
+          .now_ms = wire.now_ms()};
 }
 
 AttemptResult FromWire(v1::SessionReply& wire) {
@@ -227,6 +243,8 @@ AttemptResult FromWire(v1::SessionReply& wire) {
   const int code =
       wire.code() <= kCodeMax ? static_cast<int>(wire.code()) : static_cast<int>(absl::StatusCode::kUnknown);
   absl::Status status(static_cast<absl::StatusCode>(code), wire.message());
+  if (v1::Reason_IsValid(wire.reason()))
+    status = WithReason(std::move(status), static_cast<Reason>(wire.reason()));
   if (wire.has_acknowledgements()) {
     status = WithAcknowledgements(std::move(status),
                                   {wire.acknowledgements().got(), wire.acknowledgements().needed()});

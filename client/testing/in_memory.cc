@@ -56,8 +56,10 @@ struct InMemory::State {
         [&](const auto& each) -> AttemptResult {
           const auto keyspace = keyspaces.find(each.keyspace.empty() ? "default" : each.keyspace);
           if (keyspace == keyspaces.end()) {
-            return {.status = absl::InvalidArgumentError("keyspace \"" + each.keyspace +
-                                                         "\" does not exist; create it with CreateKeyspace")};
+            return {.status = WithReason(
+                        absl::InvalidArgumentError("keyspace \"" + each.keyspace +
+                                                   "\" does not exist; create it with CreateKeyspace"),
+                        Reason::kNoSuchKeyspace)};
           }
           if constexpr (requires { each.write_id; }) {
             return Once(each.keyspace + '/' + each.key + each.write_id,

@@ -130,11 +130,12 @@ AttemptResult MemoryKeyspace::Refused(absl::Status why, const std::string& key, 
 // The answer if the write is refused. Else it narrows `replaced` to what its context has seen.
 template <typename Write>
 std::optional<AttemptResult> MemoryKeyspace::Judge(const Write& write, std::optional<uint64_t> if_version,
-                                                   const Siblings& siblings, Seen& replaced) const {
+                                                   const Siblings& siblings, uint64_t now_ms,
+                                                   Seen& replaced) const {
   if (absl::Status status = CheckKeyLength(write.key); !status.ok()) return AttemptResult{.status = status};
   if (absl::Status status = CheckReplicas(write.w, linearizable()); !status.ok())
     return AttemptResult{.status = status};
-  if (if_version && !linearizable())
+  if ((if_version || write.not_after_ms != 0) && !linearizable())
     return Invalid("keyspace \"" + settings_.name + "\" knows no conditions");
   if (write.context) {
     const absl::StatusOr<Seen> seen = SeenBy(write.key, *write.context);
@@ -144,7 +145,12 @@ std::optional<AttemptResult> MemoryKeyspace::Judge(const Write& write, std::opti
     if (settings_.conflict == InMemory::Conflict::kSiblings) replaced = *seen;
   }
   const uint64_t found = VersionOf(siblings);
-  if (if_version.value_or(found) == found) return std::nullopt;
+  if (if_version.value_or(found) == found) {
+    if (write.not_after_ms == 0 || now_ms <= write.not_after_ms) return std::nullopt;
+    return Refused(
+        WithReason(absl::AbortedError("the cluster's time is past not_after_ms"), Reason::kTooLate),
+        write.key, siblings, write.tell_value_found);
+  }
   return Refused(absl::AbortedError("the condition does not hold: the key " +
                                     (found == 0 ? "is absent" : absl::StrCat("has version ", found))),
                  write.key, siblings, write.tell_value_found);
@@ -167,7 +173,7 @@ AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
   Siblings siblings = Live(put.key, now_ms);
   // A retry replaces nothing that its first attempt may not have seen.
   Seen replaced = {put.retry && settings_.conflict == InMemory::Conflict::kSiblings ? 0 : writes_};
-  if (auto refused = Judge(put, put.if_absent ? 0 : put.if_version, siblings, replaced))
+  if (auto refused = Judge(put, put.if_absent ? 0 : put.if_version, siblings, now_ms, replaced))
     return *std::move(refused);
   const absl::StatusOr<int64_t> sum = put.delta ? SumOf(put, siblings) : 0;
   if (!sum.ok()) return Refused(sum.status(), put.key, siblings, /*tell_value=*/true);
@@ -198,13 +204,15 @@ AttemptResult MemoryKeyspace::Answer(const GetRequest& get, uint64_t now_ms) {
     if (const auto seen = SeenBy(get.key, context); !seen.ok() && !linearizable())
       return {.status = seen.status()};
   }
-  return {.reply = Shown(get.key, Live(get.key, now_ms))};
+  GetResult found = Shown(get.key, Live(get.key, now_ms));
+  if (linearizable()) found.now_ms = now_ms;
+  return {.reply = std::move(found)};
 }
 
 AttemptResult MemoryKeyspace::Answer(const DeleteRequest& del, uint64_t now_ms) {
   Siblings siblings = Live(del.key, now_ms);
   Seen replaced = {writes_};
-  if (auto refused = Judge(del, del.if_version, siblings, replaced)) return *std::move(refused);
+  if (auto refused = Judge(del, del.if_version, siblings, now_ms, replaced)) return *std::move(refused);
   const bool was_absent = siblings.empty() && (linearizable() || !del.context);
   std::erase_if(siblings, [&](const Value& value) { return replaced.Covers(value); });
   const uint64_t version = ++writes_;
@@ -229,8 +237,19 @@ AttemptResult MemoryKeyspace::Answer(const ScanRequest& scan, uint64_t now_ms) {
   if (scan.prefix.empty() && !range.to.empty() && !range.to.starts_with(partition))
     return Invalid("to is not in the partition of from, and a range is of one partition");
 
+  const auto within_tokens = [&](const std::string& key) {
+    const uint64_t token = partition_.TokenOf(key).value;
+    return token >= scan.first_token && token <= scan.last_token;
+  };
+  if (!partition.empty() &&
+      (!scan.after_key.empty() || scan.first_token != 0 || scan.last_token != UINT64_MAX))
+    return Invalid("prefix names a partition; leave out after_key and the tokens, or ask for a range");
+  if (scan.first_token > scan.last_token) return Invalid("first_token is above last_token");
+  if (!scan.after_key.empty() && !within_tokens(scan.after_key))
+    return Invalid("after_key does not lie between first_token and last_token");
+
   // The rows from `first` up to `last` hold all that is left to give, and perhaps more.
-  auto first = rows_.begin();
+  auto first = scan.after_key.empty() ? rows_.begin() : rows_.upper_bound(PlaceOf(scan.after_key));
   auto last = rows_.end();
   if (!partition.empty()) {
     const std::string token = PlaceOf(partition).substr(0, kTokenDigits);
@@ -250,7 +269,7 @@ AttemptResult MemoryKeyspace::Answer(const ScanRequest& scan, uint64_t now_ms) {
     const std::string& place = range.reverse ? (--last)->first : (first++)->first;
     const std::string key = place.substr(kTokenDigits);
     const bool wanted = key.starts_with(scan.prefix) && key.starts_with(partition) && key >= range.from &&
-                        (range.to.empty() || key < range.to);
+                        (range.to.empty() || key < range.to) && within_tokens(key);
     GetResult row = wanted ? Shown(key, Live(key, now_ms)) : GetResult();
     if (!row.found()) continue;
     for (Value& value : row.values) {

@@ -47,7 +47,7 @@ class MemoryKeyspace {
                         bool tell_value) const;
   template <typename Write>
   std::optional<AttemptResult> Judge(const Write& write, std::optional<uint64_t> if_version,
-                                     const Siblings& siblings, Seen& replaced) const;
+                                     const Siblings& siblings, uint64_t now_ms, Seen& replaced) const;
   uint64_t ExpiryOf(const PutRequest& put, const Siblings& siblings, uint64_t now_ms) const;
 
   const InMemory::Keyspace settings_;

@@ -113,7 +113,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
 }
 
 void Node::StepCommitted(const Turn& turn, Committed&& batch) {
-  std::vector<FromPeer> prepares = acceptor_.Committed(batch);
+  std::vector<FromPeer> prepares = acceptor_.Committed(turn, batch);
   if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
   if (!batch.status.ok()) collector_.StartOver();
   if (batch.moves) movement_.Committed(turn, batch.status.ok());
@@ -274,6 +274,7 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
                         request.arrived, read.reply.code);
       if (request.page.move) giving_.End(turn.now.steady, CostLimitOf(request.page), read.reply.rows);
       read.reply.queues = request.page.move;
+      if (request.page.tells_contested) read.reply.contested = acceptor_.Contested(request, read.reply.rows);
       return turn.Send(request.asked_by, request.op, std::move(read.reply));
     case PageRequest::Use::kExchange:
       return exchange_.PageRead(turn, request.op, std::move(read.reply));

@@ -33,7 +33,7 @@ size_t PayloadOf(const Call& call) {
             return std::accumulate(get.contexts.begin(), get.contexts.end(), get.key.size(), add);
           },
           [](const ScanCall& scan) {
-            return scan.prefix.size() + scan.cursor.size() +
+            return scan.prefix.size() + scan.cursor.size() + scan.after_key.size() +
                    (scan.range ? scan.range->from.size() + scan.range->to.size() : 0);
           }},
       call);

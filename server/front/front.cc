@@ -39,19 +39,40 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
       call);
 }
 
+// What a call asks that a node of 0.2 would ignore, and what to do without it.
+struct Novelty {
+  const char* needs = nullptr;
+  const char* instead = nullptr;
+};
+
+Novelty NoveltyOf(const Call& call) {
+  constexpr Novelty kInTime = {"not_after_ms needs", "leave that out"};
+  return std::visit(
+      Overloaded{[&](const PutCall& put) -> Novelty {
+                   if (put.bounds != SumBounds{})
+                     return {"the bounds of an add need",
+                             "read the counter and put the sum on the condition of its version"};
+                   if (put.keep_expiry) return {"keep_expiry needs", "read the key and give its expiry"};
+                   return put.not_after_ms != 0 ? kInTime : Novelty{};
+                 },
+                 [&](const DeleteCall& del) { return del.not_after_ms != 0 ? kInTime : Novelty{}; },
+                 [](const GetCall&) { return Novelty{}; },
+                 [](const ScanCall& scan) {
+                   return scan.mark_unsettled ? Novelty{"settled pages need", "get each key of the page"}
+                                              : Novelty{};
+                 }},
+      call);
+}
+
 absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
-  const auto* const put = std::get_if<PutCall>(&call);
-  if (put == nullptr || (!put->keep_expiry && put->bounds == SumBounds{})) return absl::OkStatus();
+  const Novelty novelty = NoveltyOf(call);
+  if (novelty.needs == nullptr) return absl::OkStatus();
   const std::shared_ptr<const View> view = state.view();
   if (view == nullptr || !AnyMemberRuns02(*view, *state.known())) return absl::OkStatus();
-  if (put->delta) {
-    return absl::FailedPreconditionError(
-        "the bounds of an add need version 0.3.0 on every member, but one runs 0.2; nothing was changed. "
-        "Upgrade it, or read the counter and put the sum on the condition of its version");
-  }
   return absl::FailedPreconditionError(
-      "keep_expiry needs version 0.3.0 on every member, but one runs 0.2; nothing was changed. "
-      "Upgrade it, or read the key and give its expiry");
+      std::string(novelty.needs) +
+      " version 0.3.0 on every member, but one runs 0.2; nothing was changed. Upgrade it, or " +
+      novelty.instead);
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // The rules of linearizable keys, each by the trace that breaks without it.
+#include "server/core/coordinator/reason.h"
 #include "tests/cases/registers.h"
 
 namespace gyre::cases {
@@ -33,6 +34,73 @@ TEST_F(RegisterTraces, AReadShowsOnlyWhatIsDecided) {
   cluster.Mend();
   CutOff(b);
   EXPECT_EQ(Get(a), "new");
+}
+
+// The rows of a scan through `node`, as "k=value" or "k?" for one that is unsettled.
+std::string SettledRows(ScriptedCluster& cluster, size_t node) {
+  std::string rows;
+  ScanCall call = {.keyspace = "r", .mark_unsettled = true};
+  do {
+    const ScanResult page = std::get<ScanResult>(cluster.Ask(node, call).result);
+    for (const ScanRow& row : page.rows)
+      rows += row.key + (row.unsettled ? "?" : "=" + row.values.at(0).value);
+    call.cursor = page.next_cursor;
+  } while (!call.cursor.empty());
+  return rows;
+}
+
+TEST_F(RegisterTraces, APageMarksARowThatOnlyAMinorityHas) {
+  Put(a, "old");
+  cluster.Run(Millis(50));
+  EXPECT_EQ(SettledRows(cluster, a), "k=old");
+  ASSERT_TRUE(Accepts(b, BallotIn(1), "new"));
+  cluster.Run(Millis(5));
+  EXPECT_EQ(SettledRows(cluster, b), "k?");
+}
+
+TEST_F(RegisterTraces, APageMarksARowThatAllHaveButAPromiseMayUndo) {
+  const uint64_t high = BallotIn(9);
+  const uint64_t low = BallotIn(5);
+  ASSERT_TRUE(Promises(b, high) && Promises(c, high));
+  ASSERT_TRUE(Accepts(a, low, "low"));
+  EXPECT_FALSE(Accepts(b, low, "low") || Accepts(c, low, "low"));
+  cluster.Run(Millis(50));
+  EXPECT_EQ(SettledRows(cluster, a), "k?");
+  EXPECT_EQ(Get(a), "low");
+  cluster.Run(Millis(50));
+  EXPECT_EQ(SettledRows(cluster, a), "k=low");
+}
+
+TEST_F(RegisterTraces, APageMarksADeleteThatIsNotDecided) {
+  Put(a, "old");
+  ASSERT_EQ(Ask(b, {.record = EncodeRegister({}, BallotIn(1))}).code, absl::StatusCode::kOk);
+  cluster.Run(Millis(5));
+  EXPECT_EQ(SettledRows(cluster, b), "k?");
+}
+
+TEST_F(RegisterTraces, AWriteIsRefusedAfterItsTimeButItsRetryIsNot) {
+  const uint64_t now_ms =
+      std::get<GetResult>(cluster.Ask(b, GetCall{.keyspace = "r", .key = "k"}).result).now_ms;
+  PutCall put = {.keyspace = "r",
+                 .key = "k",
+                 .value = "in time",
+                 .write_id = {1, 1},
+                 .stamp_ms = now_ms,
+                 .not_after_ms = now_ms + 1000};
+  ASSERT_TRUE(cluster.Ask(b, put).status.ok());
+  cluster.Run(Seconds(2));
+  Restart(a);
+  put.retry = true;
+  EXPECT_TRUE(cluster.Ask(b, put).status.ok());
+  const Call late_put =
+      PutCall{.keyspace = "r", .key = "k", .value = "late", .not_after_ms = put.not_after_ms};
+  for (const Call& late_write :
+       {late_put, Call(DeleteCall{.keyspace = "r", .key = "k", .not_after_ms = put.not_after_ms})}) {
+    const absl::Status status = cluster.Ask(b, late_write).status;
+    EXPECT_TRUE(absl::IsAborted(status)) << status;
+    EXPECT_EQ(FailureReasonOf(status), FailureReason::kTooLate);
+  }
+  EXPECT_EQ(Get(a), "in time");
 }
 
 TEST_F(RegisterTraces, ReadsBesideWritesCostNoRoundOfTheirOwn) {
@@ -245,6 +313,12 @@ TEST_F(MovingRegisters, EachLayoutNeedsItsMajority) {
     EXPECT_EQ(Get(a), "UNAVAILABLE");
     EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(a, PutOf("y")).status));
   }
+}
+
+TEST_F(MovingRegisters, APageOfOneLayoutSettlesNothing) {
+  Put(a, "x");
+  BeginMove();
+  EXPECT_EQ(SettledRows(cluster, a), "k?");
 }
 
 TEST_F(MovingRegisters, WhoIsBehindIsRefused) {

@@ -65,6 +65,10 @@ struct KeyspaceInfo {
   /// lie together, in order. Never changes.
   std::string partition_until = {};
   uint32_t partition_bytes = 0;  ///< instead: keys that agree in their first 1 to 256 bytes
+  /// Told by AdminClient::Keyspaces only: estimates for one copy of the keyspace, from what the members last
+  /// said. Deleted keys count until they are collected.
+  uint64_t rows = 0;
+  uint64_t bytes = 0;  ///< of keys and records, not compressed
 };
 /// The time up to which nobody can bring back what was deleted or superseded; tombstones before it are
 /// collected.
@@ -244,7 +248,8 @@ class GYRE_EXPORT AdminClient {
   absl::StatusOr<std::vector<KeyspaceInfo>> Keyspaces();
   /// Which nodes hold a key.
   absl::StatusOr<Location> Locate(const std::string& keyspace, const std::string& key);
-  /// Makes one; needs a majority of the voters, as the two below.
+  /// Makes one; needs a majority of the voters, as the two below. A client with the permission `manage` may
+  /// create and drop.
   absl::StatusOr<KeyspaceResult> CreateKeyspace(const KeyspaceInfo& keyspace);
   /// Changes one.
   absl::StatusOr<KeyspaceResult> SetKeyspace(const KeyspaceChange& change);

@@ -58,6 +58,9 @@ GYRE_EXPORT std::vector<std::string> NodesAsked(const absl::Status& status);
 /// or was lost itself.
 GYRE_EXPORT std::optional<Acknowledgements> AcknowledgementsOf(const absl::Status& status);
 
+/// Why the call with this status failed, as far as its node told.
+GYRE_EXPORT Reason ReasonOf(const absl::Status& status);
+
 /// Of a write whose condition did not hold: the version that the key had, 0 when it was absent. Else nothing.
 GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 
@@ -213,6 +216,15 @@ class GYRE_EXPORT Client {
   absl::Status Flush(std::chrono::steady_clock::time_point deadline);
   /// The same, for at most so long.
   absl::Status Flush(std::chrono::milliseconds timeout);
+
+  /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. It is the default until a node has
+  /// answered.
+  std::chrono::milliseconds ClockDrift() const;
+
+  /// Runs `start_calls` on this thread. The asynchronous calls that it starts, of any client, are sent
+  /// together when it returns: one message to each node. An event loop saves much by this. `start_calls`
+  /// counts as a callback: it must not block or throw.
+  static void Together(const std::function<void()>& start_calls);
 
  private:
   friend class Lock;

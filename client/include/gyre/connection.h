@@ -50,6 +50,7 @@ struct PutRequest {
   bool tell_value_found = false;
   std::optional<int64_t> lowest = {};  ///< these two of an add
   std::optional<int64_t> highest = {};
+  uint64_t not_after_ms = 0;
 };
 /// One get.
 struct GetRequest {
@@ -71,6 +72,7 @@ struct DeleteRequest {
   bool retry = false;
   uint64_t stamp_ms = 0;
   bool tell_value_found = false;
+  uint64_t not_after_ms = 0;
 };
 /// One page of a scan, or of a range.
 struct ScanRequest {
@@ -87,6 +89,10 @@ struct ScanRequest {
     bool reverse = false;
   };
   std::optional<Range> range = {};
+  bool mark_unsettled = false;
+  std::string after_key = {};
+  uint64_t first_token = 0;
+  uint64_t last_token = UINT64_MAX;
 };
 /// What a node is asked.
 using Request = std::variant<PutRequest, GetRequest, DeleteRequest, ScanRequest>;
@@ -95,6 +101,9 @@ using Reply = std::variant<std::monostate, PutResult, GetResult, DeleteResult, S
 
 /// `status`, which is an error, such that AcknowledgementsOf gives these: how a connection tells them.
 GYRE_EXPORT absl::Status WithAcknowledgements(absl::Status status, const Acknowledgements& acknowledgements);
+
+/// `status`, which is an error, such that ReasonOf gives this.
+GYRE_EXPORT absl::Status WithReason(absl::Status status, Reason reason);
 
 /// How far an attempt got.
 enum class Fate : uint8_t {

@@ -85,6 +85,10 @@ struct PutOptions {
   uint64_t else_expires_at_ms = 0;
   /// If the condition does not hold, ValueFound(status) has what the key holds. Needs the permission to read.
   bool tell_value_found = false;
+  /// One more condition, in linearizable keyspaces: the put is ABORTED, with Reason::kTooLate, if the
+  /// cluster's time is past this. Count it from GetResult::now_ms, not from this machine's clock. 0: none.
+  /// Needs 0.3 on all nodes.
+  uint64_t not_after_ms = 0;
 };
 /// One key of Client::PutMany.
 struct PutEntry {
@@ -111,6 +115,7 @@ struct DeleteOptions {
   std::optional<std::chrono::milliseconds> timeout = {};
   std::optional<uint64_t> if_version = {};  ///< as of a put
   bool tell_value_found = false;            ///< as of a put
+  uint64_t not_after_ms = 0;                ///< as of a put
 };
 
 /// Of one add.
@@ -135,6 +140,17 @@ struct ScanOptions {
   /// Ends it with CANCELLED, also while it waits for a page. An asynchronous call looks at it only at its
   /// start.
   std::stop_token stop = {};
+  /// In a linearizable keyspace a page may show a write that is under way, and that is never decided. With
+  /// this option each such key is read again by a get, so every row is decided. It needs the permission to
+  /// read, and a page may take two timeouts. Needs 0.3 on all nodes.
+  bool settled = false;
+  /// The scan begins behind the place of this key, which need not exist. This and the tokens need a node of
+  /// 0.3, and a prefix that names no partition.
+  std::string after_key = {};
+  /// Only keys whose tokens are within these two, both inclusive. Equal shares of the 2^64 tokens divide a
+  /// scan among several workers.
+  uint64_t first_token = 0;
+  uint64_t last_token = UINT64_MAX;  ///< see first_token
 };
 /// Of one range: the keys of one partition that meet all three bounds, of which an empty one is none.
 /// `prefix`, or else `from`, must begin with the name of the partition. Keys are compared by their bytes.
@@ -151,6 +167,7 @@ struct RangeOptions {
   /// Ends it with CANCELLED, also while it waits for a page. An asynchronous call looks at it only at its
   /// start.
   std::stop_token stop = {};
+  bool settled = false;  ///< as of a scan
 };
 /// Of one update.
 struct UpdateOptions {
@@ -163,6 +180,14 @@ struct UpdateOptions {
   std::optional<std::chrono::milliseconds> timeout = {};  ///< of the read and of the write, each
   /// Ends it with CANCELLED, and then nothing was written. A write that was sent already is waited for.
   std::stop_token stop = {};
+};
+
+/// Why a call failed, where a program needs to know more than the code.
+enum class Reason : uint8_t {
+  kUntold,          ///< any other, and all that a node of 0.2 answers
+  kNoSuchKeyspace,  ///< with INVALID_ARGUMENT
+  kPartitionFull,   ///< with RESOURCE_EXHAUSTED
+  kTooLate,         ///< with ABORTED: `not_after_ms` has passed
 };
 
 /// Of a call that failed for want of replicas: how many answered, and how many had to.
@@ -205,6 +230,8 @@ struct GetResult {
   std::vector<Value> values =
       {};                    ///< empty: not found. Several: siblings, to be resolved by a put with `context`
   std::string context = {};  ///< also when nothing was found
+  uint64_t now_ms =
+      0;  ///< in a linearizable keyspace: the cluster's time at the reply, since 1970. 0 from a node of 0.2
   /// False when there is no such key, also after a delete or an expiry.
   bool found() const { return !values.empty(); }
   /// In a linearizable keyspace, for `if_version`; 0 when not found.
@@ -215,6 +242,7 @@ struct ScanRow {
   std::string key = {};
   std::vector<Value> values = {};
   std::string context = {};
+  bool unsettled = false;  ///< between a Connection and its Client only: the key has to be read again
 };
 /// Some keys of a scan, and where it goes on.
 struct ScanPage {

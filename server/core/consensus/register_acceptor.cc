@@ -121,12 +121,30 @@ void RegisterAcceptor::Promise(const std::string& row_key, uint64_t ballot) {
   if (promises_.insert_or_assign(row_key, ballot).second) promise_bytes_ += BytesOfPromise(row_key);
 }
 
-std::vector<FromPeer> RegisterAcceptor::Committed(const gyre::Committed& batch) {
+void RegisterAcceptor::EndPromise(const Turn& turn, const std::string& row_key) {
+  promise_bytes_ -= BytesOfPromise(row_key);
+  promise_ended_[std::hash<std::string>()(row_key) % promise_ended_.size()] = turn.now.steady;
+}
+
+std::vector<uint32_t> RegisterAcceptor::Contested(const PageRequest& request,
+                                                  const std::vector<Row>& rows) const {
+  std::vector<uint32_t> places;
+  for (uint32_t place = 0; place < rows.size(); ++place) {
+    const Row& row = rows[place];
+    const Micros ended = promise_ended_[std::hash<std::string>()(row.row_key) % promise_ended_.size()];
+    if (!votes() || ended >= request.arrived ||
+        Promised(row.row_key) > std::max(BallotOf(row.record), request.cut))
+      places.push_back(place);
+  }
+  return places;
+}
+
+std::vector<FromPeer> RegisterAcceptor::Committed(const Turn& turn, const gyre::Committed& batch) {
   for (const RowCommit& row : batch.rows) {
     if (promises_.empty() || !batch.status.ok()) break;
     const auto promise = promises_.find(row.row_key);
     if (promise == promises_.end() || promise->second > BallotOf(row.after)) continue;
-    promise_bytes_ -= BytesOfPromise(row.row_key);
+    EndPromise(turn, row.row_key);
     promises_.erase(promise);
   }
   if (!batch.voter) return {};
@@ -138,7 +156,7 @@ std::vector<FromPeer> RegisterAcceptor::Committed(const gyre::Committed& batch) 
 void RegisterAcceptor::Tidy(const Turn& turn) {
   absl::erase_if(promises_, [&](const auto& promise) {
     if (promise.second > replica_.cuts().all) return false;
-    promise_bytes_ -= BytesOfPromise(promise.first);
+    EndPromise(turn, promise.first);
     return true;
   });
   if (!on_its_way_ && state_ != durable_ && replica_.health().ok()) Persist(turn);

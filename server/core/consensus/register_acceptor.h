@@ -25,7 +25,7 @@ class RegisterAcceptor {
   // `input` holds a peer::Propose. An accept that is durable is confirmed as every store is.
   void Answer(const Turn& turn, FromPeer input);
   // Returns the prepares that waited for the batch, to be stepped again.
-  std::vector<FromPeer> Committed(const gyre::Committed& batch);
+  std::vector<FromPeer> Committed(const Turn& turn, const gyre::Committed& batch);
   // About once a second.
   void Tidy(const Turn& turn);
 
@@ -35,6 +35,9 @@ class RegisterAcceptor {
   bool votes() const { return !forgot() && !durable_.forgot && !replica_.filling() && replica_.cuts().known; }
   // Whether a scan may count on this node: not for registers, while it has forgotten.
   bool Shows(const Turn& turn, const peer::FetchPage& page) const;
+  // The places of those of `rows` that might not have counted for a get, because a higher ballot was
+  // promised. They were just read for `request`. It may name too many, never too few.
+  std::vector<uint32_t> Contested(const PageRequest& request, const std::vector<Row>& rows) const;
   bool forgot() const { return state_.forgot; }
   const VoterState& durable() const { return durable_; }
 
@@ -58,6 +61,7 @@ class RegisterAcceptor {
   peer::Vote Showing(const peer::Propose& asked, const RecordBytes& row) const;
   uint64_t Promised(const std::string& row_key) const;
   void Promise(const std::string& row_key, uint64_t ballot);
+  void EndPromise(const Turn& turn, const std::string& row_key);
   void Persist(const Turn& turn);
 
   Replica& replica_;
@@ -70,6 +74,9 @@ class RegisterAcceptor {
   std::optional<uint64_t> first_raised_to_;
   absl::flat_hash_map<std::string, uint64_t> promises_;  // by row key, while above the row that is durable
   size_t promise_bytes_ = 0;
+  // A page is read on another thread, and a promise may end meanwhile. So this keeps when one last did, by a
+  // hash of its key.
+  std::vector<Micros> promise_ended_ = std::vector<Micros>(4096, Micros{-1});
   std::vector<FromPeer> waiting_;  // for the reach
 };
 

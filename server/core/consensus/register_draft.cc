@@ -71,6 +71,8 @@ WriteOutcome RegisterDraft::Carry(const RegisterCommand& command) {
   using enum WriteOutcome::Kind;
   const uint64_t found = state_.version;
   if (command.if_version && *command.if_version != found) return {kNotSo, found};
+  if (command.not_after_ms != 0 && moment_.now_ms > command.not_after_ms)
+    return {kNotSo, found, kCameTooLate};
   if (command.kind == RegisterCommand::Kind::kDelete) {
     Erase();
     return {kDone, next_version_++, found == 0 ? kDeletedNothing : 0};

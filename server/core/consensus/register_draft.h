@@ -13,6 +13,8 @@ namespace gyre {
 
 // The `sum` in the outcome of a delete that found no value.
 inline constexpr int64_t kDeletedNothing = 1;
+// The `sum` in the outcome of a put or a delete that was refused for its `not_after_ms`.
+inline constexpr int64_t kCameTooLate = 1;
 
 struct RegisterCommand {
   enum class Kind : uint8_t { kGet, kPut, kDelete, kAdd };
@@ -21,6 +23,7 @@ struct RegisterCommand {
   int64_t delta = 0;
   SumBounds bounds = {};
   std::optional<uint64_t> if_version;  // 0: if absent
+  uint64_t not_after_ms = 0;           // 0: at any time
   uint64_t version_above = 0;
   uint64_t expires_ms = 0;
   uint64_t ttl_ms = 0;        // instead: it counts from the ballot under which the write is first proposed

@@ -226,7 +226,8 @@ bool RegisterProposer::FoundNothingToWrite(const Round& round) {
 // now.
 bool RegisterProposer::GoesOnWithoutTime(const Turn& turn, Round& round, bool value_expires) {
   const auto needs_time = [&](const Waiting& waiting) {
-    return value_expires || waiting.command.ttl_ms != 0 || waiting.command.expires_ms != 0;
+    return value_expires || waiting.command.ttl_ms != 0 || waiting.command.expires_ms != 0 ||
+           waiting.command.not_after_ms != 0;
   };
   if (std::ranges::none_of(round.waiting, needs_time)) return true;
   // Just after a start, the check is one round trip away.

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "server/core/coordinator/acks.h"
+#include "server/core/coordinator/reason.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -123,6 +124,14 @@ ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token
   return holders;
 }
 
+const Version* FindWrite(const Record& record, const WriteId& id) {
+  if (id.empty()) return nullptr;
+  for (const Version& version : record.versions) {
+    if (version.write_id == id) return &version;
+  }
+  return nullptr;
+}
+
 std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_only) {
   std::vector<ReadValue> values;
   for (const Version* visible : VisibleVersions(record, now_ms)) {
@@ -178,12 +187,13 @@ Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace) {
 }
 
 absl::Status PartitionIsFull() {
-  return absl::ResourceExhaustedError(
+  const absl::Status full = absl::ResourceExhaustedError(
       "the partition of this key is full (limits.partition_rows, limits.partition_bytes), "
       "and takes no new keys; nothing was changed. Use another partition, or delete keys. "
       "Deleted and expired keys fill it only at ten times these limits, while a member that is down keeps "
       "them "
       "from being collected");
+  return WithFailureReason(full, FailureReason::kPartitionFull);
 }
 
 const KeyspaceSpec* KeyspaceOfCall(const View& view, const std::string& name) {
@@ -193,8 +203,10 @@ const KeyspaceSpec* KeyspaceOfCall(const View& view, const std::string& name) {
 absl::StatusOr<const KeyspaceSpec*> FindKeyspace(const View& view, const std::string& name) {
   const KeyspaceSpec* keyspace = KeyspaceOfCall(view, name);
   if (keyspace == nullptr) {
-    return absl::InvalidArgumentError("keyspace \"" + (name.empty() ? kDefaultKeyspace : name) +
-                                      "\" does not exist; create it with: gyre keyspace create");
+    const absl::Status unknown =
+        absl::InvalidArgumentError("keyspace \"" + (name.empty() ? kDefaultKeyspace : name) +
+                                   "\" does not exist; create it with: gyre keyspace create");
+    return WithFailureReason(unknown, FailureReason::kNoSuchKeyspace);
   }
   return keyspace;
 }

@@ -58,6 +58,9 @@ Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace);
 absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<ReplicaCount>& asked);
 // RESOURCE_EXHAUSTED.
 absl::Status PartitionIsFull();
+
+// The version that this write made, if the record still has it; otherwise nullptr.
+const Version* FindWrite(const Record& record, const WriteId& id);
 // The keyspace of a call, or nullptr. The empty name stands for "default".
 const KeyspaceSpec* KeyspaceOfCall(const View& view, const std::string& name);
 // As KeyspaceOfCall, or INVALID_ARGUMENT.

@@ -5,6 +5,7 @@
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/reason.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 
@@ -49,6 +50,7 @@ absl::StatusOr<RegisterCommand> CommandOf(const DeleteCall& del, const Setting& 
   if (!condition.ok()) return condition.status();
   return RegisterCommand{.kind = RegisterCommand::Kind::kDelete,
                          .if_version = *condition,
+                         .not_after_ms = del.not_after_ms,
                          .id = del.write_id,
                          .stamp_ms = del.stamp_ms,
                          .retry = del.retry};
@@ -75,6 +77,7 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
                          .delta = put.delta.value_or(0),
                          .bounds = put.bounds,
                          .if_version = *condition,
+                         .not_after_ms = put.not_after_ms,
                          .version_above = put.version_above,
                          .expires_ms = expiry.at_ms,
                          .ttl_ms = expiry.ttl_ms,
@@ -99,6 +102,11 @@ absl::Status StatusOf(const WriteOutcome& outcome, Operation operation) {
       if (operation == Operation::kAdd) {
         return absl::AbortedError("the sum would be out of its bounds: the counter is " +
                                   std::to_string(outcome.sum) + "; nothing was changed");
+      }
+      if (outcome.sum == kCameTooLate) {
+        return WithFailureReason(
+            absl::AbortedError("the cluster's time is past not_after_ms; nothing was changed"),
+            FailureReason::kTooLate);
       }
       return absl::AbortedError(
           "the condition does not hold: the key " +
@@ -178,7 +186,8 @@ void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& e
     reply.status = ended.proposed ? OutcomeUnknown(why)
                                   : absl::Status(ended.status.code(), why + "; nothing was changed");
   } else if (operation == Operation::kGet) {
-    reply.result = ResultOfGet(*ended.state, op.origin.keyspace, op.key);
+    reply.result.emplace<GetResult>(ResultOfGet(*ended.state, op.origin.keyspace, op.key)).now_ms =
+        proposer_.NowMs(turn);
   } else if (reply.status.ok()) {
     const bool is_delete = operation == Operation::kDelete;
     reply.result =

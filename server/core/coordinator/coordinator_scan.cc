@@ -26,9 +26,13 @@ absl::StatusOr<ScanResult> ResultOfScan(const ScanCall& call, const KeyspaceSpec
     if (record.ok() && keyspace.linearizable()) record = ShownRecord(*record);
     if (!record.ok()) return record.status();
     std::vector<ReadValue> values = TakeValues(*record, now_ms, call.keys_only);
-    if (values.empty()) continue;  // deleted or expired
-    page.rows.push_back({std::string(parts.key), std::move(values),
-                         EncodeContext({.seen = record->seen}, keyspace.id, std::string(parts.key))});
+    if (merged.unsettled.contains(row.row_key)) {
+      page.rows.push_back({.key = std::string(parts.key), .unsettled = true});
+    } else {
+      if (values.empty()) continue;  // deleted or expired
+      page.rows.push_back({std::string(parts.key), std::move(values),
+                           EncodeContext({.seen = record->seen}, keyspace.id, std::string(parts.key))});
+    }
     if (page.rows.size() == RowsWanted(call) && &row != &merged.rows.back()) {
       page.next_cursor = row.row_key;
       break;
@@ -55,6 +59,7 @@ void Coordinator::BeginScan(const Turn& turn, Origin origin, ScanCall call, Micr
   plan->page.rows_max = wide ? ScanCall::kRowsMax : RowsWanted(call);
   plan->page.bytes_max = peer::FetchPage::kBytesMax;
   if (keyspace.linearizable()) plan->page.without_values = false;  // they say whether the key is there
+  plan->page.tells_contested = call.mark_unsettled && keyspace.linearizable();
   const OpId id = origin.op = next_op_++;
   ScanOp& op = Add(id,
                    ScanOp{.origin = origin,
@@ -75,7 +80,11 @@ void Coordinator::SettleScan(const Turn& turn, OpId id, ScanOp& op) {
   const Fanout& fanout = op.merge.fanout();
   if (fanout.verdict() == Verdict::kLost) return FailLost(turn, id, op.origin, fanout);
   if (fanout.verdict() == Verdict::kPending) return;
-  const absl::StatusOr<ScanMerge::Merged> merged = op.merge.Take(op.keyspace->conflict);
+  absl::StatusOr<ScanMerge::Merged> merged = op.merge.Take(op.keyspace->conflict);
+  // During a rebalance a row is decided only by a majority in each layout, and the page was read in one.
+  if (merged.ok() && op.merge.page().tells_contested && turn.layouts.moving()) {
+    for (const Row& row : merged->rows) merged->unsettled.insert(row.row_key);
+  }
   const uint64_t now_ms = op.keyspace->linearizable() ? proposer_.NowMs(turn) : clock_.Ms(turn.now);
   absl::StatusOr<ScanResult> page =
       merged.ok() ? ResultOfScan(op.call, *op.keyspace, *merged, now_ms) : merged.status();

@@ -13,14 +13,6 @@
 namespace gyre {
 namespace {
 
-const Version* FindWrite(const Record& record, const WriteId& id) {
-  if (id.empty()) return nullptr;
-  for (const Version& version : record.versions) {
-    if (version.write_id == id) return &version;
-  }
-  return nullptr;
-}
-
 bool Knows(const Record& record, const CausalContext& context) {
   return record.seen.Covers(context.seen) && (!context.own || record.seen.Covers(context.own->dot));
 }
@@ -115,7 +107,8 @@ void Coordinator::RouteWrite(const Turn& turn, Pool<Op>::Pointer made) {
 absl::Status Coordinator::Prepare(const Turn& turn, WriteOp& op, PutCall& put) const {
   const uint64_t now_ms = clock_.StartOfTtlMs(turn.now);
   if (absl::Status status = CheckWrite(put, limits_, now_ms); !status.ok()) return status;
-  if (put.if_version || put.delta || put.version_above != 0) return KnowsNoConditions(*op.keyspace);
+  if (put.if_version || put.delta || put.version_above != 0 || put.not_after_ms != 0)
+    return KnowsNoConditions(*op.keyspace);
   const Expiry expiry = ExpiryOf(put, *op.keyspace);
   op.expires_ms = expiry.ttl_ms == 0 ? expiry.at_ms : now_ms + expiry.ttl_ms;
   if (absl::Status status = TakeContext(put.context, op); !status.ok()) return status;
@@ -131,7 +124,7 @@ absl::Status Coordinator::Prepare(const Turn& turn, WriteOp& op, PutCall& put) c
 
 absl::Status Coordinator::Prepare(const Turn&, WriteOp& op, const DeleteCall& del) const {
   if (absl::Status status = CheckWrite(del); !status.ok()) return status;
-  if (del.if_version) return KnowsNoConditions(*op.keyspace);
+  if (del.if_version || del.not_after_ms != 0) return KnowsNoConditions(*op.keyspace);
   return TakeContext(del.context, op);
 }
 

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "server/core/coordinator/coordinator_ops.h"
+
 namespace gyre {
 
 auto Gather::Ask(const Turn& turn, OpId op) const {

@@ -5,6 +5,8 @@
 #include <map>
 #include <utility>
 
+#include "storage/format/register_codec.h"
+
 namespace gyre {
 
 auto ScanMerge::Ask(const Turn& turn, OpId op) const {
@@ -32,8 +34,25 @@ Verdict ScanMerge::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchPag
   return fanout_.Yes(turn, slot);
 }
 
+// As for a get: a row is decided if each replica of a majority has it, and has promised no higher ballot.
+std::set<std::string> ScanMerge::Unsettled() const {
+  std::map<std::pair<std::string_view, uint64_t>, size_t> votes;  // by row key and ballot
+  for (const peer::FetchPageReply& page : pages_) {
+    for (uint32_t place = 0; place < page.rows.size(); ++place) {
+      const Row& row = page.rows[place];
+      votes[{row.row_key, BallotOf(row.record)}] += std::ranges::binary_search(page.contested, place) ? 0 : 1;
+    }
+  }
+  std::set<std::string> unsettled;
+  for (const auto& [row, count] : votes) {
+    if (count < pages_.size()) unsettled.emplace(row.first);
+  }
+  return unsettled;
+}
+
 absl::StatusOr<ScanMerge::Merged> ScanMerge::Take(ConflictRule rule) {
   Merged merged;
+  if (page_.tells_contested) merged.unsettled = Unsettled();
   const auto covered = [&](const std::string& row_key) {
     return merged.covered_to.empty() ||
            (page_.reverse ? row_key >= merged.covered_to : row_key <= merged.covered_to);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,11 +30,14 @@ class ScanMerge {
   struct Merged {
     std::vector<Row> rows;   // ordered by row key, in the direction of the page
     std::string covered_to;  // row key: everything up to it (inclusive) is in `rows`; empty when complete
+    std::set<std::string>
+        unsettled;  // with `tells_contested`: row keys that the replicas do not all vouch for
   };
   // Takes the answers out. REQUIRES: fanout().verdict() == kMet. DATA_LOSS when a record cannot be decoded.
   absl::StatusOr<Merged> Take(ConflictRule rule);
 
  private:
+  std::set<std::string> Unsettled() const;
   auto Ask(const Turn& turn, OpId op) const;
 
   Fanout fanout_;

@@ -70,6 +70,20 @@ absl::StatusOr<ScanPlan> PlanPartition(const ScanCall& call, const KeyspaceSpec&
   return ScanPlan{.replicas = ReplicaSet::Of(view, keyspace, token), .page = std::move(page)};
 }
 
+// The row key behind which a page of the ring begins.
+absl::StatusOr<std::string> StartOfPage(const ScanCall& call, const KeyspaceSpec& keyspace) {
+  if (call.first_token > call.last_token)
+    return absl::InvalidArgumentError("first_token is above last_token, so no key could be between them");
+  if (call.after_key.empty()) return std::max(call.cursor, RowKeyFloor(keyspace.id, call.first_token));
+  if (call.after_key.size() > kKeyBytesMax)
+    return absl::InvalidArgumentError("after_key may have 4096 bytes at most, as keys do");
+  const uint64_t token = keyspace.partition.TokenOf(call.after_key).value;
+  if (token < call.first_token || token > call.last_token)
+    return absl::InvalidArgumentError(
+        "after_key does not lie between first_token and last_token; give a key that this scan returned");
+  return std::max(call.cursor, MakeRowKey(keyspace.id, token, call.after_key));
+}
+
 }  // namespace
 
 absl::StatusOr<ScanPlan> PlanScan(const ScanCall& call, const KeyspaceSpec& keyspace,
@@ -84,15 +98,23 @@ absl::StatusOr<ScanPlan> PlanScan(const ScanCall& call, const KeyspaceSpec& keys
                                       "; it must be 1 to 1000, or 0 for the server's choice");
   }
   const std::string_view partition = keyspace.partition.PartitionOf(call.beginning());
+  if (!partition.empty() &&
+      (!call.after_key.empty() || call.first_token != 0 || call.last_token != kLastToken.value)) {
+    return absl::InvalidArgumentError(
+        "prefix names a partition, which has one token; leave out after_key and the tokens, or ask for a "
+        "range");
+  }
   if (!partition.empty()) return PlanPartition(call, keyspace, *view, partition);
   if (call.range) return NamesNoPartition(keyspace);
+  absl::StatusOr<std::string> after = StartOfPage(call, keyspace);
+  if (!after.ok()) return after.status();
+  ParseRowKey(*after, at);
   const ReplicaRange& range = RangeHolding(ranges.Of(view, keyspace.n), Token{at.token});
-  const bool last = range.whole() || range.end < Token{at.token} || range.end == kLastToken;
-  const std::string end = RowKeyCeiling(keyspace.id, last ? kLastToken.value : range.end.value);
-  return ScanPlan{
-      .replicas = ReplicaSet::OfMembers(*view, range.members, keyspace.n),
-      .page = {.after = call.cursor.empty() ? RowKeyFloor(keyspace.id, 0) : call.cursor, .end = end},
-      .next_range = last ? "" : end};
+  const bool last = range.whole() || range.end < Token{at.token} || range.end.value >= call.last_token;
+  const std::string end = RowKeyCeiling(keyspace.id, last ? call.last_token : range.end.value);
+  return ScanPlan{.replicas = ReplicaSet::OfMembers(*view, range.members, keyspace.n),
+                  .page = {.after = *std::move(after), .end = end},
+                  .next_range = last ? "" : end};
 }
 
 }  // namespace gyre

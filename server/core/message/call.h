@@ -43,7 +43,8 @@ struct PutCall {
   bool keep_expiry = false;
   bool tell_value_found = false;
   uint64_t else_expires_ms = 0;
-  SumBounds bounds = {};  // of an add
+  SumBounds bounds = {};      // of an add
+  uint64_t not_after_ms = 0;  // for linearizable keyspaces
 };
 struct DeleteCall {
   std::string keyspace;
@@ -57,6 +58,7 @@ struct DeleteCall {
   bool retry = false;
   uint64_t stamp_ms = 0;
   bool tell_value_found = false;
+  uint64_t not_after_ms = 0;
 };
 struct GetCall {
   static constexpr size_t kContextsMax = 64;
@@ -80,6 +82,11 @@ struct ScanCall {
     bool reverse = false;
   };
   std::optional<Range> range = {};  // set: it is the call Range
+  bool mark_unsettled = false;
+  // Of a scan of the ring.
+  std::string after_key = {};
+  uint64_t first_token = 0;
+  uint64_t last_token = UINT64_MAX;
 
   // What names its partition, if anything does.
   const std::string& beginning() const { return prefix.empty() && range ? range->from : prefix; }
@@ -104,11 +111,13 @@ struct ReadValue {
 struct GetResult {
   std::vector<ReadValue> values;
   std::string context;  // encoded
+  uint64_t now_ms = 0;  // in a linearizable keyspace
 };
 struct ScanRow {
   std::string key;
   std::vector<ReadValue> values;
   std::string context;
+  bool unsettled = false;
 };
 struct ScanResult {
   std::vector<ScanRow> rows;

@@ -96,6 +96,7 @@ struct FetchPage {
   bool without_values = false;
   // Set: rows without a higher counter are left out, except one that ends the page when many were. Not sent.
   uint64_t newer_than = 0;
+  bool tells_contested = false;
 
   // The lowest row key that it may hold.
   std::string first() const { return of_partition ? after : after + '\0'; }
@@ -108,6 +109,7 @@ struct FetchPageReply {
   uint64_t cut = 0;       // the stable cut under which it was read
   bool queues =
       false;  // several questions of one node may wait for the sender's pace; 0.2 keeps only the last
+  std::vector<uint32_t> contested = {};  // places in `rows`, ascending; see RegisterAcceptor::Contested
 };
 
 // Anti-entropy (exchange.h).

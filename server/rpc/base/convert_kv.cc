@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "server/core/coordinator/reason.h"
 #include "storage/format/register_codec.h"
 
 namespace gyre {
@@ -52,16 +53,18 @@ void FromValues(std::vector<ReadValue>&& values, google::protobuf::RepeatedPtrFi
   }
 }
 
-absl::StatusOr<Call> ToScan(auto& request, std::optional<ScanCall::Range> range) {
+// Fills in what scans and ranges have in common.
+absl::StatusOr<Call> ToScan(auto& request, ScanCall call) {
   auto r = ToReplicaCount("r", request.has_r(), request.r());
   if (!r.ok()) return r.status();
-  return ScanCall{.keyspace = std::move(*request.mutable_keyspace()),
-                  .prefix = std::move(*request.mutable_prefix()),
-                  .cursor = std::move(*request.mutable_cursor()),
-                  .limit = request.limit(),
-                  .keys_only = request.keys_only(),
-                  .r = *r,
-                  .range = std::move(range)};
+  call.keyspace = std::move(*request.mutable_keyspace());
+  call.prefix = std::move(*request.mutable_prefix());
+  call.cursor = std::move(*request.mutable_cursor());
+  call.limit = request.limit();
+  call.keys_only = request.keys_only();
+  call.r = *r;
+  call.mark_unsettled = request.mark_unsettled();
+  return call;
 }
 
 // By which a write is known again.
@@ -81,7 +84,7 @@ void FromAttempt(const auto& call, auto& request) {
 
 // Only those of linearizable keys are forwarded.
 GetResult ToGet(v1::GetReply& reply) {
-  GetResult get = {.context = std::move(*reply.mutable_context())};
+  GetResult get = {.context = std::move(*reply.mutable_context()), .now_ms = reply.now_ms()};
   for (v1::Value& value : *reply.mutable_values()) {
     get.values.push_back(
         {std::move(*value.mutable_value()), {kRegisterActor, value.version()}, value.expires_at_ms()});
@@ -160,7 +163,8 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .version_above = request.version_above(),
                   .keep_expiry = request.keep_expiry(),
                   .tell_value_found = request.tell_value_found(),
-                  .else_expires_ms = request.else_expires_at_ms()};
+                  .else_expires_ms = request.else_expires_at_ms(),
+                  .not_after_ms = request.not_after_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -187,7 +191,8 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
                      .key = std::move(*request.mutable_key()),
                      .w = *w,
                      .strict = request.strict(),
-                     .tell_value_found = request.tell_value_found()};
+                     .tell_value_found = request.tell_value_found(),
+                     .not_after_ms = request.not_after_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -206,11 +211,15 @@ absl::StatusOr<Call> ToCall(v1::AddRequest&& request) {
   return call;
 }
 
-absl::StatusOr<Call> ToCall(v1::ScanRequest&& request) { return ToScan(request, std::nullopt); }
+absl::StatusOr<Call> ToCall(v1::ScanRequest&& request) {
+  return ToScan(request, {.after_key = std::move(*request.mutable_after_key()),
+                          .first_token = request.first_token(),
+                          .last_token = request.has_last_token() ? request.last_token() : UINT64_MAX});
+}
 
 absl::StatusOr<Call> ToCall(v1::RangeRequest&& request) {
-  return ToScan(request, ScanCall::Range{std::move(*request.mutable_from()), std::move(*request.mutable_to()),
-                                         request.reverse()});
+  return ToScan(request, {.range = ScanCall::Range{std::move(*request.mutable_from()),
+                                                   std::move(*request.mutable_to()), request.reverse()}});
 }
 
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
@@ -235,6 +244,12 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
       return ToCall(std::move(*request.mutable_put_keeping()));
     case v1::SessionRequest::kDeleteIf:
       return ToCall(std::move(*request.mutable_delete_if()));
+    case v1::SessionRequest::kDeleteInTime:
+      return ToCall(std::move(*request.mutable_delete_in_time()));
+    case v1::SessionRequest::kScanExactly:
+      return ToCall(std::move(*request.mutable_scan_exactly()));
+    case v1::SessionRequest::kRangeExactly:
+      return ToCall(std::move(*request.mutable_range_exactly()));
     case v1::SessionRequest::CALL_NOT_SET:
       break;
   }
@@ -256,6 +271,7 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   request.set_keep_expiry(call.keep_expiry);
   request.set_tell_value_found(call.tell_value_found);
   request.set_else_expires_at_ms(call.else_expires_ms);
+  request.set_not_after_ms(call.not_after_ms);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
 
@@ -268,6 +284,7 @@ void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {
   FromAttempt(call, request);
   if (call.if_version) request.set_if_version(*call.if_version);
   request.set_tell_value_found(call.tell_value_found);
+  request.set_not_after_ms(call.not_after_ms);
 }
 
 void FromCall(PutCall&& call, v1::AddRequest& request) {
@@ -308,6 +325,7 @@ void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::DeleteReply& re
 
 void FromResult(GetResult&& result, uint64_t layout_epoch, v1::GetReply& reply) {
   FromValues(std::move(result.values), *reply.mutable_values());
+  reply.set_now_ms(result.now_ms);
   reply.set_context(std::move(result.context));
   reply.set_layout_epoch(layout_epoch);
 }
@@ -319,6 +337,7 @@ void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply
     to.set_key(std::move(row.key));
     FromValues(std::move(row.values), *to.mutable_values());
     to.set_context(std::move(row.context));
+    to.set_unsettled(row.unsettled);
   }
   reply.set_next_cursor(std::move(result.next_cursor));
   reply.set_layout_epoch(layout_epoch);
@@ -342,6 +361,7 @@ void FromResult(CallResult&& result, v1::SessionReply& reply) {
   if (!result.status.ok()) {
     reply.set_code(static_cast<uint32_t>(result.status.code()));
     reply.set_message(std::string(result.status.message()));
+    reply.set_reason(static_cast<v1::Reason>(FailureReasonOf(result.status)));
     if (const std::optional<Acks> acks = AcksOf(result.status))
       FromAcks(*acks, *reply.mutable_acknowledgements());
     if (result.refusal) FromRefusal(std::move(result), *reply.mutable_refusal());
@@ -360,6 +380,7 @@ CallResult ToResult(v1::SessionReply&& reply) {
   if (reply.code() != 0) {
     CallResult failed = {.status =
                              absl::Status(static_cast<absl::StatusCode>(reply.code()), reply.message())};
+    failed.status = WithFailureReason(std::move(failed.status), static_cast<FailureReason>(reply.reason()));
     if (reply.has_refusal()) failed.refusal = {reply.refusal().version(), reply.refusal().stamp_ms()};
     if (reply.refusal().has_found()) failed.result = ToGet(*reply.mutable_refusal()->mutable_found());
     if (!reply.has_acknowledgements()) return failed;

@@ -54,7 +54,9 @@ absl::StatusOr<peer::FetchPageReply> ToPageReply(v1::FetchPageReply&& from) {
                                 .complete = from.complete(),
                                 .skipped = from.skipped(),
                                 .cut = from.cut(),
-                                .queues = from.queues()};
+                                .queues = from.queues(),
+                                .contested = {from.contested().begin(), from.contested().end()}};
+  if (!std::ranges::is_sorted(reply.contested)) return Refused("contested rows are not in order");
   if (absl::Status status = ToRows(*from.mutable_rows(), reply.rows); !status.ok()) return status;
   return reply;
 }
@@ -166,7 +168,9 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                      page.move(),
                                      page.of_partition(),
                                      page.reverse(),
-                                     page.without_values()};
+                                     page.without_values(),
+                                     /*newer_than=*/0,
+                                     page.tells_contested()};
       return message;
     }
     case v1::PeerMessage::kFetchPageReply: {

@@ -165,6 +165,7 @@ struct ToWire {
     page.set_of_partition(from.of_partition);
     page.set_reverse(from.reverse);
     page.set_without_values(from.without_values);
+    page.set_tells_contested(from.tells_contested);
   }
   void operator()(peer::FetchPageReply& from) const {
     v1::FetchPageReply& reply = *to.mutable_fetch_page_reply();
@@ -172,6 +173,7 @@ struct ToWire {
     reply.set_complete(from.complete);
     reply.set_skipped(from.skipped);
     reply.set_queues(from.queues);
+    reply.mutable_contested()->Add(from.contested.begin(), from.contested.end());
     reply.set_cut(from.cut);
     FromRows(from.rows, *reply.mutable_rows());
   }

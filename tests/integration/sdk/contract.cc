@@ -60,6 +60,47 @@ class Contract : public testing::Test {
   InMemory memory_;
 };
 
+TEST_F(Contract, AWriteMayBeBoundToTheClustersTime) {
+  gyre::Client client = In("exact");
+  const uint64_t now_ms = client.Get(key)->now_ms;
+  ASSERT_TRUE(client.Put(key, "in time", {.not_after_ms = now_ms + 60'000}).ok());
+  for (const absl::Status& late : {client.Put(key, "late", {.not_after_ms = now_ms - 60'000}).status(),
+                                   client.Delete(key, {.not_after_ms = now_ms - 60'000}).status()}) {
+    EXPECT_EQ(late.code(), Code::kAborted);
+    EXPECT_EQ(gyre::ReasonOf(late), gyre::Reason::kTooLate);
+  }
+  EXPECT_THAT(Values(client), ElementsAre("in time"));
+  EXPECT_EQ(In("default").Put(key, "v", {.not_after_ms = now_ms}).status().code(), Code::kInvalidArgument);
+  EXPECT_EQ(gyre::ReasonOf(In("missing").Get(key).status()), gyre::Reason::kNoSuchKeyspace);
+}
+
+TEST_F(Contract, AScanMayBeDividedAndMayBeginBehindAKey) {
+  gyre::Client client = In("exact");
+  for (int i = 0; i < 40; ++i) ASSERT_TRUE(client.Put(key + std::to_string(i), "v").ok());
+  const Strings all = KeysOf(client.Rows(gyre::ScanOptions{.prefix = key, .settled = true}));
+  ASSERT_EQ(all.size(), 40u);
+  constexpr uint64_t kHalf = UINT64_MAX / 2;
+  const Strings low =
+      KeysOf(client.Rows(gyre::ScanOptions{.prefix = key, .page_rows = 3, .last_token = kHalf}));
+  const Strings high = KeysOf(client.Rows(gyre::ScanOptions{.prefix = key, .first_token = kHalf + 1}));
+  ASSERT_FALSE(low.empty() || high.empty());
+  EXPECT_EQ(low, Strings(all.begin(), all.end() - std::ssize(high)));
+  EXPECT_EQ(KeysOf(client.Rows(gyre::ScanOptions{.prefix = key, .page_rows = 3, .after_key = low.back()})),
+            high);
+  EXPECT_THAT(KeysOf(client.Rows(gyre::ScanOptions{.after_key = high.back(), .last_token = kHalf})),
+              ElementsAre("INVALID_ARGUMENT"));
+}
+
+TEST_F(Contract, CallsThatAreStartedTogetherAreAllAnswered) {
+  gyre::Client client = In("default");
+  std::vector<std::future<absl::StatusOr<gyre::PutResult>>> puts;
+  gyre::Client::Together([&] {
+    for (int i = 0; i < 10; ++i) puts.push_back(client.StartPut(key + std::to_string(i), "v"));
+    EXPECT_EQ(client.Get(key).status().code(), Code::kFailedPrecondition);
+  });
+  for (auto& put : puts) EXPECT_TRUE(put.get().ok());
+}
+
 TEST_F(Contract, AContextReplacesOnlyWhatItHasSeen) {
   gyre::Client client = In("default");
   const std::string empty = client.Get(key)->context;
