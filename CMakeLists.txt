@@ -55,9 +55,22 @@ target_precompile_headers(gyre_core PRIVATE <absl/container/flat_hash_map.h> <ab
 if(CMAKE_UNITY_BUILD)  # as one piece each, they read their headers once anyway
   set_target_properties(gyre_cli gyre_core PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 endif()
+if(core IN_LIST GYRE_SHARED_FOLDERS)  # then it is compiled file by file
+  set_target_properties(gyre_core PROPERTIES DISABLE_PRECOMPILE_HEADERS OFF)
+endif()
 
 gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
+
+if(GYRE_BUILD_DYNAMODB)
+  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS Boost::headers absl::strings absl::flat_hash_set OpenSSL::Crypto)
+  gyre_folder(dynamodb_api   client/dynamodb/api   WITH ../table      NEEDS gyre_dynamodb_item gyre_client)
+  gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api OpenSSL::SSL ZLIB::ZLIB)
+  gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog)
+  gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb ${GYRE_ALLOCATOR})
+  target_compile_options(gyre_dynamodb_item PRIVATE $<$<CONFIG:Release>:-O2>)
+  gyre_build_fast(gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)
+endif()
 
 gyre_build_fast(gyred gyre gyre_console gyre_http gyre_security gyre_server gyre_backup gyre_cli)
 

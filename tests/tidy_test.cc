@@ -79,6 +79,14 @@ const Floor kFloors[] = {
     // What is installed must not drag gRPC or the protocol into the builds of the SDK's users.
     {"client/include/gyre/mocks/", {"gyre/"}, {"absl/status/", "gmock/"}},
     {"client/include/", {"gyre/"}, {"absl/status/"}},
+    {"client/dynamodb/item/", {"client/dynamodb/"}, {"absl/strings/", "boost/json/", "openssl/sha.h"}},
+    {"client/dynamodb/expression/", {"client/dynamodb/"}, {"absl/container/", "absl/strings/"}},
+    {"client/dynamodb/table/", {"client/dynamodb/", "gyre/"}, {"absl/", "boost/json/"}},
+    {"client/dynamodb/api/", {"client/dynamodb/", "gyre/"}, {"absl/", "boost/json/"}},
+    {"client/dynamodb/",
+     {"client/dynamodb/", "gyre/", "proto/standard_files.h"},
+     {"absl/", "boost/asio/", "boost/beast/", "openssl/", "spdlog/", "arpa/", "sys/", "poll.h", "pthread.h",
+      "signal.h", "zlib.h"}},
     {"client/backup/",
      {"client/", "gyre/", "proto/typed/", "storage/causal/", "storage/files/", "storage/format/"},
      {"absl/", "nlohmann/", "sys/", "dirent.h", "fcntl.h", "unistd.h"}},
@@ -91,8 +99,8 @@ const Floor kFloors[] = {
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "pthread.h", "unistd.h"}},
 };
 
-// The rooms of the server and of the command line, each from the bottom. A file may include those of its own
-// room, and of the rooms before it.
+// The rooms of the server, the command line and the DynamoDB front, each from the bottom. A file may include
+// those of its own room, and of the rooms before it.
 const std::string_view kRooms[] = {"server/core/base/",
                                    "server/core/layout/",
                                    "server/core/message/",
@@ -121,7 +129,13 @@ const std::string_view kRooms[] = {"server/core/base/",
                                    "client/cli/cluster/",
                                    "client/cli/shell/",
                                    "client/cli/bench/",
-                                   "client/cli/"};
+                                   "client/cli/",
+                                   "client/dynamodb/item/",
+                                   "client/dynamodb/expression/",
+                                   "client/dynamodb/table/",
+                                   "client/dynamodb/api/",
+                                   "client/dynamodb/http/",
+                                   "client/dynamodb/"};
 
 // What the code of files below `folder` must not say.
 struct Ban {
@@ -141,6 +155,8 @@ const Ban kBans[] = {
     {"ring/", kImpure, "arguments"},
     {"storage/causal/", kImpure, "arguments"},
     {"storage/format/", kImpure, "arguments"},
+    {"client/dynamodb/item/", kImpure, "arguments"},
+    {"client/dynamodb/expression/", kImpure, "arguments"},
     // g++ 12 destroys a temporary twice that is an argument inside a co_await expression.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
     {"server/front/", kInbox, "Lanes"},

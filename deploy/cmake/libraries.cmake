@@ -25,3 +25,7 @@ set(GYRE_ALLOCATOR "")
 if(NOT GYRE_SANITIZE)
   set(GYRE_ALLOCATOR PkgConfig::jemalloc)
 endif()
+
+# The DynamoDB front is built where its library is installed (deploy/dynamodb-packages). The Beast of Boost 1.74 can overlook its limit on a body.
+find_package(Boost 1.81 CONFIG QUIET)
+cmake_dependent_option(GYRE_BUILD_DYNAMODB "Build gyre-dynamodb" ON Boost_FOUND OFF)

@@ -26,18 +26,20 @@ install(FILES ${made}/gyred.8.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man8 COMPON
 install(FILES ${made}/completion.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME gyre COMPONENT cli)
 install(FILES ${made}/completion.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _gyre COMPONENT cli)
 install(FILES ${made}/completion.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d RENAME gyre.fish COMPONENT cli)
-# The units name gyred where it is installed, which `cmake --install --prefix` may say as late as this.
-foreach(unit gyred.service gyred@.service)
+# A unit names its program where that is installed, which `cmake --install --prefix` may say as late as this.
+function(gyre_unit unit name component)
   string(CONFIGURE [[
     get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}/" ABSOLUTE)
-    get_filename_component(program "@CMAKE_INSTALL_BINDIR@/gyred" ABSOLUTE BASE_DIR "${prefix}")
+    get_filename_component(program "@CMAKE_INSTALL_BINDIR@/@name@" ABSOLUTE BASE_DIR "${prefix}")
     file(READ "@gyre_files@/systemd/@unit@" text)
-    string(REPLACE "=/usr/bin/gyred " "=\"${program}\" " text "${text}")
+    string(REPLACE "=/usr/bin/@name@ " "=\"${program}\" " text "${text}")
     file(WRITE "$ENV{DESTDIR}${prefix}/lib/systemd/system/@unit@" "${text}")
   ]] follow_prefix @ONLY)
-  install(FILES ${gyre_files}/systemd/${unit} DESTINATION lib/systemd/system COMPONENT server)
-  install(CODE "${follow_prefix}" COMPONENT server)
-endforeach()
+  install(FILES ${gyre_files}/systemd/${unit} DESTINATION lib/systemd/system COMPONENT ${component})
+  install(CODE "${follow_prefix}" COMPONENT ${component})
+endfunction()
+gyre_unit(gyred.service gyred server)
+gyre_unit(gyred@.service gyred server)
 install(FILES ${gyre_files}/systemd/gyre.conf DESTINATION lib/sysusers.d COMPONENT server)
 install(FILES ${gyre_files}/prometheus/alerts.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/prometheus COMPONENT server)
 install(FILES ${gyre_files}/grafana/gyre.json DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/grafana COMPONENT server)
@@ -89,6 +91,22 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${gyre_files}/debian/library/trig
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA ${gyre_files}/debian/server/postinst ${gyre_files}/debian/server/prerm
     ${gyre_files}/debian/server/postrm)
 install(FILES ${gyre_files}/debian/gyred.toml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre COMPONENT server)
+
+if(GYRE_BUILD_DYNAMODB)
+  set(page ${made}/gyre-dynamodb.8)
+  add_custom_command(OUTPUT ${page}.gz COMMAND ${gyre_files}/man/gyre-dynamodb-page $<TARGET_FILE:gyre-dynamodb> > ${page}
+                     COMMAND gzip -9nf ${page} DEPENDS gyre-dynamodb ${gyre_files}/man/gyre-dynamodb-page VERBATIM)
+  add_custom_target(gyre_dynamodb_page ALL DEPENDS ${page}.gz)
+  add_dependencies(gyre_installable gyre_dynamodb_page)
+  install(TARGETS gyre-dynamodb COMPONENT dynamodb)
+  install(FILES ${page}.gz DESTINATION ${CMAKE_INSTALL_MANDIR}/man8 COMPONENT dynamodb)
+  gyre_unit(gyre-dynamodb.service gyre-dynamodb dynamodb)
+  list(APPEND CPACK_COMPONENTS_ALL dynamodb)
+  gyre_debian(dynamodb gyre-dynamodb "The DynamoDB front.\nApplications that were written for DynamoDB keep their tables in a Gyre\ncluster through this program.")
+  set(CPACK_DEBIAN_DYNAMODB_PACKAGE_DEPENDS adduser)
+  set(scripts ${gyre_files}/debian/dynamodb)
+  set(CPACK_DEBIAN_DYNAMODB_PACKAGE_CONTROL_EXTRA ${scripts}/postinst ${scripts}/prerm ${scripts}/postrm)
+endif()
 
 file(WRITE ${made}/changelog.Debian "gyre (${PROJECT_VERSION}-1) stable; urgency=medium
 

@@ -1,20 +1,21 @@
-# An image with gyred and gyre. Build it from the root of the tree: docker build -f deploy/docker/Dockerfile -t gyre .
+# An image with gyred, gyre and gyre-dynamodb. Build it from the root of the tree: docker build -f deploy/docker/Dockerfile -t gyre .
 FROM debian:12 AS build
 WORKDIR /src
-COPY deploy/install-packages deploy/packages deploy/
-RUN deploy/install-packages deploy/packages
+COPY deploy/install-packages deploy/packages deploy/dynamodb-packages deploy/
+RUN deploy/install-packages deploy/packages deploy/dynamodb-packages
 COPY . .
 RUN cmake --preset release && ninja -C build gyre_installable && cmake --install build --prefix /usr/local --strip \
-    --component server && cmake --install build --prefix /usr/local --strip --component cli
-# What the two programs are linked to, by the package that brings it.
-RUN ldd /usr/local/bin/gyred /usr/local/bin/gyre | awk '$3 ~ "^/" { print $3 }' | sort -u | xargs realpath \
+    --component server && cmake --install build --prefix /usr/local --strip --component cli \
+    && cmake --install build --prefix /usr/local --strip --component dynamodb
+# What the programs are linked to, by the package that brings it.
+RUN ldd /usr/local/bin/gyre* | awk '$3 ~ "^/" { print $3 }' | sort -u | xargs realpath \
     | xargs dpkg-query --search | cut -d: -f1 | sort -u >/runtime-packages
 
 FROM debian:12-slim
 RUN --mount=from=build,source=/runtime-packages,target=/runtime-packages \
     apt-get update && xargs apt-get install --yes --no-install-recommends </runtime-packages \
     && rm -rf /var/lib/apt/lists/*
-COPY --from=build /usr/local/bin/gyred /usr/local/bin/gyre /usr/local/bin/
+COPY --from=build /usr/local/bin/gyred /usr/local/bin/gyre /usr/local/bin/gyre-dynamodb /usr/local/bin/
 RUN install --directory --owner=65532 --group=65532 --mode=0750 /var/lib/gyre
 # By number, so that Kubernetes can see that it is not root.
 USER 65532:65532

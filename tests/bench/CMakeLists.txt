@@ -56,3 +56,8 @@ endif()
 
 add_executable(bench_many_keys many_keys.cc)
 target_link_libraries(bench_many_keys PRIVATE gyre_client)
+
+if(GYRE_BUILD_DYNAMODB)
+  add_executable(dynamodb_load EXCLUDE_FROM_ALL dynamodb_load.cc)
+  target_link_libraries(dynamodb_load PRIVATE gyre_dynamodb_http)
+endif()

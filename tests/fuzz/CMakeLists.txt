@@ -40,6 +40,9 @@ gyre_fuzz(members       NEEDS gyre_rpc     MUTATIONS 4000)
 gyre_fuzz(settings      NEEDS gyre_server  MUTATIONS 2000)
 gyre_fuzz(manifest      NEEDS gyre_backup  MUTATIONS 4000)
 gyre_fuzz(arguments     NEEDS gyre_cli     MUTATIONS 200)
+if(GYRE_BUILD_DYNAMODB)
+  gyre_fuzz(dynamodb    NEEDS gyre_dynamodb_item MUTATIONS 2000)
+endif()
 
 # Writes the samples of valid bytes into a corpus: `fuzz_samples tests/fuzz/corpus`.
 add_executable(fuzz_samples EXCLUDE_FROM_ALL samples.cc)

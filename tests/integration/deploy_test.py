@@ -42,7 +42,7 @@ class Units(unittest.TestCase):
         need("systemd-analyze")
         if "--offline" not in output("systemd-analyze", "--help"):
             raise unittest.SkipTest("skipped: this systemd-analyze cannot judge a unit that is not installed")
-        for unit in ("gyred.service", "gyred@.service"):
+        for unit in ("gyred.service", "gyred@.service", "gyre-dynamodb.service"):
             said = output("systemd-analyze", "security", "--offline=true", os.path.join(DEPLOY, "systemd", unit))
             exposure = float(re.search(r"Overall exposure level for \S+: ([0-9.]+)", said).group(1))
             self.assertLess(exposure, EXPOSURE_MAX, said)
@@ -97,7 +97,7 @@ class DebianPackages(unittest.TestCase):
                         for name in os.listdir(cls.directory) if name.endswith(".deb")}
 
     def test_there_are_four(self):
-        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-server", "libgyre-dev", "libgyre0.3"])
+        self.assertEqual(sorted(self.packages), ["gyre-cli", "gyre-dynamodb", "gyre-server", "libgyre-dev", "libgyre0.3"])
 
     def test_lintian_finds_no_error_and_no_warning(self):
         need("lintian")

@@ -1,0 +1,221 @@
+// Finds the operation, admits the request, and words its end.
+#include "client/dynamodb/api/api.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/dynamodb/api/json_writer.h"
+#include "client/dynamodb/api/operations.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+struct Served {
+  enum class Kind : uint8_t { kRead, kWrite, kBlocking };
+  std::string_view name;
+  Call::Operation run;
+  Kind kind = Kind::kBlocking;
+  size_t work_bytes = 256 << 10;  // for what it reads from the cluster
+};
+constexpr Served kServed[] = {{"GetItem", GetItem, Served::Kind::kRead},
+                              {"PutItem", PutItem, Served::Kind::kWrite},
+                              {"UpdateItem", UpdateItem, Served::Kind::kWrite},
+                              {"DeleteItem", DeleteItem, Served::Kind::kWrite},
+                              {"Query", Query, Served::Kind::kRead, 4 << 20},
+                              {"Scan", Scan, Served::Kind::kRead, 4 << 20},
+                              {"BatchGetItem", BatchGetItem, Served::Kind::kRead, 24 << 20},
+                              {"BatchWriteItem", BatchWriteItem, Served::Kind::kWrite, 2 << 20},
+                              {"CreateTable", CreateTable},
+                              {"UpdateTable", UpdateTable},
+                              {"DeleteTable", DeleteTable},
+                              {"DescribeTable", DescribeTable},
+                              {"ListTables", ListTables},
+                              {"UpdateTimeToLive", UpdateTimeToLive},
+                              {"DescribeTimeToLive", DescribeTimeToLive},
+                              {"TagResource", TagResource},
+                              {"UntagResource", UntagResource},
+                              {"ListTagsOfResource", ListTagsOfResource},
+                              {"DescribeEndpoints", DescribeEndpoints},
+                              {"DescribeLimits", DescribeLimits},
+                              {"DescribeContinuousBackups", DescribeContinuousBackups}};
+
+constexpr size_t kBytesPerBodyByte = 20;  // as JSON, as values, and as the rows that are sent
+constexpr size_t kBlockingBodyBytesMax = 256 << 10;
+constexpr size_t kBlockingWorkBytes =
+    16 << 20;  // these have their own, so that a slow change of keyspaces holds up no item
+constexpr std::chrono::seconds kWaitToBeginMax{5};
+
+// What the names of DynamoDB's other operations contain, and what to say of them.
+constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
+    {"Transact",
+     "transactions; keep what must change together in one item, and write it with a ConditionExpression"},
+    {"Statement", "PartiQL; use GetItem, Query, Scan, PutItem, UpdateItem and DeleteItem"},
+    {"Stream", "streams; poll an index on the time of the last change instead"},
+    {"GetRecords", "streams; poll an index on the time of the last change instead"},
+    {"ShardIterator", "streams; poll an index on the time of the last change instead"},
+    {"Backup", "DynamoDB's backups; use gyre cluster backup"},
+    {"Restore", "DynamoDB's backups; use gyre cluster restore"},
+    {"Export", "exports; use Scan, or gyre cluster backup"},
+    {"Import", "imports; use BatchWriteItem"},
+    {"GlobalTable", "global tables; give the cluster nodes in several zones instead"},
+    {"Vector", "vector search; keep the vectors in a search engine"}};
+
+Error Unsupported(std::string_view operation) {
+  for (const auto& [part, why] : kRefused) {
+    if (operation.find(part) != std::string_view::npos)
+      return {Error::Kind::kUnknownOperation,
+              Join(Quoted(operation), " is refused: Gyre does not support ", why)};
+  }
+  return {Error::Kind::kUnknownOperation, Join("Gyre has no operation ", Quoted(operation),
+                                               "; docs/using/dynamodb.md lists those that it has")};
+}
+
+struct WireError {
+  std::string_view prefix;
+  std::string_view name;
+  int http_status = 400;
+};
+
+WireError WireErrorOf(Error::Kind kind) {
+  constexpr std::string_view kDynamoDb = "com.amazonaws.dynamodb.v20120810#";
+  constexpr std::string_view kService = "com.amazon.coral.service#";
+  switch (kind) {
+    case Error::Kind::kValidation:
+      return {"com.amazon.coral.validate#", "ValidationException"};
+    case Error::Kind::kSerialization:
+      return {kService, "SerializationException"};
+    case Error::Kind::kNotFound:
+      return {kDynamoDb, "ResourceNotFoundException"};
+    case Error::Kind::kInUse:
+      return {kDynamoDb, "ResourceInUseException"};
+    case Error::Kind::kLimitExceeded:
+      return {kDynamoDb, "LimitExceededException"};
+    case Error::Kind::kConditionFailed:
+      return {kDynamoDb, "ConditionalCheckFailedException"};
+    case Error::Kind::kCollectionFull:
+      return {kDynamoDb, "ItemCollectionSizeLimitExceededException"};
+    case Error::Kind::kUnknownOperation:
+      return {kService, "UnknownOperationException"};
+    case Error::Kind::kNoSignature:
+      return {kService, "MissingAuthenticationTokenException"};
+    case Error::Kind::kBadSignature:
+      return {kService, "InvalidSignatureException"};
+    case Error::Kind::kUnknownKey:
+      return {kService, "UnrecognizedClientException"};
+    case Error::Kind::kAccessDenied:
+      return {kService, "AccessDeniedException"};
+    case Error::Kind::kThrottled:
+      return {"com.amazon.coral.availability#", "ThrottlingException"};
+    case Error::Kind::kUnavailable:
+    case Error::Kind::kNoKeyspace:
+      return {kService, "ServiceUnavailable", 503};
+    case Error::Kind::kInternal:
+      break;
+  }
+  return {kDynamoDb, "InternalServerError", 500};
+}
+
+}  // namespace
+
+ApiReply ReplyOf(const Error& error) {
+  const WireError wire = WireErrorOf(error.kind());
+  JsonWriter json;
+  AppendJsonString(Join(wire.prefix, wire.name), json.Member("__type"));
+  AppendJsonString(error.message(), json.Member("message"));
+  if (!error.item_json().empty()) json.Member("Item") += error.item_json();
+  return {wire.http_status, json.Finish()};
+}
+
+Api::Api(Tables tables, std::function<void(std::function<void()>)> run_blocking, size_t work_bytes)
+    : tables_(tables),
+      run_blocking_(std::move(run_blocking)),
+      turnstile_(work_bytes),
+      blocking_turnstile_(kBlockingWorkBytes),
+      counters_(std::size(kServed) + 1) {}
+
+void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
+  const auto arrived = std::chrono::steady_clock::now();
+  const Served* const served = std::ranges::find(kServed, request.operation, &Served::name);
+  const auto number = static_cast<size_t>(served - kServed);
+  const bool blocks = served != std::end(kServed) && served->kind == Served::Kind::kBlocking;
+  if (served == std::end(kServed) || (blocks && request.body.size() > kBlockingBodyBytesMax)) {
+    const Error refusal =
+        blocks ? Invalid("a request about a table may have 256 KB") : Unsupported(request.operation);
+    Count(number, refusal, {});
+    return done(ReplyOf(refusal));
+  }
+  Turnstile& turnstile = blocks ? blocking_turnstile_ : turnstile_;
+  const size_t bytes = served->work_bytes + kBytesPerBodyByte * request.body.size();
+  auto call = std::make_shared<Call>(
+      tables_, served->run, std::move(request),
+      [=, this, &turnstile, done = std::move(done)](const Failure& failure, std::string json) {
+        Count(number, failure, std::chrono::steady_clock::now() - arrived);
+        done(failure ? ReplyOf(*failure)
+                     : ApiReply{.body = std::move(json), .is_of_read = served->kind == Served::Kind::kRead});
+        turnstile.Leave(bytes);
+      });
+  std::function<void()> begin = [call = std::move(call), arrived] {
+    if (std::chrono::steady_clock::now() - arrived < kWaitToBeginMax) return call->Run();
+    call->Fail({Error::Kind::kThrottled,
+                "this front had no room for the request within five seconds; nothing was changed. Send fewer "
+                "at a time, or run more fronts"});
+  };
+  if (blocks) begin = [this, begin] { run_blocking_(begin); };
+  turnstile.Enter(bytes, std::move(begin));
+}
+
+ApiReply Api::Refuse(const Error& error) {
+  Count(std::size(kServed), error, {});
+  return ReplyOf(error);
+}
+
+void Api::Count(size_t operation, const Failure& failure, std::chrono::steady_clock::duration took) {
+  Counters& counters = counters_[operation];
+  // Clients cannot tell these two apart, so they are one series.
+  const auto kind = [&] {
+    return failure->kind() == Error::Kind::kNoKeyspace ? Error::Kind::kUnavailable : failure->kind();
+  };
+  ++(failure ? counters.by_result[static_cast<size_t>(kind())] : counters.by_result.back());
+  ++counters.by_time[static_cast<size_t>(
+      std::ranges::lower_bound(kSecondsBounds, std::chrono::duration<double>(took).count()) -
+      kSecondsBounds.begin())];
+  counters.microseconds += static_cast<uint64_t>(took / std::chrono::microseconds(1));
+}
+
+std::string Api::Metrics() const {
+  std::string requests =
+      "# HELP gyre_dynamodb_requests_total Requests that were answered, by operation and by OK or the type "
+      "of the error.\n"
+      "# TYPE gyre_dynamodb_requests_total counter\n";
+  std::string times =
+      "# HELP gyre_dynamodb_request_seconds From the arrival of a whole request to its reply.\n"
+      "# TYPE gyre_dynamodb_request_seconds histogram\n";
+  for (size_t number = 0; number < counters_.size(); ++number) {
+    const Counters& counters = counters_[number];
+    const std::string labels =
+        Join("{operation=\"", number < std::size(kServed) ? kServed[number].name : "other", "\"");
+    bool any = false;
+    for (size_t result = 0; result < counters.by_result.size(); ++result) {
+      const std::string_view name =
+          result + 1 == counters.by_result.size() ? "OK" : WireErrorOf(static_cast<Error::Kind>(result)).name;
+      if (counters.by_result[result] == 0) continue;
+      requests += Join("gyre_dynamodb_requests_total", labels, ",result=\"", name, "\"} ",
+                       counters.by_result[result].load(), "\n");
+      any = true;
+    }
+    if (!any) continue;
+    uint64_t count = 0;
+    for (size_t bucket = 0; bucket < counters.by_time.size(); ++bucket) {
+      count += counters.by_time[bucket];
+      times +=
+          Join("gyre_dynamodb_request_seconds_bucket", labels, ",le=\"",
+               bucket < kSecondsBounds.size() ? Join(kSecondsBounds[bucket]) : "+Inf", "\"} ", count, "\n");
+    }
+    times += Join("gyre_dynamodb_request_seconds_sum", labels, "} ",
+                  std::to_string(static_cast<double>(counters.microseconds) / 1e6), "\n");
+    times += Join("gyre_dynamodb_request_seconds_count", labels, "} ", count, "\n");
+  }
+  return requests + times;
+}
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,81 @@
+// One request on its way through an operation.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/dynamodb/api/grants.h"
+#include "client/dynamodb/item/fields.h"
+#include "client/dynamodb/table/catalog.h"
+#include "client/dynamodb/table/item_writer.h"
+
+namespace gyre::dynamodb {
+
+// What the operations work with. All three outlive every call.
+struct Tables {
+  Cluster& cluster;
+  Catalog& catalog;
+  ItemWriter& writer;
+};
+
+struct ApiRequest {
+  std::string operation;  // such as "PutItem"
+  std::string body;
+  std::shared_ptr<const Grants> grants;
+  std::string host = {};  // as the client calls this front
+};
+
+// An operation ends its call exactly once: by Reply or Fail, or by throwing from a function that the call
+// runs.
+class Call : public std::enable_shared_from_this<Call> {
+ public:
+  using Operation = void (*)(const std::shared_ptr<Call>& call, Fields& request);
+  using Done = std::function<void(Failure, std::string json)>;
+
+  Call(Tables tables, Operation operation, ApiRequest request, Done done)
+      : tables_(tables), operation_(operation), request_(std::move(request)), done_(std::move(done)) {}
+
+  // Parses the body, and runs the operation. The JSON lives only until that returns.
+  void Run();
+
+  void Reply(std::string json) { done_(std::nullopt, std::move(json)); }
+  // The operation has changed nothing, unless it is an InternalServerError.
+  void Fail(Error error);
+
+  // Runs `then` with the descriptions of these active tables, at once if they are cached. It may throw Error.
+  void WithTables(const std::vector<std::string>& names, std::function<void(std::vector<TableRef>)> then);
+  template <typename Then>
+  void WithTable(const std::string& name, Then then) {
+    if (TableRef table = CachedTable(name)) return then(table);
+    WithTables({name}, [then = std::move(then)](const std::vector<TableRef>& tables) mutable {
+      then(tables.front());
+    });
+  }
+
+  const Tables& tables() const { return tables_; }
+  Client& client() const { return tables_.cluster.client; }
+  const Grants& grants() const { return *request_.grants; }
+  const std::string& host() const { return request_.host; }
+
+ private:
+  TableRef CachedTable(const std::string& name);
+
+  const Tables tables_;
+  const Operation operation_;
+  const ApiRequest request_;
+  const Done done_;
+  bool used_cache_ = false;
+  bool avoids_cache_ = false;
+};
+using CallRef = std::shared_ptr<Call>;
+
+// The name of a table or an index; throws a ValidationException if none can be called so. `what` names the
+// parameter.
+std::string CheckedName(std::string_view name, std::string_view what);
+// From a name or an ARN. It is checked that the caller may do `verb` there.
+std::string TableNamed(const Call& call, std::string_view name_or_arn, Verb verb);
+std::string ArnOfTable(std::string_view name);
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,33 @@
+// The operations of the API. Each reads its parameters from `request`, and ends its call as call.h says.
+#pragma once
+
+#include "client/dynamodb/api/call.h"
+
+namespace gyre::dynamodb {
+
+// These never block.
+void GetItem(const CallRef& call, Fields& request);
+void PutItem(const CallRef& call, Fields& request);
+void UpdateItem(const CallRef& call, Fields& request);
+void DeleteItem(const CallRef& call, Fields& request);
+void BatchGetItem(const CallRef& call, Fields& request);
+void BatchWriteItem(const CallRef& call, Fields& request);
+void Query(const CallRef& call, Fields& request);
+void Scan(const CallRef& call, Fields& request);
+
+// These do.
+void CreateTable(const CallRef& call, Fields& request);
+void UpdateTable(const CallRef& call, Fields& request);
+void DeleteTable(const CallRef& call, Fields& request);
+void DescribeTable(const CallRef& call, Fields& request);
+void ListTables(const CallRef& call, Fields& request);
+void UpdateTimeToLive(const CallRef& call, Fields& request);
+void DescribeTimeToLive(const CallRef& call, Fields& request);
+void TagResource(const CallRef& call, Fields& request);
+void UntagResource(const CallRef& call, Fields& request);
+void ListTagsOfResource(const CallRef& call, Fields& request);
+void DescribeEndpoints(const CallRef& call, Fields& request);
+void DescribeLimits(const CallRef& call, Fields& request);
+void DescribeContinuousBackups(const CallRef& call, Fields& request);
+
+}  // namespace gyre::dynamodb

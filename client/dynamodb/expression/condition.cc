@@ -1,0 +1,146 @@
+// Checks and evaluates conditions.
+#include "client/dynamodb/expression/condition.h"
+
+#include <algorithm>
+#include <cstring>
+#include <optional>
+#include <utility>
+
+#include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/number.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+// An operand, evaluated. It has no value where a path leads nowhere.
+class Evaluated {
+ public:
+  Evaluated(const Operand& operand, const Item& item) {
+    if (operand.kind != Operand::Kind::kSize) {
+      found_ = operand.kind == Operand::Kind::kPath ? Follow(item, operand.path) : operand.constant.get();
+      return;
+    }
+    const Value* const of = Evaluated(operand.arguments.front(), item).found_;
+    if (of == nullptr || of->type == Type::kNumber || of->type == Type::kBool || of->type == Type::kNull)
+      return;
+    const size_t size = std::max({of->bytes.size(), of->names.size(), of->elements.size()});
+    size_ = Value{.type = Type::kNumber, .bytes = PackNumber(std::to_string(size))};
+  }
+
+  const Value* get() const { return size_ ? &*size_ : found_; }
+
+ private:
+  const Value* found_ = nullptr;
+  std::optional<Value> size_;
+};
+
+bool AreEqual(const Value* left, const Value* right) {
+  return left != nullptr && right != nullptr && *left == *right;
+}
+
+// Unordered where they cannot be compared, so that <, <=, > and >= are all false.
+std::partial_ordering OrderOf(const Value* left, const Value* right) {
+  if (left == nullptr || right == nullptr || left->type != right->type || !IsOrdered(left->type))
+    return std::partial_ordering::unordered;
+  return left->bytes <=> right->bytes;
+}
+
+bool AreTexts(const Value& left, const Value& right) {
+  return left.type == right.type && (left.type == Type::kString || left.type == Type::kBinary);
+}
+
+bool Contains(const Value& whole, const Value& part) {
+  // memmem takes linear time, and std::string::find does not.
+  if (AreTexts(whole, part))
+    return memmem(whole.bytes.data(), whole.bytes.size(), part.bytes.data(), part.bytes.size()) != nullptr;
+  if (IsSet(whole.type))
+    return MemberTypeOf(whole.type) == part.type && std::ranges::binary_search(whole.names, part.bytes);
+  return whole.type == Type::kList && std::ranges::find(whole.elements, part) != whole.elements.end();
+}
+
+bool ComparisonHolds(const Condition& condition, const Item& item) {
+  using enum Condition::Kind;
+  const Evaluated first(condition.operands.front(), item);
+  const Value* const left = first.get();
+  if (condition.kind == kExists || condition.kind == kNotExists)
+    return (left != nullptr) == (condition.kind == kExists);
+  const Evaluated second(condition.operands[1], item);
+  const Value* const right = second.get();
+  const bool both = left != nullptr && right != nullptr;
+  switch (condition.kind) {
+    case kEqual:
+      return AreEqual(left, right);
+    case kUnequal:
+      return !AreEqual(left, right);
+    case kLess:
+      return std::is_lt(OrderOf(left, right));
+    case kLessOrEqual:
+      return std::is_lteq(OrderOf(left, right));
+    case kGreater:
+      return std::is_gt(OrderOf(left, right));
+    case kGreaterOrEqual:
+      return std::is_gteq(OrderOf(left, right));
+    case kBetween:
+      return std::is_gteq(OrderOf(left, right)) &&
+             std::is_lteq(OrderOf(left, Evaluated(condition.operands[2], item).get()));
+    case kIn:
+      return std::any_of(condition.operands.begin() + 1, condition.operands.end(),
+                         [&](const Operand& each) { return AreEqual(left, Evaluated(each, item).get()); });
+    case kHasType:
+      return both && right->type == Type::kString && right->bytes == NameOf(left->type);
+    case kBeginsWith:
+      return both && AreTexts(*left, *right) && left->bytes.starts_with(right->bytes);
+    default:
+      return both && Contains(*left, *right);
+  }
+}
+
+void AddPaths(const std::vector<Operand>& operands, std::vector<const Path*>& paths) {
+  for (const Operand& operand : operands) {
+    if (operand.kind == Operand::Kind::kPath) paths.push_back(&operand.path);
+    AddPaths(operand.arguments, paths);
+  }
+}
+
+}  // namespace
+
+Condition Compare(Condition::Kind kind, std::string_view name, std::vector<Operand> operands) {
+  using enum Condition::Kind;
+  for (const Operand& operand : operands) {
+    if (operand.constant == nullptr) continue;
+    const Type type = operand.constant->type;
+    const bool unfit = (kind >= kLess && kind <= kBetween && !IsOrdered(type)) ||
+                       (kind == kBeginsWith && type != Type::kString && type != Type::kBinary) ||
+                       (kind == kHasType && &operand == &operands[1] && type != Type::kString);
+    if (unfit) throw Invalid(name, " cannot take an operand of type ", NameOf(type));
+  }
+  if ((kind == kExists || kind == kNotExists) && operands[0].kind != Operand::Kind::kPath)
+    throw Invalid(name, " needs a document path as its operand");
+  if (kind == kHasType && operands[1].constant != nullptr && !TypeNamed(operands[1].constant->bytes))
+    throw Invalid(name, " got ", Quoted(operands[1].constant->bytes),
+                  ", which is none of S, N, B, BOOL, NULL, SS, NS, BS, L and M");
+  if (kind == kBetween && operands[1].constant != nullptr && operands[2].constant != nullptr) {
+    if (operands[1].constant->type != operands[2].constant->type)
+      throw Invalid("the bounds of BETWEEN must have the same type");
+    if (operands[1].constant->bytes > operands[2].constant->bytes)
+      throw Invalid("the lower bound of BETWEEN is above its upper bound");
+  }
+  return {.kind = kind, .operands = std::move(operands)};
+}
+
+bool Holds(const Condition& condition, const Item& item) {
+  const auto holds = [&](const Condition& part) { return Holds(part, item); };
+  if (condition.kind == Condition::Kind::kAnd) return std::ranges::all_of(condition.parts, holds);
+  if (condition.kind == Condition::Kind::kOr) return std::ranges::any_of(condition.parts, holds);
+  if (condition.kind == Condition::Kind::kNot) return !holds(condition.parts.front());
+  return ComparisonHolds(condition, item);
+}
+
+std::vector<const Path*> PathsIn(const Condition& condition) {
+  std::vector<const Path*> paths;
+  AddPaths(condition.operands, paths);
+  for (const Condition& part : condition.parts) std::ranges::copy(PathsIn(part), std::back_inserter(paths));
+  return paths;
+}
+
+}  // namespace gyre::dynamodb

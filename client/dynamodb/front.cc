@@ -1,0 +1,223 @@
+// Routes HTTP requests, reads the files, and runs the jobs.
+#include "client/dynamodb/front.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <fstream>
+#include <spdlog/spdlog.h>
+#include <system_error>
+#include <utility>
+
+#include "client/dynamodb/http/signature.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr std::string_view kTargetPrefix = "DynamoDB_20120810.";
+constexpr size_t kWorkers = 8;
+constexpr size_t kFileBytesMax = 4 << 20;
+constexpr std::chrono::seconds kAdminTimeout{10};
+constexpr std::chrono::seconds kStopPatience{8};  // a little more than a call to the cluster may take
+
+HttpResponse ResponseOf(ApiReply reply) {
+  return {.status = reply.http_status, .body = std::move(reply.body), .may_be_dropped = reply.is_of_read};
+}
+
+HttpResponse PlainText(int status, std::string text) {
+  return {.status = status, .body = std::move(text), .content_type = "text/plain"};
+}
+
+absl::StatusOr<std::string> ReadFile(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::string text;
+  for (std::array<char, 4096> block;
+       text.size() <= kFileBytesMax && (file.read(block.data(), block.size()) || file.gcount() > 0);)
+    text.append(block.data(), static_cast<size_t>(file.gcount()));
+  if (text.size() > kFileBytesMax)
+    return absl::InvalidArgumentError(Join(path, " has over 4 MiB; is it the right file?"));
+  if (!file.eof())
+    return absl::InvalidArgumentError(
+        Join("cannot read ", path, ": ", std::generic_category().message(errno)));
+  return text;
+}
+
+std::string Metric(std::string_view name, std::string_view help, uint64_t value) {
+  const std::string full = Join("gyre_dynamodb_", name);
+  return Join("# HELP ", full, " ", help, "\n# TYPE ", full,
+              name.ends_with("_total") ? " counter\n" : " gauge\n", full, " ", value, "\n");
+}
+
+}  // namespace
+
+absl::StatusOr<Cluster> ClusterOf(const Flags& flags) {
+  const std::optional<TlsFiles> tls =
+      flags.cluster_tls.ca.empty() ? std::nullopt : std::optional(flags.cluster_tls);
+  absl::StatusOr<Client> client = Client::Connect({.endpoints = flags.endpoints, .tls = tls});
+  if (!client.ok()) return client.status();
+  const auto admin = std::make_shared<AdminClient>(flags.endpoints, kAdminTimeout, tls);
+  return Cluster{
+      .client = *std::move(client),
+      .replicas = flags.replicas,
+      .create_keyspace =
+          [admin](const KeyspaceInfo& keyspace) { return admin->CreateKeyspace(keyspace).status(); },
+      .drop_keyspace = [admin](const std::string& name) { return admin->DropKeyspace(name).status(); },
+      .keyspaces = [admin] { return admin->Keyspaces(); }};
+}
+
+Front::Front(Flags flags, Cluster cluster)
+    : flags_(std::move(flags)),
+      cluster_(std::move(cluster)),
+      workers_(kWorkers),
+      api_(
+          {cluster_, catalog_, writer_},
+          [this](std::function<void()> task) { workers_.Run(std::move(task)); },
+          size_t{flags_.memory_mib} << 19) {
+  cluster_.after = [this](std::chrono::microseconds time, std::function<void()> task) {
+    server_->After(time, std::move(task));
+  };
+}
+
+absl::Status Front::Start() {
+  const Error no_room(Error::Kind::kThrottled,
+                      "this front has no memory for more requests and replies (--memory-mib); nothing was "
+                      "changed. Send fewer at a time");
+  absl::StatusOr<std::unique_ptr<HttpServer>> server = HttpServer::Bind(
+      {.host = flags_.host,
+       .port = flags_.port,
+       .threads =
+           flags_.threads != 0 ? flags_.threads : std::clamp(std::thread::hardware_concurrency() / 2, 1u, 4u),
+       .connections_max = flags_.connections,
+       .buffer_bytes_max = size_t{flags_.memory_mib} << 19,
+       .handle =
+           [this](HttpRequest request, std::function<void(HttpResponse)> respond) {
+             Handle(std::move(request), std::move(respond));
+           },
+       .around_handling = Client::Together,
+       .no_room = ResponseOf(ReplyOf(no_room))});
+  if (!server.ok()) return server.status();
+  server_ = *std::move(server);
+  if (absl::Status status = ReadFiles(); !status.ok()) return status;
+  server_->Start();
+  spdlog::info("listening for {} on {} port {}, {}", flags_.https_key.empty() ? "HTTP" : "HTTPS", flags_.host,
+               flags_.port,
+               flags_.access_keys.empty() ? "without checking signatures"
+                                          : "with the access keys of " + flags_.access_keys);
+  return absl::OkStatus();
+}
+
+void Front::Stop() { server_->Stop(kStopPatience); }
+
+absl::Status Front::ReadFiles() {
+  absl::Status status = flags_.access_keys.empty() ? absl::OkStatus() : ReadAccessKeys();
+  if (!flags_.https_key.empty()) status.Update(ReadCertificate());
+  return status;
+}
+
+absl::Status Front::ReadAccessKeys() {
+  absl::StatusOr<std::string> text = ReadFile(flags_.access_keys);
+  if (!text.ok() || (*text == keys_text_ && !text->empty())) return text.status();
+  absl::StatusOr<AccessKeys> keys = ParseAccessKeys(*text);
+  // An editor empties the file for a moment. To shut everybody out, leave a comment in it.
+  if (text->empty())
+    keys = absl::InvalidArgumentError("it is empty; write lines of ACCESS_KEY SECRET TABLES VERBS");
+  if (!keys.ok())
+    return absl::InvalidArgumentError(flags_.access_keys + ": " + std::string(keys.status().message()));
+  keys_text_ = *std::move(text);
+  spdlog::info("{} has {} access key(s)", flags_.access_keys, keys->size());
+  const std::lock_guard lock(mutex_);
+  keys_ = std::make_shared<const AccessKeys>(*std::move(keys));
+  return absl::OkStatus();
+}
+
+absl::Status Front::ReadCertificate() {
+  const absl::StatusOr<std::string> chain = ReadFile(flags_.https_certificate);
+  const absl::StatusOr<std::string> key = ReadFile(flags_.https_key);
+  if (!chain.ok() || !key.ok()) return chain.ok() ? key.status() : chain.status();
+  if (*chain + *key == certificate_text_ && !certificate_text_.empty()) return absl::OkStatus();
+  if (const absl::Status status = server_->UseCertificate(*chain, *key); !status.ok())
+    return absl::InvalidArgumentError(
+        Join(flags_.https_certificate, " and ", flags_.https_key, ": ", std::string(status.message())));
+  certificate_text_ = *chain + *key;
+  spdlog::info("new connections get the certificate of {}", flags_.https_certificate);
+  return absl::OkStatus();
+}
+
+bool Front::Tend() {
+  Jobs::Report report;
+  const Failure failure = Caught([&] {
+    if (!catalog_is_open_) catalog_.Open();
+    report = jobs_.Step();
+    tables_pending_ = report.tables_pending;
+  });
+  catalog_is_open_ = !failure;
+  if (failure) report.problems.push_back("the catalog of tables cannot be read: " + failure->message());
+  job_failures_ += report.problems.size();
+  for (const std::string& problem : report.problems) {
+    if (std::ranges::find(problems_, problem) == problems_.end())
+      spdlog::warn("{} (this is tried again each second)", problem);
+  }
+  problems_ = report.problems;
+  const std::lock_guard lock(mutex_);
+  if (!failure && !unhealthy_.empty()) spdlog::info("the cluster answers, and the front is healthy");
+  // Anybody may ask for the health, so the cluster's own words stay in the log.
+  unhealthy_ = failure ? "it cannot read the catalog of tables; its log says why" : "";
+  return report.in_a_hurry;
+}
+
+void Front::Handle(HttpRequest request, std::function<void(HttpResponse)> respond) {
+  static const auto kEverything = std::make_shared<const Grants>(Grants::Everything());
+  const bool is_get = request.method == "GET" || request.method == "HEAD";
+  if (is_get && request.target == "/") return respond(Health(request));
+  if (is_get && request.target == "/metrics") return respond(PlainText(200, Metrics()));
+  if (request.method != "POST" || request.target != "/")
+    return respond(
+        PlainText(404, "there is only POST / for the API, GET / for the health, and GET /metrics\n"));
+
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<const AccessKeys> keys = keys_;
+  lock.unlock();
+  std::shared_ptr<const Grants> grants;
+  const std::string_view target = request.Header("x-amz-target");
+  const Failure failure = Caught([&] {
+    grants = keys == nullptr ? kEverything : Authenticate(request, *keys, time(nullptr));
+    if (const std::string_view encoding = request.Header("content-encoding");
+        !encoding.empty() && encoding != "identity")
+      throw Invalid("Gyre takes no compressed requests; switch request compression off");
+    if (std::ranges::any_of(Join(target, request.Header("host")), [](char c) { return (c & 0x80) != 0; }))
+      throw Invalid("Host and X-Amz-Target must be ASCII");
+  });
+  if (failure) return respond(ResponseOf(api_.Refuse(*failure)));
+  api_.Handle(
+      {.operation = std::string(target.substr(target.starts_with(kTargetPrefix) ? kTargetPrefix.size() : 0)),
+       .body = std::move(request.body),
+       .grants = std::move(grants),
+       .host = std::string(request.Header("host"))},
+      [respond = std::move(respond)](ApiReply reply) { respond(ResponseOf(std::move(reply))); });
+}
+
+HttpResponse Front::Health(const HttpRequest& request) {
+  const std::lock_guard lock(mutex_);
+  return unhealthy_.empty() ? PlainText(200, Join("healthy: ", request.Header("host"), "\n"))
+                            : PlainText(503, Join("unhealthy: ", unhealthy_, "\n"));
+}
+
+std::string Front::Metrics() const {
+  const HttpNumbers http = server_->numbers();
+  return Join(
+      api_.Metrics(), Metric("connections", "Connections that are open.", http.connections),
+      Metric("buffer_bytes", "Memory of requests that arrive or wait, and of replies that leave.",
+             http.buffer_bytes),
+      Metric("http_refusals_total",
+             "Connections beyond the limit, and requests that were malformed, too large or found no memory.",
+             http.refused),
+      Metric("http_timeouts_total", "Connections that were closed because their client was too slow.",
+             http.timed_out),
+      Metric("write_conflicts_total", "Writes that began again because another writer had changed the item.",
+             writer_.conflicts()),
+      Metric("tables_pending",
+             "Tables that wait for keyspaces, for an index to fill, or for a change of expiry.",
+             tables_pending_),
+      Metric("job_failures_total", "Steps of background work that failed. The log says why.", job_failures_));
+}
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,34 @@
+// An HTTP request that has arrived whole, and its response.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace gyre::dynamodb {
+
+struct HttpRequest {
+  std::string method;
+  std::string target;
+  std::vector<std::pair<std::string, std::string>>
+      headers;  // names in lower case, in the order of their arrival
+  std::string body;
+
+  // The first value of that name; empty if there is none.
+  std::string_view Header(std::string_view name) const {
+    for (const auto& [each, value] : headers) {
+      if (each == name) return value;
+    }
+    return {};
+  }
+};
+
+struct HttpResponse {
+  int status = 200;
+  std::string body;
+  std::string_view content_type = "application/x-amz-json-1.0";  // a literal
+  bool may_be_dropped = false;  // for lack of memory; the client is then told to ask again
+};
+
+}  // namespace gyre::dynamodb

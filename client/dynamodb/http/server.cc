@@ -1,0 +1,158 @@
+// The listener, and the threads that run the event loops.
+#include "client/dynamodb/http/server.h"
+
+#include <absl/synchronization/notification.h>
+#include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <mutex>
+#include <pthread.h>
+#include <thread>
+#include <utility>
+
+#include "client/dynamodb/http/connection.h"
+#include "client/dynamodb/item/error.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+namespace asio = boost::asio;
+
+constexpr std::chrono::milliseconds kTimeCheckInterval{250};
+constexpr std::chrono::milliseconds kAcceptPause{100};
+constexpr int kEventsPerTurn = 512;
+
+void RunAfter(asio::io_context& io, std::chrono::microseconds time, std::function<void()> task) {
+  const auto timer = std::make_shared<asio::steady_timer>(io, time);
+  timer->async_wait([timer, task = std::move(task)](const boost::system::error_code&) { task(); });
+}
+
+class AsioServer final : public HttpServer {
+ public:
+  explicit AsioServer(HttpOptions options)
+      : shared_{std::move(options)}, loops_(shared_.options.threads), acceptor_(loops_.front().io) {}
+
+  // Throws what Asio does.
+  void Listen() {
+    const asio::ip::tcp::endpoint endpoint(asio::ip::make_address(shared_.options.host),
+                                           shared_.options.port);
+    acceptor_ = asio::ip::tcp::acceptor(loops_.front().io, endpoint, /*reuse_addr=*/true);
+  }
+
+  absl::Status UseCertificate(const std::string& chain, const std::string& key) override {
+    auto context = std::make_shared<asio::ssl::context>(asio::ssl::context::tls_server);
+    SSL_CTX_set_min_proto_version(context->native_handle(), TLS1_2_VERSION);
+    SSL_CTX_set_default_passwd_cb(context->native_handle(),
+                                  [](char*, int, int, void*) { return 0; });  // or it asks the terminal
+    try {
+      context->use_certificate_chain(asio::buffer(chain));
+      context->use_private_key(asio::buffer(key), asio::ssl::context::pem);
+    } catch (const boost::system::system_error& error) {
+      return absl::InvalidArgumentError(
+          "they are not a certificate and its key, in PEM and without a password: " + error.code().message());
+    }
+    if (SSL_CTX_check_private_key(context->native_handle()) != 1)
+      return absl::InvalidArgumentError("the key does not belong to the certificate");
+    const std::lock_guard lock(tls_mutex_);
+    tls_ = std::move(context);
+    return absl::OkStatus();
+  }
+
+  void Start() override {
+    Accept();
+    for (HttpLoop& loop : loops_) {
+      CheckTimes(loop);
+      threads_.emplace_back([this, &loop] { Run(loop); });
+    }
+  }
+
+  void Stop(std::chrono::seconds patience) override {
+    asio::post(loops_.front().io, [this] {
+      shared_.stopping = true;
+      acceptor_.close();
+    });
+    drained_.WaitForNotificationWithTimeout(absl::FromChrono(patience));
+    for (HttpLoop& loop : loops_) loop.io.stop();
+    threads_.clear();
+  }
+
+  void After(std::chrono::microseconds time, std::function<void()> task) override {
+    RunAfter(loops_.front().io, time, std::move(task));
+  }
+
+  HttpNumbers numbers() const override {
+    return {shared_.connections, shared_.buffer_bytes, shared_.refused, shared_.timed_out};
+  }
+
+ private:
+  void Run(HttpLoop& loop) const {
+    pthread_setname_np(pthread_self(), "http");
+    const std::function<void()> hand_over = [&] {
+      for (const std::shared_ptr<HttpConnection>& connection : loop.arrived) connection->HandOver();
+    };
+    while (loop.io.run_one() > 0) {
+      for (int events = 0; events < kEventsPerTurn && loop.io.poll_one() > 0;) ++events;
+      if (!loop.arrived.empty()) shared_.options.around_handling(hand_over);
+      loop.arrived.clear();
+    }
+  }
+
+  void Accept() {
+    HttpLoop& loop = loops_[accepted_++ % loops_.size()];
+    acceptor_.async_accept(
+        loop.io, [this, &loop](const boost::system::error_code& error, asio::ip::tcp::socket socket) {
+          if (shared_.stopping) return;
+          // No error ends the listener, because the causes pass. The connection waits in the kernel
+          // meanwhile.
+          if (error) return After(kAcceptPause, [this] { Accept(); });
+          Admit(loop, std::move(socket));
+          Accept();
+        });
+  }
+
+  void Admit(HttpLoop& loop, asio::ip::tcp::socket socket) {
+    if (shared_.connections >= shared_.options.connections_max) {
+      ++shared_.refused;
+      return;
+    }
+    ++shared_.connections;
+    const std::lock_guard lock(tls_mutex_);
+    asio::post(loop.io, [this, &loop, socket = std::move(socket), tls = tls_]() mutable {
+      std::make_shared<HttpConnection>(shared_, loop, std::move(socket), std::move(tls))->Start();
+    });
+  }
+
+  // One timer for all connections of a loop: setting one for each read and write would cost more than these.
+  void CheckTimes(HttpLoop& loop) {
+    const auto now = std::chrono::steady_clock::now();
+    for (HttpConnection* const connection : loop.connections) connection->CheckTime(now);
+    if (&loop == &loops_.front() && shared_.stopping && shared_.connections == 0 &&
+        !drained_.HasBeenNotified())
+      drained_.Notify();
+    RunAfter(loop.io, kTimeCheckInterval, [this, &loop] { CheckTimes(loop); });
+  }
+
+  HttpShared shared_;
+  std::vector<HttpLoop> loops_;
+  asio::ip::tcp::acceptor acceptor_;
+  size_t accepted_ = 0;
+  std::mutex tls_mutex_;
+  std::shared_ptr<asio::ssl::context> tls_;
+  absl::Notification drained_;
+  std::vector<std::jthread> threads_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Bind(HttpOptions options) {
+  const std::string where = Join(options.host, " port ", options.port);
+  try {
+    auto server = std::make_unique<AsioServer>(std::move(options));
+    server->Listen();
+    return server;
+  } catch (const boost::system::system_error& error) {
+    return absl::UnavailableError(Join("cannot listen on ", where, ": ", error.code().message(),
+                                       "; choose another address with --listen"));
+  }
+}
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,184 @@
+// The canonical request, and the chain of keyed hashes over it.
+#include "client/dynamodb/http/signature.h"
+
+#include <absl/strings/escaping.h>
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
+#include <absl/time/civil_time.h>
+#include <algorithm>
+#include <array>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <set>
+#include <vector>
+
+#include "client/dynamodb/item/error.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
+constexpr int64_t kSkewSecondsMax = int64_t{15} * 60;
+constexpr size_t kDayDigits = 8;
+
+// OpenSSL's one-shot functions look up the algorithm each time, which costs more than hashing a small
+// request.
+std::string Sha256(std::string_view first, std::string_view second = {}) {
+  static EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  thread_local const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(),
+                                                                                EVP_MD_CTX_free);
+  std::string hash(32, '\0');
+  if (EVP_DigestInit_ex(context.get(), kSha256, nullptr) != 1 ||
+      EVP_DigestUpdate(context.get(), first.data(), first.size()) != 1 ||
+      EVP_DigestUpdate(context.get(), second.data(), second.size()) != 1 ||
+      EVP_DigestFinal_ex(context.get(), reinterpret_cast<unsigned char*>(hash.data()), nullptr) != 1) {
+    throw Error(Error::Kind::kUnavailable,
+                "the front cannot compute SHA-256; check its OpenSSL configuration");
+  }
+  return hash;
+}
+
+// RFC 2104.
+std::string Hmac(std::string_view key, std::string_view text) {
+  std::array<char, 64> pad = {};
+  std::ranges::copy(key.size() > pad.size() ? Sha256(key) : key, pad.begin());
+  for (char& byte : pad) byte ^= 0x36;
+  const std::string inner = Sha256({pad.data(), pad.size()}, text);
+  for (char& byte : pad) byte ^= 0x36 ^ 0x5c;
+  return Sha256({pad.data(), pad.size()}, inner);
+}
+
+std::vector<std::string_view> Split(std::string_view text, char separator) {
+  std::vector<std::string_view> parts;
+  for (const absl::string_view part : absl::StrSplit(Piece(text), separator))
+    parts.emplace_back(part.data(), part.size());
+  return parts;
+}
+
+// It is the same for a whole day, and takes four keyed hashes.
+const std::string& SigningKey(std::string_view secret, std::string_view scope) {
+  constexpr size_t kKeptMax = 1024;
+  thread_local std::map<std::string, std::string> kept;
+  if (kept.size() > kKeptMax) kept.clear();
+  std::string& key = kept[Join(secret, " ", scope)];
+  if (!key.empty()) return key;
+  std::string derived = Join("AWS4", secret);
+  for (const std::string_view part : Split(scope, '/')) derived = Hmac(derived, part);
+  return key = std::move(derived);
+}
+
+// The values of all headers of that name, with each run of white space as one space.
+void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, std::string& out) {
+  out += name;
+  char separator = ':';
+  for (const auto& [each, value] : request.headers) {
+    if (each != name) continue;
+    out += std::exchange(separator, ',');
+    for (const char c : value) {
+      if ((c != ' ' && c != '\t') || out.back() != ' ') out += c == '\t' ? ' ' : c;
+    }
+  }
+  out += '\n';
+}
+
+// REQUIRES: the target is "/".
+std::string SignatureOf(const HttpRequest& request, std::string_view signed_headers, std::string_view scope,
+                        std::string_view secret) {
+  std::string canonical = request.method + "\n/\n\n";
+  for (const std::string_view name : Split(signed_headers, ';'))
+    AppendCanonicalHeader(request, name, canonical);
+  canonical += Join("\n", signed_headers, "\n", absl::BytesToHexString(Sha256(request.body)));
+  const std::string text = Join(kAlgorithm, "\n", request.Header("x-amz-date"), "\n", scope, "\n",
+                                absl::BytesToHexString(Sha256(canonical)));
+  return absl::BytesToHexString(Hmac(SigningKey(secret, scope), text));
+}
+
+template <typename... Parts>
+Error BadSignature(const Parts&... parts) {
+  return {Error::Kind::kBadSignature, Join(parts...)};
+}
+
+// Of "NAME=VALUE" in the Authorization header.
+std::string_view PartOf(std::string_view authorization, std::string_view name) {
+  const size_t at = authorization.find(name);
+  if (at == std::string_view::npos) throw BadSignature("the Authorization header lacks ", name);
+  const std::string_view rest = authorization.substr(at + name.size());
+  return rest.substr(0, rest.find_first_of(", "));
+}
+
+// The SDKs correct their clocks when a message has the words "Signature expired" or "Signature not yet
+// current".
+void CheckTime(std::string_view date, int64_t now_s) {
+  const auto digits = [&](size_t at, size_t count) {
+    int number = 0;
+    for (const char c : date.substr(at, count)) {
+      if (c < '0' || c > '9') throw BadSignature("X-Amz-Date must be a time such as 20260131T235959Z");
+      number = number * 10 + c - '0';
+    }
+    return number;
+  };
+  if (date.size() != 16)
+    throw BadSignature("the request needs the header X-Amz-Date, with a time such as 20260131T235959Z");
+  const int64_t ahead = absl::CivilSecond(digits(0, 4), digits(4, 2), digits(6, 2), digits(9, 2),
+                                          digits(11, 2), digits(13, 2)) -
+                        absl::CivilSecond(1970) - now_s;
+  if (ahead < -kSkewSecondsMax)
+    throw BadSignature("Signature expired: it is ", -ahead,
+                       " seconds old, and may be 900; check the clocks of client and front");
+  if (ahead > kSkewSecondsMax)
+    throw BadSignature("Signature not yet current: it is ", ahead,
+                       " seconds ahead, and may be 900; check the clocks of client and front");
+}
+
+}  // namespace
+
+std::shared_ptr<const Grants> Authenticate(const HttpRequest& request, const AccessKeys& keys,
+                                           int64_t now_s) {
+  const std::string_view authorization = request.Header("authorization");
+  if (authorization.empty())
+    throw Error(Error::Kind::kNoSignature,
+                "the request is not signed; give the client an access key and its secret");
+  if (!authorization.starts_with(kAlgorithm))
+    throw BadSignature("the request must be signed by ", kAlgorithm);
+  const std::string_view date = request.Header("x-amz-date");
+  CheckTime(date, now_s);
+
+  const std::string_view credential = PartOf(authorization, "Credential=");
+  const std::vector<std::string_view> parts = Split(credential, '/');
+  if (parts.size() != 5 || parts[1] != date.substr(0, kDayDigits) || parts[3] != "dynamodb" ||
+      parts[4] != "aws4_request")
+    throw BadSignature(
+        "the Credential must be ACCESS_KEY/DAY/REGION/dynamodb/aws4_request, with the day of X-Amz-Date");
+  const auto key = keys.find(parts[0]);
+  if (key == keys.end())
+    throw Error(Error::Kind::kUnknownKey,
+                "the access key is unknown; an operator can add it to the front's file of access keys");
+
+  // Each once and in order, so that a long header cannot be hashed thousands of times. An operation that is
+  // not signed could be swapped for another.
+  const std::string_view signed_headers = PartOf(authorization, "SignedHeaders=");
+  const std::vector<std::string_view> names = Split(signed_headers, ';');
+  if (std::ranges::adjacent_find(names, std::greater_equal<>()) != names.end() ||
+      !std::ranges::binary_search(names, "host") || !std::ranges::binary_search(names, "x-amz-target"))
+    throw BadSignature("SignedHeaders must be sorted, and must include host and x-amz-target");
+
+  const std::string_view given = PartOf(authorization, "Signature=");
+  const std::string right =
+      SignatureOf(request, signed_headers, credential.substr(parts[0].size() + 1), key->second.secret);
+  if (given.size() != right.size() || CRYPTO_memcmp(given.data(), right.data(), right.size()) != 0)
+    throw BadSignature(
+        "the signature is wrong; check the secret, and that no proxy changes Host or another signed header");
+  return key->second.grants;
+}
+
+std::string Sign(const HttpRequest& request, std::string_view access_key, std::string_view secret) {
+  std::set<std::string> names;
+  for (const auto& header : request.headers) names.insert(header.first);
+  const std::string signed_headers = absl::StrJoin(names, ";");
+  const std::string scope =
+      Join(request.Header("x-amz-date").substr(0, kDayDigits), "/us-east-1/dynamodb/aws4_request");
+  return Join(kAlgorithm, " Credential=", access_key, "/", scope, ", SignedHeaders=", signed_headers,
+              ", Signature=", SignatureOf(request, signed_headers, scope, secret));
+}
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,106 @@
+// From key attributes to the bytes of keys.
+#include "client/dynamodb/item/keys.h"
+
+#include <array>
+#include <openssl/sha.h>
+
+#include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/item_codec.h"
+#include "client/dynamodb/item/number.h"
+#include "client/dynamodb/item/value_json.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr size_t kPartitionKeyBytesMax = 2048;
+constexpr size_t kSortKeyBytesMax = 1024;
+constexpr size_t kGroupBytes = 8;
+constexpr size_t kHashBytes = 16;
+
+const Value& KeyIn(const Item& item, const KeySchema& schema, const KeyAttribute& attribute) {
+  const Value* const value = item.Find(attribute.name);
+  if (value == nullptr)
+    throw Invalid("the key attribute ", Quoted(attribute.name),
+                  " is missing, so the key does not match the table's schema");
+  if (const std::string why = WhyNoKey(schema, attribute, *value); !why.empty()) throw Invalid(why);
+  return *value;
+}
+
+const Value* FitKeyIn(const Item& item, const KeySchema& schema, const KeyAttribute& attribute) {
+  const Value* const value = item.Find(attribute.name);
+  return value != nullptr && WhyNoKey(schema, attribute, *value).empty() ? value : nullptr;
+}
+
+}  // namespace
+
+std::string WhyNoKey(const KeySchema& schema, const KeyAttribute& attribute, const Value& value) {
+  const size_t limit = attribute.name == schema.partition.name ? kPartitionKeyBytesMax : kSortKeyBytesMax;
+  if (value.type == attribute.type && !value.bytes.empty() && value.bytes.size() <= limit) return {};
+  const std::string key = "the key attribute " + Quoted(attribute.name);
+  if (value.type != attribute.type)
+    return Join(key, " has a type mismatch: it must be ", NameOf(attribute.type), ", and is ",
+                NameOf(value.type));
+  if (value.bytes.empty())
+    return Join(key, " cannot be an empty ", value.type == Type::kString ? "string" : "binary");
+  return Join(key, " has ", value.bytes.size(), " bytes; the limit is ", limit);
+}
+
+std::string PartitionPrefix(const Value& partition_key) {
+  if (partition_key.type == Type::kNumber) return NumberText(partition_key.bytes) + kEndOfPartition;
+  if (partition_key.type == Type::kBinary) return ToBase64(partition_key.bytes) + kEndOfPartition;
+  return partition_key.bytes + kEndOfPartition;
+}
+
+std::string RowKeyOfItem(const KeySchema& schema, const Item& item) {
+  std::string key = PartitionPrefix(KeyIn(item, schema, schema.partition));
+  if (schema.sort) key += KeyIn(item, schema, *schema.sort).bytes;
+  return key;
+}
+
+std::string RowKeyOfKey(const KeySchema& schema, const Item& key) {
+  if (key.names.size() > schema.size())
+    throw Invalid("the key does not match the table's schema: it has ", key.names.size(),
+                  " attributes instead of ", schema.size());
+  return RowKeyOfItem(schema, key);
+}
+
+std::string InGroups(std::string_view sort_key) {
+  std::string groups;
+  for (size_t at = 0; at <= sort_key.size(); at += kGroupBytes) {
+    const std::string_view group = sort_key.substr(at, kGroupBytes);
+    groups.append(group).append(kGroupBytes - group.size(), '\0') += static_cast<char>(group.size());
+  }
+  return groups;
+}
+
+std::optional<std::string> EntryPrefix(const KeySchema& index, const Item& item, std::string_view row_key) {
+  const Value* const partition = FitKeyIn(item, index, index.partition);
+  const Value* const sort = index.sort ? FitKeyIn(item, index, *index.sort) : nullptr;
+  if (partition == nullptr || (index.sort && sort == nullptr)) return std::nullopt;
+  std::string prefix = PartitionPrefix(*partition);
+  if (sort != nullptr) prefix += InGroups(sort->bytes);
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash;
+  SHA256(reinterpret_cast<const unsigned char*>(row_key.data()), row_key.size(), hash.data());
+  return prefix.append(hash.begin(), hash.begin() + kHashBytes);
+}
+
+std::string BehindEntries(std::string prefix) {
+  return std::move(prefix.append(kHashBytes + IndexTag::kBytes + 1, '\xff'));
+}
+
+std::string MakeTag(uint64_t deadline_ms, uint64_t random) {
+  std::string tag;
+  for (const uint64_t word : {deadline_ms, random}) {
+    for (int shift = 56; shift >= 0; shift -= 8) tag += static_cast<char>(word >> shift);
+  }
+  return tag;
+}
+
+uint64_t DeadlineOfEntry(std::string_view entry_key) {
+  uint64_t deadline_ms = 0;
+  for (const char byte : entry_key.substr(entry_key.size() - IndexTag::kBytes, 8))
+    deadline_ms = deadline_ms << 8 | static_cast<uint8_t>(byte);
+  return deadline_ms;
+}
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,105 @@
+// gyre-dynamodb: reads its flags, and serves until it is told to stop.
+#include <absl/synchronization/mutex.h>
+#include <cstdio>
+#include <poll.h>
+#include <signal.h>
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+#include <sys/resource.h>
+#include <thread>
+
+#include "client/dynamodb/front.h"
+#include "gyre/version.h"
+#include "proto/standard_files.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+// Without destructors, because calls to the cluster may still be under way.
+[[noreturn]] void Exit(int code, std::string_view why = {}) {
+  if (!why.empty()) std::fprintf(stderr, "gyre-dynamodb: %s\n", std::string(why).c_str());
+  std::fflush(nullptr);
+  std::_Exit(code);
+}
+
+void ExitUnlessOk(int code, const absl::Status& status) {
+  if (!status.ok()) Exit(code, std::string(status.message()));
+}
+
+[[noreturn]] void MendIndexes(Cluster cluster) {
+  cluster.after = [](std::chrono::microseconds, const std::function<void()>& task) {
+    task();
+  };  // the next read is pause enough for one writer
+  Catalog catalog(cluster);
+  ItemWriter writer(cluster);
+  Jobs jobs(cluster, catalog, writer);
+  const Failure failure = Caught([&] {
+    for (const std::string& name : catalog.Names()) {
+      jobs.MendWhole(name);
+      std::printf("%s: its indexes agree with its items\n", name.c_str());
+      std::fflush(stdout);
+    }
+  });
+  Exit(failure ? 1 : 0, failure ? failure->message() : "");
+}
+
+void RaiseFileLimit(const Flags& flags) {
+  constexpr rlim_t kOtherFiles = 100;
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
+  if (std::exchange(files.rlim_cur, files.rlim_max) < files.rlim_max) setrlimit(RLIMIT_NOFILE, &files);
+  if (files.rlim_max < flags.connections + kOtherFiles)
+    spdlog::warn(
+        "the limit of open files is {}, which is too low for {} connections; raise it (ulimit -n), or lower "
+        "--connections",
+        files.rlim_max, flags.connections);
+}
+
+[[noreturn]] void Serve(const Flags& flags) {
+  // Blocked before any thread starts, so that only the loop below sees them.
+  sigset_t signals;
+  sigemptyset(&signals);
+  for (const int each : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&signals, each);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  RaiseFileLimit(flags);
+
+  absl::StatusOr<Cluster> cluster = ClusterOf(flags);
+  ExitUnlessOk(2, cluster.status());
+  Front& front = *new Front(flags, *std::move(cluster));
+  ExitUnlessOk(1, front.Start());
+  std::thread([&front] {
+    for (;;) poll(nullptr, 0, front.Tend() ? 0 : 1000);
+  }).detach();
+
+  const timespec look_every = {.tv_sec = 1, .tv_nsec = 0};
+  absl::Status files;
+  for (int caught = 0; caught != SIGTERM && caught != SIGINT;
+       caught = sigtimedwait(&signals, nullptr, &look_every)) {
+    if (const absl::Status before = std::exchange(files, front.ReadFiles()); !files.ok() && files != before)
+      spdlog::warn("{}; what was read before stays in use", std::string(files.message()));
+  }
+  spdlog::info("stopping");
+  front.Stop();
+  Exit(0);
+}
+
+}  // namespace
+}  // namespace gyre::dynamodb
+
+int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): one would be our bug
+  using namespace gyre::dynamodb;
+  const absl::StatusOr<Flags> flags = ParseFlags(std::vector<std::string>(argv + 1, argv + argc));
+  ExitUnlessOk(2, flags.status());
+  if (flags->help || flags->version) {
+    std::fputs((flags->help ? Usage() : Join("gyre-dynamodb ", gyre::kVersion, "\n")).c_str(), stdout);
+    return 0;
+  }
+  signal(SIGPIPE, SIG_IGN);
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  spdlog::set_default_logger(spdlog::stderr_logger_mt("gyre-dynamodb"));
+  spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %l %v", spdlog::pattern_time_type::utc);
+  if (!flags->mend_indexes) Serve(*flags);
+  absl::StatusOr<Cluster> cluster = ClusterOf(*flags);
+  ExitUnlessOk(2, cluster.status());
+  MendIndexes(*std::move(cluster));
+}

@@ -1,0 +1,156 @@
+// Reads, caches and changes descriptions.
+#include "client/dynamodb/table/catalog.h"
+
+#include <utility>
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr char kTablesPartition[] = "tables/";
+constexpr std::chrono::milliseconds kCachedFor{1000};
+constexpr size_t kCachedMax = 1024;  // tables that others have deleted stay until somebody asks for them
+constexpr int kChangeAttemptsMax = 50;
+
+}  // namespace
+
+Error NoSuchTable(std::string_view name) {
+  return {Error::Kind::kNotFound,
+          Join("there is no table ", Quoted(name), "; ListTables shows those that exist")};
+}
+
+TableRef Catalog::Cached(std::string_view name) {
+  std::unique_lock lock(mutex_);
+  const auto found = cache_.find(name);
+  if (found == cache_.end()) return nullptr;
+  const Clock::duration age = Clock::now() - found->second.asked_at;
+  if (age > kCachedFor) return nullptr;
+  TableRef table = found->second.table;
+  // Ahead of time, so that no request to a busy table waits for the catalog.
+  if (age > kCachedFor / 2 && !std::exchange(found->second.refreshing, true)) {
+    lock.unlock();
+    Fetch(table->name, [](const Failure&, const TableRef&) {});
+  }
+  return table;
+}
+
+void Catalog::Fetch(const std::string& name, std::function<void(Failure, TableRef)> done) {
+  cluster_.client.AsyncGet(
+      kTablesPartition + name, {.keyspace = kCatalogKeyspace},
+      [this, name, asked_at = Clock::now(), done = std::move(done)](absl::StatusOr<GetResult> row) {
+        TableRef active;
+        Failure failure = Caught([&] {
+          std::optional<Table> table = Remember(name, OrThrow(std::move(row)), asked_at);
+          if (!table) throw NoSuchTable(name);
+          if (table->state != State::kActive) {
+            throw Error(Error::Kind::kNotFound, Join("the table ", Quoted(name),
+                                                     table->state == State::kCreating
+                                                         ? " is still being created; wait until it is ACTIVE"
+                                                         : " is being deleted"));
+          }
+          active = std::make_shared<const Table>(*std::move(table));
+        });
+        done(std::move(failure), std::move(active));
+      });
+}
+
+std::optional<Table> Catalog::Remember(const std::string& name, const GetResult& row,
+                                       Clock::time_point asked_at) {
+  if (row.now_ms == 0)
+    throw Error(Error::Kind::kUnavailable,
+                "gyre-dynamodb needs version 0.3.0 on every node of the cluster; upgrade them");
+  std::optional<Table> table;
+  if (row.found()) {
+    table = DecodeTable(row.values.front().bytes);
+    table->replied_at_ms = row.now_ms;
+    table->read_at_ms =
+        row.now_ms -
+        static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - asked_at).count());
+  }
+  if (!table || table->state != State::kActive) {
+    Forget(name);
+    return table;
+  }
+  Entry entry = {std::make_shared<const Table>(*table), asked_at};
+  const std::lock_guard lock(mutex_);
+  if (cache_.size() >= kCachedMax) cache_.clear();
+  if (Entry& cached = cache_[name]; cached.asked_at < asked_at) cached = std::move(entry);
+  return table;
+}
+
+void Catalog::Forget(const std::string& name) {
+  const std::lock_guard lock(mutex_);
+  cache_.erase(name);
+}
+
+void Catalog::Open() {
+  for (const KeyspaceInfo& keyspace : OrThrow(cluster_.keyspaces())) {
+    if (keyspace.name != kCatalogKeyspace) continue;
+    if (keyspace.conflict == "linearizable" && keyspace.partition_until == "/") return;
+    throw Error(Error::Kind::kUnavailable,
+                "the cluster has a keyspace dynamodb that gyre-dynamodb did not create; move its keys "
+                "elsewhere, and drop it");
+  }
+  const absl::Status created = cluster_.create_keyspace(
+      {.name = kCatalogKeyspace, .n = cluster_.replicas, .conflict = "linearizable", .partition_until = "/"});
+  if (!created.ok() && !absl::IsAlreadyExists(created)) throw ErrorOf(created);
+}
+
+// Any get tells it, also of a key that does not exist.
+uint64_t Catalog::NowMs() {
+  return OrThrow(cluster_.client.Get(kTablesPartition, {.keyspace = kCatalogKeyspace})).now_ms;
+}
+
+std::optional<Table> Catalog::Read(const std::string& name) {
+  const Clock::time_point asked_at = Clock::now();
+  return Remember(name, OrThrow(cluster_.client.Get(kTablesPartition + name, {.keyspace = kCatalogKeyspace})),
+                  asked_at);
+}
+
+std::vector<std::string> Catalog::Names() {
+  std::vector<std::string> names;
+  const absl::Status status = cluster_.client.Range(
+      {.keyspace = kCatalogKeyspace, .prefix = kTablesPartition, .keys_only = true, .settled = true},
+      [&](const ScanRow& row) {
+        names.push_back(row.key.substr(sizeof(kTablesPartition) - 1));
+        return true;
+      });
+  if (!status.ok()) throw ErrorOf(status);
+  return names;
+}
+
+std::vector<Table> Catalog::Glance() {
+  std::vector<Table> tables;
+  const absl::Status status = cluster_.client.Range(
+      {.keyspace = kCatalogKeyspace, .prefix = kTablesPartition, .settled = true}, [&](const ScanRow& row) {
+        Caught([&] { tables.push_back(DecodeTable(row.values.front().bytes)); });
+        return true;
+      });
+  if (!status.ok()) throw ErrorOf(status);
+  return tables;
+}
+
+std::optional<Table> Catalog::Change(const std::string& name,
+                                     const std::function<void(std::optional<Table>&)>& change) {
+  const std::string key = kTablesPartition + name;
+  for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) {
+    const Clock::time_point asked_at = Clock::now();
+    const GetResult row = OrThrow(cluster_.client.Get(key, {.keyspace = kCatalogKeyspace}));
+    std::optional<Table> table = Remember(name, row, asked_at);
+    change(table);
+    std::string encoded = table ? EncodeTable(*table) : "";
+    if (encoded == (row.found() ? row.values.front().bytes : "")) return table;
+    const absl::Status status =
+        table ? cluster_.client
+                    .Put(key, std::move(encoded), {.keyspace = kCatalogKeyspace, .if_version = row.version()})
+                    .status()
+              : cluster_.client.Delete(key, {.keyspace = kCatalogKeyspace, .if_version = row.version()})
+                    .status();
+    Forget(name);
+    if (status.ok()) return table;
+    if (!absl::IsAborted(status)) throw ErrorOf(status, /*may_have_written=*/true);
+  }
+  throw Error(Error::Kind::kThrottled, Join("too many requests change the table ", Quoted(name),
+                                            " at once; nothing was changed. Send it again"));
+}
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,68 @@
+// The descriptions of all tables: one row each in the linearizable keyspace "dynamodb", which all fronts
+// share.
+//
+// Threads: any.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/dynamodb/table/cluster.h"
+#include "client/dynamodb/table/table.h"
+
+namespace gyre::dynamodb {
+
+inline constexpr char kCatalogKeyspace[] = "dynamodb";
+
+Error NoSuchTable(std::string_view name);
+
+class Catalog {
+ public:
+  // `cluster` outlives this, and this outlives its calls to the cluster.
+  explicit Catalog(Cluster& cluster) : cluster_(cluster) {}
+
+  // An active table whose description was read within the last second; otherwise nullptr.
+  TableRef Cached(std::string_view name);
+  // Reads the description now. A table that is not active is a ResourceNotFoundException.
+  void Fetch(const std::string& name, std::function<void(Failure, TableRef)> done);
+
+  // All that follow block, and throw Error.
+
+  // Creates the catalog's keyspace, unless it exists.
+  void Open();
+  // The cluster's time.
+  uint64_t NowMs();
+  std::optional<Table> Read(const std::string& name);
+  // Of all tables, ascending.
+  std::vector<std::string> Names();
+  // The tables as a scan finds them, each perhaps a moment old. Descriptions that cannot be read are left
+  // out.
+  std::vector<Table> Glance();
+
+  // Calls `change` with the description, or with nothing if there is no such table, and stores what it
+  // leaves. If another front came between, it calls `change` again. Returns what was stored.
+  std::optional<Table> Change(const std::string& name,
+                              const std::function<void(std::optional<Table>&)>& change);
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Entry {
+    TableRef table;
+    Clock::time_point asked_at;
+    bool refreshing = false;
+  };
+
+  std::optional<Table> Remember(const std::string& name, const GetResult& row, Clock::time_point asked_at);
+  void Forget(const std::string& name);
+
+  Cluster& cluster_;
+  std::mutex mutex_;
+  std::map<std::string, Entry, std::less<>> cache_;
+};
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,49 @@
+// From the cluster's errors to DynamoDB's.
+#include "client/dynamodb/table/cluster.h"
+
+#include <memory>
+#include <mutex>
+#include <utility>
+
+namespace gyre::dynamodb {
+
+Error ErrorOf(const absl::Status& status, bool may_have_written) {
+  using enum Error::Kind;
+  const std::string said = " The cluster says: " + std::string(status.message());
+  if (may_have_written && OutcomeUnknown(status))
+    return {kInternal, "The write may or may not have happened." + said};
+  switch (ReasonOf(status)) {
+    case Reason::kNoSuchKeyspace:
+      return {kNoKeyspace, "A keyspace of this table is missing; nothing was changed." + said};
+    case Reason::kPartitionFull:
+      return {kCollectionFull,
+              "Too many items have this partition key, in the table or in one of its indexes." + said};
+    case Reason::kTooLate:
+      return {kThrottled,
+              "The write took too long to reach the cluster; nothing was changed. Send it again."};
+    case Reason::kUntold:
+      break;
+  }
+  if (absl::IsResourceExhausted(status))
+    return {kThrottled, "The cluster is at a limit; nothing was changed." + said};
+  return {kUnavailable, "The cluster cannot serve this request now; nothing was changed." + said};
+}
+
+std::function<void(Failure)> AfterAll(size_t count, std::function<void(Failure)> done) {
+  struct Waiting {
+    size_t left;
+    std::function<void(Failure)> done;
+    Failure first = {};
+    std::mutex mutex = {};
+  };
+  return [waiting = std::shared_ptr<Waiting>(new Waiting{count, std::move(done)})](Failure failure) {
+    {
+      const std::lock_guard lock(waiting->mutex);
+      if (!waiting->first) waiting->first = std::move(failure);
+      if (--waiting->left > 0) return;
+    }
+    waiting->done(std::move(waiting->first));
+  };
+}
+
+}  // namespace gyre::dynamodb

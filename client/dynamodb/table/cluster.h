@@ -1,0 +1,59 @@
+// All that the tables need of the world. Tests give them a cluster in memory.
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <atomic>
+#include <chrono>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/dynamodb/item/error.h"
+#include "gyre/admin.h"
+#include "gyre/client.h"
+
+namespace gyre::dynamodb {
+
+// Every function may be called from any thread.
+struct Cluster {
+  Client client;
+  uint32_t replicas = 3;  // of the keyspaces that the front creates
+  // These three block.
+  std::function<absl::Status(const KeyspaceInfo&)> create_keyspace;
+  std::function<absl::Status(const std::string&)> drop_keyspace;
+  std::function<absl::StatusOr<std::vector<KeyspaceInfo>>()> keyspaces;
+  // Runs a task once, after that time. The task does not block.
+  std::function<void(std::chrono::microseconds, std::function<void()>)> after;
+};
+
+// How an asynchronous step ended: nothing if it succeeded.
+using Failure = std::optional<Error>;
+
+// What a client is told of a call to the cluster that has failed. `may_have_written`: it was the write of an
+// item or of a description.
+Error ErrorOf(const absl::Status& status, bool may_have_written = false);
+
+// The value, or else it throws.
+template <typename T>
+T OrThrow(absl::StatusOr<T> result) {
+  if (!result.ok()) throw ErrorOf(result.status());
+  return *std::move(result);
+}
+
+// Runs `step`, and returns what it throws.
+template <typename Step>
+Failure Caught(Step step) {
+  try {
+    step();
+    return std::nullopt;
+  } catch (const Error& error) {
+    return error;
+  }
+}
+
+// Returns a function that is to be called `count` times, from any threads. Its last call runs `done` with the
+// first failure. REQUIRES: count > 0.
+std::function<void(Failure)> AfterAll(size_t count, std::function<void(Failure)> done);
+
+}  // namespace gyre::dynamodb

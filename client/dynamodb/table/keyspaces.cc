@@ -1,0 +1,97 @@
+// From the states in a description to calls of the Admin service, and back.
+#include "client/dynamodb/table/keyspaces.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr size_t kKeyspacesMax = 256;  // of a cluster
+
+void CreateKeyspace(Cluster& cluster, KeyspaceInfo keyspace) {
+  keyspace.n = cluster.replicas;
+  if (const absl::Status status = cluster.create_keyspace(keyspace);
+      !status.ok() && !absl::IsAlreadyExists(status))
+    throw ErrorOf(status);
+}
+
+void DropKeyspace(Cluster& cluster, const std::string& name) {
+  if (const absl::Status status = cluster.drop_keyspace(name); !status.ok() && !absl::IsNotFound(status))
+    throw ErrorOf(status);
+}
+
+// Those that are in use, or will be.
+std::set<std::string> KeyspacesWanted(const std::optional<Table>& table) {
+  std::set<std::string> wanted;
+  if (!table || table->state == State::kDeleting) return wanted;
+  wanted.insert(table->keyspace());
+  for (const Index& index : table->indexes) {
+    if (index.state != State::kDeleting) wanted.insert(table->KeyspaceOf(index));
+  }
+  return wanted;
+}
+
+void NoteWorkDone(std::optional<Table>& table, const std::set<std::string>& created,
+                  const std::set<std::string>& dropped) {
+  if (!table) return;
+  if (dropped.contains(table->keyspace())) return table.reset();
+  const bool is_new = table->state == State::kCreating && created.contains(table->keyspace());
+  if (is_new) table->state = State::kActive;
+  std::erase_if(table->indexes,
+                [&](const Index& index) { return dropped.contains(table->KeyspaceOf(index)); });
+  for (Index& index : table->indexes) {
+    if (index.state != State::kCreating || !created.contains(table->KeyspaceOf(index))) continue;
+    index.state = is_new ? State::kActive : State::kFilling;  // a new table has no items to fill it with
+    table->walk = Walk{.id = NewId(), .urgent = !is_new};
+  }
+}
+
+}  // namespace
+
+bool NeedsKeyspaceWork(const Table& table) {
+  return table.state != State::kActive || !std::ranges::all_of(table.indexes, &Index::is_kept);
+}
+
+std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Table& table) {
+  std::set<std::string> created;
+  std::set<std::string> dropped;
+  const auto work = [&](State state, const KeyspaceInfo& keyspace) {
+    if (state == State::kDeleting || table.state == State::kDeleting) {
+      DropKeyspace(cluster, *dropped.insert(keyspace.name).first);
+    } else if (state == State::kCreating) {
+      CreateKeyspace(cluster, keyspace);
+      created.insert(keyspace.name);
+    }
+  };
+  const std::string partitioned = {kEndOfPartition};
+  work(table.state, {.name = table.keyspace(),
+                     .conflict = "linearizable",
+                     .partition_until = table.keys.sort ? partitioned : ""});
+  for (const Index& index : table.indexes)
+    work(index.state, {.name = table.KeyspaceOf(index),
+                       .conflict = "last-write-wins",
+                       .strict = true,
+                       .partition_until = partitioned});
+
+  std::optional<Table> after = catalog.Change(
+      table.name, [&](std::optional<Table>& stored) { NoteWorkDone(stored, created, dropped); });
+  // Another front may have finished, and a client may have deleted the table, before this front created
+  // anything.
+  const std::set<std::string> wanted = KeyspacesWanted(after);
+  for (const std::string& name : created) {
+    if (!wanted.contains(name)) DropKeyspace(cluster, name);
+  }
+  return after;
+}
+
+void CheckRoomForKeyspaces(Cluster& cluster, size_t more) {
+  const size_t keyspaces = OrThrow(cluster.keyspaces()).size();
+  if (keyspaces + more <= kKeyspacesMax) return;
+  throw Error(Error::Kind::kLimitExceeded,
+              Join("each table and each index takes a keyspace. The cluster has ", keyspaces, " of at most ",
+                   kKeyspacesMax, ", and this needs ", more, "; delete a table or an index first"));
+}
+
+}  // namespace gyre::dynamodb

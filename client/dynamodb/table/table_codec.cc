@@ -1,0 +1,139 @@
+// A description as the JSON of its row in the catalog. docs/design/dynamodb.md has the format.
+#include <absl/strings/escaping.h>
+#include <boost/json/serialize.hpp>
+
+#include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/fields.h"
+#include "client/dynamodb/table/table.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr int64_t kTableFormat = 1;
+
+json::array KeysToJson(const KeySchema& keys) {
+  json::array attributes;
+  attributes.push_back(json::object{{"name", keys.partition.name}, {"type", NameOf(keys.partition.type)}});
+  if (keys.sort)
+    attributes.push_back(json::object{{"name", keys.sort->name}, {"type", NameOf(keys.sort->type)}});
+  return attributes;
+}
+
+std::string TextAt(const json::value& object, std::string_view name) {
+  return std::string(AsText(object.at(name), name));
+}
+
+uint64_t NumberAt(const json::value& object, std::string_view name) {
+  return object.at(name).to_number<uint64_t>();
+}
+
+template <typename Enum>
+Enum EnumAt(const json::value& object, std::string_view name, Enum last) {
+  if (NumberAt(object, name) > static_cast<uint64_t>(last)) throw Invalid(name, " is unknown");
+  return static_cast<Enum>(NumberAt(object, name));
+}
+
+KeySchema KeysAt(const json::value& object) {
+  const json::array& attributes = object.at("keys").as_array();
+  const auto attribute = [&](size_t place) {
+    return KeyAttribute{TextAt(attributes.at(place), "name"),
+                        TypeNamed(TextAt(attributes.at(place), "type")).value()};
+  };
+  return {attribute(0), attributes.size() > 1 ? std::optional(attribute(1)) : std::nullopt};
+}
+
+// In memory of its own, so that it outlives the parsed row.
+json::object SettingsAt(const json::value& object) {
+  return {object.at("settings").as_object(), json::storage_ptr()};
+}
+
+Index IndexOf(const json::value& stored) {
+  Index index = {.name = TextAt(stored, "name"),
+                 .id = TextAt(stored, "id"),
+                 .global = stored.at("global").as_bool(),
+                 .state = EnumAt(stored, "state", State::kDeleting),
+                 .keys = KeysAt(stored),
+                 .projects = EnumAt(stored, "projects", Index::Projects::kInclude),
+                 .settings = SettingsAt(stored)};
+  for (const json::value& name : stored.at("included").as_array())
+    index.included.emplace_back(AsText(name, "included"));
+  return index;
+}
+
+Table TableOf(const json::value& stored) {
+  if (NumberAt(stored, "format") != kTableFormat)
+    throw Invalid("a later gyre-dynamodb has written it; upgrade this one");
+  Table table = {.name = TextAt(stored, "name"),
+                 .id = TextAt(stored, "id"),
+                 .created_ms = NumberAt(stored, "created_ms"),
+                 .state = EnumAt(stored, "state", State::kDeleting),
+                 .keys = KeysAt(stored),
+                 .expiry_attribute = TextAt(stored, "expiry_attribute"),
+                 .expiry_is_ending = stored.at("expiry_is_ending").as_bool(),
+                 .deletion_protection = stored.at("deletion_protection").as_bool(),
+                 .settings = SettingsAt(stored)};
+  for (const json::value& index : stored.at("indexes").as_array()) table.indexes.push_back(IndexOf(index));
+  for (const json::key_value_pair& tag : stored.at("tags").as_object())
+    table.tags[tag.key()] = AsText(tag.value(), "tags");
+  if (const json::value* const walk = stored.as_object().if_contains("walk")) {
+    table.walk = {TextAt(*walk, "id"),
+                  walk->at("urgent").as_bool(),
+                  NumberAt(*walk, "start_ms"),
+                  TextAt(*walk, "index_id"),
+                  absl::HexStringToBytes(TextAt(*walk, "cursor")),
+                  TextAt(*walk, "holder"),
+                  NumberAt(*walk, "lease_ms")};
+  }
+  return table;
+}
+
+}  // namespace
+
+std::string EncodeTable(const Table& table) {
+  json::array indexes;
+  for (const Index& index : table.indexes) {
+    indexes.push_back(json::object{{"name", index.name},
+                                   {"id", index.id},
+                                   {"global", index.global},
+                                   {"state", static_cast<int>(index.state)},
+                                   {"keys", KeysToJson(index.keys)},
+                                   {"projects", static_cast<int>(index.projects)},
+                                   {"included", json::array(index.included.begin(), index.included.end())},
+                                   {"settings", index.settings}});
+  }
+  json::object tags;
+  for (const auto& [key, value] : table.tags) tags[key] = value;
+  json::object stored = {{"format", kTableFormat},
+                         {"name", table.name},
+                         {"id", table.id},
+                         {"created_ms", table.created_ms},
+                         {"state", static_cast<int>(table.state)},
+                         {"keys", KeysToJson(table.keys)},
+                         {"indexes", indexes},
+                         {"expiry_attribute", table.expiry_attribute},
+                         {"expiry_is_ending", table.expiry_is_ending},
+                         {"deletion_protection", table.deletion_protection},
+                         {"tags", tags},
+                         {"settings", table.settings}};
+  if (const std::optional<Walk>& walk = table.walk) {
+    stored["walk"] = json::object{{"id", walk->id},
+                                  {"urgent", walk->urgent},
+                                  {"start_ms", walk->start_ms},
+                                  {"index_id", walk->index_id},
+                                  {"cursor", absl::BytesToHexString(walk->cursor)},
+                                  {"holder", walk->holder},
+                                  {"lease_ms", walk->lease_ms}};
+  }
+  return json::serialize(stored);
+}
+
+Table DecodeTable(std::string_view text) {
+  try {
+    return TableOf(ParseJson(text));
+  } catch (const std::exception& error) {
+    throw Error(Error::Kind::kInternal,
+                Join("a row of the keyspace dynamodb cannot be read as a table: ", error.what()));
+  }
+}
+
+}  // namespace gyre::dynamodb

@@ -1,0 +1,67 @@
+// The parsers of the DynamoDB front. The first byte chooses one: n(umber), s(tored item), j(son item),
+// c(ondition), u(pdate) or p(rojection).
+#include <cassert>
+
+#include "client/dynamodb/expression/parser.h"
+#include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/item_codec.h"
+#include "client/dynamodb/item/number.h"
+#include "client/dynamodb/item/value_json.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr char kItem[] =
+    R"({"n":{"N":"7"},"s":{"S":"text"},"t":{"SS":["a","b"]},"l":{"L":[{"N":"1"},{"L":[]},{"S":"x"}]},"m":{"M":{"b":{"B":"AA=="}}}})";
+constexpr char kDefinitions[] =
+    R"({"ExpressionAttributeNames":{"#a":"m","#b":"b"},"ExpressionAttributeValues":)"
+    R"({":n":{"N":"9e125"},":s":{"S":"te"},":t":{"SS":["b","c"]},":l":{"L":[{"NULL":true}]},":m":{"M":{}}}})";
+
+// Nothing that is checked here may throw, so it is noexcept.
+void CheckNumber(const std::string& packed) noexcept {  // NOLINT(bugprone-exception-escape)
+  assert(IsPackedNumber(packed));
+  assert(PackNumber(NumberText(packed)) == packed);
+  assert(SubtractNumbers(packed, packed) == PackNumber("0"));
+  assert(AddNumbers(packed, PackNumber("0")) == packed);
+}
+
+void CheckRoundTrips(const Item& item) noexcept {  // NOLINT(bugprone-exception-escape)
+  assert(DecodeItem(EncodeItem(item, {})).item == item);
+  std::string text;
+  AppendItemJson(item, text);
+  assert(ItemFromJson(ParseJson(text), "item") == item);
+}
+
+void Try(char parser, std::string_view input) {
+  static const Item item = ItemFromJson(ParseJson(kItem), "item");
+  static const json::value definitions = ParseJson(kDefinitions);
+  Fields fields(definitions, "request");
+  Placeholders placeholders(fields);
+  if (parser == 'n') CheckNumber(PackNumber(input));
+  if (parser == 'j') CheckRoundTrips(ItemFromJson(ParseJson(input), "item"));
+  if (parser == 'u') CheckRoundTrips(ParseUpdate(input, "u", placeholders).Apply(item));
+  if (parser == 'p') CheckRoundTrips(ParseProjection(input, "p", placeholders).Of(item));
+  if (parser == 's') {
+    const StoredItem stored = DecodeItem(input);
+    assert(EncodeItem(stored.item, stored.tags) == input);
+    std::string text;
+    AppendItemJson(stored.item, text);
+  }
+  if (parser == 'c') {
+    const bool holds = Holds(ParseCondition(input, "c", placeholders), item);
+    assert(Holds(ParseCondition(Join("NOT (", input, ")"), "c", placeholders), item) != holds);
+  }
+}
+
+}  // namespace
+}  // namespace gyre::dynamodb
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  const std::string_view input(reinterpret_cast<const char*>(data), size);
+  try {
+    if (!input.empty()) gyre::dynamodb::Try(input[0], input.substr(1));
+  } catch (const gyre::dynamodb::Error& refusal) {
+    assert(!refusal.message().empty());
+  }
+  return 0;
+}
