@@ -119,7 +119,8 @@ absl::Status Front::ReadAccessKeys() {
   absl::StatusOr<AccessKeys> keys = ParseAccessKeys(*text);
   // An editor empties the file for a moment. To shut everybody out, leave a comment in it.
   if (text->empty())
-    keys = absl::InvalidArgumentError("it is empty; write lines of ACCESS_KEY SECRET TABLES VERBS");
+    keys = absl::InvalidArgumentError(
+        "it is empty; write lines of ACCESS_KEY SECRET TABLES VERBS, or only a line # to revoke all keys");
   if (!keys.ok())
     return absl::InvalidArgumentError(flags_.access_keys + ": " + std::string(keys.status().message()));
   keys_text_ = *std::move(text);

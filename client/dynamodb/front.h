@@ -30,6 +30,8 @@ class Front {
   // Takes the access keys and the certificate anew if their files have changed. If the new ones are faulty,
   // the old ones stay.
   absl::Status ReadFiles();
+  // To be called each second. Does not block.
+  void Tick() { api_.Tick(); }
   // One step of the jobs; it blocks. Returns whether the next should follow at once. To be called by one
   // thread.
   bool Tend();

@@ -12,6 +12,11 @@
 #include "gyre/version.h"
 #include "proto/standard_files.h"
 
+// jemalloc reads this. By default it keeps the address space that large requests once took, in several arenas
+// for each core. Under a limit on that space, a few such requests would end the front.
+extern "C" const char* malloc_conf;
+const char* malloc_conf = "retain:false,narenas:2,dirty_decay_ms:1000";
+
 namespace gyre::dynamodb {
 namespace {
 
@@ -35,12 +40,14 @@ void ExitUnlessOk(int code, const absl::Status& status) {
   Jobs jobs(cluster, catalog, writer);
   const Failure failure = Caught([&] {
     for (const std::string& name : catalog.Names()) {
-      jobs.MendWhole(name);
-      std::printf("%s: its indexes agree with its items\n", name.c_str());
+      std::printf("%s: %s\n", name.c_str(),
+                  jobs.MendWhole(name) ? "its indexes agree with its items"
+                                       : "skipped, as it has no index or is not active");
       std::fflush(stdout);
     }
   });
-  Exit(failure ? 1 : 0, failure ? failure->message() : "");
+  Exit(failure ? 1 : 0,
+       failure ? failure->message() + ". Check --endpoints and gyre cluster status, and run this again" : "");
 }
 
 void RaiseFileLimit(const Flags& flags) {
@@ -75,6 +82,7 @@ void RaiseFileLimit(const Flags& flags) {
   absl::Status files;
   for (int caught = 0; caught != SIGTERM && caught != SIGINT;
        caught = sigtimedwait(&signals, nullptr, &look_every)) {
+    front.Tick();
     if (const absl::Status before = std::exchange(files, front.ReadFiles()); !files.ok() && files != before)
       spdlog::warn("{}; what was read before stays in use", std::string(files.message()));
   }

@@ -136,6 +136,17 @@ class OneCluster(unittest.TestCase):
         self.assertEqual([len(reply["Responses"]["large"]) for reply in (first, rest)], [41, 4])
         other.must("DeleteTable", TableName="large")
 
+    def test_items_of_very_many_values_fit_into_the_memory(self):
+        other = Unsigned(self.open.port)
+        other.must("CreateTable", **table("tiny", ("id",), id="N"))
+        keys = [{"id": {"N": str(n)}} for n in range(4)]
+        puts = [{"PutRequest": {"Item": {**key, "v": {"L": [{"S": ""}] * 400_000}}}} for key in keys]
+        for _ in range(2):
+            other.must("BatchWriteItem", RequestItems={"tiny": puts})
+        found = other.must("BatchGetItem", RequestItems={"tiny": {"Keys": keys, "ProjectionExpression": "id"}})
+        self.assertCountEqual(found["Responses"]["tiny"], keys)
+        other.must("DeleteTable", TableName="tiny")
+
     def test_access_keys_are_checked_and_read_again(self):
         def get(key, secret):
             client = client_of(self.front.url, aws_access_key_id=key, aws_secret_access_key=secret)
@@ -156,7 +167,7 @@ class OneCluster(unittest.TestCase):
         connection.sendall(b"POST / HTTP/1.1\r\nX-Amz-Target: DynamoDB_20120810.DescribeLimits\r\nExpect: 100-continue\r\n"
                            b"Transfer-Encoding: chunked\r\n\r\n")
         self.assertEqual(connection.recv(100), b"HTTP/1.1 100 Continue\r\n\r\n")
-        connection.sendall(b"1\r\n{\r\n1\r\n}\r\n0\r\n\r\nGET / HTTP/1.1\r\nHost: front\r\nConnection: close\r\n\r\n")
+        connection.sendall(b"1\r\n{\r\n1\r\n}\r\n0\r\n\r\n\r\nGET / HTTP/1.1\r\nHost: front\r\nConnection: close\r\n\r\n")
         both = connection.makefile("rb").read().decode()
         checksum, body = re.search(r"x-amz-crc32: (\d+).*?\r\n\r\n(\{.*\})HTTP/1.1 200", both, re.DOTALL).groups()
         self.assertEqual(int(checksum), zlib.crc32(body.encode()))

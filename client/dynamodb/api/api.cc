@@ -10,12 +10,14 @@
 namespace gyre::dynamodb {
 namespace {
 
+constexpr size_t kItemWorkBytes = 256 << 10;
+
 struct Served {
   enum class Kind : uint8_t { kRead, kWrite, kBlocking };
   std::string_view name;
   Call::Operation run;
   Kind kind = Kind::kBlocking;
-  size_t work_bytes = 256 << 10;  // for what it reads from the cluster
+  size_t work_bytes = kItemWorkBytes;  // for what it reads from the cluster
 };
 constexpr Served kServed[] = {{"GetItem", GetItem, Served::Kind::kRead},
                               {"PutItem", PutItem, Served::Kind::kWrite},
@@ -41,8 +43,7 @@ constexpr Served kServed[] = {{"GetItem", GetItem, Served::Kind::kRead},
 
 constexpr size_t kBytesPerBodyByte = 20;  // as JSON, as values, and as the rows that are sent
 constexpr size_t kBlockingBodyBytesMax = 256 << 10;
-constexpr size_t kBlockingWorkBytes =
-    16 << 20;  // these have their own, so that a slow change of keyspaces holds up no item
+constexpr size_t kBlockingWorkBytes = 16 << 20;
 constexpr std::chrono::seconds kWaitToBeginMax{5};
 
 // What the names of DynamoDB's other operations contain, and what to say of them.
@@ -129,8 +130,9 @@ ApiReply ReplyOf(const Error& error) {
 Api::Api(Tables tables, std::function<void(std::function<void()>)> run_blocking, size_t work_bytes)
     : tables_(tables),
       run_blocking_(std::move(run_blocking)),
-      turnstile_(work_bytes),
-      blocking_turnstile_(kBlockingWorkBytes),
+      of_items_(work_bytes / 2),
+      of_many_items_(work_bytes / 2),
+      of_tables_(kBlockingWorkBytes),
       counters_(std::size(kServed) + 1) {}
 
 void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
@@ -144,7 +146,9 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
     Count(number, refusal, {});
     return done(ReplyOf(refusal));
   }
-  Turnstile& turnstile = blocks ? blocking_turnstile_ : turnstile_;
+  Turnstile& turnstile = blocks                                ? of_tables_
+                         : served->work_bytes > kItemWorkBytes ? of_many_items_
+                                                               : of_items_;
   const size_t bytes = served->work_bytes + kBytesPerBodyByte * request.body.size();
   auto call = std::make_shared<Call>(
       tables_, served->run, std::move(request),
@@ -162,6 +166,11 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
   };
   if (blocks) begin = [this, begin] { run_blocking_(begin); };
   turnstile.Enter(bytes, std::move(begin));
+}
+
+void Api::Tick() {
+  for (Turnstile* const turnstile : {&of_items_, &of_many_items_, &of_tables_})
+    turnstile->Overrun(std::chrono::steady_clock::now() - kWaitToBeginMax);
 }
 
 ApiReply Api::Refuse(const Error& error) {

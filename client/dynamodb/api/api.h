@@ -32,6 +32,9 @@ class Api {
   // Calls `done` once, on any thread and perhaps before it returns. Does not block.
   void Handle(ApiRequest request, std::function<void(ApiReply)> done);
 
+  // Refuses the requests that have waited too long to begin. To be called about once a second.
+  void Tick();
+
   // The reply to a request that did not get as far as Handle. It is counted under the operation "other".
   ApiReply Refuse(const Error& error);
 
@@ -52,8 +55,10 @@ class Api {
 
   const Tables tables_;
   const std::function<void(std::function<void()>)> run_blocking_;
-  Turnstile turnstile_;
-  Turnstile blocking_turnstile_;
+  // Each kind has its own, so that slow pages or a slow change of keyspaces hold up no single item.
+  Turnstile of_items_;
+  Turnstile of_many_items_;
+  Turnstile of_tables_;
   std::vector<Counters> counters_;  // by operation; the last is "other"
 };
 

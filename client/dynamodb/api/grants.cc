@@ -28,13 +28,13 @@ bool Grants::Allow(Verb verb, std::string_view table) const {
   });
 }
 
-void Grants::Check(Verb verb, std::string_view table) const {
+void Grants::Check(Verb verb, std::string_view table, std::string_view why) const {
   if (Allow(verb, table)) return;
   const NamedVerb* const named = std::ranges::find(kVerbNames, verb, &NamedVerb::second);
   throw Error(
       Error::Kind::kAccessDenied,
       Join("this access key may not ", named == std::end(kVerbNames) ? "use" : named->first, " the table ",
-           Quoted(table), "; an operator can allow it in the front's file of access keys"));
+           Quoted(table), why, "; an operator can allow it in the front's file of access keys"));
 }
 
 uint8_t ParseVerbs(std::string_view text) {

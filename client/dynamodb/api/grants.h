@@ -21,8 +21,8 @@ struct Grants {
   static Grants Everything() { return {{{"*", static_cast<uint8_t>(Verb::kAny)}}}; }
   // kAny: whether it may do anything at all with the table.
   bool Allow(Verb verb, std::string_view table) const;
-  // Throws an AccessDeniedException unless it may.
-  void Check(Verb verb, std::string_view table) const;
+  // Throws an AccessDeniedException unless it may. `why` goes into the message.
+  void Check(Verb verb, std::string_view table, std::string_view why = {}) const;
 };
 
 // From "read+write"; 0 if a word is no verb.

@@ -30,7 +30,7 @@ struct ItemWrite {
     }
     std::optional<Item> after;
     if (kind == Kind::kPut) after = item;
-    if (kind == Kind::kUpdate && (before != nullptr || creates)) {
+    if (kind == Kind::kUpdate && (before != nullptr || update.Creates())) {
       after = update.Apply(before == nullptr ? item : *before);
       CheckIndexKeys(*table, before, *after);
     }
@@ -44,9 +44,9 @@ struct ItemWrite {
       if (!attributes.names.empty()) AppendItemJson(attributes, json.Member("Attributes"));
     };
     if (returns == Returns::kAllOld && before != nullptr) write(*before);
-    if (returns == Returns::kUpdatedOld && before != nullptr) write(update.UpdatedOld(*before));
+    if (returns == Returns::kUpdatedOld && before != nullptr) write(update.NamedIn(*before));
     if (returns == Returns::kAllNew && after != nullptr) write(*after);
-    if (returns == Returns::kUpdatedNew && after != nullptr) write(update.UpdatedNew(*after));
+    if (returns == Returns::kUpdatedNew && after != nullptr) write(update.NamedIn(*after));
     Capacity consumed = capacity;
     consumed.AddWrite(*table, before, after);
     consumed.WriteTo(json, *table);
@@ -57,7 +57,6 @@ struct ItemWrite {
   const Capacity capacity;
   Item item;  // of a put; otherwise the key
   Update update;
-  bool creates = true;  // of an update, if the item does not exist
   std::optional<Condition> condition;
   Returns returns = Returns::kNothing;
   bool returns_item_on_failure = false;
@@ -109,12 +108,6 @@ void WriteItem(const CallRef& call, Fields& request, ItemWrite::Kind kind) {
   if (kind == kPut) CheckItem(write->item);
   Clauses clauses(request);
   if (kind == kUpdate) write->update = clauses.ReadUpdate();
-  // DynamoDB makes no item for AttributeUpdates that only take away, although it does for such an expression.
-  const std::vector<Action>& actions = write->update.actions();
-  const auto gives = [](const Action& action) {
-    return action.kind == Action::Kind::kSet || action.kind == Action::Kind::kAdd;
-  };
-  write->creates = actions.empty() || !request.Has("AttributeUpdates") || std::ranges::any_of(actions, gives);
   write->condition = clauses.ReadCondition("ConditionExpression", "Expected");
   write->returns = ReadReturns(request, kind == kUpdate);
   write->returns_item_on_failure =
@@ -122,7 +115,7 @@ void WriteItem(const CallRef& call, Fields& request, ItemWrite::Kind kind) {
   write->wants_collection_metrics = WantsCollectionMetrics(request);
   clauses.End();
   if (write->returns != Returns::kNothing || write->returns_item_on_failure)
-    call->grants().Check(Verb::kRead, name);
+    call->grants().Check(Verb::kRead, name, ", which a write needs in order to return the item");
   call->WithTable(name, [call, write = std::move(write)](const TableRef& table) {
     write->table = table;
     Submit(call, write);

@@ -68,7 +68,8 @@ bool CopyUnits(Fields& request, std::string_view name, std::initializer_list<std
 // True if the request says in so many words that it does not want the feature.
 bool RefuseIfEnabled(Fields& request, std::string_view name, std::string_view flag, std::string_view why) {
   const json::value* const given = request.Find(name);
-  if (given != nullptr && Fields(*given, name).Flag(flag).value_or(false)) throw Invalid(why);
+  if (given != nullptr && Fields(*given, name).Flag(flag).value_or(!given->get_object().empty()))
+    throw Invalid(why);
   return given != nullptr;
 }
 

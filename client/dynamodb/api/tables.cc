@@ -61,7 +61,9 @@ bool HasMember(const json::value& object, std::string_view name) {
 }  // namespace
 
 void CreateTable(const CallRef& call, Fields& request) {
-  Table table = {.name = TableNamed(*call, request.NeedText("TableName"), Verb::kManage), .id = NewUuid()};
+  Table table = {.name = TableNamed(*call, request.NeedText("TableName"), Verb::kManage),
+                 .id = NewUuid(),
+                 .replicas = call->tables().cluster.replicas};
   const Definitions definitions = ReadDefinitions(request);
   table.keys = ReadKeySchema(request, definitions);
   ReadTableSettings(request, table);
@@ -77,7 +79,7 @@ void CreateTable(const CallRef& call, Fields& request) {
   table.created_ms = catalog.NowMs();
   catalog.Change(table.name, [&](std::optional<Table>& stored) {
     if (stored) throw Error(Error::Kind::kInUse, Join("Table ", Quoted(table.name), " already exists"));
-    CheckRoomForKeyspaces(call->tables().cluster, 1 + table.indexes.size());
+    CheckRoomForKeyspaces(call->tables().cluster, call->tables().catalog, 1 + table.indexes.size());
     stored = table;
   });
   ReplyWith(*call, "TableDescription", Described(AfterKeyspaceWork(*call, table), {}));
@@ -104,7 +106,7 @@ void UpdateTable(const CallRef& call, Fields& request) {
     request.End();
     for (const json::value& update : updates) UpdateIndex(update, definitions, stored);
     CheckBilling(stored);
-    if (creations > 0) CheckRoomForKeyspaces(call->tables().cluster, 1);
+    if (creations > 0) CheckRoomForKeyspaces(call->tables().cluster, call->tables().catalog, 1);
   });
   AfterKeyspaceWork(*call, table);
   ReplyWith(*call, "TableDescription", Described(table, {}));

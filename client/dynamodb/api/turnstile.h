@@ -3,6 +3,7 @@
 // Each connection has one request at a time, so the limit on connections bounds how many wait. Threads: any.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -18,7 +19,8 @@ class Turnstile {
   // Runs `begin` now or later. A request that needs more than there is begins when it is alone.
   void Enter(size_t bytes, std::function<void()> begin) {
     std::unique_lock lock(mutex_);
-    if (!waiting_.empty() || !Fits(bytes)) return waiting_.push_back({bytes, std::move(begin)});
+    if (!waiting_.empty() || !Fits(bytes))
+      return waiting_.push_back({bytes, std::move(begin), std::chrono::steady_clock::now()});
     used_ += bytes;
     lock.unlock();
     begin();
@@ -28,9 +30,22 @@ class Turnstile {
   void Leave(size_t bytes) {
     std::unique_lock lock(mutex_);
     used_ -= bytes;
+    Admit(lock);
+  }
+
+  // Lets those begin that have waited since before `time`, although there is no room. They are to give up at
+  // once.
+  void Overrun(std::chrono::steady_clock::time_point time) {
+    std::unique_lock lock(mutex_);
+    overdue_before_ = time;
+    Admit(lock);
+  }
+
+ private:
+  void Admit(std::unique_lock<std::mutex>& lock) {
     // A request that is refused at once leaves within its `begin`. Thousands of those must not nest.
     if (std::exchange(admitting_, true)) return;
-    while (!waiting_.empty() && Fits(waiting_.front().bytes)) {
+    while (!waiting_.empty() && (Fits(waiting_.front().bytes) || waiting_.front().since < overdue_before_)) {
       const Waiting next = std::move(waiting_.front());
       waiting_.pop_front();
       used_ += next.bytes;
@@ -41,10 +56,10 @@ class Turnstile {
     admitting_ = false;
   }
 
- private:
   struct Waiting {
     size_t bytes;
     std::function<void()> begin;
+    std::chrono::steady_clock::time_point since;
   };
 
   bool Fits(size_t bytes) const { return used_ == 0 || used_ + bytes <= bytes_; }
@@ -53,6 +68,7 @@ class Turnstile {
   std::mutex mutex_;
   size_t used_ = 0;
   bool admitting_ = false;
+  std::chrono::steady_clock::time_point overdue_before_;
   std::deque<Waiting> waiting_;
 };
 

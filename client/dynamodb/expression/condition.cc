@@ -87,7 +87,7 @@ bool ComparisonHolds(const Condition& condition, const Item& item) {
       return std::any_of(condition.operands.begin() + 1, condition.operands.end(),
                          [&](const Operand& each) { return AreEqual(left, Evaluated(each, item).get()); });
     case kHasType:
-      return both && right->type == Type::kString && right->bytes == NameOf(left->type);
+      return both && right->bytes == NameOf(left->type);
     case kBeginsWith:
       return both && AreTexts(*left, *right) && left->bytes.starts_with(right->bytes);
     default:
@@ -116,7 +116,11 @@ Condition Compare(Condition::Kind kind, std::string_view name, std::vector<Opera
   }
   if ((kind == kExists || kind == kNotExists) && operands[0].kind != Operand::Kind::kPath)
     throw Invalid(name, " needs a document path as its operand");
-  if (kind == kHasType && operands[1].constant != nullptr && !TypeNamed(operands[1].constant->bytes))
+  if (kind == kHasType && operands[1].constant == nullptr)
+    throw Invalid(name, " needs a placeholder such as :type as its second operand");
+  if (kind == kContains && !operands[0].path.empty() && operands[0].path == operands[1].path)
+    throw Invalid(name, " needs two different operands");
+  if (kind == kHasType && !TypeNamed(operands[1].constant->bytes))
     throw Invalid(name, " got ", Quoted(operands[1].constant->bytes),
                   ", which is none of S, N, B, BOOL, NULL, SS, NS, BS, L and M");
   if (kind == kBetween && operands[1].constant != nullptr && operands[2].constant != nullptr) {

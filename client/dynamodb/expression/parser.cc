@@ -204,6 +204,8 @@ class Parser {
   Operand ReadOperand() {
     using enum Operand::Kind;
     if (token_.starts_with(':')) return ReadConstant();
+    if (!AtWord() && !token_.starts_with('#'))
+      throw Unexpected("an attribute name, or a placeholder such as :value");
     if (!AtFunction()) return {.path = ReadPath()};
     const Function* const function = Named(kFunctions, token_);
     if (function == nullptr && Named(kTestFunctions, token_) == nullptr)
@@ -214,6 +216,8 @@ class Parser {
     const Operand& first = call.arguments.front();
     if (call.kind == kIfNotExists && first.kind != kPath)
       throw Invalid("if_not_exists needs a document path as its first operand");
+    if (call.kind == kListAppend && std::ranges::count(call.arguments, kListAppend, &Operand::kind) > 0)
+      throw Invalid("list_append is not allowed within list_append");
     const Type type = first.kind == kConstant ? first.constant->type
                       : first.kind == kSize   ? Type::kNumber
                                               : Type::kMap;

@@ -110,18 +110,17 @@ void Remove(Item& item, const Path& path) {
   parent.elements.erase(parent.elements.begin() + std::get<uint32_t>(path.back()));
 }
 
-Projection PathsOf(const std::vector<Action>& actions, bool with_removed) {
+Projection PathsOf(const std::vector<Action>& actions) {
   std::vector<Path> paths;
-  for (const Action& action : actions) {
-    if (with_removed || action.kind != Action::Kind::kRemove) paths.push_back(action.path);
-  }
+  paths.reserve(actions.size());
+  for (const Action& action : actions) paths.push_back(action.path);
   return Projection(std::move(paths));
 }
 
 }  // namespace
 
 Update::Update(std::vector<Action> actions) : actions_(std::move(actions)) {
-  if (actions_.size() > 1) PathsOf(actions_, true);
+  if (actions_.size() > 1) PathsOf(actions_);
   std::sort(actions_.begin(), actions_.end(),
             [](const Action& left, const Action& right) { return left.path < right.path; });
   for (const Action& action : actions_) {
@@ -148,8 +147,12 @@ Item Update::Apply(const Item& item) const {
   return updated;
 }
 
-Item Update::UpdatedOld(const Item& before) const { return PathsOf(actions_, true).Of(before); }
+bool Update::Creates() const {
+  return actions_.empty() || std::ranges::any_of(actions_, [](const Action& action) {
+           return action.kind == Action::Kind::kSet || action.kind == Action::Kind::kAdd;
+         });
+}
 
-Item Update::UpdatedNew(const Item& after) const { return PathsOf(actions_, false).Of(after); }
+Item Update::NamedIn(const Item& item) const { return PathsOf(actions_).Of(item); }
 
 }  // namespace gyre::dynamodb

@@ -28,9 +28,10 @@ class Update {
   // result breaks the limits of an item.
   Item Apply(const Item& item) const;
 
-  // For ReturnValues: the parts of the item, before or after, that the actions name.
-  Item UpdatedOld(const Item& before) const;
-  Item UpdatedNew(const Item& after) const;
+  // Whether it makes an item that does not exist. As in DynamoDB, one that only takes away does not.
+  bool Creates() const;
+  // For ReturnValues: the parts of an item that the actions name.
+  Item NamedIn(const Item& item) const;
 
  private:
   std::vector<Action> actions_;  // ascending by path

@@ -79,7 +79,8 @@ void HttpConnection::Start() {
   tls_ = std::make_unique<asio::ssl::stream<asio::ip::tcp::socket&>>(socket_, *tls_context_);
   tls_->async_handshake(asio::ssl::stream_base::server, [self = shared_from_this()](const error_code& error) {
     self->Enter(Stage::kIdle, kIdleTime);
-    if (!error) self->Read();
+    if (!error) return self->Read();
+    ++self->shared_.refused;
   });
 }
 
@@ -125,10 +126,15 @@ void HttpConnection::Parse() {
   const size_t body_before = parser_->request.body.size();
   error_code error;
   size_t parsed = 0;
+  // Some clients send an empty line after a body (RFC 9112, 2.2).
+  while (!parser_->got_some() && parsed < filled_ && (input_[parsed] == '\r' || input_[parsed] == '\n'))
+    ++parsed;
   while (!error && parsed < filled_ && !parser_->is_done())
     parsed += parser_->put(asio::buffer(input_.data() + parsed, filled_ - parsed), error);
   std::memmove(input_.data(), input_.data() + parsed, filled_ -= parsed);
   deadline_ += static_cast<int64_t>(parser_->request.body.size() - body_before) * kTimePerByte;
+  deadline_ = std::min(
+      deadline_, std::chrono::steady_clock::now() + kTransferTime);  // a fast beginning buys no long pause
 
   if (error == http::error::body_limit) return Refuse(Malformed(413, "the request has over 16 MB"));
   if (error == http::error::header_limit || filled_ == kInputBytesMax)

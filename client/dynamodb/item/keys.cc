@@ -21,7 +21,7 @@ const Value& KeyIn(const Item& item, const KeySchema& schema, const KeyAttribute
   const Value* const value = item.Find(attribute.name);
   if (value == nullptr)
     throw Invalid("the key attribute ", Quoted(attribute.name),
-                  " is missing, so the key does not match the table's schema");
+                  " is missing, so the key does not match the schema");
   if (const std::string why = WhyNoKey(schema, attribute, *value); !why.empty()) throw Invalid(why);
   return *value;
 }

@@ -11,6 +11,13 @@ constexpr std::chrono::milliseconds kCachedFor{1000};
 constexpr size_t kCachedMax = 1024;  // tables that others have deleted stay until somebody asks for them
 constexpr int kChangeAttemptsMax = 50;
 
+uint64_t TimeOf(const GetResult& row) {
+  if (row.now_ms != 0) return row.now_ms;
+  throw Error(Error::Kind::kUnavailable,
+              "the cluster does not tell its time; nothing was changed. A node has just started, or the "
+              "clocks of the nodes disagree, or a node runs 0.2");
+}
+
 }  // namespace
 
 Error NoSuchTable(std::string_view name) {
@@ -55,13 +62,10 @@ void Catalog::Fetch(const std::string& name, std::function<void(Failure, TableRe
 
 std::optional<Table> Catalog::Remember(const std::string& name, const GetResult& row,
                                        Clock::time_point asked_at) {
-  if (row.now_ms == 0)
-    throw Error(Error::Kind::kUnavailable,
-                "gyre-dynamodb needs version 0.3.0 on every node of the cluster; upgrade them");
   std::optional<Table> table;
   if (row.found()) {
     table = DecodeTable(row.values.front().bytes);
-    table->replied_at_ms = row.now_ms;
+    table->replied_at_ms = TimeOf(row);
     table->read_at_ms =
         row.now_ms -
         static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - asked_at).count());
@@ -97,7 +101,7 @@ void Catalog::Open() {
 
 // Any get tells it, also of a key that does not exist.
 uint64_t Catalog::NowMs() {
-  return OrThrow(cluster_.client.Get(kTablesPartition, {.keyspace = kCatalogKeyspace})).now_ms;
+  return TimeOf(OrThrow(cluster_.client.Get(kTablesPartition, {.keyspace = kCatalogKeyspace})));
 }
 
 std::optional<Table> Catalog::Read(const std::string& name) {

@@ -9,7 +9,7 @@ namespace gyre::dynamodb {
 
 Error ErrorOf(const absl::Status& status, bool may_have_written) {
   using enum Error::Kind;
-  const std::string said = " The cluster says: " + std::string(status.message());
+  const std::string said = " The cause: " + std::string(status.message());
   if (may_have_written && OutcomeUnknown(status))
     return {kInternal, "The write may or may not have happened." + said};
   switch (ReasonOf(status)) {
@@ -24,6 +24,10 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
     case Reason::kUntold:
       break;
   }
+  if (absl::IsPermissionDenied(status))
+    return {kAccessDenied, "The cluster does not allow the front to do this; nothing was changed." + said};
+  if (absl::IsInvalidArgument(status))
+    return {kValidation, "The cluster refuses this request; nothing was changed." + said};
   if (absl::IsResourceExhausted(status))
     return {kThrottled, "The cluster is at a limit; nothing was changed." + said};
   return {kUnavailable, "The cluster cannot serve this request now; nothing was changed." + said};

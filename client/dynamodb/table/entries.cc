@@ -8,7 +8,7 @@
 namespace gyre::dynamodb {
 
 EntryChanges PlanEntries(const Table& table, std::string_view row_key, const StoredItem* before,
-                         const Item* after) {
+                         const Item* after, bool expiry_changes) {
   EntryChanges changes;
   for (const Index& index : table.indexes) {
     if (!index.is_kept()) continue;
@@ -17,7 +17,7 @@ EntryChanges PlanEntries(const Table& table, std::string_view row_key, const Sto
         old_tag == nullptr ? std::nullopt : EntryPrefix(index.keys, before->item, row_key);
     const std::optional<std::string> new_prefix =
         after == nullptr ? std::nullopt : EntryPrefix(index.keys, *after, row_key);
-    if (old_prefix && old_prefix == new_prefix) {
+    if (old_prefix && old_prefix == new_prefix && !expiry_changes) {
       changes.tags.push_back({index.id, *old_tag});
       continue;
     }

@@ -9,6 +9,15 @@
 
 namespace gyre::dynamodb {
 
+// The write of an entry's item is refused after its deadline. One that was proposed just before has this long
+// to be decided.
+inline constexpr uint64_t kEntryGraceMs = uint64_t{10} * 60'000;
+
+// An entry expires soon after its item, so that expired items leave no dead entries behind. 0: never.
+inline uint64_t ExpiryOfEntry(uint64_t item_expires_at_ms) {
+  return item_expires_at_ms == 0 ? 0 : item_expires_at_ms + kEntryGraceMs;
+}
+
 struct IndexEntry {
   std::string keyspace;
   std::string key;
@@ -20,10 +29,11 @@ struct EntryChanges {
   std::vector<IndexEntry> removed;  // may be deleted once it is
 };
 
-// `before` and `after` are nullptr where there is no item. Tags of indexes that `table` does not keep are
-// dropped, because a front that does not know an index cannot tell whether the entry is still right.
+// `before` and `after` are nullptr where there is no item. If the item's expiry changes, it needs new
+// entries. Tags of indexes that `table` does not keep are dropped, because a front that does not know an
+// index cannot tell whether the entry is still right.
 EntryChanges PlanEntries(const Table& table, std::string_view row_key, const StoredItem* before,
-                         const Item* after);
+                         const Item* after, bool expiry_changes);
 
 // Throws a ValidationException if a write gives an attribute a value that an index cannot have as its key. A
 // value that `before` had already is let through: it is older than the index, and only keeps its item out of

@@ -13,7 +13,10 @@ namespace {
 
 constexpr size_t kPageBytes = 1 << 20;
 constexpr uint64_t kRowsPerFetchMax = 1000;
-constexpr uint64_t kFirstEntries = 24;  // until it is known how large their items are
+// So many items of an index's entries are read at once. It is more while they are small, or dead.
+constexpr size_t kWindowMin = 8;
+constexpr size_t kWindowMax = 64;
+constexpr size_t kSmallWindowBytes = 256 << 10;
 constexpr std::chrono::seconds kScanPageTime{2};
 constexpr std::chrono::seconds kPageTimeMax{30};
 
@@ -52,29 +55,27 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
   // More than is needed once rows were passed over, so that a long run of dead entries is not read one by
   // one.
   uint64_t RowsWanted() const {
-    uint64_t wanted = request_.limit - items_;
-    if (request_.index != nullptr) {
-      const uint64_t fitting = items_ == 0
-                                   ? kFirstEntries
-                                   : 1 + (kPageBytes - bytes_) / std::max<size_t>(stored_bytes_ / items_, 1);
-      wanted = std::max(std::min({wanted, fitting, 4 * (items_ + kFirstEntries)}),
-                        std::min(passed_over_, 4 * kFirstEntries));
-    }
-    return std::min(wanted, kRowsPerFetchMax);
+    return std::min(std::max(request_.limit - items_, passed_over_), kRowsPerFetchMax);
   }
 
   void Take(absl::StatusOr<ScanPage> rows) {
     if (!rows.ok()) return request_.done(FailureOf(rows.status()), false);
     rows_ = *std::move(rows);
-    if (request_.index == nullptr || rows_.rows.empty()) return Visit();
-    const auto each_done = AfterAll(rows_.rows.size(), [self = shared_from_this()](Failure failure) {
+    next_ = 0;
+    ReadWindow();
+  }
+
+  void ReadWindow() {
+    if (request_.index == nullptr || rows_.rows.empty()) return VisitUpTo(rows_.rows.size());
+    const size_t end = std::min(next_ + window_, rows_.rows.size());
+    const auto each_done = AfterAll(end - next_, [self = shared_from_this(), end](Failure failure) {
       if (failure) return self->request_.done(std::move(failure), false);
-      self->Visit();
+      self->VisitUpTo(end);
     });
     // Each entry's value, which is the key of its item, is replaced by the item. The last answer may move on
     // to other rows.
     const std::string keyspace = request_.table->keyspace();
-    for (size_t place = 0, count = rows_.rows.size(); place < count; ++place) {
+    for (size_t place = next_; place < end; ++place) {
       ScanRow& entry = rows_.rows[place];
       client_.AsyncGet(entry.values.back().bytes, {.keyspace = keyspace},
                        [&entry, each_done](absl::StatusOr<GetResult> item) {
@@ -102,7 +103,7 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
       const std::string* const tag = request_.index == nullptr ? nullptr : stored.TagOf(request_.index->id);
       if (request_.index == nullptr || (tag != nullptr && row.key.ends_with(*tag))) {
         ++items_;
-        stored_bytes_ += row.values.front().bytes.size();
+
         bytes_ += request_.visit(std::move(stored.item));
         return;
       }
@@ -110,24 +111,30 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
     ++passed_over_;
   }
 
-  void Visit() {
-    if (Failure failure = Caught([&] {
-          for (size_t place = 0; place < rows_.rows.size() && !is_full(); ++place)
-            VisitRow(rows_.rows[place]);
-        })) {
-      return request_.done(std::move(failure), false);
-    }
-    if (is_full() || rows_.next_cursor.empty()) return request_.done(std::nullopt, is_full());
+  void VisitUpTo(size_t end) {
+    size_t read_bytes = 0;
+    const Failure failure = Caught([&] {
+      for (; next_ < end && !is_full(); ++next_) {
+        const ScanRow row = std::move(rows_.rows[next_]);
+        read_bytes += row.values.empty() ? 0 : row.values.front().bytes.size();
+        VisitRow(row);
+      }
+    });
+    window_ = read_bytes < kSmallWindowBytes ? std::min(2 * window_, kWindowMax) : kWindowMin;
+    const bool has_rows = next_ < rows_.rows.size();
+    if (failure || is_full() || (!has_rows && rows_.next_cursor.empty()))
+      return request_.done(failure, is_full());
     const auto took = std::chrono::steady_clock::now() - begun_;
     if (items_ > 0 && took > (std::holds_alternative<RingSpan>(request_.span) ? kScanPageTime : kPageTimeMax))
       return request_.done(std::nullopt, true);
     if (took > kPageTimeMax) {
       return request_.done(Error(Error::Kind::kUnavailable,
-                                 "30 seconds of reading found only deleted items. The cluster collects them "
-                                 "once all its nodes are up; see gyre cluster status"),
+                                 "30 seconds of reading found only what deleted items have left. That is "
+                                 "removed once all nodes are up, "
+                                 "and in an index by gyre-dynamodb --mend-indexes; see gyre cluster status"),
                            false);
     }
-    Fetch(std::move(rows_.next_cursor));
+    has_rows ? ReadWindow() : Fetch(std::move(rows_.next_cursor));
   }
 
   Client& client_;
@@ -137,7 +144,8 @@ class PageReader : public std::enable_shared_from_this<PageReader> {
   uint64_t items_ = 0;
   uint64_t passed_over_ = 0;
   size_t bytes_ = 0;
-  size_t stored_bytes_ = 0;
+  size_t next_ = 0;  // of `rows_`
+  size_t window_ = 3 * kWindowMin;
 };
 
 }  // namespace

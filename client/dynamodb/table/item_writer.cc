@@ -20,19 +20,19 @@ constexpr uint64_t kPauseMicrosMax = 4000;
 constexpr size_t kRoundBytesMax =
     8 << 20;  // each change copies the item, on a thread that has other answers to deliver
 
-// Puts `item`, or deletes the row if there is none.
-void WriteRow(Client& client, const Table& table, std::string row_key, const std::optional<Item>& item,
-              const std::vector<IndexTag>& tags, std::optional<uint64_t> if_version,
+// Puts `value`, or deletes the row if there is none.
+void WriteRow(Client& client, const Table& table, std::string row_key, std::optional<std::string> value,
+              uint64_t expires_at_ms, std::optional<uint64_t> if_version,
               std::function<void(const absl::Status&)> done) {
   auto take = [done = std::move(done)](const auto& result) { done(result.status()); };
-  if (!item)
+  if (!value)
     return client.AsyncDelete(
         std::move(row_key),
         {.keyspace = table.keyspace(), .if_version = if_version, .not_after_ms = table.write_deadline_ms()},
         std::move(take));
-  client.AsyncPut(std::move(row_key), EncodeItem(*item, tags),
+  client.AsyncPut(std::move(row_key), *std::move(value),
                   {.keyspace = table.keyspace(),
-                   .expires_at_ms = table.ExpiryOf(*item),
+                   .expires_at_ms = expires_at_ms,
                    .if_version = if_version,
                    .not_after_ms = table.write_deadline_ms()},
                   std::move(take));
@@ -90,17 +90,17 @@ class ItemWriter::Round : public std::enable_shared_from_this<Round> {
     const StoredItem* const before = stored ? &*stored : nullptr;
     std::optional<Item> changed_to;
     const bool changed = ApplyAll(before, changed_to);
-    const bool mends = before != nullptr &&
-                       std::ranges::any_of(taken_, [](const Waiting& each) { return each.change.mends; });
+    mends_ = std::ranges::any_of(taken_, [](const Waiting& each) { return each.change.mends; });
+    const Item* const after =
+        changed ? (changed_to ? &*changed_to : nullptr) : (stored ? &stored->item : nullptr);
+    const uint64_t expired_at_ms = stored ? row->values.front().expires_at_ms : 0;
+    expires_at_ms_ = after != nullptr && (changed || mends_) ? table_->ExpiryOf(*after) : expired_at_ms;
+    entries_ = PlanEntries(*table_, row_key_, before, after, expires_at_ms_ != expired_at_ms);
     // Without a put, the read is the moment at which all takes effect. It is too early for those that came
     // after it was sent.
-    if (!changed && !mends) return Answer(before_read_, std::nullopt);
-    if (!changed) changed_to = before->item;
-    entries_ = PlanEntries(*table_, row_key_, before, changed_to ? &*changed_to : nullptr);
-    if (!changed && entries_.added.empty() &&
-        table_->ExpiryOf(before->item) == row->values.front().expires_at_ms)
+    if (!changed && entries_.added.empty() && expires_at_ms_ == expired_at_ms)
       return Answer(before_read_, std::nullopt);
-    PutEntries(std::move(changed_to));
+    PutEntries(after == nullptr ? std::nullopt : std::optional(EncodeItem(*after, entries_.tags)));
   }
 
   // Returns whether any change made a difference; then `item` is the result of all.
@@ -109,7 +109,8 @@ class ItemWriter::Round : public std::enable_shared_from_this<Round> {
     bool changed = false;
     size_t bytes = 0;
     size_t applied = 0;
-    for (; applied < taken_.size() && bytes < kRoundBytesMax; ++applied) {
+    for (; applied < taken_.size() && bytes < kRoundBytesMax && (applied == 0 || !taken_.front().goes_alone);
+         ++applied) {
       Waiting& waiting = taken_[applied];
       if (waiting.change.table->read_at_ms > table_->read_at_ms) table_ = waiting.change.table;
       waiting.failure = Caught([&] {
@@ -125,24 +126,30 @@ class ItemWriter::Round : public std::enable_shared_from_this<Round> {
     return changed;
   }
 
-  void PutEntries(std::optional<Item> item) {
-    if (entries_.added.empty()) return PutItem(item);
-    const auto each_done = AfterAll(
-        entries_.added.size(), [self = shared_from_this(), item = std::move(item)](const Failure& failure) {
-          if (!failure) return self->PutItem(item);
-          DeleteEntries(self->client_, self->entries_.added);
-          self->Answer(self->taken_.size(), failure);
-        });
+  // `value`: of the item's row, which is written next; nothing if it is deleted.
+  void PutEntries(std::optional<std::string> value) {
+    if (entries_.added.empty()) return PutItem(std::move(value));
+    const auto each_done =
+        AfterAll(entries_.added.size(),
+                 [self = shared_from_this(), value = std::move(value)](const Failure& failure) mutable {
+                   if (!failure) return self->PutItem(std::move(value));
+                   DeleteEntries(self->client_, self->entries_.added);
+                   self->Answer(self->taken_.size(), failure);
+                 });
     for (const IndexEntry& entry : entries_.added) {
-      client_.AsyncPut(entry.key, row_key_, {.keyspace = entry.keyspace},
+      // The items that fill a new index exist already, so a limit cannot refuse them.
+      client_.AsyncPut(entry.key, row_key_,
+                       {.keyspace = entry.keyspace,
+                        .expires_at_ms = ExpiryOfEntry(expires_at_ms_),
+                        .beyond_partition_limit = mends_},
                        [each_done](const absl::StatusOr<PutResult>& put) {
                          each_done(put.ok() ? Failure() : ErrorOf(put.status()));
                        });
     }
   }
 
-  void PutItem(const std::optional<Item>& item) {
-    WriteRow(client_, *table_, row_key_, item, entries_.tags, version_,
+  void PutItem(std::optional<std::string> value) {
+    WriteRow(client_, *table_, row_key_, std::move(value), expires_at_ms_, version_,
              [self = shared_from_this()](const absl::Status& status) { self->Written(status); });
   }
 
@@ -166,6 +173,11 @@ class ItemWriter::Round : public std::enable_shared_from_this<Round> {
   // Answers the first `count`, each with its own outcome unless the round has failed. The others wait for the
   // next round.
   void Answer(size_t count, const Failure& failure) {
+    // A full partition may be the doing of one of them, and clients do not send such a request again.
+    if (failure && failure->kind() == Error::Kind::kCollectionFull && count > 1) {
+      for (Waiting& waiting : taken_) waiting.goes_alone = true;
+      count = 0;
+    }
     PutBackFrom(count);
     for (Waiting& waiting : taken_) waiting.change.done(failure ? failure : waiting.failure);
     Next()->Read();
@@ -191,6 +203,8 @@ class ItemWriter::Round : public std::enable_shared_from_this<Round> {
   size_t before_read_ = 0;  // so many had arrived when the read was sent
   std::deque<Waiting> taken_;
   uint64_t version_ = 0;
+  bool mends_ = false;
+  uint64_t expires_at_ms_ = 0;  // that the item is to have
   EntryChanges entries_;
 };
 
@@ -205,8 +219,11 @@ void ItemWriter::Submit(ItemChange change) {
   // A blind write joins a queue that exists, because it would only spoil that queue's put.
   if (change.is_blind && change.table->indexes.empty() && !shard.queues.contains(queue)) {
     lock.unlock();
+    const std::optional<Item> item = change.apply(nullptr);
     return WriteRow(
-        cluster_.client, *change.table, std::move(change.row_key), change.apply(nullptr), {}, std::nullopt,
+        cluster_.client, *change.table, std::move(change.row_key),
+        item ? std::optional(EncodeItem(*item, {})) : std::nullopt, item ? change.table->ExpiryOf(*item) : 0,
+        std::nullopt,
         [done = std::move(change.done)](const absl::Status& status) { done(FailureOfWrite(status)); });
   }
   const auto [waiting, is_new] = shard.queues.try_emplace(queue);

@@ -52,6 +52,7 @@ class ItemWriter {
     ItemChange change;
     std::chrono::steady_clock::time_point give_up_at;
     Failure failure = {};
+    bool goes_alone = false;  // it shares its round with no other
   };
   struct Shard {
     std::mutex mutex;

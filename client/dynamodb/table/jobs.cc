@@ -29,10 +29,10 @@ void NoteItemsWalked(Table& table) {
 Jobs::Report Jobs::Step() {
   Report report;
   std::vector<Table> tables = catalog_.Glance();
+  const uint64_t now_ms = catalog_.NowMs();
   if (tables.empty()) return report;
   // Each step begins with another table, so that all have their turn at the routine walk.
   std::ranges::rotate(tables, tables.begin() + static_cast<ptrdiff_t>(turn_++ % tables.size()));
-  const uint64_t now_ms = catalog_.NowMs();
   bool routine_done = false;
   for (const Table& table : tables) {
     const bool urgent = table.walk && table.walk->urgent;
@@ -111,13 +111,12 @@ bool Jobs::WalkOnePage(const TableRef& table, Walk& walk) {
   return !next.empty();
 }
 
-void Jobs::MendWhole(const std::string& name) {
-  Walk walk;
-  for (bool more = true; more;) {
+bool Jobs::MendWhole(const std::string& name) {
+  for (Walk walk;;) {
     std::optional<Table> table =
         catalog_.Read(name);  // anew for each page, because writes must go by a recent description
-    more = table && table->state == State::kActive && !table->indexes.empty() &&
-           WalkOnePage(std::make_shared<const Table>(*std::move(table)), walk);
+    if (!table || table->state != State::kActive || table->indexes.empty()) return false;
+    if (!WalkOnePage(std::make_shared<const Table>(*std::move(table)), walk)) return true;
   }
 }
 

@@ -33,7 +33,8 @@ class Jobs {
 
   // Walks over the table from its start to its end, at full speed, whatever the fronts do. For use after a
   // restore.
-  void MendWhole(const std::string& name);
+  // False if the table is not active, or has no index.
+  bool MendWhole(const std::string& name);
 
  private:
   bool StepWalk(const std::string& name, std::chrono::milliseconds time);

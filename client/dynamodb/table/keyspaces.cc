@@ -10,8 +10,8 @@ namespace {
 
 constexpr size_t kKeyspacesMax = 256;  // of a cluster
 
-void CreateKeyspace(Cluster& cluster, KeyspaceInfo keyspace) {
-  keyspace.n = cluster.replicas;
+void CreateKeyspace(Cluster& cluster, KeyspaceInfo keyspace, uint32_t replicas) {
+  keyspace.n = replicas;
   if (const absl::Status status = cluster.create_keyspace(keyspace);
       !status.ok() && !absl::IsAlreadyExists(status))
     throw ErrorOf(status);
@@ -61,7 +61,7 @@ std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Ta
     if (state == State::kDeleting || table.state == State::kDeleting) {
       DropKeyspace(cluster, *dropped.insert(keyspace.name).first);
     } else if (state == State::kCreating) {
-      CreateKeyspace(cluster, keyspace);
+      CreateKeyspace(cluster, keyspace, table.replicas);
       created.insert(keyspace.name);
     }
   };
@@ -86,8 +86,12 @@ std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Ta
   return after;
 }
 
-void CheckRoomForKeyspaces(Cluster& cluster, size_t more) {
-  const size_t keyspaces = OrThrow(cluster.keyspaces()).size();
+void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, size_t more) {
+  std::set<std::string> names;
+  for (const KeyspaceInfo& keyspace : OrThrow(cluster.keyspaces())) names.insert(keyspace.name);
+  for (const Table& table : catalog.Glance())
+    names.merge(KeyspacesWanted(table));  // some may wait for a rebalance
+  const size_t keyspaces = names.size();
   if (keyspaces + more <= kKeyspacesMax) return;
   throw Error(Error::Kind::kLimitExceeded,
               Join("each table and each index takes a keyspace. The cluster has ", keyspaces, " of at most ",

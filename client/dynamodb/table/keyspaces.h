@@ -19,6 +19,6 @@ bool NeedsKeyspaceWork(const Table& table);
 std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Table& table);
 
 // Throws a LimitExceededException unless the cluster has room for so many more keyspaces. Blocks.
-void CheckRoomForKeyspaces(Cluster& cluster, size_t more);
+void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, size_t more);
 
 }  // namespace gyre::dynamodb

@@ -12,9 +12,13 @@ namespace gyre::dynamodb {
 namespace {
 
 constexpr uint32_t kMendedRows = 128;  // as many items may be in memory at once
-// The write of an entry's item is refused after its deadline. One that was proposed just before has this long
-// to be decided.
-constexpr uint64_t kEntryGraceMs = 10 * 60'000;
+
+// Nothing for a row that is no item. Requests for it are told so, and it must not stop the walk.
+std::optional<StoredItem> ItemIn(const std::string& row) {
+  std::optional<StoredItem> stored;
+  Caught([&] { stored = DecodeItem(row); });
+  return stored;
+}
 
 ScanPage NextRows(Client& client, const std::string& keyspace, std::string cursor) {
   const auto rows = std::make_shared<std::promise<absl::StatusOr<ScanPage>>>();
@@ -36,18 +40,31 @@ void Rewrite(ItemWriter& writer, const TableRef& table, const std::vector<std::s
   if (const Failure failure = ended->get_future().get()) throw Error(*failure);
 }
 
-void PutMissingEntries(Client& client, const std::string& keyspace, std::vector<PutEntry> entries) {
+// `items` are the rows that name the entries.
+struct NamedEntries {
   std::vector<std::string> keys;
-  keys.reserve(entries.size());
-  for (const PutEntry& entry : entries) keys.push_back(entry.key);
-  std::vector<absl::StatusOr<GetResult>> found = client.GetMany(keys, {.keyspace = keyspace});
-  std::vector<PutEntry> missing;
-  for (size_t i = 0; i < entries.size(); ++i) {
-    if (!OrThrow(std::move(found[i])).found()) missing.push_back(std::move(entries[i]));
+  std::vector<const ScanRow*> items;
+};
+
+void PutMissingEntries(Client& client, const std::string& keyspace, const NamedEntries& named) {
+  std::vector<absl::StatusOr<GetResult>> found = client.GetMany(named.keys, {.keyspace = keyspace});
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (OrThrow(std::move(found[i])).found()) continue;
+    const ScanRow& item = *named.items[i];
+    OrThrow(client.Put(named.keys[i], item.key,
+                       {.keyspace = keyspace,
+                        .expires_at_ms = ExpiryOfEntry(item.values.front().expires_at_ms),
+                        .beyond_partition_limit = true}));
   }
-  for (absl::StatusOr<PutResult>& put :
-       client.PutMany(missing, {.keyspace = keyspace, .beyond_partition_limit = true}))
-    OrThrow(std::move(put));
+}
+
+// A get that finds no row decides nothing: a put may have reached one replica that is down, and appear when
+// that returns. A delete outbids it.
+bool StaysAbsent(Client& client, const Table& table, const std::string& row_key) {
+  const absl::Status status =
+      client.Delete(row_key, {.keyspace = table.keyspace(), .if_version = 0}).status();
+  if (!status.ok() && !absl::IsAborted(status)) throw ErrorOf(status);
+  return status.ok();
 }
 
 }  // namespace
@@ -55,23 +72,26 @@ void PutMissingEntries(Client& client, const std::string& keyspace, std::vector<
 std::string MendItems(Client& client, ItemWriter& writer, const TableRef& table, std::string cursor) {
   ScanPage page = NextRows(client, table->keyspace(), std::move(cursor));
   std::vector<std::string> outdated;
-  std::vector<std::vector<PutEntry>> named(table->indexes.size());
+  std::vector<NamedEntries> named(table->indexes.size());
   for (const ScanRow& row : page.rows) {
-    const StoredItem stored = DecodeItem(row.values.front().bytes);
-    bool is_outdated = table->ExpiryOf(stored.item) != row.values.front().expires_at_ms;
+    const std::optional<StoredItem> stored = ItemIn(row.values.front().bytes);
+    if (!stored) continue;
+    bool is_outdated = table->ExpiryOf(stored->item) != row.values.front().expires_at_ms;
     for (size_t i = 0; i < named.size(); ++i) {
       const Index& index = table->indexes[i];
       const std::optional<std::string> prefix =
-          index.is_kept() ? EntryPrefix(index.keys, stored.item, row.key) : std::nullopt;
-      const std::string* const tag = stored.TagOf(index.id);
-      if (prefix && tag != nullptr) named[i].push_back({*prefix + *tag, row.key});
+          index.is_kept() ? EntryPrefix(index.keys, stored->item, row.key) : std::nullopt;
+      const std::string* const tag = stored->TagOf(index.id);
       if (prefix && tag == nullptr) is_outdated = true;
+      if (!prefix || tag == nullptr) continue;
+      named[i].keys.push_back(*prefix + *tag);
+      named[i].items.push_back(&row);
     }
     if (is_outdated) outdated.push_back(row.key);
   }
   Rewrite(writer, table, outdated);
   for (size_t i = 0; i < named.size(); ++i)
-    PutMissingEntries(client, table->KeyspaceOf(table->indexes[i]), std::move(named[i]));
+    PutMissingEntries(client, table->KeyspaceOf(table->indexes[i]), named[i]);
   return std::move(page.next_cursor);
 }
 
@@ -88,9 +108,11 @@ std::string MendEntries(Client& client, const Table& table, const Index& index, 
   std::vector<std::string> dead;
   for (size_t i = 0; i < items.size(); ++i) {
     const GetResult item = OrThrow(std::move(items[i]));
-    const StoredItem stored = item.found() ? DecodeItem(item.values.front().bytes) : StoredItem();
-    const std::string* const tag = stored.TagOf(index.id);
-    if (tag == nullptr || !page.rows[i].key.ends_with(*tag)) dead.push_back(page.rows[i].key);
+    const std::optional<StoredItem> stored = item.found() ? ItemIn(item.values.front().bytes) : std::nullopt;
+    const std::string* const tag = stored ? stored->TagOf(index.id) : nullptr;
+    const bool is_dead = item.found() ? stored && (tag == nullptr || !page.rows[i].key.ends_with(*tag))
+                                      : StaysAbsent(client, table, row_keys[i]);
+    if (is_dead) dead.push_back(page.rows[i].key);
   }
   if (const absl::Status status = client.DeleteMany(dead, {.keyspace = table.KeyspaceOf(index)});
       !status.ok())

@@ -57,6 +57,7 @@ struct Table {
   std::string name;
   std::string id;  // a UUID; its last group ends the name of the keyspace
   uint64_t created_ms = 0;
+  uint32_t replicas = 3;  // of its keyspaces
   State state = State::kCreating;
   KeySchema keys;
   std::vector<Index> indexes;

@@ -187,7 +187,7 @@ void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& e
                                   : absl::Status(ended.status.code(), why + "; nothing was changed");
   } else if (operation == Operation::kGet) {
     reply.result.emplace<GetResult>(ResultOfGet(*ended.state, op.origin.keyspace, op.key)).now_ms =
-        proposer_.NowMs(turn);
+        clock_.checked() ? proposer_.NowMs(turn) : 0;
   } else if (reply.status.ok()) {
     const bool is_delete = operation == Operation::kDelete;
     reply.result =

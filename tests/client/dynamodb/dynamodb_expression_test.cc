@@ -52,7 +52,8 @@ TEST_F(DynamoDbExpressions, ConditionsThatDoNot) {
 
 TEST_F(DynamoDbExpressions, WhatIsWrongWithAConditionIsSaid) {
   EXPECT_EQ(NoCondition("n = :two AND"),
-            "Invalid C: syntax error at byte 12: expected an attribute name, but found the end");
+            "Invalid C: syntax error at byte 12: expected an attribute name, or a placeholder such as "
+            ":value, but found the end");
   EXPECT_THAT(NoCondition("m.size = :two"), HasSubstr("'size' is a reserved keyword"));
   EXPECT_THAT(NoCondition("n = :three"), HasSubstr("':three' is not defined"));
   EXPECT_THAT(NoCondition("n < :l"), HasSubstr("< cannot take an operand of type L"));

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "client/dynamodb/api/api.h"
+#include "client/dynamodb/item/item_codec.h"
 #include "client/dynamodb/table/jobs.h"
 #include "gyre/testing/in_memory.h"
 #include "tests/client/dynamodb/helpers.h"
@@ -64,6 +65,7 @@ struct DynamoDbTables : ::testing::Test {
   absl::Status Create(const KeyspaceInfo& keyspace) {
     if (rebalances) return absl::FailedPreconditionError("data moves");
     keyspaces.insert(keyspace.name);
+    EXPECT_EQ(keyspace.n, 3u);
     return memory.CreateKeyspace(
         {.name = keyspace.name,
          .conflict = keyspace.strict ? InMemory::Conflict::kLastWriteWins : InMemory::Conflict::kLinearizable,
@@ -175,6 +177,14 @@ TEST_F(DynamoDbTables, AReadDoesNotAnswerARequestThatCameAfterIt) {
   EXPECT_EQ(gets, 2);
 }
 
+TEST_F(DynamoDbTables, AnUpdateThatOnlyTakesAwayMakesNoItem) {
+  CreateTable(false);
+  EXPECT_EQ(a.Ask("UpdateItem", KeyOf(1) + ",'UpdateExpression':'REMOVE a.b'"), "{}");
+  EXPECT_EQ(a.Ask("GetItem", KeyOf(1)), "{}");
+  a.Ask("UpdateItem", KeyOf(1));
+  EXPECT_EQ(a.Ask("GetItem", KeyOf(1)), "{'Item':{'id':{'N':'1'}}}");
+}
+
 TEST_F(DynamoDbTables, AnErrorSaysWhetherTheWriteMayHaveHappened) {
   CreateTable(false);
   FailWritesOfItems(Fault::kTooFewReplicas);
@@ -202,6 +212,46 @@ TEST_F(DynamoDbTables, AnIndexFollowsItsItemsWhateverBecomesOfAWrite) {
   WalkAfter(61min);
   EXPECT_EQ(Entries().size(), 1u);
   EXPECT_EQ(Counted(b, "blue"), "1");
+}
+
+TEST_F(DynamoDbTables, AnEntryLivesAsLongAsItsItem) {
+  CreateTable(true);
+  a.Ask("UpdateTimeToLive", "'TimeToLiveSpecification':{'AttributeName':'until','Enabled':true}");
+  for (const uint64_t seconds_ahead : {60u, 3600u})
+    a.Ask("PutItem", Join("'Item':{'id':{'N':'1'},'color':{'S':'red'},'until':{'N':'",
+                          memory.now_ms() / 1000 + seconds_ahead, "'}}"));
+  memory.Advance(61min);
+  EXPECT_EQ(Counted(a, "red"), "1");
+  memory.Advance(12min);
+  EXPECT_THAT(Entries(), ElementsAre());
+}
+
+TEST_F(DynamoDbTables, AnEntryWithoutAnItemStaysUntilItsPutIsOutbid) {
+  CreateTable(true);
+  FailWritesOfItems(Fault::kRequestLost);
+  Paint(a, 1, "red");
+  memory.Advance(11min);
+  memory.Fail(Fault::kTooFewReplicas, InMemory::kAlways, [](const Request& request) {
+    return std::holds_alternative<DeleteRequest>(request) &&
+           std::get<DeleteRequest>(request).if_version == 0u;
+  });
+  EXPECT_THAT(RefusalOf([&] { a.jobs.MendWhole("things"); }), HasSubstr("cannot serve"));
+  EXPECT_EQ(Entries().size(), 1u);
+  memory.Mend();
+  a.jobs.MendWhole("things");
+  EXPECT_THAT(Entries(), ElementsAre());
+}
+
+TEST_F(DynamoDbTables, AWriteThatChangesNothingStillIndexesItsItemAndAForeignRowStopsNoWalk) {
+  CreateTable(true);
+  const PutOptions in_table = {.keyspace = a.catalog.Read("things")->keyspace()};
+  ASSERT_TRUE(
+      a.cluster.client.Put("1\xff", EncodeItem(ItemOf("{'id':{'N':'1'},'color':{'S':'red'}}"), {}), in_table)
+          .ok());
+  ASSERT_TRUE(a.cluster.client.Put("foreign", "row", in_table).ok());
+  Paint(a, 1, "red");
+  EXPECT_EQ(Counted(a, "red"), "1");
+  EXPECT_TRUE(a.jobs.MendWhole("things"));
 }
 
 TEST_F(DynamoDbTables, DeadEntriesDoNotShortenAPage) {
@@ -279,6 +329,7 @@ TEST_F(DynamoDbTables, AnotherFrontFinishesATableThatCouldNotBeMadeAtOnce) {
   EXPECT_EQ(Paint(a, 1, "red"), "ResourceNotFoundException");
   EXPECT_THAT(b.jobs.Step().problems, ElementsAre(HasSubstr("data moves")));
   rebalances = false;
+  b.cluster.replicas = 1;  // the table keeps what it was created with
   b.jobs.Step();
   EXPECT_EQ(Paint(a, 1, "red"), "{}");
   EXPECT_EQ(keyspaces.size(), 3u);
@@ -288,6 +339,8 @@ TEST_F(DynamoDbTables, AnotherFrontFinishesATableThatCouldNotBeMadeAtOnce) {
 
 TEST_F(DynamoDbTables, WhatIsNotSupportedIsRefused) {
   CreateTable(false);
+  EXPECT_THAT(a.Start("UpdateTable", "'SSESpecification':{'SSEType':'KMS'}").get().body,
+              HasSubstr("does not encrypt"));
   EXPECT_THAT(a.Start("TransactWriteItems", "'A':1").get().body, HasSubstr("does not support transactions"));
   EXPECT_THAT(a.Start("UpdateTable", "'StreamSpecification':{'StreamEnabled':true}").get().body,
               HasSubstr("does not support streams"));
@@ -317,6 +370,11 @@ TEST(DynamoDbTurnstile, LetsRequestsBeginInTheirOrderAsRoomIsFreed) {
   EXPECT_EQ(begun, "ab");
   turnstile.Leave(20);
   EXPECT_EQ(begun, "abc");
+  turnstile.Enter(10, [&] { begun += 'd'; });
+  turnstile.Overrun(std::chrono::steady_clock::now() - 1h);
+  EXPECT_EQ(begun, "abc");
+  turnstile.Overrun(std::chrono::steady_clock::now() + 1h);
+  EXPECT_EQ(begun, "abcd");
 }
 
 }  // namespace
