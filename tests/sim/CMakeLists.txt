@@ -8,5 +8,5 @@ target_link_libraries(gyre_sim_world PUBLIC gyre_lane gyre_describe)
 add_executable(gyre_sim main.cc)
 target_link_libraries(gyre_sim PRIVATE gyre_sim_world ${GYRE_ALLOCATOR})
 
-gyre_tests(sim NEEDS gyre_sim_world)
+gyre_tests(sim NEEDS gyre_sim_world ${GYRE_ALLOCATOR})
 set_tests_properties(cluster_sim_test PROPERTIES TIMEOUT 1200)  # five minutes of one core, beside other tests
