@@ -77,6 +77,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
             }
             if (!acceptor_.Shows(turn, page))
               return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
+            // The acceptor needs to know when the read began, and this node's own messages carry no time.
+            if (page.tells_contested && input.arrived == Micros{}) input.arrived = turn.now.steady;
             replica_.FetchPage(turn, std::move(input));
           },
           [&](peer::FetchPageReply& reply) {

@@ -122,6 +122,13 @@ def all_tests():
     return sorted(tests, key=seconds)
 
 
+def reached_by(patch_output, tests):
+    """Nothing in ring or storage links the server, so their tests cannot find a bug there."""
+    if all(file.startswith("server/") for file in re.findall(r"^patching file (.*)", patch_output, re.MULTILINE)):
+        return [test for test in tests if not test.target.startswith(("tests_ring", "tests_storage"))]
+    return tests
+
+
 def hunt(tests):
     """Which stage and test find what is planted now."""
     fresh = set()
@@ -157,7 +164,7 @@ def main():
             sys.exit(f"{name}.patch does not fit: {applied.stdout}")
         begun = time.monotonic()
         try:
-            stage, by = hunt(tests)
+            stage, by = hunt(reached_by(applied.stdout, tests))
         finally:
             patch(SOURCE, name, "--reverse")
         took = time.monotonic() - begun

@@ -194,10 +194,10 @@ TEST_F(ConfigTest, PermissionsAreTakenAsPeopleSaveThem) {
 TEST_F(ConfigTest, OfPermissionsThatDoNothingAWarningNamesTheLine) {
   const std::string file = File("g.toml",
                                 "[security]\nca = \"a\"\ncertificate = \"c\"\nkey = \"k\"\n"
-                                "permissions = [\n  \"shop carts read\",\n\n  \"shop cart* read\",\n]\n");
+                                "permissions = [\n  \"shop carts read\",\n\n  \"shop *cart read\",\n]\n");
   EXPECT_THAT(Read({"--config", file})->warnings,
               ElementsAre(HasSubstr(
-                  "g.toml:8: security.permissions: \"shop cart* read\" has no effect: no keyspace")));
+                  "g.toml:8: security.permissions: \"shop *cart read\" has no effect: no keyspace")));
   EXPECT_THAT(Read({"--config", file, "--security.permissions=a b read"})->warnings, IsEmpty());
   EXPECT_THAT(Read({"--security.permissions=a b read"})->warnings,
               ElementsAre(HasSubstr(
@@ -286,7 +286,7 @@ TEST_F(ConfigTest, SettingsMustFitTogether) {
             "security.certificate and security.key");
   EXPECT_EQ(Error({"--security.permissions=a b read,a b reed"}),
             "flag --security.permissions: security.permissions: \"a b reed\" is no permission: write CLIENT "
-            "KEYSPACE VERBS, the verbs read, write, delete and scan joined by +");
+            "KEYSPACE VERBS, the verbs read, write, delete, scan and manage joined by +");
   EXPECT_EQ(FileError("[security]\npermissions = [\"a b read\", \"a b, read\"]\n"),
             "g.toml:2: security.permissions is written as a list of quoted texts, none of them empty or with "
             "a comma");

@@ -80,7 +80,7 @@ TEST(PermissionsTest, WhatNeverMatchesIsSaid) {
       {"shop* carts read", "no certificate can name a client shop*"},
       {"straße carts read", "no certificate can name a client straße"},
       {long_name + " carts read", "no certificate can name a client " + long_name},
-      {"shop cart* read", "no keyspace can be called cart*"},
+      {"shop *cart read", "no keyspace can be called *cart"},
       {"shop carts/old read", "no keyspace can be called carts/old"},
       {"shop a@b read", "no keyspace can be called a@b"},
       {"shop " + long_name + " read", "no keyspace can be called " + long_name}};

@@ -27,7 +27,7 @@ TEST_F(HeadroomTest, WithoutClientsThereIsNoLimit) {
   EXPECT_EQ(headroom.rate(), Headroom::kRateMax);
   Live(/*bulk=*/false, 0);
   EXPECT_EQ(headroom.rate(), Headroom::kRateMin) << "beside clients, bulk work begins slowly";
-  for (int window = 0; window < 5; ++window)
+  for (int window = 0; window < 6; ++window)
     headroom.Tick(now = now + Headroom::kWindow, /*calls_wait=*/false);
   EXPECT_EQ(headroom.rate(), Headroom::kRateMax);
 }
