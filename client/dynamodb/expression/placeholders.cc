@@ -12,7 +12,7 @@ constexpr std::string_view kValuesParameter = "ExpressionAttributeValues";
 constexpr size_t kSubstitutedBytesMax = 2 << 20;
 constexpr size_t kPlaceholdersMax = 4096;  // more than the expressions of one request can use
 
-const json::object& Definitions(Fields& request, std::string_view parameter) {
+const json::object& DefinedIn(Fields& request, std::string_view parameter) {
   static const json::object kNone;
   const json::value* const given = request.Find(parameter);
   if (given == nullptr) return kNone;
@@ -45,13 +45,13 @@ void CheckSubstituted(size_t bytes) {
 }  // namespace
 
 Placeholders::Placeholders(Fields& request) {
-  for (const json::key_value_pair& name : Definitions(request, kNamesParameter)) {
+  for (const json::key_value_pair& name : DefinedIn(request, kNamesParameter)) {
     const std::string_view meaning = AsText(name.value(), kNamesParameter);
     CheckAttributeName(meaning);
     names_[name.key()].meaning = meaning;
   }
   size_t bytes = 0;
-  for (const json::key_value_pair& constant : Definitions(request, kValuesParameter)) {
+  for (const json::key_value_pair& constant : DefinedIn(request, kValuesParameter)) {
     const auto& value = constants_[constant.key()].meaning =
         std::make_shared<const Value>(ValueFromJson(constant.value()));
     CheckSubstituted(bytes += SizeOf(*value));

@@ -5,6 +5,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/beast/http/status.hpp>
 #include <cstring>
+#include <tuple>
 #include <utility>
 #include <zlib.h>
 
@@ -71,8 +72,7 @@ HttpConnection::~HttpConnection() {
 
 void HttpConnection::Start() {
   error_code ignored;
-  socket_.set_option(asio::ip::tcp::no_delay(true),
-                     ignored);  // NOLINT(bugprone-unused-return-value): it only saves time
+  std::ignore = socket_.set_option(asio::ip::tcp::no_delay(true), ignored);
   Enter(Stage::kIdle, kIdleTime);
   if (tls_context_ == nullptr) return Read();
   Enter(Stage::kArriving, kTransferTime);
@@ -95,7 +95,7 @@ void HttpConnection::CheckTime(std::chrono::steady_clock::time_point now) {
     return;
   if (stage_ == Stage::kArriving || stage_ == Stage::kLeaving) ++shared_.timed_out;
   error_code ignored;
-  socket_.close(ignored);  // NOLINT(bugprone-unused-return-value): it is closed in any case
+  std::ignore = socket_.close(ignored);
 }
 
 bool HttpConnection::Hold(size_t bytes) {
@@ -213,8 +213,7 @@ void HttpConnection::Written() {
     // Closing with unread input resets the connection, and the client may then lose the response.
     Enter(Stage::kDiscarding, kDiscardTime);
     error_code ignored;
-    socket_.shutdown(asio::socket_base::shutdown_send,
-                     ignored);  // NOLINT(bugprone-unused-return-value): the read fails then
+    std::ignore = socket_.shutdown(asio::socket_base::shutdown_send, ignored);
     filled_ = 0;
     return Read();
   }

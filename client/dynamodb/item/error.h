@@ -10,6 +10,7 @@
 #include <exception>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 namespace gyre::dynamodb {
@@ -52,8 +53,10 @@ class Error : public std::exception {
 
 // Debian's Abseil has a string_view of its own, which its StrCat wants.
 inline absl::string_view Piece(std::string_view text) { return {text.data(), text.size()}; }
-template <typename T>
-requires(!std::is_convertible_v<T, std::string_view>) const T& Piece(const T& number) { return number; }
+template <typename T, typename = std::enable_if_t<!std::is_convertible_v<T, std::string_view>>>
+T Piece(T number) {
+  return number;
+}
 
 // Texts and numbers, one after the other.
 template <typename... Parts>

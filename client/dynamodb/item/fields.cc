@@ -18,7 +18,8 @@ class BoundedMemory final : public json::memory_resource {
   static constexpr size_t kBytesMax = 160 << 20;
 
   void* do_allocate(size_t bytes, size_t alignment) override {
-    if ((taken_ += bytes) > kBytesMax)
+    taken_ += bytes;
+    if (taken_ > kBytesMax)
       throw Invalid("the request has too many JSON values; send fewer or smaller items at a time");
     return memory_.allocate(bytes, alignment);
   }

@@ -280,7 +280,7 @@ TEST_F(DynamoDbTables, ANewIndexWaitsForWritesThatDoNotKnowIt) {
   const auto before_index = std::make_shared<const Table>(*b.catalog.Read("things"));
   const auto write_by_old_description = [&](int id) {
     Failure outcome;
-    const Item item = ItemOf(Join("{'id':{'N':'", id, "'},'color':{'S':'red'}}"));
+    Item item = ItemOf(Join("{'id':{'N':'", id, "'},'color':{'S':'red'}}"));
     b.writer.Submit({.table = before_index,
                      .row_key = Join(id, "\xff"),
                      .apply = [&](const Item*) { return item; },
