@@ -6,10 +6,27 @@ import unittest
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "campaign"))
 
+from dynamodb import Operation, faults_in  # noqa: E402
 from history import ACKNOWLEDGED, DELETE, PUT, REFUSED, UNKNOWN, History, judge, value_of  # noqa: E402
 
 KEY = b"key"
 NOW_MS = 1_000_000
+
+
+class JudgeOfCounters(unittest.TestCase):
+    def test_each_way_of_not_being_linearizable_is_found(self):
+        first = Operation(0, 1, "done", "a", 1, "a")
+        for then, final, words in (([Operation(2, 3, "done", None, 0, None)], 1, "before it began"),
+                                   ([Operation(0, 1, "done", "b", 1, "b")], 2, "the same value"),
+                                   ([Operation(2, 3, "refused", "b", 0, None), Operation(4, 5, "done", None, 2, "b")], 1, "was refused"),
+                                   ([Operation(2, 3, "done", None, 2, "b"), Operation(4, 5, "unknown", "b", 0, None)], 2, "not yet sent"),
+                                   ([], 2, "the counter is 2")):
+            with self.subTest(words):
+                self.assertEqual([words in fault for fault in faults_in([first, *then], final)], [True])
+
+    def test_an_unknown_outcome_may_go_either_way(self):
+        history = [Operation(0, 2, "done", "a", 1, "a"), Operation(1, 3, "done", None, 0, None), Operation(4, 5, "unknown", "b", 0, None)]
+        self.assertEqual(faults_in(history, 1) + faults_in(history, 2), [])
 
 
 class Judge(unittest.TestCase):

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import re
@@ -31,6 +32,7 @@ EVERYTHING = "dummy dummy * read+write+delete+scan+manage\n"
 ORDERS = table("orders", ("who", "n"), {"by-state": ("stage", "n")}, who="S", n="N", stage="S")
 
 
+@functools.cache
 def client_of(url, **more):
     return boto3.client("dynamodb", endpoint_url=url, config=botocore.config.Config(retries={"max_attempts": 0}), **more)
 

@@ -40,10 +40,14 @@ class Unsigned:
     def __init__(self, port, seconds=30):
         self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=seconds)
 
+    def __del__(self):
+        self.connection.close()
+
     def ask(self, operation, **parameters):
         """The status and the JSON. Raises OSError or HTTPException if no answer came."""
         try:
-            self.connection.request("POST", "/", json.dumps(parameters).encode(), {"X-Amz-Target": "DynamoDB_20120810." + operation})
+            body = json.dumps(parameters, separators=(",", ":")).encode()
+            self.connection.request("POST", "/", body, {"X-Amz-Target": "DynamoDB_20120810." + operation})
             response = self.connection.getresponse()
             return response.status, json.loads(response.read() or "{}")
         except (OSError, http.client.HTTPException):
