@@ -14,9 +14,22 @@ std::string Meaning(v1::SessionRequest request) {
     *request.mutable_put() = put;
   if (const v1::DeleteRequest del = request.delete_if(); request.has_delete_if())
     *request.mutable_delete_() = del;
+  if (const v1::DeleteRequest del = request.delete_in_time(); request.has_delete_in_time())
+    *request.mutable_delete_() = del;
+  if (const v1::AddRequest add = request.add_within(); request.has_add_within()) *request.mutable_add() = add;
+  if (const v1::ScanRequest scan = request.scan_exactly(); request.has_scan_exactly())
+    *request.mutable_scan() = scan;
+  if (const v1::RangeRequest range = request.range_exactly(); request.has_range_exactly())
+    *request.mutable_range() = range;
+  if (request.scan().last_token() == UINT64_MAX) request.mutable_scan()->clear_last_token();
   if (request.put().if_absent()) {
     request.mutable_put()->clear_if_absent();
     request.mutable_put()->set_if_version(0);
+  }
+  // An add with one bound has the widest other one. With both at their widest it has none.
+  if (v1::AddRequest* add = request.has_add() ? request.mutable_add() : nullptr) {
+    if (add->lowest() == SumBounds{}.lowest) add->clear_lowest();
+    if (add->highest() == SumBounds{}.highest) add->clear_highest();
   }
   const std::string no_id(16, '\0');
   if (request.put().write_id() == no_id) request.mutable_put()->clear_write_id();
@@ -43,11 +56,18 @@ void FromScan(const ScanCall& call, auto& request) {
   request.set_cursor(call.cursor);
   request.set_limit(call.limit);
   request.set_keys_only(call.keys_only);
+  request.set_mark_unsettled(call.mark_unsettled);
   SetCount(call.r, [&] { return request.mutable_r(); });
 }
 
 void FromCall(const ScanCall& call, v1::SessionRequest& request) {
-  if (!call.range) return FromScan(call, *request.mutable_scan());
+  if (!call.range) {
+    v1::ScanRequest& scan = *request.mutable_scan();
+    scan.set_after_key(call.after_key);
+    scan.set_first_token(call.first_token);
+    if (call.last_token != UINT64_MAX) scan.set_last_token(call.last_token);
+    return FromScan(call, scan);
+  }
   v1::RangeRequest& range = *request.mutable_range();
   FromScan(call, range);
   range.set_from(call.range->from);
