@@ -68,9 +68,15 @@ TEST(GivenUpNode, AHintForItStaysWhileAnotherReplicaIsAway) {
   c.GiveUp(replicas[1]);
   c.Run(Seconds(1));
   c.Put(replicas[0], {.keyspace = "one", .key = "k", .value = "v", .w = ReplicaCount{}});
-  c.Run(Seconds(30));
   const size_t fallback = 6 - replicas[0] - replicas[1] - replicas[2];
+  int sent_in_vain = 0;
+  c.SetFilter([&](size_t from, size_t, const Message& message) {
+    if (from == fallback && std::holds_alternative<peer::StoreRow>(message.body)) ++sent_in_vain;
+    return true;
+  });
+  c.Run(Seconds(30));
   EXPECT_EQ(c.RowsOnDisk(fallback, Table::kHints), 1u);
+  EXPECT_EQ(sent_in_vain, 0) << "it cannot be erased before all the other replicas have confirmed it";
   c.Start(replicas[2]);
   EXPECT_TRUE(c.RunUntil([&] { return c.HintsHeld() == 0; }));
 }

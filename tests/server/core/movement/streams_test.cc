@@ -94,6 +94,23 @@ TEST_F(StreamsTest, PagesGrowOnAQuickLinkAndShrinkOnASlowOne) {
   EXPECT_EQ(sizes, (std::vector<uint32_t>{128, 256, 512, 1024, 1024, 512}));
 }
 
+TEST_F(StreamsTest, ItsPlaceMovesOnlyPastRowsThatAreDurable) {
+  Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
+  out.refill.reset();
+  Outbox::Send asked = Sent().at(0);
+  for (const uint64_t page : {1U, 2U}) {
+    const Row row = {KeyIn(asked), Encoded(RecordOf("v", kB, CounterOfMillis(kWallMs) + page))};
+    Step(FromPeer{kC, {1}, {asked.message.op, peer::FetchPageReply{.rows = {row}}}});
+    TickAfter(Millis(1));
+    asked = Sent().at(0);
+    ASSERT_EQ(PageOf(asked).after, row.row_key);
+  }
+  EXPECT_FALSE(out.refill.has_value());
+  Commit();
+  TickAfter(Millis(1));
+  EXPECT_TRUE(out.refill.has_value());
+}
+
 TEST_F(StreamsTest, PeersAreToldNotToCompareMeanwhile) {
   Begin();
   Sent();

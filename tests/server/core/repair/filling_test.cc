@@ -85,7 +85,8 @@ TEST_F(FillingTest, ANewMemberThatLostItsStoreFillsUntilReadsGoByItsLayout) {
   Step(NewLayouts{layouts});
   Step(PeerUp{kB});
   Step(PeerUp{kC});
-  EXPECT_EQ(CompareAll(), std::set<NodeId>{});
+  // Twice: for its first seconds any node that shares nothing goes on filling.
+  for (int rounds = 0; rounds < 2; ++rounds) EXPECT_EQ(CompareAll(), std::set<NodeId>{});
   EXPECT_TRUE(node->exchange().filling());
   layouts.other = nullptr;
   layouts.reads_other = false;
