@@ -345,6 +345,7 @@ Lock& Lock::operator=(Lock&& other) noexcept {
   return *this;
 }
 
+// NOLINTNEXTLINE(bugprone-exception-escape): shared_from_this() cannot throw while holding_ owns the object.
 Lock::~Lock() {
   if (holding_ != nullptr) holding_->Release(/*waits=*/MayBlock().ok()).IgnoreError();
 }

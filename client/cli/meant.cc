@@ -25,7 +25,9 @@ constexpr Synonym kSynonyms[] = {
 };
 
 const CLI::App& RootOf(const CLI::App& command) {
-  return command.get_parent() == nullptr ? command : RootOf(*command.get_parent());
+  const CLI::App* root = &command;
+  while (root->get_parent() != nullptr) root = root->get_parent();
+  return *root;
 }
 
 // All commands below `app`, those nearest to it first.

@@ -28,7 +28,8 @@ bool Headroom::ClientsSuffer(double calls) const {
   const double calm_calls = std::accumulate(calm_.begin(), calm_.end(), 0.0);
   if (calm_calls == 0) return true;
   size_t p99 = kBuckets - 1;
-  for (double above = calm_[p99]; p99 > 0 && above <= kSlowShareMax * calm_calls; above += calm_[p99]) --p99;
+  double above = calm_[p99];
+  while (p99 > 0 && above <= kSlowShareMax * calm_calls) above += calm_[--p99];
   double slow = 0;
   for (size_t bucket = p99 + kBucketsPerDoubling; bucket < kBuckets; ++bucket) slow += window_[bucket];
   return slow > kSlowShareMax * calls;
