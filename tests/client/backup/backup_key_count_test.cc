@@ -9,6 +9,7 @@ namespace gyre::backup {
 namespace {
 
 constexpr uint64_t kNow = 1'700'000'000'000;
+// NOLINTNEXTLINE(bugprone-throwing-static-initialization): only a lack of memory can throw here.
 const std::vector<BackupRange> kAll = {{1, 0, 0}};
 
 using KeyRecords = std::map<std::string, Record>;  // the token of a key is its first byte

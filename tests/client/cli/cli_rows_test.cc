@@ -56,6 +56,7 @@ std::string Gzip(const std::string& bytes) {
 
 constexpr char kLines[] = "{\"key\":\"a\",\"value\":\"x\"}\n{\"key\":\"b\",\"value\":\"y z\"}\n";
 constexpr char kTable[] = "key,value\na,x\nb,y z\n";
+// NOLINTNEXTLINE(bugprone-throwing-static-initialization): only a lack of memory can throw here.
 const auto kClean = ElementsAre("a=x", "b=y z");
 
 TEST_F(RowsTest, OneMeaningInManyForms) {

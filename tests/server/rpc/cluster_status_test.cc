@@ -25,6 +25,7 @@ struct Row {
   std::function<void(v1::Topology& topology, v1::Node& node)> change;
 };
 
+// NOLINTNEXTLINE(bugprone-throwing-static-initialization): only a lack of memory can throw here.
 const Row kOpen[] = {
     {"no cluster yet", [](v1::Topology& topology, v1::Node&) { topology.set_layout_epoch(0); }},
     {"data moves", [](v1::Topology& topology, v1::Node&) { topology.set_active_layouts(2); }},
