@@ -3,9 +3,24 @@
 
 #include <algorithm>
 #include <cassert>
+#include <span>
 #include <utility>
 
 namespace gyre {
+namespace {
+
+constexpr size_t kRowsExpected = 32;
+
+// The pages in hand do not fit into the processor's caches. So the searches for the first rows wait for
+// memory together, and not one after the other.
+void ExpectRows(RowTable& table, std::span<const Row> rows) {
+  std::vector<std::string_view> row_keys;
+  row_keys.reserve(kRowsExpected);
+  for (const Row& row : rows.first(std::min(kRowsExpected, rows.size()))) row_keys.push_back(row.row_key);
+  table.Expect(row_keys);
+}
+
+}  // namespace
 
 Streams::Id Streams::Begin(NodeId source, std::string after, std::string end) {
   const Id id = dropper_.NewOp();
@@ -132,7 +147,10 @@ void Streams::OwnRowsRead(const Turn& turn, OpId op, const peer::FetchPageReply&
 void Streams::StorePage(const Turn& turn, Page& page, const peer::FetchPageReply& own) {
   const LayoutMark layout = turn.layouts.mark();
   auto ours = own.rows.begin();
-  for (Row& row : std::exchange(page.rows, {})) {
+  std::vector<Row> rows = std::exchange(page.rows, {});
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (i % kRowsExpected == 0) ExpectRows(replica_.rows(), std::span(rows).subspan(i));
+    Row& row = rows[i];
     while (ours != own.rows.end() && ours->row_key < row.row_key) ++ours;
     const bool scanned = own.code == absl::StatusCode::kOk && (own.complete || ours != own.rows.end());
     if (scanned && !page.changed.contains(row.row_key)) {
