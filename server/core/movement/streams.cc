@@ -11,8 +11,8 @@ namespace {
 
 constexpr size_t kRowsExpected = 32;
 
-// The pages in hand do not fit into the processor's caches. So the searches for the first rows wait for
-// memory together, and not one after the other.
+// During a transfer the row table outgrows the processor's caches, so each look-up would wait for memory.
+// This prefetches the table's entries for the first kRowsExpected of `rows`, all at once.
 void ExpectRows(RowTable& table, std::span<const Row> rows) {
   std::vector<std::string_view> row_keys;
   row_keys.reserve(kRowsExpected);
