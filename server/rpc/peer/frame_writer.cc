@@ -1,9 +1,11 @@
 // Fields of protobuf may come in any order, and those that are repeated in several runs.
 #include "server/rpc/peer/frame_writer.h"
 
+#include <cassert>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 #include <utility>
+#include <vector>
 
 #include "server/rpc/peer/convert_peer.h"
 
@@ -23,40 +25,83 @@ uint8_t* BeginNested(int field, size_t bytes, uint8_t* at) {
                                      Wire::WriteTagToArray(field, Wire::WIRETYPE_LENGTH_DELIMITED, at));
 }
 
+// All of a v1::PeerMessage that comes before the bytes of its body.
+uint8_t* BeginMessage(OpId op, int body_field, size_t body_bytes, uint8_t* at) {
+  at =
+      BeginNested(v1::Frame::kMessagesFieldNumber, 1 + Coded::VarintSize64(op) + NestedBytes(body_bytes), at);
+  at = Wire::WriteUInt64ToArray(v1::PeerMessage::kOpFieldNumber, op, at);
+  return BeginNested(body_field, body_bytes, at);
+}
+
 void AppendHeads(const uint8_t* begin, const uint8_t* end, std::string& bytes) {
   bytes.append(reinterpret_cast<const char*>(begin), static_cast<size_t>(end - begin));
+}
+
+void AppendField(int field, const std::string& value, std::string& bytes) {
+  uint8_t heads[kFieldHeadsBytesMax];
+  AppendHeads(heads, BeginNested(field, value.size(), heads), bytes);
+  bytes += value;
+}
+
+size_t RowBytes(const Row& row) {
+  assert(row.record != nullptr);  // the receiver would refuse the page
+  return NestedBytes(row.row_key.size()) + NestedBytes(row.record->size());
 }
 
 }  // namespace
 
 void FrameWriter::Add(Message&& message) {
+  if (auto* const page = std::get_if<peer::FetchPageReply>(&message.body))
+    return AddPage(message.op, std::move(*page));
   const auto* const store = std::get_if<peer::StoreRow>(&message.body);
   if (store == nullptr || store->record == nullptr || store->hint_for || store->repair ||
       store->return_more) {
     return FromMessage(std::move(message), *head_->add_messages());
   }
-  for (const v1::PeerMessage& before : head_->messages()) {  // they keep their order
+  AddStore(message.op, *store);
+}
+
+// So that the messages keep their order.
+void FrameWriter::WriteEarlierMessages() {
+  for (const v1::PeerMessage& before : head_->messages()) {
     uint8_t heads[kFieldHeadsBytesMax];
     AppendHeads(heads, BeginNested(v1::Frame::kMessagesFieldNumber, before.ByteSizeLong(), heads), bytes_);
     before.AppendToString(&bytes_);
   }
   head_->clear_messages();
-  AddStore(message.op, *store);
 }
 
 void FrameWriter::AddStore(OpId op, const peer::StoreRow& store) {
+  WriteEarlierMessages();
   const size_t store_bytes =
       1 + sizeof store.cut + NestedBytes(store.row_key.size()) + NestedBytes(store.record->size());
   uint8_t heads[kFieldHeadsBytesMax];
-  uint8_t* at = BeginNested(v1::Frame::kMessagesFieldNumber,
-                            1 + Coded::VarintSize64(op) + NestedBytes(store_bytes), heads);
-  at = Wire::WriteUInt64ToArray(v1::PeerMessage::kOpFieldNumber, op, at);
-  at = BeginNested(v1::PeerMessage::kStoreFieldNumber, store_bytes, at);
+  uint8_t* at = BeginMessage(op, v1::PeerMessage::kStoreFieldNumber, store_bytes, heads);
   at = Wire::WriteFixed64ToArray(v1::StoreRow::kCutFieldNumber, store.cut, at);
   AppendHeads(heads, BeginNested(v1::StoreRow::kRowKeyFieldNumber, store.row_key.size(), at), bytes_);
   bytes_ += store.row_key;
-  AppendHeads(heads, BeginNested(v1::StoreRow::kRecordFieldNumber, store.record->size(), heads), bytes_);
-  bytes_ += *store.record;
+  AppendField(v1::StoreRow::kRecordFieldNumber, *store.record, bytes_);
+}
+
+// Only the rows are written by hand. Protobuf writes the page's other fields in front of them.
+void FrameWriter::AddPage(OpId op, peer::FetchPageReply&& page) {
+  WriteEarlierMessages();
+  const std::vector<Row> rows = std::exchange(page.rows, {});
+  v1::PeerMessage without_rows;
+  FromMessage({op, std::move(page)}, without_rows);
+  size_t page_bytes = without_rows.fetch_page_reply().ByteSizeLong();
+  for (const Row& row : rows) page_bytes += NestedBytes(RowBytes(row));
+  Reserve(2 * kFieldHeadsBytesMax + page_bytes);
+
+  uint8_t heads[kFieldHeadsBytesMax];
+  AppendHeads(heads, BeginMessage(op, v1::PeerMessage::kFetchPageReplyFieldNumber, page_bytes, heads),
+              bytes_);
+  without_rows.fetch_page_reply().AppendToString(&bytes_);
+  for (const Row& row : rows) {
+    AppendHeads(heads, BeginNested(v1::FetchPageReply::kRowsFieldNumber, RowBytes(row), heads), bytes_);
+    AppendField(v1::Row::kRowKeyFieldNumber, row.row_key, bytes_);
+    AppendField(v1::Row::kRecordFieldNumber, *row.record, bytes_);
+  }
 }
 
 grpc::ByteBuffer FrameWriter::Finish() {

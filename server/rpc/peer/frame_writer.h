@@ -1,5 +1,5 @@
-// The bytes of one v1::Frame, as its messages come. The record of a put is copied once, into these; by way of
-// a message of protobuf it would be twice, beside four allocations.
+// The bytes of one v1::Frame, as its messages come. The records of puts and of pages are copied once, into
+// these bytes. Going through a protobuf message would copy them twice, and allocate for each.
 #pragma once
 
 #include <cstdint>
@@ -24,9 +24,11 @@ class FrameWriter {
   grpc::ByteBuffer Finish();
 
  private:
+  void WriteEarlierMessages();
   void AddStore(OpId op, const peer::StoreRow& store);
+  void AddPage(OpId op, peer::FetchPageReply&& page);
 
-  ArenaMessage<v1::Frame> head_;  // and the messages since the last store
+  ArenaMessage<v1::Frame> head_;  // and the messages since the last store or page
   std::string bytes_;
 };
 

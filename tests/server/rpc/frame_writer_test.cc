@@ -22,6 +22,18 @@ TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
         any(64), peer::StoreRow{std::string(any(12), 'k'), std::make_shared<const std::string>(any(16), 'v'),
                                 any(64), NodeId{i % 11 == 0 ? 5U : 0U}, i % 7 == 0, i % 13 == 0}};
     if (i % 5 == 0) message.body = peer::FetchRow{"key"};
+    if (i % 3 == 0) {
+      peer::FetchPageReply page = {.code = static_cast<absl::StatusCode>(any(3)),
+                                   .complete = i % 2 == 0,
+                                   .skipped = i % 5 == 0,
+                                   .cut = any(64),
+                                   .queues = i % 7 == 0,
+                                   .contested = std::vector<uint32_t>(any(2), 300)};
+      page.rows.resize(any(5));
+      for (auto& row : page.rows)
+        row = {std::string(any(12), 'k'), std::make_shared<const std::string>(any(16), 'v')};
+      message.body = std::move(page);
+    }
     FromMessage(Message(message), *expected.add_messages());
     writer.Add(std::move(message));
   }
