@@ -122,9 +122,13 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   RowKeyParts parts;
   ParseRowKey(store.row_key, parts);
   const ConflictRule rule = turn.view()->Keyspace(parts.keyspace)->conflict;
-  const std::string key = store.hint_for ? MakeHintKey(store.hint_for.value, store.row_key) : store.row_key;
+  const std::string hint_key = store.hint_for ? MakeHintKey(store.hint_for.value, store.row_key) : "";
+  const std::string& key = store.hint_for ? hint_key : store.row_key;
   RowTable::Entry* const row = rows_.Find(key);
-  if (row == nullptr) return rows_.Park(key, std::move(input), turn.out);
+  if (row == nullptr) {
+    const std::string wanted = key;  // it may lie in `input`
+    return rows_.Park(wanted, std::move(input), turn.out);
+  }
   // Taken all the same: to refuse it would keep the replicas apart for ever.
   if (NewestCounter(*store.record) > CounterOfMillis(turn.now.wall_ms + drift_ms_)) {
     ++records_from_the_future_;
@@ -305,20 +309,21 @@ void Replica::Commit(const Turn& turn, NodeId asked_by, OpId op, const std::stri
   rows_.Change(row, std::move(after));
 }
 
-void Replica::Committed(const Turn& turn, gyre::Committed batch) {
-  const bool ok = batch.status.ok();
-  for (const RowCommit& row : batch.rows) {  // as RowTable::Expect does
+void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, absl::StatusCode code) {
+  const bool ok = code == absl::StatusCode::kOk;
+  for (const RowCommit& row : rows) {  // as RowTable::Expect does
     Prefetch(row.row, sizeof(RowEntry));
     PrefetchHandle(row.before);
     PrefetchHandle(row.after);
   }
-  for (const RowCommit& row : batch.rows) {
+  for (const RowCommit& row : rows) {
     if (row.after != nullptr) PrefetchRecord(*row.after);
+    rows_.ExpectCommitted(*row.row);
   }
-  for (const RowCommit& row : batch.rows) {  // by itself: a count of references would wait for each store
+  for (const RowCommit& row : rows) {  // by itself: a count of references would wait for each store
     if (ok && row.after != nullptr) Remember(turn, *row.after, row.before);
   }
-  for (const RowCommit& row : batch.rows) {
+  for (const RowCommit& row : rows) {
     bytes_on_the_way_ -= BytesOf(row.row_key, row.after);
     const bool is_hint = IsHintKey(row.row_key);
     if (is_hint) {
@@ -333,9 +338,18 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
     }
     if (!row.asked_by) continue;
     NoteTime(turn, {row.asked_by, row.op}, SlowRow::Work::kStore,
-             is_hint ? HintedRowKey(row.row_key) : row.row_key, row.since, batch.status.code());
-    turn.Send(row.asked_by, row.op, peer::StoreReply{batch.status.code(), row.more});
+             is_hint ? HintedRowKey(row.row_key) : row.row_key, row.since, code);
+    turn.Send(row.asked_by, row.op, peer::StoreReply{code, row.more});
   }
+}
+
+void Replica::Committed(const Turn& turn, gyre::Committed batch) {
+  // A batch of streamed rows outgrows the processor's cache, so it is prefetched piece by piece.
+  constexpr size_t kPieceRows = 64;
+  const std::span<const RowCommit> rows = batch.rows;
+  for (size_t i = 0; i < rows.size(); i += kPieceRows)
+    RowsCommitted(turn, rows.subspan(i, std::min(kPieceRows, rows.size() - i)), batch.status.code());
+  const bool ok = batch.status.ok();
   if (batch.actor) {
     clock_on_its_way_ = false;
     clock_advanced_ = true;  // after a failure too: what waits asks for its lease again

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -204,6 +205,7 @@ class Replica {
   void Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after);
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
   bool HasRoomFor(const peer::StoreRow& store, const RecordBytes& before, const RecordBytes& after) const;
+  void RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, absl::StatusCode code);
   void Remember(const Turn& turn, const std::string& record, const RecordBytes& before);
   void Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply);
   bool IsBelowCut(const Turn& turn, const peer::StoreRow& store) const;

@@ -88,6 +88,10 @@ class RowTable {
   // Changes a row that Find gave: `after` is its latest state, not yet durable. The row stays until the
   // change ended in one of the two ways below.
   void Change(Entry& row, RecordBytes after);
+  // Prefetches the bucket that ChangeCommitted will need.
+  void ExpectCommitted(const Entry& row) {
+    if (row.passing) Prefetch(&BucketOf(row.hash), sizeof(Entry*));
+  }
   // A change of before is durable.
   void ChangeCommitted(Entry& row, const RecordBytes& after);
   // A change of before failed. Unless a later one builds on it, the row is forgotten and read anew when
