@@ -335,9 +335,14 @@ class Database final : public Engine {
     const rocksdb::Slice end(range.end);
     if (!range.end.empty()) read.iterate_upper_bound = &end;
     const std::unique_ptr<rocksdb::Iterator> entry(db().NewIterator(read, Family(table)));
+    uint64_t bytes = 0;
     for (entry->Seek(range.begin); entry->Valid(); entry->Next()) {
-      if (!visit(ViewOf(entry->key()), ViewOf(entry->value()))) break;
+      const std::string_view key = ViewOf(entry->key());
+      const std::string_view value = ViewOf(entry->value());
+      bytes += key.size() + value.size();
+      if (!visit(key, value)) break;
     }
+    if (opened_->sweeper) opened_->sweeper->Scanned(bytes);
     return StatusOf(entry->status(), path_);
   }
 

@@ -4,9 +4,11 @@
 #include <charconv>
 #include <map>
 #include <memory>
+#include <pthread.h>
 #include <rocksdb/env.h>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace gyre {
@@ -31,6 +33,14 @@ std::map<uint64_t, std::string> LogsIn(rocksdb::Env& env, const std::string& dir
 }
 
 }  // namespace
+
+ClosedLogs::~ClosedLogs() {
+  {
+    const absl::MutexLock lock(&mutex_);
+    stopping_ = true;
+  }
+  thread_.join();
+}
 
 void ClosedLogs::Written(rocksdb::DB& db, uint64_t bytes, Durability durability) {
   if (bytes_since_look_.fetch_add(bytes) + bytes < kBytesBetweenLooks) return;
@@ -65,15 +75,39 @@ void ClosedLogs::Uncache(rocksdb::Env& env, const Logs& closed) {
 }
 
 // RocksDB keeps no list of archived logs, so their files can be deleted without telling it.
-void ClosedLogs::Prune(rocksdb::DB& db) const {
+void ClosedLogs::Prune(rocksdb::DB& db) {
   rocksdb::Env& env = *db.GetEnv();
   const Logs archived = LogsIn(env, db.GetName() + "/archive");
+  std::vector<std::string> forgotten;
   uint64_t bytes = 0;
   for (auto log = archived.rbegin(); log != archived.rend(); ++log) {
     uint64_t size = 0;
     if (env.GetFileSize(log->second, &size).ok()) bytes += size;
-    if (bytes > archive_bytes_max_ || log->first < needed_from_)
+    if (bytes > archive_bytes_max_) {
       env.DeleteFile(log->second).PermitUncheckedError();
+    } else if (log->first < needed_from_) {
+      forgotten.push_back(log->second);
+    }
+  }
+  const absl::MutexLock lock(&mutex_);
+  env_ = &env;
+  to_delete_ = std::move(forgotten);
+}
+
+// The oldest first, because Prune would else have to delete those when the archive reaches its limit.
+void ClosedLogs::DeleteLoop() {
+  pthread_setname_np(pthread_self(), "rocksdb:logs");
+  const auto woken = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return stopping_ || !to_delete_.empty(); };
+  const absl::MutexLock lock(&mutex_);
+  for (;;) {
+    mutex_.Await(absl::Condition(&woken));
+    if (to_delete_.empty()) return;
+    rocksdb::Env& env = *env_;
+    const std::string path = std::move(to_delete_.back());
+    to_delete_.pop_back();
+    mutex_.Unlock();
+    env.DeleteFile(path).PermitUncheckedError();
+    mutex_.Lock();
   }
 }
 

@@ -1,11 +1,15 @@
 // What becomes of write-ahead logs that are closed: for storage/rocks_*.cc only.
 #pragma once
 
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
 #include <atomic>
 #include <cstdint>
 #include <map>
 #include <rocksdb/db.h>
 #include <string>
+#include <thread>
+#include <vector>
 
 #include "storage/engine.h"
 
@@ -19,6 +23,8 @@ class ClosedLogs {
   static constexpr uint64_t kBytesBetweenLooks = 64 << 20;
 
   explicit ClosedLogs(uint64_t archive_bytes_max) : archive_bytes_max_(archive_bytes_max) {}
+  // Waits until the logs that Prune has found are deleted.
+  ~ClosedLogs();
 
   // After each batch, of so many bytes.
   void Written(rocksdb::DB& db, uint64_t bytes, Durability durability);
@@ -27,18 +33,26 @@ class ClosedLogs {
   static uint64_t NumberInUse(rocksdb::DB& db);
   // Logs with a lower number are deleted once they are in the archive.
   void ForgetBefore(uint64_t number) { needed_from_ = number; }
-  // Deletes those now, and the oldest beyond the archive's limit.
-  void Prune(rocksdb::DB& db) const;
+  // Has the forgotten logs deleted on a background thread. A file system that discards blocks
+  // takes milliseconds for each log, and all writes would wait for that. Only the logs beyond the archive's
+  // limit are deleted before this returns. The Env of `db` must outlive this object.
+  void Prune(rocksdb::DB& db);
 
  private:
   using Logs = std::map<uint64_t, std::string>;  // paths, by the number of the log
 
   void Uncache(rocksdb::Env& env, const Logs& closed);
+  void DeleteLoop();
 
   const uint64_t archive_bytes_max_;
   std::atomic<uint64_t> bytes_since_look_ = 0;
   std::atomic<uint64_t> needed_from_ = 0;
   std::atomic<uint64_t> last_uncached_ = 0;  // the number of a log
+  absl::Mutex mutex_;
+  rocksdb::Env* env_ ABSL_GUARDED_BY(mutex_) = nullptr;
+  std::vector<std::string> to_delete_ ABSL_GUARDED_BY(mutex_);  // paths in env_, the newest log first
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  std::thread thread_{[this] { DeleteLoop(); }};
 };
 
 }  // namespace gyre

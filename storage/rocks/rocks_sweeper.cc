@@ -20,6 +20,8 @@ constexpr uint64_t kGarbageMin = 8 << 20;
 constexpr uint64_t kEarlyFlushMin = 2 << 20;
 // Tidy is called about once a second. At this rate a flush of 128 MiB comes every ten minutes.
 constexpr uint64_t kQuietBytes = 200 << 10;
+// A node that scans more needs its disk for that, for example as the source of a refill or a backup.
+constexpr uint64_t kQuietScannedBytes = 4 << 20;
 constexpr int kQuietTicks = 5;
 constexpr uint64_t kLevel0BytesMin = 8 << 20;  // less than that stays in the block cache anyway
 constexpr int kOvertakenMax = 3600;            // in a row; each waits for a call of Tidy
@@ -74,7 +76,9 @@ void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
   PostponeMergesWithoutRoom(space);
   const absl::MutexLock lock(&mutex_);
   space_ = space;
-  const bool quiet = written_.exchange(0, std::memory_order_relaxed) < kQuietBytes;
+  const uint64_t written = written_.exchange(0, std::memory_order_relaxed);
+  const uint64_t scanned = scanned_.exchange(0, std::memory_order_relaxed);
+  const bool quiet = written < kQuietBytes && scanned < kQuietScannedBytes;
   quiet_ticks_ = quiet ? std::min(quiet_ticks_ + 1, kQuietTicks) : 0;
   ticked_ = true;
 }

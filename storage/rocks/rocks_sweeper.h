@@ -9,7 +9,7 @@
 // It does one small compaction at a time (rocks_steps.h), by CompactFiles. CompactRange would first wait for
 // a flush, and RocksDB 7.8 can lose a request to flush several memtables.
 //
-// When it has nothing else to do, it makes reads cheaper. It merges level 0 while few writes come, and it
+// When it has nothing else to do, it makes reads cheaper. It merges level 0 while the store is quiet, and it
 // rewrites the files of earlier releases, whose indexes are not partitioned.
 #pragma once
 
@@ -46,6 +46,8 @@ class Sweeper {
   ~Sweeper();
 
   void Applied(std::span<const EngineWrite> writes);
+  // A scan has read so many bytes.
+  void Scanned(uint64_t bytes) { scanned_.fetch_add(bytes, std::memory_order_relaxed); }
   // As Engine::Tidy. Nothing happens between its calls but what was begun.
   void Tidy(const Engine::Space& space, bool may_flush);
 
@@ -85,11 +87,12 @@ class Sweeper {
   const bool by_itself_;
   Garbage garbage_;
   std::atomic<uint64_t> written_ = 0;  // bytes, since the last call of Tidy
+  std::atomic<uint64_t> scanned_ = 0;  // the same
 
   mutable absl::Mutex mutex_;
   Engine::Space space_ ABSL_GUARDED_BY(mutex_);
   bool ticked_ ABSL_GUARDED_BY(mutex_) = false;
-  int quiet_ticks_ ABSL_GUARDED_BY(mutex_) = 0;     // calls of Tidy in a row, with few writes between them
+  int quiet_ticks_ ABSL_GUARDED_BY(mutex_) = 0;     // calls of Tidy in a row, with little work between them
   int flush_steps_ ABSL_GUARDED_BY(mutex_) = 0;     // that Tidy has yet to take for AwaitFlush
   uint64_t all_asked_ ABSL_GUARDED_BY(mutex_) = 0;  // counts the calls of CompactAll
   uint64_t all_answered_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -55,20 +55,21 @@ class UncacheWatch final : public rocksdb::FileSystemWrapper {
   };
 };
 
-// Once it is armed, stops the thread that deletes an SST file until it is released.
+// Once it is armed, stops the thread that deletes a file with that suffix until it is released.
 class DeletionGate final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
   const char* Name() const override { return "DeletionGate"; }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
-    if (path.ends_with(".sst") && armed.exchange(false)) {
+    if (armed && path.ends_with(suffix) && armed.exchange(false)) {
       reached.Notify();
       released.WaitForNotification();
     }
     return target()->DeleteFile(path, options, debug);
   }
 
+  std::string suffix = ".sst";  // set before it is armed
   std::atomic<bool> armed = false;
   absl::Notification reached;
   absl::Notification released;
@@ -153,6 +154,25 @@ TEST_F(ClosedLogsTest, OnlyArchivedLogsAreDeleted) {
   logs.Written(*db_, kLook, Durability::kDisk);
   EXPECT_THAT(Logs(), testing::ElementsAre(in_use));
   EXPECT_TRUE(std::filesystem::exists(other));
+}
+
+TEST_F(ClosedLogsTest, TheWriterDoesNotWaitWhileForgottenLogsAreDeleted) {
+  const std::vector<uint64_t> written = {ArchivedLog(), ArchivedLog(), ArchivedLog(), Log()};
+  {
+    ClosedLogs logs(/*archive_bytes_max=*/UINT64_MAX);
+    logs.ForgetBefore(written[2]);
+    gate_->suffix = ".log";
+    gate_->armed = true;
+    const std::future<void> writer = std::async(std::launch::async, [&] {
+      logs.Written(*db_, kLook, Durability::kDisk);
+      EXPECT_TRUE(gate_->reached.WaitForNotificationWithTimeout(absl::Seconds(30)));
+      logs.Written(*db_, kLook, Durability::kDisk);
+    });
+    EXPECT_EQ(writer.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+    EXPECT_EQ(Logs(), written);
+    gate_->released.Notify();
+  }
+  EXPECT_THAT(Logs(), testing::ElementsAre(written[2], written[3]));
 }
 
 // RocksDB may never wake a thread that waits for an ending iterator. So neither trimming nor reading the logs

@@ -65,12 +65,15 @@ class RocksSweeper : public testing::Test {
     return false;
   }
   // Until the sweeper has been round its loop a few times, which shows in the counts that it saves.
-  void TidyRounds(size_t bytes_per_tick = 1) {
+  void TidyRounds(size_t bytes_per_tick = 1, int rows_scanned_per_tick = 0) {
     for (int round = 0; round < 10; ++round) {
       std::filesystem::remove(world_.path() + "/GARBAGE");
       const EngineWrite write = {Table::kMeta, "tick", Bytes(std::string(bytes_per_tick, 'x')), /*frees=*/1};
       ASSERT_TRUE(TidyUntil([&] {
         const bool saved = std::filesystem::exists(world_.path() + "/GARBAGE");
+        int left = rows_scanned_per_tick;
+        if (left > 0 && !world_.engine().Scan(Table::kRows, {}, [&](auto, auto) { return --left > 0; }).ok())
+          return false;
         return world_.engine().Apply({&write, 1}, Durability::kMemory, {}).ok() && saved;
       }));
     }
@@ -186,7 +189,7 @@ TEST_F(RocksSweeper, ACompactionThatDoesNotFitIsNotBegun) {
   EXPECT_TRUE(Compact());
 }
 
-TEST_F(RocksSweeper, Level0IsMergedIntoTheFirstLevelOnceWritesPauseAndThereIsRoom) {
+TEST_F(RocksSweeper, Level0IsMergedIntoTheFirstLevelOnceWritesAndScansPauseAndThereIsRoom) {
   Fill(2 * kSweptRows);  // more than the first level takes
   ASSERT_TRUE(Compact());
   const auto files = [&] { return world_.engine().EstimateSize().files; };
@@ -201,6 +204,8 @@ TEST_F(RocksSweeper, Level0IsMergedIntoTheFirstLevelOnceWritesPauseAndThereIsRoo
   }
   TidyRounds(/*bytes_per_tick=*/250'000);
   ASSERT_EQ(files().front(), 3u);
+  TidyRounds(/*bytes_per_tick=*/1, /*rows_scanned_per_tick=*/50);
+  ASSERT_EQ(files().front(), 3u);
   space_ = {.free_bytes = uint64_t{4} << 30, .reserve_bytes = uint64_t{4} << 30};
   TidyRounds();
   ASSERT_EQ(files().front(), 3u);
@@ -214,6 +219,7 @@ TEST_F(RocksSweeper, LogsGoWhenTheSumsAreSavedAndNotBefore) {
   Fill();
   ASSERT_TRUE(Compact());
   world_.engine().Tidy({});
+  Reopen();  // waits for the logs that are being deleted
   EXPECT_GT(BytesOf(".log"), kSweptRows * kSweptValueBytes);
   ASSERT_TRUE(store_->SaveSums().ok());
   Write(0, Bytes("after the save"));
