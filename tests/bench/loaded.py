@@ -40,18 +40,22 @@ def are_equal(nodes):
 
 
 def is_at_rest(nodes):
-    """Takes three seconds. No node has used more than a twentieth of a core in them."""
+    """No node uses more than a twentieth of a core for eight seconds. A node begins to merge level 0 after five quiet seconds."""
     def spent():
         fields = [pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split() for node in nodes]
         return [(int(each[13]) + int(each[14])) / os.sysconf("SC_CLK_TCK") for each in fields]
 
     before = spent()
-    time.sleep(3)
-    return all(now - then < 0.15 for now, then in zip(spent(), before))
+    time.sleep(8)
+    return all(now - then < 0.4 for now, then in zip(spent(), before))
 
 
 def _link_or_copy(source, target):
+    """Also reads the file, so that each measurement finds it in the page cache, however long ago the last one was."""
     (os.link if source.endswith(".sst") else shutil.copy2)(source, target)
+    with open(target, "rb", buffering=0) as file:
+        while file.read(1 << 20):
+            pass
 
 
 class Loaded:
