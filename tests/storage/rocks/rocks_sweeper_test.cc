@@ -72,8 +72,8 @@ class RocksSweeper : public testing::Test {
       ASSERT_TRUE(TidyUntil([&] {
         const bool saved = std::filesystem::exists(world_.path() + "/GARBAGE");
         int left = rows_scanned_per_tick;
-        if (left > 0 && !world_.engine().Scan(Table::kRows, {}, [&](auto, auto) { return --left > 0; }).ok())
-          return false;
+        const auto more = [&](auto, auto) { return --left > 0; };
+        if (left > 0 && !world_.engine().Scan(Table::kRows, {}, more).ok()) return false;
         return world_.engine().Apply({&write, 1}, Durability::kMemory, {}).ok() && saved;
       }));
     }
