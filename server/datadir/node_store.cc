@@ -143,8 +143,8 @@ absl::Status Unreadable(const std::string& path, const absl::Status& why) {
                              "replicas");
 }
 
-// What is copied lies in a log and in an SST file at once. So do the damaged store's own logs, when they are
-// replayed.
+// The damaged store's logs are copied, and then replayed into SST files. A damaged file's rows are written
+// only once, but in their newest versions, which may be larger.
 DiskRoom RoomFor(const std::string& store, const SstSurvey& survey) {
   constexpr uint64_t kOverheadBytes = 64 << 20;  // of logs and merges, while it is written
   uint64_t copied_bytes = survey.damaged_bytes;
@@ -204,13 +204,13 @@ absl::Status CheckRebuild(Engine& damaged, const std::string& path, const Identi
 
 // Makes the new store.
 absl::StatusOr<Salvaged> MakeNew(DamagedStore& damaged, bool share, Identity& identity,
-                                 absl::FunctionRef<bool()> go_on) {
+                                 const RocksOptions& options, absl::FunctionRef<bool()> go_on) {
   if (share) {
-    if (absl::Status status = damaged.ShareWholeFiles(PathOf(identity, kNew), go_on); !status.ok())
-      return status;
+    if (absl::Status status = damaged.ShareWholeFiles(PathOf(identity, kNew)); !status.ok()) return status;
   }
-  // How shared files are compacted is for the node's own settings to say.
-  const auto fresh = RocksEngine::Open(PathOf(identity, kNew), {.auto_compaction = !share});
+  // A copy of all rows needs compactions, and a log for its sums. Beside shared files, both only cost room.
+  const RocksOptions beside_shared = {.write_buffer_bytes = options.write_buffer_bytes, .bulk_load = true};
+  const auto fresh = RocksEngine::Open(PathOf(identity, kNew), share ? beside_shared : RocksOptions());
   if (!fresh.ok()) return fresh.status();
   Store store(**fresh);
   absl::StatusOr<Salvaged> salvaged = Salvage(damaged, store, go_on);
@@ -220,6 +220,7 @@ absl::StatusOr<Salvaged> MakeNew(DamagedStore& damaged, bool share, Identity& id
   if (!claim.ok()) return claim.status();
   claim->push_back(Fact(kMetaRebuilt, Bytes64(WallMs())));
   if (absl::Status status = store.Commit({}, *claim, Durability::kDisk); !status.ok()) return status;
+  if (share) return salvaged;  // its sums are recounted
   if (absl::Status status = store.SaveSums(); !status.ok()) return status;
   return salvaged;
 }
@@ -243,7 +244,8 @@ absl::StatusOr<SstSurvey> WhatToCopy(DamagedStore& damaged, Cause cause, SstSurv
 
 // Sets the damaged store aside, and puts a new one in its place. May be interrupted anywhere: the next start
 // begins anew, for what was set aside is only read. Without room for that, a store that opens stays as it is.
-absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, absl::FunctionRef<bool()> go_on) {
+absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const RocksOptions& options,
+                     absl::FunctionRef<bool()> go_on) {
   const std::string from = PathOf(identity, cause == Cause::kWasInterrupted ? kDamaged : kStore);
   const auto refuse = [&](const std::string& no_room) {
     if (cause == Cause::kDamageWasMet) return Remove(identity, kReading);
@@ -273,7 +275,7 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, absl:
                   std::string(damage.first().message()), PathOf(identity, kDamaged));
     if (absl::Status status = RenameIn(identity.data_dir(), kStore, kDamaged); !status.ok()) return status;
   }
-  const absl::StatusOr<Salvaged> salvaged = MakeNew(**damaged, !survey->must_copy, identity, go_on);
+  const absl::StatusOr<Salvaged> salvaged = MakeNew(**damaged, !survey->must_copy, identity, options, go_on);
   if (!salvaged.ok()) return salvaged.status();
   damaged->reset();
   if (absl::Status status = Remove(identity, kReading); !status.ok()) return status;
@@ -332,7 +334,7 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
   }
   NodeStore store = {.set_aside = Exists(identity, kDamaged)};
   const auto rebuild = [&](Cause cause) {
-    absl::Status status = Rebuild(cause, identity, damage, go_on);
+    absl::Status status = Rebuild(cause, identity, damage, options, go_on);
     store.set_aside = Exists(identity, kDamaged);
     return status;
   };

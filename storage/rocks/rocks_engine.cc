@@ -97,7 +97,7 @@ class Database final : public Engine {
     const absl::ReaderMutexLock lock(&mutex_);
     if (!opened_) return Closed();
     if (absl::Status failure = LogFailure(); !failure.ok()) return failure;
-    const absl::Status status = Logged(db().SyncWAL());
+    const absl::Status status = Logged(options_.bulk_load ? FlushAll() : db().SyncWAL());
     return status.ok() ? CheckPlace() : status;
   }
 
@@ -393,10 +393,18 @@ class Database final : public Engine {
   absl::Status Write(rocksdb::WriteBatch& batch, Durability durability) ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
     if (absl::Status failure = LogFailure(); !failure.ok()) return failure;
     rocksdb::WriteOptions write;
-    write.sync = durability == Durability::kDisk;
+    write.disableWAL = options_.bulk_load;
+    write.sync = durability == Durability::kDisk && !write.disableWAL;
     absl::Status status = Logged(db().Write(write, &batch));
+    if (status.ok() && durability == Durability::kDisk && write.disableWAL) status = Logged(FlushAll());
     closed_logs_.Written(db(), batch.GetDataSize(), durability);
     return status.ok() ? CheckPlace() : status;
+  }
+
+  rocksdb::Status FlushAll() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    rocksdb::FlushOptions flush;
+    flush.allow_write_stall = true;  // or it could wait for a compaction that never comes
+    return db().Flush(flush, opened_->families);
   }
 
   // What became of a write to the log, or of a sync of it. After the first failure the log is left alone

@@ -35,6 +35,10 @@ struct RocksOptions {
   bool auto_compaction = true;  // off for who needs SST files to stay as they are
   bool blob_files =
       false;  // rows of 64 KiB and more lie beside the SST files, and compactions leave them there
+  // For a store that is being built, and is thrown away if that is interrupted. It writes no log and compacts
+  // nothing, so rows reach the disk once, compressed and in few files. Each sync writes SST files. Notes are
+  // lost, and a crash may keep a part of a batch.
+  bool bulk_load = false;
 };
 
 class RocksEngine {

@@ -81,6 +81,16 @@ void SizeLevels(const RocksOptions& options, rocksdb::ColumnFamilyOptions& famil
   family.hard_pending_compaction_bytes_limit = 3 * kPendingBytesRefuse;
 }
 
+// Each file of level 0 brings the next compaction nearer, so one memtable takes all the room.
+void TuneForBulkLoad(const RocksOptions& options, rocksdb::ColumnFamilyOptions& family) {
+  family.write_buffer_size = options.write_buffer_bytes;
+  family.min_write_buffer_number_to_merge = 1;
+  family.max_write_buffer_number = 2;
+  family.memtable_prefix_bloom_size_ratio = 0;
+  family.compression_per_level = {rocksdb::kLZ4Compression};
+  family.disable_auto_compactions = true;
+}
+
 rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options) {
   rocksdb::ColumnFamilyOptions family;
   family.comparator = KeyOrder();
@@ -101,6 +111,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options) {
   // run of them is compacted although its level has room.
   family.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(/*sliding_window_size=*/8192, /*deletion_trigger=*/4096));
+  if (options.bulk_load) TuneForBulkLoad(options, family);
   return family;
 }
 

@@ -23,7 +23,6 @@
 #include "storage/rescue/damage.h"
 #include "storage/rescue/damaged_store.h"
 #include "storage/rescue/file_check.h"
-#include "storage/rescue/salvage.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_sharing.h"
 
@@ -272,7 +271,7 @@ class RocksRemains final : public DamagedStore {
     return found;
   }
 
-  absl::Status ShareWholeFiles(const std::string& path, absl::FunctionRef<bool()> go_on) override {
+  absl::Status ShareWholeFiles(const std::string& path) override {
     assert(can_share_);
     std::vector<rocksdb::LiveFileMetaData> files = LiveFiles();
     std::erase_if(files, [&](const rocksdb::LiveFileMetaData& file) {
@@ -280,14 +279,7 @@ class RocksRemains final : public DamagedStore {
              file.column_family_name == opened_->Family(Table::kMeta)->GetName();
     });
     shared_ = true;
-    if (absl::Status status = MakeStoreOf(files, path); !status.ok()) return status;
-    const auto fresh = RocksEngine::Open(path, {.auto_compaction = false});
-    if (!fresh.ok()) return fresh.status();
-    for (const File& file : DamagedFilesOf(Table::kRows)) {
-      absl::Status status = CompleteCollectIndex(**fresh, {file.smallest, file.largest + '\0'}, go_on);
-      if (!status.ok()) return status;
-    }
-    return (*fresh)->Sync();
+    return MakeStoreOf(files, path);
   }
 
  private:

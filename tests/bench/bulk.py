@@ -4,20 +4,22 @@ import argparse
 import collections
 import concurrent.futures
 import contextlib
+import glob
 import os
 import random
 import shutil
 import sys
 import time
+from collections.abc import Callable
 
 import grpc
 from loaded import HOUR, Loaded, are_equal, gyre, settings_of
 from moves import p99
 from peers import checked
 
-from cluster import GYRE, GYRED, Cluster, admin_pb2, wait_until
+from cluster import GYRE, GYRED, Cluster, Node, admin_pb2, wait_until
 from moving import add_node, id_of, plan
-from rotting import ALL, flip_bit, largest
+from rotting import ALL, flip_bit, largest, store
 
 BEFORE = os.environ.get("GYRED_BEFORE")
 NO_HINTS = {"hint_bytes": 0}
@@ -258,10 +260,21 @@ def on_disk_that_is_80_percent_full(node):
         checked(["umount", node.data_dir])
 
 
+def median_file(node: Node, extension: str) -> str:
+    files = sorted(glob.glob(f"{glob.escape(store(node))}/*{extension}"), key=os.path.getsize)
+    return files[len(files) // 2]
+
+
 def damage(options):
+    """In a large store the largest file is a flush, which spans all keys. The median one lies in the last level."""
+    for pick in (largest, median_file):
+        damage_one(options, pick)
+
+
+def damage_one(options: argparse.Namespace, pick: Callable[[Node, str], str]) -> None:
     with Loaded(options).cluster() as cluster, on_disk_that_is_80_percent_full(sick := cluster.nodes[2]):
         cluster.wait_connected()
-        file, sent = largest(sick, ".sst"), [node.metric(RECORDS_SENT) for node in cluster.nodes[:2]]
+        file, sent = pick(sick, ".sst"), [node.metric(RECORDS_SENT) for node in cluster.nodes[:2]]
         file_bytes, disk = os.path.getsize(file), shutil.disk_usage(sick.data_dir)
         flip_bit(file, file_bytes // 2)
         used, refusing = [], []

@@ -263,19 +263,32 @@ class SharingOfRot : public testing::TestWithParam<int> {
   // nullopt: nothing can be shared.
   std::optional<Salvaged> Rebuild(const RottingStore& store) {
     const std::string path = directory_.path() + "/new";
+    const std::string crashed = directory_.path() + "/crashed";
     fs::remove_all(path);
     const auto damaged = RocksEngine::OpenDamaged(store.path(), directory_.path() + "/scratch");
     const auto go_on = [] { return true; };
     if (!(*damaged)->Examine(*SurveySstFiles(store.path(), go_on), go_on)->can_share) return std::nullopt;
-    EXPECT_EQ((*damaged)->ShareWholeFiles(path, go_on), absl::OkStatus());
+    EXPECT_EQ((*damaged)->ShareWholeFiles(path), absl::OkStatus());
     absl::StatusOr<Salvaged> salvaged;
     {
-      const auto engine = RocksEngine::Open(path, {.auto_compaction = false});
+      const auto engine = RocksEngine::Open(path, {.bulk_load = true});
       Store fresh(**engine);
       salvaged = Salvage(**damaged, fresh, go_on);
-      EXPECT_TRUE(fresh.SaveSums().ok());
+      const EngineWrite claim = {Table::kMeta, "claim", Bytes("")};
+      EXPECT_TRUE(fresh.Commit({}, {&claim, 1}, Durability::kDisk).ok());
+      // What a crash would leave. Closing the engine would flush what a sync has missed.
+      fs::remove_all(crashed);
+      fs::create_directory(crashed);
+      for (const fs::directory_entry& file : fs::directory_iterator(path)) {
+        std::error_code obsolete;  // RocksDB deletes such files in the background
+        fs::copy_file(file, crashed / file.path().filename(), obsolete);
+      }
     }
-    const auto engine = RocksEngine::Open(path, {.auto_compaction = false});
+    uint64_t logged_bytes = 0;
+    for (const fs::directory_entry& file : fs::recursive_directory_iterator(path))
+      logged_bytes += file.path().extension() == ".log" ? file.file_size() : 0;
+    EXPECT_EQ(logged_bytes, 0U) << "the rows take their room only once";
+    const auto engine = RocksEngine::Open(crashed, {.auto_compaction = false});
     rows_ = Contents(**engine, Table::kRows);
     EXPECT_EQ(Store(**engine).Verify()->differences, 0u) << "no sum is claimed that the rows do not have";
     return salvaged.value();
