@@ -249,7 +249,6 @@ TEST(CasesC, Case34_WithoutClientsManyHintsAreUnderWayButFewBytes) {
   for (const auto& [hints, value_bytes] : {std::pair(5000, 10), {500, 50'000}}) {
     ScriptedCluster cluster;
     MakeHints(cluster, hints, std::string(static_cast<size_t>(value_bytes), 'v'));
-    cluster.Run(Headroom::kClientsReturnWithin);  // until the nodes take the writer for gone
     cluster.SetDelay([](size_t, size_t, const Message&) { return Millis(30); });
     const Deliveries deliveries(cluster);
     cluster.Start(2);

@@ -2,15 +2,13 @@
 #include "server/core/base/headroom.h"
 
 #include <bit>
+#include <numeric>
 #include <utility>
 
 namespace gyre {
 namespace {
 
 constexpr double kSlowShareMax = 0.01;
-constexpr double kMeanGrowthMax = 1.5;
-constexpr double kMeanMicrosMin = 512;   // a quicker mean is never too slow
-constexpr double kManyCalls = 32;        // in a window; the mean of fewer is mostly chance
 constexpr double kCalmKept = 15.0 / 16;  // at each calm window, so it remembers about four seconds
 
 }  // namespace
@@ -25,48 +23,33 @@ size_t Headroom::BucketOf(Micros took) {
                   kBuckets - 1);
 }
 
-void Headroom::CallEnded(Micros took) {
-  ++window_.buckets[BucketOf(took)];
-  ++window_.count;
-  window_.micros += static_cast<double>(took.value);
-}
-
 // Also where it does not know yet how long their calls take when it is calm.
-bool Headroom::ClientsSuffer() const {
-  if (calm_.count == 0) return true;
-  const double mean_max = std::max(kMeanGrowthMax * calm_.micros / calm_.count, kMeanMicrosMin);
-  if (window_.count >= kManyCalls && window_.micros / window_.count > mean_max) return true;
+bool Headroom::ClientsSuffer(double calls) const {
+  const double calm_calls = std::accumulate(calm_.begin(), calm_.end(), 0.0);
+  if (calm_calls == 0) return true;
   size_t p99 = kBuckets - 1;
-  double above = calm_.buckets[p99];
-  while (p99 > 0 && above <= kSlowShareMax * calm_.count) above += calm_.buckets[--p99];
+  double above = calm_[p99];
+  while (p99 > 0 && above <= kSlowShareMax * calm_calls) above += calm_[--p99];
   double slow = 0;
-  for (size_t bucket = p99 + kBucketsPerDoubling; bucket < kBuckets; ++bucket)
-    slow += window_.buckets[bucket];
-  return slow > kSlowShareMax * window_.count;
-}
-
-void Headroom::LearnCalm() {
-  for (size_t bucket = 0; bucket < kBuckets; ++bucket)
-    calm_.buckets[bucket] = calm_.buckets[bucket] * kCalmKept + window_.buckets[bucket];
-  calm_.count = calm_.count * kCalmKept + window_.count;
-  calm_.micros = calm_.micros * kCalmKept + window_.micros;
+  for (size_t bucket = p99 + kBucketsPerDoubling; bucket < kBuckets; ++bucket) slow += window_[bucket];
+  return slow > kSlowShareMax * calls;
 }
 
 void Headroom::Tick(Micros now, bool calls_wait) {
   if (now - window_begun_ < kWindow) return;
   const Micros lasted = now - std::exchange(window_begun_, now);
   const uint64_t used = std::exchange(spent_, 0) * 1000 / static_cast<uint64_t>(lasted.value / 1000);
-  // A few good windows among bad ones are no recovery.
-  if (used == 0 || rate_ > 4 * kRateMin) at_lowest_since_ = now;
-  if (window_.count == 0) {
-    if (!calls_wait && now <= clients_expected_until_) return;
+  const double calls = std::accumulate(window_.begin(), window_.end(), 0.0);
+  if (calls == 0) {
     rate_ = std::clamp(calls_wait ? std::min(rate_, used) / 2 : 4 * rate_, kRateMin, kRateMax);
     return;
   }
-  if (window_.count >= kManyCalls) clients_expected_until_ = now + kClientsReturnWithin;
-  const bool suffer = ClientsSuffer();
-  const bool knows_little = rate_ == kRateMin && calm_.count < kManyCalls;
-  if (used == 0 || knows_little || now - at_lowest_since_ > kNewNormalAfter) LearnCalm();
+  const bool suffer = ClientsSuffer(calls);
+  // What is slow at the lowest rate is slow for reasons of its own, such as more load.
+  if (used == 0 || rate_ == kRateMin) {
+    for (size_t bucket = 0; bucket < kBuckets; ++bucket)
+      calm_[bucket] = calm_[bucket] * kCalmKept + window_[bucket];
+  }
   // A rate that was not used says nothing of what clients would bear.
   const uint64_t next = suffer ? std::min(rate_, used) / 2 : std::min(rate_ + rate_ / 8, 2 * used);
   rate_ = std::clamp(next, kRateMin, kRateMax);
