@@ -115,6 +115,22 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options) {
   return family;
 }
 
+// While RocksDB replays its logs, it flushes each full memtable by itself. Memtables are small here, so one
+// start could add 16 files to level 0, and slow down every read. So a long log is replayed into memtables as
+// large as a whole flush. Returns the size that they must have afterwards, or 0 if nothing was changed.
+size_t EnlargeForReplay(const std::string& path, rocksdb::Env& env, rocksdb::ColumnFamilyOptions& family) {
+  constexpr size_t kMemtableBytesMin = 64 << 10;  // RocksDB's own limit
+  const size_t usual = std::max(family.write_buffer_size, kMemtableBytesMin);
+  std::vector<rocksdb::Env::FileAttributes> files;
+  env.GetChildrenFileAttributes(path, &files).PermitUncheckedError();  // a new store has no directory yet
+  uint64_t log_bytes = 0;
+  for (const auto& file : files) log_bytes += file.name.ends_with(".log") ? file.size_bytes : 0;
+  if (log_bytes <= usual) return 0;
+  family.arena_block_size = std::min<size_t>(usual / 8, 1 << 20);  // as RocksDB would choose it for those
+  family.write_buffer_size = usual * static_cast<size_t>(family.min_write_buffer_number_to_merge);
+  return usual;
+}
+
 // After a full disk RocksDB would wait until some multiple of its buffers is free, perhaps for ever on a
 // small disk, and refuse Resume meanwhile. Resume alone ends the refusal of writes, when its caller finds
 // that there is space.
@@ -259,6 +275,7 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
     database.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
     database.track_and_verify_wals_in_manifest = false;
   }
+  const size_t memtable_bytes = EnlargeForReplay(path, *database.env, family);
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   descriptors.reserve(kTables);
   for (int table = 0; table < kTables; ++table)
@@ -276,6 +293,11 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   const rocksdb::Status status = rocksdb::DB::Open(database, path, descriptors, &opened->families, &db);
   if (!status.ok()) return StatusOf(status, path);
   opened->db.reset(db);
+  for (rocksdb::ColumnFamilyHandle* handle : opened->families) {
+    if (memtable_bytes == 0) break;
+    const auto set = db->SetOptions(handle, {{"write_buffer_size", std::to_string(memtable_bytes)}});
+    if (!set.ok()) return StatusOf(set, path);
+  }
   if (!damaged) opened->merging->Start(*db, opened->families);
   if (!damaged) opened->blobs->Start(*db, opened->Family(Table::kRows));
   if (!damaged) opened->sweeper = std::make_unique<Sweeper>(path, *opened, options.auto_compaction);
