@@ -118,10 +118,10 @@ class Node {
   AgreedClock clock_;
   RegisterAcceptor acceptor_;
   Coordinator coordinator_;
-  Collector collector_;
   Exchange exchange_;
   Handoff handoff_;
   StableCut stable_cut_;
+  Collector collector_;
   Dropper dropper_;
   TransferPace taking_;
   TransferPace giving_;

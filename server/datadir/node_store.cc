@@ -206,7 +206,8 @@ absl::Status CheckRebuild(Engine& damaged, const std::string& path, const Identi
 absl::StatusOr<Salvaged> MakeNew(DamagedStore& damaged, bool share, Identity& identity,
                                  const RocksOptions& options, absl::FunctionRef<bool()> go_on) {
   if (share) {
-    if (absl::Status status = damaged.ShareWholeFiles(PathOf(identity, kNew)); !status.ok()) return status;
+    if (absl::Status status = damaged.ShareWholeFiles(PathOf(identity, kNew), go_on); !status.ok())
+      return status;
   }
   // A copy of all rows needs compactions, and a log for its sums. Beside shared files, both only cost room.
   const RocksOptions beside_shared = {.write_buffer_bytes = options.write_buffer_bytes, .bulk_load = true};
@@ -258,7 +259,8 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const
   if (!CanShareFiles(from)) damage.Surveyed({.must_copy = true});
   DiskRoom room = RoomFor(from, damage.survey());
   if (const std::string no_room = NoRoom(room); !no_room.empty()) return refuse(no_room);
-  auto damaged = RocksEngine::OpenDamaged(from, PathOf(identity, kReading));
+  auto damaged = RocksEngine::OpenDamaged(from, PathOf(identity, kReading),
+                                          {.write_buffer_bytes = options.write_buffer_bytes});
   if (absl::IsDataLoss(damaged.status())) return Unreadable(from, damaged.status());
   if (!damaged.ok()) return damaged.status();
   if (absl::Status status = CheckRebuild((*damaged)->engine(), from, identity); !status.ok()) return status;

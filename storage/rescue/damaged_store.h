@@ -30,13 +30,13 @@ class DamagedStore : public Remains {
   // Makes a store in the new directory `path`, of hard links to the whole files of all tables but the small
   // facts. From then on Scan reads only the keys that the damaged files hold, so Salvage adds the rest.
   //
-  // What a damaged file erased is not known any more, even from its whole blocks. So older versions of such
-  // rows are in the new store; storage/rescue/salvage.h says why that is safe. The index of collectible rows
-  // does not list them. Anti-entropy finds them instead (server/core/repair/collector.h).
+  // The rows that a damaged file erases are erased in the new store, too. Where the file cannot be read,
+  // older versions of rows reappear; storage/rescue/salvage.h says why that is safe. They need their entries
+  // in the index of collectible rows again, so all rows within the keys of such a place are read once.
   //
-  // Errors: those of RocksEngine::Open.
+  // Errors: those of RocksEngine::Open, and CANCELLED when `go_on` says no.
   // REQUIRES: Examine found that it can share.
-  virtual absl::Status ShareWholeFiles(const std::string& path) = 0;
+  virtual absl::Status ShareWholeFiles(const std::string& path, absl::FunctionRef<bool()> go_on) = 0;
 };
 
 }  // namespace gyre

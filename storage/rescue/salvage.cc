@@ -119,6 +119,28 @@ absl::StatusOr<Salvaged> Salvage(Remains& damaged, Store& fresh, absl::FunctionR
   return done;
 }
 
+absl::Status CompleteCollectIndex(Engine& engine, KeyRange range, absl::FunctionRef<bool()> go_on) {
+  constexpr size_t kRowsAtOnce = 65536;
+  for (size_t rows = kRowsAtOnce; rows == kRowsAtOnce;) {
+    if (!go_on()) return absl::CancelledError("the rebuilding of the store was told to end");
+    rows = 0;
+    std::vector<EngineWrite> entries;
+    const KeyRange page = range;
+    absl::Status status = engine.Scan(Table::kRows, page, [&](std::string_view key, std::string_view record) {
+      const uint64_t cut = CollectibleFrom(record);
+      if (cut != kNeverCollectible)
+        entries.push_back({Table::kCollect, MakeCollectKey(key, cut), BytesOf("")});
+      range.begin.assign(key).push_back('\0');
+      return ++rows < kRowsAtOnce;
+    });
+    // Nearly all are there, and writing them again would take room.
+    std::erase_if(entries, [&](const EngineWrite& entry) { return engine.Get(entry.table, entry.key).ok(); });
+    if (status.ok() && !entries.empty()) status = engine.Apply(entries, Durability::kMemory, {});
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::map<std::string, std::string>> ReadFacts(Engine& engine) {
   std::map<std::string, std::string> facts;
   std::string behind_sums(kMetaSums);

@@ -13,7 +13,6 @@
 #include <rocksdb/metadata.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_file_reader.h>
-#include <rocksdb/table.h>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,6 +22,8 @@
 #include "storage/rescue/damage.h"
 #include "storage/rescue/damaged_store.h"
 #include "storage/rescue/file_check.h"
+#include "storage/rescue/salvage.h"
+#include "storage/rocks/rocks_entries.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_sharing.h"
 
@@ -43,20 +44,17 @@ bool IsPlaceOfBlob(std::string_view value) {
   return in.Byte() == 1 && in.Varint() > 0 && in.Varint() > 0 && in.Varint() > 0 && in.left() == 1;
 }
 
-// With a block cache, opening a file reads all partitions of its filter and index. One bad bit there would
-// cost all its rows.
-rocksdb::Options Lazily(rocksdb::Options options) {
-  rocksdb::BlockBasedTableOptions table;
-  table.no_block_cache = true;
-  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  return options;
-}
-
 // Reads the files one by one from where they cannot be merged to where they can again.
 class Detour {
  public:
-  Detour(const OpenedRocks& opened, std::string path, Table table, Remains::Reader& reader)
-      : db_(*opened.db), family_(opened.Family(table)), path_(std::move(path)), reader_(reader) {
+  // `newer`: if only one file will be read, the files that can overrule it. Else nullptr.
+  Detour(const OpenedRocks& opened, std::string path, Table table, Remains::Reader& reader,
+         FileEntries* newer)
+      : db_(*opened.db),
+        family_(opened.Family(table)),
+        path_(std::move(path)),
+        reader_(reader),
+        newer_(newer) {
     read_.fill_cache = false;
     read_.iterate_upper_bound = &upper_bound_;
   }
@@ -195,6 +193,10 @@ class Detour {
   // and it ends at the newest file that has something to say of the key: so it meets damage only where
   // that may hide something newer than the newest that can be read, or in a blob.
   absl::Status Tell(const std::string& key) {
+    if (newer_ != nullptr && !newer_->MayHave(key)) {
+      more_ = reader_.Entry(key, ViewOf(cursors_.front().entry->value()));
+      return absl::OkStatus();
+    }
     rocksdb::PinnableSlice found;
     const absl::Status status = StatusOf(db_.Get(ToRead(), family_, key, &found), path_);
     if (absl::IsNotFound(status)) return absl::OkStatus();
@@ -216,6 +218,7 @@ class Detour {
   rocksdb::ColumnFamilyHandle* const family_;
   const std::string path_;
   Remains::Reader& reader_;
+  FileEntries* const newer_;
   rocksdb::ReadOptions read_ = ToRead();
   std::string end_;
   rocksdb::Slice upper_bound_;
@@ -234,7 +237,7 @@ class RocksRemains final : public DamagedStore {
   absl::Status Scan(Table table, const KeyRange& range, Reader& reader) override {
     if (shared_) return ScanDamagedFiles(table, range, reader);
     std::vector<File> files = FilesOf(table);
-    Detour detour(*opened_, path_, table, reader);
+    Detour detour(*opened_, path_, table, reader, nullptr);
     KeyRange left = range;
     bool more = true;
     while (more && left.begin < left.end) {
@@ -271,7 +274,7 @@ class RocksRemains final : public DamagedStore {
     return found;
   }
 
-  absl::Status ShareWholeFiles(const std::string& path) override {
+  absl::Status ShareWholeFiles(const std::string& path, absl::FunctionRef<bool()> go_on) override {
     assert(can_share_);
     std::vector<rocksdb::LiveFileMetaData> files = LiveFiles();
     std::erase_if(files, [&](const rocksdb::LiveFileMetaData& file) {
@@ -279,10 +282,37 @@ class RocksRemains final : public DamagedStore {
              file.column_family_name == opened_->Family(Table::kMeta)->GetName();
     });
     shared_ = true;
-    return MakeStoreOf(files, path);
+    if (absl::Status status = MakeStoreOf(files, path, OptionsForFiles()); !status.ok()) return status;
+    const auto fresh = RocksEngine::Open(path, {.write_buffer_bytes = 32 << 20, .bulk_load = true});
+    if (!fresh.ok()) return fresh.status();
+    for (const rocksdb::LiveFileMetaData& file : LiveFiles()) {
+      const bool has_rows = file.column_family_name == opened_->Family(Table::kRows)->GetName();
+      if (!has_rows || !damaged_.contains(PathOf(file))) continue;
+      const FileEntries entries({file}, path_ + "/alone");
+      absl::Status status = entries.ListErasures(
+          [&](const auto& keys) { return EraseAgain(keys, **fresh, go_on); },
+          [&](const KeyRange& range) { return CompleteCollectIndex(**fresh, range, go_on); });
+      if (!status.ok()) return status;
+    }
+    return (*fresh)->Sync();
   }
 
  private:
+  // `keys` were erased in a damaged file. A newer file may have written some of them since. All newer files
+  // with these keys are whole, so a look-up that meets damage has found nothing in those.
+  absl::Status EraseAgain(const std::vector<std::string>& keys, Engine& fresh,
+                          absl::FunctionRef<bool()> go_on) const {
+    if (!go_on()) return absl::CancelledError("the rebuilding of the store was told to end");
+    std::vector<EngineWrite> erasures;
+    for (const std::string& key : keys) {
+      absl::Status found = engine_->Get(Table::kRows, key).status();
+      if (found.ok()) continue;
+      if (!absl::IsNotFound(found) && !absl::IsDataLoss(found)) return found;
+      erasures.push_back({Table::kRows, key, nullptr});
+    }
+    return erasures.empty() ? absl::OkStatus() : fresh.Apply(erasures, Durability::kMemory, {});
+  }
+
   static std::string PathOf(const rocksdb::SstFileMetaData& file) {
     return file.directory + "/" + file.relative_filename;
   }
@@ -295,8 +325,9 @@ class RocksRemains final : public DamagedStore {
   }
 
   absl::Status ScanDamagedFiles(Table table, const KeyRange& range, Reader& reader) {
-    Detour detour(*opened_, path_, table, reader);
     for (const File& file : DamagedFilesOf(table)) {
+      FileEntries newer(NewerFiles(table, file), path_ + "/newer");
+      Detour detour(*opened_, path_, table, reader, &newer);
       std::vector<File> alone = {file};
       KeyRange left = {std::max(range.begin, file.smallest), std::min(range.end, file.largest + '\0')};
       while (detour.more() && left.begin < left.end) {
@@ -304,8 +335,21 @@ class RocksRemains final : public DamagedStore {
         if (!next.ok()) return next.status();
         left.begin = *std::move(next);
       }
+      if (!detour.more()) break;
     }
     return absl::OkStatus();
+  }
+
+  // Those that may have a newer entry for some key of `file`.
+  std::vector<rocksdb::LiveFileMetaData> NewerFiles(Table table, const File& file) const {
+    std::set<std::string> paths;
+    for (const File& other : FilesOf(table)) {
+      if (other.path == file.path) break;
+      if (other.smallest <= file.largest && other.largest >= file.smallest) paths.insert(other.path);
+    }
+    std::vector<rocksdb::LiveFileMetaData> newer = LiveFiles();
+    std::erase_if(newer, [&](const auto& each) { return !paths.contains(PathOf(each)); });
+    return newer;
   }
 
   std::vector<rocksdb::LiveFileMetaData> LiveFiles() const {

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <rocksdb/sst_file_reader.h>
+#include <rocksdb/table.h>
 #include <utility>
 
 #include "storage/rescue/sst_survey.h"
@@ -29,6 +30,13 @@ std::map<std::string, uint64_t> SizesOfFiles(const std::string& path, const std:
 }
 
 }  // namespace
+
+rocksdb::Options Lazily(rocksdb::Options options) {
+  rocksdb::BlockBasedTableOptions table;
+  table.no_block_cache = true;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return options;
+}
 
 // VerifyChecksum leaves out the partitions of the filter, but opening reads those.
 bool IsWholeSst(const std::string& path) {
@@ -69,8 +77,8 @@ absl::StatusOr<SstSurvey> SurveySstFiles(const std::string& path, absl::Function
   return survey;
 }
 
-absl::Status MakeStoreOf(const std::vector<rocksdb::LiveFileMetaData>& files, const std::string& path) {
-  const rocksdb::Options options = OptionsForFiles();
+absl::Status MakeStoreOf(const std::vector<rocksdb::LiveFileMetaData>& files, const std::string& path,
+                         const rocksdb::Options& options) {
   rocksdb::DB* opened = nullptr;
   if (const rocksdb::Status status = rocksdb::DB::Open(options, path, &opened); !status.ok()) {
     return StatusOf(status, path);

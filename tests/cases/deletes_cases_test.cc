@@ -374,23 +374,5 @@ TEST(CasesA, Case14_ADeleteOfAKeyThatWasOverwrittenWithATtlHoldsAfterTheExpiry) 
   }
 }
 
-// As after a rebuild, which brings back rows without their entries. Node 0 asks in each of its comparisons,
-// and node 2 only answers.
-TEST(CasesA, RowsThatTheIndexDoesNotListAreCollectedToo) {
-  for (const size_t sick : {0U, 2U}) {
-    ScriptedCluster cluster;
-    cluster.Put(1, {.key = "stays", .value = "v", .w = kAll});
-    for (int i = 0; i < 300; ++i) {
-      const std::string context = cluster.Put(1, {.key = KeyOf(i), .value = "v", .w = kAll});
-      cluster.Delete(1, {.key = KeyOf(i), .w = kAll, .context = context});
-    }
-    ASSERT_EQ(cluster.RowsOnDisk(sick, Table::kCollect), 300U);
-    ASSERT_TRUE(cluster.node(sick).engine().EraseRange(Table::kCollect, {}).ok());
-    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.RowsOnDisk(sick) == 1; }));
-    cluster.Quiesce();
-    EXPECT_EQ(cluster.Values(sick, "stays"), Values{"v"});
-  }
-}
-
 }  // namespace
 }  // namespace gyre::cases

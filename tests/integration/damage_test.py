@@ -104,6 +104,10 @@ class Damage(RottingTest):
         os.remove(erasures)
         sick.start()
         wait_until("it has rebuilt its store", lambda: "whole SST files were kept" in sick.log())
+        if released := os.environ.get("GYRED_RELEASED"):  # it may go back at any moment
+            sick.close()
+            sick.program = released
+            sick.start()
         self.wait_full(sick)
         self.check_all_equal(700)
 

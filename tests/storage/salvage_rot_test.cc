@@ -68,14 +68,14 @@ class RottingStore {
     for (int i = 0; i < kRows / 10; ++i) Change();
   }
 
-  void Put(int row) {
+  void Put(int row, uint64_t expires_ms = 0) {
     std::string value(value_bytes_, '\0');
     for (char& byte : value) byte = static_cast<char>(random_());
     std::string number = std::to_string(++written_);
     number.insert(0, kNumberBytes - number.size(), '0');
     value.replace(value_bytes_ / 2, kMark.size() + kNumberBytes, std::string(kMark) + number);
     Record record;
-    ApplyPut(record, {.dot = {{1, 0}, written_}, .value = value}, nullptr);
+    ApplyPut(record, {.dot = {{1, 0}, written_}, .expires_ms = expires_ms, .value = value}, nullptr);
     versions_[row].push_back({written_, EncodeRecord(record)});
     EXPECT_TRUE(
         opened_->db->Put(rocksdb::WriteOptions(), family(), RowKeyOf(row), versions_[row].back().record)
@@ -268,7 +268,7 @@ class SharingOfRot : public testing::TestWithParam<int> {
     const auto damaged = RocksEngine::OpenDamaged(store.path(), directory_.path() + "/scratch");
     const auto go_on = [] { return true; };
     if (!(*damaged)->Examine(*SurveySstFiles(store.path(), go_on), go_on)->can_share) return std::nullopt;
-    EXPECT_EQ((*damaged)->ShareWholeFiles(path), absl::OkStatus());
+    EXPECT_EQ((*damaged)->ShareWholeFiles(path, go_on), absl::OkStatus());
     absl::StatusOr<Salvaged> salvaged;
     {
       const auto engine = RocksEngine::Open(path, {.bulk_load = true});
@@ -290,12 +290,14 @@ class SharingOfRot : public testing::TestWithParam<int> {
     EXPECT_EQ(logged_bytes, 0U) << "the rows take their room only once";
     const auto engine = RocksEngine::Open(crashed, {.auto_compaction = false});
     rows_ = Contents(**engine, Table::kRows);
+    collect_index_ = Contents(**engine, Table::kCollect);
     EXPECT_EQ(Store(**engine).Verify()->differences, 0u) << "no sum is claimed that the rows do not have";
     return salvaged.value();
   }
 
   TemporaryDirectory directory_;
   std::map<std::string, std::string> rows_;
+  std::map<std::string, std::string> collect_index_;
 };
 
 TEST_P(SharingOfRot, TheNewestVersionInAWholeBlockIsThere) {
@@ -332,6 +334,21 @@ TEST_F(SharingOfRot, TwoDamagedFilesWithTheSameKeysAreLeftToACopy) {
   EXPECT_FALSE(Rebuild(store));
 }
 
+TEST_F(SharingOfRot, WhatNewerFilesWriteOrEraseOverrulesTheDamagedOne) {
+  constexpr int kManyRows = 900;
+  RottingStore store(1, 400);
+  for (int row = 0; row < kManyRows; ++row) store.Put(row);
+  store.Merge(6);
+  for (int row = 0; row < kManyRows; row += 3) store.Erase(row);
+  store.Merge(5);
+  for (int row = 1; row < kManyRows; row += 3) store.Put(row);
+  store.Close();
+  ASSERT_TRUE(store.Rot(store.versions(2)[0].number));
+  ASSERT_TRUE(Rebuild(store));
+  store.ExpectNewestReadable(rows_);
+  for (int row = 0; row < kManyRows; row += 3) EXPECT_FALSE(rows_.contains(RowKeyOf(row))) << row;
+}
+
 TEST_F(SharingOfRot, ARottenFilterCostsNoRow) {
   RottingStore store(1, 400);
   for (int row = 0; row < kRows; ++row) store.Put(row);
@@ -342,6 +359,62 @@ TEST_F(SharingOfRot, ARottenFilterCostsNoRow) {
   FlipByte(store.files().at(0), reader.GetTableProperties()->data_size + 3);  // the filter follows the rows
   EXPECT_EQ(Rebuild(store).value().rows, size_t{kRows});
   store.ExpectNewestReadable(rows_);
+}
+
+// An older file has rows that expire, a newer one erases them, and the newest writes every tenth again.
+class SharingOfErasures : public SharingOfRot {
+ protected:
+  static constexpr int kErased = 3000;
+  static constexpr size_t kWrittenAgain = kErased / 10;
+
+  void SetUp() override {
+    for (int row = 0; row < kErased; ++row) store_.Put(row, /*expires_ms=*/1000);
+    store_.Merge(6);
+    for (int row = 0; row < kErased; ++row) store_.Erase(row);
+    store_.Flush();
+    for (int row = 0; row < kErased; row += 10) store_.Put(row);
+    store_.Close();
+    erasures_ = std::ranges::max(store_.files());
+    rocksdb::SstFileReader reader(OptionsForFiles());
+    ASSERT_TRUE(reader.Open(erasures_).ok());
+    sizes_ = *reader.GetTableProperties();
+    ASSERT_EQ(sizes_.num_deletions, uint64_t{kErased});
+    ASSERT_GE(sizes_.num_data_blocks, 10U);
+  }
+
+  // Also expects that the index lists exactly those rows: no release collects a row that it lacks.
+  size_t RowsThatReappearAfterRotAt(uint64_t offset) {
+    FlipByte(erasures_, offset);
+    EXPECT_TRUE(Rebuild(store_));
+    FlipByte(erasures_, offset);
+    std::map<std::string, std::string> reappeared;
+    for (const auto& [key, record] : rows_) {
+      const uint64_t cut = CollectibleFrom(record);
+      if (cut != kNeverCollectible) reappeared[MakeCollectKey(key, cut)] = "";
+    }
+    EXPECT_TRUE(collect_index_ == reappeared);
+    EXPECT_EQ(rows_.size() - reappeared.size(), kWrittenAgain);
+    return reappeared.size();
+  }
+
+  RottingStore store_{1, 100};
+  fs::path erasures_;
+  rocksdb::TableProperties sizes_;
+};
+
+TEST_F(SharingOfErasures, OnlyTheRowsOfTheRottenBlockReappear) {
+  const size_t rows = RowsThatReappearAfterRotAt(sizes_.data_size / 2);
+  EXPECT_GT(rows, 0U);
+  EXPECT_LE(rows, kErased / (sizes_.num_data_blocks - 1));
+}
+
+TEST_F(SharingOfErasures, ARottenFilterBringsNoRowBack) {
+  EXPECT_EQ(RowsThatReappearAfterRotAt(sizes_.data_size + 3), 0U);
+}
+
+TEST_F(SharingOfErasures, WithARottenEndAllRowsReappearAndAreListed) {
+  for (const uint64_t offset : {uint64_t{3}, sizes_.data_size - 10, fs::file_size(erasures_) - 1})
+    EXPECT_EQ(RowsThatReappearAfterRotAt(offset), kErased - kWrittenAgain) << "at byte " << offset;
 }
 
 // RocksDB does not open such a file at level 0, and does at the others.

@@ -7,24 +7,7 @@
 
 namespace gyre {
 
-void Collector::ReportOverdue(const std::string& row_key) {
-  if (overdue_.size() < kOverdueMax) overdue_.push_back(row_key);
-}
-
-void Collector::CollectOverdue(const Turn& turn) {
-  if (replica_.disk_is_behind()) {
-    overdue_at_ = turn.now.steady + kDiskPause;
-    return;
-  }
-  overdue_at_ = turn.now.steady + kPagesApart;
-  for (uint32_t rows = 0; rows < kPageRows && !overdue_.empty(); ++rows) {
-    Collect(turn, {std::move(overdue_.back()), ""});
-    overdue_.pop_back();
-  }
-}
-
 void Collector::Tick(const Turn& turn) {
-  if (!reads() && !overdue_.empty() && turn.now.steady >= overdue_at_) CollectOverdue(turn);
   if (reads() || turn.view() == nullptr || turn.now.steady < next_at_) return;
   if (replica_.disk_is_behind()) {
     next_at_ = turn.now.steady + kDiskPause;
@@ -73,7 +56,10 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
   }
   for (const Row& row : page.rows) {
     std::string_view row_key;
-    if (ParseCollectKey(row.row_key, row_key)) Collect(turn, {std::string(row_key), row.row_key});
+    if (!ParseCollectKey(row.row_key, row_key)) continue;
+    const OpId collected = next_op_++;
+    rows_[collected] = {std::string(row_key), row.row_key};
+    Resume(turn, collected);
   }
   if (target_ == 0) return;  // it starts over
   next_at_ = turn.now.steady + kPagesApart;
@@ -86,16 +72,8 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
 }
 
 std::optional<Micros> Collector::next_deadline() const {
-  if (reads()) return std::nullopt;
-  if (!overdue_.empty()) return overdue_at_;
-  if (target_ == 0 && !missed_ && !due()) return std::nullopt;
+  if (reads() || (target_ == 0 && !missed_ && !due())) return std::nullopt;
   return next_at_;
-}
-
-void Collector::Collect(const Turn& turn, Due due) {
-  const OpId op = next_op_++;
-  rows_[op] = std::move(due);
-  Resume(turn, op);
 }
 
 void Collector::RowUnreadable(OpId op) {
@@ -113,8 +91,6 @@ void Collector::Resume(const Turn& turn, OpId op) {
   const RecordBytes lasts = Collected(row->latest, cut);
   if (lasts != row->latest) {
     replica_.Commit(turn, NodeId{}, 0, due.row_key, *row, lasts);
-  } else if (due.collect_key.empty()) {
-    // It was collected or written since it was reported.
   } else if (row->commits_pending > 0 || cut < replica_.cuts().all) {
     missed_ = true;
   } else {

@@ -4,10 +4,6 @@
 // When the cut rises, this walks the part of the index below it, page by page, and of each row keeps what
 // lasts.
 //
-// The index can lack a row. When a store loses a damaged file, the rows that this file had erased reappear,
-// but their entries do not. Such a tombstone would keep its replicas unequal for ever. So anti-entropy, which
-// reads the rows of unequal leaves anyway, reports those that should have been collected.
-//
 // A value driven by its node. One page is under way at a time, with its rows: that is the budget.
 #pragma once
 
@@ -31,15 +27,11 @@ class Collector {
   void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
   void Resume(const Turn& turn, OpId op);  // a row is in hand
   void RowUnreadable(OpId op);             // it stays as it is, for now
-  // The row will be collected whether the index lists it or not. While kOverdueMax rows wait, this is
-  // ignored: the next comparison reports the row again.
-  void ReportOverdue(const std::string& row_key);
   // A commit failed: rows that were collected may still be there.
   void StartOver() { target_ = done_to_ = done_before_ = 0; }
 
  private:
   static constexpr uint32_t kPageRows = 256;
-  static constexpr size_t kOverdueMax = 8192;
   static constexpr Micros kPagesApart = Millis(2);
   static constexpr Micros kDiskPause = Millis(50);
   static constexpr Micros kRetryAfter = Millis(500);
@@ -49,14 +41,12 @@ class Collector {
   // A row whose turn has come.
   struct Due {
     std::string row_key;
-    std::string collect_key;  // empty for a row that was reported as overdue
+    std::string collect_key;
   };
 
   bool due() const { return replica_.cuts().all > done_to_; }
   bool reads() const { return page_op_ != 0 || !rows_.empty(); }
   void NextKeyspace(const Turn& turn);
-  void CollectOverdue(const Turn& turn);
-  void Collect(const Turn& turn, Due due);
 
   Replica& replica_;
   OpId next_op_;
@@ -70,8 +60,6 @@ class Collector {
   bool missed_ = false;  // a row below done_to_ or target_ could not be collected
   bool partly_ = false;  // rows below the target may have to stay, and more may come (Replica::collect_cut)
   std::map<OpId, Due> rows_;
-  std::vector<std::string> overdue_;  // row keys
-  Micros overdue_at_;                 // when the next page of them may begin
 };
 
 }  // namespace gyre

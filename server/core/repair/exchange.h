@@ -38,7 +38,6 @@
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
-#include "server/core/repair/collector.h"
 #include "server/core/repair/unequal_leaves.h"
 #include "server/core/replica/replica.h"
 
@@ -59,11 +58,8 @@ class Exchange {
  public:
   // A replica that fills may have forgotten what it confirmed. Then this compares with every member itself,
   // until it has found all that it shares with each of them equal.
-  Exchange(const Replica& replica, Collector& collector, OpId first_op)
-      : replica_(replica),
-        collector_(collector),
-        next_op_(OfKind(OpKind::kExchange, first_op)),
-        filling_(replica.filling()) {}
+  Exchange(const Replica& replica, OpId first_op)
+      : replica_(replica), next_op_(OfKind(OpKind::kExchange, first_op)), filling_(replica.filling()) {}
 
   // Starts a round soon, in which everything is compared.
   void Wake(const Turn& turn);
@@ -264,10 +260,9 @@ class Exchange {
   void SendRow(const Turn& turn, OpId question, const std::string& row_key, const CutRecord& record);
   void TakeRow(const Turn& turn, OpId question, const CutRecord& own, const Row& row, uint64_t cut);
   void EndPage(const Turn& turn, OpId op);
-  std::vector<Row> Lasting(const Turn& turn, std::vector<Row> rows);
+  std::vector<Row> Lasting(const Turn& turn, std::vector<Row> rows) const;
 
   const Replica& replica_;
-  Collector& collector_;
   OpId next_op_;
   ReplicaRangesCache ranges_;
   uint64_t confirmed_ = 0;

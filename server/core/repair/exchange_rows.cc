@@ -186,12 +186,8 @@ void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
 }
 
 // Rows that no stable cut lets go, as they are without what it does.
-std::vector<Row> Exchange::Lasting(const Turn& turn, std::vector<Row> rows) {
-  for (Row& row : rows) {
-    RecordBytes lasts = Collected(row.record, replica_.collect_cut(turn, row.row_key));
-    if (lasts != row.record) collector_.ReportOverdue(row.row_key);
-    row.record = std::move(lasts);
-  }
+std::vector<Row> Exchange::Lasting(const Turn& turn, std::vector<Row> rows) const {
+  for (Row& row : rows) row.record = Collected(row.record, replica_.collect_cut(turn, row.row_key));
   std::erase_if(rows, [](const Row& row) { return row.record == nullptr; });
   return rows;
 }
