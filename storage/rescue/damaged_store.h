@@ -31,10 +31,10 @@ class DamagedStore : public Remains {
   // facts. From then on Scan reads only the keys that the damaged files hold, so Salvage adds the rest.
   //
   // The rows that a damaged file erases are erased in the new store, too. Where the file cannot be read,
-  // older versions of rows reappear; storage/rescue/salvage.h says why that is safe. They need their entries
-  // in the index of collectible rows again, so all rows within the keys of such a place are read once.
+  // older versions of rows reappear; storage/rescue/salvage.h says why that is safe. Scan tells its reader
+  // those ranges (Reader::Uncovered).
   //
-  // Errors: those of RocksEngine::Open, and CANCELLED when `go_on` says no.
+  // Errors: those of RocksEngine::Open and of an Engine, and CANCELLED when `go_on` says no.
   // REQUIRES: Examine found that it can share.
   virtual absl::Status ShareWholeFiles(const std::string& path, absl::FunctionRef<bool()> go_on) = 0;
 };

@@ -28,6 +28,9 @@ class Remains {
     virtual bool Entry(std::string_view key, std::string_view value) = 0;
     // There is a place that cannot be read; once for each.
     virtual void Damage(const absl::Status& what) = 0;
+    // After DamagedStore::ShareWholeFiles: what a damaged file wrote or erased in this range is not known, so
+    // the new store may show older versions there. Ranges come in any order, and may overlap.
+    virtual void Uncovered(const KeyRange& /*range*/) {}
     // Asked now and then while Scan looks for the end of such a place, which may take minutes. False: no
     // more.
     virtual bool GoOn() = 0;

@@ -1,6 +1,7 @@
 // Copying what can be read of a damaged store into a new one.
 #include "storage/rescue/salvage.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -33,6 +34,27 @@ bool IsSound(Table table, std::string_view key, std::string_view record) {
   return whole && !absl::IsDataLoss(DecodeRecord(record).status());
 }
 
+// Adds what the index of collectible rows lacks for the first rows of `left`, and takes those off `left`.
+absl::Status IndexSome(Engine& engine, KeyRange& left) {
+  std::vector<EngineWrite> entries;
+  std::string next = left.end;
+  size_t bytes = 0;
+  absl::Status status = engine.Scan(Table::kRows, left, [&](std::string_view key, std::string_view record) {
+    if (bytes >= kBatchBytes) {
+      next = key;
+      return false;
+    }
+    bytes += key.size() + record.size();
+    const uint64_t cut = CollectibleFrom(record);
+    if (cut != kNeverCollectible) entries.push_back({Table::kCollect, MakeCollectKey(key, cut), BytesOf("")});
+    return true;
+  });
+  left.begin = std::move(next);
+  // Nearly all are there, and writing them again would take room.
+  std::erase_if(entries, [&](const EngineWrite& entry) { return engine.Get(entry.table, entry.key).ok(); });
+  return status.ok() && !entries.empty() ? engine.Apply(entries, Durability::kMemory, {}) : status;
+}
+
 // Writes what is read of one table of the damaged store to the new one.
 class Copy final : public Remains::Reader {
  public:
@@ -42,13 +64,14 @@ class Copy final : public Remains::Reader {
   absl::Status From(Remains& damaged) {
     if (!GoOn()) return status_;
     const absl::Status status = damaged.Scan(table_, RangeOf(table_), *this);
-    if (status_.ok()) Write();
+    if (status_.ok() && Write() && status.ok()) CompleteCollectIndex();
     return status_.ok() ? status : status_;
   }
 
   bool Entry(std::string_view key, std::string_view record) override {
     if (!IsSound(table_, key, record)) {
       Damage(absl::DataLossError("a row fails its checksum"));
+      Uncovered({std::string(key), std::string(key) + '\0'});
       return true;
     }
     bytes_ += key.size() + record.size();
@@ -58,6 +81,10 @@ class Copy final : public Remains::Reader {
 
   void Damage(const absl::Status& what) override {
     if (done_.places++ == 0) done_.first = what;
+  }
+
+  void Uncovered(const KeyRange& range) override {
+    if (table_ == Table::kRows) uncovered_.push_back(range);
   }
 
   bool GoOn() override {
@@ -76,6 +103,17 @@ class Copy final : public Remains::Reader {
     return true;
   }
 
+  // A row that reappears has lost its entry in the index of collectible rows. Without one, a tombstone is
+  // never collected, so its replicas would differ for ever.
+  void CompleteCollectIndex() {
+    std::ranges::sort(uncovered_, {}, &KeyRange::begin);
+    KeyRange left;
+    for (const KeyRange& range : uncovered_) {
+      left = {std::max(left.begin, range.begin), range.end};
+      while (left.begin < left.end && status_.ok() && GoOn()) status_ = IndexSome(fresh_.engine(), left);
+    }
+  }
+
   const Table table_;
   Store& fresh_;
   const absl::FunctionRef<bool()> go_on_;
@@ -83,6 +121,7 @@ class Copy final : public Remains::Reader {
   uint64_t& copied_;
   std::vector<RowWrite> batch_;
   size_t bytes_ = 0;
+  std::vector<KeyRange> uncovered_;
   absl::Status status_;  // why it ended
 };
 
@@ -117,28 +156,6 @@ absl::StatusOr<Salvaged> Salvage(Remains& damaged, Store& fresh, absl::FunctionR
   }
   if (absl::Status status = fresh.Commit({}, *facts, Durability::kMemory); !status.ok()) return status;
   return done;
-}
-
-absl::Status CompleteCollectIndex(Engine& engine, KeyRange range, absl::FunctionRef<bool()> go_on) {
-  constexpr size_t kRowsAtOnce = 65536;
-  for (size_t rows = kRowsAtOnce; rows == kRowsAtOnce;) {
-    if (!go_on()) return absl::CancelledError("the rebuilding of the store was told to end");
-    rows = 0;
-    std::vector<EngineWrite> entries;
-    const KeyRange page = range;
-    absl::Status status = engine.Scan(Table::kRows, page, [&](std::string_view key, std::string_view record) {
-      const uint64_t cut = CollectibleFrom(record);
-      if (cut != kNeverCollectible)
-        entries.push_back({Table::kCollect, MakeCollectKey(key, cut), BytesOf("")});
-      range.begin.assign(key).push_back('\0');
-      return ++rows < kRowsAtOnce;
-    });
-    // Nearly all are there, and writing them again would take room.
-    std::erase_if(entries, [&](const EngineWrite& entry) { return engine.Get(entry.table, entry.key).ok(); });
-    if (status.ok() && !entries.empty()) status = engine.Apply(entries, Durability::kMemory, {});
-    if (!status.ok()) return status;
-  }
-  return absl::OkStatus();
 }
 
 absl::StatusOr<std::map<std::string, std::string>> ReadFacts(Engine& engine) {

@@ -43,10 +43,6 @@ struct Salvaged {
 // An erased hint is delivered once more, and merged like any that was sent twice.
 absl::StatusOr<Salvaged> Salvage(Remains& damaged, Store& fresh, absl::FunctionRef<bool()> go_on);
 
-// Adds what the index of collectible rows lacks for the rows of `range`, without a sync. A tombstone that has
-// no entry there is never collected, so its replicas would differ for ever. `go_on` and errors: as Salvage.
-absl::Status CompleteCollectIndex(Engine& engine, KeyRange range, absl::FunctionRef<bool()> go_on);
-
 // The small facts, without the saved sums. DATA_LOSS when not all can be read: then nobody knows which one is
 // missing.
 absl::StatusOr<std::map<std::string, std::string>> ReadFacts(Engine& engine);

@@ -13,8 +13,6 @@
 namespace gyre {
 namespace {
 
-constexpr size_t kEntriesAtOnce = 128;
-
 // An import reads the first and the last key of a file, and does not expect that to fail.
 bool HasWholeEnds(const rocksdb::LiveFileMetaData& file) {
   rocksdb::SstFileReader reader(Lazily(OptionsForFiles()));
@@ -61,32 +59,44 @@ std::vector<rocksdb::KeyVersion> FileEntries::Read(const std::string& from, size
   return entries;
 }
 
+// RocksDB copies the values, and can only be told how many. So large values make the next page short.
+void FileEntries::ReadPage(const std::string& from) {
+  constexpr size_t kPageEntriesMax = 128;
+  constexpr size_t kPageBytes = 256 << 10;
+  page_.clear();
+  page_ = Read(from, page_entries_);
+  size_t largest = 1;
+  for (const rocksdb::KeyVersion& entry : page_) largest = std::max(largest, entry.value.size());
+  page_entries_ = std::clamp<size_t>(kPageBytes / largest, 1, std::min(2 * page_entries_, kPageEntriesMax));
+}
+
 absl::Status FileEntries::ListErasures(
     absl::FunctionRef<absl::Status(const std::vector<std::string>& keys)> erased,
-    absl::FunctionRef<absl::Status(const KeyRange& range)> unknown) const {
+    std::vector<KeyRange>& unreadable) {
   const auto begins_readable = [&](const std::string& from) { return !Read(from, 1).empty(); };
   absl::Status status;
   for (KeyRange left = keys_; status.ok() && left.begin < left.end;) {
-    const std::vector<rocksdb::KeyVersion> entries = Read(left.begin, kEntriesAtOnce);
-    if (entries.empty()) {
+    ReadPage(left.begin);
+    if (page_.empty()) {
       const std::string behind = std::clamp(BehindDamage(left, begins_readable), left.begin + '\0', left.end);
-      status = unknown({std::exchange(left.begin, behind), behind});
+      unreadable.push_back({std::exchange(left.begin, behind), behind});
       continue;
     }
     std::vector<std::string> keys;
-    for (const rocksdb::KeyVersion& entry : entries) {
+    for (const rocksdb::KeyVersion& entry : page_) {
       if (entry.value.empty()) keys.push_back(entry.user_key);
     }
     status = erased(keys);
-    left.begin = entries.back().user_key + '\0';
+    left.begin = page_.back().user_key + '\0';
   }
+  page_.clear();
   return status;
 }
 
 bool FileEntries::MayHave(const std::string& key) {
   if (key >= keys_.end) return false;
-  if (ahead_.empty() || ahead_.back().user_key < key) ahead_ = Read(key, kEntriesAtOnce);
-  return ahead_.empty() || std::ranges::binary_search(ahead_, key, {}, &rocksdb::KeyVersion::user_key);
+  if (page_.empty() || page_.back().user_key < key) ReadPage(key);
+  return page_.empty() || std::ranges::binary_search(page_, key, {}, &rocksdb::KeyVersion::user_key);
 }
 
 }  // namespace gyre

@@ -115,7 +115,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksOptions& options) {
   return family;
 }
 
-// While RocksDB replays its logs, it flushes each full memtable by itself. Memtables are small here, so one
+// While RocksDB replays its logs, each full memtable becomes an SST file. Memtables are small here, so one
 // start could add 16 files to level 0, and slow down every read. So a long log is replayed into memtables as
 // large as a whole flush. Returns the size that they must have afterwards, or 0 if nothing was changed.
 size_t EnlargeForReplay(const std::string& path, rocksdb::Env& env, rocksdb::ColumnFamilyOptions& family) {
@@ -126,7 +126,7 @@ size_t EnlargeForReplay(const std::string& path, rocksdb::Env& env, rocksdb::Col
   uint64_t log_bytes = 0;
   for (const auto& file : files) log_bytes += file.name.ends_with(".log") ? file.size_bytes : 0;
   if (log_bytes <= usual) return 0;
-  family.arena_block_size = std::min<size_t>(usual / 8, 1 << 20);  // as RocksDB would choose it for those
+  family.arena_block_size = std::min<size_t>(usual / 8, 1 << 20);  // RocksDB's choice for the usual size
   family.write_buffer_size = usual * static_cast<size_t>(family.min_write_buffer_number_to_merge);
   return usual;
 }

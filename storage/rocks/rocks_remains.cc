@@ -22,7 +22,6 @@
 #include "storage/rescue/damage.h"
 #include "storage/rescue/damaged_store.h"
 #include "storage/rescue/file_check.h"
-#include "storage/rescue/salvage.h"
 #include "storage/rocks/rocks_entries.h"
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_sharing.h"
@@ -142,6 +141,7 @@ class Detour {
     const absl::Status what = StatusOf(why, path_);
     if (!absl::IsDataLoss(what)) return what;
     if (file.damaged_to != from) reader_.Damage(what);
+    if (newer_ != nullptr) reader_.Uncovered({from, behind});
     file.damaged_to = behind;
     mergeable_from_ = std::max(mergeable_from_, behind);
     return absl::OkStatus();
@@ -288,10 +288,9 @@ class RocksRemains final : public DamagedStore {
     for (const rocksdb::LiveFileMetaData& file : LiveFiles()) {
       const bool has_rows = file.column_family_name == opened_->Family(Table::kRows)->GetName();
       if (!has_rows || !damaged_.contains(PathOf(file))) continue;
-      const FileEntries entries({file}, path_ + "/alone");
-      absl::Status status = entries.ListErasures(
-          [&](const auto& keys) { return EraseAgain(keys, **fresh, go_on); },
-          [&](const KeyRange& range) { return CompleteCollectIndex(**fresh, range, go_on); });
+      FileEntries entries({file}, path_ + "/alone");
+      absl::Status status =
+          entries.ListErasures([&](const auto& keys) { return EraseAgain(keys, **fresh, go_on); }, unlisted_);
       if (!status.ok()) return status;
     }
     return (*fresh)->Sync();
@@ -325,6 +324,9 @@ class RocksRemains final : public DamagedStore {
   }
 
   absl::Status ScanDamagedFiles(Table table, const KeyRange& range, Reader& reader) {
+    if (table == Table::kRows) {
+      for (const KeyRange& keys : unlisted_) reader.Uncovered(keys);
+    }
     for (const File& file : DamagedFilesOf(table)) {
       FileEntries newer(NewerFiles(table, file), path_ + "/newer");
       Detour detour(*opened_, path_, table, reader, &newer);
@@ -386,7 +388,8 @@ class RocksRemains final : public DamagedStore {
   const std::string path_;
   const std::shared_ptr<OpenedRocks> opened_;
   const std::unique_ptr<Engine> engine_;
-  std::set<std::string> damaged_;  // paths of SST files
+  std::set<std::string> damaged_;   // paths of SST files
+  std::vector<KeyRange> unlisted_;  // rows whose erasures in those files could not be read
   bool can_share_ = false;
   bool shared_ = false;
 };

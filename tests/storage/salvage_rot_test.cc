@@ -81,6 +81,11 @@ class RottingStore {
         opened_->db->Put(rocksdb::WriteOptions(), family(), RowKeyOf(row), versions_[row].back().record)
             .ok());
   }
+  void PutRubbish(int row) {
+    std::string record = versions_.at(row).back().record;
+    record.back() ^= 1;
+    EXPECT_TRUE(opened_->db->Put(rocksdb::WriteOptions(), family(), RowKeyOf(row), record).ok());
+  }
   void Erase(int row) {
     versions_[row].push_back({});
     EXPECT_TRUE(opened_->db->Delete(rocksdb::WriteOptions(), family(), RowKeyOf(row)).ok());
@@ -349,6 +354,23 @@ TEST_F(SharingOfRot, WhatNewerFilesWriteOrEraseOverrulesTheDamagedOne) {
   for (int row = 0; row < kManyRows; row += 3) EXPECT_FALSE(rows_.contains(RowKeyOf(row))) << row;
 }
 
+TEST_F(SharingOfRot, ARowThatReappearsBelowABadRecordIsListedAsCollectible) {
+  RottingStore store(1, 400);
+  store.Put(0, /*expires_ms=*/1000);
+  store.Merge(6);
+  store.PutRubbish(0);
+  store.Flush();
+  store.Close();
+  const fs::path newer = std::ranges::max(store.files());
+  rocksdb::SstFileReader reader(OptionsForFiles());
+  ASSERT_TRUE(reader.Open(newer).ok());
+  FlipByte(newer, reader.GetTableProperties()->data_size + 3);  // in the filter
+  ASSERT_TRUE(Rebuild(store));
+  const std::string& record = store.versions(0)[0].record;
+  EXPECT_EQ(rows_.at(RowKeyOf(0)), record);
+  EXPECT_TRUE(collect_index_.contains(MakeCollectKey(RowKeyOf(0), CollectibleFrom(record))));
+}
+
 TEST_F(SharingOfRot, ARottenFilterCostsNoRow) {
   RottingStore store(1, 400);
   for (int row = 0; row < kRows; ++row) store.Put(row);
@@ -412,8 +434,10 @@ TEST_F(SharingOfErasures, ARottenFilterBringsNoRowBack) {
   EXPECT_EQ(RowsThatReappearAfterRotAt(sizes_.data_size + 3), 0U);
 }
 
-TEST_F(SharingOfErasures, WithARottenEndAllRowsReappearAndAreListed) {
-  for (const uint64_t offset : {uint64_t{3}, sizes_.data_size - 10, fs::file_size(erasures_) - 1})
+TEST_F(SharingOfErasures, WithARottenEndOrIndexAllRowsReappearAndAreListed) {
+  for (const uint64_t offset :
+       {uint64_t{3}, sizes_.data_size - 10, sizes_.data_size + sizes_.filter_size + sizes_.index_size / 2,
+        fs::file_size(erasures_) - 1})
     EXPECT_EQ(RowsThatReappearAfterRotAt(offset), kErased - kWrittenAgain) << "at byte " << offset;
 }
 
