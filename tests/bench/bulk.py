@@ -143,7 +143,17 @@ def backup(options):
 
 
 def busy(options):
-    loaded, failed = Loaded(options), collections.Counter()
+    add_beside_load(options, "busy", highest_seconds=5, before_seconds=15)
+
+
+def steady(options: argparse.Namespace) -> None:
+    """A cluster that has just started has empty memtables and flushes nothing. These times are long enough for a flush each."""
+    add_beside_load(options, "steady", highest_seconds=120, before_seconds=240)
+
+
+def add_beside_load(options: argparse.Namespace, job: str, highest_seconds: int, before_seconds: int) -> None:
+    loaded = Loaded(options)
+    failed: collections.Counter[str] = collections.Counter()
     with loaded.cluster() as cluster:
         def calls(seconds, *flags):
             return gyre(cluster, *loaded.bench, "--op", "mixed", "--in-flight", 256, "--seconds", seconds, *flags, nodes=cluster.nodes[:3])
@@ -154,8 +164,11 @@ def busy(options):
             return collections.Counter({bucket["at_most_us"]: bucket["count"] for bucket in run["histogram"]})
 
         calls(3)
-        rate = round(calls(5)["ops_per_second"] / 2)
-        before, during = latencies(15), collections.Counter()
+        rate = round(calls(highest_seconds)["ops_per_second"] / 2)
+        before: collections.Counter[int] = collections.Counter()
+        during: collections.Counter[int] = collections.Counter()
+        for _ in range(before_seconds // 3):  # in runs as long as those below
+            before += latencies(3)
         with concurrent.futures.ThreadPoolExecutor(1) as beside:
             first = beside.submit(latencies, 3)
             spare, rows = begin_add(cluster)
@@ -164,7 +177,7 @@ def busy(options):
         while not has_moved(cluster):
             during += latencies(3)
         seconds = time.monotonic() - begun
-    print(f"busy: beside {rate} calls a second, {rows / seconds:,.0f} rows a second; p99 {p99(before):.1f} ms before and"
+    print(f"{job}: beside {rate} calls a second, {rows / seconds:,.0f} rows a second; p99 {p99(before):.1f} ms before and"
           f" {p99(during):.1f} ms meanwhile, {p99(during) / p99(before):.2f} times; {sum(failed.values())} calls failed", flush=True)
 
 
@@ -298,7 +311,7 @@ def damage_one(options: argparse.Namespace, pick: Callable[[Node, str], str]) ->
 
 
 def main():
-    jobs = {job.__name__: job for job in (refill, add, backup, busy, kills, distance, partition, damage)}
+    jobs = {job.__name__: job for job in (refill, add, backup, busy, steady, kills, distance, partition, damage)}
     parser = argparse.ArgumentParser()
     parser.add_argument("jobs", nargs="*", help=", ".join(jobs))
     parser.add_argument("--rows", type=int, default=10_000_000)

@@ -88,6 +88,7 @@ class Loaded:
         copy = f"{self.home}/copy"
         shutil.rmtree(copy, ignore_errors=True)
         shutil.copytree(f"{self.home}/loaded", copy, copy_function=_link_or_copy)
+        os.sync()  # or the kernel would write the copied logs in the middle of a measurement
         cluster = Cluster(3, data_dirs=[f"{copy}/{i}" for i in range(3)])
         ports = [node.peer_port for node in cluster.nodes] if round_trip_seconds is None else free_ports(3)
         addresses = [f"127.0.0.1:{port}" for port in ports]
