@@ -50,8 +50,8 @@ TEST_F(RocksMerging, WritesGoOnWhereADamagedTableCannotBeMerged) {
   FlipByte(table, std::filesystem::file_size(table) / 2);
   for (int life = 0; life < 2; ++life) {
     SCOPED_TRACE("life " + std::to_string(life));
+    met_ = 0;  // a compaction may meet the damage while the store still opens
     world_.Reopen();
-    met_ = 0;
     const size_t tables = Tables();
     ASSERT_EQ(Write(3 * kWouldStop * kRowsOfATable), absl::OkStatus());
     // Level 0 is merged with itself, in the background, after a flush.
