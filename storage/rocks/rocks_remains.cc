@@ -138,7 +138,7 @@ class Detour {
 
   absl::Status PassOver(File& file, const rocksdb::Status& why, const std::string& from,
                         const std::string& behind) {
-    const absl::Status what = StatusOf(why, path_);
+    absl::Status what = StatusOf(why, path_);
     if (!absl::IsDataLoss(what)) return what;
     if (file.damaged_to != from) reader_.Damage(what);
     if (newer_ != nullptr) reader_.Uncovered({from, behind});
@@ -198,7 +198,7 @@ class Detour {
       return absl::OkStatus();
     }
     rocksdb::PinnableSlice found;
-    const absl::Status status = StatusOf(db_.Get(ToRead(), family_, key, &found), path_);
+    absl::Status status = StatusOf(db_.Get(ToRead(), family_, key, &found), path_);
     if (absl::IsNotFound(status)) return absl::OkStatus();
     if (!status.ok() && !absl::IsDataLoss(status)) return status;
     for (const Cursor& cursor : cursors_) {
@@ -241,11 +241,10 @@ class RocksRemains final : public DamagedStore {
     KeyRange left = range;
     bool more = true;
     while (more && left.begin < left.end) {
-      const absl::Status merged =
-          engine_->Scan(table, left, [&](std::string_view key, std::string_view value) {
-            left.begin.assign(key).push_back('\0');
-            return more = reader.Entry(key, value);
-          });
+      absl::Status merged = engine_->Scan(table, left, [&](std::string_view key, std::string_view value) {
+        left.begin.assign(key).push_back('\0');
+        return more = reader.Entry(key, value);
+      });
       if (!absl::IsDataLoss(merged)) return merged;
       absl::StatusOr<std::string> next = detour.Read(files, left);
       if (!next.ok()) return next.status();
