@@ -80,6 +80,7 @@ absl::Status FileEntries::ListErasures(
     if (page_.empty()) {
       const std::string behind = std::clamp(BehindDamage(left, begins_readable), left.begin + '\0', left.end);
       unreadable.push_back({std::exchange(left.begin, behind), behind});
+      status = erased({});  // so that the caller can end a long search
       continue;
     }
     std::vector<std::string> keys;

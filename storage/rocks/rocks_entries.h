@@ -29,8 +29,9 @@ class FileEntries {
   FileEntries& operator=(const FileEntries&) = delete;
   ~FileEntries();
 
-  // Calls `erased` with the deletions in each page of entries, also if there are none. Ends at its first
-  // error, and returns that. Adds the ranges that cannot be read to `unreadable`.
+  // Calls `erased` with the deletions in each page of entries, also if there are none. Adds each range that
+  // cannot be read to `unreadable`, and calls `erased` without keys for it. The first error of `erased` ends
+  // the listing, and is returned.
   absl::Status ListErasures(absl::FunctionRef<absl::Status(const std::vector<std::string>& keys)> erased,
                             std::vector<KeyRange>& unreadable);
 
