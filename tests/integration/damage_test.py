@@ -87,6 +87,13 @@ class Damage(RottingTest):
         self.check_all_equal(keys)
 
     def test_tombstones_whose_erasure_rots_are_collected_again(self):
+        self.lose_erasures_and_refill()
+
+    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    def test_a_node_goes_back_to_the_last_release_right_after_a_rebuild(self):
+        self.lose_erasures_and_refill(released=os.environ["GYRED_RELEASED"])
+
+    def lose_erasures_and_refill(self, released=None):
         self.put_all(1_000)
         sick, away = self.nodes[:2]
         away.stop()  # so that the tombstones are not collected before they are in an SST file
@@ -104,7 +111,7 @@ class Damage(RottingTest):
         os.remove(erasures)
         sick.start()
         wait_until("it has rebuilt its store", lambda: "whole SST files were kept" in sick.log())
-        if released := os.environ.get("GYRED_RELEASED"):  # it may go back at any moment
+        if released:
             sick.close()
             sick.program = released
             sick.start()
