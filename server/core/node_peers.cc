@@ -146,7 +146,7 @@ void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op
     case OpKind::kCall:
       if (coordinator_.proposer().Owns(op))
         return coordinator_.proposer().Answered(turn, from, fence, op, {.code = reply.code});
-      return coordinator_.StoreReply(turn, from, op, reply.code);
+      return coordinator_.StoreReply(turn, from, fence, op, reply.code);
     case OpKind::kExchange:
       return exchange_.StoreReply(turn, from, op, reply);
     case OpKind::kHandoff:

@@ -150,7 +150,7 @@ void Coordinator::PeerLost(const Turn& turn, NodeId node) {
             reading->gather->Lost(turn, id, node);
             SettleGather(turn, id, write);
           } else if (write.sent() != nullptr) {
-            StoreReply(turn, node, id, absl::StatusCode::kUnavailable);
+            StoreReply(turn, node, /*fence=*/0, id, absl::StatusCode::kUnavailable);
           }
         },
         [&](ReadOp& read) {

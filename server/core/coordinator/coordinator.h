@@ -48,7 +48,8 @@ class Coordinator {
   }
   void Resume(const Turn& turn, OpId op);  // the row of a write is in hand
   void RowUnreadable(const Turn& turn, OpId op, const absl::Status& status);
-  void StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code);
+  // `fence`: of the layout that `from` works by. It matters only with kWrongLayout.
+  void StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, absl::StatusCode code);
   void FetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply reply);
   void FetchPageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply reply);
   void ForwardReply(const Turn& turn, NodeId from, OpId op, CallResult result);

@@ -40,7 +40,7 @@ void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
                            .hint_for = op.replicas.hint_for(slot)});
 }
 
-void Coordinator::StoreReply(const Turn& turn, NodeId from, OpId id, absl::StatusCode code) {
+void Coordinator::StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId id, absl::StatusCode code) {
   WriteOp* op = Find<WriteOp>(id);
   if (op == nullptr || op->sent() == nullptr) return;
   const int slot = op->replicas.SlotOf(from);
@@ -50,8 +50,12 @@ void Coordinator::StoreReply(const Turn& turn, NodeId from, OpId id, absl::Statu
   if (code == absl::StatusCode::kOk) {
     quorum.Yes(slot);
   } else if (code == kWrongLayout && replicating != nullptr) {
-    replicating->to_resend = static_cast<Quorum::Slots>(replicating->to_resend | 1u << slot);
-    return;  // the layout that it speaks of is on its way
+    if (fence > turn.layouts.mark().fence) {
+      replicating->to_resend = static_cast<Quorum::Slots>(replicating->to_resend | 1u << slot);
+      return;  // the layout that it speaks of is on its way
+    }
+    // That layout arrived before this refusal. So Extend has run already, and did not send to this replica.
+    SendTo(turn, id, *op, slot);
   } else {
     quorum.No(slot);
   }

@@ -30,6 +30,31 @@ TEST_F(NodeTest, APutIsAcknowledgedWhenTwoOfThreeHaveIt) {
   EXPECT_EQ(node->calls_in_flight(), 0u);
 }
 
+// B learns of a rebalance first, and refuses what A has sent before. A may learn of it before or after that.
+TEST_F(NodeTest, APutThatIsRefusedForItsLayoutIsSentAgainOnce) {
+  Layout later = ThreeNodes()->layout;
+  later.epoch = later.fence = 2;
+  const LayoutMark of_b = {.epoch = 2, .fence = 2};
+  for (const bool layout_first : {false, true}) {
+    Restart(std::nullopt);
+    Sent();
+    Call(kPut);
+    const OpId op = Sent().at(0).message.op;
+    Commit();
+    if (layout_first) Step(NewLayouts{{*MakeView(later)}});
+    Step(FromPeer{kB, of_b, {op, peer::StoreReply{kWrongLayout}}});
+    if (!layout_first) Step(NewLayouts{{*MakeView(later)}});
+    Settle();
+    const std::vector<Outbox::Send> again = Sent();
+    ASSERT_EQ(again.size(), 1U) << layout_first;
+    EXPECT_EQ(again[0].to, kB);
+    EXPECT_EQ(std::get<peer::StoreRow>(again[0].message.body).row_key, RowKeyOf(kPut.key));
+    Step(FromPeer{kB, of_b, {op, peer::StoreReply{}}});
+    EXPECT_TRUE(Reply().status.ok());
+    disk.clear();
+  }
+}
+
 TEST_F(NodeTest, AnAnswerCountsOnceAndOnlyOfReplicas) {
   Call(kPut);
   const OpId op = Sent().at(0).message.op;
