@@ -235,6 +235,7 @@ rocksdb::DBOptions DatabaseOptions(const std::string& path, const RocksOptions& 
   db.max_open_files = options.open_files;
   db.table_cache_numshardbits = 2;  // its shards must not be so small that a few files fill one
   db.bytes_per_sync = 1 << 20;
+  db.delayed_write_rate = 16 << 20;  // RocksDB's default, which it would take from the rate limiter
   db.info_log = std::make_shared<Warnings>(options.warn);
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
@@ -253,6 +254,7 @@ rocksdb::Options OptionsForFiles() {
 }
 
 OpenedRocks::~OpenedRocks() {
+  pace->Set({});
   if (db) rocksdb::CancelAllBackgroundWork(db.get());  // else the sweeper would finish its compaction
   sweeper.reset();
   blobs->Stop();
@@ -268,6 +270,7 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   rocksdb::ColumnFamilyOptions family = FamilyOptions(options);
   family.sst_partitioner_factory = opened->fences;
   rocksdb::DBOptions database = DatabaseOptions(path, options);
+  database.rate_limiter = opened->pace;
   if (damaged) {
     family.disable_auto_compactions = true;
     database.create_if_missing = false;

@@ -13,6 +13,7 @@
 #include "storage/rocks/rocks_blobs.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/rocks_merging.h"
+#include "storage/rocks/rocks_pace.h"
 #include "storage/rocks/rocks_steps.h"
 #include "storage/rocks/rocks_sweeper.h"
 
@@ -33,6 +34,7 @@ struct OpenedRocks {
   std::shared_ptr<Merging> merging;
   std::shared_ptr<BlobSweeper> blobs = std::make_shared<BlobSweeper>();
   std::shared_ptr<Fences> fences = std::make_shared<Fences>();
+  std::shared_ptr<BackgroundPace> pace = std::make_shared<BackgroundPace>();
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;
   std::unique_ptr<Sweeper> sweeper;              // null in a damaged store

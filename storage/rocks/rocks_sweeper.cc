@@ -51,6 +51,7 @@ Sweeper::Sweeper(std::string path, OpenedRocks& opened, bool by_itself)
       merging_(*opened.merging),
       blobs_(*opened.blobs),
       fences_(*opened.fences),
+      pace_(*opened.pace),
       options_(db_.GetOptions(Family(Table::kRows))),
       by_itself_(by_itself),
       garbage_(path_),
@@ -74,9 +75,10 @@ void Sweeper::Applied(std::span<const EngineWrite> writes) {
 void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
   if (may_flush) Flush(space);
   PostponeMergesWithoutRoom(space);
+  const uint64_t written = written_.exchange(0, std::memory_order_relaxed);
+  SetPace(space, written);
   const absl::MutexLock lock(&mutex_);
   space_ = space;
-  const uint64_t written = written_.exchange(0, std::memory_order_relaxed);
   const uint64_t scanned = scanned_.exchange(0, std::memory_order_relaxed);
   const bool quiet = written < kQuietBytes && scanned < kQuietScannedBytes;
   quiet_ticks_ = quiet ? std::min(quiet_ticks_ + 1, kQuietTicks) : 0;
@@ -119,6 +121,24 @@ void Sweeper::PostponeMergesWithoutRoom(const Engine::Space& space) {
   }
 }
 
+// Until a flush or a compaction has ended, its rows take their space twice. So there is no limit while space
+// is short. Nor is there one during a sweep, which waits for the flushes and compactions that are under way.
+void Sweeper::SetPace(const Engine::Space& space, uint64_t written) {
+  const absl::Time now = absl::Now();
+  const double seconds = std::max(absl::ToDoubleSeconds(now - std::exchange(tidied_at_, now)), 0.001);
+  WriteLoad load = {.bytes_per_second = static_cast<uint64_t>(static_cast<double>(written) / seconds),
+                    .flush_bytes = options_.db_write_buffer_size / 2};
+  for (rocksdb::ColumnFamilyHandle* family : families_) {
+    load.full_memtables =
+        std::max(load.full_memtables, PropertyOf(db_, family, Properties::kNumImmutableMemTable));
+    load.level0_files = std::max(load.level0_files, FilesAtLevel(db_, family, 0));
+    load.pending_bytes += PropertyOf(db_, family, Properties::kEstimatePendingCompactionBytes);
+  }
+  if (blobs_.running()) load.pending_bytes = 0;  // it lacks the blobs, and would make their collection crawl
+  const bool short_of_space = space.free_bytes / 2 < space.reserve_bytes + options_.max_bytes_for_level_base;
+  pace_.Set(short_of_space || sweeping_ ? BackgroundRates() : RatesFor(load));
+}
+
 void Sweeper::CompactAll() {
   const absl::MutexLock lock(&mutex_);
   ++all_asked_;
@@ -139,6 +159,7 @@ void Sweeper::Loop() {
   setpriority(PRIO_PROCESS, 0, kBackgroundNice);
   if (!garbage_.loaded() && AwaitTick()) EstimateGarbage();
   while (AwaitTick()) {
+    sweeping_ = false;
     garbage_.Save();
     CompactAllNow();
     if (!by_itself_ || merging_.stopped() || absl::Now() < rest_until_) continue;
@@ -269,6 +290,7 @@ uint64_t Sweeper::BytesOnDisk(const Area& area, uint64_t garbage) const {
 // Two flushes, as RocksDB may lose the first request, and a third step that sees them ended. False when the
 // sweeper ends.
 bool Sweeper::AwaitFlush() {
+  sweeping_ = true;
   const absl::MutexLock lock(&mutex_);
   flush_steps_ = 3;
   const auto over = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return flush_steps_ == 0 || stopping_; };

@@ -31,6 +31,7 @@
 #include "storage/rocks/rocks_blobs.h"
 #include "storage/rocks/rocks_garbage.h"
 #include "storage/rocks/rocks_merging.h"
+#include "storage/rocks/rocks_pace.h"
 #include "storage/rocks/rocks_steps.h"
 
 namespace gyre {
@@ -73,6 +74,7 @@ class Sweeper {
   void RewriteOneOldFile();
   void Flush(const Engine::Space& space);
   void PostponeMergesWithoutRoom(const Engine::Space& space);
+  void SetPace(const Engine::Space& space, uint64_t written);
   rocksdb::ColumnFamilyHandle* Family(Table table) const { return families_[static_cast<size_t>(table)]; }
   rocksdb::ColumnFamilyMetaData FilesOf(Table table) const;
   int FirstLevel(Table table) const;
@@ -83,11 +85,14 @@ class Sweeper {
   Merging& merging_;
   BlobSweeper& blobs_;
   Fences& fences_;
+  BackgroundPace& pace_;
   const rocksdb::Options options_;
   const bool by_itself_;
   Garbage garbage_;
-  std::atomic<uint64_t> written_ = 0;  // bytes, since the last call of Tidy
-  std::atomic<uint64_t> scanned_ = 0;  // the same
+  std::atomic<uint64_t> written_ = 0;   // bytes, since the last call of Tidy
+  std::atomic<uint64_t> scanned_ = 0;   // the same
+  std::atomic<bool> sweeping_ = false;  // for space, or because it was asked to
+  absl::Time tidied_at_ = absl::Now();
 
   mutable absl::Mutex mutex_;
   Engine::Space space_ ABSL_GUARDED_BY(mutex_);
