@@ -36,10 +36,17 @@ void TransferPace::End(Micros now, uint64_t booked, const std::vector<Row>& rows
   next_at_ = next_at_ + TimeAtRate(cost, rate()) - TimeAtRate(booked, rate());
   headroom_.Spent(cost);
 
-  const bool was_idle = last_.at == Micros{} || now - last_.at > kIdleAfter;
+  // A long transfer may stand still while its disk is behind. That belongs to its rate, and begins no new
+  // one.
+  const Micros apart =
+      std::clamp(Micros{(last_.at - begun_).value / 6}, kReadingsApartMin, kReadingsApartMax);
+  const bool was_idle = last_.at == Micros{} || now - last_.at > std::min(Micros{apart.value / 2}, kStallMax);
   last_ = {now, last_.cost + cost};
-  if (was_idle) older_ = newer_ = last_;
-  if (now - newer_.at >= kMeasuredOver) older_ = std::exchange(newer_, last_);
+  if (was_idle) {
+    begun_ = now;
+    older_ = newer_ = last_;
+  }
+  if (now - newer_.at >= apart) older_ = std::exchange(newer_, last_);
 }
 
 uint64_t TransferPace::Measured(Micros now) const {

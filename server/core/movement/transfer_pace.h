@@ -34,14 +34,18 @@ class TransferPace {
   // `booked`: CostLimitOf the page that was begun.
   void End(Micros now, uint64_t booked, const std::vector<Row>& rows);
 
-  // Cost a second, over the last 10 to 20 seconds. 0: too little has been transferred lately to tell.
+  // Cost a second, over the last 10 to 20 seconds, or the last sixth of a longer transfer, up to 20 minutes.
+  // A long transfer slows down during each compaction, and a shorter view would swing with that.
+  // 0: too little has been transferred lately to tell.
   uint64_t Measured(Micros now) const;
 
  private:
   static constexpr uint64_t kPagesPerSecond = 128;  // at any rate, as far as the size of a page allows
-  static constexpr Micros kMeasuredOver = Seconds(10);
+  static constexpr Micros kReadingsApartMin = Seconds(10);
+  static constexpr Micros kReadingsApartMax = Seconds(600);
   static constexpr Micros kMeasuredMin = Millis(200);
   static constexpr Micros kIdleAfter = Seconds(5);
+  static constexpr Micros kStallMax = Seconds(60);
 
   struct Reading {
     Micros at;
@@ -53,6 +57,7 @@ class TransferPace {
   Headroom& headroom_;
   uint64_t bound_;
   Micros next_at_;
+  Micros begun_;  // after the last pause
   Reading older_;
   Reading newer_;
   Reading last_;

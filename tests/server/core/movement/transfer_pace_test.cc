@@ -50,6 +50,15 @@ TEST_F(TransferPaceTest, TheMeasuredRateIsThatOfTheLastSeconds) {
   EXPECT_EQ(pace.Measured(Seconds(70)), 0U);
 }
 
+TEST_F(TransferPaceTest, ACompactionHardlyChangesTheMeasuredRateOfALongTransfer) {
+  for (int second = 1; second <= 7200; ++second) {
+    const bool stalls = second > 7140 && second <= 7160;
+    if (!stalls) pace.End(Seconds(second), 0, RowsOf(second <= 7140 ? 10 : 5, 1));
+  }
+  EXPECT_GE(pace.Measured(Seconds(7200)), 9 * kRowCostMin);
+  EXPECT_LT(pace.Measured(Seconds(7200)), 10 * kRowCostMin);
+}
+
 FromPeer RequestOf(NodeId node, OpId op, const std::string& end) {
   return {.from = node, .message = {.op = op, .body = peer::FetchPage{.end = end, .move = true}}};
 }
