@@ -139,6 +139,12 @@ absl::Status Store::CommitBatch(std::span<const RowWrite> rows, std::span<const 
 
 // What `rows` change, by keyspace and leaf, each leaf once and none by zero. Changes of one row telescope.
 std::vector<Store::Delta> Store::DeltasOf(std::span<const RowWrite> rows) {
+  const auto place = [](const Delta& delta) { return uint64_t{delta.keyspace} << 32 | delta.leaf; };
+  const auto add = [](Delta& to, const Delta& delta) {
+    to.sum += delta.sum;
+    to.change.rows += delta.change.rows;
+    to.change.bytes += delta.change.bytes;
+  };
   std::vector<Delta> deltas;
   deltas.reserve(rows.size());
   for (const RowWrite& row : rows) {
@@ -159,19 +165,19 @@ std::vector<Store::Delta> Store::DeltasOf(std::span<const RowWrite> rows) {
       delta.change.rows -= 1;
       delta.change.bytes -= static_cast<int64_t>(row.row_key.size() + row.before->size());
     }
-    deltas.push_back(delta);
+    // Streamed rows come in the order of their leaves, which leaves little to sort.
+    if (!deltas.empty() && place(deltas.back()) == place(delta)) {
+      add(deltas.back(), delta);
+    } else {
+      deltas.push_back(delta);
+    }
   }
-  const auto place = [](const Delta& delta) { return uint64_t{delta.keyspace} << 32 | delta.leaf; };
   std::sort(deltas.begin(), deltas.end(),
             [&](const Delta& a, const Delta& b) { return place(a) < place(b); });
   size_t kept = 0;
   for (size_t i = 0; i < deltas.size();) {
     Delta sum = deltas[i];
-    while (++i < deltas.size() && place(deltas[i]) == place(sum)) {
-      sum.sum += deltas[i].sum;
-      sum.change.rows += deltas[i].change.rows;
-      sum.change.bytes += deltas[i].change.bytes;
-    }
+    while (++i < deltas.size() && place(deltas[i]) == place(sum)) add(sum, deltas[i]);
     if (sum.sum != RowHash{}) deltas[kept++] = sum;
   }
   deltas.resize(kept);

@@ -15,7 +15,7 @@ namespace gyre {
 Node::Node(Config config, ActorClock clock)
     : config_(config),
       up_({config.self}),
-      replica_(config.limits, std::move(clock), config.filling),
+      replica_(config.limits, headroom_, std::move(clock), config.filling),
       clock_{.drift_ms = config.limits.drift_ms},
       acceptor_(replica_, config.voter),
       coordinator_(config_.limits, replica_, acceptor_, clock_, config.first_op),

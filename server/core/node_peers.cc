@@ -154,7 +154,7 @@ void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op
     case OpKind::kMovement:
       if (from != turn.self) return;
       if (dropper_.Owns(op)) return dropper_.Confirmed(turn, op, reply.code);
-      for (Streams* const streams : {&moved_, &refilled_}) streams->RowStored(op, reply.code);
+      for (Streams* const streams : {&moved_, &refilled_}) streams->RowsStored(op, reply.code, reply.rows);
       return;
   }
 }

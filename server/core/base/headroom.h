@@ -5,6 +5,9 @@
 // have ended. If more than one in a hundred took over twice that p99, the rate is halved. Otherwise it rises
 // by an eighth. Without clients there is no limit.
 //
+// Clients may send all their calls to node A, and B still stores and reads their rows. So in a quarter second
+// without calls of its own, B goes by the time that its parts in A's calls took.
+//
 // Rates are in bytes a second, where a small row counts as more than its size (kRowCostMin).
 #pragma once
 
@@ -27,26 +30,46 @@ class Headroom {
   static constexpr uint64_t kRateMax = uint64_t{16} << 30;  // as good as none
   static constexpr Micros kWindow = Millis(250);
 
-  void CallEnded(Micros took) { ++window_[BucketOf(took)]; }
+  void CallEnded(Micros took) { calls_.Add(took); }
+  // As a replica, this node has stored or read a row for a client's call.
+  void PartEnded(Micros took) { parts_.Add(took); }
   void Spent(uint64_t cost) { spent_ += cost; }
   // To be called in each turn. `calls_wait`: some have not ended yet.
   void Tick(Micros now, bool calls_wait);
   uint64_t rate() const { return rate_; }
 
  private:
-  // Bucket 0 ends at 512 microseconds, and every fourth one at twice the time.
-  static constexpr size_t kBucketsPerDoubling = 4;
-  static constexpr size_t kBuckets = 64;
-  using Histogram = std::array<double, kBuckets>;
+  // How long one kind of work takes in this window, and how long it took in calm ones.
+  class Latencies {
+   public:
+    void Add(Micros took) {
+      ++window_[BucketOf(took)];
+      ++count_;
+    }
+    bool empty() const { return count_ == 0; }
+    // Also true while it has seen no calm window.
+    bool AreHigh() const;
+    // `calm`: the window had little or no bulk work.
+    void EndWindow(bool calm);
 
-  static size_t BucketOf(Micros took);
-  bool ClientsSuffer(double calls) const;
+   private:
+    // Bucket 0 ends at 512 microseconds, and every fourth one at twice the time.
+    static constexpr size_t kBucketsPerDoubling = 4;
+    static constexpr size_t kBuckets = 64;
+    using Histogram = std::array<double, kBuckets>;
+
+    static size_t BucketOf(Micros took);
+
+    double count_ = 0;  // in this window
+    Histogram window_ = {};
+    Histogram calm_ = {};  // older windows weigh less
+  };
 
   uint64_t rate_ = kRateMax;
   Micros window_begun_;
-  uint64_t spent_ = 0;     // in this window
-  Histogram window_ = {};  // calls that ended in it
-  Histogram calm_ = {};    // of earlier windows with little bulk work; older ones weigh less
+  uint64_t spent_ = 0;  // in this window
+  Latencies calls_;
+  Latencies parts_;
 };
 
 // How long work of that cost takes at that rate.

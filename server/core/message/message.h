@@ -67,6 +67,7 @@ struct StoreReply {
   // OUT_OF_RANGE: nothing in it is news above the receiver's stable cut, and it was read under a lower one.
   absl::StatusCode code = absl::StatusCode::kOk;
   bool more = false;  // the receiver holds more than it was sent
+  uint32_t rows = 1;  // it answers so many StoreRow of one page, which never leave their node
 };
 struct FetchRow {
   std::string row_key;
@@ -210,7 +211,7 @@ struct Message {
 // A StoreReply that says nothing but "stored".
 inline bool IsPlainConfirmation(const Message& message) {
   const auto* const reply = std::get_if<peer::StoreReply>(&message.body);
-  return reply != nullptr && reply->code == absl::StatusCode::kOk && !reply->more;
+  return reply != nullptr && reply->code == absl::StatusCode::kOk && !reply->more && reply->rows == 1;
 }
 
 struct RowEntry;

@@ -6,17 +6,26 @@
 #include <span>
 #include <utility>
 
+#include "storage/format/row_key.h"
+
 namespace gyre {
 namespace {
 
 constexpr size_t kRowsExpected = 32;
 
 // During a transfer the row table outgrows the processor's caches, so each look-up would wait for memory.
-// This prefetches the table's entries for the first kRowsExpected of `rows`, all at once.
+// So would each row, which another thread has parsed. This prefetches both for the first kRowsExpected of
+// `rows`, all at once.
 void ExpectRows(RowTable& table, std::span<const Row> rows) {
+  rows = rows.first(std::min(kRowsExpected, rows.size()));
   std::vector<std::string_view> row_keys;
   row_keys.reserve(kRowsExpected);
-  for (const Row& row : rows.first(std::min(kRowsExpected, rows.size()))) row_keys.push_back(row.row_key);
+  for (const Row& row : rows) {
+    row_keys.push_back(row.row_key);
+    Prefetch(row.row_key.data(), kRowKeyPrefixBytes);
+    PrefetchHandle(row.record);
+  }
+  for (const Row& row : rows) PrefetchRecord(*row.record);
   table.Expect(row_keys);
 }
 
@@ -163,15 +172,16 @@ void Streams::StorePage(const Turn& turn, Page& page, const peer::FetchPageReply
   }
 }
 
-void Streams::RowStored(OpId op, absl::StatusCode code) {
+void Streams::RowsStored(OpId op, absl::StatusCode code, size_t rows) {
   const auto [id, page] = FindPage(op);
   if (page == nullptr) return;
   // That includes OUT_OF_RANGE: this node has heard of a higher cut since it asked. It does not have the row,
   // and under that cut a missing row counts as deleted. So it must ask again.
   if (code != absl::StatusCode::kOk)
     return Fail(id, replica_.takes_repairs() ? News::Kind::kFailed : News::Kind::kNoRoom);
-  assert(page->unconfirmed > 0);
-  if (--page->unconfirmed == 0) EndPages(id);
+  assert(page->unconfirmed >= rows);
+  page->unconfirmed -= rows;
+  if (page->unconfirmed == 0) EndPages(id);
 }
 
 // In their order: the place up to which all is durable moves on.

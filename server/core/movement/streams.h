@@ -65,7 +65,7 @@ class Streams {
   // Each of these ignores an operation that is not its own.
   void PageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply& reply);
   void OwnRowsRead(const Turn& turn, OpId op, const peer::FetchPageReply& own);
-  void RowStored(OpId op, absl::StatusCode code);
+  void RowsStored(OpId op, absl::StatusCode code, size_t rows);
 
   void Committed(const gyre::Committed& batch);
   void PeerLost(NodeId node);

@@ -20,6 +20,12 @@ uint64_t BytesOfHint(const std::string& hint_key, const RecordBytes& record) {
   return record ? HintedRowKey(hint_key).size() + record->size() : 0;
 }
 
+// Rows of one streamed page share an answer, because one for each would cost about as much as its merge.
+bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
+  return a.op == b.op && KindOf(a.op) == OpKind::kMovement && a.asked_by == turn.self &&
+         b.asked_by == turn.self;
+}
+
 }  // namespace
 
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
@@ -81,6 +87,8 @@ uint64_t Replica::CutToMeet(const Turn& turn, std::string_view row_key) const {
 
 // All of it was known or superseded when this node's cut rose, though there may be nothing left that says so.
 bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
+  // CutToMeet is at most this, and looks up the row's replicas. Nearly all rows of a stream can skip that.
+  if (store.cut >= std::max({cuts_.held, cuts_.full, highest_peer_cut_})) return false;
   const uint64_t cut = CutToMeet(turn, store.row_key);
   if (store.cut >= cut || IsEmptyRecord(store.record)) return false;
   return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
@@ -92,6 +100,13 @@ absl::StatusOr<CutRecord> Replica::Merge(const CutRecord& own, const CutRecord& 
                                          ConflictRule rule) const {
   const bool void_here = filling_ && own.record != nullptr && NewestCounter(*own.record) <= theirs.cut;
   return MergeAtCuts(void_here ? CutRecord{nullptr, own.cut} : own, theirs, rule);
+}
+
+// Most records hold nothing to collect, and then the row's own cut need not be looked up.
+RecordBytes Replica::WithoutCollectible(const Turn& turn, std::string_view row_key,
+                                        RecordBytes record) const {
+  if (record == nullptr || CollectibleFrom(*record) > cuts_.all) return record;
+  return Collected(std::move(record), collect_cut(turn, row_key));
 }
 
 void Replica::SetHealth(StoreHealth health) {
@@ -137,14 +152,15 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   RecordBytes merged = row->latest;
   if (!below) {
     // Hints are merged as they came: none of what they hold is at or below a cut.
-    const absl::StatusOr<CutRecord> both =
-        store.hint_for ? MergeAtCuts({row->latest}, {store.record}, rule)
-                       : Merge(AtCut(key, row->latest), {store.record, store.cut}, rule);
+    absl::StatusOr<CutRecord> both = store.hint_for
+                                         ? MergeAtCuts({row->latest}, {store.record}, rule)
+                                         : Merge(AtCut(key, row->latest), {store.record, store.cut}, rule);
     if (!both.ok()) {
       ++stores_refused_;
       return answer(both.status().code());
     }
-    merged = store.hint_for ? both->record : Collected(both->record, collect_cut(turn, key));
+    merged = std::move(both->record);
+    if (!store.hint_for) merged = WithoutCollectible(turn, key, std::move(merged));
     if (!store.hint_for && IsEmptyRecord(merged)) merged = nullptr;
   }
   if (!HasRoomFor(store, row->latest, merged)) return answer(room_.code());
@@ -323,6 +339,7 @@ void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, a
   for (const RowCommit& row : rows) {  // by itself: a count of references would wait for each store
     if (ok && row.after != nullptr) Remember(turn, *row.after, row.before);
   }
+  uint32_t unanswered = 0;  // rows that the next answer is for
   for (const RowCommit& row : rows) {
     bytes_on_the_way_ -= BytesOf(row.row_key, row.after);
     const bool is_hint = IsHintKey(row.row_key);
@@ -337,9 +354,11 @@ void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, a
       rows_.ChangeFailed(*row.row);
     }
     if (!row.asked_by) continue;
+    ++unanswered;
+    if (&row != &rows.back() && AreOfOnePage(turn, row, *(&row + 1))) continue;
     NoteTime(turn, {row.asked_by, row.op}, SlowRow::Work::kStore,
              is_hint ? HintedRowKey(row.row_key) : row.row_key, row.since, code);
-    turn.Send(row.asked_by, row.op, peer::StoreReply{code, row.more});
+    turn.Send(row.asked_by, row.op, peer::StoreReply{code, row.more, std::exchange(unanswered, 0)});
   }
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "server/core/base/headroom.h"
 #include "server/core/layout/key_span.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
@@ -41,8 +42,9 @@ struct Cuts {
 class Replica {
  public:
   // `filling`: its store was lost, and with it what it had confirmed and promised.
-  Replica(const NodeLimits& limits, ActorClock clock, bool filling)
-      : drift_ms_(limits.drift_ms),
+  Replica(const NodeLimits& limits, Headroom& headroom, ActorClock clock, bool filling)
+      : headroom_(headroom),
+        drift_ms_(limits.drift_ms),
         slow_(limits.slow),
         hint_bytes_max_(limits.hint_bytes),
         filling_(filling),
@@ -69,8 +71,12 @@ class Replica {
   // To be told of each part in a client's call that this node answers: `since`, as FromPeer::arrived.
   void NoteTime(const Turn& turn, RequestId request, SlowRow::Work work, std::string_view row_key,
                 Micros since, absl::StatusCode code) const {
-    if (slow_.value == 0 || since.value == 0 || turn.now.steady - since < slow_) return;
-    if (request.op == 0 || KindOf(request.op) != OpKind::kCall) return;
+    if (since.value == 0 || request.op == 0 || KindOf(request.op) != OpKind::kCall) return;
+    // While this node receives a stream, its stores wait behind large batches. But the other replicas make
+    // the quorum, so clients do not wait. A refusal is quick, and no sign that all is well.
+    if (!filling_ && !gaining() && code == absl::StatusCode::kOk)
+      headroom_.PartEnded(turn.now.steady - since);
+    if (slow_.value == 0 || turn.now.steady - since < slow_) return;
     turn.out.slow.push_back(SlowRow{request, work, std::string(row_key), turn.now.steady - since, code});
   }
 
@@ -147,7 +153,10 @@ class Replica {
   void AllHold(uint64_t cut) { cuts_.all = std::max(cuts_.all, cut); }
   void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
   // The cut that a peer last said it holds, but for ranges that it gains; 0: it refills its store.
-  void PeerHolds(NodeId node, uint64_t cut) { peer_cuts_[node] = cut; }
+  void PeerHolds(NodeId node, uint64_t cut) {
+    peer_cuts_[node] = cut;
+    highest_peer_cut_ = std::max(highest_peer_cut_, cut);
+  }
   std::optional<uint64_t> CutOfPeer(NodeId node) const {  // nullopt: it has not said one
     const auto said = peer_cuts_.find(node);
     return said == peer_cuts_.end() ? std::nullopt : std::optional(said->second);
@@ -210,7 +219,9 @@ class Replica {
   void Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply);
   bool IsBelowCut(const Turn& turn, const peer::StoreRow& store) const;
   uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
+  RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
 
+  Headroom& headroom_;
   const uint64_t drift_ms_;
   const Micros slow_;
   const uint64_t hint_bytes_max_;
@@ -232,6 +243,7 @@ class Replica {
   uint64_t holdings_ = 0;  // counts the changes of the layouts, and of where it fills
   Cuts cuts_;
   std::map<NodeId, uint64_t> peer_cuts_;
+  uint64_t highest_peer_cut_ = 0;  // that any has ever said
   RowTable rows_;
   RecentWrites recent_;
   ActorClock clock_;

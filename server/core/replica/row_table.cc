@@ -134,10 +134,9 @@ void RowTable::Change(Entry& row, RecordBytes after) {
 
 void RowTable::ChangeCommitted(Entry& row, const RecordBytes& after) {
   assert(row.commits_pending > 0);
+  if (--row.commits_pending == 0 && row.passing && row.keepers == 0) return Erase(row);
   row.committed = after;
-  if (--row.commits_pending > 0) return;
-  if (row.passing && row.keepers == 0) return Erase(row);
-  MakeIdle(row);
+  if (row.commits_pending == 0) MakeIdle(row);
 }
 
 void RowTable::ChangeFailed(Entry& row) {

@@ -49,6 +49,29 @@ TEST_F(HeadroomTest, CallsThatDoNotEndAreNotTakenForNoCalls) {
   EXPECT_EQ(headroom.rate(), Headroom::kRateMin);
 }
 
+TEST_F(HeadroomTest, ANodeThatCoordinatesNothingGoesByItsPartsInCalls) {
+  const auto serve = [&](bool bulk, Micros took) {
+    headroom.PartEnded(took);
+    if (bulk) headroom.Spent(headroom.rate() / 4);
+    headroom.Tick(now = now + Headroom::kWindow, /*calls_wait=*/false);
+  };
+  serve(/*bulk=*/false, Millis(1));
+  EXPECT_EQ(headroom.rate(), Headroom::kRateMin);
+  for (int window = 0; window < 20; ++window) serve(/*bulk=*/true, Millis(1));
+  const uint64_t fast = headroom.rate();
+  EXPECT_GT(fast, 10 * Headroom::kRateMin);
+  serve(/*bulk=*/true, Millis(3));
+  EXPECT_EQ(headroom.rate(), fast / 4 * 4 / 2);
+}
+
+TEST_F(HeadroomTest, SlowPartsDoNotCountWhileItsOwnCallsAreQuick) {
+  SpeedUp();
+  const uint64_t fast = headroom.rate();
+  headroom.PartEnded(Seconds(1));
+  Live(/*bulk=*/true, 0);
+  EXPECT_EQ(headroom.rate(), fast + fast / 8);
+}
+
 TEST_F(HeadroomTest, CallsThatStaySlowAtTheLowestRateBecomeTheNewNormal) {
   SpeedUp();
   for (int window = 0; window < 4; ++window) Live(/*bulk=*/true, /*slow=*/1000);

@@ -111,6 +111,44 @@ TEST_F(StreamsTest, ItsPlaceMovesOnlyPastRowsThatAreDurable) {
   EXPECT_TRUE(out.refill.has_value());
 }
 
+TEST_F(StreamsTest, TheRowsOfAPageShareTheirAnswersAndItEndsWithTheLastOne) {
+  Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
+  const Outbox::Send asked = Sent().at(0);
+  peer::FetchPageReply page = {.complete = true, .cut = 200};
+  for (int row = 0; row < 100; ++row)
+    page.rows.push_back({KeyIn(asked, "row-" + std::to_string(row) + "-"), Encoded(RecordOf("v", kB, 7))});
+  std::ranges::sort(page.rows, {}, &Row::row_key);
+  Answer(kC, asked.message.op, std::move(page));
+  ASSERT_EQ(out.commits.size(), 100U);
+  const auto keys_done = [&] {
+    uint64_t keys = 0;
+    for (const MoveTask& task : node->refill().tasks()) keys += task.progress.keys;
+    return keys;
+  };
+
+  const RowCommit last = std::move(out.commits.back());
+  out.commits.pop_back();
+  Step(Committed{.rows = std::exchange(out.commits, {last})});
+  EXPECT_EQ(out.sends.size(), 2U);
+  Settle();
+  EXPECT_EQ(keys_done(), 0U);
+  Commit();
+  EXPECT_EQ(keys_done(), 100U);
+}
+
+// A node that refills is left out: its sources slow down when clients wait.
+TEST_F(StreamsTest, StoresForClientsSetThePaceOfAFullReplicaOnly) {
+  const auto rate_after_a_store = [&] {
+    Step(FromPeer{kB, {1}, {5, peer::StoreRow{RowKeyOf("k"), Encoded(RecordOf("v", kB, 7))}}, now.steady});
+    Commit();
+    TickAfter(Headroom::kWindow);
+    return node->headroom().rate();
+  };
+  EXPECT_EQ(rate_after_a_store(), Headroom::kRateMin);
+  Begin();
+  EXPECT_EQ(rate_after_a_store(), Headroom::kRateMax);
+}
+
 TEST_F(StreamsTest, PeersAreToldNotToCompareMeanwhile) {
   Begin();
   Sent();
