@@ -33,11 +33,13 @@ std::optional<std::vector<size_t>> Lacking(const std::vector<Value>& found,
 }
 
 // A large key counts as several, so that some 16 MiB are under way: more would only wait, and be refused.
+// So does a key that must be read first, because too many reads would time out on a slow disk.
 int WeightOf(const RestoreWriter::Key& key) {
-  constexpr size_t kBytesOfOne = 16 << 10;
+  constexpr size_t kBytesOfOne = 4 << 10;
+  constexpr size_t kWeightOfRead = 4;
   size_t bytes = 0;
   for (const RestoreWriter::Version& version : key.versions) bytes += version.bytes.size();
-  return static_cast<int>(1 + bytes / kBytesOfOne);
+  return static_cast<int>(std::max(1 + bytes / kBytesOfOne, key.absent ? 0 : kWeightOfRead));
 }
 
 }  // namespace

@@ -50,7 +50,8 @@ class RestoreWriter {
   Counts counts() const;
 
  private:
-  static constexpr int kInFlightMax = 1024;
+  // The more puts are under way, the more of them share a message and a sync. Beyond this nothing is gained.
+  static constexpr int kInFlightMax = 4096;
   struct Job;
 
   void Get(const std::shared_ptr<Job>& job);
