@@ -50,6 +50,13 @@ def is_at_rest(nodes):
     return all(now - then < 0.4 for now, then in zip(spent(), before))
 
 
+def _stop_at_rest(cluster: Cluster) -> None:
+    """Compactions that are still due would run again in each copy, beside the measurement."""
+    wait_until("compaction has caught up", lambda: is_at_rest(cluster.nodes), HOUR)
+    for node in cluster.nodes:
+        node.stop(120)
+
+
 def _link_or_copy(source, target):
     """Also reads the file, so that each measurement finds it in the page cache, however long ago the last one was."""
     (os.link if source.endswith(".sst") else shutil.copy2)(source, target)
@@ -77,9 +84,10 @@ class Loaded:
                 cluster.create_keyspace("orders", n=3, partition_until=b"/")
             gyre(cluster, *self.bench, "--op", "get", "--load", "--in-flight", 2048, "--seconds", 0.001)
             wait_until("the replicas are equal", lambda: are_equal(cluster.nodes), HOUR)
-            wait_until("compaction has caught up", lambda: is_at_rest(cluster.nodes), HOUR)  # or each copy would repeat it
-            for node in cluster.nodes:
-                node.stop(120)
+            _stop_at_rest(cluster)
+            # A start turns the logs into one more file of level 0, which the node then merges.
+            cluster.start()
+            _stop_at_rest(cluster)
         os.rename(f"{self.home}/loading", f"{self.home}/loaded")
 
     @contextlib.contextmanager
