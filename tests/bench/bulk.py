@@ -151,34 +151,60 @@ def steady(options: argparse.Namespace) -> None:
     add_beside_load(options, "steady", highest_seconds=120, before_seconds=240)
 
 
+class HalfLoad:
+    """Calls to the first three nodes, at half of the highest rate that they take."""
+
+    def __init__(self, loaded: Loaded, cluster: Cluster, highest_seconds: int) -> None:
+        self.loaded, self.cluster = loaded, cluster
+        self.failed = 0
+        self._calls(3)
+        self.rate = round(self._calls(highest_seconds)["ops_per_second"] / 2)
+
+    def _calls(self, seconds, *flags):
+        return gyre(self.cluster, *self.loaded.bench, "--op", "mixed", "--in-flight", 256, "--seconds", seconds, *flags,
+                    nodes=self.cluster.nodes[:3])
+
+    def latencies(self, seconds: int = 3) -> collections.Counter[int]:
+        """Always in runs of 3 s, because calls that queue in the client end with their run."""
+        found: collections.Counter[int] = collections.Counter()
+        for _ in range(seconds // 3):
+            run = self._calls(3, "--rate", self.rate, "--histogram")
+            self.failed += sum(run["errors"].values())
+            found.update({bucket["at_most_us"]: bucket["count"] for bucket in run["histogram"]})
+        return found
+
+
 def add_beside_load(options: argparse.Namespace, job: str, highest_seconds: int, before_seconds: int) -> None:
     loaded = Loaded(options)
-    failed: collections.Counter[str] = collections.Counter()
     with loaded.cluster() as cluster:
-        def calls(seconds, *flags):
-            return gyre(cluster, *loaded.bench, "--op", "mixed", "--in-flight", 256, "--seconds", seconds, *flags, nodes=cluster.nodes[:3])
-
-        def latencies(seconds):
-            run = calls(seconds, "--rate", rate, "--histogram")
-            failed.update(run["errors"])
-            return collections.Counter({bucket["at_most_us"]: bucket["count"] for bucket in run["histogram"]})
-
-        calls(3)
-        rate = round(calls(highest_seconds)["ops_per_second"] / 2)
-        before: collections.Counter[int] = collections.Counter()
-        during: collections.Counter[int] = collections.Counter()
-        for _ in range(before_seconds // 3):  # in runs as long as those below
-            before += latencies(3)
+        load = HalfLoad(loaded, cluster, highest_seconds)
+        before = load.latencies(before_seconds)
         with concurrent.futures.ThreadPoolExecutor(1) as beside:
-            first = beside.submit(latencies, 3)
-            spare, rows = begin_add(cluster)
+            first = beside.submit(load.latencies)
+            _, rows = begin_add(cluster)
             begun = time.monotonic()
-            during += first.result()
+            during = first.result()
         while not has_moved(cluster):
-            during += latencies(3)
+            during += load.latencies()
         seconds = time.monotonic() - begun
-    print(f"{job}: beside {rate} calls a second, {rows / seconds:,.0f} rows a second; p99 {p99(before):.1f} ms before and"
-          f" {p99(during):.1f} ms meanwhile, {p99(during) / p99(before):.2f} times; {sum(failed.values())} calls failed", flush=True)
+    print(f"{job}: beside {load.rate} calls a second, {rows / seconds:,.0f} rows a second; p99 {p99(before):.1f} ms before and"
+          f" {p99(during):.1f} ms meanwhile, {p99(during) / p99(before):.2f} times; {load.failed} calls failed", flush=True)
+
+
+def paused(options: argparse.Namespace) -> None:
+    """The new node takes the clients' writes from the start, on the same processors. This tells that cost from the stream's."""
+    loaded = Loaded(options)
+    with loaded.cluster() as cluster:
+        load = HalfLoad(loaded, cluster, highest_seconds=5)
+        before = load.latencies(60)
+        begin_add(cluster)
+        found = {"pause": collections.Counter[int](), "resume": collections.Counter[int]()}
+        for command in ("pause", "resume") * 6:
+            gyre(cluster, "cluster", "moves", command)
+            found[command] += load.latencies(15)
+            assert not has_moved(cluster), "the rebalance has ended too early: give more --rows"
+    print(f"paused: beside {load.rate} calls a second, p99 {p99(before):.1f} ms before, {p99(found['pause']):.1f} ms while the"
+          f" rebalance is paused, and {p99(found['resume']):.1f} ms while it runs; {load.failed} calls failed", flush=True)
 
 
 def kills(options):
@@ -311,7 +337,7 @@ def damage_one(options: argparse.Namespace, pick: Callable[[Node, str], str]) ->
 
 
 def main():
-    jobs = {job.__name__: job for job in (refill, add, backup, busy, steady, kills, distance, partition, damage)}
+    jobs = {job.__name__: job for job in (refill, add, backup, busy, steady, paused, kills, distance, partition, damage)}
     parser = argparse.ArgumentParser()
     parser.add_argument("jobs", nargs="*", help=", ".join(jobs))
     parser.add_argument("--rows", type=int, default=10_000_000)
