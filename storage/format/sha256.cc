@@ -1,8 +1,6 @@
 // SHA-256 by OpenSSL, and hexadecimal digits.
 #include "storage/format/sha256.h"
 
-#include <cassert>
-#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 namespace gyre {
@@ -11,11 +9,8 @@ static_assert(kSha256Bytes == SHA256_DIGEST_LENGTH);
 
 std::string Sha256(std::string_view bytes) {
   std::string hash(kSha256Bytes, '\0');
-  // SHA256() looks the algorithm up by name each time. A restore hashes some 80 bytes for every key.
-  static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-  [[maybe_unused]] const int hashed = EVP_Digest(
-      bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(hash.data()), nullptr, algorithm, nullptr);
-  assert(hashed == 1);
+  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
+         reinterpret_cast<unsigned char*>(hash.data()));
   return hash;
 }
 
