@@ -34,8 +34,8 @@ struct BackgroundRates {
 
 BackgroundRates RatesFor(const WriteLoad& load);
 
-// RocksDB asks this before a flush or a compaction writes. Its own limiter has one rate for both, and in 7.8
-// it can fail an assertion when that rate is lowered. Threads: any.
+// RocksDB asks this before a flush or a compaction writes. Its own limiter has only one rate for both.
+// Threads: any.
 class BackgroundPace final : public rocksdb::RateLimiter {
  public:
   // The caller of Set may be the writer, who may be waiting for a flush. So rates end by themselves.

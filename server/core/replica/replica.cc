@@ -20,7 +20,7 @@ uint64_t BytesOfHint(const std::string& hint_key, const RecordBytes& record) {
   return record ? HintedRowKey(hint_key).size() + record->size() : 0;
 }
 
-// Rows of one streamed page share an answer, because one for each would cost about as much as its merge.
+// Rows of one streamed page share an answer, which saves the lane a message for each row.
 bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
   return a.op == b.op && KindOf(a.op) == OpKind::kMovement && a.asked_by == turn.self &&
          b.asked_by == turn.self;
