@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/functional/function_ref.h>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -13,7 +14,10 @@ namespace gyre {
 inline namespace sdk_v1 {
 
 struct ClusterMap {
-  Routing::Input routing;
+  Routing::Input routing;  // by the newest layout
+  // Only while some replicas are fetching their rows, in a rebalance or a refill: it prefers those that have
+  // them. Not for linearizable keyspaces, whose calls every node forwards to the first replica of `routing`.
+  std::optional<Routing::Input> serving;
   std::set<std::string> read_by_one;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable;
   std::vector<PeerId> members;  // that have an address, and are not given up

@@ -29,7 +29,7 @@ using Clock = std::chrono::steady_clock;
 constexpr milliseconds kEndBound{1000};  // waited for gRPC to let go of streams
 constexpr milliseconds kEndBoundLate{60000};
 constexpr milliseconds kRefreshPause{250};   // between two refreshes
-constexpr milliseconds kUnwellAgeMax{3000};  // of a topology that shows a node that is not up
+constexpr milliseconds kUnwellAgeMax{3000};  // of a topology that shows a node that is not up, or fetches
 constexpr milliseconds kAvoidFirst{1000};    // a node that failed, doubled with each further failure
 constexpr milliseconds kAvoidMax{8000};
 constexpr int kPausePerStall = 20;  // so long a node is left alone for each moment that it kept calls waiting
@@ -121,8 +121,9 @@ class GrpcConnection final : public Connection,
           const Load load = peers_[id]->load(now);
           return gathers ? Favour(id, load, in_flight, now) : FavourAtHome(ranks_[id], load, in_flight);
         };
-        peer = routing_->Pick(KeyspaceOf(request), KeyOf(request), now, avoid_until_, avoid, score);
-        stale = now - topology_at_ > (all_up_ ? options_.topology_age_max : kUnwellAgeMax);
+        const Routing& routing = serving_ && !first_coordinates ? *serving_ : *routing_;
+        peer = routing.Pick(KeyspaceOf(request), KeyOf(request), now, avoid_until_, avoid, score);
+        stale = now - topology_at_ > (all_up_ && !serving_ ? options_.topology_age_max : kUnwellAgeMax);
       }
       if (!peer) peer = PickAny(endpoints_, now, avoid_until_, avoid);
     }
@@ -252,6 +253,7 @@ class GrpcConnection final : public Connection,
   std::vector<PeerId> endpoints_;
   Lineage lineage_;
   std::optional<Routing> routing_;
+  std::optional<Routing> serving_;     // as in ClusterMap
   std::set<std::string> read_by_one_;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable_;
   std::vector<PeerId> members_;  // of routing_
@@ -298,6 +300,11 @@ void GrpcConnection::Follow(const v1::Topology& topology) {
   if (!routing.ok()) return;  // no ring to route by: any endpoint will do
   lineage_.Follow(topology);
   routing_ = *std::move(routing);
+  serving_.reset();
+  if (map.serving) {
+    absl::StatusOr<Routing> serving = Routing::Build(*std::move(map.serving));
+    if (serving.ok()) serving_ = *std::move(serving);
+  }
   read_by_one_ = std::move(map.read_by_one);
   linearizable_ = std::move(map.linearizable);
   members_ = std::move(map.members);

@@ -60,7 +60,8 @@ inline constexpr PeerId kNoPeer = std::numeric_limits<PeerId>::max();
 // One layout as a client uses it. Immutable: any thread may use it.
 class Routing {
  public:
-  enum class State : uint8_t { kUp, kSuspect, kDown };  // as the cluster says
+  // As the cluster says, the best first. A node that refills its store must ask the others before each put.
+  enum class State : uint8_t { kUp, kRefilling, kSuspect, kDown };
   struct Node {
     Member member;
     PeerId peer = kNoPeer;  // kNoPeer: its address is not known yet

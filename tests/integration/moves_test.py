@@ -180,6 +180,23 @@ class Moves(ClusterTest):
         status = json.loads(self.cluster.cli("-o", "json", "cluster", "status").stdout)
         return status["active_layouts"] == 1 and len(status["nodes"]) == 4
 
+    def test_clients_are_told_the_old_ring_until_the_new_node_has_its_rows(self):
+        def ring(nodes):
+            return {node.id: (node.zone, node.weight, list(node.tokens)) for node in nodes}
+
+        before = ring(self.nodes[0].topology().nodes)
+        spare = add_node(self.cluster)
+        _, path = plan(self.cluster, "--add", id_of(spare))
+        self.assert_exit(0, self.cluster.cli("cluster", "moves", "pause"))
+        self.assert_exit(0, self.cluster.cli("cluster", "apply", path))
+        wait_until("all know of the rebalance", lambda: all(node.topology().active_layouts == 2 for node in self.nodes))
+        for node in self.nodes:
+            self.assertEqual(ring(node.topology().serving_ring), before)
+        self.assert_exit(0, self.cluster.cli("cluster", "moves", "resume"))
+        wait_converged(self.cluster)
+        for node in self.nodes:
+            self.assertEqual(ring(node.topology().serving_ring), {})
+
     def test_paused_resumed_and_abandoned(self):
         keys = [b"key-%d" % number for number in range(5000)]
         replies = self.nodes[0].session([{"put": kv_pb2.PutRequest(key=key, value=b"v" * 100)} for key in keys])

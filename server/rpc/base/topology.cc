@@ -108,4 +108,15 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
   }
 }
 
+void FillServingRing(const Layouts& layouts, v1::Topology& topology) {
+  if (layouts.reads() == layouts.view) return;
+  for (const Member& member : layouts.reads()->layout.members) {
+    v1::Node& node = *topology.add_serving_ring();
+    node.set_id(ToString(member.id));
+    node.set_zone(member.zone);
+    node.set_weight(member.weight);
+    for (const Token token : member.tokens) node.add_tokens(token.value);
+  }
+}
+
 }  // namespace gyre

@@ -11,6 +11,9 @@ namespace gyre {
 // `brief`: as in ClusterStatusRequest.
 void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief = false);
 
+// Fills Topology.serving_ring, which stays empty unless reads go by the layout from before a rebalance.
+void FillServingRing(const Layouts& layouts, v1::Topology& topology);
+
 // What this node thinks of another one: a member by its link, another by when it was last heard of.
 Liveness LivenessOf(const Outlook& outlook, NodeId id);
 

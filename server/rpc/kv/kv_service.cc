@@ -135,6 +135,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
                                               grpc::ByteBuffer* reply) {
   v1::TopologyReply wire;
   FillTopology(backend_.outlook(), *wire.mutable_topology());
+  FillServingRing(backend_.state.layouts(), *wire.mutable_topology());
   wire.mutable_topology()->set_clock_drift_ms(backend_.clock_drift_ms);
   *reply = Serialize(wire);
   return Finished(context, absl::OkStatus());
