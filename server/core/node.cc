@@ -331,6 +331,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
                       layouts.view->layout.given_up != layouts_.view->layout.given_up;
   if (layouts.view != layouts_.view) replica_.rows().DropIdle();
   layouts_ = std::move(layouts);
+  headroom_.SetRebalancing(layouts_.moving());
   const Turn turn = TurnAt(now, out);
   for (const NodeId node : layouts_.view->layout.given_up) StepPeerDown(turn, node);
   const auto is_other = [&](NodeId node) { return node != config_.self; };

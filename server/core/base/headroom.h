@@ -2,8 +2,13 @@
 //
 // A fixed rate is too slow on an idle node and too fast on a busy one. So the node learns the p99 of its
 // clients' calls while it does little or no bulk work. Four times a second it then looks at the calls that
-// have ended. If more than one in a hundred took over twice that p99, the rate is halved. Otherwise it rises
-// by an eighth. Without clients there is no limit.
+// have ended. If more than one in a hundred took over about 1.5 times that p99, the rate is halved. Otherwise
+// it rises by an eighth. Without clients there is no limit.
+//
+// During a long rebalance the load changes, so the p99 is learned again at the lowest rate. But then it
+// includes the delay that other nodes' bulk work causes. If A allowed a margin above the delay from B's work,
+// and B above that from A's, the latency would keep rising. So the node also remembers the p99 from before
+// the rebalance. Beyond 1.5 times that, it halves the rate when 4 % of the calls exceed the relearned p99.
 //
 // Clients may send all their calls to node A, and B still stores and reads their rows. So in a quarter second
 // without calls of its own, B goes by the time that its parts in A's calls took.
@@ -15,6 +20,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "server/core/base/time.h"
 
@@ -34,11 +40,15 @@ class Headroom {
   // As a replica, this node has stored or read a row for a client's call.
   void PartEnded(Micros took) { parts_.Add(took); }
   void Spent(uint64_t cost) { spent_ += cost; }
+  // During a rebalance other nodes do bulk work, even if this one does none.
+  void SetRebalancing(bool rebalancing) { rebalancing_ = rebalancing; }
   // To be called in each turn. `calls_wait`: some have not ended yet.
   void Tick(Micros now, bool calls_wait);
   uint64_t rate() const { return rate_; }
 
  private:
+  enum class Bulk : uint8_t { kNone, kLittle, kMuch };  // how much bulk work a window had
+
   // How long one kind of work takes in this window, and how long it took in calm ones.
   class Latencies {
    public:
@@ -49,25 +59,28 @@ class Headroom {
     bool empty() const { return count_ == 0; }
     // Also true while it has seen no calm window.
     bool AreHigh() const;
-    // `calm`: the window had little or no bulk work.
-    void EndWindow(bool calm);
+    void EndWindow(Bulk bulk);
 
    private:
     // Bucket 0 ends at 512 microseconds, and every fourth one at twice the time.
     static constexpr size_t kBucketsPerDoubling = 4;
     static constexpr size_t kBuckets = 64;
+    static constexpr size_t kMarginBuckets = 3;
     using Histogram = std::array<double, kBuckets>;
 
     static size_t BucketOf(Micros took);
+    static std::optional<size_t> BucketOfP99(const Histogram& calls);  // nullopt: it is empty
 
     double count_ = 0;  // in this window
     Histogram window_ = {};
-    Histogram calm_ = {};  // older windows weigh less
+    Histogram calm_ = {};         // of windows with little or no bulk work; older ones weigh less
+    Histogram undisturbed_ = {};  // the same, of those with none
   };
 
   uint64_t rate_ = kRateMax;
   Micros window_begun_;
   uint64_t spent_ = 0;  // in this window
+  bool rebalancing_ = false;
   Latencies calls_;
   Latencies parts_;
 };

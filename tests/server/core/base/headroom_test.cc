@@ -2,6 +2,7 @@
 #include "server/core/base/headroom.h"
 
 #include <gtest/gtest.h>
+#include <random>
 
 namespace gyre {
 namespace {
@@ -70,6 +71,30 @@ TEST_F(HeadroomTest, SlowPartsDoNotCountWhileItsOwnCallsAreQuick) {
   headroom.PartEnded(Seconds(1));
   Live(/*bulk=*/true, 0);
   EXPECT_EQ(headroom.rate(), fast + fast / 8);
+}
+
+TEST_F(HeadroomTest, DelayFromOtherNodesBulkWorkGetsNoMarginOnTop) {
+  for (int window = 0; window < 8; ++window) Live(/*bulk=*/false, 0, Millis(2));
+  headroom.SetRebalancing(true);
+  for (int window = 0; window < 100; ++window) Live(/*bulk=*/false, 0, Millis(4));
+  for (int window = 0; window < 20; ++window) Live(/*bulk=*/true, 0, Millis(4));
+  const uint64_t fast = headroom.rate();
+  EXPECT_GT(fast, 10 * Headroom::kRateMin) << "its own work adds no delay";
+  Live(/*bulk=*/true, 0, Millis(5));
+  EXPECT_EQ(headroom.rate(), fast / 4 * 4 / 2);
+}
+
+TEST_F(HeadroomTest, ChanceAloneDoesNotHoldARebalanceAtTheLowestRate) {
+  for (int window = 0; window < 8; ++window) Live(/*bulk=*/false, 0, Millis(1));
+  headroom.SetRebalancing(true);
+  std::mt19937 random(1);  // NOLINT(bugprone-random-generator-seed): a test is repeatable
+  // The load has grown: calls take up to 8.25 ms, whatever the rate. 0.7 % lie above the bucket of their p99.
+  for (int window = 0; window < 200; ++window) {
+    for (int call = 0; call < 250; ++call) headroom.CallEnded({static_cast<int64_t>(random() % 8250)});
+    if (window >= 100) headroom.Spent(headroom.rate() / 4);
+    headroom.Tick(now = now + Headroom::kWindow, /*calls_wait=*/true);
+  }
+  EXPECT_EQ(headroom.rate(), Headroom::kRateMax);
 }
 
 TEST_F(HeadroomTest, CallsThatStaySlowAtTheLowestRateBecomeTheNewNormal) {
