@@ -11,6 +11,14 @@
 #include "storage/format/row_key.h"
 
 namespace gyre {
+namespace {
+
+bool DropsKeyspace(const View& before, const View& after) {
+  return std::ranges::any_of(before.layout.keyspaces,
+                             [&](const KeyspaceSpec& each) { return after.Keyspace(each.id) == nullptr; });
+}
+
+}  // namespace
 
 Node::Node(Config config, ActorClock clock)
     : config_(config),
@@ -329,7 +337,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
                       layouts.moving() != layouts_.moving() ||
                       layouts.view->layout.removed != layouts_.view->layout.removed ||
                       layouts.view->layout.given_up != layouts_.view->layout.given_up;
-  if (layouts.view != layouts_.view) replica_.rows().DropIdle();
+  if (!first && DropsKeyspace(*layouts_.view, *layouts.view)) replica_.rows().DropIdle();
   layouts_ = std::move(layouts);
   headroom_.SetRebalancing(layouts_.moving());
   const Turn turn = TurnAt(now, out);

@@ -161,11 +161,15 @@ void RowTable::Evict() {
   Evict(small_, idle_bytes_max_ - large_.idle_bytes);
 }
 
-// The first round takes the marks of all rows; the second would take all that are idle.
+// After one round no idle row is marked as used, so two rounds are enough.
 void RowTable::Evict(Ring& ring, size_t idle_bytes_max) {
+  size_t spared = 0;
   for (size_t looks = 2 * ring.rows; ring.idle_bytes > idle_bytes_max && looks > 0; --looks) {
     Entry& row = *std::exchange(ring.hand, ring.hand->behind);
-    if (row.charge > 0 && row.keepers == 0 && !std::exchange(row.used, false)) Erase(row);
+    if (row.charge == 0 || row.keepers > 0) continue;
+    if (std::exchange(row.used, false) && ++spared <= kSparedMax) continue;
+    spared = 0;
+    Erase(row);
   }
 }
 
@@ -182,7 +186,7 @@ RowTable::Entry& RowTable::Get(std::string_view row_key) {
 }
 
 RowTable::Entry& RowTable::Add(std::string_view row_key, size_t hash) {
-  if (size_ == buckets_.size()) Grow();
+  while (2 * buckets_.size() <= 3 * size_) AddBucket();
   void* const memory = ::operator new(sizeof(Entry) + row_key.size());
   Entry& row = *new (memory) Entry(row_key, hash);
   row.next = std::exchange(BucketOf(hash), &row);
@@ -210,12 +214,14 @@ void RowTable::Unlink(Entry& row) {
   row.before = row.behind = &row;
 }
 
-void RowTable::Grow() {
-  buckets_.assign(2 * buckets_.size(), nullptr);
-  for (Ring* const ring : {&small_, &large_}) {
-    for (size_t left = ring->rows; left > 0; --left, ring->hand = ring->hand->behind) {
-      ring->hand->next = std::exchange(BucketOf(ring->hand->hash), ring->hand);
-    }
+// Linear hashing: the new bucket takes half of the rows of one older bucket. To rehash all rows at once would
+// stop the lane for a time that grows with the cache.
+void RowTable::AddBucket() {
+  Entry* next = std::exchange(buckets_[buckets_.size() - std::bit_floor(buckets_.size())], nullptr);
+  buckets_.push_back(nullptr);
+  while (next != nullptr) {
+    Entry* const row = std::exchange(next, next->next);
+    row->next = std::exchange(BucketOf(row->hash), row);
   }
 }
 

@@ -9,6 +9,7 @@
 // a bit in it (CLOCK), and Expect brings near what many inputs are about to ask for, all at once.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -63,6 +64,10 @@ class RowTable {
   // thousands of small ones.
   static constexpr size_t kLargeBytes = 64 << 10;
 
+  // If all rows were used recently, Evict would visit each of them before it finds one to forget, and the
+  // lane would stand still meanwhile. So it skips at most this many consecutive rows for having been used.
+  static constexpr size_t kSparedMax = 64;
+
   // Evict keeps idle rows up to about `idle_bytes_max`; those that were not used lately leave first.
   explicit RowTable(size_t idle_bytes_max);
   ~RowTable();
@@ -98,7 +103,7 @@ class RowTable {
   // needed.
   void ChangeFailed(Entry& row);
 
-  // Forgets the idle rows of a keyspace that was dropped.
+  // Forgets all idle rows, because a keyspace was dropped.
   void DropIdle();
   // Forgets what is idle beyond the limit.
   void Evict();
@@ -119,12 +124,15 @@ class RowTable {
   };
 
   Ring& RingOf(const Entry& row) { return row.large ? large_ : small_; }
-  Entry*& BucketOf(size_t hash) { return buckets_[hash & (buckets_.size() - 1)]; }
+  Entry*& BucketOf(size_t hash) {
+    const size_t mask = std::bit_ceil(buckets_.size()) - 1;
+    return buckets_[hash & (mask >> ((hash & mask) < buckets_.size() ? 0 : 1))];
+  }
   Entry* Search(std::string_view row_key, size_t hash);
   Entry& Get(std::string_view row_key);
   Entry& Add(std::string_view row_key, size_t hash);
   std::vector<Input> Unpark(Entry& row);
-  void Grow();
+  void AddBucket();
   void MakeIdle(Entry& row);
   void Link(Entry& row);
   void Unlink(Entry& row);
@@ -139,7 +147,7 @@ class RowTable {
   uint64_t hits_ = 0;
   size_t parked_bytes_ = 0;
   size_t parked_hints_ = 0;
-  std::vector<Entry*> buckets_;  // a power of two of them; at most one row a bucket on average
+  std::vector<Entry*> buckets_;                            // at least three for two rows
   std::vector<std::pair<size_t, const Entry*>> expected_;  // for Expect: a hash, and how far its search is
 };
 

@@ -361,5 +361,16 @@ TEST_F(NodeTest, APeersStoreIsConfirmedWhenItIsDurable) {
   EXPECT_TRUE(out.commits.empty());
 }
 
+TEST_F(NodeTest, CachedRowsOutlastANewLayoutUnlessItDropsAKeyspace) {
+  Put(kPut);
+  Layout layout = ThreeNodes({{.name = "more"}})->layout;
+  Step(NewLayouts{{MakeView(layout).value()}});
+  EXPECT_EQ(node->replica().rows().size(), 1U);
+  ++layout.epoch;
+  layout.keyspaces.pop_back();
+  Step(NewLayouts{{MakeView(layout).value()}});
+  EXPECT_EQ(node->replica().rows().size(), 0U);
+}
+
 }  // namespace
 }  // namespace gyre

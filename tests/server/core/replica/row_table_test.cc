@@ -145,6 +145,26 @@ TEST(RowTable, AllRowsThatWereUsedLeaveOneAfterTheOther) {
   EXPECT_NE(rows.Find("c"), nullptr);
 }
 
+TEST(RowTable, MakingRoomDoesNotVisitEveryRowThatWasUsed) {
+  RowTable rows(1 << 20);
+  size_t loaded = 0;
+  for (; rows.idle_bytes() <= 1 << 20; ++loaded) {
+    Load(rows, std::to_string(1000 + loaded));
+    ASSERT_NE(rows.Find(std::to_string(1000 + loaded)), nullptr);
+  }
+  rows.Evict();
+  EXPECT_EQ(rows.size(), loaded - 1);
+  EXPECT_EQ(rows.Find(std::to_string(1000 + RowTable::kSparedMax)), nullptr);
+}
+
+TEST(RowTable, EveryRowIsFoundAfterEachNewBucket) {
+  RowTable rows(100 << 20);
+  for (int added = 0; added < 400; ++added) {
+    Load(rows, std::to_string(added));
+    for (int i = 0; i <= added; ++i) ASSERT_NE(rows.Find(std::to_string(i)), nullptr) << i << " of " << added;
+  }
+}
+
 TEST(RowTable, Case86_LargeRowsDriveOutLargeOnes) {
   constexpr size_t kLarge = 1 << 20;
   RowTable rows(16 * kLarge);
