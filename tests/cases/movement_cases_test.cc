@@ -19,6 +19,20 @@ TEST(CasesE, ANewNodeFetchesWhatItIsGivenAndTheOthersDropIt) {
   m.cluster.Quiesce();
 }
 
+TEST(CasesE, ANewNodeFetchesFromAllItsSourcesAtOnce) {
+  Moving m(5, 4, 100);
+  std::set<size_t> asked;
+  m.cluster.SetFilter([&](size_t, size_t to, const Message& message) {
+    const auto* const page = std::get_if<peer::FetchPage>(&message.body);
+    if (page == nullptr || !page->move) return true;
+    asked.insert(to);
+    return false;  // so that no range ends, and makes room for another
+  });
+  m.cluster.BeginMove(m.cluster.WithMembers({0, 1, 2, 3, 4}));
+  m.cluster.Run(Seconds(4));
+  EXPECT_EQ(asked, (std::set<size_t>{0, 1, 2, 3}));
+}
+
 // What a node minted of rows that it drops it will not know any more.
 TEST(CasesE, WhoDropsRowsMintsUnderAnotherNameFromThenOn) {
   Moving m(4, 3, 100);

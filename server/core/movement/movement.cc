@@ -117,7 +117,15 @@ void Movement::Settle(const Turn& turn) {
   }
 }
 
+// Neighbouring ranges often come from the same node, and each source has a pace of its own. So sources
+// with no running task come first.
 void Movement::BeginRuns() {
+  const auto gives = [&](NodeId node) {
+    return std::ranges::any_of(runs_, [&](const auto& each) { return tasks_[each.first].leaver == node; });
+  };
+  for (size_t i = 0; i < tasks_.size() && runs_.size() < Streams::kAtOnce; ++i) {
+    if (!tasks_[i].progress.done && !gives(tasks_[i].leaver)) runs_.try_emplace(i);
+  }
   for (size_t i = 0; i < tasks_.size() && runs_.size() < Streams::kAtOnce; ++i) {
     if (!tasks_[i].progress.done) runs_.try_emplace(i);
   }
