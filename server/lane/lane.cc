@@ -22,6 +22,16 @@ void Append(std::vector<T>& from, std::vector<T>& to) {
   }
 }
 
+// The end of the rows that begin within the first `bytes_max` bytes.
+std::vector<RowCommit>::iterator RowsWithin(std::vector<RowCommit>& rows, size_t bytes_max) {
+  size_t bytes = 0;
+  return std::find_if(rows.begin(), rows.end(), [&](const RowCommit& row) {
+    if (bytes > bytes_max) return true;
+    bytes += row.row_key.size() + (row.after ? row.after->size() : 0);
+    return false;
+  });
+}
+
 MoveStats StatsOf(const MoveTask& task, bool running) {
   using State = MoveStats::State;
   const MoveProgress& progress = task.progress;
@@ -74,6 +84,8 @@ void Lane::Arrived(Now now, const Input& input) {
     assert(committing_);  // one batch at a time, so that changes of a row reach the disk in their order
     committing_ = false;
     if (!batch->status.ok()) Rebase(now, batch->rows, again_);
+    if (batch->status.ok() && RowsWithin(waiting_.rows, kLargeBatchBytes) != waiting_.rows.end())
+      StartCommit();
   } else if (const auto* row = std::get_if<RowRead>(&input)) {
     assert(rows_on_disk_ > 0);
     --rows_on_disk_;
@@ -182,12 +194,7 @@ void Lane::Collect(Now now, std::vector<Input>& to_self) {
 
 void Lane::StartCommit() {
   if (committing_ || waiting_.empty()) return;
-  size_t bytes = 0;
-  const auto end = std::find_if(waiting_.rows.begin(), waiting_.rows.end(), [&](const RowCommit& row) {
-    if (bytes > kBatchBytesMax) return true;
-    bytes += row.row_key.size() + (row.after ? row.after->size() : 0);
-    return false;
-  });
+  const auto end = RowsWithin(waiting_.rows, kBatchBytesMax);
   Disk::Batch batch = {.actor = std::exchange(waiting_.actor, std::nullopt),
                        .cuts = std::exchange(waiting_.cuts, std::nullopt),
                        .moves = std::exchange(waiting_.moves, std::nullopt),

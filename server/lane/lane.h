@@ -19,6 +19,9 @@ class Lane {
  public:
   // A disk batch ends at about this many bytes; what is left follows in the next.
   static constexpr size_t kBatchBytesMax = 4 << 20;
+  // A turn with streamed rows takes many milliseconds, in which the disk should not be idle. So if rows wait
+  // beyond this many bytes when a batch ends, the next one starts at once, and not at the end of the turn.
+  static constexpr size_t kLargeBatchBytes = 512 << 10;
   // A turn reads about so much from the caches. What is left waits for the next one: meanwhile what was read
   // is answered, and lets go of its memory.
   static constexpr size_t kReadBytesMax = 16 << 20;

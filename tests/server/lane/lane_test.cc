@@ -185,6 +185,22 @@ TEST_F(LaneTest, ABatchEndsAtItsLimitAndTheRestFollows) {
   EXPECT_EQ(Confirmed().size(), 10u);
 }
 
+TEST_F(LaneTest, OnlyALargeBatchStartsBeforeTheRestOfTheTurn) {
+  // Two rows wait for the disk. A third arrives in the turn in which the batch before them ends.
+  const auto rows_of_next_batch = [&](const std::string& key, size_t bytes) {
+    const Record record = RecordOf(std::string(bytes, 'v'), kB, 7);
+    Turn(StoreOf(50, key + "0", record));
+    Turn(StoreOf(51, key + "1", record), StoreOf(52, key + "2", record));
+    Batch ended = std::exchange(commits_, {}).at(0);
+    Turn(Committed{absl::OkStatus(), std::move(ended.rows), ended.actor}, StoreOf(53, key + "3", record));
+    const size_t rows = commits_.at(0).rows.size();
+    while (!commits_.empty()) EndCommit();
+    return rows;
+  };
+  EXPECT_EQ(rows_of_next_batch("small", 100), 3U);
+  EXPECT_EQ(rows_of_next_batch("large", Lane::kLargeBatchBytes), 2U);
+}
+
 TEST_F(LaneTest, NobodyIsToldBeforeItIsDurable) {
   Turn(PutOf(1, "mine", "v"), StoreOf(50, "theirs", RecordOf("v", kB, 7)));
   EXPECT_TRUE(replies_.empty());
