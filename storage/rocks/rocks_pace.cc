@@ -12,6 +12,8 @@ namespace {
 constexpr uint64_t kPacedFlushBytesMin = 32 << 20;  // a smaller flush is over before clients queue up
 constexpr uint64_t kPacedWritesMin = 64 << 10;      // bytes a second
 constexpr double kBackgroundRateMin = 4 << 20;
+// However little is written, compactions may go fast enough to work off their backlog in this time.
+constexpr uint64_t kBacklogSeconds = 600;
 // The work is to end before so many more have piled up. Writes are not slowed down until later.
 constexpr int kMemtablesMeanwhile = 3;
 constexpr int kFlushesMeanwhile = 3;
@@ -33,7 +35,8 @@ BackgroundRates RatesFor(const WriteLoad& load) {
     rates.flushes = rate_for(kMemtablesPerFlush, kMemtablesMeanwhile);
   // A compaction that RocksDB does not count as pending has another reason than these writes.
   if (load.pending_bytes > 0 && load.level0_files < kFlushesPerCompaction + kFlushesMeanwhile)
-    rates.compactions = rate_for(load.pending_bytes, kFlushesMeanwhile * load.flush_bytes);
+    rates.compactions = std::max(rate_for(load.pending_bytes, kFlushesMeanwhile * load.flush_bytes),
+                                 load.pending_bytes / kBacklogSeconds);
   return rates;
 }
 

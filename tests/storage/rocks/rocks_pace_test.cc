@@ -37,6 +37,13 @@ TEST(RocksPace, TheRatesFollowWhatIsWrittenAndWhatWaits) {
             (BackgroundRates{16 * kPaceMiB, 120 * kPaceMiB}));
 }
 
+TEST(RocksPace, FewWritesDoNotDrawOutALargeBacklog) {
+  WriteLoad load = kSteadyLoad;
+  load.bytes_per_second = 100 << 10;
+  load.pending_bytes = 24'000 * kPaceMiB;
+  EXPECT_EQ(RatesFor(load).compactions, 40 * kPaceMiB);
+}
+
 TEST(RocksPace, WorkThatIsBehindHasNoLimit) {
   EXPECT_EQ(RatesWith(&WriteLoad::full_memtables, 18), RatesFor(kSteadyLoad));
   EXPECT_EQ(RatesWith(&WriteLoad::full_memtables, 19), (BackgroundRates{0, 12 * kPaceMiB}));
