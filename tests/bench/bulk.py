@@ -152,16 +152,20 @@ def steady(options: argparse.Namespace) -> None:
 
 
 class HalfLoad:
-    """Calls to the first three nodes, at half of the highest rate that they take."""
+    """Calls to the first three nodes, at half of the highest rate that they take with `in_flight` calls at a time.
 
-    def __init__(self, loaded: Loaded, cluster: Cluster, highest_seconds: int) -> None:
-        self.loaded, self.cluster = loaded, cluster
+    A call that finds no free place waits in the client, and that wait counts. So once the mean latency is twice that of
+    the highest load, the client falls behind, and its p99 tells the length of its own queue.
+    """
+
+    def __init__(self, loaded: Loaded, cluster: Cluster, in_flight: int, highest_seconds: int) -> None:
+        self.loaded, self.cluster, self.in_flight = loaded, cluster, in_flight
         self.failed = 0
         self._calls(3)
         self.rate = round(self._calls(highest_seconds)["ops_per_second"] / 2)
 
     def _calls(self, seconds, *flags):
-        return gyre(self.cluster, *self.loaded.bench, "--op", "mixed", "--in-flight", 256, "--seconds", seconds, *flags,
+        return gyre(self.cluster, *self.loaded.bench, "--op", "mixed", "--in-flight", self.in_flight, "--seconds", seconds, *flags,
                     nodes=self.cluster.nodes[:3])
 
     def latencies(self, seconds: int = 3) -> collections.Counter[int]:
@@ -177,7 +181,7 @@ class HalfLoad:
 def add_beside_load(options: argparse.Namespace, job: str, highest_seconds: int, before_seconds: int) -> None:
     loaded = Loaded(options)
     with loaded.cluster() as cluster:
-        load = HalfLoad(loaded, cluster, highest_seconds)
+        load = HalfLoad(loaded, cluster, options.in_flight, highest_seconds)
         before = load.latencies(before_seconds)
         with concurrent.futures.ThreadPoolExecutor(1) as beside:
             first = beside.submit(load.latencies)
@@ -195,7 +199,7 @@ def paused(options: argparse.Namespace) -> None:
     """The new node takes the clients' writes from the start, on the same processors. This tells that cost from the stream's."""
     loaded = Loaded(options)
     with loaded.cluster() as cluster:
-        load = HalfLoad(loaded, cluster, highest_seconds=5)
+        load = HalfLoad(loaded, cluster, options.in_flight, highest_seconds=5)
         before = load.latencies(60)
         begin_add(cluster)
         found = {"pause": collections.Counter[int](), "resume": collections.Counter[int]()}
@@ -344,6 +348,7 @@ def main():
     parser.add_argument("--value-bytes", type=int, default=100)
     parser.add_argument("--dir", default="build-large", help="where the stores are kept")
     parser.add_argument("--seconds", type=int, default=120, help="for which the partition is written to")
+    parser.add_argument("--in-flight", type=int, default=256, help="calls at a time, in busy, steady and paused")
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     if unknown := set(options.jobs) - set(jobs):
