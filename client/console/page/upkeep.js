@@ -35,7 +35,7 @@ export function Movement({ cluster }) {
   const moves = (node) => (node.moves?.ranges > 0 ? node.moves : {});
   const bar = (node) => (moves(node).ranges ? html`<progress value=${progressOf({ nodes: [node] }).part} aria-label="Fetched by ${nameOf(node)}" />` : "–");
   return html`<${Upkeep} cluster=${cluster} title="Movement to layout ${cluster.epoch}" command=${["moves"]} charts=${["moved", "stored"]}
-    about="Each node fetches the ranges that it gains. The time left is at the rate of the last seconds. ${waitsOf(cluster)}"
+    about="Each node fetches the ranges that it gains. The time left assumes the recent rate. ${waitsOf(cluster)}"
     figures=${{ Done: percent(all.part), "Time left": duration(all.seconds_left * 1000), Keys: `${count(all.keys_done)} of ${count(all.keys)}`, Fetched: bytes(all.bytes_done) }}
     rank=${(node) => moves(node).ranges ?? 0}
     columns=${[

@@ -80,7 +80,7 @@ struct RangeMove {
   uint64_t keys_done = 0;
   uint64_t keys_total = 0;  ///< an estimate, until it is done
   uint64_t bytes_done = 0;
-  std::optional<double> eta_seconds = {};  ///< at the rate of the last seconds; unset: not known
+  std::optional<double> eta_seconds = {};  ///< at the recent rate; unset: not known
   std::string state = {};                  ///< "waiting", "running", "paused" or "done"
 };
 /// What one node fetches.
