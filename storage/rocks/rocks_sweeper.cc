@@ -109,14 +109,17 @@ void Sweeper::Flush(const Engine::Space& space) {
 }
 
 // The largest merge is that of level 0 with the level below. If it ran into the end of the disk, so would the
-// write-ahead log.
+// write-ahead log. Puts go on during the merge until they reach the reserve, so it leaves room for them, too.
 void Sweeper::PostponeMergesWithoutRoom(const Engine::Space& space) {
   if (space.free_bytes / 8 > options_.max_bytes_for_level_base + space.reserve_bytes / 8) return;
+  constexpr uint64_t kFlushesDuringMerge = 4;  // the one that starts it, and three that its pace allows
+  const uint64_t room = space.free_bytes - std::min(space.free_bytes, space.reserve_bytes);
+  const uint64_t for_puts = std::min(room, kFlushesDuringMerge * options_.db_write_buffer_size / 2);
   for (const Table table : kAllTables) {
     if (FilesAtLevel(db_, Family(table), 0) + 2 < kFlushesPerCompaction) continue;
     const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
     const uint64_t needed = files.levels[0].size + files.levels[static_cast<size_t>(FirstLevel(table))].size;
-    if (needed + space.reserve_bytes / 2 > space.free_bytes)
+    if (needed + for_puts + space.reserve_bytes / 2 > space.free_bytes)
       merging_.Postpone(*Family(table), absl::Seconds(5));
   }
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/rocks/rocks_open.h"
 #include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
@@ -267,6 +268,25 @@ TEST_F(RocksSweeper, FilesWithWholeIndexesStayReadableAndAreRewritten) {
   EXPECT_TRUE(Contents(world_.engine(), Table::kRows) == contents);
   EXPECT_TRUE(TidyUntil([&] { return old_files() == 0; }));
   EXPECT_TRUE(Contents(world_.engine(), Table::kRows) == contents);
+}
+
+TEST(RocksMergeRoom, AMergeWaitsUnlessThePutsDuringItFitToo) {
+  const TemporaryDirectory directory;
+  const RocksOptions options = {.write_buffer_bytes = 8 << 20};  // four flushes are 16 MiB
+  const std::shared_ptr<OpenedRocks> opened = OpenRocks(directory.path(), options).value();
+  const std::unique_ptr<Engine> engine = MakeRocksEngine(directory.path(), options, opened);
+  rocksdb::ColumnFamilyHandle* const rows = opened->Family(Table::kRows);
+  for (int file = 0; file < 6; ++file) {  // 0.6 MB in level 0
+    ASSERT_TRUE(opened->db->Put({}, rows, "key", std::string(100'000, 'v')).ok());
+    ASSERT_TRUE(opened->db->Flush({}, rows).ok());
+  }
+  const auto merges_with = [&](uint64_t free_mib, uint64_t reserve_mib) {
+    engine->Tidy({.free_bytes = free_mib << 20, .reserve_bytes = reserve_mib << 20});
+    return opened->merging->keeps_up(*rows);
+  };
+  EXPECT_TRUE(merges_with(10, 16)) << "within the reserve there are no puts";
+  EXPECT_TRUE(merges_with(18, 1));
+  EXPECT_FALSE(merges_with(17, 1));
 }
 
 }  // namespace
