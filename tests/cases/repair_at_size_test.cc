@@ -1,4 +1,8 @@
 // Anti-entropy costs what differs: also far apart, and also within a large partition. Times are simulated.
+#include <optional>
+#include <set>
+#include <utility>
+
 #include "tests/cases/bulk.h"
 
 namespace gyre::cases {
@@ -66,6 +70,59 @@ TEST_F(RepairOfAPartition, OnlyTheBlocksThatDifferAreListed) {
   EXPECT_EQ(*cluster.node(2).Durable(RowOf(22'222)), *YoungRecord("new", 2));
   EXPECT_GT(RowsListed(cluster), 0U);
   EXPECT_LT(RowsListed(cluster), kRows / 2U);  // without blocks, two pairs list all rows
+}
+
+// The rows that differ stand for writes in flight: they reach all nodes when the first block is found
+// unequal.
+TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyForAMomentIsNotListed) {
+  std::set<std::pair<size_t, OpId>> about_blocks;
+  bool arrived = false;
+  cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
+    const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
+    if (sums != nullptr && !sums->edges.empty()) about_blocks.insert({from, message.op});
+    const auto* const reply = std::get_if<peer::CompareSumsReply>(&message.body);
+    const bool differs =
+        reply != nullptr && !reply->unequal.empty() && about_blocks.contains({to, message.op});
+    if (!differs || std::exchange(arrived, true)) return true;
+    const auto row_key_of = [&](int i) { return RowOf(i); };
+    for (size_t node = 0; node < 3; ++node) SetRows(cluster, node, kRows, row_key_of, YoungRecord("new", 2));
+    return true;
+  });
+  cluster.Quiesce();
+  EXPECT_TRUE(arrived);
+  EXPECT_EQ(RowsListed(cluster), 0U);
+}
+
+// Between the two comparisons, the rows that end the blocks are erased, and new rows end other blocks. Those
+// are too many for one question. Only nodes 0 and 1 compare, so nobody else can make up for a skipped row.
+TEST_F(RepairOfAPartition, OneRoundFindsEachDifferenceAlthoughTheEdgesOfBlocksMove) {
+  const auto some_row = [&](int i) { return RowOf(i * 3'001); };
+  SetRows(cluster, 1, kRows / 3'001, some_row, YoungRecord("new", 2));
+  std::optional<Message> first;  // question about blocks
+  std::optional<uint64_t> rounds_before;
+  const auto rounds = [&] { return cluster.core(0).exchange().counters().rounds; };
+  cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
+    const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
+    if (sums != nullptr && to == 2) return false;
+    if (sums != nullptr && !sums->edges.empty() && !first) first = message;
+    const bool answers = from == 1 && std::holds_alternative<peer::CompareSumsReply>(message.body);
+    if (!answers || !first || message.op != first->op) return true;
+    rounds_before = rounds();
+    const std::vector<std::string>& edges = std::get<peer::CompareSums>(first->body).edges;
+    const auto ending_row = [&](int i) {
+      const std::string& edge = edges[static_cast<size_t>(i) + 1];
+      return edge.substr(0, edge.size() - 1);
+    };
+    const auto new_row = [&](int i) { return RowOf(i / 2) + (i % 2 == 0 ? "+" : "-"); };
+    for (const size_t node : {0, 1}) {
+      SetRows(cluster, node, static_cast<int>(edges.size()) - 2, ending_row, nullptr);
+      SetRows(cluster, node, 2 * kRows, new_row, YoungRecord("added", 1));
+      cluster.node(node).store().blocks().Forget(orders);
+    }
+    return true;
+  });
+  ASSERT_TRUE(cluster.RunUntil([&] { return rounds_before && rounds() > *rounds_before; }));
+  EXPECT_EQ(SumOfNode(cluster, 0, orders), SumOfNode(cluster, 1, orders));
 }
 
 // Nodes 0 and 1 are told by hand what a peer of 0.2 would answer: it sees no question in one about blocks.

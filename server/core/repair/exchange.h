@@ -4,7 +4,7 @@
 // This node compares with the members whose id is above its own, so that each pair is compared once. Sums of
 // ranges are compared first; an unequal range is split until it is one leaf of the tree; an unequal leaf is
 // looked at once more after a while (writes in flight make sums differ for a moment); a leaf with more
-// rows than a page is compared by blocks (storage/row_blocks.h); then rows are compared by hash, and of each
+// rows than a page is compared by blocks (exchange_blocks.cc); then rows are compared by hash, and of each
 // pair that differs the one with the newer vector is sent, once, and confirmed. What the receiver's merge
 // holds beyond it comes back. What a stable cut lets go counts as absent. A round in which all of that
 // succeeded with every replica proves an exchange (stable_cut.h). Source: DeCandia et al., "Dynamo",
@@ -163,6 +163,11 @@ class Exchange {
     bool give_only = false;  // of an errand
     TaskKey Key() const { return {peer.value, keyspace, range.begin.value, range.end.value}; }
   };
+  // Keys within one leaf whose blocks are to be compared.
+  struct BlockSpan {
+    KeySpan keys;
+    KeySpans differed = {};  // blocks that differed in the first comparison; empty during that one
+  };
   // Each is asked of this node's own disk first, and then of the peer.
   struct Question {
     enum class About : uint8_t { kSums, kBlocks, kRows };
@@ -172,6 +177,7 @@ class Exchange {
     std::vector<peer::Slice> slices = {};  // of sums
     UnequalLeaves::Span span = {};         // of blocks or rows
     std::vector<std::string> edges = {};   // of the blocks that the peer was asked about
+    KeySpans differed = {};                // as in BlockSpan
     std::vector<Row> rows = {};            // as told to the peer
     uint64_t cut = 0;                      // under which they were read
     std::string covered_to = {};  // row key, exclusive: where they end, and then where the answer does
@@ -201,7 +207,7 @@ class Exchange {
     UnequalLeaves unequal;                 // whose rows are to be compared
     std::vector<peer::Slice> newer_first;  // leaves whose newer rows are compared before all, or were
     uint64_t newer_than = 0;               // set while they are
-    std::deque<KeySpan> large;             // leaves, or their rest, whose blocks are to be compared
+    std::deque<BlockSpan> large;           // leaves, or parts of them, whose blocks are to be compared
     size_t window = kRowQuestionsFirst;    // so many of both may be in flight
     size_t question_bytes = 0;             // about the most of the last ones
     // Rows that were sent: by the store's operation, its question and its receiver.

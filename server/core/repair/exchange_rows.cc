@@ -82,7 +82,7 @@ void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
     return EndQuestion(turn, op);
   }
   if (too_many && span.leaves.size() == 1 && work.knows_blocks) {
-    work.large.push_back(span.keys);
+    work.large.push_back({span.keys});
     return EndQuestion(turn, op);
   }
   question->covered_to = page.complete ? span.keys.end : page.rows.back().row_key + '\0';
