@@ -78,9 +78,11 @@ class SortedEntries {
   bool Insert(const char* bytes) {
     assert(!frozen_.load(std::memory_order_relaxed));
     const absl::MutexLock lock(&mutex_);
-    const bool inserted = tree_.insert(MemtableEntry(bytes)).second;
+    const size_t before = tree_.size();
+    // Streamed rows come sorted, so most belong right after the previous one, and need no search.
+    last_ = tree_.insert(last_, MemtableEntry(bytes));
     size_.store(tree_.size(), std::memory_order_relaxed);
-    return inserted;
+    return tree_.size() > before;
   }
   // After the last Insert. From then on readers take no lock, so that none waits for a flush.
   void Freeze() { frozen_.store(true, std::memory_order_release); }
@@ -94,6 +96,7 @@ class SortedEntries {
  private:
   mutable absl::Mutex mutex_;
   Tree tree_ ABSL_GUARDED_BY(mutex_);
+  Tree::iterator last_ ABSL_GUARDED_BY(mutex_) = tree_.end();  // the entry of the last Insert
   std::atomic<size_t> size_ = 0;
   std::atomic<bool> frozen_ = false;
 };
