@@ -78,7 +78,7 @@ class Streams {
 
  private:
   static constexpr Micros kPatience = Seconds(5);  // for a page
-  static constexpr size_t kPagesHeldMax = 6;       // that have arrived and are not durable yet
+  static constexpr size_t kPagesHeldMax = 12;      // that have arrived and are not durable yet
   // Beyond the quickest answer of its source, a page that took less than this grows, and one that took four
   // times as long shrinks.
   static constexpr Micros kQuick = Millis(50);

@@ -207,7 +207,8 @@ class Replica {
   const ActorClock& clock() const { return clock_; }
 
  private:
-  static constexpr uint64_t kBytesOnTheWayMax = 4 << 20;
+  // Two of the lane's largest batches, so that the next one can be merged while one is being synced.
+  static constexpr uint64_t kBytesOnTheWayMax = 8 << 20;
   static constexpr uint64_t kBytesOnTheWayFull = 128 << 20;
 
   bool hints_on_their_way() const { return hint_commits_ > 0 || rows_.parked_hints() > 0; }

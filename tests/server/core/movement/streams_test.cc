@@ -34,6 +34,21 @@ struct StreamsTest : NodeTest {
                   {1},
                   {asked.message.op, peer::FetchPageReply{.rows = {{row_key, record}}, .complete = true}}});
   }
+  // Gives a page of one row for each request, and lets no commit finish. Returns the number of requests.
+  size_t PagesUntilItWaits(size_t value_bytes) {
+    const RecordBytes record = Encoded(RecordOf(std::string(value_bytes, 'v'), kB, 7));
+    std::vector<std::string> row_keys;
+    row_keys.reserve(1000);
+    for (int i = 0; i < 1000; ++i) row_keys.push_back(RowKeyOf("k" + std::to_string(i)));
+    std::ranges::sort(row_keys);
+    size_t pages = 0;
+    for (std::vector<Outbox::Send> asked = Sent(); !asked.empty() && pages < 50; asked = Sent(), ++pages) {
+      const Row row = {*std::ranges::upper_bound(row_keys, PageOf(asked[0]).after), record};
+      Answer(kC, asked[0].message.op, peer::FetchPageReply{.rows = {row}, .cut = 200});
+      TickAfter(Millis(1));
+    }
+    return pages;
+  }
 };
 
 TEST_F(StreamsTest, ARowThatTheScanDidNotFindIsNotLookedUp) {
@@ -92,6 +107,19 @@ TEST_F(StreamsTest, PagesGrowOnAQuickLinkAndShrinkOnASlowOne) {
     if (sizes.size() < 6) asked = Sent().at(0);
   }
   EXPECT_EQ(sizes, (std::vector<uint32_t>{128, 256, 512, 1024, 1024, 512}));
+}
+
+TEST_F(StreamsTest, NoPageIsAskedForWhileTwelveWaitForTheDisk) {
+  Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
+  EXPECT_EQ(PagesUntilItWaits(/*value_bytes=*/1), 12U);
+  Commit();
+  TickAfter(Millis(1));
+  EXPECT_EQ(Sent().size(), 1U);
+}
+
+TEST_F(StreamsTest, NoPageIsAskedForWhileOverEightMebibytesWaitForTheDisk) {
+  Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
+  EXPECT_EQ(PagesUntilItWaits(/*value_bytes=*/1 << 20), 8U);
 }
 
 TEST_F(StreamsTest, ItsPlaceMovesOnlyPastRowsThatAreDurable) {
