@@ -67,7 +67,8 @@ std::string WhyBlocked(const Layout& layout, const Nodes& away, const ClusterSta
   return OfVoters(voting, layout, "have their vote") +
          ". The others lost it with their stores, and get it back " +
          (away.empty() ? "by themselves within seconds"
-                       : "once " + NodeNames(away) + " can be reached or is given up");
+                       : "once " + NodeNames(away) + " can be reached or " +
+                             (away.size() == 1 ? "is" : "are") + " given up");
 }
 
 Advice ToTakeOver(const Nodes& kept, const std::string& why) {

@@ -65,6 +65,13 @@ TEST(Diagnose, SaysWhatLostVotesWaitFor) {
   EXPECT_THAT(Commands(diagnosis), ElementsAre("gyre cluster give-up 0000000000000003"));
 }
 
+TEST(Diagnose, SpeaksOfSeveralNodesThatAreAwayInThePlural) {
+  ClusterStatistics statistics = OnlyUp({A, B, C});
+  statistics[B].vote_lost = true;
+  EXPECT_THAT(Diagnose(Active(FirstOf({A, B, C, D, E})), statistics, false).layout_blocked,
+              HasSubstr("once nodes 0000000000000004, 0000000000000005 can be reached or are given up"));
+}
+
 TEST(Diagnose, GoesOnWithTheLossAndTheReplacement) {
   ClusterStatistics statistics = OnlyUp({A, B});
   statistics[B].closed = true;
