@@ -15,8 +15,6 @@
 namespace gyre::cli {
 namespace {
 
-constexpr uint64_t kNoBound = uint64_t{16} << 30;  // bytes a second
-
 // What each member fetches. Of one that is away nothing is known.
 struct AllMoves {
   ClusterInfo info;
@@ -87,6 +85,7 @@ std::string DurationText(double seconds) {
 }
 
 std::string RateText(uint64_t bytes_per_second) {
+  constexpr uint64_t kNoBound = uint64_t{16} << 30;
   if (bytes_per_second >= kNoBound) return "what clients leave";
   return bytes_per_second == 0 ? "-" : std::to_string(bytes_per_second);
 }
@@ -171,9 +170,6 @@ void Abort(Session& session) {
 uint64_t RateOf(const std::string& text) {
   uint64_t rate = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), rate);
-  if (error == std::errc::result_out_of_range)
-    throw CLI::ValidationError("BYTES_PER_SECOND",
-                               text + " is too large; use " + std::to_string(kNoBound) + " for no bound");
   if (error != std::errc() || end != text.data() + text.size() || rate == 0) {
     throw CLI::ValidationError("BYTES_PER_SECOND", "must be a whole number above 0, not \"" + text + "\"");
   }

@@ -240,15 +240,6 @@ TEST_F(PlanTest, ShowsMoves) {
   EXPECT_EQ(Json::parse(out)["nodes"][0]["step"], "ack");
 }
 
-TEST_F(PlanTest, ARateThatIsTooLargeSaysHowToLiftTheBound) {
-  node.moves = {Moving(8, 2)};
-  EXPECT_EQ(Gyre({"cluster", "moves", "rate", "99999999999999999999"}), kUsage);
-  EXPECT_THAT(err, HasSubstr("99999999999999999999 is too large; use 17179869184 for no bound"));
-  ASSERT_EQ(Gyre({"cluster", "moves", "rate", "17179869184"}), kDone) << err;
-  ASSERT_EQ(node.controls.size(), 1U);
-  EXPECT_EQ(node.controls[0].bytes_per_second(), uint64_t{16} << 30);
-}
-
 TEST_F(PlanTest, ControlsMoves) {
   node.moves = {Moving(8, 2)};
   ASSERT_EQ(Gyre({"cluster", "moves", "pause"}), kDone) << err;
