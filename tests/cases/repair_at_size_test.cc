@@ -93,6 +93,35 @@ TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyForAMomentIsNotListed) {
   EXPECT_EQ(RowsListed(cluster), 0U);
 }
 
+// Two distant rows differ at the first comparison, so the second one spans the blocks between them.
+// By then only a row in the middle differs, as if another write were in flight.
+TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyAtTheSecondComparisonIsLeftToALaterOne) {
+  const auto write = [&](size_t node, int row) {
+    SetRows(
+        cluster, node, 1, [&](int) { return RowOf(row); }, YoungRecord("newer", 3));
+  };
+  cluster.Quiesce();
+  const uint64_t listed_before = RowsListed(cluster);
+  for (const int row : {0, 14'000}) write(1, row);
+  std::set<OpId> about_blocks;
+  int unequal_answers = 0;
+  cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
+    const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
+    if (sums != nullptr && to == 2) return false;
+    if (sums != nullptr && !sums->edges.empty()) about_blocks.insert(message.op);
+    const auto* const reply = std::get_if<peer::CompareSumsReply>(&message.body);
+    if (from != 1 || reply == nullptr || reply->unequal.empty() || !about_blocks.contains(message.op))
+      return true;
+    if (++unequal_answers > 1) return true;
+    for (const int row : {0, 7'000, 14'000}) write(0, row);
+    return true;
+  });
+  ASSERT_TRUE(cluster.RunUntil([&] { return unequal_answers == 3; }));
+  EXPECT_EQ(RowsListed(cluster), listed_before);
+  EXPECT_TRUE(
+      cluster.RunUntil([&] { return SumOfNode(cluster, 0, orders) == SumOfNode(cluster, 1, orders); }));
+}
+
 // Between the two comparisons, the rows that end the blocks are erased, and new rows end other blocks. Those
 // are too many for one question. Only nodes 0 and 1 compare, so nobody else can make up for a skipped row.
 TEST_F(RepairOfAPartition, OneRoundFindsEachDifferenceAlthoughTheEdgesOfBlocksMove) {
