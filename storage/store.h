@@ -126,6 +126,9 @@ class Store {
     std::vector<KeyRange> edges;
   };
   absl::StatusOr<RangeSum> SumWithoutEdges(uint32_t keyspace, uint64_t begin, uint64_t end);
+  // Moves rows from `sum.edges` into `sum.inner`, until no edge is left or `budget` is used up. The budget is
+  // in rows, as CostOfRow and kCostOfSeek count them.
+  absl::Status AddEdges(RangeSum& sum, uint64_t& budget);
   RowBlocks& blocks() { return blocks_; }
 
   // The sums of a keyspace, to be walked from the top; nullptr when no row of it is known. Lives until
@@ -151,6 +154,9 @@ class Store {
     uint32_t leaf = 0;      // the next one of that
   };
   bool VerifySome(Verifying& verifying, uint64_t rows_max);
+  // For a verification that will not be finished. Otherwise the next one would skip the rows that this one
+  // has read of its last leaf.
+  void AbandonVerifying(const Verifying& verifying);
 
   // Keyspaces of which there may be rows.
   std::vector<uint32_t> keyspaces() const;

@@ -175,6 +175,12 @@ bool Store::VerifySome(Verifying& verifying, uint64_t rows_max) {
   return true;
 }
 
+void Store::AbandonVerifying(const Verifying& verifying) {
+  if (const auto sums = sums_.find(verifying.keyspace); sums != sums_.end())
+    sums->second->begun.erase(verifying.leaf);
+  if (verifying.found.differences > 0) SaveSums().IgnoreError();  // as at the end of VerifySome
+}
+
 // Goes on with the keyspace of `verifying`.
 void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
   MerkleTree& tree = *sums.tree;
@@ -213,12 +219,21 @@ absl::StatusOr<RowHash> Store::SumOfRange(uint32_t keyspace, uint64_t begin, uin
   absl::StatusOr<RangeSum> sum = SumWithoutEdges(keyspace, begin, end);
   if (!sum.ok()) return sum.status();
   uint64_t budget = UINT64_MAX;
-  for (const KeyRange& edge : sum->edges) {
-    const absl::StatusOr<RowHash> part = blocks_.Sum(edge, budget);
-    if (!part.ok()) return part.status();
-    sum->inner += *part;
-  }
+  if (absl::Status status = AddEdges(*sum, budget); !status.ok()) return status;
   return sum->inner;
+}
+
+absl::Status Store::AddEdges(RangeSum& sum, uint64_t& budget) {
+  while (!sum.edges.empty() && budget > 0) {
+    KeyRange& edge = sum.edges.back();
+    const absl::StatusOr<std::vector<RowBlocks::Block>> blocks = blocks_.Cut(edge, SIZE_MAX, budget);
+    if (!blocks.ok()) return blocks.status();
+    budget -= std::min(budget, kCostOfSeek);
+    for (const RowBlocks::Block& block : *blocks) sum.inner += block.sum;
+    if (!blocks->empty()) edge.begin = blocks->back().end;
+    if (edge.begin >= edge.end) sum.edges.pop_back();
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Store::RangeSum> Store::SumWithoutEdges(uint32_t keyspace, uint64_t begin, uint64_t end) {

@@ -11,7 +11,6 @@ namespace gyre {
 namespace {
 
 constexpr int64_t kDefaultTimeoutMs = 5000;
-constexpr int64_t kTimeoutMsMax = 10 * 60 * 1000;
 
 absl::Status CheckRight(const Rights& rights, Verb verb, const char* name, const std::string& keyspace) {
   if (rights.May(verb, keyspace)) return absl::OkStatus();
@@ -77,9 +76,9 @@ absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
 
 }  // namespace
 
-Micros ServerTimeout(int64_t client_timeout_ms) {
+Micros ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
   const int64_t asked =
-      client_timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(client_timeout_ms, kTimeoutMsMax);
+      client_timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(client_timeout_ms, timeout_ms_max);
   return Micros{std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1)};
 }
 

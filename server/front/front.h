@@ -16,9 +16,11 @@
 
 namespace gyre {
 
+inline constexpr int64_t kTimeoutMsMax = int64_t{10} * 60 * 1000;
+
 // How long the node works on a call: a little less than its client waits, so that the answer still arrives
-// in time. 0 or less stands for 5 s, and more than ten minutes for ten minutes.
-Micros ServerTimeout(int64_t client_timeout_ms);
+// in time. 0 or less stands for 5 s, and a longer time is cut to `timeout_ms_max`.
+Micros ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max = kTimeoutMsMax);
 
 // Thread-safe.
 class Front {

@@ -133,16 +133,23 @@ struct CommitThread::Verifying {
 
   Store::Verifying progress;
   std::function<void(absl::StatusOr<Store::Verification>)> done;
+  std::function<absl::Status()> go_on;
 };
 
-void CommitThread::Verify(std::function<void(absl::StatusOr<Store::Verification>)> done) {
-  VerifyOn(std::make_shared<Verifying>(Verifying{.progress = {}, .done = std::move(done)}));
+void CommitThread::Verify(std::function<void(absl::StatusOr<Store::Verification>)> done,
+                          std::function<absl::Status()> go_on) {
+  VerifyOn(std::make_shared<Verifying>(
+      Verifying{.progress = {}, .done = std::move(done), .go_on = std::move(go_on)}));
 }
 
 // Each step goes to the end of the queue.
 void CommitThread::VerifyOn(std::shared_ptr<Verifying> verifying) {
   const auto step = [this, verifying](Store& store) {
     const Store::Verifying& progress = verifying->progress;
+    if (const absl::Status ended = verifying->done ? verifying->go_on() : absl::OkStatus(); !ended.ok()) {
+      store.AbandonVerifying(progress);
+      return verifying->Tell(ended);
+    }
     const bool more = store.VerifySome(verifying->progress, kVerifyRowsPerStep);
     // At once: damage takes this node out of service, and with it whoever still waits for an answer.
     if (!progress.first_error.ok()) verifying->Tell(progress.first_error);

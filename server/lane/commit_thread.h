@@ -59,8 +59,10 @@ class CommitThread : public Disk {
   // The same, and returns when it is done. CANCELLED after Stop.
   absl::Status Run(std::function<void(Store&)> job);
   // As Store::Verify, but what is pushed meanwhile waits for a step of it only. `done` is called on this
-  // object's thread; after Stop on the caller's, with UNAVAILABLE.
-  void Verify(std::function<void(absl::StatusOr<Store::Verification>)> done);
+  // object's thread; after Stop on the caller's, with UNAVAILABLE. Until then `go_on` is asked before each
+  // step, and an error from it ends the work and goes to `done`.
+  void Verify(std::function<void(absl::StatusOr<Store::Verification>)> done,
+              std::function<absl::Status()> go_on = absl::OkStatus);
 
   // As in Engine; any thread. False after Stop.
   bool StartCompaction();

@@ -221,6 +221,27 @@ TEST_F(StorePartitions, ALargeLeafIsRecountedAndVerifiedInStepsWithCommitsBetwee
   ExpectAsOnDisk();
 }
 
+TEST_F(StorePartitions, AfterAnAbandonedVerificationTheNextOneReadsAllRows) {
+  Fill(7, 5000);
+  Store::Verifying verifying;
+  ASSERT_TRUE(store_->VerifySome(verifying, 976));
+  ASSERT_EQ(verifying.found.rows, 2000U);
+  store_->AbandonVerifying(verifying);
+  EXPECT_EQ(store_->Verify().value().rows, 5000U);
+}
+
+TEST_F(StorePartitions, ALargeLeafAtTheEdgeOfARangeIsSummedInSteps) {
+  Fill(7, 4500);
+  Store::RangeSum sum = store_->SumWithoutEdges(kOrders, 3, 9).value();
+  int steps = 0;
+  for (; !sum.edges.empty() && steps < 100; ++steps) {
+    uint64_t budget = 1000;
+    ASSERT_TRUE(store_->AddEdges(sum, budget).ok());
+  }
+  EXPECT_EQ(steps, 5);
+  EXPECT_EQ(sum.inner, store_->Tree(kOrders)->SumOfLeaf(0));
+}
+
 TEST_F(StorePartitions, DamageDeepInALargeLeafEndsVerifyAndRecount) {
   Fill(7, 5000);
   engine_.Corrupt(Table::kRows, RowAt(7, 4500));

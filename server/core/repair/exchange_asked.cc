@@ -83,9 +83,11 @@ void Exchange::EndWaits(const Turn& turn) {
     turn.out.replies.push_back({*ticket, {.status = late}});
     return true;
   };
-  std::erase_if(waiting_, [&](const Waiting& w) { return ends(w.ticket, w.deadline, "it goes on"); });
+  std::erase_if(waiting_, [&](const Waiting& w) {
+    return ends(w.ticket, w.deadline, "it goes on; to wait for it, ask again with a longer timeout");
+  });
   std::erase_if(asked_ranges_, [&](const AskedRange& range) {
-    return ends(range.asked.ticket, range.asked.deadline, "ask again");
+    return ends(range.asked.ticket, range.asked.deadline, "ask again with a longer timeout");
   });
 }
 

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "ring/ownership.h"
-#include "ring/replica_ranges.h"
 #include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/layout/plan.h"
 #include "server/rpc/admin/backup_session.h"
@@ -143,18 +142,8 @@ grpc::ServerUnaryReactor* AdminService::DropKeyspace(grpc::CallbackServerContext
   return Change(context, LayoutChange::Drop{request->name()}, request->name(), reply);
 }
 
-// Ends the call with what `job` returns. It runs on the disk's thread, for it may take long: a thread of gRPC
-// that waited for it would hold up all the others' calls.
-grpc::ServerUnaryReactor* AdminService::OnDisk(grpc::CallbackServerContext* context,
-                                               std::function<absl::Status(Store&)> job) {
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  const auto run = [reactor, job = std::move(job)](Store& store) { reactor->Finish(ToGrpc(job(store))); };
-  if (!backend_.disk.Start(run)) reactor->Finish(ToGrpc(UnaryCalls::ShuttingDown()));
-  return reactor;
-}
-
 // Ends the call when the lane answers what `ask` makes; `fill` makes the reply then.
-grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* context,
+grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* context, int64_t timeout_ms_max,
                                                std::function<void()> fill,
                                                const std::function<Input(Ticket, Micros deadline)>& ask) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
@@ -165,41 +154,13 @@ grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* cont
       },
       false);
   if (place) {
-    const Micros deadline = backend_.clock.Read().steady + ServerTimeout(MillisLeft(*context));
+    const Micros deadline =
+        backend_.clock.Read().steady + ServerTimeout(MillisLeft(context->deadline()), timeout_ms_max);
     backend_.lanes.ToKeeper(ask(Calls::TicketFor(unary_number_, *place), deadline));
   } else {
     reactor->Finish(ToGrpc(UnaryCalls::ShuttingDown()));
   }
   return reactor;
-}
-
-grpc::ServerUnaryReactor* AdminService::Digests(grpc::CallbackServerContext* context,
-                                                const v1::DigestsRequest* request, v1::DigestsReply* reply) {
-  const std::shared_ptr<const View> view = backend_.state.view();
-  if (view == nullptr) return Finished(context, NotFormed());
-  reply->set_node(ToString(backend_.self));
-  return OnDisk(context, [this, view, request, reply](Store& store) {
-    const int self = view->ring.IndexOf(backend_.self);
-    absl::Status status;
-    for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
-      if (!request->keyspace().empty() && request->keyspace() != keyspace.name) continue;
-      for (const ReplicaRange& range : ReplicaRangesOf(view->ring, static_cast<size_t>(keyspace.n))) {
-        if (std::find(range.members.begin(), range.members.end(), self) == range.members.end()) continue;
-        v1::Digest& digest = *reply->add_digests();
-        digest.set_keyspace(keyspace.name);
-        digest.set_begin(range.begin.value);
-        digest.set_end(range.end.value);
-        const absl::StatusOr<RowHash> hash =
-            store.SumOfRange(keyspace.id, range.begin.value, range.end.value);
-        if (hash.ok()) {
-          digest.set_sum(ToString(*hash));
-        } else if (!absl::IsUnavailable(hash.status())) {
-          status = hash.status();
-        }
-      }
-    }
-    return status;
-  });
 }
 
 grpc::ServerUnaryReactor* AdminService::Repair(grpc::CallbackServerContext* context,
@@ -213,8 +174,10 @@ grpc::ServerUnaryReactor* AdminService::Repair(grpc::CallbackServerContext* cont
     FillRepair(backend_.lane_stats.Read(), *reply);
     return Finished(context, absl::OkStatus());
   }
+  // The repair of a range is given up at the deadline, and in a large store it can take hours.
+  constexpr int64_t kYearMs = int64_t{365} * 24 * 3600 * 1000;
   return OnLane(
-      context, [this, reply] { FillRepair(backend_.lane_stats.Read(), *reply); },
+      context, kYearMs, [this, reply] { FillRepair(backend_.lane_stats.Read(), *reply); },
       [range](Ticket ticket, Micros deadline) {
         return RepairNow{ticket, deadline, range};
       });
@@ -252,21 +215,6 @@ grpc::ServerUnaryReactor* AdminService::NodeDump(grpc::CallbackServerContext* co
   return Finished(context, absl::OkStatus());
 }
 
-grpc::ServerUnaryReactor* AdminService::NodeVerify(grpc::CallbackServerContext* context,
-                                                   const v1::NodeVerifyRequest*, v1::NodeVerifyReply* reply) {
-  reply->set_node(ToString(backend_.self));
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  backend_.disk.Verify([reactor, reply](const absl::StatusOr<Store::Verification>& verified) {
-    if (verified.ok()) {
-      reply->set_leaves(verified->leaves);
-      reply->set_rows(verified->rows);
-      reply->set_differences(verified->differences);
-    }
-    reactor->Finish(ToGrpc(verified.status()));
-  });
-  return reactor;
-}
-
 grpc::ServerUnaryReactor* AdminService::NodeCompact(grpc::CallbackServerContext* context,
                                                     const v1::NodeCompactRequest* request,
                                                     v1::NodeCompactReply* reply) {
@@ -288,7 +236,7 @@ grpc::ServerUnaryReactor* AdminService::Hints(grpc::CallbackServerContext* conte
     return Finished(context, absl::OkStatus());
   }
   return OnLane(
-      context, [this, reply] { FillHints(backend_.lane_stats.Read(), *reply); },
+      context, kTimeoutMsMax, [this, reply] { FillHints(backend_.lane_stats.Read(), *reply); },
       [](Ticket ticket, Micros deadline) {
         return AwaitHints{ticket, deadline};
       });

@@ -19,8 +19,12 @@ class AdminService : public v1::Admin::CallbackService {
       : backend_(backend), unary_(std::make_shared<UnaryCalls>()), unary_number_(backend.calls.Add(unary_)) {}
   ~AdminService() override { backend_.calls.Remove(unary_number_); }
 
-  // Answers the calls that still wait for the lane, which answers nothing any more.
-  void EndCalls() { unary_->End(); }
+  // Answers the calls that still wait for the lane, which answers nothing any more. Those that read the store
+  // end at their next step.
+  void EndCalls() {
+    ending_ = true;
+    unary_->End();
+  }
 
   grpc::ServerUnaryReactor* ClusterStatus(grpc::CallbackServerContext* context,
                                           const v1::ClusterStatusRequest* request,
@@ -86,15 +90,19 @@ class AdminService : public v1::Admin::CallbackService {
   template <typename What>
   grpc::ServerUnaryReactor* Change(grpc::CallbackServerContext* context, What what, std::string keyspace,
                                    v1::KeyspaceReply* reply);
-  grpc::ServerUnaryReactor* OnDisk(grpc::CallbackServerContext* context,
-                                   std::function<absl::Status(Store&)> job);
-  grpc::ServerUnaryReactor* OnLane(grpc::CallbackServerContext* context, std::function<void()> fill,
+  grpc::ServerUnaryReactor* OnLane(grpc::CallbackServerContext* context, int64_t timeout_ms_max,
+                                   std::function<void()> fill,
                                    const std::function<Input(Ticket, Micros deadline)>& ask);
+  // admin_service_sums.cc
+  struct Digesting;
+  void QueueStep(const std::shared_ptr<Digesting>& digesting);
+  absl::Status StillWanted(const grpc::CallbackServerContext& context) const;
 
   Backend& backend_;
   std::shared_ptr<UnaryCalls> unary_;
   uint64_t unary_number_;
   std::atomic<bool> backup_under_way_ = false;
+  std::atomic<bool> ending_ = false;
   Planner planner_;
 };
 

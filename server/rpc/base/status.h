@@ -32,11 +32,10 @@ inline absl::Status NotFormed() {
 }
 
 // What is left of a unary call's deadline: at least 1, or 0 if it has none.
-inline int64_t MillisLeft(const grpc::CallbackServerContext& context) {
-  using std::chrono::milliseconds;
-  const auto left =
-      std::chrono::duration_cast<milliseconds>(context.deadline() - std::chrono::system_clock::now());
-  return left < std::chrono::hours(24) ? std::max<int64_t>(left.count(), 1) : 0;
+inline int64_t MillisLeft(std::chrono::system_clock::time_point deadline,
+                          std::chrono::system_clock::time_point now = std::chrono::system_clock::now()) {
+  if (deadline == std::chrono::system_clock::time_point::max()) return 0;
+  return std::max<int64_t>(std::chrono::duration_cast<std::chrono::milliseconds>(deadline - now).count(), 1);
 }
 
 // Ends a unary call with a status.

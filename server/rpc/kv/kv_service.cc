@@ -96,7 +96,7 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
     return place;
   };
   std::vector<Front::Request> one;
-  one.push_back({ToCall(std::move(parsed)), MillisLeft(*context)});
+  one.push_back({ToCall(std::move(parsed)), MillisLeft(context->deadline())});
   backend_.front.Submit({unary_number_, backend_.access.RightsOf(*context), share_}, std::move(one), expect);
   return reactor;
 }
