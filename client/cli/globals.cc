@@ -28,6 +28,13 @@ std::vector<std::string> EndpointsOf(const std::string& source, const std::strin
   return endpoints;
 }
 
+std::chrono::milliseconds TimeoutOf(const std::string& text) {
+  const auto parsed = ParseDuration(text);
+  if (!parsed || parsed->count() == 0 || *parsed > kTimeoutMax)
+    throw CLI::ValidationError("--timeout", "must be like 500ms, 5s or 1m");
+  return *parsed;
+}
+
 }  // namespace
 
 Globals::Globals(CLI::App& app) {
@@ -38,7 +45,9 @@ Globals::Globals(CLI::App& app) {
   add(profile_, "--profile", "a cluster by its name: see gyre profile");
   add(keyspace_, "-k,--keyspace", "keyspace (default \"default\")");
   add(output_, "-o,--output", "text or json");
-  add(timeout_, "--timeout", "of each call: 500ms, 5s, 1m");
+  add(timeout_, "--timeout",
+      "of each call: 500ms, 5s, 1m (default 5s; 12h for node verify, cluster digests and cluster repair "
+      "--wait)");
   add(ca_, "--ca", "file of the authorities that vouch for the nodes (PEM): TLS");
   add(certificate_, "--cert", "file of your certificate (PEM)");
   add(key_, "--key", "file of its key (PEM)");
@@ -108,10 +117,7 @@ void Globals::Take(Session& session, bool asks) {
         EndpointsOf(endpoints_.from_environment ? "GYRE_ENDPOINTS" : "--endpoints", endpoints_.value);
   }
   session.keyspace = keyspace_.value;
-  const auto parsed = ParseDuration(timeout_.value);
-  if (!parsed || parsed->count() == 0 || *parsed > kTimeoutMax)
-    throw CLI::ValidationError("--timeout", "must be like 500ms, 5s or 1m");
-  session.timeout = *parsed;
+  if (!timeout_.value.empty()) session.timeout = session.long_timeout = TimeoutOf(timeout_.value);
   if (ca_.value.empty() != certificate_.value.empty() || ca_.value.empty() != key_.value.empty())
     throw CLI::ValidationError("--ca, --cert, --key", "TLS needs all three");
   if (!ca_.value.empty()) session.tls = TlsFiles{ca_.value, certificate_.value, key_.value};

@@ -54,7 +54,7 @@ class Globals {
   Global endpoints_{"GYRE_ENDPOINTS", "127.0.0.1:7400"};
   Global keyspace_{"GYRE_KEYSPACE", "default"};
   Global output_{"GYRE_OUTPUT", "text"};
-  Global timeout_{"GYRE_TIMEOUT", "5s"};
+  Global timeout_{"GYRE_TIMEOUT", ""};  // empty: the defaults in Session
   Global ca_{"GYRE_CA", ""};
   Global certificate_{"GYRE_CERT", ""};
   Global key_{"GYRE_KEY", ""};

@@ -330,7 +330,7 @@ def damage_one(options: argparse.Namespace, pick: Callable[[Node, str], str]) ->
                 refusing.append(time.monotonic())
             return "was rebuilt" in sick.log() and is_full(sick)
 
-        verified = cluster.cli("--timeout", "60m", "node", "verify", "--node", sick.address, seconds=HOUR)
+        verified = cluster.cli("node", "verify", "--node", sick.address, seconds=HOUR)
         assert "is damaged" in verified.stderr, verified
         seconds = poll("it is full again", is_full_again)
         fetched = sum(node.metric(RECORDS_SENT) for node in cluster.nodes[:2]) - sum(sent)

@@ -47,6 +47,9 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
   std::vector<v1::TakeOverRequest> take_overs;
   std::chrono::system_clock::duration time_to_decide{};  // that the last give-up was allowed
   v1::HintsReply hints;
+  v1::NodeVerifyReply verified;
+  grpc::Status work;                                   // of verify, digests, and a repair that is waited for
+  std::chrono::system_clock::duration time_to_work{};  // that the last of these was allowed
   int aborts = 0;
   int looks = 0;  // how often moves were asked for
 
@@ -92,11 +95,21 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
     *reply = hints;
     return grpc::Status::OK;
   }
-  grpc::Status Repair(grpc::ServerContext*, const v1::RepairRequest*, v1::RepairReply*) override {
-    return grpc::Status::OK;
+  grpc::Status Work(const grpc::ServerContext& context) {
+    time_to_work = context.deadline() - std::chrono::system_clock::now();
+    return work;
   }
-  grpc::Status Digests(grpc::ServerContext*, const v1::DigestsRequest*, v1::DigestsReply*) override {
-    return grpc::Status::OK;
+  grpc::Status Repair(grpc::ServerContext* context, const v1::RepairRequest* request,
+                      v1::RepairReply*) override {
+    return request->wait() ? Work(*context) : grpc::Status::OK;
+  }
+  grpc::Status Digests(grpc::ServerContext* context, const v1::DigestsRequest*, v1::DigestsReply*) override {
+    return Work(*context);
+  }
+  grpc::Status NodeVerify(grpc::ServerContext* context, const v1::NodeVerifyRequest*,
+                          v1::NodeVerifyReply* reply) override {
+    *reply = verified;
+    return Work(*context);
   }
   grpc::Status Moves(grpc::ServerContext*, const v1::MovesRequest*, v1::MovesReply* reply) override {
     const auto place = std::min(static_cast<size_t>(looks++), moves.size() - 1);

@@ -33,6 +33,8 @@ struct Session {
   std::vector<std::string> endpoints;
   std::string keyspace;
   std::chrono::milliseconds timeout{5000};
+  // For calls that read many rows. A node of 0.2 would treat a deadline of a day or more as missing.
+  std::chrono::milliseconds long_timeout = std::chrono::hours(12);
   std::optional<TlsFiles> tls;
   bool json = false;
   int exit_code = kDone;

@@ -7,6 +7,7 @@
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/cluster/long_work.h"
 
 namespace gyre::cli {
 namespace {
@@ -48,12 +49,8 @@ void Digests(Session& session) {
   Table rows = {{"NODE", "KEYSPACE", "RANGE", "SUM"}};
   for (const NodeStatus& node : info->nodes) {
     if (!IsRemainingMember(node)) continue;
-    const auto digests = session.AdminOf(node.address).Digests("");
-    if (!digests.ok()) {
-      return session.Fail(absl::Status(digests.status().code(),
-                                       "node " + node.id + ": " + std::string(digests.status().message())),
-                          Effect::kRead);
-    }
+    const auto digests = AdminForLongWork(session, node).Digests("");
+    if (!digests.ok()) return session.Fail(LongWorkFailed(node, digests.status()), Effect::kRead);
     for (const RangeDigest& digest : *digests) {
       const std::string range = ToHex(digest.begin) + ":" + ToHex(digest.end);
       all.push_back(
@@ -75,13 +72,11 @@ absl::StatusOr<RepairTotals> RepairAll(Session& session, const ClusterInfo& info
   uint64_t asked = 0;
   for (const NodeStatus& node : info.nodes) {
     if (!IsRemainingMember(node)) continue;
-    if (what == AdminClient::Repairing::kStartAndWait)
-      progress.Show("repairing node " + node.id, asked++, members);
-    const auto totals = session.AdminOf(node.address).Repair(what, range);
-    if (!totals.ok()) {
-      return absl::Status(totals.status().code(),
-                          "node " + node.id + ": " + std::string(totals.status().message()));
-    }
+    const bool waits = what == AdminClient::Repairing::kStartAndWait;
+    if (waits) progress.Show("repairing node " + node.id, asked++, members);
+    AdminClient admin = waits ? AdminForLongWork(session, node) : session.AdminOf(node.address);
+    const auto totals = admin.Repair(what, range);
+    if (!totals.ok()) return LongWorkFailed(node, totals.status());
     all.unequal_ranges += totals->unequal_ranges;
     all.ranges += totals->ranges;
     all.records_compared += totals->records_compared;

@@ -1,13 +1,17 @@
 // node dump, verify, compact, stats, hotkeys: what single nodes hold and do.
 #include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
 #include <algorithm>
 #include <memory>
 
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
+#include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
+#include "client/cli/cluster/long_work.h"
 
 namespace gyre::cli {
 namespace {
@@ -81,26 +85,41 @@ void Dump(Session& session, const NodeFlags& flags) {
   if (!dump->found) session.exit_code = kKeyNotFound;
 }
 
+// A node that is down must not hide damage on the others, so all are asked. Programs expect one error, which
+// is DATA_LOSS if any node is damaged, and otherwise has the code of the first failure.
 void Verify(Session& session, const NodeFlags& flags) {
   const auto nodes = NodesOf(session, flags.node);
   if (!nodes.ok()) return session.Fail(nodes.status(), Effect::kRead);
   Verification total;
+  absl::StatusCode code = absl::StatusCode::kOk;
+  std::vector<std::string> report;
+  size_t verified = 0;
   for (const NodeStatus& node : *nodes) {
-    const auto one = session.AdminOf(node.address).NodeVerify();
+    ProgressLine progress;
+    progress.Show("verifying node " + node.id, verified + report.size(), nodes->size());
+    const auto one = AdminForLongWork(session, node).NodeVerify();
     if (!one.ok()) {
-      return session.Fail(
-          absl::Status(one.status().code(), "node " + node.id + ": " + std::string(one.status().message())),
-          Effect::kRead);
+      if (report.empty() || absl::IsDataLoss(one.status())) code = one.status().code();
+      report.emplace_back(LongWorkFailed(node, one.status()).message());
+      continue;
     }
+    ++verified;
     total.leaves += one->leaves;
     total.rows += one->rows;
     total.differences += one->differences;
   }
+  const std::string found =
+      absl::StrCat(total.leaves, " leaves, ", total.rows, " rows, ", total.differences, " differences");
+  if (!report.empty()) {
+    if (total.differences != 0) code = absl::StatusCode::kDataLoss;
+    if (verified > 0)
+      report.push_back(absl::StrCat(verified, " of ", nodes->size(), " nodes verified: ", found));
+    return session.Fail(absl::Status(code, absl::StrJoin(report, "; ")), Effect::kRead);
+  }
   if (session.json) {
     session.Print(Json{{"leaves", total.leaves}, {"rows", total.rows}, {"differences", total.differences}});
   } else {
-    session.Print(std::to_string(total.leaves) + " leaves, " + std::to_string(total.rows) + " rows, " +
-                  std::to_string(total.differences) + " differences");
+    session.Print(found);
   }
   if (total.differences != 0) session.exit_code = kOtherFailure;
 }

@@ -299,7 +299,8 @@ class GYRE_EXPORT AdminClient {
   absl::StatusOr<HolderHints> Hints(bool wait);
   /// The record of a key as it is on the node.
   absl::StatusOr<RecordDump> NodeDump(const std::string& keyspace, const std::string& key);
-  /// Recounts the Merkle sums from disk.
+  /// Recounts the Merkle sums from disk. That reads all rows, and ends at the timeout. So give a large store
+  /// hours, also for Digests and for a Repair that waits.
   absl::StatusOr<Verification> NodeVerify();
   /// With `start`, the node begins to rewrite its files without what was deleted or replaced. That goes on
   /// without the caller: ask again without `start` to see whether it has ended. Fails with the compaction's
