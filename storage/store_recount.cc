@@ -176,7 +176,10 @@ bool Store::VerifySome(Verifying& verifying, uint64_t rows_max) {
 }
 
 void Store::AbandonVerifying(const Verifying& verifying) {
-  if (const auto sums = sums_.find(verifying.keyspace); sums != sums_.end())
+  // In a leaf that is in doubt, the recount still needs the position.
+  const auto sums = sums_.find(verifying.keyspace);
+  if (sums != sums_.end() && verifying.leaf < kMerkleLeaves &&
+      !sums->second->tree->in_doubt().Contains(verifying.leaf))
     sums->second->begun.erase(verifying.leaf);
   if (verifying.found.differences > 0) SaveSums().IgnoreError();  // as at the end of VerifySome
 }

@@ -130,6 +130,25 @@ struct CommitThread::Verifying {
   void Tell(absl::StatusOr<Store::Verification> answer) {
     if (done) std::exchange(done, nullptr)(std::move(answer));
   }
+  void TellOfStop() { Tell(absl::UnavailableError("this node is shutting down")); }
+
+  // False: it has ended.
+  bool Step(Store& store) {
+    const bool more = store.VerifySome(progress, kVerifyRowsPerStep);
+    // At once: damage takes this node out of service, and with it whoever still waits for an answer.
+    if (!progress.first_error.ok()) Tell(progress.first_error);
+    if (!more) Tell(progress.found);
+    return more;
+  }
+
+  // One that has reported damage goes on without its caller, to find the other leaves that are unreadable.
+  bool EndIfUnwanted(Store& store) {
+    const absl::Status wanted = done ? go_on() : absl::OkStatus();
+    if (wanted.ok()) return false;
+    if (progress.begun) store.AbandonVerifying(progress);
+    Tell(wanted);
+    return true;
+  }
 
   Store::Verifying progress;
   std::function<void(absl::StatusOr<Store::Verification>)> done;
@@ -138,25 +157,22 @@ struct CommitThread::Verifying {
 
 void CommitThread::Verify(std::function<void(absl::StatusOr<Store::Verification>)> done,
                           std::function<absl::Status()> go_on) {
-  VerifyOn(std::make_shared<Verifying>(
-      Verifying{.progress = {}, .done = std::move(done), .go_on = std::move(go_on)}));
+  const auto verifying = std::make_shared<Verifying>(
+      Verifying{.progress = {}, .done = std::move(done), .go_on = std::move(go_on)});
+  const auto line_up = [this, verifying](Store&) {
+    verifyings_.push_back(verifying);
+    if (verifyings_.size() == 1) VerifyOn();
+  };
+  if (!Start(line_up)) verifying->TellOfStop();
 }
 
-// Each step goes to the end of the queue.
-void CommitThread::VerifyOn(std::shared_ptr<Verifying> verifying) {
-  const auto step = [this, verifying](Store& store) {
-    const Store::Verifying& progress = verifying->progress;
-    if (const absl::Status ended = verifying->done ? verifying->go_on() : absl::OkStatus(); !ended.ok()) {
-      store.AbandonVerifying(progress);
-      return verifying->Tell(ended);
-    }
-    const bool more = store.VerifySome(verifying->progress, kVerifyRowsPerStep);
-    // At once: damage takes this node out of service, and with it whoever still waits for an answer.
-    if (!progress.first_error.ok()) verifying->Tell(progress.first_error);
-    if (more) return VerifyOn(verifying);
-    verifying->Tell(progress.found);
-  };
-  if (!Start(step)) verifying->Tell(absl::UnavailableError("this node is shutting down"));
+// Verifications run one at a time, because the store remembers only one position within a large leaf. Each
+// step goes to the end of the queue of jobs.
+void CommitThread::VerifyOn() {
+  std::erase_if(verifyings_, [this](const auto& each) { return each->EndIfUnwanted(store_); });
+  if (!verifyings_.empty() && !verifyings_.front()->Step(store_)) verifyings_.pop_front();
+  if (verifyings_.empty() || Start([this](Store&) { VerifyOn(); })) return;
+  for (const auto& each : std::exchange(verifyings_, {})) each->TellOfStop();
 }
 
 void CommitThread::Stop() {

@@ -12,6 +12,7 @@
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -104,7 +105,7 @@ class CommitThread : public Disk {
   using Job = std::function<void()>;
 
   struct Verifying;
-  void VerifyOn(std::shared_ptr<Verifying> verifying);
+  void VerifyOn();
   void Loop();
   void TellFullPartitions();
   void Background();
@@ -121,6 +122,7 @@ class CommitThread : public Disk {
   MachineClock clock_;
   Readers readers_;
   Inbox<Job> jobs_;
+  std::deque<std::shared_ptr<Verifying>> verifyings_;  // the first one runs; for this object's thread only
   std::atomic<bool> stopped_ = false;
   std::atomic<uint64_t> batches_ = 0;
   std::atomic<uint64_t> rows_ = 0;

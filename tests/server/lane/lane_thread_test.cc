@@ -1,6 +1,7 @@
 // A lane and its disk on their threads: every call is answered once, and what was acknowledged is on disk.
 #include "server/lane/lane_thread.h"
 
+#include <absl/synchronization/blocking_counter.h>
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
 #include <map>
@@ -161,6 +162,34 @@ TEST(LaneThread, VerifyingLeavesRoomForOtherWork) {
   node.disk().Verify([](const absl::StatusOr<Store::Verification>& found) {
     EXPECT_TRUE(absl::IsUnavailable(found.status())) << "the disk has stopped";
   });
+}
+
+// All rows lie in one leaf. The callers of the first and the third verification leave after two steps.
+TEST(LaneThread, VerificationsAtTheSameTimeEachReadAllRowsOnce) {
+  MemoryEngine engine;
+  Running node(engine);
+  constexpr int kRows = 10'000;
+  std::vector<std::string> results(4);
+  absl::BlockingCounter running(4);
+  const auto begin_all = [&](Store& store) {
+    const auto value = std::make_shared<const std::string>("value");
+    std::vector<RowWrite> rows(kRows);
+    for (int i = 0; RowWrite & row : rows) row = {MakeRowKey(1, 7, std::to_string(i++)), nullptr, value};
+    EXPECT_TRUE(store.Commit(rows, {}, Durability::kDisk).ok());
+    for (size_t i = 0; i < results.size(); ++i) {
+      const auto done = [&, i](const absl::StatusOr<Store::Verification>& found) {
+        results[i] = found.ok() ? std::to_string(found->rows) : std::string(found.status().message());
+        running.DecrementCount();
+      };
+      node.disk().Verify(done, [i, steps = 0]() mutable {
+        return i % 2 == 0 && ++steps > 2 ? absl::CancelledError("left") : absl::OkStatus();
+      });
+    }
+  };
+  ASSERT_TRUE(node.disk().Run(begin_all).ok());
+  running.Wait();
+  EXPECT_EQ(results, (std::vector<std::string>{"left", "10000", "left", "10000"}));
+  EXPECT_TRUE(node.End());
 }
 
 // Calls that are pushed while the node ends are answered too, well or with "shutting down".
