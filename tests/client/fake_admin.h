@@ -31,6 +31,7 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
   const std::string& address() const { return address_; }
 
   // What it answers, and what it was asked. Not to be touched while a command runs.
+  grpc::Status reached;  // of the call with which the SDK tries a node
   v1::ClusterStatusReply status;
   std::function<void(v1::ClusterStatusReply& next)>
       status_changes;  // told before each answer; nullptr: nobody
@@ -55,7 +56,7 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
 
  private:
   grpc::Status Topology(grpc::ServerContext*, const v1::TopologyRequest*, v1::TopologyReply*) override {
-    return grpc::Status::OK;
+    return reached;
   }
   grpc::Status ClusterStatus(grpc::ServerContext*, const v1::ClusterStatusRequest*,
                              v1::ClusterStatusReply* reply) override {

@@ -117,6 +117,12 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
                      {"records_sent", after->records_sent - before->records_sent},
                      {"bytes_sent", after->bytes_sent - before->bytes_sent},
                      {"hash_bytes", after->hash_bytes - before->hash_bytes}};
+  for (const NodeStatus& node : info->nodes) {
+    if (IsRemainingMember(node) && node.filling)
+      session.Note(
+          "node " + node.id +
+          " was still refilling its store, so it may lack rows after this repair: see gyre cluster moves");
+  }
   if (session.json) return session.Print(done);
   if (!wait) return session.Print(std::string("repair has begun; --wait shows what it did"));
   Table rows;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <absl/strings/match.h>
 
 #include "client/cli/base/session.h"
 
@@ -16,8 +17,9 @@ inline AdminClient AdminForLongWork(const Session& session, const NodeStatus& no
 // The error of such a call, with the node's id and, after a timeout, with what to do.
 inline absl::Status LongWorkFailed(const NodeStatus& node, const absl::Status& status) {
   std::string message = "node " + node.id + ": " + std::string(status.message());
-  if (absl::IsDeadlineExceeded(status))
-    message += " (check that the node can be reached, or give a longer --timeout)";
+  // The SDK names the address of a node that does not answer at all. A longer timeout would not help then.
+  if (absl::IsDeadlineExceeded(status) && !absl::StrContains(status.message(), node.address))
+    message += " (give a longer --timeout)";
   return {status.code(), message};
 }
 

@@ -61,11 +61,21 @@ TEST_F(LongWorkTest, ATimeoutNamesTheNodeAndTheFlag) {
   nodes[1].work = {grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"};
   for (const Words& command : commands) {
     EXPECT_EQ(Gyre(command), kUnavailable) << command[1];
-    EXPECT_THAT(
-        err,
-        HasSubstr(
-            "node b: Deadline Exceeded (check that the node can be reached, or give a longer --timeout)"));
+    EXPECT_THAT(err, HasSubstr("node b: Deadline Exceeded (give a longer --timeout)"));
   }
+}
+
+TEST_F(LongWorkTest, ALongerTimeoutIsNotAdvisedForANodeThatIsSilent) {
+  nodes[1].reached = {grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"};
+  EXPECT_EQ(Gyre({"cluster", "digests"}), kUnavailable);
+  EXPECT_EQ(err,
+            "gyre: node b: node " + nodes[1].address() + " did not answer in time (DEADLINE_EXCEEDED)\n");
+}
+
+TEST_F(LongWorkTest, RepairNamesANodeThatStillRefills) {
+  nodes[0].status.mutable_topology()->mutable_nodes(1)->mutable_facts()->set_filling(true);
+  EXPECT_EQ(Gyre({"cluster", "repair", "--wait"}), kDone);
+  EXPECT_THAT(err, HasSubstr("node b was still refilling its store"));
 }
 
 TEST_F(LongWorkTest, VerifySumsAllNodes) {
