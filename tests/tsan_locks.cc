@@ -1,6 +1,7 @@
 // Tells ThreadSanitizer of Abseil's locks, whose library is not built with it: without this every value that
 // a lock guards looks like a race. --wrap of the linker (deploy/cmake/folders.cmake) puts these in the place
 // of the functions that we call.
+#include <absl/synchronization/blocking_counter.h>
 #include <absl/synchronization/mutex.h>
 #include <absl/synchronization/notification.h>
 #include <absl/time/clock.h>
@@ -15,6 +16,7 @@ extern "C" void AnnotateIgnoreReadsEnd(const char* file, int line);
 #define LOCK_WHEN "_ZN4absl7debian35Mutex8LockWhenERKNS0_9ConditionE"
 #define UNLOCK "_ZN4absl7debian35Mutex6UnlockEv"
 #define READER_LOCK "_ZN4absl7debian35Mutex10ReaderLockEv"
+#define READER_TRY_LOCK "_ZN4absl7debian35Mutex13ReaderTryLockEv"
 #define READER_UNLOCK "_ZN4absl7debian35Mutex12ReaderUnlockEv"
 #define AWAIT "_ZN4absl7debian35Mutex5AwaitERKNS0_9ConditionE"
 #define AWAIT_UNTIL "_ZN4absl7debian35Mutex17AwaitWithDeadlineERKNS0_9ConditionENS0_4TimeE"
@@ -22,6 +24,8 @@ extern "C" void AnnotateIgnoreReadsEnd(const char* file, int line);
 #define NOTIFY "_ZN4absl7debian312Notification6NotifyEv"
 #define WAIT "_ZNK4absl7debian312Notification19WaitForNotificationEv"
 #define WAIT_FOR "_ZNK4absl7debian312Notification30WaitForNotificationWithTimeoutENS0_8DurationE"
+#define COUNT_DOWN "_ZN4absl7debian315BlockingCounter14DecrementCountEv"
+#define WAIT_FOR_ZERO "_ZN4absl7debian315BlockingCounter4WaitEv"
 
 namespace gyre {
 namespace {
@@ -55,6 +59,14 @@ void ReaderLock(absl::Mutex* mutex) WRAP(READER_LOCK);
 void ReaderLock(absl::Mutex* mutex) {
   RealReaderLock(mutex);
   __tsan_acquire(mutex);
+}
+
+bool RealReaderTryLock(absl::Mutex* mutex) REAL(READER_TRY_LOCK);
+bool ReaderTryLock(absl::Mutex* mutex) WRAP(READER_TRY_LOCK);
+bool ReaderTryLock(absl::Mutex* mutex) {
+  const bool locked = RealReaderTryLock(mutex);
+  if (locked) __tsan_acquire(mutex);
+  return locked;
 }
 
 void RealReaderUnlock(absl::Mutex* mutex) REAL(READER_UNLOCK);
@@ -113,6 +125,20 @@ bool WaitFor(absl::Notification* notification, absl::Duration time) {
   const bool notified = RealWaitFor(notification, time);
   if (notified) __tsan_acquire(notification);
   return notified;
+}
+
+bool RealCountDown(absl::BlockingCounter* counter) REAL(COUNT_DOWN);
+bool CountDown(absl::BlockingCounter* counter) WRAP(COUNT_DOWN);
+bool CountDown(absl::BlockingCounter* counter) {
+  __tsan_release(counter);
+  return RealCountDown(counter);
+}
+
+void RealWaitForZero(absl::BlockingCounter* counter) REAL(WAIT_FOR_ZERO);
+void WaitForZero(absl::BlockingCounter* counter) WRAP(WAIT_FOR_ZERO);
+void WaitForZero(absl::BlockingCounter* counter) {
+  RealWaitForZero(counter);
+  __tsan_acquire(counter);
 }
 
 }  // namespace gyre
