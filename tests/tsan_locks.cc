@@ -38,13 +38,22 @@ bool Quietly(const absl::Condition* condition) {
   return met;
 }
 
+// Two readers may hold a lock at once, so one must not appear to come after the other. They release this
+// second address, which only writers acquire.
+void* ReadersOf(absl::Mutex* mutex) { return reinterpret_cast<char*>(mutex) + 1; }
+
+void AcquireAsWriter(absl::Mutex* mutex) {
+  __tsan_acquire(mutex);
+  __tsan_acquire(ReadersOf(mutex));
+}
+
 }  // namespace
 
 void RealLock(absl::Mutex* mutex) REAL(LOCK);
 void Lock(absl::Mutex* mutex) WRAP(LOCK);
 void Lock(absl::Mutex* mutex) {
   RealLock(mutex);
-  __tsan_acquire(mutex);
+  AcquireAsWriter(mutex);
 }
 
 void RealUnlock(absl::Mutex* mutex) REAL(UNLOCK);
@@ -72,7 +81,7 @@ bool ReaderTryLock(absl::Mutex* mutex) {
 void RealReaderUnlock(absl::Mutex* mutex) REAL(READER_UNLOCK);
 void ReaderUnlock(absl::Mutex* mutex) WRAP(READER_UNLOCK);
 void ReaderUnlock(absl::Mutex* mutex) {
-  __tsan_release(mutex);
+  __tsan_release(ReadersOf(mutex));
   RealReaderUnlock(mutex);
 }
 
@@ -81,7 +90,7 @@ void Await(absl::Mutex* mutex, const absl::Condition& condition) WRAP(AWAIT);
 void Await(absl::Mutex* mutex, const absl::Condition& condition) {
   __tsan_release(mutex);
   RealAwait(mutex, absl::Condition(&Quietly, &condition));
-  __tsan_acquire(mutex);
+  AcquireAsWriter(mutex);
 }
 
 void LockWhen(absl::Mutex* mutex, const absl::Condition& condition) WRAP(LOCK_WHEN);
@@ -96,7 +105,7 @@ bool AwaitUntil(absl::Mutex* mutex, const absl::Condition& condition, absl::Time
 bool AwaitUntil(absl::Mutex* mutex, const absl::Condition& condition, absl::Time deadline) {
   __tsan_release(mutex);
   const bool met = RealAwaitUntil(mutex, absl::Condition(&Quietly, &condition), deadline);
-  __tsan_acquire(mutex);
+  AcquireAsWriter(mutex);
   return met;
 }
 
