@@ -1,5 +1,6 @@
 """A verify on a slow disk: the node still takes writes, and still ends on SIGTERM."""
 
+import contextlib
 import pathlib
 import struct
 import tempfile
@@ -22,13 +23,16 @@ class LongReads(unittest.TestCase):
         self.enterContext(cluster)
         for command in ("bench --keys 100000 --op get --load --in-flight 1024 --seconds 0.001", "node compact"):
             self.assertEqual(cluster.cli(*command.split(), seconds=120).code, 0)
-        delay.write(struct.pack("I", 20_000))
+        # In microseconds. One step must end well within the second that a stopping node gives its open calls.
+        delay.write(struct.pack("I", 4_000))
 
     def reads(self):
         """How often the commit thread has read from a file."""
-        tasks = pathlib.Path(f"/proc/{self.node.process.pid}/task").iterdir()
-        task = min((path for path in tasks if (path / "comm").read_text() == "commit\n"), key=lambda path: int(path.name))
-        return int((task / "io").read_text().split("syscr:")[1].split()[0])
+        for task in sorted(pathlib.Path(f"/proc/{self.node.process.pid}/task").iterdir(), key=lambda path: int(path.name)):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # another thread has just ended
+                if (task / "comm").read_text() == "commit\n":
+                    return int((task / "io").read_text().split("syscr:")[1].split()[0])
+        self.fail("the node has no commit thread")
 
     def test_a_verify_that_is_under_way_ends_with_the_node(self):
         before = self.reads()
