@@ -61,7 +61,8 @@ class CommitThread : public Disk {
   absl::Status Run(std::function<void(Store&)> job);
   // As Store::Verify, but what is pushed meanwhile waits for a step of it only. `done` is called on this
   // object's thread; after Stop on the caller's, with UNAVAILABLE. Until then `go_on` is asked before each
-  // step, and an error from it ends the work and goes to `done`.
+  // step, and an error from it ends the work and goes to `done`. Verifications run one at a time. The
+  // `go_on` of one that waits is asked, too.
   void Verify(std::function<void(absl::StatusOr<Store::Verification>)> done,
               std::function<absl::Status()> go_on = absl::OkStatus);
 
