@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable
 
 import grpc
+from backup_kills import back_up_with_kills
 from loaded import HOUR, Loaded, are_equal, gyre, settings_of
 from moves import p99
 from peers import checked
@@ -243,6 +244,16 @@ def kills(options):
               " all digests equal", flush=True)
 
 
+def resume(options: argparse.Namespace) -> None:
+    loaded, chance = Loaded(options), random.Random(options.seed)
+    for role, source, command in [("the current programs", GYRED, GYRE), ("one node of the release", BEFORE, GYRE),
+                                  ("the command line of the release", GYRED, os.environ.get("GYRE_BEFORE"))]:
+        if source and command:
+            with loaded.cluster([source, GYRED, GYRED]) as cluster:
+                print(f"resume, with {role}:", flush=True)
+                back_up_with_kills(cluster, command, loaded.home, chance)
+
+
 def miss_writes(cluster, keys, keyspace="default"):
     """The last node is down while these keys are overwritten."""
     cluster.nodes[2].stop(120)
@@ -342,7 +353,7 @@ def damage_one(options: argparse.Namespace, pick: Callable[[Node, str], str]) ->
 
 
 def main():
-    jobs = {job.__name__: job for job in (refill, add, backup, busy, steady, paused, kills, distance, partition, damage)}
+    jobs = {job.__name__: job for job in (refill, add, backup, busy, steady, paused, kills, resume, distance, partition, damage)}
     parser = argparse.ArgumentParser()
     parser.add_argument("jobs", nargs="*", help=", ".join(jobs))
     parser.add_argument("--rows", type=int, default=10_000_000)
