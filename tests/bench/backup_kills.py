@@ -57,6 +57,7 @@ def back_up_with_kills(cluster: Cluster, command: str, home: str, chance: random
         backup, begun = pathlib.Path(directory, "backup"), time.monotonic()
         keys = gyre(cluster, "cluster", "backup", backup, program=command)["keys"]
         seconds, chunks, digests = time.monotonic() - begun, _count_chunks(backup), _digests(backup)
+        assert len(set(digests)) == chunks > 0
         for side in ("command", "nodes") * KILLS_OF_EACH_SIDE:
             after = seconds
             for _ in range(TRIES):

@@ -221,6 +221,7 @@ def kills(options):
             if ended():
                 return count
             victim = receiver if count % 2 else chance.choice([node for node in cluster.nodes if node is not receiver])
+            victim.check_running()
             victim.close()
             victim.start()
             victim.wait_serving(120)
