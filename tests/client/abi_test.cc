@@ -1,4 +1,4 @@
-// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.3.
+// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.4.
 //
 // Once that is released, a change here needs a new GYRE_SOVERSION (deploy/cmake/sdk.cmake). So does one of
 // the order of fields or of virtual functions, which no size shows.

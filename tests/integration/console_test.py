@@ -135,12 +135,12 @@ class InABrowser(unittest.TestCase):
         self.follow(cluster, "gyre cluster give-up", "--yes")
         self.inspect("movement-given-up", "movement", "No data moves", "was given up")
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
-    def test_nodes_of_the_release_before(self):
+    @unittest.skipUnless("GYRED_0_2" in os.environ, "GYRED_0_2 names no gyred of 0.2.0")
+    def test_nodes_of_0_2(self):
         """They give no advice, so the page makes the plan itself."""
         cluster = Cluster(5)
         for node in cluster.nodes[:4]:
-            node.program = os.environ["GYRED_RELEASED"]
+            node.program = os.environ["GYRED_0_2"]
         self.enterContext(cluster)
         self.browser.open(self.enterContext(console(cluster.nodes[0].address)))
         self.names("The members run different versions", cluster.nodes[4].address)

@@ -159,11 +159,11 @@ class GiveUp(unittest.TestCase):
         change(cluster, "--zone", f"{own}=rack7", "--weight", f"{own}=4")
         self.assertEqual([(each["zone"], each["weight"]) for each in status(cluster)["nodes"] if each["id"] == own], [("rack7", 4)])
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
-    def test_both_commands_are_refused_while_the_release_before_runs(self):
+    @unittest.skipUnless("GYRED_0_2" in os.environ, "GYRED_0_2 names no gyred of 0.2.0")
+    def test_both_commands_are_refused_while_0_2_runs(self):
         cluster = Cluster(5)
         new, old = cluster.nodes[:2]
-        old.program = os.environ["GYRED_RELEASED"]
+        old.program = os.environ["GYRED_0_2"]
         self.enterContext(cluster)
         versions = wait_status(cluster, "all versions are known", lambda now: all(node["version"] for node in now["nodes"]))["nodes"]
         version = next(node["version"] for node in versions if node["address"] == old.address)

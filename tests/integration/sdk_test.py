@@ -96,11 +96,11 @@ class Sdk(ClusterTest):
         self.assertIn(b"the lock was lost", holder.stderr.read())
 
 
-@unittest.skipUnless("GYRED_RELEASED" in os.environ, "the gyred of 0.2.0 is not there")
+@unittest.skipUnless("GYRED_0_2" in os.environ, "the gyred of 0.2.0 is not there")
 class BesideTheRelease(unittest.TestCase):
     def test_what_a_node_of_0_2_would_ignore_is_refused(self):
         cluster = Cluster(3)
-        cluster.nodes[2].program = os.environ["GYRED_RELEASED"]
+        cluster.nodes[2].program = os.environ["GYRED_0_2"]
         with cluster:
             cluster.create_keyspace("exact", n=3, conflict="linearizable")
             for i in range(12):  # the old node coordinates some of them
