@@ -1,183 +1,179 @@
 """Plants bugs and looks which test finds them; tests/mutants/run runs it."""
 
 import argparse
+import contextlib
 import json
 import os
+import pathlib
 import re
 import shutil
-import statistics
+import signal
 import subprocess
 import sys
 import time
-import typing
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
-WORLD = os.path.join(ROOT, "build-mutants")  # a copy of the tree, and a build of it
-SOURCE = os.path.join(WORLD, "source")
-BUILD = os.path.join(WORLD, "build")
+import bugs
 
-# What links neither gRPC nor RocksDB.
-UNIT_FOLDERS = ["storage/causal", "storage/format", "ring", "server/core"]
+ROOT = bugs.HERE.parent.parent
+WORLD = ROOT / "build-mutants"  # a copy of the tree, and a build of it
+
+# What is tried when the named test misses a bug: tests that use neither a network nor a disk.
+UNIT_FOLDERS = ["storage/causal", "storage/format", "ring", "server/core", "cases"]
 MORE_TESTS = ["merkle_test", "memory_engine_test", "node_facts_test", "row_blocks_test", "store_test", "store_partitions_test",
               "sums_codec_test"]
 NOT_THESE = ["membership_sim_test", "case_table_test"]  # one plays seeds, too; one reads a document
-SEEDS = "1:200"
 TEST_SECONDS = 300  # a test that hangs has found the bug, too
-SIM_SECONDS = 900
+SIM_SECONDS = 1800
 
 
-def patches(names):
-    found = sorted(name[:-len(".patch")] for name in os.listdir(HERE) if name.endswith(".patch"))
-    for name in names:
-        if name not in found:
-            sys.exit(f"tests/mutants has no {name}.patch")
-    return names or found
-
-
-def patch(directory, name, *flags):
-    with open(os.path.join(HERE, name + ".patch"), encoding="utf-8") as text:
-        return subprocess.run(["patch", "-p1", "--batch", "--fuzz=0", *flags], cwd=directory, stdin=text, text=True,
-                              capture_output=True, check=False)
-
-
-def check(names):
-    unfit = []
-    for name in names:
-        result = patch(ROOT, name, "--dry-run")
-        if result.returncode != 0:
-            unfit.append(name)
-            print(f"{name}.patch does not fit the tree any more: {result.stdout.strip()}")
-    if unfit:
-        sys.exit(1)
-    print(f"{len(names)} patches fit")
-
-
-def copy_tree():
-    files = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z"], cwd=ROOT, check=True,
-                           capture_output=True).stdout.decode().split("\0")
-    for file in filter(None, files):
-        of, to = os.path.join(ROOT, file), os.path.join(SOURCE, file)
-        if not os.path.exists(of):
-            continue
-        with open(of, "rb") as content:
-            wanted = content.read()
-        if os.path.exists(to):
-            with open(to, "rb") as content:
-                if content.read() == wanted:
-                    continue  # its time stays, and what was built of it
-        os.makedirs(os.path.dirname(to), exist_ok=True)
-        shutil.copy(of, to)
-
-
-def build(targets):
-    return subprocess.run(["ninja", "-C", BUILD, "-j", str(os.cpu_count()), *targets], capture_output=True, text=True, check=False)
-
-
-def fails(command, seconds):
-    """What failed, or None: the first test of it by name, if it says so."""
-    try:
-        result = subprocess.run(command, capture_output=True, text=True, timeout=seconds, check=False, errors="replace")
-    except subprocess.TimeoutExpired:
-        return "hangs"
-    if result.returncode == 0:
-        return None
-    failed = re.search(r"^\[  FAILED  \] ([\w./]+)", result.stdout, re.MULTILINE)
-    if failed:
-        return failed.group(1)
-    running = re.findall(r"^\[ RUN      \] ([\w./]+)", result.stdout, re.MULTILINE)
-    if running:
-        return running[-1]  # an assert ended it
-    return "seed " + seed.group(1) if (seed := re.search(r"seed (\d+)", result.stdout + result.stderr)) else "fails"
-
-
-class Test(typing.NamedTuple):
-    stage: str
-    name: str
-    target: str
-    command: list
-    patience: int = TEST_SECONDS
-
-
-def all_tests():
-    """Built, and tried on the tree without bugs; the quickest first, and at last the simulator."""
-    targets = ["tests_" + folder.replace("/", "_") for folder in [*UNIT_FOLDERS, "storage", "server", "cases"]]
-    built = build([*targets, "gyre_sim"])
-    if built.returncode != 0:
-        sys.exit("the tree without any of the bugs does not build: " + built.stdout[-2000:])
-    listed = subprocess.run(["ctest", "--test-dir", BUILD, "--show-only=json-v1"], capture_output=True, check=True)
-    simulate = [os.path.join(BUILD, "tests/sim/gyre_sim"), "--seeds", SEEDS, "--fail-fast"]
-    tests = [Test("simulator", "gyre_sim", "gyre_sim", simulate, SIM_SECONDS)]
-    for entry in json.loads(listed.stdout)["tests"]:
-        name, target = entry["name"], os.path.basename(entry.get("command", [""])[0])
-        if target in targets and name not in NOT_THESE and (target not in ("tests_storage", "tests_server") or name in MORE_TESTS):
-            tests.append(Test("case" if target == "tests_cases" else "unit", name, target, [*entry["command"], "--gtest_fail_fast"]))
-
-    def seconds(test):
-        begun = os.times().children_user
-        if failed := fails(test.command, test.patience):
-            sys.exit(f"the tree without any of the bugs fails: {test.name}: {failed}")
-        return os.times().children_user - begun
-
-    return sorted(tests, key=seconds)
-
-
-def reached_by(patch_output, tests):
-    """Nothing in ring or storage links the server, so their tests cannot find a bug there."""
-    if all(file.startswith("server/") for file in re.findall(r"^patching file (.*)", patch_output, re.MULTILINE)):
-        return [test for test in tests if not test.target.startswith(("tests_ring", "tests_storage"))]
-    return tests
-
-
-def hunt(tests):
-    """Which stage and test find what is planted now."""
-    fresh = set()
-    for test in tests:
-        if test.target not in fresh and (built := build([test.target])).returncode != 0:
-            return None, "does not build: " + "\n".join(built.stdout.splitlines()[-15:])
-        fresh.add(test.target)
-        if failed := fails(test.command, test.patience):
-            return test.stage, f"{test.name}: {failed}"
-    return None, "not found"
-
-
-def main():
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--check", action="store_true")
-    parser.add_argument("names", nargs="*")
-    options = parser.parse_args()
-    names = patches(options.names)
-    if options.check:
-        return check(names)
-    copy_tree()
+def build_of_a_copy():
+    source, folder = WORLD / "source", WORLD / "build"
+    listed = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z"], cwd=ROOT, text=True)
+    files = {source / file: ROOT / file for file in listed.split("\0") if (ROOT / file).is_file()}
+    for stale in [path for path in source.rglob("*") if path.is_file() and path not in files]:
+        stale.unlink()
+    for to, of in files.items():
+        if not to.exists() or to.read_bytes() != of.read_bytes():  # else its time stays, and what was built of it
+            to.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(of, to)
     # With precompiled headers a bug in one of them, and its end, would compile every test anew.
-    subprocess.run(["cmake", "-S", SOURCE, "-B", BUILD, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
+    subprocess.run(["cmake", "-S", source, "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
                     "-DCMAKE_CXX_FLAGS_RELEASE=-O1", "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON",
                     "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=20",
                     "-DGYRE_SHARED_FOLDERS=causal;format;ring;core"], check=True, stdout=subprocess.DEVNULL)
-    tests = all_tests()
-    seconds, missed = [], []
-    print(f"{'bug':32}  {'seconds':>7}  {'found by':9}  test", flush=True)
-    for name in names:
-        applied = patch(SOURCE, name)
-        if applied.returncode != 0:
-            sys.exit(f"{name}.patch does not fit: {applied.stdout}")
-        begun = time.monotonic()
+    return folder
+
+
+def failure_of(command, environment, seconds):
+    """What failed, or None: the first case or seed, if the command names it."""
+    with subprocess.Popen(command, env=environment | os.environ, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          errors="replace", start_new_session=True) as process:
         try:
-            stage, by = hunt(reached_by(applied.stdout, tests))
+            output, _ = process.communicate(timeout=seconds)
+        except subprocess.TimeoutExpired:
+            return "hangs"
         finally:
-            patch(SOURCE, name, "--reverse")
-        took = time.monotonic() - begun
-        if stage:
-            seconds.append(took)
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)  # with the nodes that it has started
+    if process.returncode == 0:
+        return None
+    if failed := re.search(r"^(?:\[  FAILED  \]|FAIL:|ERROR:) ([\w./]+)", output, re.MULTILINE):
+        return failed.group(1)
+    if running := re.findall(r"^\[ RUN      \] ([\w./]+)", output, re.MULTILINE):
+        return running[-1]  # an assert ended it
+    return seed.group(0) if (seed := re.search(r"seed \d+", output)) else "fails"
+
+
+class Build:
+    """A folder that CMake has configured, and the tree that it builds."""
+
+    def __init__(self, folder):
+        self.folder = folder.resolve()
+        if not (folder / "build.ninja").exists():
+            sys.exit(f"{folder} is no build folder; cmake --preset makes one")
+        cache = (folder / "CMakeCache.txt").read_text()
+        self.source = pathlib.Path(re.search(r"^CMAKE_HOME_DIRECTORY:INTERNAL=(.*)", cache, re.MULTILINE).group(1))
+        self.ninja("build.ninja")
+        self.targets = set(re.findall(r"^(\w+):", self.ninja("-t", "targets", "all"), re.MULTILINE))
+
+    def ninja(self, *arguments):
+        result = subprocess.run(["ninja", "-C", self.folder, "-j", str(os.cpu_count()), *arguments], capture_output=True, text=True)
+        if result.returncode != 0:
+            raise bugs.Unfit("does not build: " + (result.stdout + result.stderr)[-2000:])
+        return result.stdout
+
+    def program_of(self, name):
+        """In a unity build a test is part of the program of its folder, or of one above."""
+        folders = bugs.sources_of_tests(self.source)[name].relative_to(self.source).parents
+        return next(each for each in [name, *("_".join(folder.parts) for folder in folders), "tests__"] if each in self.targets)
+
+    def run(self, test):
+        """Builds and runs it. Returns what failed, or None."""
+        name, *arguments = test
+        if name == bugs.SIMULATOR:
+            self.ninja(name)
+            stop = ["--fail-fast"] if "--seeds" in arguments else []
+            return failure_of([self.folder / "tests/sim" / name, *arguments, *stop], {}, SIM_SECONDS)
+        if name.startswith("integration_"):
+            self.ninja("gyred", "gyre", "integration_stubs")
+            arguments.append("--failfast")
         else:
-            missed.append(name)
-        print(f"{name:32}  {took:7.1f}  {stage or '-':9}  {by}", flush=True)
-    if seconds:
-        print(f"{len(seconds)} of {len(names)} found, in the median after {statistics.median(seconds):.1f} s with building")
+            self.ninja(self.program_of(name))
+            cases = ":".join(f"{each}:*/{each}/*" for each in arguments)
+            arguments = ["--gtest_fail_fast", *(["--gtest_filter=" + cases] if cases else [])]
+        listed = subprocess.check_output(["ctest", "--test-dir", self.folder, "--show-only=json-v1", "-R", f"^{name}$"])
+        (entry,) = json.loads(listed)["tests"]
+        variables = next((each["value"] for each in entry["properties"] if each["name"] == "ENVIRONMENT"), [])
+        return failure_of([*entry["command"], *arguments], dict(each.split("=", 1) for each in variables), TEST_SECONDS)
+
+    def passing(self, tests):
+        """These tests, the quickest first. A test that fails without a bug would seem to find each, so that ends the run."""
+        def seconds(test):
+            begun = time.monotonic()
+            if failed := self.run(test):
+                sys.exit(f"the tree without any of the bugs fails: {' '.join(test)}: {failed}")
+            return time.monotonic() - begun
+
+        return sorted(tests, key=seconds)
+
+    def other_tests(self):
+        names = [path.stem for folder in UNIT_FOLDERS for path in self.source.glob(f"tests/{folder}/**/*_test.cc")] + MORE_TESTS
+        self.ninja(*{self.program_of(name) for name in names})
+        return self.passing([(name,) for name in names if name not in NOT_THESE] + [(bugs.SIMULATOR, "--seeds", "1:200")])
+
+    def hunt(self, bug, tests, label):
+        """Prints a row of the table. Returns whether one of the tests finds the bug."""
+        begun = time.monotonic()
+        with bugs.planted(bug, self.source):
+            try:
+                found = next((f"{label} {' '.join(test)}: {failed}" for test in tests if (failed := self.run(test))), None)
+                told = found or "MISSED by " + (" ".join(tests[0]) if len(tests) == 1 else "all other tests, too")
+            except bugs.Unfit as error:
+                found, told = None, error
+        print(f"{bug.name:40}  {time.monotonic() - begun:5.0f} s  {told}", flush=True)
+        return bool(found)
+
+
+def read_all(names):
+    fit, unfit = [], []
+    for path in [bugs.HERE / f"{name}.toml" for name in names] or sorted(bugs.HERE.glob("*.toml")):
+        try:
+            fit.append(bugs.read(path, ROOT))
+        except bugs.Unfit as error:
+            unfit.append(f"tests/mutants/{path.name}: {error}")
+    if unfit:
+        sys.exit("\n".join(unfit))
+    return fit
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="tests/mutants/run")
+    parser.add_argument("--check", action="store_true", help="only check that the old texts and the tests are there")
+    parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER", help="use this build, and plant the bugs in its own tree")
+    parser.add_argument("--only-named", action="store_true", help="try no other test when the named one misses a bug")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="default: all")
+    options = parser.parse_args()
+    wanted = read_all(options.names)
+    if options.check:
+        return print(f"{len(wanted)} bugs fit")
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit("stopped"))  # so that the planted bug is taken out
+    build = Build(options.build or build_of_a_copy())
+    build.passing(sorted({bug.test for bug in wanted}))
+    missed = [bug for bug in wanted if not build.hunt(bug, [bug.test], "found by")]
+    if missed and not options.only_named:
+        others = build.other_tests()
+        for bug in missed:
+            build.hunt(bug, [test for test in others if test != bug.test], "found ONLY by")
+    print(f"{len(wanted) - len(missed)} of {len(wanted)} bugs were found by the test that they name")
+    if options.build:
+        print(f"the programs in {options.build} hold bugs until they are built again")
     if missed:
-        sys.exit("not found: " + ", ".join(missed))
+        sys.exit("name another test, or write one, for: " + ", ".join(bug.name for bug in missed))
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except bugs.Unfit as unfit:
+        sys.exit(f"the tree: {unfit}")
