@@ -135,7 +135,7 @@ class Build:
 
 
 def read_all(names):
-    fit, unfit = [], []
+    fit, unfit = [], [f"tests/mutants/{path.name}: a bug is a .toml file; see README.md" for path in bugs.HERE.glob("*.patch")]
     for path in [bugs.HERE / f"{name}.toml" for name in names] or sorted(bugs.HERE.glob("*.toml")):
         try:
             fit.append(bugs.read(path, ROOT))
