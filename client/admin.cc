@@ -52,7 +52,13 @@ NodeStatus NodeOf(const v1::Node& wire) {
           .closed = wire.facts().closed(),
           .given_up = wire.given_up(),
           .layout_vote_lost = wire.facts().layout_vote_lost(),
-          .occupied_bytes = wire.facts().occupied_bytes()};
+          .occupied_bytes = wire.facts().occupied_bytes(),
+          .damaged = wire.facts().damaged(),
+          .damage = wire.facts().damage(),
+          .rebuild_obstacle = wire.facts().rebuild_obstacle(),
+          .damage_met = wire.facts().damage_met(),
+          .rows_healed = wire.facts().rows_healed(),
+          .scrubbed_ms = wire.facts().scrubbed_ms()};
 }
 
 StableCutInfo StableCutOf(const v1::StableCut& wire) {

@@ -247,7 +247,8 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
           },
       .facts =
           [this] {
-            return FactsOfNode(lane_stats_.Read(), disk_, *engine_, state_.layouts(), occupied_.bytes());
+            return FactsOfNode(lane_stats_.Read(), disk_, *engine_, state_.layouts(), occupied_.bytes(),
+                               damage_);
           },
       .log = Log,
       .warn = Warn,

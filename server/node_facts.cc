@@ -9,7 +9,7 @@
 namespace gyre {
 
 NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, Engine& engine,
-                           const Layouts& layouts, uint64_t occupied_bytes) {
+                           const Layouts& layouts, uint64_t occupied_bytes, const StoreDamage& damage) {
   const Engine::Size size = engine.EstimateSize();
   std::map<NodeId, uint64_t> hints_for;
   for (const auto& [node, hints] : *lane.hints) {
@@ -20,6 +20,7 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
   for (const auto& [keyspace, totals] : rows) counted += totals.rows;
   // Until the lane goes by the newest layouts it does not know what they do not give it.
   const bool adopts = lane.steps.stamp != layouts.stamp;
+  const absl::Status found = damage.first();
   NodeFactsValue facts = {.keys = rows.empty() ? size.keys : counted,
                           .keys_exact = !rows.empty() && disk.totals_are_exact(),
                           .bytes = size.bytes,
@@ -34,7 +35,12 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
                           .abstains = lane.abstains,
                           .closed = lane.closed,
                           .version = std::string(kGyredVersion),
-                          .occupied_bytes = occupied_bytes};
+                          .occupied_bytes = occupied_bytes,
+                          .damaged = !found.ok(),
+                          .damage = FitForGossip(std::string(found.message())),
+                          .rebuild_obstacle = FitForGossip(damage.obstacle()),
+                          .damage_met = damage.met(),
+                          .rows_healed = lane.rows_healed};
   for (const LargePartition& partition : disk.largest_partitions())
     facts.partitions.push_back(partition.place);
   if (layouts.view == nullptr) return facts;

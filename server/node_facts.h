@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/core/membership/membership_messages.h"
+#include "server/datadir/store_damage.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/node_numbers.h"
@@ -10,7 +11,7 @@ namespace gyre {
 
 // Cheap enough for every round. Any thread.
 NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, Engine& engine,
-                           const Layouts& layouts, uint64_t occupied_bytes);
+                           const Layouts& layouts, uint64_t occupied_bytes, const StoreDamage& damage);
 
 // OK, or UNAVAILABLE with why the node is not to be counted on yet.
 absl::Status ReadinessOf(const NodeNumbers& lane);

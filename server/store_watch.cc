@@ -47,6 +47,7 @@ bool StoreWatch::WantsNewStart() {
     obstacle = WhoElseAbstains(*view, *parts_.state.known(), parts_.identity.node());
   if (obstacle.empty() && DiskIsFull())
     obstacle = "the disk is too full to take the missing rows: free some space";
+  parts_.damage.SetObstacle(obstacle);
   if (obstacle.empty()) {
     if (!surveyor_.HasFreshSurvey()) return false;
     spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from them",

@@ -15,8 +15,9 @@ bool MayBeARefusal(const Outbox::Reply& reply) {
 
 }  // namespace
 
-std::string RefusalOf(const absl::Status& health) {
-  std::string text(health.message());
+std::string RefusalOf(const absl::Status& health) { return FitForGossip(std::string(health.message())); }
+
+std::string FitForGossip(std::string text) {
   std::ranges::replace_if(
       text, [](char c) { return c < ' ' || c > '~'; }, '?');
   // A long path takes the middle; the system's own words stand near the end.

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
+#include <string>
 #include <utility>
 
 #include "storage/rescue/sst_survey.h"
@@ -30,6 +31,15 @@ class StoreDamage {
   absl::Status first() const {
     const absl::MutexLock lock(&mutex_);
     return first_;
+  }
+  // Why the store is not rebuilt now, as a clause; empty: nothing is in the way.
+  void SetObstacle(std::string obstacle) {
+    const absl::MutexLock lock(&mutex_);
+    obstacle_ = std::move(obstacle);
+  }
+  std::string obstacle() const {
+    const absl::MutexLock lock(&mutex_);
+    return obstacle_;
   }
   // What is known of the SST files of the store that is in use; at first nothing.
   void Surveyed(SstSurvey survey) {
@@ -80,6 +90,7 @@ class StoreDamage {
     const absl::MutexLock lock(&mutex_);
     first_ = absl::OkStatus();
     survey_ = {};
+    obstacle_.clear();
     lost_ = false;
     behind_ = false;
   }
@@ -89,6 +100,7 @@ class StoreDamage {
   mutable absl::Mutex mutex_;
   absl::Status first_ ABSL_GUARDED_BY(mutex_);
   SstSurvey survey_ ABSL_GUARDED_BY(mutex_);
+  std::string obstacle_ ABSL_GUARDED_BY(mutex_);
   bool lost_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t outlived_ ABSL_GUARDED_BY(mutex_) = 0;
   bool behind_ ABSL_GUARDED_BY(mutex_) = false;

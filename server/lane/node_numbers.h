@@ -72,6 +72,7 @@ struct NodeNumbers {
   int64_t clock_offset_ms = 0;  // ahead of the median of the members' clocks
   bool clock_is_off = false;    // by more than clocks may be apart
   uint64_t records_from_the_future = 0;
+  uint64_t rows_healed = 0;  // that this full replica lacked below its cut, and took from another
 
   ConsensusCounters consensus = {};
   bool abstains = false;  // these two as in CatchUp

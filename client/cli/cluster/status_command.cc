@@ -1,5 +1,6 @@
 // cluster status: the members, what is stuck, and the way out.
 #include <CLI/CLI.hpp>
+#include <absl/time/time.h>
 #include <cstdio>
 #include <memory>
 #include <unistd.h>
@@ -40,7 +41,13 @@ Json NodeJson(const NodeStatus& node) {
                {"closed", node.closed},
                {"version", node.version},
                {"given_up", node.given_up},
-               {"layout_vote_lost", node.layout_vote_lost}};
+               {"layout_vote_lost", node.layout_vote_lost},
+               {"damaged", node.damaged},
+               {"damage", node.damage},
+               {"rebuild_obstacle", node.rebuild_obstacle},
+               {"damage_met", node.damage_met},
+               {"rows_healed", node.rows_healed},
+               {"scrubbed_ms", node.scrubbed_ms}};
   if (!node.step.empty()) json["step"] = node.step;
   return json;
 }
@@ -71,6 +78,7 @@ std::string StateText(const NodeStatus& node) {
   std::string text = node.state;
   if (node.member && node.state != "up") text += " " + std::to_string(node.state_ms / 1000) + "s";
   if (!node.step.empty()) text += ", step " + node.step;
+  if (node.damaged) text += ", damaged";
   if (node.filling) text += ", filling";
   if (node.abstains || node.closed) text += node.closed ? ", closed" : ", no vote";
   if (node.layout_vote_lost) text += ", layout vote lost";
@@ -78,6 +86,29 @@ std::string StateText(const NodeStatus& node) {
   if (!node.refuses_writes.empty()) text += ", refuses writes";
   if (node.compactions_stopped) text += ", compactions stopped";
   return text;
+}
+
+void PrintDamage(Session& session, const NodeStatus& node) {
+  const std::string who = "node " + node.id;
+  if (node.damaged) {
+    session.Print(who + " is damaged: " + node.damage + "\n  " +
+                  (node.rebuild_obstacle.empty()
+                       ? "it prepares to rebuild its store"
+                       : "its store is not rebuilt yet, because " + node.rebuild_obstacle));
+  } else if (node.damage_met > 0) {
+    session.Print(who + " found damage, and has rebuilt its store: replace the disk if that happens again");
+  }
+  if (node.rows_healed > 0) {
+    session.Print(who + " lacked rows without an error, and got " + std::to_string(node.rows_healed) +
+                  " back from other replicas: see its log");
+  }
+}
+
+// The day, in UTC.
+std::string ScrubbedText(const NodeStatus& node) {
+  if (node.scrubbed_ms == 0) return "-";
+  return absl::FormatTime("%Y-%m-%d", absl::FromUnixMillis(static_cast<int64_t>(node.scrubbed_ms)),
+                          absl::UTCTimeZone());
 }
 
 void Status(Session& session) {
@@ -107,14 +138,14 @@ void Status(Session& session) {
                 (info->active_layouts > 1 ? "its data moves  " : "") +
                 (info->converged ? "converged" : "not converged"));
   Table rows = {{"NODE", "ADDRESS", "ZONE", "STATE", "TOKENS", "OWNED", "KEYS", "COLLECTIBLE", "BYTES",
-                 "HINTS HELD", "OWED", "OCCUPIED", "VERSION"}};
+                 "HINTS HELD", "OWED", "OCCUPIED", "VERSION", "SCRUBBED"}};
   for (const NodeStatus& node : info->nodes) {
     rows.push_back({node.id, node.address, node.zone.empty() ? "-" : node.zone, StateText(node),
                     std::to_string(node.tokens.size()), Percent(node.owned), KeysText(node),
                     std::to_string(node.collectible), std::to_string(node.bytes),
                     std::to_string(node.hints_held), std::to_string(node.hints_owed),
                     node.occupied_bytes == 0 ? "-" : std::to_string(node.occupied_bytes),
-                    node.version.empty() ? "-" : node.version});
+                    node.version.empty() ? "-" : node.version, ScrubbedText(node)});
   }
   session.Print(rows);
   for (const NodeStatus& node : info->nodes) {
@@ -122,6 +153,7 @@ void Status(Session& session) {
       session.Print("node " + node.id + " was given up: it never joins again");
       continue;
     }
+    PrintDamage(session, node);
     if (!node.refuses_writes.empty())
       session.Print("node " + node.id + " refuses writes: " + node.refuses_writes);
     if (node.closed)

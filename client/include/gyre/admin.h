@@ -50,6 +50,14 @@ struct NodeStatus {
   bool given_up = false;
   bool layout_vote_lost = false;  ///< it lost its store, and may not vote on the next layout yet
   uint64_t occupied_bytes = 0;    ///< of its whole data directory, logs included; 0 of a node before 0.3.0
+  /// Damage was found in the store that it uses, which is not rebuilt yet. A node before 0.4.0 tells neither
+  /// this nor what follows.
+  bool damaged = false;
+  std::string damage = {};            ///< what was found first
+  std::string rebuild_obstacle = {};  ///< why the rebuild waits; empty: it does not
+  uint64_t damage_met = 0;   ///< how often since its process started, also in stores that were rebuilt since
+  uint64_t rows_healed = 0;  ///< that it had lost without an error, and got back, since its process started
+  uint64_t scrubbed_ms = 0;  ///< when its last complete scrub ended, since 1970; 0: this store has had none
 };
 /// A keyspace and its rules.
 struct KeyspaceInfo {

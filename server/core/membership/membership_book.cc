@@ -23,7 +23,8 @@ bool IsNewer(const NodeInfoValue& a, const NodeInfoValue& b) {
 bool IsUsable(const NodeInfoValue& info) {
   const auto fits = [](const std::string& text) { return text.size() <= NodeInfoValue::kTextBytesMax; };
   return info.id && !info.peer_address.empty() && fits(info.peer_address) && fits(info.address) &&
-         fits(info.zone) && fits(info.facts.version) && fits(info.facts.refuses_writes);
+         fits(info.zone) && fits(info.facts.version) && fits(info.facts.refuses_writes) &&
+         fits(info.facts.damage) && fits(info.facts.rebuild_obstacle);
 }
 
 AddressBook::AddressBook(NodeInfoValue self) : self_(self.id) {

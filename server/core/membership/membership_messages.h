@@ -38,7 +38,13 @@ struct NodeFactsValue {
   static constexpr size_t kPartitionsMax = 16;
   std::vector<TokenTotals> partitions = {};  // its largest
   bool layout_vote_lost = false;             // a voter that may not vote about the next layout
-  uint64_t occupied_bytes = 0;  // of its data directory, with logs and stores that were set aside
+  uint64_t occupied_bytes = 0;        // of its data directory, with logs and stores that were set aside
+  bool damaged = false;               // damage was found in the store that it uses, which is not rebuilt yet
+  std::string damage = {};            // what was found first
+  std::string rebuild_obstacle = {};  // why the rebuild waits; empty: it does not
+  uint64_t damage_met = 0;            // how often, since its process started
+  uint64_t rows_healed = 0;           // since then, too
+  uint64_t scrubbed_ms = 0;           // when its last complete scrub ended, since 1970; 0: none has
   bool operator==(const NodeFactsValue&) const = default;
 };
 

@@ -104,7 +104,7 @@ bool IsConverged(const v1::Topology& topology) {
     return !node.member() ||
            (node.state() == v1::Node::UP && facts.layout_epoch() == topology.layout_epoch() &&
             !facts.filling() && !facts.abstains() && !facts.layout_vote_lost() && !facts.dropping() &&
-            facts.hints_held() == 0 && facts.unequal_ranges() == 0);
+            !facts.damaged() && facts.hints_held() == 0 && facts.unequal_ranges() == 0);
   });
 }
 

@@ -87,7 +87,13 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .version = from.facts().version(),
                     .partitions = std::move(partitions),
                     .layout_vote_lost = from.facts().layout_vote_lost(),
-                    .occupied_bytes = from.facts().occupied_bytes()}};
+                    .occupied_bytes = from.facts().occupied_bytes(),
+                    .damaged = from.facts().damaged(),
+                    .damage = from.facts().damage(),
+                    .rebuild_obstacle = from.facts().rebuild_obstacle(),
+                    .damage_met = from.facts().damage_met(),
+                    .rows_healed = from.facts().rows_healed(),
+                    .scrubbed_ms = from.facts().scrubbed_ms()}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -361,6 +367,12 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_closed(from.closed);
   to.set_layout_vote_lost(from.layout_vote_lost);
   to.set_occupied_bytes(from.occupied_bytes);
+  to.set_damaged(from.damaged);
+  to.set_damage(from.damage);
+  to.set_rebuild_obstacle(from.rebuild_obstacle);
+  to.set_damage_met(from.damage_met);
+  to.set_rows_healed(from.rows_healed);
+  to.set_scrubbed_ms(from.scrubbed_ms);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }
