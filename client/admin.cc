@@ -10,6 +10,7 @@
 #include "client/endpoint.h"
 #include "client/wire.h"
 #include "proto/channel.h"
+#include "ring/features.h"
 #include "ring/partition.h"
 #include "ring/token.h"
 
@@ -72,19 +73,18 @@ StableCutInfo StableCutOf(const v1::StableCut& wire) {
 
 // Of the node that is asked, which else would make the keyspace without its rule. One that knows them looks
 // at the others.
-absl::Status CheckKnows(const std::string& what, const v1::Topology& topology) {
+absl::Status CheckKnows(const Feature& needed, const v1::Topology& topology) {
   std::string too_old;
   for (const v1::Node& node : topology.nodes()) {
     if (node.given_up()) continue;
     const std::string& version = node.facts().version();
     const bool asked = node.id() == topology.answered_by();
     if (asked && version.empty()) return absl::UnavailableError("the node has just started; ask again");
-    if (asked && !PredatesPartitions(version)) return absl::OkStatus();
-    if (PredatesPartitions(version))
-      too_old += "node " + node.id() + " at " + node.address() + " runs " + version + "; ";
+    if (asked && !Predates(needed, version)) return absl::OkStatus();
+    if (Predates(needed, version))
+      too_old += WhatItRuns("node " + node.id() + " at " + node.address(), version);
   }
-  return absl::FailedPreconditionError(what + " need version 0.2.0 on every member, but " + too_old +
-                                       "nothing was changed: upgrade those first");
+  return absl::FailedPreconditionError(WhyHeldBack(needed, too_old));
 }
 
 std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
@@ -259,8 +259,8 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
   wire.set_partition_bytes(keyspace.partition_bytes);
   const bool linearizable = keyspace.conflict == "linearizable";
   if (linearizable || PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
-    if (absl::Status known =
-            CheckKnows(linearizable ? "linearizable keyspaces" : "partitions", (*stubs)->reached.topology());
+    if (absl::Status known = CheckKnows(linearizable ? feature::kLinearizable : feature::kPartitions,
+                                        (*stubs)->reached.topology());
         !known.ok())
       return known;
   }

@@ -35,8 +35,4 @@ struct PartitionRule {
   }
 };
 
-// Whether a node of that version would put keys of partitions in the wrong places. By the version and not by
-// a fact of its own, for such nodes hand on by gossip only the facts that they know.
-inline bool PredatesPartitions(std::string_view version) { return version.starts_with("0.1."); }
-
 }  // namespace gyre

@@ -72,10 +72,8 @@ absl::Status ReadinessOf(const NodeNumbers& lane) {
   return absl::OkStatus();
 }
 
-// A member of which nothing is known counts as new. Else a restart while it is down would close partitions
-// that are large already.
 RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterState::Known& known) {
-  if (!AnyMemberRuns02(view, known)) return configured;
+  if (CheckMembersHave(feature::kLargePartitions, view, known).ok()) return configured;
   return {std::min(configured.rows, kLimitsOfRelease02.rows),
           std::min(configured.bytes, kLimitsOfRelease02.bytes)};
 }

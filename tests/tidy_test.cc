@@ -150,6 +150,8 @@ const std::regex kImpure(
 
 const std::regex kInbox("Inbox<Input>");
 
+const std::regex kVersionTest(R"re((starts_with\(|[=!<>]= | [<>] )"\d\.\d+\.\d*")re");
+
 const Ban kBans[] = {
     {"server/core/", kImpure, "the arguments of Step and Tick, and the outbox"},
     {"ring/", kImpure, "arguments"},
@@ -163,6 +165,8 @@ const Ban kBans[] = {
     {"server/rpc/", kInbox, "Lanes"},
     {"server/observe/", kInbox, "Lanes"},
     {"server/gyred", kInbox, "Lanes"},
+    {"server/", kVersionTest, "a row of ring/features.h"},
+    {"client/", kVersionTest, "a row of ring/features.h"},
     // Before RocksDB 10.9 they can wait for ever beside an iterator that ends.
     {"", std::regex("\\b(GetSortedWalFiles|GetLiveFilesStorageInfo|CreateCheckpoint)\\b"),
      "a listing of the directory, as storage/rocks/rocks_logs.cc does"},

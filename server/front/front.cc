@@ -38,40 +38,26 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
       call);
 }
 
-// What a call asks that a node of 0.2 would ignore, and what to do without it.
-struct Novelty {
-  const char* needs = nullptr;
-  const char* instead = nullptr;
-};
-
-Novelty NoveltyOf(const Call& call) {
-  constexpr Novelty kInTime = {"not_after_ms needs", "leave that out"};
+// The newest feature that a call needs of all members; nullptr: none.
+const Feature* FeatureOf(const Call& call) {
   return std::visit(
-      Overloaded{[&](const PutCall& put) -> Novelty {
-                   if (put.bounds != SumBounds{})
-                     return {"the bounds of an add need",
-                             "read the counter and put the sum on the condition of its version"};
-                   if (put.keep_expiry) return {"keep_expiry needs", "read the key and give its expiry"};
-                   return put.not_after_ms != 0 ? kInTime : Novelty{};
-                 },
-                 [&](const DeleteCall& del) { return del.not_after_ms != 0 ? kInTime : Novelty{}; },
-                 [](const GetCall&) { return Novelty{}; },
-                 [](const ScanCall& scan) {
-                   return scan.mark_unsettled ? Novelty{"settled pages need", "get each key of the page"}
-                                              : Novelty{};
-                 }},
+      Overloaded{
+          [](const PutCall& put) {
+            if (put.bounds != SumBounds{}) return &feature::kSumBounds;
+            if (put.keep_expiry) return &feature::kKeepExpiry;
+            return put.not_after_ms != 0 ? &feature::kNotAfter : nullptr;
+          },
+          [](const DeleteCall& del) { return del.not_after_ms != 0 ? &feature::kNotAfter : nullptr; },
+          [](const GetCall&) -> const Feature* { return nullptr; },
+          [](const ScanCall& scan) { return scan.mark_unsettled ? &feature::kSettledPages : nullptr; }},
       call);
 }
 
 absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
-  const Novelty novelty = NoveltyOf(call);
-  if (novelty.needs == nullptr) return absl::OkStatus();
+  const Feature* const needed = FeatureOf(call);
+  if (needed == nullptr) return absl::OkStatus();
   const std::shared_ptr<const View> view = state.view();
-  if (view == nullptr || !AnyMemberRuns02(*view, *state.known())) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      std::string(novelty.needs) +
-      " version 0.3.0 on every member, but one runs 0.2; nothing was changed. Upgrade it, or " +
-      novelty.instead);
+  return view == nullptr ? absl::OkStatus() : CheckMembersHave(*needed, *view, *state.known());
 }
 
 }  // namespace

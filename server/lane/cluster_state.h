@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "ring/features.h"
 #include "server/core/base/time.h"
 #include "server/core/layout/layouts.h"
 #include "server/core/membership/membership_messages.h"
@@ -89,13 +90,17 @@ class ClusterState {
   std::shared_ptr<const Known> known_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const Known>();
 };
 
-// A member of which nothing is known counts as new.
-inline bool AnyMemberRuns02(const View& view, const ClusterState::Known& known) {
-  return std::ranges::any_of(known, [&](const auto& each) {
-    const auto& [node, info] = each;
-    return view.ring.IndexOf(node) >= 0 && !view.layout.GaveUp(node) &&
-           info.facts.version.starts_with("0.2.");
-  });
+// OK, or FAILED_PRECONDITION naming a member that holds the feature back. Members that are down count.
+inline absl::Status CheckMembersHave(const Feature& needed, const View& view,
+                                     const ClusterState::Known& known) {
+  for (const Member& member : view.layout.members) {
+    const auto info = known.find(member.id);
+    const auto version = info == known.end() ? std::string_view() : info->second.facts.version;
+    if (HoldsBack(needed, version) && !view.layout.GaveUp(member.id))
+      return absl::FailedPreconditionError(
+          WhyHeldBack(needed, WhatItRuns("node " + ToString(member.id), version)));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace gyre

@@ -26,6 +26,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::Canonical(input, DecodeSteps, EncodeSteps);
   fuzz::Canonical(input, DecodeAbstention, EncodeAbstention);
   fuzz::Canonical(input, DecodeLeavers, EncodeLeavers);
+  fuzz::Canonical(input, DecodeVersions, EncodeVersions);
   fuzz::Canonical(input, DecodeRound, EncodeRound);
   return 0;
 }

@@ -8,6 +8,7 @@ namespace {
 std::string Meaning(v1::SessionRequest request) {
   request.DiscardUnknownFields();
   request.clear_id();
+  request.clear_level();
   request.clear_timeout_ms();
   if (const v1::PutRequest put = request.put_if(); request.has_put_if()) *request.mutable_put() = put;
   if (const v1::PutRequest put = request.put_keeping(); request.has_put_keeping())

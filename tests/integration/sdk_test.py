@@ -106,9 +106,26 @@ class BesideTheRelease(unittest.TestCase):
             for i in range(12):  # the old node coordinates some of them
                 for words in (["add", f"key{i}", "5", "--highest", "4"], ["put", f"key{i}", "v", "--keep-expiry"]):
                     result = cluster.cli("-k", "exact", *words)
-                    self.assertRegex(result.stderr, "one runs 0.2|older than the client", result)
+                    self.assertRegex(result.stderr, "runs 0.2|older than the client", result)
                     self.assertNotEqual(result.code, 0)
             self.assertEqual(cluster.nodes[0].scan(keyspace="exact"), [])
+            # The others remember its version.
+            for node in reversed(cluster.nodes):
+                node.stop()
+            for node in cluster.nodes[:2]:
+                node.start()
+            cluster.nodes[0].wait_ready()
+            self.assertIn("runs 0.2", cluster.cli("put", "key", "v", "--keep-expiry", nodes=cluster.nodes[:1]).stderr)
+
+
+class Levels(unittest.TestCase):
+    def test_a_call_that_needs_a_later_release_is_refused(self):
+        node = self.enterContext(Cluster(1)).nodes[0]
+        put = kv_pb2.PutRequest(key=b"cart", value=b"milk")
+        (refused,) = node.session([{"put": put, "level": 9001}])
+        self.assertIn("needs version 9.1.0", refused.message)
+        self.assertEqual(node.scan(), [])
+        self.assertEqual([reply.code for reply in node.session([{"put": put, "level": 4}])], [0])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "server/core/layout/layout.h"
+#include "server/settings/config.h"
 #include "tests/server/core/turns.h"
 
 namespace gyre {
@@ -30,6 +31,8 @@ TEST(NodeFacts, OnlyAnotherMemberWithoutItsVoteHoldsUpARebuild) {
   EXPECT_EQ(WhoElseAbstains(*view, known, NodeId{1}),
             "node 0000000000000003 has yet to get back its vote in linearizable keyspaces");
 }
+
+TEST(OwnLevel, IsThatOfThisBuild) { EXPECT_EQ(LevelOf(kGyredVersion), kOwnLevel); }
 
 TEST(PartitionLimits, StayThoseOfRelease02WhileAMemberRunsIt) {
   constexpr RowTotals kConfigured = {.rows = 10'000'000, .bytes = 1 << 20};

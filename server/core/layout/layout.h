@@ -86,10 +86,6 @@ bool HasRegisters(const Layout& layout);
 bool NeedsFormat2(const Layout& layout);
 // Whether it has given up a node, was taken over, or carries on a movement. 0.2 refuses such a layout.
 bool NeedsFormat3(const Layout& layout);
-// Whether a node of this version of the software refuses those.
-inline bool PredatesGiveUp(std::string_view version) {
-  return PredatesPartitions(version) || version.starts_with("0.2.");
-}
 // FAILED_PRECONDITION where a linearizable keyspace would have fewer members than replicas: their number
 // would change without a movement, and majorities of before and after need not meet.
 absl::Status CheckMajorities(const Layout& layout);

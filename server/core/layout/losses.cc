@@ -11,6 +11,7 @@
 #include <tuple>
 #include <utility>
 
+#include "ring/features.h"
 #include "ring/ownership.h"
 #include "ring/replica_ranges.h"
 #include "ring/ring_diff.h"
@@ -60,7 +61,8 @@ std::string WhyBlocked(const Layout& layout, const Nodes& away, const ClusterSta
   if (up.size() < MajorityOf(layout)) return OfVoters(up, layout, "can be reached");
   const Nodes voting = Those(up, [&](NodeId node) { return !statistics.at(node).vote_lost; });
   if (voting.size() >= MajorityOf(layout)) return "";
-  const Nodes old = Those(up, [&](NodeId node) { return PredatesGiveUp(statistics.at(node).version); });
+  const Nodes old =
+      Those(up, [&](NodeId node) { return Predates(feature::kGiveUp, statistics.at(node).version); });
   if (!old.empty())
     return OfVoters(voting, layout, "have their vote") + ". Lost votes return after the upgrade of " +
            NodeNames(old);
@@ -109,13 +111,14 @@ Advice ToReplace(const Nodes& nodes, bool moving) {
 }
 
 absl::Status CheckAllKnowGiveUp(const Nodes& nodes, const ClusterStatistics& statistics) {
-  const Nodes old = Those(nodes, [&](NodeId node) {
-    return IsUp(statistics, node) && PredatesGiveUp(statistics.at(node).version);
-  });
-  if (old.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError("this needs version 0.3.0 on every member that is up, but " +
-                                       NodeName(old.front()) + " runs " + statistics.at(old.front()).version +
-                                       "; nothing was changed: upgrade " + NodeNames(old) + " first");
+  std::string too_old;
+  for (const NodeId node : nodes) {
+    // Membership judges an unknown version, when the change is proposed.
+    if (IsUp(statistics, node) && Predates(feature::kGiveUp, statistics.at(node).version))
+      too_old += WhatItRuns(NodeName(node), statistics.at(node).version);
+  }
+  if (too_old.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(WhyHeldBack(feature::kGiveUp, too_old));
 }
 
 // Fractions of the ring.

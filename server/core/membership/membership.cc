@@ -112,6 +112,11 @@ absl::Status Membership::Load(const std::map<std::string, std::string>& persiste
                 book_.Remember(nodes);
                 return true;
               }),
+      LoadOne(persisted, "versions", DecodeVersions,
+              [&](const std::map<NodeId, std::string>& versions) {
+                for (const auto& [node, version] : versions) book_.RememberVersion(node, version);
+                return true;
+              }),
       LoadOne(persisted, "round", DecodeRound,
               [&](uint64_t round) {
                 round_ = round;

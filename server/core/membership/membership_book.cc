@@ -44,6 +44,14 @@ void AddressBook::Remember(const std::vector<NodeInfoValue>& nodes) {
   }
 }
 
+void AddressBook::RememberVersion(NodeId node, const std::string& version) {
+  const auto known = nodes_.find(node);
+  if (node == self_ || known == nodes_.end() || version.empty() || !known->second.facts.version.empty())
+    return;
+  known->second.facts.version = version;
+  changed_ = true;
+}
+
 // Makes `info` the only one at its peer address. False when somebody else has the better claim to it.
 bool AddressBook::ClearAddress(const NodeInfoValue& info) {
   const auto at_address = [&](const auto& entry) {
@@ -60,12 +68,17 @@ bool AddressBook::ClearAddress(const NodeInfoValue& info) {
 
 void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming) {
   if (!IsUsable(info) || info.id == self_) return;
+  RememberVersion(info.id, info.facts.version);
   const auto known = nodes_.find(info.id);
   if (known == nodes_.end() ? full() : !IsNewer(info, known->second)) return;
   if (forming && !ClearAddress(info)) return;
   const auto [entry, added] = nodes_.try_emplace(info.id);
   changed_ |= added || !SamePlace(entry->second, info);
+  // After a restart, a node of 0.3 tells of the others without their versions.
+  std::string version = info.facts.version.empty() ? entry->second.facts.version : info.facts.version;
+  changed_ |= version != entry->second.facts.version;
   entry->second = info;
+  entry->second.facts.version = std::move(version);
   heard_[info.id] = now;
 }
 

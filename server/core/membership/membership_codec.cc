@@ -28,7 +28,8 @@ enum class Kind : uint8_t {
   kSteps,
   kAbstention,
   kLeavers,
-  kTakeOver
+  kTakeOver,
+  kVersions
 };
 constexpr size_t kStepBytes = 8 + 1;                     // node, step
 constexpr size_t kLeaverBytes = 8 + 1;                   // node, done
@@ -184,6 +185,33 @@ std::string EncodeNodes(const std::vector<NodeInfoValue>& nodes) {
 
 absl::StatusOr<std::vector<NodeInfoValue>> DecodeNodes(std::string_view bytes) {
   return Decode<std::vector<NodeInfoValue>>(Kind::kNodes, "the stored list of nodes", bytes, ReadNodes);
+}
+
+std::string EncodeVersions(const std::map<NodeId, std::string>& versions) {
+  return Encode(Kind::kVersions, [&](ByteWriter& out) {
+    out.Varint(versions.size());
+    for (const auto& [node, version] : versions) {
+      out.Fixed64(node.value);
+      out.LengthPrefixed(version);
+    }
+  });
+}
+
+absl::StatusOr<std::map<NodeId, std::string>> DecodeVersions(std::string_view bytes) {
+  using ByNode = std::map<NodeId, std::string>;
+  return Decode<ByNode>(Kind::kVersions, "the stored list of versions", bytes, [](ByteReader& in) {
+    ByNode versions;
+    const size_t count = in.Count(8 + 1);
+    if (count > AddressBook::kEntriesMax) in.Fail();
+    for (size_t i = 0; i < count && in.ok(); ++i) {
+      const NodeId node{in.Fixed64()};
+      const std::string_view version = in.LengthPrefixed();
+      if (!node || (i > 0 && versions.rbegin()->first >= node)) in.Fail();
+      if (version.size() > NodeInfoValue::kTextBytesMax) in.Fail();
+      versions.emplace(node, version);
+    }
+    return versions;
+  });
 }
 
 std::string EncodeOther(const StoredOther& other) {

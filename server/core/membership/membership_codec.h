@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,10 @@ absl::StatusOr<AcceptorState> DecodeAcceptor(std::string_view bytes);
 // Without heartbeats and facts, which mean nothing in a later life. REQUIRES: sorted by id.
 std::string EncodeNodes(const std::vector<NodeInfoValue>& nodes);
 absl::StatusOr<std::vector<NodeInfoValue>> DecodeNodes(std::string_view bytes);
+
+// The version that each node had last. Apart from the list of nodes, so that 0.3 still reads that.
+std::string EncodeVersions(const std::map<NodeId, std::string>& versions);
+absl::StatusOr<std::map<NodeId, std::string>> DecodeVersions(std::string_view bytes);
 
 // The layout that is active during the movement which the layout of `epoch` began, if one still is.
 struct StoredOther {

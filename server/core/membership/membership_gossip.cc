@@ -47,7 +47,12 @@ void Membership::Gossip(Now now, MembershipOutbox& out) {
   }
   if (book_.TakeChanged()) {
     std::vector<NodeInfoValue> nodes;
-    for (const auto& [id, info] : book_.nodes()) nodes.push_back(info);
+    std::map<NodeId, std::string> versions;
+    for (const auto& [id, info] : book_.nodes()) {
+      nodes.push_back(info);
+      versions.emplace(id, info.facts.version);
+    }
+    out.persists.push_back({MembershipKey("versions"), EncodeVersions(versions), /*decision=*/false});
     out.persists.push_back({MembershipKey("known"), EncodeNodes(nodes), /*decision=*/false});
   }
   if (view()) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/features.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/membership/membership.h"
 #include "server/core/membership/membership_codec.h"
@@ -21,22 +22,18 @@ absl::Status CheckVersions(const View& base, const Layout& next,
                            const std::map<NodeId, NodeInfoValue>& known) {
   if (!NeedsFormat2(next) || next.abort) return absl::OkStatus();
   const bool had = NeedsFormat2(base.layout);
+  const Feature& needed = HasRegisters(next) ? feature::kLinearizable : feature::kPartitions;
   std::string too_old;
   for (const Member& member : next.members) {
     if (had && base.ring.IndexOf(member.id) >= 0) continue;
     const auto info = known.find(member.id);
     const std::string version = info == known.end() ? "" : info->second.facts.version;
-    if (!version.empty() && !PredatesPartitions(version)) continue;
+    if (!HoldsBack(needed, version)) continue;
     too_old +=
-        "node " + ToString(member.id) +
-        (version.empty() ? " has not said its version" : " at " + info->second.address + " runs " + version) +
-        "; ";
+        WhatItRuns(NodeName(member.id) + (version.empty() ? "" : " at " + info->second.address), version);
   }
   if (too_old.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      std::string(HasRegisters(next) ? "linearizable keyspaces" : "partitions") +
-      " need version 0.2.0 on every member, but " + too_old +
-      "nothing was changed: upgrade or start those first");
+  return absl::FailedPreconditionError(WhyHeldBack(needed, too_old));
 }
 
 // A layout of format 3 needs that of the nodes that live. One that is away is upgraded before it returns.
@@ -45,16 +42,15 @@ absl::Status CheckFormat3(const Layouts& layouts, const Layout& next,
   if (!NeedsFormat3(next)) return absl::OkStatus();
   const bool had = NeedsFormat3(layouts.view->layout);
   for (const NodeId node : ParticipantsOf(next, layouts.moving() ? &layouts.other->layout : nullptr)) {
-    if ((had && layouts.HasMember(node)) || detector.Suspects(node)) continue;
+    if (had && layouts.HasMember(node)) continue;
     const auto info = known.find(node);
     const std::string version = info == known.end() ? "" : info->second.facts.version;
-    if (version.empty() ? layouts.HasMember(node) || !std::ranges::binary_search(next.voters, node)
-                        : PredatesGiveUp(version)) {
+    // A voter that is no member, and was never heard of, counts as away.
+    const bool silent_voter =
+        version.empty() && !layouts.HasMember(node) && std::ranges::binary_search(next.voters, node);
+    if (HoldsBack(feature::kGiveUp, version, detector.Suspects(node) || silent_voter))
       return absl::FailedPreconditionError(
-          "a cluster that gives up nodes needs version 0.3.0 on every member, but " + NodeName(node) +
-          (version.empty() ? " has not said its version" : " runs " + version) +
-          "; nothing was changed: upgrade or start it first");
-    }
+          WhyHeldBack(feature::kGiveUp, WhatItRuns(NodeName(node), version)));
   }
   return absl::OkStatus();
 }

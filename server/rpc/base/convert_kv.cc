@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "ring/features.h"
 #include "server/core/coordinator/reason.h"
 #include "storage/format/register_codec.h"
 
@@ -223,6 +224,11 @@ absl::StatusOr<Call> ToCall(v1::RangeRequest&& request) {
 }
 
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
+  if (request.level() > kOwnLevel) {
+    return absl::InvalidArgumentError(
+        "call needs version " + FirstVersionAt(request.level()) +
+        ", and this server is older than the client; nothing was changed. Upgrade it");
+  }
   switch (request.call_case()) {
     case v1::SessionRequest::kPut:
       return ToCall(std::move(*request.mutable_put()));

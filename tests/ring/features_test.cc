@@ -1,0 +1,35 @@
+// Which versions hold a feature back.
+#include "ring/features.h"
+
+#include <gtest/gtest.h>
+
+namespace gyre {
+namespace {
+
+TEST(Features, VersionsAreComparedAsNumbers) {
+  EXPECT_EQ(LevelOf("0.3.17"), 3u);
+  EXPECT_EQ(LevelOf("0.10.0-rc1"), 10u);
+  EXPECT_EQ(LevelOf("1.2"), 1002u);
+  EXPECT_EQ(FirstVersionAt(1002), "1.2.0");
+  for (const char* none : {"", "1", "1.", ".3", "v0.3.0", "0.-3", "0.1000", "99999999999.3"})
+    EXPECT_EQ(LevelOf(none), 0u) << none;
+}
+
+TEST(Features, EachRowDecidesAboutUnknownAndAbsentMembers) {
+  EXPECT_TRUE(HoldsBack(feature::kGiveUp, "0.2.9"));
+  EXPECT_FALSE(HoldsBack(feature::kGiveUp, "0.3.0"));
+  EXPECT_FALSE(HoldsBack(feature::kGiveUp, "0.2.9", /*away=*/true));
+  EXPECT_TRUE(HoldsBack(feature::kKeepExpiry, "0.2.9", /*away=*/true));
+  EXPECT_TRUE(HoldsBack(feature::kPartitions, ""));
+  EXPECT_FALSE(Predates(feature::kPartitions, ""));
+  EXPECT_FALSE(HoldsBack(feature::kKeepExpiry, ""));
+}
+
+TEST(Features, AnErrorNamesTheMembersAndTheWayOut) {
+  EXPECT_EQ(WhyHeldBack(feature::kPartitions, WhatItRuns("A", "0.1.0") + WhatItRuns("B", "")),
+            "partitions need version 0.2.0 on every member, but A runs 0.1.0; B has not said its version; "
+            "nothing was changed. Upgrade or start those first");
+}
+
+}  // namespace
+}  // namespace gyre
