@@ -2,6 +2,7 @@
 #include "client/admin_backup.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "client/admin_stubs.h"
@@ -34,17 +35,20 @@ class Stream final : public NodeBackup {
   absl::Status Begin(uint32_t chunk_rows) {
     v1::BackupRequest request;
     request.mutable_begin()->set_chunk_rows(chunk_rows);
+    request.mutable_begin()->set_takes_mismatches(true);
     v1::BackupReply reply;
     if (!stream_->Write(request) || !stream_->Read(&reply)) return End();
     if (!reply.has_head()) return absl::InternalError("the node began its backup without a head");
     const v1::BackupHead& head = reply.head();
     takes_marks_ = head.takes_marks();
+    checks_sums_ = head.checks_sums();
     head_ = {.node = head.node(),
              .cluster_id = head.cluster_id(),
              .layout_epoch = head.layout_epoch(),
              .stable_cut = head.stable_cut(),
              .keyspaces = {},
              .complete = {}};
+    if (head.has_cut_of_all()) head_.cut_of_all = head.cut_of_all();
     for (const v1::Keyspace& keyspace : head.keyspaces()) head_.keyspaces.push_back(KeyspaceOf(keyspace));
     for (const v1::BackupRange& range : head.complete()) {
       head_.complete.push_back({.keyspace = range.keyspace(), .begin = range.begin(), .end = range.end()});
@@ -95,7 +99,7 @@ class Stream final : public NodeBackup {
       return true;
     }
     v1::BackupReply reply;
-    if (!stream_->Read(&reply)) {
+    if (!ReadPastMismatches(reply)) {
       if (absl::Status status = End(); !status.ok()) return status;
       return false;
     }
@@ -118,10 +122,29 @@ class Stream final : public NodeBackup {
              .content = std::move(*wire.mutable_content()),
              .mark = std::nullopt};
     if (wire.has_mark()) chunk.mark = MarkOf(*wire.mutable_mark());
+    if (chunk.mark && !checks_sums_) chunk.mark->sum.clear();
     return true;
   }
 
+  bool mismatched() const override { return !mismatches_.empty(); }
+
+  bool IsVoid(const BackupMark& mark) const override {
+    const auto keyspace = mismatches_.find(mark.keyspace);
+    if (keyspace == mismatches_.end()) return false;
+    const auto span = keyspace->second.lower_bound(mark.first);
+    return span != keyspace->second.end() && span->second <= mark.next.value_or(UINT64_MAX);
+  }
+
  private:
+  bool ReadPastMismatches(v1::BackupReply& reply) {
+    while (stream_->Read(&reply)) {
+      if (!reply.has_mismatch()) return true;
+      const v1::BackupMismatch& mismatch = reply.mismatch();
+      mismatches_[mismatch.keyspace()].emplace(mismatch.last(), mismatch.first());
+    }
+    return false;
+  }
+
   absl::Status End() {
     if (ended_) return absl::FailedPreconditionError("the backup has ended");
     ended_ = true;
@@ -133,6 +156,9 @@ class Stream final : public NodeBackup {
   const std::unique_ptr<grpc::ClientReaderWriter<v1::BackupRequest, v1::BackupReply>> stream_;
   BackupHead head_;
   bool takes_marks_ = false;
+  bool checks_sums_ = false;
+  // By keyspace, from the last token of each to its first; at most one for each Merkle leaf.
+  std::map<uint32_t, std::map<uint64_t, uint64_t>> mismatches_;
   std::vector<BackupChunk> earlier_;
   v1::BackupSame same_;  // of these, still to be given
   bool asked_ = false;

@@ -32,7 +32,8 @@ struct BackupHead {
   uint64_t layout_epoch = 0;
   uint64_t stable_cut = 0;  // that the node held
   std::vector<KeyspaceInfo> keyspaces;
-  std::vector<BackupRange> complete;  // what it has all rows of, as far as its stable cut reaches
+  std::vector<BackupRange> complete;        // what it has all rows of, as far as its stable cut reaches
+  std::optional<uint64_t> cut_of_all = {};  // that it knew all members to have held; nullopt before 0.4
 };
 // Where a chunk of a node's own rows lies, and by what the node knows the next time that they are as they
 // were.
@@ -68,6 +69,10 @@ class NodeBackup {
   virtual absl::Status SkipUnchanged(std::vector<BackupChunk> earlier) = 0;
   // False at the end of the backup, which then is complete.
   virtual absl::StatusOr<bool> Next(BackupChunk& chunk) = 0;
+  // These two after the end. Whether the node read rows that do not add up to its sums.
+  virtual bool mismatched() const = 0;
+  // Whether that concerns this mark. Its chunk may then lack rows of a replica that has the same sum.
+  virtual bool IsVoid(const BackupMark& mark) const = 0;
 };
 
 }  // namespace sdk_v1

@@ -22,8 +22,13 @@ class MomentSums {
   // Of the rows of all leaves that tokens from `first` to `last` lie in, both included, and perhaps of some
   // leaves beside them. nullopt: it is not known, for a leaf is in doubt.
   std::optional<RowHash> Around(uint32_t keyspace, uint64_t first, uint64_t last) const;
+  // The first and the last token of those that share a sum with `token`.
+  uint64_t FirstAround(uint64_t token) const { return token & ~(tokens_per_group() - 1); }
+  uint64_t LastAround(uint64_t token) const { return token | (tokens_per_group() - 1); }
 
  private:
+  uint64_t tokens_per_group() const { return (UINT64_MAX / kMerkleLeaves + 1) * leaves_per_group_; }
+
   struct Sums {
     std::vector<RowHash> below;  // [i]: of all groups of leaves before i
     LeafSet in_doubt;            // groups

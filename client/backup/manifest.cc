@@ -133,6 +133,8 @@ void TakeNode(const Json& json, Manifest& manifest) {
                          .stable_cut = Number<uint64_t>(Take<std::string>(json, "stable_cut"), 16),
                          .complete = {},
                          .runs = {}};
+  if (json.contains("cut_of_all"))
+    node.cut_of_all = Number<uint64_t>(Take<std::string>(json, "cut_of_all"), 16);
   for (const Json& range : Take<std::vector<Json>>(json, "complete")) {
     node.complete.push_back({.keyspace = Take<uint32_t>(range, "keyspace"),
                              .begin = Number<uint64_t>(Take<std::string>(range, "begin"), 16),
@@ -204,7 +206,9 @@ std::string EncodeManifest(const Manifest& manifest) {
       complete.push_back(
           {{"keyspace", range.keyspace}, {"begin", Hex(range.begin)}, {"end", Hex(range.end)}});
     }
-    add({{"node", node.id}, {"stable_cut", Hex(node.stable_cut)}, {"complete", complete}});
+    Json line = {{"node", node.id}, {"stable_cut", Hex(node.stable_cut)}, {"complete", complete}};
+    if (node.cut_of_all) line["cut_of_all"] = Hex(*node.cut_of_all);
+    add(line);
     for (const Manifest::Run& run : node.runs) {
       Json chunks = Json::array();
       for (const Manifest::Chunk& chunk : run.chunks) {

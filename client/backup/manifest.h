@@ -4,6 +4,7 @@
 
 #include <absl/status/statusor.h>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,7 +32,8 @@ struct Manifest {
     std::string id;
     uint64_t stable_cut = 0;
     std::vector<BackupRange> complete;
-    std::vector<Run> runs;  // by hints_for, each once
+    std::vector<Run> runs;                    // by hints_for, each once
+    std::optional<uint64_t> cut_of_all = {};  // nullopt: the node or the backup is from before 0.4
     bool operator==(const Node&) const = default;
   };
   uint64_t cluster_id = 0;

@@ -8,7 +8,8 @@
 namespace gyre::backup {
 namespace {
 
-constexpr uint8_t kMarksFormat = 1;
+// Format 1 has the same bytes, but nobody compared its sums with the rows of the chunks.
+constexpr uint8_t kMarksFormat = 2;
 constexpr size_t kMarkBytesMin = 1 + 8 + 8 + 1 + 1;
 constexpr size_t kCountBytesMin = kCountIdBytes + 1 + 1;
 

@@ -37,7 +37,7 @@ struct Marks {
 };
 
 std::string EncodeMarks(const Marks& marks);
-// nullopt when it is damaged, or of a later version.
+// nullopt when it is damaged, or of another format.
 std::optional<Marks> DecodeMarks(std::string_view bytes);
 
 }  // namespace gyre::backup

@@ -1,6 +1,7 @@
 // The rows of a backup: a merge of sorted runs.
 #include "client/backup/merged_rows.h"
 
+#include <absl/container/inlined_vector.h>
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -136,44 +137,41 @@ bool MergedRows::AllAgree(uint32_t keyspace, uint64_t token) const {
   return true;
 }
 
-// What the sources of same_ hold of the row, under the cuts that their nodes held; and what those nodes say
-// that should have it and do not.
+// A node erases tombstones only below its cut of all. So a full replica whose cut has reached the cut of all
+// of each other one is *current*: it has seen every delete that they have forgotten. 0 without full replicas.
+uint64_t MergedRows::LowestCurrentCut(uint32_t keyspace, uint64_t token) const {
+  absl::InlinedVector<uint64_t, 8> cuts;
+  uint64_t forgotten = 0;
+  for (size_t place = 0; place < manifest_.nodes.size(); ++place) {
+    if (!IsComplete(place, keyspace, token)) continue;
+    const Manifest::Node& node = manifest_.nodes[place];
+    cuts.push_back(node.stable_cut);
+    forgotten = std::max(forgotten, std::min(node.stable_cut, node.cut_of_all.value_or(UINT64_MAX)));
+  }
+  std::ranges::sort(cuts);
+  return cuts.empty() ? 0 : *std::ranges::lower_bound(cuts, forgotten);
+}
+
+// Current replicas merge by version vectors alone: if one lacks a value that another has, it has lost it.
+// Any other source loses an old value only if all current replicas lack it. One's word is not enough, because
+// that source's vector would then cover the value, and erase it in the merge with the others.
 absl::StatusOr<RecordBytes> MergedRows::MergeNext(const KeyspaceInfo& keyspace, uint64_t token) const {
-  CutRecord merged;
-  std::string_view first;
-  bool has_it = false;
-  std::vector<bool> held(manifest_.nodes.size(), false);
+  CutRecord current = {EmptyRecord(), LowestCurrentCut(keyspace.id, token)};
+  CutRecord behind;
   for (const size_t i : same_) {
     const Source& source = sources_[i];
-    const bool rows = source.run->hints_for.empty();
-    const bool complete = rows && IsComplete(source.place, keyspace.id, token);
-    if (rows) held[source.place] = true;
+    const bool full = source.run->hints_for.empty() && IsComplete(source.place, keyspace.id, token);
+    RecordBytes& merged = full && source.node->stable_cut >= current.cut ? current.record : behind.record;
     const std::string_view record = source.chunk->rows[source.at].record;
-    const uint64_t cut = complete ? source.node->stable_cut : 0;
-    if (has_it && record == first && merged.record != nullptr && *merged.record == first) {
-      merged.cut = std::max(merged.cut, cut);
-      continue;
-    }
-    if (!has_it) first = record;
-    const CutRecord theirs = {std::make_shared<const std::string>(record), cut};
-    if (!has_it) {
-      merged = theirs;
-      has_it = true;
-      continue;
-    }
-    absl::StatusOr<CutRecord> both = MergeAtCuts(merged, theirs, RuleOf(keyspace));
-    if (!both.ok()) return both.status();
-    merged = *std::move(both);
+    if (merged != nullptr && *merged == record) continue;
+    absl::StatusOr<RecordBytes> next = std::make_shared<const std::string>(record);
+    if (merged != nullptr && !IsEmptyRecord(merged)) next = MergeBytes(merged, *next, RuleOf(keyspace));
+    if (!next.ok()) return next.status();
+    merged = *std::move(next);
   }
-  for (size_t node = 0; node < manifest_.nodes.size(); ++node) {
-    if (held[node] || manifest_.nodes[node].stable_cut <= merged.cut) continue;
-    if (!IsComplete(node, keyspace.id, token)) continue;
-    absl::StatusOr<CutRecord> both =
-        MergeAtCuts(merged, {EmptyRecord(), manifest_.nodes[node].stable_cut}, RuleOf(keyspace));
-    if (!both.ok()) return both.status();
-    merged = *std::move(both);
-  }
-  return merged.record;
+  const absl::StatusOr<CutRecord> both = MergeAtCuts(current, behind, RuleOf(keyspace));
+  if (!both.ok()) return both.status();
+  return both->record;
 }
 
 absl::StatusOr<bool> MergedRows::Next(MergedRow& row) {

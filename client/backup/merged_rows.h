@@ -69,6 +69,7 @@ class MergedRows {
   absl::Status Advance(Source& source);
   absl::Status Begin();
   bool IsComplete(size_t node, uint32_t keyspace, uint64_t token) const;
+  uint64_t LowestCurrentCut(uint32_t keyspace, uint64_t token) const;
   bool AllAgree(uint32_t keyspace, uint64_t token) const;
   absl::StatusOr<RecordBytes> MergeNext(const KeyspaceInfo& keyspace, uint64_t token) const;
 

@@ -250,8 +250,11 @@ absl::Status Taking::Fetch(NodeBackup& stream) {
     const auto same = [&](const KeyspaceInfo& other) { return other.id == keyspace.id; };
     if (std::ranges::none_of(manifest_.keyspaces, same)) manifest_.keyspaces.push_back(keyspace);
   }
-  Manifest::Node node = {
-      .id = head.node, .stable_cut = head.stable_cut, .complete = head.complete, .runs = {}};
+  Manifest::Node node = {.id = head.node,
+                         .stable_cut = head.stable_cut,
+                         .complete = head.complete,
+                         .runs = {},
+                         .cut_of_all = head.cut_of_all};
   std::vector<std::string> known;
   known.reserve(there_.size());
   for (const std::string& name : there_) {
@@ -269,6 +272,10 @@ absl::Status Taking::Fetch(NodeBackup& stream) {
     if (!*more) break;
     if (status = Add(std::move(chunk), node); !status.ok()) return About(head.node, status);
   }
+  for (BackupMark& mark : marks_.nodes.back()) {
+    if (stream.IsVoid(mark)) mark.sum.clear();  // so the other replicas read these rows themselves
+  }
+  if (stream.mismatched()) result_.mismatched.push_back(head.node);
   manifest_.nodes.push_back(std::move(node));
   return absl::OkStatus();
 }

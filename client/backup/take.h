@@ -35,6 +35,8 @@ struct TakeResult {
   uint64_t damaged = 0;  // that were there before and were fetched anew
   uint64_t unread = 0;   // chunks of nodes that they did not have to read, for nothing in them had changed
   std::vector<std::string> given_up = {};  // members, by id, that were left out because they never return
+  // Members, by id, whose rows did not add up to their sums. The other replicas were read there.
+  std::vector<std::string> mismatched = {};
 };
 
 // All members that are not given up are asked for their rows of this moment, then these are fetched from one

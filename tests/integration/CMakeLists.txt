@@ -1,6 +1,6 @@
 # Tests of real processes: each *_test.py is one ctest entry of the same name. One runs at a time, for their clusters share the
 # machine's two cores; beside it one of those that wait for most of their time, and look at no clock. They have other ports.
-set(patient accept as_meant backup campaign collect counters documents dynamodb embedded linearizable local machines manual moves package packages
+set(patient accept as_meant backup backup_loss campaign collect counters documents dynamodb embedded linearizable local machines manual moves package packages
     partitions ranges readers references sdk space take_over)
 set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
@@ -38,6 +38,10 @@ target_link_libraries(sdk_contract PRIVATE gyre_client GTest::gmock GTest::gtest
 add_executable(lock_holder sdk/lock_holder.cc)
 target_link_libraries(lock_holder PRIVATE gyre_client)
 gyre_build_fast(sdk_contract lock_holder)
+
+# Makes a silent loss, for backup_loss_test.py.
+add_executable(erase_rows erase_rows.cc)
+target_link_libraries(erase_rows PRIVATE gyre_storage)
 
 # Makes listeners fail, for accept_test.py.
 add_library(failing_accept MODULE failing_accept.cc)

@@ -95,7 +95,7 @@ class Build:
             stop = ["--fail-fast"] if "--seeds" in arguments else []
             return failure_of([self.folder / "tests/sim" / name, *arguments, *stop], {}, SIM_SECONDS)
         if name.startswith("integration_"):
-            self.ninja("gyred", "gyre", "integration_stubs")
+            self.ninja("gyred", "gyre", "integration_stubs", "erase_rows")
             arguments.append("--failfast")
         else:
             self.ninja(self.program_of(name))

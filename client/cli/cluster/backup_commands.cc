@@ -42,7 +42,8 @@ void Backup(Session& session, const BackupFlags& flags) {
                               {"reused", taken->reused},
                               {"damaged", taken->damaged},
                               {"unread", taken->unread},
-                              {"given_up", taken->given_up}});
+                              {"given_up", taken->given_up},
+                              {"mismatched", taken->mismatched}});
   }
   session.Print("backup of " + std::to_string(taken->nodes) + " nodes in " + flags.directory + ": " +
                 std::to_string(taken->keys) + " keys, " + std::to_string(taken->bytes) + " bytes in " +
@@ -50,6 +51,11 @@ void Backup(Session& session, const BackupFlags& flags) {
                 " were there before");
   for (const std::string& node : taken->given_up) {
     session.Print("node " + node + " was given up, and is left out: what only it had is not in this backup");
+  }
+  for (const std::string& node : taken->mismatched) {
+    session.Print("node " + node +
+                  " may have lost rows, which are in this backup only if another replica has them: run gyre "
+                  "node verify");
   }
   if (taken->damaged == 0) return;
   session.Print(std::to_string(taken->damaged) +

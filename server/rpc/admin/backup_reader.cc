@@ -34,18 +34,56 @@ absl::StatusOr<bool> BackupReader::Next(Part& part) {
   if (!begun_) {
     if (absl::Status status = Begin(); !status.ok()) return status;
   }
-  if (!next_) return false;
   part = {};
+  if (beside_) {
+    if (absl::Status status = ReadBeside(part); !status.ok()) return status;
+    return true;
+  }
+  if (!next_) return false;
   if (from_.sums != nullptr && begins_token_) {
     part.same = from_.marks.SameFrom(*from_.sums, keyspace_, *next_);
   }
   if (part.same) {
+    if (tally_) beside_ = {{rest_.begin, RowKeyCeiling(keyspace_, from_.sums->LastAround(*next_))}, next_};
     next_ = part.same->next;
     if (next_) rest_.begin = RowKeyFloor(keyspace_, *next_);
     return true;
   }
+  if (from_.sums != nullptr && !tally_) {
+    tally_.emplace(*from_.sums, keyspace_, *next_);
+    const uint64_t first = from_.sums->FirstAround(*next_);
+    if (first < *next_) beside_ = {{RowKeyFloor(keyspace_, first), RowKeyFloor(keyspace_, *next_)}, {}};
+    return true;
+  }
   if (absl::Status status = Read(part); !status.ok()) return status;
-  return part.rows > 0;
+  if (part.rows == 0) next_.reset();  // the row that a mark promised is lost, with all behind it
+  if (tally_ && !next_) tally_->End(UINT64_MAX, part.mismatches);
+  return true;
+}
+
+absl::Status BackupReader::ReadBeside(Part& part) {
+  std::optional<std::string> rest;
+  absl::Status status = from_.snapshot.Scan(
+      Table::kRows, beside_->rows, [&](std::string_view row_key, std::string_view record) {
+        if (part.bytes_beside >= kChunkBytesEnough) {
+          rest = row_key;
+          return false;
+        }
+        part.bytes_beside += row_key.size() + record.size();
+        tally_->Add(TokenOfRow(row_key), HashRow(row_key, record), part.mismatches);
+        return true;
+      });
+  if (!status.ok()) return status;
+  if (rest) {
+    beside_->rows.begin = *std::move(rest);
+    return status;
+  }
+  if (beside_->ends_tally_at) {
+    tally_->End(*beside_->ends_tally_at, part.mismatches);
+    tally_.reset();
+  }
+  beside_.reset();
+  return status;
 }
 
 absl::Status BackupReader::Read(Part& part) {
@@ -61,6 +99,7 @@ absl::Status BackupReader::Read(Part& part) {
           return false;
         }
         writer.Add(row_key, record);
+        if (tally_) tally_->Add(token, HashRow(row_key, record), part.mismatches);
         last = token;
         return true;
       });

@@ -9,6 +9,7 @@
 
 #include "proto/admin.pb.h"
 #include "server/rpc/admin/backup_marks.h"
+#include "server/rpc/admin/backup_tally.h"
 #include "storage/engine.h"
 #include "storage/moment_sums.h"
 
@@ -25,12 +26,14 @@ class BackupReader {
   // What it is given outlives it.
   BackupReader(const From& from, uint32_t keyspace);
 
-  // Either chunks that were marked and are as they were, or a chunk.
+  // Chunks that were marked and are as they were, or a chunk, or neither: rows were only added up.
   struct Part {
     std::optional<BackupMarks::Same> same;
     std::string content;
     uint64_t rows = 0;
     v1::BackupMark mark;
+    size_t bytes_beside = 0;             // of rows that were only added up; about a chunk's at most
+    BackupTally::Mismatches mismatches;  // they may concern marks of other parts
   };
   // False at the end. Errors as EngineSnapshot.
   absl::StatusOr<bool> Next(Part& part);
@@ -38,6 +41,7 @@ class BackupReader {
  private:
   absl::Status Begin();
   absl::Status Read(Part& part);
+  absl::Status ReadBeside(Part& part);
 
   const From from_;
   const uint32_t keyspace_;
@@ -45,6 +49,13 @@ class BackupReader {
   std::optional<uint64_t> next_;  // token of the next row; nullopt: there is none
   bool begins_token_ = true;      // no row before that has its token
   bool begun_ = false;
+  std::optional<BackupTally> tally_;  // of the chunks that were read since the last ones were skipped
+  // Rows of skipped chunks that share a sum with one that is read, and have yet to be added up.
+  struct Beside {
+    KeyRange rows;
+    std::optional<uint64_t> ends_tally_at;
+  };
+  std::optional<Beside> beside_;
 };
 
 }  // namespace gyre

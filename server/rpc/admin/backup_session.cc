@@ -5,6 +5,7 @@
 #include <absl/time/time.h>
 #include <algorithm>
 #include <optional>
+#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "ring/replica_ranges.h"
@@ -78,12 +79,14 @@ absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
   mine_ = true;
   if (absl::Status status = TakeMoment(); !status.ok()) return status;
   chunk_rows_ = begin.chunk_rows();
+  takes_mismatches_ = begin.takes_mismatches();
   view_ = before.view;
   v1::BackupHead& head = *outgoing_.mutable_head();
   head.set_node(ToString(backend_.self));
   head.set_cluster_id(view_->layout.cluster_id);
   head.set_layout_epoch(view_->layout.epoch);
   head.set_takes_marks(true);
+  head.set_checks_sums(true);
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) FromKeyspace(keyspace, *head.add_keyspaces());
   // What the cut proves about a row that is not there holds of all that this node has as a replica: not while
   // it fills, nor while it fetches what a layout gives it.
@@ -93,6 +96,8 @@ absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
   const Layouts after = backend_.state.layouts();
   if (marks.ok() && full && !before.moving() && !after.moving() && after.view == before.view) {
     head.set_stable_cut(marks->cut);
+    const absl::StatusOr<std::string> stored = snapshot_->Get(Table::kMeta, kMetaCutOfAll);
+    head.set_cut_of_all(stored.ok() ? DecodeCutOfAll(*stored).value_or(CutMarks{}).all : 0);
     FillComplete(*view_, head);
   }
   absl::MutexLock lock(&mutex_);
@@ -170,12 +175,31 @@ absl::Status BackupSession::SendRows() {
       const absl::StatusOr<bool> more = reader.Next(part);
       if (!more.ok()) return more.status();
       if (!*more) break;
-      const absl::Status sent =
-          part.same ? SendSame(*part.same) : SendChunk(std::move(part.content), part.rows, "", &part.mark);
-      if (!sent.ok()) return sent;
+      if (absl::Status sent = SendPart(part); !sent.ok()) return sent;
     }
   }
   return absl::OkStatus();
+}
+
+absl::Status BackupSession::SendPart(BackupReader::Part& part) {
+  for (const v1::BackupMismatch& mismatch : part.mismatches) {
+    if (absl::Status sent = SendMismatch(mismatch); !sent.ok()) return sent;
+  }
+  if (part.same) return SendSame(*part.same);
+  if (part.rows > 0) return SendChunk(std::move(part.content), part.rows, "", &part.mark);
+  if (part.bytes_beside > 0 && !Pace(part.bytes_beside)) return absl::CancelledError("the caller went away");
+  return absl::OkStatus();
+}
+
+absl::Status BackupSession::SendMismatch(const v1::BackupMismatch& mismatch) {
+  const std::string what =
+      "a backup found that the rows of this node do not match their Merkle sums, so it may have lost some; "
+      "run gyre node verify";
+  if (!std::exchange(logged_mismatch_, true)) spdlog::error("{}", what);
+  if (!takes_mismatches_) return absl::DataLossError(what + ", or take the backup with gyre 0.4 or later");
+  if (!WaitToWrite()) return absl::CancelledError("the caller went away");
+  *outgoing_.mutable_mismatch() = mismatch;
+  return Send();
 }
 
 // Those that hold data: an empty one stands for the node's own row.

@@ -41,6 +41,8 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
   void Run(bool requested);
   absl::Status AwaitRequests();
   absl::Status SendRows();
+  absl::Status SendPart(BackupReader::Part& part);
+  absl::Status SendMismatch(const v1::BackupMismatch& mismatch);
   absl::Status SendHints();
   absl::Status SendChunk(std::string content, uint64_t rows, const std::string& hints_for,
                          const v1::BackupMark* mark);
@@ -58,6 +60,8 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
   std::optional<MomentSums> sums_;  // of that moment; nullopt: not known
   std::shared_ptr<const View> view_;
   uint32_t chunk_rows_ = 0;
+  bool takes_mismatches_ = false;
+  bool logged_mismatch_ = false;
   absl::flat_hash_set<std::string> known_;  // SHA-256
   BackupMarks marks_;
   bool begun_ = false;  // the thread runs, or ran

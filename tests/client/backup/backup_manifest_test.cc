@@ -14,7 +14,8 @@ Manifest Sample() {
       {{.id = "00000000000000aa",
         .stable_cut = 0xfedcba9876543210,
         .complete = {{.keyspace = 1, .begin = UINT64_MAX, .end = 5}},
-        .runs = {{.hints_for = "", .chunks = {a, b}}, {.hints_for = "00000000000000cc", .chunks = {a}}}},
+        .runs = {{.hints_for = "", .chunks = {a, b}}, {.hints_for = "00000000000000cc", .chunks = {a}}},
+        .cut_of_all = 0xfedcba9876543200},
        {.id = "00000000000000bb", .stable_cut = 0, .complete = {}, .runs = {}}});
 }
 

@@ -100,6 +100,27 @@ TEST_F(RowsTest, Case1_ACollectedDeleteCoversTheValueOfAReplicaThatMissedIt) {
             dropped);
 }
 
+TEST_F(RowsTest, AMissingRowCountsOnlyAgainstCutsBelowTheCutOfAll) {
+  Manifest manifest = ManifestOf({Node("has", 10, {{{"a", Put(5, "milk")}}}), Node("lacks", 20, {})});
+  manifest.nodes[0].cut_of_all = 10;
+  manifest.nodes[1].cut_of_all = 10;
+  EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {"milk"}}}));
+  manifest.nodes[1].cut_of_all = 11;
+  EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {}}}));
+}
+
+TEST_F(RowsTest, ANodeThatRefillsLosesAValueOnlyIfAllFullReplicasLackIt) {
+  const Record milk = Put(5, "milk");
+  Manifest manifest =
+      ManifestOf({Node("has", 10, {{{"a", milk}}}), Node("lacks", 20, {{{"a", Put(30, "tea", 2)}}}),
+                  Node("refills", 0, {{{"a", milk}, {"b", Put(6, "deleted")}}}, {})});
+  manifest.nodes[0].cut_of_all = 10;
+  manifest.nodes[1].cut_of_all = 10;
+  do {
+    EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {"milk", "tea"}}, {"b", {}}}));
+  } while (std::ranges::next_permutation(manifest.nodes, {}, &Manifest::Node::id).found);
+}
+
 TEST_F(RowsTest, WhatOnlyAHintHoldsIsThere) {
   Manifest::Node holder = Node("n1", 0, {{{"b", Put(1, "b")}}});
   holder.runs.push_back({.hints_for = "n2", .chunks = {Chunk({{"a", Put(2, "a")}, {"b", Put(3, "b2", 2)}})}});

@@ -51,7 +51,7 @@ class BackupReaderTest : public testing::Test {
     const MomentSums sums(store_);
     return ReadAt(*snapshot, with_sums ? &sums : nullptr, earlier);
   }
-  static Chunks ReadAt(EngineSnapshot& snapshot, const MomentSums* sums, const Chunks& earlier) {
+  Chunks ReadAt(EngineSnapshot& snapshot, const MomentSums* sums, const Chunks& earlier) {
     BackupMarks marks;
     for (const Chunk& chunk : earlier) marks.Add(chunk.mark);
     Chunks chunks;
@@ -63,8 +63,10 @@ class BackupReaderTest : public testing::Test {
         const absl::StatusOr<bool> more = reader.Next(part);
         EXPECT_TRUE(more.ok()) << more.status();
         if (!more.ok() || !*more) break;
+        mismatches_.insert(mismatches_.end(), part.mismatches.begin(), part.mismatches.end());
+        EXPECT_LT(part.bytes_beside, 2 * kChunkBytesEnough);
         if (!part.same) {
-          chunks.push_back({part.content, part.rows, part.mark, true});
+          if (part.rows > 0) chunks.push_back({part.content, part.rows, part.mark, true});
           continue;
         }
         for (size_t i = 0; i < part.same->count; ++i) {
@@ -76,6 +78,9 @@ class BackupReaderTest : public testing::Test {
     return chunks;
   }
 
+  void TearDown() override { EXPECT_EQ(mismatches_.size(), 0u) << "a false alarm"; }
+
+  BackupTally::Mismatches mismatches_;  // that the test has not taken
   bool shared_tokens_ =
       false;  // some keys have the token of another: a chunk that one of them ends is always read
   MemoryEngine engine_;
@@ -161,6 +166,54 @@ TEST_F(BackupReaderTest, WhatIsInDoubtIsRead) {
   EXPECT_GT(CountRead(again), 0);
   RecountAll(store_);
   EXPECT_EQ(CountRead(Read(first)), 0);
+}
+
+TEST_F(BackupReaderTest, AChunkThatLacksARowIsNeverLeftWithItsSum) {
+  // Every other leaf has a single row, or several chunks.
+  std::vector<std::string> keys;
+  for (uint64_t leaf = 0; leaf < 14; leaf += 2) {
+    for (uint64_t i = 0; i < (leaf % 4 == 0 ? 1 : 60); ++i)
+      keys.push_back(MakeRowKey(0, (leaf << 48) + i, "key" + std::to_string(keys.size())));
+  }
+  for (const std::string& key : keys) {
+    const RowWrite write{key, nullptr, Bytes("v")};
+    ASSERT_TRUE(store_.Commit({&write, 1}, {}, Durability::kDisk).ok());
+  }
+  const auto behind_the_sums = [&](const std::string& key, const RecordBytes& record) {
+    const EngineWrite write{Table::kRows, key, record};
+    ASSERT_TRUE(engine_.Apply({&write, 1}, Durability::kDisk, {}).ok());
+  };
+  const Chunks whole = Read({});
+  const MomentSums sums(store_);
+  const auto read = [&](const Chunks& earlier) { return ReadAt(**engine_.Snapshot(), &sums, earlier); };
+  std::mt19937_64 random(7);
+  for (const std::string& key : keys) {
+    Chunks some = whole;
+    std::erase_if(some, [&](const Chunk&) { return random() % 2 == 0; });
+    ASSERT_EQ(Contents(read(some)), Contents(whole));
+    ASSERT_EQ(mismatches_.size(), 0u);
+    behind_the_sums(key, nullptr);
+    Chunks lossy = read(some);
+    for (const v1::BackupMismatch& span : std::exchange(mismatches_, {})) {
+      std::erase_if(lossy, [&](const Chunk& chunk) {
+        return chunk.mark.first() <= span.last() &&
+               (!chunk.mark.has_next() || span.first() <= chunk.mark.next());
+      });
+    }
+    behind_the_sums(key, Bytes("v"));  // now it is a healthy replica with the same sums
+    ASSERT_EQ(Contents(read(lossy)), Contents(whole));
+  }
+}
+
+TEST_F(BackupReaderTest, ALargeLeafIsAddedUpInSteps) {
+  for (uint64_t token = 0; token < 100; ++token) {
+    const RowWrite write{MakeRowKey(0, token, "k" + std::to_string(token)), nullptr,
+                         Bytes(std::string(100'000, 'v'))};
+    ASSERT_TRUE(store_.Commit({&write, 1}, {}, Durability::kDisk).ok());
+  }
+  Chunks marked = Read({});
+  marked[marked.size() / 2].mark.clear_sum();
+  EXPECT_EQ(CountRead(Read(marked)), 1);
 }
 
 TEST_F(BackupReaderTest, ManyKeyspacesHaveCoarserSums) {

@@ -1,0 +1,75 @@
+"""Backups while the replica that is read first has lost rows, and its Merkle sums still count them."""
+
+import json
+import os
+import pathlib
+import unittest
+
+from cluster import GYRE, GYRED, Cluster, run, wait_until
+from losing import keys_of, put_keys, said
+from moving import id_of
+
+ERASE_ROWS = os.path.join(os.path.dirname(GYRED), "tests", "integration", "erase_rows")
+KEPT, LOST = 900, 30
+
+
+class SilentLoss(unittest.TestCase):
+    def begin(self, program):
+        self.cluster = Cluster(3)
+        for node in self.cluster.nodes:
+            node.program = program
+        self.enterContext(self.cluster)
+        self.path = os.path.join(self.cluster.directory, "backup")
+        self.sick = min(self.cluster.nodes, key=id_of)
+        self.keys = put_keys(self.sick, "kept", KEPT) | put_keys(self.sick, "lost", LOST)
+        self.sick.stop()
+        erased = run([ERASE_ROWS, os.path.join(self.sick.data_dir, "store"), "lost-"])
+        self.assertEqual((erased.code, erased.stdout), (0, b"%d\n" % LOST), erased)
+        self.cluster.start()
+
+    def try_backup(self, program, path):
+        return run([program, "--endpoints", self.sick.address, "-o", "json", "cluster", "backup", path])
+
+    def backup(self, program=GYRE):
+        result = self.try_backup(program, self.path)
+        self.assertEqual(result.code, 0, result)
+        return json.loads(result.stdout)
+
+    def assert_restores(self):
+        with Cluster(3) as new:
+            said(new, "cluster", "restore", self.path)
+            self.assertEqual(keys_of(new.nodes[0]), self.keys)
+
+    def test_the_other_replicas_are_read(self):
+        self.begin(GYRED)
+        first, second = self.backup(), self.backup()
+        self.assertEqual((first["keys"], second["keys"], first["mismatched"]), (KEPT + LOST, KEPT + LOST, [id_of(self.sick)]))
+        self.assertGreater(second["unread"], 0)
+
+        def has_cuts_of_all():
+            said(self.cluster, "cluster", "repair", "--wait")  # which hurries the cut
+            self.assertEqual(self.backup()["keys"], KEPT + LOST)
+            lines = map(json.loads, pathlib.Path(self.path, "manifest.jsonl").read_text().splitlines())
+            return all(0 < int(line.get("cut_of_all", "0"), 16) <= int(line["stable_cut"], 16) for line in lines if "node" in line)
+
+        wait_until("the manifest has each node's cut of all", has_cuts_of_all, 90)
+        self.assert_restores()
+
+    @unittest.skipUnless({"GYRED_RELEASED", "CLI_RELEASED"} <= set(os.environ), "the gyred and the gyre of 0.3.0 are not named")
+    def test_neither_marks_nor_nodes_of_0_3_are_believed(self):
+        old = os.environ["CLI_RELEASED"]
+        self.begin(os.environ["GYRED_RELEASED"])
+        self.assertLess(self.backup(old)["keys"], KEPT + LOST)
+        self.backup()
+        # Rows, and not keys: those depend on which node of 0.3 has the highest cut.
+        lines = map(json.loads, pathlib.Path(self.path, "manifest.jsonl").read_text().splitlines())
+        rows = [sum(int(chunk.split()[1]) for chunk in line["chunks"]) for line in lines if line.get("hints_for") == ""]
+        self.assertEqual(rows, [KEPT, KEPT + LOST, KEPT + LOST])
+        self.sick.stop()
+        self.sick.program = GYRED
+        self.cluster.start()
+        self.assertIn("do not match their Merkle sums", self.try_backup(old, self.path + "-new").stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
