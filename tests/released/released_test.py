@@ -5,13 +5,24 @@ import json
 import lzma
 import os
 import pathlib
+import re
 import shlex
 import tempfile
 import unittest
 
+import fronts
 import offered
 from cluster import ENVIRONMENT, GYRED, Cluster
 from offered import output, wait_converged
+
+
+def cut_to(then, now):
+    """`now` without the fields that were added since `then`."""
+    if isinstance(then, dict) and isinstance(now, dict):
+        return {name: cut_to(then[name], value) for name, value in now.items() if name in then}
+    if isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
+        return list(map(cut_to, then, now))
+    return now
 
 
 class Release:
@@ -79,6 +90,25 @@ class Release:
             restored = cluster.cli("cluster", "restore", f"{self.scratch}/backup", seconds=120)
             self.assertEqual(restored.code, 0, restored)
             self.assert_holds(cluster, rows)
+
+    def test_tables(self):
+        if not (self.folder / "tables.tar.xz").exists() or not os.path.exists(fronts.PROGRAM):
+            self.skipTest("that release or this build has no gyre-dynamodb")
+        output("tar", "-xf", self.folder / "tables.tar.xz", "-C", self.scratch, "--no-same-owner")
+        expected = json.loads(lzma.decompress((self.folder / "tables.expected.json.xz").read_bytes()))
+        cluster = self.enterContext(Cluster(3, data_dirs=[f"{self.scratch}/node-{i}/data" for i in (1, 2, 3)]))
+        wait_converged(cluster)
+        front = self.enterContext(fronts.Front(cluster))
+        client = fronts.Unsigned(front.port)
+        for operation, request, then in expected["asked"]:
+            code, answer = client.ask(operation, **request)
+            if code != 200:
+                answer = answer["__type"].rpartition("#")[2]
+            elif operation == "Scan":
+                answer = sorted(client.all_items(operation, **request), key=lambda item: json.dumps(item, sort_keys=True))
+            self.assertEqual(cut_to(then, [code, answer]), then, (operation, request))
+        flags = re.findall(r"--[a-z-]+", output(fronts.PROGRAM, "--help").decode())
+        self.assert_kept(expected["offered"], flags + re.findall(r"# TYPE (.+)", front.get("/metrics")[1]), "gyre-dynamodb")
 
 
 class Upgrade(unittest.TestCase):
