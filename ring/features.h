@@ -55,6 +55,10 @@ inline constexpr Feature kNotAfter = {3, Unknown::kPasses, Away::kCounts, "not_a
 inline constexpr Feature kSettledPages = {3, Unknown::kPasses, Away::kCounts, "settled pages need",
                                           "Upgrade it, or get each key of the page"};
 
+// A refill or a rebalance that goes on past rows that a source cannot read.
+inline constexpr Feature kRecoveryPastDamage = {4, Unknown::kPasses, Away::kPasses,
+                                                "a recovery past damage needs", "Upgrade it"};
+
 }  // namespace feature
 
 // 0 unless `version` begins with MAJOR.MINOR, both below 1000.

@@ -29,6 +29,7 @@
 #include "server/observe/partition_watch.h"
 #include "server/observe/slow_log.h"
 #include "server/observe/state_log.h"
+#include "server/rpc/admin/cluster_status.h"
 #include "server/rpc/base/credentials.h"
 #include "server/rpc/peer/peer_links.h"
 #include "server/rpc/peer/teller.h"
@@ -140,6 +141,7 @@ class RunningNode : public Gyred {
  private:
   Access access() const { return Access(certificate_ ? &permissions_ : nullptr); }
   absl::StatusOr<Membership> MakeMembership();
+  NodeFactsValue Facts();
   ControlThread::Hooks MembershipHooks();
   void Joined(const Layouts& layouts);
   void Removed(const std::string& why);
@@ -182,7 +184,8 @@ class RunningNode : public Gyred {
   LaneNetwork network_;
   KeyspaceChores chores_{disk_, {config_.limits.partition_rows, config_.limits.partition_bytes}};
   StoreWatch store_watch_{{identity_, opened_, *engine_, damage_, occupied_, disk_, lane_stats_, state_,
-                           links_, clock_, config_.limits.disk_reserve_bytes}};
+                           [this] { return StatisticsOf(backend_->outlook()); }, clock_,
+                           config_.limits.disk_reserve_bytes}};
   StateLog state_log_;
   std::optional<LaneThread> lane_;
   std::optional<ControlThread> control_;
@@ -231,6 +234,17 @@ absl::StatusOr<Membership> RunningNode::MakeMembership() {
   return membership;
 }
 
+NodeFactsValue RunningNode::Facts() {
+  const Layouts layouts = state_.layouts();
+  NodeFactsValue facts =
+      FactsOfNode(lane_stats_.Read(), disk_, *engine_, layouts, occupied_.bytes(), damage_);
+  facts.rebuilds_next = store_watch_.rebuilds_next();
+  facts.cut_from = links_.CutFrom(layouts);
+  for (std::vector<NodeId>* const nodes : {&facts.cut_from, &facts.awaited_rebuilds})
+    nodes->resize(std::min(nodes->size(), NodeFactsValue::kNodesMax));
+  return facts;
+}
+
 ControlThread::Hooks RunningNode::MembershipHooks() {
   return {
       .tell = [this](const std::string& address,
@@ -245,11 +259,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             chores_.CountPartitions(layouts.view, known);
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
-      .facts =
-          [this] {
-            return FactsOfNode(lane_stats_.Read(), disk_, *engine_, state_.layouts(), occupied_.bytes(),
-                               damage_);
-          },
+      .facts = [this] { return Facts(); },
       .log = Log,
       .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },

@@ -43,6 +43,7 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
                           .rows_healed = lane.rows_healed};
   for (const LargePartition& partition : disk.largest_partitions())
     facts.partitions.push_back(partition.place);
+  facts.awaited_rebuilds = lane.awaited_rebuilds;
   if (layouts.view == nullptr) return facts;
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     if (disk.never_held(keyspace.id)) facts.rows.try_emplace(keyspace.id);
@@ -76,15 +77,6 @@ RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterS
   if (CheckMembersHave(feature::kLargePartitions, view, known).ok()) return configured;
   return {std::min(configured.rows, kLimitsOfRelease02.rows),
           std::min(configured.bytes, kLimitsOfRelease02.bytes)};
-}
-
-std::string WhoElseAbstains(const View& view, const ClusterState::Known& known, NodeId self) {
-  for (const auto& [node, info] : known) {
-    if (node != self && info.facts.abstains && view.ring.IndexOf(node) >= 0 && !view.layout.GaveUp(node)) {
-      return "node " + ToString(node) + " has yet to get back its vote in linearizable keyspaces";
-    }
-  }
-  return {};
 }
 
 }  // namespace gyre

@@ -19,8 +19,4 @@ absl::Status ReadinessOf(const NodeNumbers& lane);
 // `configured`, or less while a member is known to run 0.2: that lists a whole partition to repair one row.
 RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterState::Known& known);
 
-// A second member without a vote could close linearizable keyspaces. A clause that names the first; empty:
-// there is none.
-std::string WhoElseAbstains(const View& view, const ClusterState::Known& known, NodeId self);
-
 }  // namespace gyre

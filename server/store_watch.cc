@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "server/lane/write_limits.h"
-#include "server/node_facts.h"
 #include "storage/format/meta_codec.h"
 
 namespace gyre {
@@ -39,35 +38,29 @@ bool StoreWatch::WantsNewStart() {
   }
   const absl::Status damage = parts_.damage.first();
   if (damage.ok()) return false;
-  const std::shared_ptr<const View> view = parts_.state.view();
+  const Layouts layouts = parts_.state.layouts();
+  const Now now = parts_.clock.Read();
+  // What needs an operator comes first.
   std::string obstacle =
-      ObstacleToRebuild(parts_.opened, view.get(), view != nullptr && AllUp(*view),
-                        RoomToRebuild(parts_.identity, parts_.damage.survey()), parts_.clock.Read().wall_ms);
-  if (obstacle.empty() && view != nullptr)
-    obstacle = WhoElseAbstains(*view, *parts_.state.known(), parts_.identity.node());
+      ObstacleToRebuild(parts_.opened, RoomToRebuild(parts_.identity, parts_.damage.survey()), now.wall_ms);
   if (obstacle.empty() && DiskIsFull())
     obstacle = "the disk is too full to take the missing rows: free some space";
+  if (obstacle.empty())
+    obstacle = ClusterObstacleToRebuild(parts_.identity.node(), layouts, parts_.statistics());
   parts_.damage.SetObstacle(obstacle);
-  if (obstacle.empty()) {
-    if (!surveyor_.HasFreshSurvey()) return false;
+  rebuilds_next_ = obstacle.empty() && surveyor_.HasFreshSurvey();
+  if (notice_.HasRunOut(now.steady, rebuilds_next_, layouts)) {
     spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from them",
                   std::string(damage.message()));
     return true;
   }
-  if (std::exchange(obstacle_, obstacle) != obstacle) {
+  if (!obstacle.empty() && std::exchange(obstacle_, obstacle) != obstacle) {
     spdlog::error(
         "{}: the store is not rebuilt yet, because {}. Writes go on. Until the store is rebuilt, reads get "
         "slower and overwritten values keep their space",
         std::string(damage.message()), obstacle);
   }
   return false;
-}
-
-bool StoreWatch::AllUp(const View& view) const {
-  return std::ranges::all_of(view.layout.members, [&](const Member& member) {
-    return member.id == parts_.identity.node() || view.layout.GaveUp(member.id) ||
-           parts_.links.LivenessOf(member.id).state == Liveness::State::kUp;
-  });
 }
 
 bool StoreWatch::DiskIsFull() const {

@@ -2,14 +2,18 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <atomic>
+#include <functional>
 #include <string>
+#include <utility>
 
+#include "server/core/layout/rebuild.h"
 #include "server/datadir/node_store.h"
 #include "server/datadir/occupied_space.h"
 #include "server/datadir/surveyor.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
-#include "server/rpc/peer/peer_links.h"
+#include "server/lane/node_numbers.h"
 
 namespace gyre {
 
@@ -26,14 +30,16 @@ class StoreWatch {
     const CommitThread& disk;
     const LaneStats& lane_stats;
     const ClusterState& state;
-    const PeerLinks& links;
+    std::function<ClusterStatistics()> statistics;
     Clock& clock;
     uint64_t disk_reserve_bytes = 0;
   };
-  explicit StoreWatch(const Parts& parts) : parts_(parts) {}
+  explicit StoreWatch(Parts parts) : parts_(std::move(parts)) {}
 
   // As Gyred::WantsNewStart.
   bool WantsNewStart();
+  // For gossip. Any thread.
+  bool rebuilds_next() const { return rebuilds_next_; }
   // DATA_LOSS once WantsNewStart has found the store gone, and no other replica to refill it from.
   const absl::Status& end() const { return end_; }
   // Removes the damaged store of an earlier start, when the new one is full or needs the room.
@@ -41,12 +47,13 @@ class StoreWatch {
 
  private:
   bool StoreIsLost();
-  bool AllUp(const View& view) const;
   bool DiskIsFull() const;
 
   const Parts parts_;
   Surveyor surveyor_{parts_.identity.store_dir(), parts_.damage};
   std::string obstacle_;  // to rebuilding a damaged store, as last told
+  RebuildNotice notice_;
+  std::atomic<bool> rebuilds_next_ = false;
   absl::Status end_;
 };
 

@@ -138,7 +138,7 @@ void Node::NoticeMoved(const Turn& turn) {
     if (dropper_.Owns(end.id)) {
       dropper_.ErrandEnded(turn, end.id, end.ok);
     } else if (catch_up_.Owns(end.id)) {
-      catch_up_.ErrandEnded(turn, end.ok);
+      catch_up_.ErrandEnded(turn, end);
     } else {
       movement_.ErrandEnded(turn, end.id, end.ok);
     }
@@ -171,6 +171,13 @@ LaneSteps Node::steps() const {
           .filling = exchange_.filling(),
           .unchecked = unchecked_,
           .older_copy = older_copy_};
+}
+
+std::vector<NodeId> Node::awaited_rebuilds() const {
+  if (movement_.synced() && catch_up_.synced() && !exchange_.filling() && !catch_up_.abstains()) return {};
+  std::set<NodeId> nodes = exchange_.awaited_rebuilds();
+  if (moved_.met_own_damage()) nodes.insert(config_.self);
+  return {nodes.begin(), nodes.end()};
 }
 
 // Hints, or calls from before the newest layout, which may leave some.

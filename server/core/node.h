@@ -85,6 +85,9 @@ class Node {
   bool confirmed() const { return layouts_.confirmed && !unchecked_ && !older_copy_; }
   // What this node has done about its layouts.
   LaneSteps steps() const;
+  // Sorted. This node cannot end its refill, or its part of a rebalance, until these nodes have rebuilt their
+  // damaged stores. It may be one of them.
+  std::vector<NodeId> awaited_rebuilds() const;
 
  private:
   static constexpr size_t kAheadMax = 1024;

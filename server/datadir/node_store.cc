@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/layout/layout_line.h"
+#include "server/core/layout/rebuild.h"
 #include "server/core/membership/membership.h"
 #include "server/datadir/files.h"
 #include "server/lane/answers.h"
@@ -317,14 +317,6 @@ absl::Status ClearPlace(const Identity& identity) {
 
 }  // namespace
 
-std::string NoOtherReplica(const View& view) {
-  for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
-    if (std::min<size_t>(static_cast<size_t>(keyspace.n), RemainingOf(view.layout).size()) > 1) continue;
-    return "keyspace '" + keyspace.name + "' has no second replica to fill from";
-  }
-  return "";
-}
-
 absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
                                         absl::FunctionRef<bool()> go_on, const RocksOptions& options) {
   for (const char* const left_over : {kDiscarded, kReading}) {
@@ -385,15 +377,11 @@ DiskRoom RoomToRebuild(const Identity& identity, const SstSurvey& survey) {
   return RoomFor(identity.store_dir(), survey);
 }
 
-std::string ObstacleToRebuild(const NodeStore& store, const View* view, bool all_up, const DiskRoom& room,
-                              uint64_t wall_ms) {
-  if (view == nullptr) return "this node belongs to no cluster yet";
-  if (std::string obstacle = NoOtherReplica(*view); !obstacle.empty()) return obstacle;
+std::string ObstacleToRebuild(const NodeStore& store, const DiskRoom& room, uint64_t wall_ms) {
   if (store.set_aside) return "this node still fills after the store was rebuilt, so the disk may be failing";
   if (wall_ms < store.rebuilt_ms + kRebuildEveryMs && store.rebuilt_ms < wall_ms + kRebuildEveryMs) {
     return "it was rebuilt less than an hour ago, so the disk may be failing";
   }
-  if (!all_up) return "a member is away, without which this node could not become full again";
   return NoRoom(room);
 }
 

@@ -45,13 +45,9 @@ struct DiskRoom {
 // As far as `survey` tells. Reads the directory of the store, and no file of it.
 DiskRoom RoomToRebuild(const Identity& identity, const SstSurvey& survey);
 
-// Why rows that are lost here are lost; empty: others have them, too.
-std::string NoOtherReplica(const View& view);
-
-// Why a store that was found damaged must not be rebuilt now; empty: it may be. `view`: nullptr before the
-// cluster has formed. `all_up`: so are all other members.
-std::string ObstacleToRebuild(const NodeStore& store, const View* view, bool all_up, const DiskRoom& room,
-                              uint64_t wall_ms);
+// Why this node's disk does not allow a rebuild now; empty: it does. The cluster has a say, too
+// (server/core/layout/rebuild.h).
+std::string ObstacleToRebuild(const NodeStore& store, const DiskRoom& room, uint64_t wall_ms);
 
 // Removes what was set aside. To be called once the node is durably full, or cannot get there for lack of
 // room.

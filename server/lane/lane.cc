@@ -232,6 +232,7 @@ void Lane::Publish(Now now) {
   numbers_.confirmed = node_.confirmed();
   numbers_.abstains = node_.catch_up().abstains();
   numbers_.closed = node_.catch_up().closed();
+  numbers_.awaited_rebuilds = node_.awaited_rebuilds();
   numbers_.consensus = node_.consensus();
   numbers_.filling = exchange.filling();
   numbers_.dropping = !node_.dropper().done();

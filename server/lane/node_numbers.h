@@ -77,6 +77,7 @@ struct NodeNumbers {
   ConsensusCounters consensus = {};
   bool abstains = false;  // these two as in CatchUp
   bool closed = false;
+  std::vector<NodeId> awaited_rebuilds = {};  // as in Node; nearly always empty
 
   uint64_t move_bytes_received = 0;
   uint64_t move_keys_received = 0;

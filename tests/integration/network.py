@@ -76,6 +76,10 @@ class Network:
             ways += [(b, a) for a, b in ways]
         self._drop([f"ip saddr {self.address(a)} ip daddr {self.address(b)}" for a, b in ways])
 
+    def block(self, one, other, port):
+        """As a firewall would: host `one` cannot use this port of host `other`. Connections the other way work."""
+        self._drop([f"ip saddr {self.address(one)} ip daddr {self.address(other)} tcp dport {port}"])
+
     def lose(self, percent):
         """Of the packets between hosts so many are lost, at random."""
         self._drop([f"ip saddr 10.77.0.0/24 numgen random mod 100 < {percent}"])

@@ -20,18 +20,6 @@ TEST(NodeFacts, ANodeWithoutItsVoteIsNotReady) {
   EXPECT_TRUE(ReadinessOf(lane).ok());
 }
 
-TEST(NodeFacts, OnlyAnotherMemberWithoutItsVoteHoldsUpARebuild) {
-  const auto view = *MakeView(FirstLayout({{NodeId{1}}, {NodeId{2}}, {NodeId{3}}}));
-  ClusterState::Known known;
-  known[NodeId{1}].facts.abstains = true;
-  known[NodeId{2}].facts.abstains = false;
-  known[NodeId{4}].facts.abstains = true;
-  EXPECT_EQ(WhoElseAbstains(*view, known, NodeId{1}), "");
-  known[NodeId{3}].facts.abstains = true;
-  EXPECT_EQ(WhoElseAbstains(*view, known, NodeId{1}),
-            "node 0000000000000003 has yet to get back its vote in linearizable keyspaces");
-}
-
 TEST(OwnLevel, IsThatOfThisBuild) { EXPECT_EQ(LevelOf(kGyredVersion), kOwnLevel); }
 
 TEST(PartitionLimits, StayThoseOfRelease02WhileAMemberRunsIt) {

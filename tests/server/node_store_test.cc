@@ -362,25 +362,18 @@ TEST_F(NodeStoreTest, AStoreOfAnotherNodeIsNotSalvaged) {
 TEST(ObstacleToRebuildTest, EachHasItsOwnWords) {
   constexpr uint64_t kNow = 1'700'000'000'000;
   constexpr uint64_t kHour = 3'600'000;
-  const std::shared_ptr<const View> view = ThreeNodes();
   const NodeStore store;
   constexpr DiskRoom kRoom = {.needed_bytes = 1, .free_bytes = 1};
-  EXPECT_EQ(ObstacleToRebuild(store, view.get(), true, kRoom, kNow), "");
-  EXPECT_THAT(ObstacleToRebuild(store, nullptr, true, kRoom, kNow), HasSubstr("no cluster"));
-  EXPECT_THAT(ObstacleToRebuild(store, view.get(), false, kRoom, kNow), HasSubstr("away"));
-  Layout layout = view->layout;
-  layout.keyspaces[0].n = 1;
-  EXPECT_THAT(ObstacleToRebuild(store, MakeView(layout)->get(), true, kRoom, kNow),
-              HasSubstr("no second replica"));
-  EXPECT_EQ(ObstacleToRebuild(store, view.get(), true, {(700 << 20) + 1, 700 << 20}, kNow),
+  EXPECT_EQ(ObstacleToRebuild(store, kRoom, kNow), "");
+  EXPECT_EQ(ObstacleToRebuild(store, {(700 << 20) + 1, 700 << 20}, kNow),
             "the disk has no room for a second store beside it, which may take 768 MiB: free some space");
   NodeStore filling;
   filling.set_aside = true;
-  EXPECT_THAT(ObstacleToRebuild(filling, view.get(), true, kRoom, kNow), HasSubstr("still fills"));
+  EXPECT_THAT(ObstacleToRebuild(filling, kRoom, kNow), HasSubstr("still fills"));
   NodeStore rebuilt;
   for (const auto& [ago, allowed] : {std::pair(kHour - 1, false), {kHour, true}, {-kHour + 1, false}}) {
     rebuilt.rebuilt_ms = kNow - ago;
-    EXPECT_EQ(ObstacleToRebuild(rebuilt, view.get(), true, kRoom, kNow).empty(), allowed) << ago;
+    EXPECT_EQ(ObstacleToRebuild(rebuilt, kRoom, kNow).empty(), allowed) << ago;
   }
 }
 

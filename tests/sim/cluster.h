@@ -81,7 +81,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // A node that was given up runs again, though no client gets to it.
   void Haunt(NodeId node);
   // What `gyre cluster status` at that node rests on. REQUIRES: it runs, and has a layout.
-  ClusterStatistics StatisticsAt(const SimNode& node);
+  ClusterStatistics StatisticsAt(SimNode& node);
   SimControl& Control(const SimNode& node) { return *controls_[IndexOf(node.id())]; }
   // Keyspaces of which an operator was told that they may lose writes.
   std::set<uint32_t>& told() { return told_; }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/core/layout/layout_line.h"
+#include "server/core/membership/cluster_statistics.h"
 #include "tests/sim/cluster.h"
 
 namespace gyre::sim {
@@ -238,20 +239,16 @@ void Cluster::Haunt(NodeId node) {
 }
 
 // As the real node has it: a member is up by link and heartbeat, another node by when it was last heard of.
-ClusterStatistics Cluster::StatisticsAt(const SimNode& node) {
+ClusterStatistics Cluster::StatisticsAt(SimNode& node) {
   const Membership& membership = Control(node).membership();
-  ClusterStatistics statistics;
-  for (const auto& [id, info] : membership.known()) {
+  return StatisticsFrom(membership.layouts(), membership.known(), membership.steps(), [&](NodeId id) {
     const std::optional<Micros> heard = membership.last_heard(id);
     const bool linked = link(IndexOf(node.id()), IndexOf(id)).believed;
-    const bool up = id == node.id() || (linked && heard && !membership.detector().Suspects(id));
-    statistics[id] = {.up = up && !membership.layouts().GaveUp(id),
-                      .filling = info.facts.filling,
-                      .vote_lost = info.facts.layout_vote_lost,
-                      .closed = info.facts.closed,
-                      .version = info.facts.version};
-  }
-  return statistics;
+    const bool suspected = membership.detector().Suspects(id);
+    return Sight{.up = id == node.id() || (linked && heard && !suspected),
+                 .suspected = suspected,
+                 .silent_for = heard ? std::optional(node.Time().steady - *heard) : std::nullopt};
+  });
 }
 
 }  // namespace gyre::sim

@@ -39,6 +39,8 @@ void Operator::Look() {
       case Advice::Kind::kAcceptLoss:
         for (const NodeId node : advice.nodes) cluster_.AcceptLoss(node);
         break;
+      case Advice::Kind::kRestoreLink:  // the weather does that
+        break;
       case Advice::Kind::kReplace:
         if (Replace(at, advice, statistics)) return;
         break;

@@ -97,8 +97,8 @@ struct Leaver {
 };
 /// One step of the way out of a lasting loss. Take it only if the nodes that are down will not come back.
 struct Advice {
-  std::string kind =
-      {};  ///< "take-over", "give-up", "accept-loss" or "replace"; later versions may add kinds
+  std::string kind = {};  ///< "take-over", "give-up", "accept-loss", "replace" or "restore-link"; later
+                          ///< versions may add kinds
   std::vector<std::string> nodes =
       {};                    ///< ids: of a take-over those to keep, otherwise those that it is about
   std::string problem = {};  ///< sentences

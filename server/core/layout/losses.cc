@@ -15,6 +15,7 @@
 #include "ring/ownership.h"
 #include "ring/replica_ranges.h"
 #include "ring/ring_diff.h"
+#include "server/core/layout/cut_links.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/needed.h"
 
@@ -249,6 +250,8 @@ std::string_view NameOf(Advice::Kind kind) {
       return "accept-loss";
     case Advice::Kind::kReplace:
       return "replace";
+    case Advice::Kind::kRestoreLink:
+      return "restore-link";
   }
   return "?";
 }
@@ -264,8 +267,10 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   const Nodes up = Those(participants, std::not_fn(is_away));
   Nodes awaited;
   std::ranges::set_union(diagnosis.away, Those(layouts.leaving, is_away), std::back_inserter(awaited));
+  std::erase_if(awaited, [&](NodeId node) { return IsAlive(statistics, node); });
   if (taking_over || VotersUp(layout, statistics).size() < MajorityOf(layout)) {
-    if (!up.empty()) diagnosis.advice.push_back(ToTakeOver(up, diagnosis.layout_blocked));
+    if (!up.empty() && CheckNoneIsCutOff(participants, statistics).ok())
+      diagnosis.advice.push_back(ToTakeOver(up, diagnosis.layout_blocked));
   } else if (!awaited.empty()) {
     diagnosis.advice.push_back(ToGiveUp(awaited));
   }
@@ -273,6 +278,7 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   if (!closed.empty()) diagnosis.advice.push_back(ToAcceptLoss(closed));
   const Nodes to_replace = Those(MembersOf(layout), [&](NodeId node) { return layout.GaveUp(node); });
   if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts.moving()));
+  if (std::optional<Advice> links = ToRestoreLinks(statistics)) diagnosis.advice.push_back(*std::move(links));
   return diagnosis;
 }
 
@@ -293,8 +299,10 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
         " is up, and nothing was changed. Take it out by gyre cluster plan --remove, which "
         "loses nothing; or stop it for good, and then give it up");
   }
+  if (absl::Status status = CheckNoneIsCutOff(nodes, statistics); !status.ok()) return status;
   const Nodes voters = Those(VotersUp(layout, statistics), [&](NodeId node) { return !IsIn(nodes, node); });
   if (voters.size() < MajorityOf(layout)) {
+    if (absl::Status status = CheckNoneIsCutOff(participants, statistics); !status.ok()) return status;
     const Nodes up = Those(participants, [&](NodeId node) { return IsUp(statistics, node); });
     return absl::FailedPreconditionError(
         OfVoters(voters, layout, "can be reached") +
@@ -309,6 +317,7 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
                                       const ClusterStatistics& statistics) {
   if (kept.empty()) return absl::InvalidArgumentError("no node is kept; name all members that are up");
   const Nodes participants = ParticipantsIn(layouts);
+  if (absl::Status status = CheckNoneIsCutOff(participants, statistics); !status.ok()) return status;
   for (const NodeId node : kept) {
     if (!IsIn(participants, node)) {
       return absl::InvalidArgumentError(
@@ -350,6 +359,8 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
 std::vector<std::string> ObstaclesTo(const View& base, const View& next, const Nodes& forced,
                                      const ClusterStatistics& statistics) {
   const Layout& layout = base.layout;
+  if (const absl::Status status = CheckNoneIsCutOff(MembersOf(layout), statistics); !status.ok())
+    return {std::string(status.message())};
   if (const Nodes voters = VotersUp(layout, statistics); voters.size() < MajorityOf(layout)) {
     const Nodes up = Those(RemainingOf(layout), [&](NodeId node) { return IsUp(statistics, node); });
     return {OfVoters(voters, layout, "can be reached") +

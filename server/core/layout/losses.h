@@ -16,7 +16,7 @@
 namespace gyre {
 
 struct Advice {
-  enum class Kind : uint8_t { kTakeOver, kGiveUp, kAcceptLoss, kReplace };
+  enum class Kind : uint8_t { kTakeOver, kGiveUp, kAcceptLoss, kReplace, kRestoreLink };
   Kind kind = Kind::kGiveUp;
   std::vector<NodeId> nodes;  // sorted; of a take-over those to keep, otherwise those that it is about
   std::string problem;
@@ -44,14 +44,14 @@ struct Farewell {
   std::vector<std::string> warnings;
 };
 
-// INVALID_ARGUMENT: no node is named, or one never was a member. FAILED_PRECONDITION: one of them is up, no
+// INVALID_ARGUMENT: no node is named, or one never was a member. FAILED_PRECONDITION: one of them runs, no
 // majority of the voters would be left, or a member that is up runs a version that cannot give up.
 // REQUIRES: layouts.view; `nodes` is sorted.
 absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const std::vector<NodeId>& nodes,
                                     const ClusterStatistics& statistics);
 
 // INVALID_ARGUMENT: a kept node is no member. FAILED_PRECONDITION: a kept node is not up, is given up or runs
-// a version that cannot take over; a member that is up is not kept. REQUIRES: layouts.view; `kept` is sorted.
+// a version that cannot take over; a member that runs is not kept. REQUIRES: layouts.view; `kept` is sorted.
 absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const std::vector<NodeId>& kept,
                                       const ClusterStatistics& statistics);
 

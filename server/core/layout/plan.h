@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "ring/ring.h"
-#include "server/core/layout/layout.h"
+#include "server/core/layout/layouts.h"
 #include "storage/format/row_totals.h"
 
 namespace gyre {
@@ -72,11 +72,22 @@ struct NodeStatistics {
   bool vote_lost = false;                    // it may not vote about the next layout
   bool closed = false;                       // its linearizable keys wait for an accepted loss
   std::string version = {};                  // of its software
+  bool cut_off = false;                      // it is not up for this node, but its heartbeat advances
+  std::vector<NodeId> cut_from = {};         // this and the next three as in NodeFactsValue
+  bool abstains = false;
+  bool rebuilds_next = false;
+  std::vector<NodeId> awaited_rebuilds = {};
+  MoveStep step = MoveStep::kNone;  // in the rebalance that is under way
 };
 using ClusterStatistics = std::map<NodeId, NodeStatistics>;  // a node that is not in it is down
 inline bool IsUp(const ClusterStatistics& statistics, NodeId node) {
   const auto found = statistics.find(node);
   return found != statistics.end() && found->second.up;
+}
+// Some member that this node can reach hears it.
+inline bool IsAlive(const ClusterStatistics& statistics, NodeId node) {
+  const auto found = statistics.find(node);
+  return found != statistics.end() && (found->second.up || found->second.cut_off);
 }
 
 // The largest share that a member has of what all have, over its share by weight: 1 is even.

@@ -45,6 +45,10 @@ struct NodeFactsValue {
   uint64_t damage_met = 0;            // how often, since its process started
   uint64_t rows_healed = 0;           // since then, too
   uint64_t scrubbed_ms = 0;           // when its last complete scrub ended, since 1970; 0: none has
+  static constexpr size_t kNodesMax = 16;     // in each of the two lists
+  std::vector<NodeId> cut_from = {};          // members that it hears, but has no link with
+  std::vector<NodeId> awaited_rebuilds = {};  // as Node says
+  bool rebuilds_next = false;                 // it is about to rebuild its damaged store (layout/rebuild.h)
   bool operator==(const NodeFactsValue&) const = default;
 };
 

@@ -125,6 +125,7 @@ bool CatchUp::IsMet(const Duty& duty) {
 // A member that is away is expected back, unless it is given up; one that leaves may be dead.
 bool CatchUp::IsHopeless(const Turn& turn, const Duty& duty) {
   const auto may_vote = [&](NodeId node) {
+    if (duty.unreadable.contains(node)) return false;
     return peers_[node].answer ? IsSource(duty, node)
                                : turn.view()->ring.IndexOf(node) >= 0 && !turn.layouts.GaveUp(node);
   };
@@ -144,6 +145,7 @@ bool CatchUp::CompareNext(const Turn& turn) {
     for (const NodeId node : duty.others) {
       if (!IsSource(duty, node) || IsAmong(duty.compared, node)) continue;
       errand_ = {parts_.dropper.NewOp(), node, duty.keyspace, duty.range};
+      errand_->skips_unreadable = duty.loss_accepted;
       parts_.exchange.Ask(turn, *errand_);
       return true;
     }
@@ -151,14 +153,18 @@ bool CatchUp::CompareNext(const Turn& turn) {
   return false;
 }
 
-void CatchUp::ErrandEnded(const Turn& turn, bool ok) {
+void CatchUp::ErrandEnded(const Turn& turn, const Exchange::ErrandEnd& end) {
   const NodeId node = std::exchange(errand_, std::nullopt)->peer;
   Duty& duty = duties_[errand_duty_];
-  if (!ok) {
+  if (!end.ok) {
+    if (end.unreadable) duty.unreadable.insert(node);
     std::ranges::rotate(duty.others, duty.others.begin() + 1);  // another may do
+    // The other ranges come first, so that one accepted loss covers all that are damaged.
+    std::ranges::rotate(duties_, duties_.begin() + static_cast<ptrdiff_t>(errand_duty_) + 1);
     advance_at_ = turn.now.steady + kRetryAfter;
     return;
   }
+  duty.unreadable.erase(node);
   duty.compared.push_back(node);
   if (!CompareNext(turn)) advance_at_ = {};
 }

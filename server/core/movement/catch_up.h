@@ -7,11 +7,13 @@
 //   Checking    they say again that they vote, and their reach, of which the highest becomes its floor
 //
 // Where too few voters are left, decided values may be gone. It then waits for an operator to accept that.
+// A voter that cannot read some rows of a range may have lost a decided value, too, and does not count there.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "server/core/consensus/register_acceptor.h"
@@ -45,7 +47,7 @@ class CatchUp {
   void PeerUp(const Turn& turn, NodeId node);
   void PeerLost(NodeId node);
   bool Owns(OpId errand) const { return errand_ && errand_->id == errand; }
-  void ErrandEnded(const Turn& turn, bool ok);
+  void ErrandEnded(const Turn& turn, const Exchange::ErrandEnd& end);
   // While closed: go on with what the replicas have that are left.
   void AcceptLoss(const Turn& turn);
 
@@ -67,6 +69,7 @@ class CatchUp {
     size_t need = 0;             // voters among them
     std::vector<NodeId> compared;
     bool loss_accepted = false;
+    std::set<NodeId> unreadable = {};  // voters that cannot read all of it
   };
   struct Peer {
     std::optional<uint64_t> epoch;

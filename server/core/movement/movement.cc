@@ -260,13 +260,19 @@ std::vector<NodeId> Movement::ToCompare(const Turn& turn, const MoveTask& task, 
 
 void Movement::Compare(const Turn& turn, MoveTask& task, Run& run) {
   bool all = true;
-  for (const NodeId node : ToCompare(turn, task, run)) {
+  const std::vector<NodeId> sources = ToCompare(turn, task, run);
+  for (const NodeId node : sources) {
     if (IsAmong(task.progress.compared, node)) continue;
     all = false;
     if (!turn.Up(node)) continue;
     const OpId id = dropper_.NewOp();
     run.errands[id] = node;
-    exchange_.Ask(turn, {id, node, task.keyspace, task.range});
+    Exchange::Errand errand = {id, node, task.keyspace, task.range};
+    if (!IsGiver(turn, task, run)) {  // what one of them cannot read may come from another
+      errand.skips_unreadable = !task.progress.compared.empty();
+      errand.sources = sources.size();
+    }
+    exchange_.Ask(turn, errand);
   }
   run.waits_for_replica = !all && run.errands.empty();
   task.progress.done = all;

@@ -175,6 +175,7 @@ void Streams::StorePage(const Turn& turn, Page& page, const peer::FetchPageReply
 void Streams::RowsStored(OpId op, absl::StatusCode code, size_t rows) {
   const auto [id, page] = FindPage(op);
   if (page == nullptr) return;
+  if (code == absl::StatusCode::kDataLoss) met_own_damage_ = true;
   // That includes OUT_OF_RANGE: this node has heard of a higher cut since it asked. It does not have the row,
   // and under that cut a missing row counts as deleted. So it must ask again.
   if (code != absl::StatusCode::kOk)

@@ -59,6 +59,8 @@ class Streams {
     uint64_t keys = 0;       // of the page
     uint64_t bytes = 0;
   };
+  // A row could not be stored, because this node cannot read the one that it has.
+  bool met_own_damage() const { return met_own_damage_; }
   bool has_news() const { return !news_.empty(); }
   std::vector<News> TakeNews() { return std::exchange(news_, {}); }
 
@@ -123,6 +125,7 @@ class Streams {
   std::map<Id, Stream> streams_;
   std::map<NodeId, Source> sources_;  // until its link breaks
   std::vector<News> news_;
+  bool met_own_damage_ = false;
   uint64_t keys_received_ = 0;
   uint64_t bytes_received_ = 0;
 };

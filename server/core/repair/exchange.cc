@@ -57,6 +57,8 @@ void Exchange::LayoutsChanged(const Turn& turn) {
   work_.reset();
   tasks_.clear();
   errands_.clear();
+  unread_ = {};
+  awaited_rebuilds_.clear();
   if (std::exchange(round_, false)) {
     for (Waiting& w : waiting_) w.rounds = std::max(w.rounds - 1, 0);  // that round compared not all
     Wake(turn);
@@ -158,7 +160,8 @@ void Exchange::Begin(const Turn& turn, const Task& task) {
 }
 
 void Exchange::Ask(const Turn& turn, Errand errand) {
-  errands_.push_back({errand.peer, errand.keyspace, errand.range, errand.id, errand.give_only});
+  errands_.push_back({errand.peer, errand.keyspace, errand.range, errand.id, errand.give_only,
+                      errand.skips_unreadable, errand.sources});
   if (!work_) NextTask(turn);
 }
 
@@ -176,8 +179,10 @@ void Exchange::EndRound(const Turn& turn) {
   if (!first_round_at_) first_round_at_ = turn.now.steady;
   const bool alone = turn.view()->ring.IndexOf(turn.self) >= 0 && turn.view()->layout.members.size() == 1;
   const bool early = shared_.empty() && !alone && turn.now.steady - *first_round_at_ < kLayoutArrives;
+  if (filling_ && !joins) FillPastDamage();
   if (filling_ && !joins && !early && std::ranges::includes(filled_, shared_)) {
     filling_ = false;
+    unread_ = {};
     turn.out.filled = true;
   }
   std::erase_if(waiting_, [&](const Waiting& w) {
@@ -301,7 +306,7 @@ void Exchange::SumsRead(const Turn& turn, gyre::SumsRead read) {
     asked.slices.push_back(read.request.slices[i]);
     asked.sums.push_back(*read.sums[i]);
   }
-  if (asked.sums.size() < read.sums.size() && !TakeDoubt(turn)) return;
+  if (asked.sums.size() < read.sums.size() && !TakeDoubt(turn, filling_)) return;
   if (asked.slices.empty()) return EndQuestion(turn, op);
   question->slices = asked.slices;
   counters_.ranges_compared += asked.sums.size();
@@ -310,8 +315,9 @@ void Exchange::SumsRead(const Turn& turn, gyre::SumsRead read) {
 }
 
 // A sum in doubt proves nothing, but what is below it may. False when there are too many: the comparison is
-// given up.
-bool Exchange::TakeDoubt(const Turn& turn) {
+// given up. A recovery goes on, unless the node in doubt fills: doubt that comes of damage never ends.
+bool Exchange::TakeDoubt(const Turn& turn, bool of_filling) {
+  if (Recovers() && !of_filling) return true;
   if (++work_->doubtful <= kDoubtfulMax) return true;
   Abandon(turn);
   return false;
@@ -340,7 +346,7 @@ void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
   for (const uint32_t index : reply.unequal) {
     if (index >= question->slices.size()) return Abandon(turn);
   }
-  if (reply.in_doubt && !TakeDoubt(turn)) return;
+  if (reply.in_doubt && !TakeDoubt(turn, reply.filling)) return;
   for (const uint32_t index : reply.unequal) Descend(question->slices[index]);
   EndQuestion(turn, op);
 }
@@ -361,9 +367,14 @@ void Exchange::Descend(const peer::Slice& slice) {
 
 // `equal` as found before any row was moved: the next round tells whether the move made them so.
 void Exchange::EndTask(const Turn& turn, bool equal) {
-  if (work_->task.errand != 0) return EndErrand(turn, work_->succeeded && !work_->skipped);
+  if (work_->task.errand != 0) {
+    const bool unreadable = work_->succeeded && work_->skipped && !DoesWithoutUnread();
+    return EndErrand(turn, work_->succeeded && !unreadable, unreadable);
+  }
   const auto key = work_->task.Key();
   if (!work_->succeeded) proves_ = 0;
+  if (filling_ && work_->succeeded)
+    unread_.Note(RangeOfTask(key), work_->task.peer, std::move(work_->unread));
   const bool first = compared_.insert(key).second;
   if (equal) {
     unequal_.erase(key);
@@ -381,13 +392,13 @@ void Exchange::EndTask(const Turn& turn, bool equal) {
   NextTask(turn);
 }
 
-void Exchange::EndErrand(const Turn& turn, bool ok) {
+void Exchange::EndErrand(const Turn& turn, bool ok, bool unreadable) {
   const OpId id = work_->task.errand;
   work_.reset();
   if (KindOf(id) == OpKind::kExchange) {
     PartEnded(id, ok);
   } else {
-    errand_ends_.push_back({id, ok});
+    errand_ends_.push_back({id, ok, unreadable});
   }
   NextTask(turn);
 }
@@ -402,6 +413,8 @@ void Exchange::Abandon(const Turn& turn) {
 }
 
 void Exchange::PeerLost(const Turn& turn, NodeId node) {
+  unread_.Forget(node);
+  awaited_rebuilds_.erase(node);
   if (work_ && work_->task.peer == node) Abandon(turn);
 }
 

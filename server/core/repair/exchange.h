@@ -15,7 +15,7 @@
 // are compared again afterwards.
 //
 // A row that cannot be read, here or there, costs its leaf and no other: the rest is compared, and the range
-// stays unequal.
+// stays unequal. A recovery may do without that leaf (exchange_damage.cc).
 //
 // A value driven by its node, like everything in core. One comparison is under way at a time: that is the
 // budget. It keeps many questions in flight, or a distant peer would cost a round trip for each leaf. It
@@ -39,6 +39,7 @@
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
 #include "server/core/repair/unequal_leaves.h"
+#include "server/core/repair/unread_spans.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
@@ -91,12 +92,16 @@ class Exchange {
     uint32_t keyspace = 0;
     TokenRange range;
     bool give_only = false;
+    // It ends badly if the peer cannot read some leaves, unless one of these is set.
+    bool skips_unreadable = false;
+    size_t sources = 0;  // so many peers are asked for this range, and each leaf may come from any of them
   };
   void Ask(const Turn& turn, Errand errand);
   void CancelErrands(bool give_only);  // those of the one kind
   struct ErrandEnd {
     OpId id = 0;
     bool ok = false;
+    bool unreadable = false;  // it ended badly only because the peer cannot read some leaves
   };
   bool has_errand_ends() const { return !errand_ends_.empty(); }
   std::vector<ErrandEnd> TakeErrandEnds() { return std::exchange(errand_ends_, {}); }
@@ -118,6 +123,8 @@ class Exchange {
   // Pairs of range and peer that the last comparison did not find equal, or that were never compared.
   size_t unequal() const { return unequal_.size(); }
   bool filling() const { return filling_; }
+  // The nodes, perhaps this one, whose damage holds up a recovery of this node until they have rebuilt.
+  const std::set<NodeId>& awaited_rebuilds() const { return awaited_rebuilds_; }
   // True while a round is under way or about to begin.
   bool busy() const { return round_ || soon_; }
 
@@ -160,7 +167,9 @@ class Exchange {
     uint32_t keyspace = 0;
     TokenRange range;
     OpId errand = 0;         // 0: it is part of the round
-    bool give_only = false;  // of an errand
+    bool give_only = false;  // of an errand, as are the next two
+    bool skips_unreadable = false;
+    size_t sources = 0;
     TaskKey Key() const { return {peer.value, keyspace, range.begin.value, range.end.value}; }
   };
   // Keys within one leaf whose blocks are to be compared.
@@ -201,6 +210,7 @@ class Exchange {
     bool was_refused = false;              // and no rows were compared since
     bool moved = false;                    // rows were compared one by one
     bool skipped = false;                  // a leaf could not be read, here or there
+    std::vector<KeySpan> unread;           // those of the peer, if a recovery needs them
     int doubtful = 0;                      // answers with sums in doubt
     std::optional<Micros> rows_at;         // when rows are asked for, if a disk is behind now
     std::optional<Micros> look_at;         // when the suspects are looked at again
@@ -239,10 +249,10 @@ class Exchange {
   void EndRound(const Turn& turn);
   void NextTask(const Turn& turn);
   void Begin(const Turn& turn, const Task& task);
-  void EndErrand(const Turn& turn, bool ok);
+  void EndErrand(const Turn& turn, bool ok, bool unreadable = false);
   void NextQuestion(const Turn& turn);
   void AskSums(const Turn& turn);
-  bool TakeDoubt(const Turn& turn);
+  bool TakeDoubt(const Turn& turn, bool of_filling);
   void Descend(const peer::Slice& slice);
   void MaybeTakeNewerFirst();
   void EndNewerFirst(const Turn& turn);
@@ -250,7 +260,13 @@ class Exchange {
   void BlocksRead(const Turn& turn, Question& question, gyre::SumsRead read);
   void BlocksReply(const Turn& turn, const Question& question, OpId op, const peer::CompareSumsReply& reply);
   void AskRows(const Turn& turn);
-  void SkipUnreadable(const Turn& turn, OpId op);
+  bool Recovers() const;
+  void SkipUnreadable(const Turn& turn, OpId op, NodeId reader, absl::StatusCode code);
+  bool DoesWithoutUnread();
+  void FillPastDamage();
+  static UnreadSpans::Range RangeOfTask(const TaskKey& key) {
+    return {std::get<1>(key), std::get<2>(key), std::get<3>(key)};
+  }
   void EndTask(const Turn& turn, bool equal);
   void Abandon(const Turn& turn);
   bool GlanceLater(const Turn& turn);
@@ -293,6 +309,8 @@ class Exchange {
   std::set<TaskKey> filled_;  // while filling: found equal since it began; of partitions, or wholly exchanged
   std::set<TaskKey> compared_;
   std::set<TaskKey> unequal_;
+  UnreadSpans unread_;
+  std::set<NodeId> awaited_rebuilds_;
   ExchangeCounters counters_;
 };
 

@@ -58,22 +58,10 @@ void Exchange::AskRows(const Turn& turn) {
   }
 }
 
-// Of several leaves, only the one that cannot be read is skipped.
-void Exchange::SkipUnreadable(const Turn& turn, OpId op) {
-  const UnequalLeaves::Span& span = work_->questions.at(op).span;
-  if (span.leaves.size() > 1) {
-    work_->unequal.PutBackSingly(span);
-  } else {
-    work_->skipped = true;
-    work_->succeeded = false;
-  }
-  EndQuestion(turn, op);
-}
-
 void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
   Question* const question = Answered(turn, op, Question::Awaits::kDisk);
   if (question == nullptr) return;
-  if (page.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op);
+  if (page.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op, turn.self, page.code);
   Work& work = *work_;
   const UnequalLeaves::Span& span = question->span;
   const bool too_many = !page.complete && work.newer_than == 0;
@@ -158,7 +146,7 @@ void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
     work.unequal.PutBack(question->span, question->span.keys.begin);
     return EndQuestion(turn, op);
   }
-  if (reply.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op);
+  if (reply.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op, from, reply.code);
   const std::string after = KeyBefore(question->span.keys.begin);
   // Between `after` and itself with a zero byte no key lies: that would be asked again for ever.
   if (reply.covered_to <= after + '\0' || reply.covered_to > question->covered_to) return Abandon(turn);

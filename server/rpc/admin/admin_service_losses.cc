@@ -36,13 +36,15 @@ grpc::ServerUnaryReactor* AdminService::GiveUp(grpc::CallbackServerContext* cont
   const absl::StatusOr<std::vector<NodeId>> nodes =
       ToNodes(layouts, *backend_.state.known(), request->nodes());
   if (!nodes.ok()) return Finished(context, nodes.status());
-  return OnPlanner(context, [this, layouts, nodes = *nodes, request,
-                             reply](grpc::ServerUnaryReactor* reactor) {
-    const absl::StatusOr<Farewell> farewell = PlanGiveUp(layouts, nodes, StatisticsOf(backend_.outlook()));
-    if (farewell.ok()) FromFarewell(*farewell, *reply);
-    if (!farewell.ok() || !request->apply()) return reactor->Finish(ToGrpc(farewell.status()));
-    PartWith(reactor, LayoutChange::GiveUp{nodes}, reply);
-  });
+  return OnPlanner(context,
+                   [this, layouts, nodes = *nodes, request, reply](grpc::ServerUnaryReactor* reactor) {
+                     const absl::StatusOr<Farewell> farewell =
+                         PlanGiveUp(layouts, nodes, SettledStatisticsOf(backend_.outlook()));
+                     if (farewell.ok()) FromFarewell(*farewell, *reply);
+                     if (!farewell.ok() || !request->apply())
+                       return reactor->Finish(ToGrpc(farewell.status()));
+                     PartWith(reactor, LayoutChange::GiveUp{nodes}, reply);
+                   });
 }
 
 grpc::ServerUnaryReactor* AdminService::TakeOver(grpc::CallbackServerContext* context,
@@ -53,7 +55,8 @@ grpc::ServerUnaryReactor* AdminService::TakeOver(grpc::CallbackServerContext* co
   const absl::StatusOr<std::vector<NodeId>> kept = ToNodes(layouts, *backend_.state.known(), request->keep());
   if (!kept.ok()) return Finished(context, kept.status());
   return OnPlanner(context, [this, layouts, kept = *kept, request, reply](grpc::ServerUnaryReactor* reactor) {
-    const absl::StatusOr<Farewell> farewell = PlanTakeOver(layouts, kept, StatisticsOf(backend_.outlook()));
+    const absl::StatusOr<Farewell> farewell =
+        PlanTakeOver(layouts, kept, SettledStatisticsOf(backend_.outlook()));
     if (!farewell.ok()) return reactor->Finish(ToGrpc(farewell.status()));
     FromFarewell(*farewell, *reply);
     for (const NodeId node : kept) reply->add_kept(ToString(node));

@@ -136,7 +136,7 @@ grpc::ServerUnaryReactor* AdminService::Plan(grpc::CallbackServerContext* contex
   if (!changes.ok()) return Finished(context, changes.status());
   return OnPlanner(context, [this, layouts, changes, reply](grpc::ServerUnaryReactor* reactor) {
     const absl::StatusOr<gyre::Plan> plan =
-        MakePlan(*layouts.view, *changes, StatisticsOf(backend_.outlook()));
+        MakePlan(*layouts.view, *changes, SettledStatisticsOf(backend_.outlook()));
     if (plan.ok()) FromPlan(*plan, *reply);
     reactor->Finish(ToGrpc(plan.status()));
   });
@@ -190,7 +190,7 @@ absl::StatusOr<LayoutChange::Members> AdminService::PlannedAnew(const Layouts& l
   absl::StatusOr<MemberChanges> changes =
       ToMemberChanges(*layouts.view, *backend_.state.known(), request.changes());
   if (!changes.ok()) return changes.status();
-  const ClusterStatistics statistics = StatisticsOf(backend_.outlook());
+  const ClusterStatistics statistics = SettledStatisticsOf(backend_.outlook());
   absl::StatusOr<gyre::Plan> plan = MakePlan(*layouts.view, *changes, statistics);
   if (!plan.ok()) return plan.status();
   if (plan->hash != request.hash()) {
@@ -232,15 +232,15 @@ grpc::ServerUnaryReactor* AdminService::AbortMove(grpc::CallbackServerContext* c
   backend_.access.LogChange(*context, *request);
   const Layouts layouts = backend_.state.layouts();
   if (layouts.view == nullptr) return Finished(context, NotFormed());
-  LayoutChange::Abort abort;
-  for (const Member& member : layouts.view->layout.members) {
-    const bool came = layouts.moving() && layouts.other->ring.IndexOf(member.id) < 0;
-    if (came && LivenessOf(backend_.outlook(), member.id).state != Liveness::State::kUp)
-      abort.lost.push_back(member.id);
-  }
-  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
-  ChangeMembers(reactor, std::move(abort), reply);
-  return reactor;
+  return OnPlanner(context, [this, layouts, reply](grpc::ServerUnaryReactor* reactor) {
+    const ClusterStatistics statistics = SettledStatisticsOf(backend_.outlook());
+    LayoutChange::Abort abort;
+    for (const Member& member : layouts.view->layout.members) {
+      const bool came = layouts.moving() && layouts.other->ring.IndexOf(member.id) < 0;
+      if (came && !IsAlive(statistics, member.id)) abort.lost.push_back(member.id);
+    }
+    ChangeMembers(reactor, std::move(abort), reply);
+  });
 }
 
 // The answer comes from the control thread, when the new layout is chosen or cannot be.

@@ -1,11 +1,13 @@
 // The cluster as this node sees it, for operators.
 #include "server/rpc/admin/cluster_status.h"
 
+#include <absl/time/clock.h>
 #include <algorithm>
 #include <memory>
 #include <set>
 
 #include "ring/ownership.h"
+#include "server/core/membership/cluster_statistics.h"
 #include "server/rpc/base/convert_control.h"
 #include "server/rpc/base/topology.h"
 
@@ -58,20 +60,27 @@ void FillDiagnosis(const Outlook& outlook, v1::ClusterStatusReply& status) {
 }  // namespace
 
 ClusterStatistics StatisticsOf(const Outlook& outlook) {
-  ClusterStatistics statistics;
-  const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
-  for (const auto& [id, info] : *known) {
-    uint64_t hints = 0;
-    for (const auto& [node, count] : info.facts.hints_for) hints += count;
-    statistics[id] = {.up = LivenessOf(outlook, id).state == Liveness::State::kUp,
-                      .filling = info.facts.filling,
-                      .dropping = info.facts.dropping,
-                      .rows = info.facts.rows,
-                      .hints = hints,
-                      .partitions = info.facts.partitions,
-                      .vote_lost = info.facts.layout_vote_lost,
-                      .closed = info.facts.closed,
-                      .version = info.facts.version};
+  const Micros now = outlook.clock.Read().steady;
+  return StatisticsFrom(outlook.state.layouts(), *outlook.state.known(), outlook.state.steps(),
+                        [&](NodeId node) {
+                          const Liveness liveness = LivenessOf(outlook, node);
+                          const bool up = liveness.state == Liveness::State::kUp;
+                          const std::optional<Micros> heard = outlook.state.heard(node);
+                          return Sight{.up = up,
+                                       .suspected = !up && !liveness.unlinked_for,
+                                       .silent_for = heard ? std::optional(now - *heard) : std::nullopt};
+                        });
+}
+
+ClusterStatistics SettledStatisticsOf(const Outlook& outlook) {
+  const auto may_have_stopped = [&](const auto& each) {
+    return each.second.cut_off && LivenessOf(outlook, each.first).unlinked_for < Liveness::kCutAfter;
+  };
+  const Micros end = outlook.clock.Read().steady + Liveness::kCutAfter;
+  ClusterStatistics statistics = StatisticsOf(outlook);
+  while (std::ranges::any_of(statistics, may_have_stopped) && outlook.clock.Read().steady < end) {
+    absl::SleepFor(absl::Milliseconds(50));
+    statistics = StatisticsOf(outlook);
   }
   return statistics;
 }
@@ -104,7 +113,8 @@ bool IsConverged(const v1::Topology& topology) {
     return !node.member() ||
            (node.state() == v1::Node::UP && facts.layout_epoch() == topology.layout_epoch() &&
             !facts.filling() && !facts.abstains() && !facts.layout_vote_lost() && !facts.dropping() &&
-            !facts.damaged() && facts.hints_held() == 0 && facts.unequal_ranges() == 0);
+            !facts.damaged() && facts.hints_held() == 0 && facts.unequal_ranges() == 0 &&
+            facts.cut_from().empty());
   });
 }
 

@@ -51,6 +51,14 @@ void FromBallot(const Ballot& from, v1::Ballot& to) {
   to.set_node(from.node.value);
 }
 
+std::vector<NodeId> ToSomeNodes(const google::protobuf::RepeatedField<uint64_t>& from) {
+  std::vector<NodeId> nodes;
+  for (const uint64_t id : from) {
+    if (nodes.size() < NodeFactsValue::kNodesMax) nodes.push_back(NodeId{id});
+  }
+  return nodes;
+}
+
 NodeInfoValue ToInfo(const v1::NodeInfo& from) {
   std::map<NodeId, uint64_t> hints_for;
   for (const auto& [node, hints] : from.facts().hints_for()) hints_for[NodeId{node}] = hints;
@@ -93,7 +101,10 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .rebuild_obstacle = from.facts().rebuild_obstacle(),
                     .damage_met = from.facts().damage_met(),
                     .rows_healed = from.facts().rows_healed(),
-                    .scrubbed_ms = from.facts().scrubbed_ms()}};
+                    .scrubbed_ms = from.facts().scrubbed_ms(),
+                    .cut_from = ToSomeNodes(from.facts().cut_from()),
+                    .awaited_rebuilds = ToSomeNodes(from.facts().awaited_rebuilds()),
+                    .rebuilds_next = from.facts().rebuilds_next()}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -355,6 +366,9 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
     (*to.mutable_hints_for())[node.value] = hints;
     held += hints;
   }
+  for (const NodeId node : from.cut_from) to.add_cut_from(node.value);
+  for (const NodeId node : from.awaited_rebuilds) to.add_awaited_rebuilds(node.value);
+  to.set_rebuilds_next(from.rebuilds_next);
   to.set_keys_exact(from.keys_exact);
   to.set_hints_held(held);
   to.set_collectible(from.collectible);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "server/core/base/time.h"
 
@@ -15,6 +16,10 @@ struct Liveness {
   };
   State state = State::kDown;  // only who is up is asked anything
   Micros lasting;              // for how long it has been up, or has not been
+  // For how long it has had no link without being suspected. A member that has stopped is suspected before
+  // this reaches kCutAfter.
+  std::optional<Micros> unlinked_for = {};
+  static constexpr Micros kCutAfter = Seconds(4);
 };
 
 }  // namespace gyre

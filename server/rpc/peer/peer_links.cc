@@ -106,6 +106,11 @@ void PeerLinks::TellLane(NodeId node, Peer& peer) {
     peer.state = linked || !peer.suspected ? Liveness::State::kSuspect : Liveness::State::kDown;
   }
   if ((peer.state == Liveness::State::kUp) != was_up) peer.since = clock_.Read().steady;
+  if (peer.state == Liveness::State::kUp || peer.suspected) {
+    peer.unlinked_since.reset();
+  } else if (!peer.unlinked_since) {
+    peer.unlinked_since = clock_.Read().steady;
+  }
   const bool up = linked && !peer.suspected;
   if (std::exchange(peer.asked, up) == up) return;
   if (up) {
@@ -144,7 +149,23 @@ Liveness PeerLinks::LivenessOf(NodeId node) const {
   absl::MutexLock lock(&mutex_);
   const auto peer = peers_.find(node);
   if (peer == peers_.end()) return {};
-  return {.state = peer->second.state, .lasting = clock_.Read().steady - peer->second.since};
+  const Micros now = clock_.Read().steady;
+  Liveness liveness = {.state = peer->second.state, .lasting = now - peer->second.since};
+  if (const std::optional<Micros> since = peer->second.unlinked_since) liveness.unlinked_for = now - *since;
+  return liveness;
+}
+
+std::vector<NodeId> PeerLinks::CutFrom(const Layouts& layouts) const {
+  std::vector<NodeId> nodes;
+  if (layouts.view == nullptr || !layouts.HasMember(self_)) return nodes;
+  const Micros now = clock_.Read().steady;
+  const absl::MutexLock lock(&mutex_);
+  for (const auto& [id, peer] : peers_) {
+    if (peer.unlinked_since && now - *peer.unlinked_since >= Liveness::kCutAfter && layouts.HasMember(id))
+      nodes.push_back(id);
+  }
+  std::ranges::sort(nodes);
+  return nodes;
 }
 
 size_t PeerLinks::Count(Liveness::State state) const {

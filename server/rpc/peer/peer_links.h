@@ -43,6 +43,8 @@ class PeerLinks {
 
   void Send(NodeId to, LayoutMark layout, std::vector<Message> batch);
   Liveness LivenessOf(NodeId node) const;
+  // Sorted. The members that run, and with which there has been no link for Liveness::kCutAfter.
+  std::vector<NodeId> CutFrom(const Layouts& layouts) const;
   size_t Count(Liveness::State state) const;  // of the other members
   size_t WaitingBytes() const;                // of messages that no link has written yet
 
@@ -67,7 +69,8 @@ class PeerLinks {
     Liveness::State state = Liveness::State::kSuspect;
     bool asked = false;  // the lane was told that it is up
     Liveness::State logged = Liveness::State::kSuspect;
-    Micros since;  // it is up, or is not
+    Micros since;                          // it is up, or is not
+    std::optional<Micros> unlinked_since;  // while it is neither up nor suspected
   };
   static std::string Sentence(NodeId node, const Peer& peer);
 

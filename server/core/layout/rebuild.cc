@@ -1,0 +1,141 @@
+// What a rebuild waits for, in the order in which it is looked at.
+#include "server/core/layout/rebuild.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "ring/features.h"
+#include "ring/replica_ranges.h"
+#include "server/core/layout/layout_line.h"
+
+namespace gyre {
+namespace {
+
+class RebuildRules {
+ public:
+  RebuildRules(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics)
+      : self_(self), layouts_(layouts), statistics_(statistics) {
+    FindPartners(*layouts.view);
+    if (layouts.moving()) FindPartners(*layouts.other);
+  }
+
+  std::string Obstacle() const {
+    for (const NodeId node : RemainingOf(layouts_.view->layout)) {
+      if (node == self_ || Of(node).up) continue;
+      return "a member is away, without which this node could not become full again: " + NodeName(node);
+    }
+    if (Of(self_).filling) return "";  // nobody counts on it
+    for (const NodeId node : partners_) {
+      if (node < self_ && Of(node).rebuilds_next) return NodeName(node) + " rebuilds its store first";
+    }
+    if (std::ranges::any_of(partners_, [&](NodeId node) { return WaitsForThisRebuild(node); })) return "";
+    if (WaitsForThisRebuild(self_)) return WhoStillFetches();
+    return WhoNeedsThisNode();
+  }
+
+ private:
+  // What a node last said before it went away counts for nothing.
+  const NodeStatistics& Of(NodeId node) const {
+    return IsUp(statistics_, node) ? statistics_.at(node) : down_;
+  }
+  bool WaitsForThisRebuild(NodeId node) const {
+    return std::ranges::count(Of(node).awaited_rebuilds, self_) > 0;
+  }
+  // It neither goes on past damage, nor says that it waits.
+  bool StopsAtDamage(NodeId node) const { return Predates(feature::kRecoveryPastDamage, Of(node).version); }
+
+  void FindPartners(const View& view) {
+    std::set<std::pair<int, bool>> seen;
+    for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
+      if (!seen.emplace(keyspace.n, keyspace.linearizable()).second) continue;
+      const int needed = keyspace.linearizable() ? keyspace.n / 2 + 1 : 1;
+      for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
+        std::vector<NodeId> others;
+        for (const MemberIndex index : range.members) others.push_back(view.ring.members()[index].id);
+        if (std::erase(others, self_) == 0) continue;
+        const size_t given_up = std::erase_if(others, [&](NodeId node) { return layouts_.GaveUp(node); });
+        if (given_up > 0 && std::cmp_less(others.size(), needed)) short_of_replicas_ = keyspace.name;
+        partners_.insert(others.begin(), others.end());
+      }
+    }
+    // A gainer may fetch from this node without sharing a range with it in either layout.
+    if (!layouts_.moving()) return;
+    for (const Member& member : view.layout.members) {
+      if (member.id != self_) partners_.insert(member.id);
+    }
+  }
+
+  // This node cannot fetch into its own damage, so the rebalance will not end. The others finish their part
+  // first.
+  std::string WhoStillFetches() const {
+    if (!layouts_.moving() || !layouts_.all_acked) return "";
+    for (const NodeId node : partners_) {
+      if (Of(node).step == MoveStep::kAck && Of(node).awaited_rebuilds.empty() && !StopsAtDamage(node))
+        return "a rebalance is under way, in which " + NodeName(node) + " still fetches rows";
+    }
+    return "";
+  }
+
+  std::string WhoNeedsThisNode() const {
+    if (layouts_.moving()) {
+      const bool stops = std::ranges::any_of(partners_, [&](NodeId node) { return StopsAtDamage(node); });
+      return WaitFor("a rebalance is under way, which may need this node's rows and its vote", stops);
+    }
+    for (const NodeId node : partners_) {
+      std::string wait;
+      if (Of(node).filling) wait = " refills, and needs this node's rows";
+      if (Of(node).abstains) wait = " has yet to get back its vote in linearizable keyspaces";
+      if (!wait.empty()) wait = WaitFor(NodeName(node) + wait, StopsAtDamage(node));
+      if (!wait.empty()) return wait;
+    }
+    if (short_of_replicas_.empty()) return "";
+    return "a member is given up, and keyspace '" + short_of_replicas_ +
+           "' cannot spare this node until that member is replaced";
+  }
+
+  // A recovery that `stops` at damage is waited for only where a vote is at stake.
+  std::string WaitFor(const std::string& recovery, bool stops) const {
+    if (!stops) return recovery;
+    if (!HasRegisters(layouts_.view->layout)) return "";
+    return recovery + "; if that stands still, upgrade the other members to 0.4.0";
+  }
+
+  const NodeId self_;
+  const Layouts& layouts_;
+  const ClusterStatistics& statistics_;
+  const NodeStatistics down_ = {};
+  std::set<NodeId> partners_;      // the members that may need this node
+  std::string short_of_replicas_;  // a keyspace that would have no replica, or no majority, without this node
+};
+
+}  // namespace
+
+std::string NoOtherReplica(const View& view) {
+  for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
+    if (std::min<size_t>(static_cast<size_t>(keyspace.n), RemainingOf(view.layout).size()) > 1) continue;
+    return "keyspace '" + keyspace.name + "' has no second replica to fill from";
+  }
+  return "";
+}
+
+std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts,
+                                     const ClusterStatistics& statistics) {
+  if (layouts.view == nullptr) return "this node belongs to no cluster yet";
+  if (std::string obstacle = NoOtherReplica(*layouts.view); !obstacle.empty()) return obstacle;
+  return RebuildRules(self, layouts, statistics).Obstacle();
+}
+
+bool RebuildNotice::HasRunOut(Micros now, bool free, const Layouts& layouts) {
+  if (!free) {
+    given_at_.reset();
+    return false;
+  }
+  if (!given_at_) given_at_ = now;
+  // A round of gossip carries the facts of a limited number of nodes.
+  const auto members = static_cast<int64_t>(layouts.view->layout.members.size());
+  return now - *given_at_ >= Seconds(2) + Millis(50 * members);
+}
+
+}  // namespace gyre
