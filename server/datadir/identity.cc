@@ -20,6 +20,7 @@
 #include "server/datadir/files.h"
 #include "storage/causal/actor_clock.h"
 #include "storage/files/replace.h"
+#include "storage/format/bytes.h"
 
 namespace gyre {
 namespace {
@@ -87,6 +88,18 @@ std::optional<uint64_t> ParseId(const toml::node& node) {
   return id.value;
 }
 
+// It stands in a comment, because earlier releases refuse other fields. It stands first, so that a file which
+// has lost its end still has it. With a wrong count of stores, a node could give two writes the same dot.
+constexpr char kChecksumLabel[] = " Checksum: ";
+
+std::string ChecksumText(const Identity& identity) {
+  ByteWriter out(4 * sizeof(uint64_t));
+  for (const uint64_t field : {identity.node().value, identity.cluster(), identity.stores()})
+    out.Fixed64(field);
+  const std::string checksum = out.Finish().substr(3 * sizeof(uint64_t));
+  return kChecksumLabel + ToString(NodeId{ByteReader(checksum).Fixed64()});
+}
+
 }  // namespace
 
 Identity::Identity(Identity&& other) noexcept { *this = std::move(other); }
@@ -150,12 +163,15 @@ absl::Status Identity::Read() {
     return garbled("line " + std::to_string(error.source().begin.line) + ": " +
                    std::string(error.description()));
   }
-  return node_ ? absl::OkStatus() : garbled("it does not name its node");
+  if (!node_) return garbled("it does not name its node");
+  const auto has = [&](const std::string& text) { return content.find(text) != std::string::npos; };
+  if (has(kChecksumLabel) && !has(ChecksumText(*this))) return garbled("it fails its checksum");
+  return absl::OkStatus();
 }
 
 absl::Status Identity::Save() const {
-  std::string content =
-      "# Who this node is. Keep it: a node without it is another node.\nnode = \"" + ToString(node_) + "\"\n";
+  std::string content = "# Who this node is. Keep it: a node without it is another node." +
+                        ChecksumText(*this) + "\nnode = \"" + ToString(node_) + "\"\n";
   if (cluster_ != 0) content += "cluster = \"" + ToString(NodeId{cluster_}) + "\"\n";
   if (stores_ != 0) content += "stores = \"" + ToString(NodeId{stores_}) + "\"\n";
   const std::string path = data_dir_ + "/identity";

@@ -136,7 +136,7 @@ class Startup(ClusterTest):
         self.copy_of(self.nodes[0])
         path = os.path.join(self.node.data_dir, "identity")
         with open(path, encoding="utf-8") as file:
-            lines = [line for line in file if not line.startswith("cluster")]
+            lines = [line for line in file if not line.startswith(("cluster", "#"))]  # nor the checksum
         with open(path, "w", encoding="utf-8") as file:
             file.writelines(lines + ['cluster = "00000000000000aa"\n'])
         self.assert_refused(1, ["cluster 00000000000000aa", "put back"], self.start())

@@ -109,6 +109,29 @@ TEST_F(IdentityTest, AGarbledFileIsNeverReplaced) {
   }
 }
 
+TEST_F(IdentityTest, NoFlippedBitAndNoLostEndChangesWhatItSays) {
+  const auto said = [&] {
+    const auto identity = OpenIdentity(dir_);
+    if (absl::IsDataLoss(identity.status())) return std::vector<uint64_t>();
+    return std::vector<uint64_t>{identity->node().value, identity->cluster(), identity->stores()};
+  };
+  ASSERT_TRUE(OpenIdentity(dir_)->SetCluster(0xabc).ok());
+  ASSERT_TRUE(OpenIdentity(dir_)->CountStore(/*set_back=*/false, 0).ok());
+  const std::string whole = FileText();
+  const std::vector<uint64_t> right = said();
+  ASSERT_EQ(right.size(), 3u);
+  for (size_t at = 0; at < whole.size(); ++at) {
+    std::string flipped = whole;
+    flipped[at] ^= 2;
+    for (const std::string& text : {flipped, whole.substr(0, at)}) {
+      WriteFile(text);
+      EXPECT_THAT(said(), testing::AnyOf(testing::IsEmpty(), right)) << text;
+    }
+  }
+  WriteFile(whole.substr(whole.find('\n')));
+  EXPECT_EQ(said(), right) << "earlier releases write no checksum";
+}
+
 TEST_F(IdentityTest, AStoreWithoutItsIdentityIsRefused) {
   std::filesystem::create_directories(dir_ + "/store");
   const auto identity = OpenIdentity(dir_);
