@@ -16,6 +16,7 @@
 #include "server/datadir/machine.h"
 #include "server/datadir/node_store.h"
 #include "server/datadir/occupied_space.h"
+#include "server/datadir/scrubber.h"
 #include "server/keyspace_chores.h"
 #include "server/lane/answers.h"
 #include "server/lane/commit_thread.h"
@@ -23,6 +24,7 @@
 #include "server/lane/lane_thread.h"
 #include "server/lane_network.h"
 #include "server/node_facts.h"
+#include "server/observe/healed_rows.h"
 #include "server/observe/http.h"
 #include "server/observe/line_budget.h"
 #include "server/observe/node_metrics.h"
@@ -187,6 +189,15 @@ class RunningNode : public Gyred {
                            [this] { return StatisticsOf(backend_->outlook()); }, clock_,
                            config_.limits.disk_reserve_bytes}};
   StateLog state_log_;
+  HealedRows healed_{damage_};
+  Scrubber scrubber_{{identity_.store_dir(), *engine_, disk_, damage_},
+                     clock_,
+                     {.interval_ms = static_cast<uint64_t>(config_.storage.scrub_interval.count()),
+                      .spread = identity_.node().value,
+                      .spend = [this](uint64_t cost) {
+                        lanes_.ToKeeper(BulkDone{cost});
+                        return lane_stats_.Read().headroom_bytes_per_second;
+                      }}};
   std::optional<LaneThread> lane_;
   std::optional<ControlThread> control_;
   std::optional<Backend> backend_;
@@ -236,8 +247,8 @@ absl::StatusOr<Membership> RunningNode::MakeMembership() {
 
 NodeFactsValue RunningNode::Facts() {
   const Layouts layouts = state_.layouts();
-  NodeFactsValue facts =
-      FactsOfNode(lane_stats_.Read(), disk_, *engine_, layouts, occupied_.bytes(), damage_);
+  NodeFactsValue facts = FactsOfNode(lane_stats_.Read(), disk_, *engine_, layouts, occupied_.bytes(), damage_,
+                                     scrubber_.completed_ms());
   facts.rebuilds_next = store_watch_.rebuilds_next();
   facts.cut_from = links_.CutFrom(layouts);
   for (std::vector<NodeId>* const nodes : {&facts.cut_from, &facts.awaited_rebuilds})
@@ -311,8 +322,9 @@ absl::Status RunningNode::Serve() {
                 watchdog_.lane());
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());
   network_.SetControl(&*control_);
-  AddNodeMetrics(metrics_, {counters_, lane_stats_, disk_, *engine_, state_, lanes_, admission_, links_,
-                            occupied_, damage_, certificate_.get(), [this] { return backend_->outlook(); }});
+  AddNodeMetrics(metrics_,
+                 {counters_, lane_stats_, disk_, *engine_, state_, lanes_, admission_, links_, occupied_,
+                  damage_, scrubber_, certificate_.get(), [this] { return backend_->outlook(); }});
   watchdog_.AddMetrics(metrics_);
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
@@ -337,6 +349,8 @@ absl::Status RunningNode::Serve() {
                                  recorder_.Tell(request, clock_.Read(), reply);
                                  partitions_.Tell(reply);
                                }});
+  backend_->verify = std::bind_front(&Scrubber::Verify, &scrubber_);
+  scrubber_.Start();
   auto servers = RpcServers::Start(*backend_, {.client_address = config_.listen.client,
                                                .peer_address = config_.listen.peer,
                                                .credentials = credentials_,
@@ -372,6 +386,7 @@ void RunningNode::Tend() {
     partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
   }
   state_log_.Look(lane_stats_.Read());
+  healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
   recorder_.Look(metrics_, clock_.Read());
   occupied_.Look();
   store_watch_.LetGoOfSetAside();
@@ -387,6 +402,8 @@ void RunningNode::Drain() {
   http_.Ask(NotReady("this node is going out of service"));
   if (servers_ != nullptr) servers_->SetServing(false);
   admission_.End();
+  healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
+  scrubber_.Stop();
   lanes_.Close();
   std::optional<ActorState> clean;
   if (lane_) clean = lane_->Join();

@@ -9,7 +9,8 @@
 namespace gyre {
 
 NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, Engine& engine,
-                           const Layouts& layouts, uint64_t occupied_bytes, const StoreDamage& damage) {
+                           const Layouts& layouts, uint64_t occupied_bytes, const StoreDamage& damage,
+                           uint64_t scrubbed_ms) {
   const Engine::Size size = engine.EstimateSize();
   std::map<NodeId, uint64_t> hints_for;
   for (const auto& [node, hints] : *lane.hints) {
@@ -40,7 +41,8 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
                           .damage = FitForGossip(std::string(found.message())),
                           .rebuild_obstacle = FitForGossip(damage.obstacle()),
                           .damage_met = damage.met(),
-                          .rows_healed = lane.rows_healed};
+                          .rows_healed = damage.healed(),
+                          .scrubbed_ms = scrubbed_ms};
   for (const LargePartition& partition : disk.largest_partitions())
     facts.partitions.push_back(partition.place);
   facts.awaited_rebuilds = lane.awaited_rebuilds;

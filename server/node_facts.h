@@ -11,7 +11,8 @@ namespace gyre {
 
 // Cheap enough for every round. Any thread.
 NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, Engine& engine,
-                           const Layouts& layouts, uint64_t occupied_bytes, const StoreDamage& damage);
+                           const Layouts& layouts, uint64_t occupied_bytes, const StoreDamage& damage,
+                           uint64_t scrubbed_ms);
 
 // OK, or UNAVAILABLE with why the node is not to be counted on yet.
 absl::Status ReadinessOf(const NodeNumbers& lane);

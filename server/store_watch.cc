@@ -47,6 +47,11 @@ bool StoreWatch::WantsNewStart() {
     obstacle = "the disk is too full to take the missing rows: free some space";
   if (obstacle.empty())
     obstacle = ClusterObstacleToRebuild(parts_.identity.node(), layouts, parts_.statistics());
+  if (parts_.damage.rebuild_barred()) {
+    obstacle =
+        "a rebuild cannot get past this damage: take a backup while this node still runs, then stop it, move "
+        "its directory store away or replace the disk, and start it again";
+  }
   parts_.damage.SetObstacle(obstacle);
   rebuilds_next_ = obstacle.empty() && surveyor_.HasFreshSurvey();
   if (notice_.HasRunOut(now.steady, rebuilds_next_, layouts)) {

@@ -144,6 +144,14 @@ class Engine {
   // True when the last one that was started has ended well, false while it runs; else why it failed.
   virtual absl::StatusOr<bool> CompactionEnded() = 0;
 
+  // The files that hold its entries now, and the one that lists those. Takes milliseconds for a terabyte.
+  struct File {
+    uint64_t number = 0;        // they ascend by this; a later file has a higher one
+    std::string name;           // within the store's directory
+    uint64_t synced_bytes = 0;  // of the list; 0 for the others
+  };
+  virtual absl::StatusOr<std::vector<File>> ListFiles() { return std::vector<File>(); }
+
   // Estimates, cheap enough to ask every second.
   struct Size {
     uint64_t keys = 0;                   // rows, tombstones included

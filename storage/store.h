@@ -152,6 +152,9 @@ class Store {
     bool begun = false;
     uint32_t keyspace = 0;  // where it is
     uint32_t leaf = 0;      // the next one of that
+    uint64_t cost = 0;      // CostOfRow of all that was read
+    KeyRange ahead = {};    // what the next step begins to read; empty: not known
+    bool corrects = true;   // false: a wrong sum is only counted
   };
   bool VerifySome(Verifying& verifying, uint64_t rows_max);
   // For a verification that will not be finished. Otherwise the next one would skip the rows that this one

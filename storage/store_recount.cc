@@ -172,6 +172,13 @@ bool Store::VerifySome(Verifying& verifying, uint64_t rows_max) {
   if (next->first != verifying.keyspace) verifying.leaf = 0;
   verifying.keyspace = next->first;
   VerifyLeaves(*next->second, verifying, rows_max);
+  verifying.ahead = {};
+  if (verifying.leaf == kMerkleLeaves) return true;
+  const auto& begun = next->second->begun;
+  verifying.ahead = {begun.contains(verifying.leaf)
+                         ? begun.at(verifying.leaf).next
+                         : RowKeyFloor(next->first, MerkleTree::FloorOf(verifying.leaf)),
+                     RowKeyCeiling(next->first, UINT64_MAX)};
   return true;
 }
 
@@ -194,6 +201,10 @@ void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
     const std::optional<RowHash> claimed = tree.SumOfLeaf(leaf);
     ++found.leaves;
     if (claimed == exact) return;
+    if (claimed && !verifying.corrects) {
+      ++found.differences;
+      return;
+    }
     sums.Doubt(leaf);
     tree.Settle(leaf, exact);
     if (!claimed) return;
@@ -204,6 +215,7 @@ void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
   const auto count = [&](LeafRange leaves) {
     const Count counted = CountLeaves(verifying.keyspace, leaves, rows_max, compare);
     found.rows += counted.rows;
+    verifying.cost += counted.cost;
     next = counted.next;
     return counted.status;
   };

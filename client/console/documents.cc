@@ -96,6 +96,10 @@ Json NodeOf(const v1::Node& node, int64_t told_ms) {
   if (facts.closed()) json["closed"] = true;
   if (facts.dropping()) json["dropping"] = true;
   if (facts.compactions_stopped()) json["compactions_stopped"] = true;
+  if (facts.damaged()) json["damage"] = facts.damage();
+  if (!facts.rebuild_obstacle().empty()) json["rebuild_obstacle"] = facts.rebuild_obstacle();
+  if (facts.rows_healed() > 0) json["healed"] = facts.rows_healed();
+  if (facts.scrubbed_ms() > 0) json["scrubbed_ms"] = facts.scrubbed_ms();
   if (!facts.refuses_writes().empty()) json["refuses"] = facts.refuses_writes();
   return json;
 }

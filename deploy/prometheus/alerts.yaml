@@ -60,6 +60,25 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} met damage in its store"
           action: "It rebuilds the store by itself. If it comes again, replace the disk."
+      - alert: GyreStoreStaysDamaged
+        expr: gyre_store_damaged == 1
+        for: 6h
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has had a damaged store for six hours"
+          action: "gyre cluster status says why it is not rebuilt."
+      - alert: GyreRowsHealed
+        expr: increase(gyre_rows_healed_total[1d]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} had lost rows without an error, and got them back from other replicas"
+          action: "It scrubs its store by itself. Run gyre node verify for the others, and check the disks."
+      - alert: GyreScrubOverdue
+        expr: gyre_scrub_overdue_seconds > 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not ended a scrub that was due a week ago"
+          action: "Rot may go unnoticed. See its log, and whether clients leave it room: gyre_headroom_bytes_per_second."
       - alert: GyreNodeFilling
         expr: gyre_filling == 1
         for: 1h

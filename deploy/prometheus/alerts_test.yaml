@@ -182,3 +182,33 @@ tests:
             exp_annotations:
               summary: "the nodes have run 3 different versions for a day"
               action: "gyre cluster status shows each node's. Finish the upgrade: some commands are refused until all run the new one."
+  - interval: 5m
+    input_series:
+      - {series: 'gyre_store_damaged{job="gyre", instance="a"}', values: "1x90"}
+      - {series: 'gyre_rows_healed_total{job="gyre", instance="a"}', values: "0x70 3x20"}
+      - {series: 'gyre_scrub_overdue_seconds{job="gyre", instance="a"}', values: "583200+300x90"}
+    alert_rule_test:
+      - {eval_time: 5h, alertname: GyreStoreStaysDamaged, exp_alerts: []}
+      - eval_time: 7h
+        alertname: GyreStoreStaysDamaged
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: critical}
+            exp_annotations:
+              summary: "a has had a damaged store for six hours"
+              action: "gyre cluster status says why it is not rebuilt."
+      - {eval_time: 5h, alertname: GyreRowsHealed, exp_alerts: []}
+      - eval_time: 7h
+        alertname: GyreRowsHealed
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a had lost rows without an error, and got them back from other replicas"
+              action: "It scrubs its store by itself. Run gyre node verify for the others, and check the disks."
+      - {eval_time: 5h, alertname: GyreScrubOverdue, exp_alerts: []}
+      - eval_time: 7h
+        alertname: GyreScrubOverdue
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: a, severity: warning}
+            exp_annotations:
+              summary: "a has not ended a scrub that was due a week ago"
+              action: "Rot may go unnoticed. See its log, and whether clients leave it room: gyre_headroom_bytes_per_second."

@@ -26,6 +26,15 @@ class StoreDamage {
   }
   // How often, since the process started.
   uint64_t met() const { return met_.load(std::memory_order_relaxed); }
+  // Rows that were lost without an error, and came back from other replicas; since then, too.
+  void Healed(uint64_t rows) { healed_ += rows; }
+  uint64_t healed() const { return healed_; }
+  // A rebuild would fail at the damage, and the node would not start again. So it had better keep serving.
+  void BarRebuild() { rebuild_barred_ = true; }
+  bool rebuild_barred() const { return rebuild_barred_; }
+  // A scrub has left wrong sums to the rebuild. TakeWrongSums is then true once.
+  void LeftWrongSums() { wrong_sums_ = true; }
+  bool TakeWrongSums() { return wrong_sums_.exchange(false); }
 
   // What was met first in the store that is in use; OK: nothing.
   absl::Status first() const {
@@ -91,12 +100,17 @@ class StoreDamage {
     first_ = absl::OkStatus();
     survey_ = {};
     obstacle_.clear();
+    rebuild_barred_ = false;
+    wrong_sums_ = false;
     lost_ = false;
     behind_ = false;
   }
 
  private:
   std::atomic<uint64_t> met_ = 0;
+  std::atomic<uint64_t> healed_ = 0;
+  std::atomic<bool> rebuild_barred_ = false;
+  std::atomic<bool> wrong_sums_ = false;
   mutable absl::Mutex mutex_;
   absl::Status first_ ABSL_GUARDED_BY(mutex_);
   SstSurvey survey_ ABSL_GUARDED_BY(mutex_);

@@ -17,7 +17,6 @@ namespace gyre {
 namespace {
 
 constexpr size_t kRecountRowsPerStep = 2000;
-constexpr uint64_t kVerifyRowsPerStep = 1000;  // some milliseconds
 constexpr absl::Duration kSaveEvery = absl::Minutes(5);
 constexpr uint64_t kSaveAfterBytes = 128 << 20;  // of log that a start would replay
 constexpr absl::Duration kWatchEvery = absl::Seconds(1);
@@ -40,6 +39,19 @@ CommitThread::CommitThread(Store& store, Options options, Inbox<Input>& lane)
 
 void CommitThread::TellFullPartitions() {
   if (auto floors = store_.TakeFullPartitions()) lane_.Push(FullPartitions{*std::move(floors)});
+}
+
+void CommitThread::ReadPage(PageRequest request) {
+  if (request.use == PageRequest::Use::kExchange || request.use == PageRequest::Use::kCompare) {
+    const absl::MutexLock lock(&health_mutex_);
+    last_compared_ = request.page.after;
+  }
+  readers_.ReadPage(std::move(request));
+}
+
+std::string CommitThread::TakeLastCompared() {
+  const absl::MutexLock lock(&health_mutex_);
+  return std::exchange(last_compared_, {});
 }
 
 void CommitThread::ReadSums(SumRequest request) {
@@ -123,56 +135,6 @@ absl::Status CommitThread::Run(std::function<void(Store&)> job) {
   if (!Start(run)) return absl::CancelledError("this node is shutting down");
   done->WaitForNotification();
   return absl::OkStatus();
-}
-
-struct CommitThread::Verifying {
-  // The first answer counts.
-  void Tell(absl::StatusOr<Store::Verification> answer) {
-    if (done) std::exchange(done, nullptr)(std::move(answer));
-  }
-  void TellOfStop() { Tell(absl::UnavailableError("this node is shutting down")); }
-
-  // False: it has ended.
-  bool Step(Store& store) {
-    const bool more = store.VerifySome(progress, kVerifyRowsPerStep);
-    // At once: damage takes this node out of service, and with it whoever still waits for an answer.
-    if (!progress.first_error.ok()) Tell(progress.first_error);
-    if (!more) Tell(progress.found);
-    return more;
-  }
-
-  // One that has reported damage goes on without its caller, to find the other leaves that are unreadable.
-  bool EndIfUnwanted(Store& store) {
-    const absl::Status wanted = done ? go_on() : absl::OkStatus();
-    if (wanted.ok()) return false;
-    if (progress.begun) store.AbandonVerifying(progress);
-    Tell(wanted);
-    return true;
-  }
-
-  Store::Verifying progress;
-  std::function<void(absl::StatusOr<Store::Verification>)> done;
-  std::function<absl::Status()> go_on;
-};
-
-void CommitThread::Verify(std::function<void(absl::StatusOr<Store::Verification>)> done,
-                          std::function<absl::Status()> go_on) {
-  const auto verifying = std::make_shared<Verifying>(
-      Verifying{.progress = {}, .done = std::move(done), .go_on = std::move(go_on)});
-  const auto line_up = [this, verifying](Store&) {
-    verifyings_.push_back(verifying);
-    if (verifyings_.size() == 1) VerifyOn();
-  };
-  if (!Start(line_up)) verifying->TellOfStop();
-}
-
-// Verifications run one at a time, because the store remembers only one position within a large leaf. Each
-// step goes to the end of the queue of jobs.
-void CommitThread::VerifyOn() {
-  std::erase_if(verifyings_, [this](const auto& each) { return each->EndIfUnwanted(store_); });
-  if (!verifyings_.empty() && !verifyings_.front()->Step(store_)) verifyings_.pop_front();
-  if (verifyings_.empty() || Start([this](Store&) { VerifyOn(); })) return;
-  for (const auto& each : std::exchange(verifyings_, {})) each->TellOfStop();
 }
 
 void CommitThread::Stop() {

@@ -12,7 +12,6 @@
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
 #include <atomic>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -51,7 +50,7 @@ class CommitThread : public Disk {
   bool ReadsWait() const override { return readers_.ReadsWait(); }
   void ReadRows(std::vector<std::string> row_keys) override { readers_.ReadRows(std::move(row_keys)); }
   void RowsTaken(size_t bytes) override { readers_.RowsTaken(bytes); }
-  void ReadPage(PageRequest request) override { readers_.ReadPage(std::move(request)); }
+  void ReadPage(PageRequest request) override;
   void ReadSums(SumRequest request) override;
   void Commit(Batch batch) override;
 
@@ -59,12 +58,9 @@ class CommitThread : public Disk {
   bool Start(std::function<void(Store&)> job);
   // The same, and returns when it is done. CANCELLED after Stop.
   absl::Status Run(std::function<void(Store&)> job);
-  // As Store::Verify, but what is pushed meanwhile waits for a step of it only. `done` is called on this
-  // object's thread; after Stop on the caller's, with UNAVAILABLE. Until then `go_on` is asked before each
-  // step, and an error from it ends the work and goes to `done`. Verifications run one at a time. The
-  // `go_on` of one that waits is asked, too.
-  void Verify(std::function<void(absl::StatusOr<Store::Verification>)> done,
-              std::function<absl::Status()> go_on = absl::OkStatus);
+  // The row key behind which anti-entropy last read rows, because sums differed there. Empty: it has read
+  // none since the last call. Any thread.
+  std::string TakeLastCompared();
 
   // As in Engine; any thread. False after Stop.
   bool StartCompaction();
@@ -105,8 +101,6 @@ class CommitThread : public Disk {
  private:
   using Job = std::function<void()>;
 
-  struct Verifying;
-  void VerifyOn();
   void Loop();
   void TellFullPartitions();
   void Background();
@@ -123,7 +117,6 @@ class CommitThread : public Disk {
   MachineClock clock_;
   Readers readers_;
   Inbox<Job> jobs_;
-  std::deque<std::shared_ptr<Verifying>> verifyings_;  // the first one runs; for this object's thread only
   std::atomic<bool> stopped_ = false;
   std::atomic<uint64_t> batches_ = 0;
   std::atomic<uint64_t> rows_ = 0;
@@ -133,6 +126,7 @@ class CommitThread : public Disk {
   mutable absl::Mutex health_mutex_;
   absl::Status health_ ABSL_GUARDED_BY(health_mutex_);  // as last told to the lane
   std::vector<LargePartition> largest_partitions_ ABSL_GUARDED_BY(health_mutex_);
+  std::string last_compared_ ABSL_GUARDED_BY(health_mutex_);
   size_t rows_since_step_ = 0;  // of counting
   bool recounting_ = true;
   absl::Time save_at_;

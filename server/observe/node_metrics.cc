@@ -210,6 +210,19 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&engine] { return engine.WriteBacklog().left ? 1 : 0; });
   total("gyre_store_damage_total", "Times that damage was met in the store, since the process started.",
         [&damage = parts.damage] { return damage.met(); });
+  gauge("gyre_store_damaged", "1 from when damage is found until the store is rebuilt.",
+        [&damage = parts.damage] { return damage.first().ok() ? 0 : 1; });
+  total("gyre_rows_healed_total",
+        "Rows that this node had lost without an error, and got back from other replicas.",
+        [&damage = parts.damage] { return damage.healed(); });
+  const Scrubber& scrubber = parts.scrubber;
+  gauge("gyre_scrub_completed_timestamp_seconds",
+        "When a scrub last found the whole store sound; 0 if none has.",
+        [&scrubber] { return scrubber.completed_ms() / 1000; });
+  gauge("gyre_scrub_overdue_seconds", "For how long a scrub has been due and has not ended.",
+        [&scrubber] { return scrubber.overdue_ms() / 1000; });
+  total("gyre_scrub_bytes_total", "Files and rows that scrubs have read; a row counts as 1 KiB at least.",
+        [&scrubber] { return scrubber.cost(); });
 
   metrics
       .AddGauge("gyre_build_info", "Always 1; its label says which version the node runs.",

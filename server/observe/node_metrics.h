@@ -2,6 +2,7 @@
 #pragma once
 
 #include "server/datadir/occupied_space.h"
+#include "server/datadir/scrubber.h"
 #include "server/datadir/store_damage.h"
 #include "server/front/admission.h"
 #include "server/front/rpc_counters.h"
@@ -29,6 +30,7 @@ struct MeasuredParts {
   const PeerLinks& links;
   const OccupiedSpace& occupied;
   const StoreDamage& damage;
+  const Scrubber& scrubber;
   const CertificateWatch* certificate;  // nullptr: TLS is off
   std::function<Outlook()> outlook;
 };

@@ -34,6 +34,7 @@ constexpr Named kStates[] = {
 // Conditions that hold for so long after a counter rose.
 constexpr std::pair<Named, Micros> kEvents[] = {
     {{"damage", "gyre_store_damage_total"}, Seconds(3600)},
+    {{"healed", "gyre_rows_healed_total"}, Seconds(86400)},
     {{"commit_failures", "gyre_commit_failures_total"}, Seconds(300)},
     {{"hints_refused", "gyre_hints_refused_total"}, Seconds(600)},
     {{"certificate_refused", "gyre_certificate_reload_failures_total"}, Seconds(600)},

@@ -48,8 +48,9 @@ struct Config {
   struct {
     Durability durability = Durability::kDisk;
     bool blob_files = false;
-    uint64_t memory_bytes = 0;  // one of these two is 0
-    double memory_share = 0;    // of what the machine or the control group allows
+    std::chrono::milliseconds scrub_interval{0};  // 0: no regular scrubs
+    uint64_t memory_bytes = 0;                    // one of these two is 0
+    double memory_share = 0;                      // of what the machine or the control group allows
   } storage;
   struct {
     size_t value_bytes = 0;

@@ -139,6 +139,15 @@ std::span<const Setting> Settings() {
        {},
        "whether rows of 64 KiB and more are kept in blob files, which compactions do not rewrite",
        [](Config& c, const Value& v) { c.storage.blob_files = v.number == 1; }},
+      {"storage.scrub_interval_ms",
+       Kind::kMillis,
+       "604800000",
+       0,
+       31'536'000'000,
+       {},
+       "milliseconds from the end of one scrub, which reads the whole store, to the next; the default is a "
+       "week; 0 = no regular scrubs",
+       [](Config& c, const Value& v) { c.storage.scrub_interval = std::chrono::milliseconds(v.number); }},
 
       {"limits.value_bytes",
        Kind::kBytes,

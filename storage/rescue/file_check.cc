@@ -11,14 +11,17 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <string_view>
+
+#include "storage/format/bytes.h"
 
 namespace gyre {
 namespace {
 
 namespace fs = std::filesystem;
 
-constexpr size_t kBlockBytes = 32 << 10;
+constexpr size_t kBlockBytes = RecordCheck::kBlockBytes;
 constexpr size_t kHeaderBytes = 7;
 
 enum Kind : uint8_t { kWhole = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
@@ -53,8 +56,9 @@ std::string_view FragmentAt(std::string_view block, size_t place) {
   return block.substr(place, length);
 }
 
+// A first fragment is empty where its block has room for just the header.
 bool IsSound(std::string_view fragment) {
-  if (fragment.size() <= kHeaderBytes) return false;
+  if (fragment.size() < kHeaderBytes) return false;
   uint32_t stored = 0;
   for (size_t i = 4; i-- > 0;) stored = stored << 8 | At(fragment, i);
   return MaskedCrc(fragment.substr(6)) == stored;
@@ -65,6 +69,16 @@ Kind KindOf(std::string_view fragment) { return static_cast<Kind>(At(fragment, 6
 // Whether a fragment is sound, and a batch begins with it.
 bool BeginsBatch(std::string_view fragment) {
   return fragment.size() > kHeaderBytes && KindOf(fragment) <= kFirst && IsSound(fragment);
+}
+
+// Whether the fragment at `place` would be sound if one bit of its length were different.
+bool HasFlippedLength(std::string_view block, size_t place) {
+  const size_t length = At(block, place + 4) + 256u * At(block, place + 5);
+  for (size_t bit = 1; bit <= UINT16_MAX; bit *= 2) {
+    const size_t other = kHeaderBytes + (length ^ bit);
+    if (other <= block.size() - place && IsSound(block.substr(place, other))) return true;
+  }
+  return false;
 }
 
 // Calls `visit` with each block of a log, and where it begins, until it returns false.
@@ -103,6 +117,7 @@ class LogCheck {
     // Here it cannot be followed. What begins behind was written later, and after this had been synced.
     broken_ = true;
     broken_at_ = begin + place;
+    damaged_ = HasFlippedLength(block, place);
     for (++place; !damaged_ && block.size() - place >= kHeaderBytes; ++place) {
       damaged_ = BeginsBatch(FragmentAt(block, place));
     }
@@ -189,9 +204,84 @@ absl::Status CopyBatches(const fs::path& from, const fs::path& to) {
   return absl::UnavailableError("the log " + to.string() + " cannot be written");
 }
 
+// Of a small file; empty when it cannot be read.
+std::string FirstBlockOf(const fs::path& path) {
+  std::string first;
+  ReadBlocks(path, [&](std::string_view block, size_t) {
+    first = block;
+    return false;
+  }).IgnoreError();
+  return first;
+}
+
+constexpr uint8_t kSyncedFormat = 1;
+
+// Each opening begins a MANIFEST with a new name. So the note says nothing after a release that does not
+// keep it has used the store.
+std::optional<uint64_t> SyncedBytesOf(const fs::path& manifest) {
+  const std::string note = FirstBlockOf(manifest.parent_path() / kSyncedFile);
+  ByteReader in(note);
+  in.Byte();
+  const uint64_t bytes = in.Varint();
+  if (note != EncodeSynced(manifest.filename().string(), bytes)) return std::nullopt;
+  return bytes;
+}
+
 }  // namespace
 
+void RecordCheck::Add(std::string_view bytes) {
+  for (size_t begin = 0; begin < bytes.size(); begin += kBlockBytes)
+    AddBlock(bytes.substr(begin, kBlockBytes));
+}
+
+void RecordCheck::AddBlock(std::string_view block) {
+  size_t place = 0;
+  while (!broken_ && block.size() - place >= kHeaderBytes) {
+    const std::string_view fragment = FragmentAt(block, place);
+    broken_ = !IsSound(fragment);
+    if (broken_) {
+      wrong_checksum_ = !fragment.empty();
+      wrong_length_ = HasFlippedLength(block, place);
+    } else {
+      place += fragment.size();
+    }
+  }
+  sound_bytes_ += !broken_ && block.size() == kBlockBytes ? kBlockBytes : place;
+  for (; broken_ && !goes_on_ && block.size() - place >= kHeaderBytes; ++place) {
+    goes_on_ = BeginsBatch(FragmentAt(block, place));
+  }
+}
+
+std::string EncodeSynced(std::string_view manifest_name, uint64_t bytes) {
+  ByteWriter out(64);
+  out.Byte(kSyncedFormat);
+  out.Varint(bytes);
+  out.LengthPrefixed(manifest_name);
+  return out.Finish();
+}
+
+absl::Status CheckManifest(const std::string& path) {
+  const std::string current = FirstBlockOf(fs::path(path) / "CURRENT");
+  const fs::path manifest = fs::path(path) / current.substr(0, current.find('\n'));
+  std::error_code error;
+  if (!current.starts_with("MANIFEST-") || !fs::is_regular_file(manifest, error)) return absl::OkStatus();
+  RecordCheck check;
+  absl::Status status = ReadBlocks(manifest, [&](std::string_view block, size_t) {
+    check.Add(block);
+    return true;
+  });
+  if (!status.ok()) return status;
+  // Behind what was synced, a power cut can leave a hole between two records.
+  const std::optional<uint64_t> synced = SyncedBytesOf(manifest);
+  const bool lacks_records = synced ? check.sound_bytes() < *synced : check.goes_on();
+  if (!lacks_records && !check.wrong_length()) return absl::OkStatus();
+  return absl::DataLossError("the list of SST files " + manifest.string() +
+                             " is damaged or cut off at byte " + std::to_string(check.sound_bytes()) +
+                             ", so rows would be missing, or deleted ones be back");
+}
+
 absl::Status CheckFiles(const std::string& path) {
+  if (absl::Status status = CheckManifest(path); !status.ok()) return status;
   std::error_code error;
   fs::path written;
   for (fs::directory_iterator entry(path, error), end; !error && entry != end; entry.increment(error)) {

@@ -64,6 +64,7 @@ class WatchedEngine final : public Engine {
   void Tidy(const Space& space) override { engine_->Tidy(space); }
   void StartCompaction() override { engine_->StartCompaction(); }
   absl::StatusOr<bool> CompactionEnded() override { return engine_->CompactionEnded(); }
+  absl::StatusOr<std::vector<File>> ListFiles() override { return engine_->ListFiles(); }
   Size EstimateSize() override { return engine_->EstimateSize(); }
   Backlog WriteBacklog() override { return engine_->WriteBacklog(); }
   absl::Status Resume() override { return Looked(engine_->Resume()); }

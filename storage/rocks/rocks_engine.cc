@@ -21,6 +21,7 @@
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_place.h"
 #include "storage/rocks/rocks_pressure.h"
+#include "storage/rocks/rocks_scrub.h"
 
 namespace gyre {
 namespace {
@@ -223,6 +224,12 @@ class Database final : public Engine {
     return opened_->sweeper->CompactedAll();
   }
 
+  absl::StatusOr<std::vector<File>> ListFiles() override {
+    const absl::ReaderMutexLock lock(&mutex_);
+    if (!opened_) return Closed();
+    return FilesInUse(db());
+  }
+
   Size EstimateSize() override {
     const absl::ReaderMutexLock lock(&mutex_);
     return opened_ ? SizeOf(*opened_) : Size();
@@ -243,6 +250,7 @@ class Database final : public Engine {
     if (absl::Status status = CheckDiskToOpen(); !status.ok()) return status;
     opened_.reset();
     ++opening_;
+    if (absl::Status status = CheckManifest(path_); !status.ok()) return status;
     absl::StatusOr<std::shared_ptr<OpenedRocks>> opened = OpenRocks(path_, options_);
     if (!opened.ok()) return opened.status();
     opened_ = *std::move(opened);

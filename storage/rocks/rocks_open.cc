@@ -259,6 +259,10 @@ OpenedRocks::~OpenedRocks() {
   sweeper.reset();
   blobs->Stop();
   if (merging) merging->Stop();
+  if (db) {  // no listener hears of a flush that ends now
+    rocksdb::CancelAllBackgroundWork(db.get(), /*wait=*/true);
+    synced->Write(*db);
+  }
   for (const rocksdb::Snapshot* snapshot : snapshots) db->ReleaseSnapshot(snapshot);
   for (rocksdb::ColumnFamilyHandle* family : families)
     db->DestroyColumnFamilyHandle(family).PermitUncheckedError();
@@ -291,11 +295,13 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   opened->merging = std::make_shared<Merging>();
   database.listeners.push_back(opened->merging);
   database.listeners.push_back(opened->blobs);
+  database.listeners.push_back(opened->synced);
   if (!damaged) database.env->CreateDirIfMissing(path).PermitUncheckedError();  // or Open warns of it first
   rocksdb::DB* db = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(database, path, descriptors, &opened->families, &db);
   if (!status.ok()) return StatusOf(status, path);
   opened->db.reset(db);
+  opened->synced->Write(*db);
   for (rocksdb::ColumnFamilyHandle* handle : opened->families) {
     if (memtable_bytes == 0) break;
     const auto set = db->SetOptions(handle, {{"write_buffer_size", std::to_string(memtable_bytes)}});

@@ -16,6 +16,7 @@
 #include "storage/rocks/rocks_pace.h"
 #include "storage/rocks/rocks_steps.h"
 #include "storage/rocks/rocks_sweeper.h"
+#include "storage/rocks/rocks_synced.h"
 
 namespace gyre {
 
@@ -35,6 +36,7 @@ struct OpenedRocks {
   std::shared_ptr<BlobSweeper> blobs = std::make_shared<BlobSweeper>();
   std::shared_ptr<Fences> fences = std::make_shared<Fences>();
   std::shared_ptr<BackgroundPace> pace = std::make_shared<BackgroundPace>();
+  std::shared_ptr<SyncedNote> synced = std::make_shared<SyncedNote>();
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;
   std::unique_ptr<Sweeper> sweeper;              // null in a damaged store

@@ -402,6 +402,8 @@ absl::StatusOr<std::unique_ptr<DamagedStore>> RocksEngine::OpenDamaged(const std
     return absl::DataLossError("in " + path +
                                " the file CURRENT is missing, which leads to the list of its tables");
   }
+  // A rebuild would leave out the files that are not listed, and they may hold the last copy of a row.
+  if (absl::Status status = CheckManifest(path); !status.ok()) return status;
   if (absl::Status status = LinkDamaged(path, scratch); !status.ok()) return status;
   absl::StatusOr<std::shared_ptr<OpenedRocks>> opened = OpenRocks(scratch, options, /*damaged=*/true);
   if (!opened.ok()) return opened.status();

@@ -4,12 +4,12 @@
 #include <filesystem>
 #include <map>
 #include <memory>
-#include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 #include <utility>
 
 #include "storage/rescue/sst_survey.h"
 #include "storage/rocks/rocks_open.h"
+#include "storage/rocks/rocks_scrub.h"
 
 namespace gyre {
 namespace {
@@ -38,12 +38,10 @@ rocksdb::Options Lazily(rocksdb::Options options) {
   return options;
 }
 
-// VerifyChecksum leaves out the partitions of the filter, but opening reads those.
 bool IsWholeSst(const std::string& path) {
-  rocksdb::SstFileReader reader(OptionsForFiles());
-  rocksdb::ReadOptions read = ToRead();
-  read.readahead_size = 2 << 20;
-  return reader.Open(path).ok() && reader.VerifyChecksum(read).ok();
+  const fs::path file(path);
+  return ScrubFile(file.parent_path(), {.name = file.filename()}, [](uint64_t) { return absl::OkStatus(); })
+      .status.ok();
 }
 
 // An import knows nothing of blob files.

@@ -14,7 +14,7 @@ namespace gyre {
 // cost all its rows.
 rocksdb::Options Lazily(rocksdb::Options options);
 
-// Reads the whole file. False also where it is missing, or the disk refuses.
+// Reads the whole file, past the caches. False also where it is missing, or the disk refuses.
 bool IsWholeSst(const std::string& path);
 
 // Makes a store in the new directory `path` that has hard links to `files`, each in its column family and at

@@ -177,6 +177,15 @@ class InABrowser(unittest.TestCase):
         self.names("a partition that is full", "gyre node stats")
         self.inspect("partition", "keyspaces", f"{MARKUP}: orders 100 %", "until :")
 
+    def test_damage_that_waits_for_an_operator(self):
+        cluster = self.enterContext(Cluster(1))
+        self.watch(cluster)
+        self.assertEqual(cluster.cli("node", "verify").code, 0)
+        os.truncate(os.path.join(cluster.nodes[0].data_dir, "store/CURRENT"), 3)
+        self.assertEqual(cluster.cli("node", "verify").code, 1)
+        self.names("met damage in its store", "CURRENT is damaged", "not rebuilt yet, because a rebuild cannot")
+        self.inspect("damage", "repair", "Since last scrub", "Rows healed")
+
     def test_a_disk_that_refuses(self):
         disks = self.enterContext(SmallDisks(1))
         cluster = self.enterContext(Cluster(3, {"limits": {"disk_reserve_bytes": "8MiB"}}, data_dirs=[None, disks.paths[0], None]))

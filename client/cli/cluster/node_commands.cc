@@ -230,7 +230,8 @@ void AddNodeCommands(CLI::App& app, Session& session) {
   dump->add_option("--key-base64", flags->key_base64, "the key, for bytes that no argument can hold")
       ->check(NotEmpty());
   dump->add_option("--node", flags->node, first)->transform(NodeName());
-  add("verify", "recount the Merkle sums from disk; exit 1 if any differs", Verify)
+  add("verify", "scrub now: recount the Merkle sums, and read all files past the caches; exit 1 on damage",
+      Verify)
       ->add_option("--node", flags->node, "id or HOST:PORT of the node; default: all members, summed")
       ->transform(NodeName());
   add("compact",

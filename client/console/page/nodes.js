@@ -13,6 +13,7 @@ function stateOf(node) {
   if (!isUp(node)) return ["critical", node.state.toLowerCase()];
   if (node.refuses) return ["warning", "refuses writes"];
   if (node.closed) return ["critical", "closed"];
+  if (node.damage) return ["warning", "damaged"];
   if (node.filling) return ["warning", "filling"];
   if (node.layout_vote_lost) return ["warning", "layout vote lost"];
   if (node.silent) return ["warning", "silent"];
@@ -47,6 +48,7 @@ function OneNode({ cluster, node }) {
     <h2>Node ${nameOf(node)} <code class="dim">${node.id}</code></h2>
     <${Figures} of=${{
       State: stateMark(node), For: duration(node.member ? cluster.status_ms - node.state_since : NaN), Zone: node.zone || "–", Rows: count(node.keys),
+      "Last scrub": node.scrubbed_ms ? day(node.scrubbed_ms) : "none yet",
       "On disk": bytes(node.bytes), Version: node.version, ...(node.expires_s && { "Certificate ends": day(node.expires_s * 1000) }),
     }} />
     <${Charts} names=${HOUR} cluster=${cluster} node=${node} />

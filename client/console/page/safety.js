@@ -2,7 +2,7 @@
 import { percent, some, sum } from "./words.js";
 
 export const isUp = (node) => node.state === "UP";
-export const isDamaged = (node) => node.since?.damage || (isUp(node) && node.compactions_stopped);
+export const isDamaged = (node) => node.since?.damage || (isUp(node) && (node.damage || node.compactions_stopped));
 
 const copiesText = (copies) => ["no copy", "one copy", "two copies"][copies] ?? `${copies} copies`;
 const inKeyspaces = (found) => `${found.length === 1 ? "keyspace" : "keyspaces"} ${some(found.map((each) => each.name))}`;

@@ -92,9 +92,22 @@ const OF_NODES = [
     has: isDamaged,
     says: ["met damage in its store", "met damage in their stores"],
     tell: (node) => ({
-      cause: `A file of its store could not be read.${node.compactions_stopped ? " Compactions have stopped, so reads get slower." : ""}`,
+      cause: (node.damage ? `It says: ${node.damage}.` : "A file of its store could not be read.") +
+        (node.rebuild_obstacle ? ` The store is not rebuilt yet, because ${node.rebuild_obstacle}.` : "") +
+        (node.compactions_stopped ? " Compactions have stopped, so reads get slower." : ""),
       data: "What cannot be read comes from the other replicas once all are up; with N = 1 only from a backup.",
       steps: [["See whether it waits for you, and replace the disk if it comes again:", log(node)]],
+      runbook: "Disks",
+    }),
+  },
+  {
+    condition: "healed",
+    says: ["had lost rows without an error", "had lost rows without an error"],
+    tell: (node) => ({
+      cause: `It got ${many(node.healed ?? 1, "old row")} back from other replicas, and scrubs its store to find more.`,
+      data: "Reads with R = 1 may have missed them. If all replicas but one say this, deleted rows have reappeared on that one.",
+      steps: [["Check all stores, and replace the disk if it comes again:", ["gyre", "node", "verify"], log(node)]],
+      screens: ["repair"],
       runbook: "Disks",
     }),
   },

@@ -49,7 +49,8 @@ export const Repair = ({ cluster }) => html`<${Upkeep} cluster=${cluster} title=
   figures=${{ Converged: cluster.converged ? "yes" : "not now", "Ranges that differ": total(cluster, "unequal"), "Records sent": total(cluster, "repaired") }}
   rank=${(node) => node.unequal}
   columns=${[number("Ranges that differ", (node) => node.unequal), lasting("Unequal for", "unequal", cluster),
-    number("Rounds", (node) => node.repair_rounds), number("Records sent", (node) => node.repaired)]} />`;
+    number("Rounds", (node) => node.repair_rounds), number("Records sent", (node) => node.repaired),
+    number("Rows healed", (node) => node.healed ?? 0), number("Since last scrub", (node) => Math.max(0, cluster.now_ms - node.scrubbed_ms), duration)]} />`;
 
 export const Hints = ({ cluster }) => html`<${Upkeep} cluster=${cluster} title="Hinted handoff" command=${["hints"]} charts=${["held", "delivered"]}
   about="A node that misses a write is owed a hint, which is delivered when it takes writes again."

@@ -95,7 +95,7 @@ grpc::ServerUnaryReactor* AdminService::NodeVerify(grpc::CallbackServerContext* 
     }
     reactor->Finish(ToGrpc(verified.status()));
   };
-  backend_.disk.Verify(answer, [this, context] { return StillWanted(*context); });
+  backend_.verify(answer, [this, context] { return StillWanted(*context); });
   return reactor;
 }
 

@@ -48,6 +48,10 @@ struct Backend {
   std::function<void(NodeId, bool open)> incoming_link;  // a peer's link to this node was opened or ended
   std::function<Liveness(NodeId)> liveness;              // what this node thinks of one
   std::function<void(const v1::NodeStatsRequest&, v1::NodeStatsReply&)> stats;  // what comes of the metrics
+  // As Scrubber::Verify (server/datadir/scrubber.h).
+  std::function<void(std::function<void(absl::StatusOr<Store::Verification>)> done,
+                     std::function<absl::Status()> go_on)>
+      verify = {};
 
   Outlook outlook() const { return {self, clock, state, lane_stats, liveness}; }
 };

@@ -127,9 +127,9 @@ TEST_F(GiveUpTest, TheStatusSaysWhatIsStuckAndTheWayOut) {
   node.status.set_layout_blocked("too few votes");
   node.status.set_rebalance_waits_for("waits for node b");
   ASSERT_EQ(Gyre({"cluster", "status"}), kDone) << err;
-  EXPECT_THAT(out, HasSubstr(" VERSION\n"));
+  EXPECT_THAT(out, HasSubstr(" VERSION  SCRUBBED\n"));
   EXPECT_THAT(out, HasSubstr(" up, layout vote lost "));
-  EXPECT_THAT(out, HasSubstr(" 0.3.0\n"));
+  EXPECT_THAT(out, HasSubstr(" 0.3.0    -\n"));
   EXPECT_THAT(out, HasSubstr("node b00000000000000b was given up: it never joins again\n"));
   EXPECT_THAT(out,
               testing::EndsWith("members and keyspaces cannot be changed: too few votes\n"

@@ -1,8 +1,6 @@
 // A lane and its disk on their threads: every call is answered once, and what was acknowledged is on disk.
 #include "server/lane/lane_thread.h"
 
-#include <absl/synchronization/blocking_counter.h>
-#include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
 #include <map>
 #include <memory>
@@ -130,66 +128,6 @@ TEST(LaneThread, AnswersEveryCallOnceAndKeepsWhatItAcknowledged) {
   ASSERT_TRUE(verified.ok());
   EXPECT_EQ(verified->rows, rows);
   EXPECT_EQ(verified->differences, 0u);
-}
-
-// What comes while a node verifies its rows does not wait for all of them.
-TEST(LaneThread, VerifyingLeavesRoomForOtherWork) {
-  MemoryEngine engine;
-  Running node(engine);
-  constexpr uint64_t kRows = 10'000;
-  bool verified = false, came_between = false;
-  absl::Notification done;
-  ASSERT_TRUE(node.disk()
-                  .Run([&](Store& store) {
-                    const auto value = std::make_shared<const std::string>("value");
-                    std::vector<RowWrite> rows;
-                    for (uint64_t i = 0; i < kRows; ++i)
-                      rows.push_back({MakeRowKey(1, i << 48, "k"), nullptr, value});
-                    ASSERT_TRUE(store.Commit(rows, {}, Durability::kDisk).ok());
-                    node.disk().Verify([&](const absl::StatusOr<Store::Verification>& found) {
-                      verified = true;
-                      ASSERT_TRUE(found.ok()) << found.status();
-                      EXPECT_EQ(found->rows, kRows);
-                      EXPECT_EQ(found->differences, 0u);
-                      done.Notify();
-                    });
-                    node.disk().Start([&](Store&) { came_between = !verified; });
-                  })
-                  .ok());
-  done.WaitForNotification();
-  EXPECT_TRUE(came_between);
-  EXPECT_TRUE(node.End());
-  node.disk().Verify([](const absl::StatusOr<Store::Verification>& found) {
-    EXPECT_TRUE(absl::IsUnavailable(found.status())) << "the disk has stopped";
-  });
-}
-
-// All rows lie in one leaf. The callers of the first and the third verification leave after two steps.
-TEST(LaneThread, VerificationsAtTheSameTimeEachReadAllRowsOnce) {
-  MemoryEngine engine;
-  Running node(engine);
-  constexpr int kRows = 10'000;
-  std::vector<std::string> results(4);
-  absl::BlockingCounter running(4);
-  const auto begin_all = [&](Store& store) {
-    const auto value = std::make_shared<const std::string>("value");
-    std::vector<RowWrite> rows(kRows);
-    for (int i = 0; RowWrite & row : rows) row = {MakeRowKey(1, 7, std::to_string(i++)), nullptr, value};
-    EXPECT_TRUE(store.Commit(rows, {}, Durability::kDisk).ok());
-    for (size_t i = 0; i < results.size(); ++i) {
-      const auto done = [&, i](const absl::StatusOr<Store::Verification>& found) {
-        results[i] = found.ok() ? std::to_string(found->rows) : std::string(found.status().message());
-        running.DecrementCount();
-      };
-      node.disk().Verify(done, [i, steps = 0]() mutable {
-        return i % 2 == 0 && ++steps > 2 ? absl::CancelledError("left") : absl::OkStatus();
-      });
-    }
-  };
-  ASSERT_TRUE(node.disk().Run(begin_all).ok());
-  running.Wait();
-  EXPECT_EQ(results, (std::vector<std::string>{"left", "10000", "left", "10000"}));
-  EXPECT_TRUE(node.End());
 }
 
 // Calls that are pushed while the node ends are answered too, well or with "shutting down".
