@@ -72,7 +72,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](PeerDown& peer) { StepPeerDown(turn, peer.node); },
                  [&](NewLayouts& next) { Adopt(now, out, std::move(next.layouts)); },
                  [&](StoreHealth& health) {
-                   replica_.SetHealth(std::move(health));
+                   replica_.holdings().SetHealth(std::move(health));
                    if (replica_.health().ok()) coordinator_.ClockAdvanced(turn);
                  },
                  [&](FullPartitions& full) { coordinator_.SetFull(std::move(full)); },
@@ -83,8 +83,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](ResumeWrite& resume) { coordinator_.Resume(turn, resume.op); },
                  [&](AwaitHints& asked) { handoff_.Await(turn, asked); },
                  [&](ResumeHint& resume) { handoff_.Resume(turn, resume.op); },
-                 [&](ResumeCollect& resume) { collector_.Resume(turn, resume.op); },
-                 [&](ResumeDrop& resume) { dropper_.Resume(turn, resume.op); },
+                 [&](EraseRow& asked) { replica_.Erase(turn, std::move(asked)); },
                  [&](AcceptLoss&) { catch_up_.AcceptLoss(turn); },
                  [&](ControlMoves& control) {
                    movement_.Control(turn, control);
@@ -94,11 +93,26 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](BulkDone& done) { headroom_.Spent(done.bytes); },
              },
              input);
-  NoticeFull(turn);
-  if (moved_.has_news() || refilled_.has_news() || exchange_.has_errand_ends()) NoticeMoved(turn);
+  PassOnNews(turn);
   if (stable_cut_.LearnMintFloor(turn)) coordinator_.ClockAdvanced(turn);
   coordinator_.ReplyToEnded(turn);
   if (out.replies.size() > replies) NoticeReplies(turn, replies);
+}
+
+// What one job has found out, and another waits for.
+void Node::PassOnNews(const Turn& turn) {
+  NoticeFull(turn);
+  if (replica_.has_erased()) NoticeErased(turn);
+  if (moved_.has_news() || refilled_.has_news() || exchange_.has_errand_ends()) NoticeMoved(turn);
+}
+
+// A hint that stays is found by the next pass, so the handoff needs no answer.
+void Node::NoticeErased(const Turn& turn) {
+  for (const RowErased& answer : replica_.TakeErased()) {
+    if (answer.cause == RowCause::kCollected) collector_.Erased(turn, answer);
+    if (answer.cause == RowCause::kHandedOver || answer.cause == RowCause::kCleared)
+      dropper_.Erased(turn, answer);
+  }
 }
 
 void Node::NoticeReplies(const Turn& turn, size_t first) {
@@ -187,7 +201,7 @@ bool Node::OwesOthers() const {
 
 void Node::NoticeFull(const Turn& turn) {
   if (!replica_.filling() || exchange_.filling()) return;
-  replica_.Filled();
+  replica_.holdings().Filled();
   acceptor_.Filled(turn);
   stable_cut_.Filled(turn);
 }
@@ -238,35 +252,21 @@ void Node::Tick(Now now, Outbox& out) {
     return handoff_.AnswerWaiting(turn);
   }
   if (turn.now.steady >= check_until_) unchecked_ = false;
-  for (Streams* const streams : {&moved_, &refilled_}) streams->Tick(turn);
-  NoticeMoved(turn);
-  refill_.Tick(turn);
-  exchange_.SetStreamedTo(turn, refill_.streaming());
-  exchange_.Tick(turn);
   handoff_.SetDoubted(unheard_ || (replica_.filling() && !replica_.cuts().known));
-  handoff_.Tick(turn);
-  NoticeFull(turn);
   stable_cut_.SetHandsOver(mark().fence != 0 && !dropper_.done());
-  stable_cut_.Tick(turn);
+  ForEachJob(*this, [&](auto& job) {
+    job.Tick(turn);
+    if (static_cast<void*>(&job) == &refill_) exchange_.SetStreamedTo(turn, refill_.streaming());
+    PassOnNews(turn);
+  });
   coordinator_.SetClockIsOff(stable_cut_.clock_is_off());
-  collector_.Tick(turn);
-  dropper_.Tick(turn);
-  movement_.Tick(turn);
-  catch_up_.Tick(turn);
-  NoticeMoved(turn);
   GivePages(turn);
 }
 
 std::optional<Micros> Node::next_deadline() const {
   if (draining_ || older_copy_) return coordinator_.next_deadline();
-  std::optional<Micros> next = stable_cut_.next_deadline();
-  for (const std::optional<Micros> each :
-       {coordinator_.next_deadline(), exchange_.next_deadline(), handoff_.next_deadline(),
-        collector_.next_deadline(), dropper_.next_deadline(), movement_.next_deadline(),
-        refill_.next_deadline(), moved_.next_deadline(), refilled_.next_deadline(),
-        catch_up_.next_deadline()}) {
-    next = Earlier(next, each);
-  }
+  std::optional<Micros> next = coordinator_.next_deadline();
+  ForEachJob(*this, [&](const auto& job) { next = Earlier(next, job.next_deadline()); });
   return waiting_pages_.empty() ? next : Earlier(next, giving_.next_at());
 }
 
@@ -325,8 +325,7 @@ void Node::Unreadable(const Turn& turn, Input parked, const absl::Status& status
     return coordinator_.RowUnreadable(turn, resume->op, status);
   }
   if (const auto* resume = std::get_if<ResumeHint>(&parked)) return handoff_.RowUnreadable(resume->op);
-  if (const auto* resume = std::get_if<ResumeDrop>(&parked)) return dropper_.RowUnreadable(resume->op);
-  if (const auto* resume = std::get_if<ResumeCollect>(&parked)) return collector_.RowUnreadable(resume->op);
+  if (const auto* asked = std::get_if<EraseRow>(&parked)) return replica_.CannotErase(*asked);
   const auto& input = std::get<FromPeer>(parked);
   if (std::holds_alternative<peer::FetchRow>(input.message.body)) {
     turn.Send(input.from, input.message.op, peer::FetchReply{.code = status.code()});
@@ -361,7 +360,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   if (first) replica_.Begin(turn);
   if (first) exchange_.Wake(turn);
   if (others) {
-    replica_.LayoutsChanged();
+    replica_.holdings().LayoutsChanged();
     exchange_.LayoutsChanged(turn);
     dropper_.LayoutsChanged(turn);
     stable_cut_.LayoutsChanged(turn);

@@ -93,6 +93,13 @@ class Node {
   static constexpr size_t kAheadMax = 1024;
   static constexpr Micros kUncheckedMax = Seconds(5);  // a node that hears nobody serves clients after this
 
+  // The background jobs, in the order of their ticks. Each has Tick and next_deadline.
+  static void ForEachJob(auto& node, auto visit) {
+    [&](auto&... job) { (visit(job), ...); }(node.moved_, node.refilled_, node.refill_, node.exchange_,
+                                             node.handoff_, node.stable_cut_, node.collector_, node.dropper_,
+                                             node.movement_, node.catch_up_);
+  }
+
   absl::Status ServesClients() const;
   bool OwesOthers() const;
   Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
@@ -105,6 +112,8 @@ class Node {
   void StepPageRead(const Turn& turn, PageRead read);
   void StepRowRead(Now now, const Turn& turn, RowRead read);
   void Unreadable(const Turn& turn, Input parked, const absl::Status& status);
+  void PassOnNews(const Turn& turn);
+  void NoticeErased(const Turn& turn);
   void NoticeFull(const Turn& turn);
   void NoticeMoved(const Turn& turn);
   void NoticeReplies(const Turn& turn, size_t first);

@@ -153,7 +153,6 @@ void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op
       return handoff_.StoreReply(turn, from, op, reply.code);
     case OpKind::kMovement:
       if (from != turn.self) return;
-      if (dropper_.Owns(op)) return dropper_.Confirmed(turn, op, reply.code);
       for (Streams* const streams : {&moved_, &refilled_}) streams->RowsStored(op, reply.code, reply.rows);
       return;
   }

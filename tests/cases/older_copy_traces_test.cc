@@ -143,7 +143,7 @@ TEST(SetBackDisk, BorrowsTheCutOfAReplicaThatGainsRanges) {
   c.node(1).LoseDisk();
   c.Start(1);
   c.Run(Seconds(5));
-  ASSERT_TRUE(c.core(0).replica().gaining());
+  ASSERT_TRUE(c.core(0).replica().holdings().gaining());
   c.Part({0});
   c.node(2).PutBack(copy);
   c.node(2).FillAnew();

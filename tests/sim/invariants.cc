@@ -123,7 +123,7 @@ void Invariants::RowDurable(const SimNode& node, const std::string& row_key, con
   if (set_back_ && NewestCounter(*before) <= cut) return;
   // And it may have begun to clear a range by the layouts of the copy.
   if (set_back_ && after == nullptr && node.lane().node().replica().filling()) return;
-  const bool below_cut = NewestCounter(*before) <= node.lane().node().replica().mint_floor();
+  const bool below_cut = NewestCounter(*before) <= node.lane().node().replica().holdings().mint_floor();
   if (after == nullptr && below_cut && AllSourcesWereLost(row_key)) return;
   if (!Decode(after).seen.Covers(Decode(lasts).seen)) {
     Fail(node, "forgot something of " + DescribeRowKey(row_key) + ": it held " + DescribeRecord(before) +

@@ -27,7 +27,7 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return kWrongLayout;
   if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
-  if (replica_.clears(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
+  if (replica_.holdings().clears(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
   if (asked.record == nullptr && !votes()) return peer::Vote::kAbstains;
   return absl::StatusCode::kOk;
 }
@@ -84,21 +84,23 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
   auto& asked = std::get<peer::Propose>(input.message.body);
   const uint64_t ballot = BallotOf(asked.record);
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
-  const bool below_cut = ballot <= replica_.mint_floor();
+  const bool below_cut = ballot <= replica_.holdings().mint_floor();
   if (!votes() || ballot < bar || below_cut) {
     turn.Send(input.from, input.message.op,
               peer::Vote{.code = votes() ? peer::Vote::kOutbid : peer::Vote::kAbstains, .ballot = bar});
     if (below_cut) return;
     input.message.op = 0;  // it may be decided by others: a copy saves its repair
   }
-  const uint64_t cut = replica_.read_cut(asked.row_key);
+  const uint64_t cut = replica_.holdings().read_cut(asked.row_key);
   input.message.body = peer::StoreRow{std::move(asked.row_key), std::move(asked.record), cut};
   replica_.StoreRow(turn, std::move(input));
 }
 
 peer::Vote RegisterAcceptor::Showing(const peer::Propose& asked, const RecordBytes& row) const {
   const uint64_t ballot = BallotOf(row);
-  return {.ballot = ballot, .record = ballot == asked.known ? nullptr : row, .cut = replica_.mint_floor()};
+  return {.ballot = ballot,
+          .record = ballot == asked.known ? nullptr : row,
+          .cut = replica_.holdings().mint_floor()};
 }
 
 uint64_t RegisterAcceptor::Promised(const std::string& row_key) const {
@@ -107,7 +109,7 @@ uint64_t RegisterAcceptor::Promised(const std::string& row_key) const {
 }
 
 uint64_t RegisterAcceptor::Bar(const std::string& row_key) const {
-  return std::max(Promised(row_key), replica_.mint_floor());
+  return std::max(Promised(row_key), replica_.holdings().mint_floor());
 }
 
 void RegisterAcceptor::Promise(const std::string& row_key, uint64_t ballot) {

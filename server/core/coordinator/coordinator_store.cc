@@ -20,7 +20,7 @@ void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry&
   op.stage = WriteOp::Replicating{.sent = {record, Quorum(op.replicas.size(), op.need, op.need_other)},
                                   .context_after = std::move(context_after)};
   if (PutCall* const put = op.put()) put->value = {};  // it is in the record now
-  replica_.Commit(turn, turn.self, id, op.own_key, row, record, false, turn.now.steady);
+  replica_.Write(turn, id, op.own_key, row, std::move(record));
   for (int slot = 0; slot < op.replicas.size(); ++slot) {
     if (op.replicas[slot] != turn.self) SendTo(turn, id, op, slot);
   }
@@ -36,7 +36,7 @@ void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
   turn.Send(op.replicas[slot], id,
             peer::StoreRow{.row_key = op.row_key,
                            .record = sent.record,
-                           .cut = op.own_key == op.row_key ? replica_.read_cut(op.row_key) : 0,
+                           .cut = op.own_key == op.row_key ? replica_.holdings().read_cut(op.row_key) : 0,
                            .hint_for = op.replicas.hint_for(slot)});
 }
 

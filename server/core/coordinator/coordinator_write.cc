@@ -162,7 +162,8 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   if (op == nullptr) return;  // its deadline passed while it waited
   const CutRecord& found = std::get<WriteOp::Preparing>(op->stage).found;
   const PutCall* const put = op->put();
-  if (const absl::Status& health = put == nullptr ? replica_.health() : replica_.room(); !health.ok()) {
+  if (const absl::Status& health = put == nullptr ? replica_.health() : replica_.holdings().room();
+      !health.ok()) {
     return FailWrite(turn, id,
                      absl::Status(health.code(), "node " + ToString(turn.self) +
                                                      " refuses writes: " + std::string(health.message())));
@@ -195,7 +196,8 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   const bool lacks_own = op->context && op->context->own && !record.seen.Covers(op->context->own->dot);
   const bool may_overwrite = op->context && AddsToFullPartition(*op, record);  // a key that this node missed
   const bool must_read = from_future || lacks_own || op->is_retry() || (put == nullptr && !op->context) ||
-                         replica_.filling(op->row_key) || may_overwrite || (put && put->keep_expiry);
+                         replica_.holdings().filling(op->row_key) || may_overwrite ||
+                         (put && put->keep_expiry);
   if (must_read && !found.record) {
     const ReplicaSet readers = ReadersOf(turn, *op->keyspace, op->token, op->strict);
     auto gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
@@ -262,7 +264,8 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
   const CutRecord& found = std::get<WriteOp::Preparing>(op.stage).found;
   absl::StatusOr<CutRecord> base =
       is_fallback ? MergeAtCuts({own->latest}, found, op.keyspace->conflict)
-                  : replica_.Merge(replica_.AtCut(op.row_key, own->latest), found, op.keyspace->conflict);
+                  : replica_.holdings().Merge(replica_.holdings().AtCut(op.row_key, own->latest), found,
+                                              op.keyspace->conflict);
   std::vector<std::string> keys;
   if (is_fallback) keys = {op.own_key, op.row_key};
   for (int slot = 0; slot < op.replicas.size() && is_fallback; ++slot)
@@ -277,7 +280,7 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
   }
   if (!base.ok()) return base.status();
   row = own;
-  return Collected(base->record, replica_.collect_cut(turn, op.row_key));
+  return Collected(base->record, replica_.holdings().collect_cut(turn, op.row_key));
 }
 
 void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
@@ -315,7 +318,8 @@ bool Coordinator::AddsToFullPartition(const WriteOp& op, const Record& record) c
 void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
   if (AddsToFullPartition(op, record)) return FailWrite(turn, id, PartitionIsFull());
   const CausalContext* context = op.context ? &*op.context : nullptr;
-  const uint64_t floor = std::max({record.seen.Max(), context ? context->Max() : 0, replica_.mint_floor()});
+  const uint64_t floor =
+      std::max({record.seen.Max(), context ? context->Max() : 0, replica_.holdings().mint_floor()});
   if (floor >= kCounterMax) {
     return FailWrite(turn, id,
                      absl::FailedPreconditionError("the key holds a write with the last counter there is, "

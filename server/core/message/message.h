@@ -15,6 +15,7 @@
 #include "server/core/base/time.h"
 #include "server/core/layout/layouts.h"
 #include "server/core/message/call.h"
+#include "server/core/message/erasure.h"
 #include "server/core/message/slow.h"
 #include "storage/causal/actor_clock.h"
 #include "storage/format/record_codec.h"
@@ -223,7 +224,8 @@ struct RowCommit {
   std::string row_key;
   RecordBytes before;  // nullptr: there was no row
   RecordBytes after;
-  bool more = false;        // for the answer: `after` is more than the asker sent
+  bool more = false;  // for the answer: `after` is more than the asker sent
+  RowCause cause = RowCause::kMerged;
   RowEntry* row = nullptr;  // in the row table, where it stays until then
   Micros since;             // when this node was asked; zero: not to be told when it took long
 };
@@ -348,11 +350,6 @@ struct ResumeHint {
   OpId op = 0;
 };
 
-// A row that is to be collected, and was not in hand.
-struct ResumeCollect {
-  OpId op = 0;
-};
-
 // What an operator may set while data moves; kept over restarts of the node.
 struct MoveControl {
   bool paused = false;
@@ -360,10 +357,6 @@ struct MoveControl {
   bool operator==(const MoveControl&) const = default;
 };
 
-// A row that is to be dropped, and was not in hand.
-struct ResumeDrop {
-  OpId op = 0;
-};
 struct ControlMoves {
   std::optional<bool> paused;
   std::optional<uint64_t> bytes_per_second;
@@ -377,10 +370,9 @@ struct BulkDone {
 // An operator's word: a node that is closed goes on without what too many replicas have lost.
 struct AcceptLoss {};
 
-using Input =
-    std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
-                 StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint, ResumeCollect,
-                 ResumeDrop, ControlMoves, FullPartitions, AcceptLoss, Confirmations, BulkDone>;
+using Input = std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
+                           StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint,
+                           EraseRow, ControlMoves, FullPartitions, AcceptLoss, Confirmations, BulkDone>;
 
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {

@@ -37,7 +37,7 @@ void Dropper::LayoutsChanged(const Turn& turn) {
   failed_ = false;
   errands_.clear();
   exchange_.CancelErrands(/*give_only=*/true);
-  replica_.SetDropping(false);
+  replica_.holdings().SetDropping(false);
   done_ = turn.layouts.moving();
   if (done_) return;
   for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
@@ -62,7 +62,7 @@ void Dropper::Tick(const Turn& turn) {
     return EraseNext(turn, leftover_->span);
   }
   // Nobody counts on a node that has left.
-  if (turn.view()->ring.IndexOf(turn.self) < 0) replica_.SetDropping(true);
+  if (turn.view()->ring.IndexOf(turn.self) < 0) replica_.holdings().SetDropping(true);
   while (!keyspaces_.empty()) {
     const uint32_t keyspace = keyspaces_.back();
     if (walked_to_.empty()) walked_to_ = RowKeyFloor(keyspace, 0);
@@ -134,7 +134,7 @@ void Dropper::Offer(const Turn& turn) {
     if (ends) return SpanErased(turn);
     // What it minted of these rows it will not know any more.
     replica_.clock().Retire();
-    replica_.SetDropping(true);
+    replica_.holdings().SetDropping(true);
     leftover_->erasing = true;
     return;
   }
@@ -169,28 +169,17 @@ void Dropper::Erase(const Turn& turn, const peer::FetchPageReply& page) {
   assert(!clear_.empty() || (leftover_->erasing && leftover_->to_ask.empty()));
   if (page.rows.empty() && page.complete && erased_to_.empty()) return SpanErased(turn);
   erased_to_ = page.complete || page.rows.empty() ? std::string() : page.rows.back().row_key;
-  std::vector<OpId> begun;
+  const RowCause cause = clear_.empty() ? RowCause::kHandedOver : RowCause::kCleared;
   for (const Row& row : page.rows) {
-    begun.push_back(next_op_);
-    rows_[next_op_++] = row.row_key;
+    rows_.insert(next_op_);
+    replica_.Erase(turn, {cause, next_op_++, row.row_key, replica_.holdings().changes()});
   }
-  for (const OpId op : begun) Resume(turn, op);
   Later(turn, kPagesApart);
 }
 
-void Dropper::Resume(const Turn& turn, OpId op) {
-  const auto found = rows_.find(op);
-  if (found == rows_.end()) return;
-  RowTable::Entry* const row = replica_.rows().Find(found->second);
-  if (row == nullptr) return replica_.rows().Park(found->second, ResumeDrop{op}, turn.out);
-  replica_.Commit(turn, turn.self, op, found->second, *row, nullptr);
-}
-
-void Dropper::RowUnreadable(OpId op) { rows_.erase(op); }
-
-void Dropper::Confirmed(const Turn& turn, OpId op, absl::StatusCode code) {
-  if (rows_.erase(op) == 0) return;
-  failed_ = failed_ || code != absl::StatusCode::kOk;
+void Dropper::Erased(const Turn& turn, const RowErased& answer) {
+  if (rows_.erase(answer.op) == 0) return;
+  failed_ = failed_ || answer.outcome == RowErased::kFailed;
   if (rows_.empty() && std::exchange(failed_, false)) Later(turn, kRetryAfter);
 }
 

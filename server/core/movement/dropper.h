@@ -40,14 +40,12 @@ class Dropper {
   void Tick(const Turn& turn);
   std::optional<Micros> next_deadline() const;
   void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
-  void Resume(const Turn& turn, OpId op);  // a row is in hand
-  void RowUnreadable(OpId op);
-  void Confirmed(const Turn& turn, OpId op, absl::StatusCode code);  // a row is gone, or is not
+  void Erased(const Turn& turn, const RowErased& answer);
   void ErrandEnded(const Turn& turn, OpId id, bool ok);
   // Movement and this name what they ask for out of one sequence.
   OpId NewOp() { return next_op_++; }
-  // Whether that errand, or that operation, is one of this.
-  bool Owns(OpId op) const { return rows_.contains(op) || errands_.contains(op); }
+  // Whether that errand is one of this.
+  bool Owns(OpId op) const { return errands_.contains(op); }
 
  private:
   static constexpr uint32_t kPageRows = 256;
@@ -82,10 +80,10 @@ class Dropper {
     bool erasing = false;
   };
   std::optional<Leftover> leftover_;
-  std::string erased_to_;             // row key, in the span that is being erased; empty: from its beginning
-  OpId page_op_ = 0;                  // of the page that is being read; 0: none
-  std::map<OpId, std::string> rows_;  // that are being erased: row keys
-  bool failed_ = false;               // one of them could not be
+  std::string erased_to_;  // row key, in the span that is being erased; empty: from its beginning
+  OpId page_op_ = 0;       // of the page that is being read; 0: none
+  std::set<OpId> rows_;    // that are being erased
+  bool failed_ = false;    // one of them could not be
   std::map<OpId, NodeId> errands_;
   Micros next_at_;
 };

@@ -23,7 +23,7 @@ void Movement::LayoutsChanged(const Turn& turn) {
     tasks_.clear();
     StartOver();
     ready_ = synced_ = true;
-    replica_.SetGaining({}, true);
+    replica_.holdings().SetGaining({}, true);
     return;
   }
   const bool carried_on = std::exchange(epoch_, view.layout.epoch) != view.layout.epoch;
@@ -74,7 +74,9 @@ std::vector<KeySpan> Movement::SpansGained() const {
 }
 
 // Where this node fills.
-void Movement::Gain() { replica_.SetGaining(synced_ ? KeySpans() : KeySpans(SpansGained()), ready_); }
+void Movement::Gain() {
+  replica_.holdings().SetGaining(synced_ ? KeySpans() : KeySpans(SpansGained()), ready_);
+}
 
 bool Movement::AllDone() const {
   return std::ranges::all_of(tasks_, [](const MoveTask& task) { return task.progress.done; });
@@ -220,7 +222,7 @@ void Movement::Fetch(const Turn& turn, MoveTask& task, Run& run) {
   }
   // For a cut that one member holds all have exchanged, also a giver that does not hold it yet. So what the
   // page has is good under the highest cut that this node knows now.
-  streams_.AskMore(turn, run.stream, replica_.CutToMeet(turn, task.span.begin));
+  streams_.AskMore(turn, run.stream, replica_.holdings().CutToMeet(turn, task.span.begin));
 }
 
 void Movement::StreamMoved(const Turn& turn, const Streams::News& news) {

@@ -44,16 +44,17 @@ void Refill::AddTasks(const Turn& turn, uint32_t keyspace, const ReplicaRange& r
 }
 
 // Only a replica with the highest cut will do: of any other, this node takes the old rows for deleted ones
-// (Replica::IsBelowCut). The one that is being streamed from stays, if it may. Zero: there is none now.
+// (Holdings::IsBelowCut). The one that is being streamed from stays, if it may. Zero: there is none now.
 NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
   const MoveTask& task = tasks_[index];
   uint64_t highest = 0;
   for (const NodeId node : task.before) {
-    if (!turn.layouts.GaveUp(node)) highest = std::max(highest, replica_.CutOfPeer(node).value_or(0));
+    if (!turn.layouts.GaveUp(node))
+      highest = std::max(highest, replica_.holdings().CutOfPeer(node).value_or(0));
   }
   const auto will_do = [&](NodeId node) {
     return IsAmong(task.before, node) && !failed_.contains({index, node}) && turn.Up(node) &&
-           replica_.CutOfPeer(node) == highest;
+           replica_.holdings().CutOfPeer(node) == highest;
   };
   if (running(index) && will_do(task.progress.source)) return task.progress.source;
   if (will_do(task.leaver)) return task.leaver;

@@ -21,7 +21,7 @@ void Collector::Tick(const Turn& turn) {
     }
     if (!due()) return;
     target_ = replica_.cuts().all;
-    partly_ = replica_.lacks_cut_of_all();
+    partly_ = replica_.holdings().lacks_cut_of_all();
     keyspaces_.clear();
     for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
     NextKeyspace(turn);
@@ -59,7 +59,8 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
     if (!ParseCollectKey(row.row_key, row_key)) continue;
     const OpId collected = next_op_++;
     rows_[collected] = {std::string(row_key), row.row_key};
-    Resume(turn, collected);
+    replica_.Erase(turn,
+                   {RowCause::kCollected, collected, std::string(row_key), replica_.holdings().changes()});
   }
   if (target_ == 0) return;  // it starts over
   next_at_ = turn.now.steady + kPagesApart;
@@ -76,24 +77,15 @@ std::optional<Micros> Collector::next_deadline() const {
   return next_at_;
 }
 
-void Collector::RowUnreadable(OpId op) {
-  missed_ = true;
-  rows_.erase(op);
-}
-
-void Collector::Resume(const Turn& turn, OpId op) {
-  const auto found = rows_.find(op);
+void Collector::Erased(const Turn& turn, const RowErased& answer) {
+  const auto found = rows_.find(answer.op);
   if (found == rows_.end()) return;
   const Due& due = found->second;
-  RowTable::Entry* const row = replica_.rows().Find(due.row_key);
-  if (row == nullptr) return replica_.rows().Park(due.row_key, ResumeCollect{op}, turn.out);
-  const uint64_t cut = replica_.collect_cut(turn, due.row_key);
-  const RecordBytes lasts = Collected(row->latest, cut);
-  if (lasts != row->latest) {
-    replica_.Commit(turn, NodeId{}, 0, due.row_key, *row, lasts);
-  } else if (row->commits_pending > 0 || cut < replica_.cuts().all) {
+  const bool kept = answer.outcome == RowErased::kNothingToErase;
+  if (answer.outcome == RowErased::kFailed ||
+      (kept && replica_.holdings().collect_cut(turn, due.row_key) < replica_.cuts().all)) {
     missed_ = true;
-  } else {
+  } else if (kept) {
     // Left by a batch that failed and turned up all the same, before the one that made the row what it is.
     turn.out.stale.push_back(due.collect_key);
   }

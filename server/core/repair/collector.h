@@ -25,13 +25,12 @@ class Collector {
   void Tick(const Turn& turn);
   std::optional<Micros> next_deadline() const;
   void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
-  void Resume(const Turn& turn, OpId op);  // a row is in hand
-  void RowUnreadable(OpId op);             // it stays as it is, for now
+  void Erased(const Turn& turn, const RowErased& answer);
   // A commit failed: rows that were collected may still be there.
   void StartOver() { target_ = done_to_ = done_before_ = 0; }
 
  private:
-  static constexpr uint32_t kPageRows = 256;
+  static constexpr uint32_t kPageRows = 1000;
   static constexpr Micros kPagesApart = Millis(2);
   static constexpr Micros kDiskPause = Millis(50);
   static constexpr Micros kRetryAfter = Millis(500);
@@ -58,7 +57,7 @@ class Collector {
   std::string after_;                // collect key
   Micros next_at_;
   bool missed_ = false;  // a row below done_to_ or target_ could not be collected
-  bool partly_ = false;  // rows below the target may have to stay, and more may come (Replica::collect_cut)
+  bool partly_ = false;  // rows below the target may have to stay, and more may come (Holdings::collect_cut)
   std::map<OpId, Due> rows_;
 };
 

@@ -270,7 +270,8 @@ void Exchange::LookAgain(const Turn& turn) {
 
 // The task is an errand for ranges that a rebalance gives this node.
 bool Exchange::Fetches() const {
-  return replica_.gaining() && work_->task.errand != 0 && KindOf(work_->task.errand) != OpKind::kExchange;
+  return replica_.holdings().gaining() && work_->task.errand != 0 &&
+         KindOf(work_->task.errand) != OpKind::kExchange;
 }
 
 bool Exchange::ComparesRowsWithAnother(const Turn& turn, NodeId than) const {

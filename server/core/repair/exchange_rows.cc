@@ -175,7 +175,8 @@ void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
 
 // Rows that no stable cut lets go, as they are without what it does.
 std::vector<Row> Exchange::Lasting(const Turn& turn, std::vector<Row> rows) const {
-  for (Row& row : rows) row.record = Collected(row.record, replica_.collect_cut(turn, row.row_key));
+  for (Row& row : rows)
+    row.record = Collected(row.record, replica_.holdings().collect_cut(turn, row.row_key));
   std::erase_if(rows, [](const Row& row) { return row.record == nullptr; });
   return rows;
 }
@@ -188,11 +189,11 @@ void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, co
   // The peer has exchanged for each cut that any member holds, even if it does not hold that cut yet. So a
   // row that a rebalance gives this node is good under this node's cut, as one of a stream is.
   const bool lacked =
-      own.record == nullptr && Fetches() && !replica_.filling() && replica_.filling(row.row_key);
-  if (lacked) cut = std::max(cut, replica_.CutToMeet(turn, row.row_key));
+      own.record == nullptr && Fetches() && !replica_.filling() && replica_.holdings().filling(row.row_key);
+  if (lacked) cut = std::max(cut, replica_.holdings().CutToMeet(turn, row.row_key));
   const CutRecord theirs = {row.record, cut};
   const absl::StatusOr<CutRecord> merged =
-      replica_.Merge(own, theirs, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
+      replica_.holdings().Merge(own, theirs, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
   if (!merged.ok()) {
     work_->succeeded = false;
     return;

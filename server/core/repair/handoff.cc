@@ -166,7 +166,7 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   };
   // Who has no row is no replica, and covers nothing.
   const bool has_row = own.latest && !(replica_.filling() && is_outdated(own.latest));
-  const CutRecord held = has_row ? replica_.AtCut(delivery.row_key, own.latest) : CutRecord{};
+  const CutRecord held = has_row ? replica_.holdings().AtCut(delivery.row_key, own.latest) : CutRecord{};
   const CutRecord data = {IsEmptyRecord(hint.latest) || is_outdated(hint.latest) ? nullptr : hint.latest};
   const absl::StatusOr<CutRecord> record =
       MergeAtCuts(held, data, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
@@ -253,7 +253,8 @@ void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCod
 // 5).
 void Handoff::Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint) {
   if (SeenCounter(*hint.latest, replica_.clock().actor()) > 0) replica_.clock().Retire();
-  replica_.Commit(turn, NodeId{}, 0, MakeHintKey(delivery.target.value, delivery.row_key), hint, nullptr);
+  replica_.Erase(turn, {RowCause::kDelivered, 0, MakeHintKey(delivery.target.value, delivery.row_key),
+                        replica_.holdings().changes()});
 }
 
 void Handoff::End(OpId op) {

@@ -43,13 +43,13 @@ bool SameNews(const peer::CutState& a, const peer::CutState& b) {
 
 StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, const Parts& parts)
     : parts_(parts), drift_ms_(drift_ms), next_op_(first_op), marks_(marks), sent_(marks) {
-  parts_.replica.Promise(marks.confirmed);
-  parts_.replica.Hold(marks.cut);
-  parts_.replica.AllHold(marks.all);
+  parts_.replica.holdings().Promise(marks.confirmed);
+  parts_.replica.holdings().Hold(marks.cut);
+  parts_.replica.holdings().AllHold(marks.all);
 }
 
 void StableCut::Tick(const Turn& turn) {
-  const bool filling = parts_.replica.filling() || parts_.replica.gaining();
+  const bool filling = parts_.replica.filling() || parts_.replica.holdings().gaining();
   const bool filled = std::exchange(was_filling_, filling) && !filling;
   if (turn.now.steady < next_at_ && !filled) return;
   next_at_ = turn.now.steady + kEvery;
@@ -109,7 +109,7 @@ void StableCut::Confirm(const Turn& turn) {
   if (parts_.coordinator.AnyBefore(begun_before_) || !parts_.replica.holds_no_data_hints()) return;
   assert(!turn.layouts.cut_rests() && !hands_over_);  // rows that still move could pass for old ones
   sent_.confirmed = std::exchange(candidate_, 0);
-  parts_.replica.Promise(sent_.confirmed);
+  parts_.replica.holdings().Promise(sent_.confirmed);
   Persist(turn);
 }
 
@@ -125,14 +125,14 @@ void StableCut::Committed(const CutMarks& marks, bool ok) {
   if (!ok) return;
   marks_ = {std::max(marks_.confirmed, marks.confirmed), std::max(marks_.cut, marks.cut),
             std::max(marks_.all, marks.all), std::max(marks_.excused, marks.excused)};
-  parts_.replica.Hold(marks_.cut);
+  parts_.replica.holdings().Hold(marks_.cut);
 }
 
 void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state) {
   Member& member = members_[from];
   if (op <= member.op) return;
   member = {op, fence, state};
-  parts_.replica.PeerHolds(from, state.filling ? state.kept_cut : state.cut);
+  parts_.replica.holdings().PeerHolds(from, state.filling ? state.kept_cut : state.cut);
   if (clocks_.Heard(turn.now, from, state) && turn.Up(from)) PeerUp(turn, from);
   AgreeOnTime(turn);
   HearCuts(turn);
@@ -140,7 +140,9 @@ void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, 
   next_at_ = std::min(next_at_, turn.now.steady + kSoon);
 }
 
-bool StableCut::IsExcused() const { return joins_ || parts_.replica.filling() || parts_.replica.gaining(); }
+bool StableCut::IsExcused() const {
+  return joins_ || parts_.replica.filling() || parts_.replica.holdings().gaining();
+}
 
 bool StableCut::ShowsOlderCopy(const Turn& turn, const peer::CutState& state) const {
   return turn.layouts.HasMember(turn.self) && !parts_.replica.filling() &&
@@ -156,16 +158,16 @@ void StableCut::PeerUp(const Turn& turn, NodeId node) {
 
 void StableCut::HearCuts(const Turn& turn) {
   Replica& replica = parts_.replica;
-  replica.AllHold(Least(turn, &peer::CutState::cut));
+  replica.holdings().AllHold(Least(turn, &peer::CutState::cut));
   // No cut was ever ahead of any member's clock: nothing is collected by one that is.
   const uint64_t present = CounterOfMillis(turn.now.wall_ms + drift_ms_);
   for (const auto& [node, member] : members_) {
     const peer::CutState& state = member.state;
-    if (state.all <= present) replica.AllHold(state.all);
+    if (state.all <= present) replica.holdings().AllHold(state.all);
     // This node's clock may have gone back: it mints above whatever it is told.
-    replica.MintAbove(std::max({state.confirmed, state.cut, state.all}));
+    replica.holdings().MintAbove(std::max({state.confirmed, state.cut, state.all}));
   }
-  if (replica.filling() || replica.gaining()) replica.FullReplicasHold(CutOfFull(turn));
+  if (replica.filling() || replica.holdings().gaining()) replica.holdings().FullReplicasHold(CutOfFull(turn));
   // In the batch of the first rows that are collected by it, or before.
   const CutMarks before = sent_;
   sent_.all = replica.cuts().all;
@@ -177,7 +179,7 @@ void StableCut::LayoutsChanged(const Turn& turn) {
   AgreeOnTime(turn);
   const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
                      turn.view()->ring.IndexOf(turn.self) >= 0;
-  if (joins) parts_.replica.DoubtMintFloor();
+  if (joins) parts_.replica.holdings().DoubtMintFloor();
   // A node that becomes a member without a movement has no time to hear the others before.
   const bool was_stranger = std::exchange(stranger_, !turn.layouts.HasMember(turn.self));
   joins_ = !IsOldMember(turn) || was_stranger;
@@ -193,7 +195,7 @@ void StableCut::LayoutsChanged(const Turn& turn) {
 
 bool StableCut::LearnMintFloor(const Turn& turn) {
   if (parts_.replica.cuts().known || turn.view() == nullptr || !KnowsWhatWasPromised(turn)) return false;
-  parts_.replica.TrustMintFloor();
+  parts_.replica.holdings().TrustMintFloor();
   return true;
 }
 
@@ -213,7 +215,7 @@ bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
 
 void StableCut::Filled(const Turn& turn) {
   sent_.cut = marks_.cut = CutOfFull(turn);
-  parts_.replica.Hold(marks_.cut);
+  parts_.replica.holdings().Hold(marks_.cut);
   next_at_ = {};
   Persist(turn);
 }

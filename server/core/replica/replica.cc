@@ -22,14 +22,13 @@ uint64_t BytesOfHint(const std::string& hint_key, const RecordBytes& record) {
 
 // Rows of one streamed page share an answer, which saves the lane a message for each row.
 bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
-  return a.op == b.op && KindOf(a.op) == OpKind::kMovement && a.asked_by == turn.self &&
-         b.asked_by == turn.self;
+  return a.op == b.op && a.cause == RowCause::kStreamed && a.asked_by == turn.self && b.asked_by == turn.self;
 }
 
 }  // namespace
 
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
-  if (!health_.ok()) return health_.code();
+  if (!health().ok()) return health().code();
   // Who sent it owes this node a hint.
   if (from != turn.self && bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull)
     return absl::StatusCode::kResourceExhausted;
@@ -43,83 +42,28 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   if (keyspace == nullptr) return absl::StatusCode::kFailedPrecondition;
   // A row at a token that is not its key's could never be found again.
   if (parts.token != keyspace->partition.TokenOf(parts.key).value) return absl::StatusCode::kInvalidArgument;
-  if (!store.hint_for && clears(store.row_key)) {
+  if (!store.hint_for && holdings_.clears(store.row_key)) {
     return absl::StatusCode::kUnavailable;
   }
-  if (!store.hint_for && dropping_ && !turn.layouts.moving() &&
+  if (!store.hint_for && holdings_.dropping() && !turn.layouts.moving() &&
       ReplicaSet::Of(*turn.view(), *keyspace, Token{parts.token}).SlotOf(turn.self) < 0) {
     return absl::StatusCode::kFailedPrecondition;
   }
   // Nor does one that has left keep anything for others.
-  if (store.hint_for && dropping_ && from != turn.self && !turn.layouts.HasMember(turn.self)) {
+  if (store.hint_for && holdings_.dropping() && from != turn.self && !turn.layouts.HasMember(turn.self)) {
     return absl::StatusCode::kFailedPrecondition;
   }
   // Who takes a hint with something that may be below the next cut could bring it back after that. (0: no
   // record, which the merge will say.)
   const uint64_t oldest = store.hint_for ? OldestCounter(*store.record) : 0;
-  if (oldest > 0 && oldest <= cuts_.promised) return absl::StatusCode::kFailedPrecondition;
+  if (oldest > 0 && oldest <= cuts().promised) return absl::StatusCode::kFailedPrecondition;
   return absl::StatusCode::kOk;
-}
-
-// The highest cut of the row's replicas that do not fill. This node gets from that replica whatever lies
-// below it. Another one that fills may be an older copy, and bring a value that was deleted.
-uint64_t Replica::CutOfReplicas(const Turn& turn, std::string_view row_key) const {
-  RowKeyParts parts;
-  ParseRowKey(row_key, parts);
-  const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
-  if (keyspace == nullptr) return 0;
-  uint64_t cut = filling_ ? 0 : cuts_.held;
-  const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
-  for (const NodeId node : replicas.ids()) {
-    const auto said = peer_cuts_.find(node);
-    if (said != peer_cuts_.end() && !turn.layouts.GaveUp(node)) cut = std::max(cut, said->second);
-  }
-  return cut;
-}
-
-uint64_t Replica::CutToMeet(const Turn& turn, std::string_view row_key) const {
-  // What this node held of its own when it lost its store says nothing. What it holds beside what it gains
-  // does.
-  const bool borrows = filling_ || (lacks_cut_of_all() && !filling(row_key));
-  const uint64_t held = borrows ? CutOfReplicas(turn, row_key) : cuts_.held;
-  return filling(row_key) ? std::max(cuts_.full, held) : held;
-}
-
-// All of it was known or superseded when this node's cut rose, though there may be nothing left that says so.
-bool Replica::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
-  // CutToMeet is at most this, and looks up the row's replicas. Nearly all rows of a stream can skip that.
-  if (store.cut >= std::max({cuts_.held, cuts_.full, highest_peer_cut_})) return false;
-  const uint64_t cut = CutToMeet(turn, store.row_key);
-  if (store.cut >= cut || IsEmptyRecord(store.record)) return false;
-  return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
-}
-
-// An older copy of a disk may hold a write that the other replicas never got, and that lies below their cut
-// by now. They refuse it. If it still counted here, it would supersede the values that they have kept.
-absl::StatusOr<CutRecord> Replica::Merge(const CutRecord& own, const CutRecord& theirs,
-                                         ConflictRule rule) const {
-  const bool void_here = filling_ && own.record != nullptr && NewestCounter(*own.record) <= theirs.cut;
-  return MergeAtCuts(void_here ? CutRecord{nullptr, own.cut} : own, theirs, rule);
-}
-
-// Most records hold nothing to collect, and then the row's own cut need not be looked up.
-RecordBytes Replica::WithoutCollectible(const Turn& turn, std::string_view row_key,
-                                        RecordBytes record) const {
-  if (record == nullptr || CollectibleFrom(*record) > cuts_.all) return record;
-  return Collected(std::move(record), collect_cut(turn, row_key));
-}
-
-void Replica::SetHealth(StoreHealth health) {
-  hints_yield_ = health.hints_yield;
-  room_ = std::move(health.status);
-  health_ = health.takes == StoreHealth::Takes::kNothing ? room_ : absl::OkStatus();
-  takes_repairs_ = room_.ok() || health.takes == StoreHealth::Takes::kRepairs;
 }
 
 bool Replica::HasRoomFor(const peer::StoreRow& store, const RecordBytes& before,
                          const RecordBytes& after) const {
-  if (room_.ok() || after == nullptr || after == before) return true;
-  if (takes_repairs_ && store.repair && !store.hint_for) return true;
+  if (holdings_.room().ok() || after == nullptr || after == before) return true;
+  if (holdings_.takes_repairs() && store.repair && !store.hint_for) return true;
   const bool has_value = NewestPut(*after).dot.counter != 0;
   return !has_value || (before != nullptr && after->size() < before->size());
 }
@@ -148,22 +92,22 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   if (NewestCounter(*store.record) > CounterOfMillis(turn.now.wall_ms + drift_ms_)) {
     ++records_from_the_future_;
   }
-  const bool below = !store.hint_for && IsBelowCut(turn, store);
+  const bool below = !store.hint_for && holdings_.IsBelowCut(turn, store);
   RecordBytes merged = row->latest;
   if (!below) {
     // Hints are merged as they came: none of what they hold is at or below a cut.
-    absl::StatusOr<CutRecord> both = store.hint_for
-                                         ? MergeAtCuts({row->latest}, {store.record}, rule)
-                                         : Merge(AtCut(key, row->latest), {store.record, store.cut}, rule);
+    absl::StatusOr<CutRecord> both =
+        store.hint_for ? MergeAtCuts({row->latest}, {store.record}, rule)
+                       : holdings_.Merge(holdings_.AtCut(key, row->latest), {store.record, store.cut}, rule);
     if (!both.ok()) {
       ++stores_refused_;
       return answer(both.status().code());
     }
     merged = std::move(both->record);
-    if (!store.hint_for) merged = WithoutCollectible(turn, key, std::move(merged));
+    if (!store.hint_for) merged = holdings_.WithoutCollectible(turn, key, std::move(merged));
     if (!store.hint_for && IsEmptyRecord(merged)) merged = nullptr;
   }
-  if (!HasRoomFor(store, row->latest, merged)) return answer(room_.code());
+  if (!HasRoomFor(store, row->latest, merged)) return answer(holdings_.room().code());
   if (store.hint_for && !HintFits(key, *row, merged)) return answer(absl::StatusCode::kResourceExhausted);
   if (!below) NoticeOwnDots(row->latest, store.record);
   // A put may arrive after what has replaced it, and then no commit holds it.
@@ -174,7 +118,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     turn.Send(input.from, 0,
               peer::StoreRow{.row_key = store.row_key,
                              .record = merged ? merged : EmptyRecord(),
-                             .cut = read_cut(store.row_key),
+                             .cut = holdings_.read_cut(store.row_key),
                              .repair = true});
   }
   if (below) return answer(absl::StatusCode::kOutOfRange);
@@ -182,7 +126,15 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   if (merged == row->latest && row->commits_pending == 0) {
     return answer(absl::StatusCode::kOk, more);
   }
-  Commit(turn, input.from, input.message.op, key, *row, std::move(merged), more, input.arrived);
+  const bool streamed = KindOf(input.message.op) == OpKind::kMovement;
+  Commit(turn, {.asked_by = input.from,
+                .op = input.message.op,
+                .row_key = key,
+                .after = std::move(merged),
+                .more = more,
+                .cause = streamed ? RowCause::kStreamed : RowCause::kMerged,
+                .row = row,
+                .since = input.arrived});
 }
 
 void Replica::Owe(const Turn& turn, NodeId node, const std::string& row_key,
@@ -196,7 +148,8 @@ bool Replica::HintFits(const std::string& hint_key, const RowTable::Entry& row, 
   const uint64_t bytes = BytesOfHint(hint_key, after);
   const uint64_t now = BytesOfHint(hint_key, row.latest);
   if (bytes <= now) return true;
-  if (!hints_yield_ && hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= hint_bytes_max_) return true;
+  if (!holdings_.hints_yield() && hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= hint_bytes_max_)
+    return true;
   ++hints_refused_;
   return false;
 }
@@ -234,7 +187,7 @@ void Replica::NoticeOwnDots(const RecordBytes& ours, const RecordBytes& theirs) 
   if (ours == theirs || theirs == nullptr) return;
   const Actor self = clock_.actor();
   // What was collected is known, too.
-  const uint64_t known = std::max(ours ? SeenCounter(*ours, self) : 0, cuts_.all);
+  const uint64_t known = std::max(ours ? SeenCounter(*ours, self) : 0, cuts().all);
   if (SeenCounter(*theirs, self) > known) clock_.Retire();
 }
 
@@ -242,7 +195,7 @@ void Replica::NoticeOwnDots(const RecordBytes& ours, const CausalContext& claime
   const Actor self = clock_.actor();
   uint64_t shown = claimed.seen.CounterOf(self);
   if (claimed.own && claimed.own->dot.actor == self) shown = std::max(shown, claimed.own->dot.counter);
-  if (shown > std::max(ours ? SeenCounter(*ours, self) : 0, cuts_.all)) clock_.Retire();
+  if (shown > std::max(ours ? SeenCounter(*ours, self) : 0, cuts().all)) clock_.Retire();
 }
 
 void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
@@ -252,7 +205,7 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
              reply.code);
     turn.Send(input.from, input.message.op, std::move(reply));
   };
-  if (filling_ || (!fetch.hint_for && filling(fetch.row_key))) {
+  if (filling() || (!fetch.hint_for && holdings_.filling(fetch.row_key))) {
     return answer({.code = absl::StatusCode::kUnavailable});
   }
   const std::string hint_key =
@@ -267,7 +220,7 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
   if (fetch.hint_for && (row->committed == nullptr || IsEmptyRecord(row->committed))) {
     return answer({.code = absl::StatusCode::kNotFound});
   }
-  peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : read_cut(key)};
+  peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : holdings_.read_cut(key)};
   if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
   answer(std::move(reply));
 }
@@ -288,13 +241,13 @@ void Replica::Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchR
   if (write == nullptr) return;
   RecordBytes marked = WithSuperseded(reply.record, *write);
   // Below the cut, the row may have been collected with all that it had seen.
-  reply.replaced = marked != reply.record || write->dot.counter <= cuts_.all;
+  reply.replaced = marked != reply.record || write->dot.counter <= cuts().all;
   if (fetch.marks) reply.record = std::move(marked);
 }
 
 void Replica::FetchPage(const Turn& turn, FromPeer input) const {
   auto& page = std::get<peer::FetchPage>(input.message.body);
-  if (filling(page.after, page.end)) {
+  if (holdings_.filling(page.after, page.end)) {
     return turn.Send(input.from, input.message.op,
                      peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
   }
@@ -309,20 +262,32 @@ void Replica::FetchPage(const Turn& turn, FromPeer input) const {
 
 void Replica::ReadPage(const Turn& turn, PageRequest request) const {
   request.layout = turn.layouts.mark();
-  request.cut = read_cut(request.page.after, request.page.end);
-  request.holdings = holdings_;
+  request.cut = holdings_.read_cut(request.page.after, request.page.end);
+  request.holdings = holdings_.changes();
   turn.out.page_reads.push_back(std::move(request));
 }
 
-void Replica::Commit(const Turn& turn, NodeId asked_by, OpId op, const std::string& row_key,
-                     RowTable::Entry& row, RecordBytes after, bool more, Micros since) {
-  bytes_on_the_way_ += BytesOf(row_key, after);
-  if (IsHintKey(row_key)) {
+void Replica::Write(const Turn& turn, OpId op, const std::string& row_key, RowTable::Entry& row,
+                    RecordBytes record) {
+  assert(record != nullptr);
+  Commit(turn, {.asked_by = turn.self,
+                .op = op,
+                .row_key = row_key,
+                .after = std::move(record),
+                .cause = RowCause::kWritten,
+                .row = &row,
+                .since = turn.now.steady});
+}
+
+void Replica::Commit(const Turn& turn, RowCommit change) {
+  bytes_on_the_way_ += BytesOf(change.row_key, change.after);
+  if (IsHintKey(change.row_key)) {
     ++hint_commits_;
-    hint_bytes_on_the_way_ += BytesOfHint(row_key, after);
+    hint_bytes_on_the_way_ += BytesOfHint(change.row_key, change.after);
   }
-  turn.out.commits.push_back({asked_by, op, row_key, row.latest, after, more, &row, since});
-  rows_.Change(row, std::move(after));
+  change.before = change.row->latest;
+  rows_.Change(*change.row, change.after);
+  turn.out.commits.push_back(std::move(change));
 }
 
 void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, absl::StatusCode code) {
@@ -353,6 +318,7 @@ void Replica::RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, a
     } else {
       rows_.ChangeFailed(*row.row);
     }
+    if (Erases(row.cause)) erased_.push_back({row.cause, row.op, ok ? RowErased::kDone : RowErased::kFailed});
     if (!row.asked_by) continue;
     ++unanswered;
     if (&row != &rows.back() && AreOfOnePage(turn, row, *(&row + 1))) continue;
@@ -379,7 +345,7 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
 }
 
 void Replica::PersistClock(const Turn& turn, uint64_t floor) {
-  if (clock_on_its_way_ || !health_.ok()) return;
+  if (clock_on_its_way_ || !health().ok()) return;
   if (floor == 0 && !clock_.NeedsPersist(turn.now.wall_ms)) return;
   turn.out.actor = clock_.StateToPersist(turn.now.wall_ms, floor, drift_ms_);
   clock_on_its_way_ = true;

@@ -215,14 +215,13 @@ std::string Describe(const Input& input) {
           [](const ResumeWrite& resume) { return "resume op " + std::to_string(resume.op); },
           [](const AwaitHints&) { return std::string("tell when all hints are delivered"); },
           [](const ResumeHint& resume) { return "resume hint " + std::to_string(resume.op); },
-          [](const ResumeDrop& resume) { return "resume drop " + std::to_string(resume.op); },
           [](const Confirmations& stored) {
             return "from " + ToString(stored.from) + " stored " + std::to_string(stored.ops.size()) + " rows";
           },
           [](const BulkDone& done) { return std::to_string(done.bytes) + " bytes were read in bulk"; },
           [](const AcceptLoss&) { return std::string("accept the loss"); },
           [](const ControlMoves&) { return std::string("control movement"); },
-          [](const ResumeCollect& resume) { return "resume collection " + std::to_string(resume.op); },
+          [](const EraseRow& asked) { return "erase " + DescribeRowKey(asked.row_key); },
       },
       input);
 }

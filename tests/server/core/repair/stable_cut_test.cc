@@ -199,7 +199,7 @@ TEST_F(StableCutTest, AFillingNodeHoldsNoneAndSaysSo) {
   Run(Seconds(2));
   EXPECT_TRUE(cut_said.filling);
   EXPECT_EQ(cut_said.cut, 0u);
-  EXPECT_EQ(node->replica().read_cut(""), 0u);
+  EXPECT_EQ(node->replica().holdings().read_cut(""), 0u);
   EXPECT_EQ(Held().full, kNow);
   // What was known to all others before is no news to it either.
   EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("old", kB, 900)), .cut = 0}),

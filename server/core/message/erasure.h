@@ -1,0 +1,44 @@
+// Why a row changes, and the request by which a part of a node has one erased (Replica::Erase).
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "server/core/base/request_id.h"
+#include "storage/format/record_codec.h"
+
+namespace gyre {
+
+enum class RowCause : uint8_t {
+  // These drop a value only if a later write supersedes it, or if it has expired.
+  kWritten,   // by a put or delete that this node coordinates
+  kMerged,    // with a record that a node sent
+  kStreamed,  // the same, from a page of a refill or a rebalance
+  // These erase.
+  kCollected,   // a tombstone or an expired value, below the cut of all
+  kDelivered,   // a hint that its receivers have confirmed
+  kHandedOver,  // a row that has moved, and that all its replicas were offered
+  kCleared,     // a row from an earlier layout, before this node fetches its range
+};
+inline bool Erases(RowCause cause) { return cause >= RowCause::kCollected; }
+
+// It is an input, too, because it may have to wait for its row.
+struct EraseRow {
+  RowCause cause = RowCause::kCollected;  // one that erases; it also says which part gets the answer
+  OpId op = 0;                            // the asker's
+  std::string row_key;
+  uint64_t holdings = 0;  // Holdings::changes when it was asked for. After a further change it fails
+};
+
+struct RowErased {
+  enum Outcome : uint8_t {
+    kDone,  // durably
+    kNothingToErase,
+    kFailed,  // the row may still be there: ask again later
+  };
+  RowCause cause = RowCause::kCollected;
+  OpId op = 0;
+  Outcome outcome = kDone;
+};
+
+}  // namespace gyre

@@ -1,0 +1,136 @@
+// What is true of a node's store as a whole: which ranges are complete, which stable cuts it goes by, and
+// whether its disk takes writes. It holds no row and no per-key state.
+#pragma once
+
+#include <absl/status/status.h>
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "server/core/layout/key_span.h"
+#include "server/core/message/message.h"
+#include "server/core/message/turn.h"
+
+namespace gyre {
+
+// The stable cuts that a node's merges go by, as StableCut (repair/stable_cut.h) has told the replica of
+// them.
+struct Cuts {
+  uint64_t held = 0;      // by this node
+  uint64_t promised = 0;  // nothing at or below this is taken or made, but as a replica from a replica
+  uint64_t all = 0;       // held by all members: what it makes collectible goes
+  uint64_t full = 0;      // while this node fills: held by the replicas that do not
+  uint64_t heard_of = 0;  // the highest that any member has confirmed: this node mints above it
+  bool known = true;      // heard_of is at least what this node itself promised in an earlier life
+};
+
+// A value of its node's Replica. Not thread-safe.
+class Holdings {
+ public:
+  // `filling`: the store was lost, and with it what this node had confirmed and promised.
+  explicit Holdings(bool filling) : filling_(filling), cuts_{.known = !filling} {}
+
+  void LayoutsChanged() { ++changes_; }
+  uint64_t changes() const { return changes_; }
+
+  // A filling replica takes writes and gives data to comparisons, but answers no read: it may have forgotten
+  // what it confirmed.
+  bool filling() const { return filling_; }
+  void Filled() {
+    filling_ = false;
+    ++changes_;
+  }
+  // So is one of what a layout gives it until it has fetched that (movement.h). Before `ready` it takes no
+  // writes there: what it held there of old has to go first.
+  void SetGaining(KeySpans spans, bool ready) {
+    if (gaining() || !spans.empty()) ++changes_;
+    gaining_ = std::move(spans);
+    gaining_ready_ = ready;
+  }
+  bool gaining() const { return !gaining_.empty(); }
+  bool clears(std::string_view row_key) const { return !gaining_ready_ && gaining_.Contain(row_key); }
+  bool filling(std::string_view row_key) const {
+    return filling_ || (gaining() && gaining_.Contain(row_key));
+  }
+  bool filling(std::string_view begin, std::string_view end) const {
+    return filling_ || (gaining() && gaining_.Meet(begin, end));
+  }
+  // From here on rows that no layout gives this node are refused: they are being dropped.
+  void SetDropping(bool dropping) { dropping_ = dropping; }
+  bool dropping() const { return dropping_; }
+
+  // News of the stable cut; Cuts says what each number means.
+  void Promise(uint64_t cut) { cuts_.promised = cut; }
+  void Hold(uint64_t cut) {
+    cuts_.held = cut;
+    MintAbove(cut);
+  }
+  void AllHold(uint64_t cut) { cuts_.all = std::max(cuts_.all, cut); }
+  void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
+  // The cut that a peer last said it holds, but for ranges that it gains; 0: it refills its store.
+  void PeerHolds(NodeId node, uint64_t cut) {
+    peer_cuts_[node] = cut;
+    highest_peer_cut_ = std::max(highest_peer_cut_, cut);
+  }
+  std::optional<uint64_t> CutOfPeer(NodeId node) const {  // nullopt: it has not said one
+    const auto said = peer_cuts_.find(node);
+    return said == peer_cuts_.end() ? std::nullopt : std::optional(said->second);
+  }
+  void MintAbove(uint64_t cut) { cuts_.heard_of = std::max(cuts_.heard_of, cut); }
+  // Between these two it mints nothing.
+  void DoubtMintFloor() { cuts_.known = false; }
+  void TrustMintFloor() { cuts_.known = true; }
+  const Cuts& cuts() const { return cuts_; }
+  // The cut under which this node reads a row, or rows of a span; 0 while it fills.
+  uint64_t read_cut(std::string_view row_key) const { return filling(row_key) ? 0 : cuts_.held; }
+  uint64_t read_cut(std::string_view begin, std::string_view end) const {
+    return filling(begin, end) ? 0 : cuts_.held;
+  }
+  // StoreRow refuses a record with OUT_OF_RANGE if it was read under a lower cut than this, and holds nothing
+  // above it.
+  uint64_t CutToMeet(const Turn& turn, std::string_view row_key) const;
+  // This node does not hold the cut that all members once held. It has refilled or joined since, or still
+  // does.
+  bool lacks_cut_of_all() const { return filling_ || cuts_.held < cuts_.all; }
+  // The cut by which a row is collected. A tombstone must stay until this node or another replica of the row
+  // holds a cut above it: an older copy of a disk may still bring the deleted value.
+  uint64_t collect_cut(const Turn& turn, std::string_view row_key) const {
+    return lacks_cut_of_all() ? std::min(cuts_.all, CutOfReplicas(turn, row_key)) : cuts_.all;
+  }
+  CutRecord AtCut(std::string_view row_key, RecordBytes record) const {
+    return {std::move(record), read_cut(row_key)};
+  }
+  // What this node's row becomes when it takes a record of another replica. Fails as MergeAtCuts does.
+  absl::StatusOr<CutRecord> Merge(const CutRecord& own, const CutRecord& theirs, ConflictRule rule) const;
+  // What this node mints must be above; before `cuts().known` it mints nothing.
+  uint64_t mint_floor() const { return std::max(cuts_.promised, cuts_.heard_of); }
+  bool IsBelowCut(const Turn& turn, const peer::StoreRow& store) const;
+  RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
+
+  void SetHealth(StoreHealth health);
+  // Not OK while the disk takes no writes at all.
+  const absl::Status& health() const { return health_; }
+  // Not OK while it takes no new values.
+  const absl::Status& room() const { return room_; }
+  bool takes_repairs() const { return takes_repairs_; }
+  bool hints_yield() const { return hints_yield_; }
+
+ private:
+  uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
+
+  bool filling_;
+  KeySpans gaining_;
+  bool gaining_ready_ = true;
+  bool dropping_ = false;
+  uint64_t changes_ = 0;  // counts the changes of the layouts, and of where it fills
+  Cuts cuts_;
+  std::map<NodeId, uint64_t> peer_cuts_;
+  uint64_t highest_peer_cut_ = 0;  // that any has ever said
+  absl::Status health_;
+  absl::Status room_;
+  bool takes_repairs_ = true;
+  bool hints_yield_ = false;
+};
+
+}  // namespace gyre

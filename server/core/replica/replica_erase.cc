@@ -1,0 +1,52 @@
+// The door through which rows are erased. docs/design/repair.md has the proof that each cause needs.
+#include <cassert>
+#include <utility>
+
+#include "server/core/replica/replica.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+
+void Replica::Erase(const Turn& turn, EraseRow asked) {
+  RowTable::Entry* const row = rows_.Find(asked.row_key);
+  if (row == nullptr) {
+    const std::string wanted = asked.row_key;
+    return rows_.Park(wanted, std::move(asked), turn.out);
+  }
+  const auto answer = [&](RowErased::Outcome outcome) {
+    erased_.push_back({asked.cause, asked.op, outcome});
+  };
+  // The proof was about the ranges that this node held then. It may be a replica of the row by now.
+  if (asked.holdings != holdings_.changes()) return answer(RowErased::kFailed);
+  RecordBytes remains = Remains(turn, asked, row->latest);
+  if (remains == row->latest)
+    return answer(row->commits_pending > 0 ? RowErased::kFailed : RowErased::kNothingToErase);
+  Commit(turn, {.op = asked.op,
+                .row_key = std::move(asked.row_key),
+                .after = std::move(remains),
+                .cause = asked.cause,
+                .row = row});
+}
+
+RecordBytes Replica::Remains(const Turn& turn, const EraseRow& asked, const RecordBytes& row) const {
+  switch (asked.cause) {
+    case RowCause::kCollected:
+      return Collected(row, holdings_.collect_cut(turn, asked.row_key));
+    case RowCause::kDelivered:
+      assert(IsHintKey(asked.row_key));
+      return nullptr;
+    case RowCause::kHandedOver:
+      assert(!turn.layouts.moving());
+      [[fallthrough]];
+    case RowCause::kCleared:
+      return nullptr;
+    case RowCause::kWritten:
+    case RowCause::kMerged:
+    case RowCause::kStreamed:
+      break;
+  }
+  assert(false);
+  return row;
+}
+
+}  // namespace gyre
