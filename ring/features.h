@@ -59,6 +59,15 @@ inline constexpr Feature kSettledPages = {3, Unknown::kPasses, Away::kCounts, "s
 inline constexpr Feature kRecoveryPastDamage = {4, Unknown::kPasses, Away::kPasses,
                                                 "a recovery past damage needs", "Upgrade it"};
 
+// An older newcomer hands nothing over, so nobody waits for it.
+inline constexpr Feature kHandOverAfterAbort = {4, Unknown::kPasses, Away::kCounts,
+                                                "a newcomer that hands over its rows after an abort needs",
+                                                "Upgrade it"};
+
+inline constexpr Feature kGoingBack = {4, Unknown::kPasses, Away::kPasses,
+                                       "giving up the new replicas of a rebalance needs",
+                                       "Upgrade it, or run gyre cluster moves abort instead"};
+
 }  // namespace feature
 
 // 0 unless `version` begins with MAJOR.MINOR, both below 1000.

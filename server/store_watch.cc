@@ -46,7 +46,8 @@ bool StoreWatch::WantsNewStart() {
   if (obstacle.empty() && DiskIsFull())
     obstacle = "the disk is too full to take the missing rows: free some space";
   if (obstacle.empty())
-    obstacle = ClusterObstacleToRebuild(parts_.identity.node(), layouts, parts_.statistics());
+    obstacle = ClusterObstacleToRebuild(parts_.identity.node(), layouts, parts_.statistics(),
+                                        parts_.lane_stats.Read().steps.hands_over);
   if (parts_.damage.rebuild_barred()) {
     obstacle =
         "a rebuild cannot get past this damage: take a backup while this node still runs, then stop it, move "

@@ -28,6 +28,7 @@ Node::Node(Config config, ActorClock clock)
       acceptor_(replica_, config.voter),
       coordinator_(config_.limits, replica_, acceptor_, clock_, config.first_op),
       exchange_(replica_, config.first_op),
+      vetter_(replica_, config.first_op),
       handoff_(replica_, headroom_, config.first_op),
       stable_cut_(config.cuts, config.limits.drift_ms, config.first_op,
                   {replica_, coordinator_, exchange_, handoff_, clock_}),
@@ -110,6 +111,7 @@ void Node::PassOnNews(const Turn& turn) {
 void Node::NoticeErased(const Turn& turn) {
   for (const RowErased& answer : replica_.TakeErased()) {
     if (answer.cause == RowCause::kCollected) collector_.Erased(turn, answer);
+    if (answer.cause == RowCause::kVetted) vetter_.Erased(answer);
     if (answer.cause == RowCause::kHandedOver || answer.cause == RowCause::kCleared)
       dropper_.Erased(turn, answer);
   }
@@ -129,6 +131,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   coordinator_.PeerLost(turn, node);
   exchange_.PeerLost(turn, node);
   handoff_.PeerLost(node);
+  dropper_.PeerLost(node);
   for (Streams* const streams : {&moved_, &refilled_}) streams->PeerLost(node);
   waiting_pages_.PeerLost(node);
   catch_up_.PeerLost(node);
@@ -184,7 +187,9 @@ LaneSteps Node::steps() const {
           .too_old = exchange_.counters().too_old + handoff_.too_old(),
           .filling = exchange_.filling(),
           .unchecked = unchecked_,
-          .older_copy = older_copy_};
+          .older_copy = older_copy_,
+          .holds_data = holds_data_,
+          .hands_over = mark().fence != 0 && !dropper_.done() && !dropper_.stuck()};
 }
 
 std::vector<NodeId> Node::awaited_rebuilds() const {
@@ -197,6 +202,17 @@ std::vector<NodeId> Node::awaited_rebuilds() const {
 // Hints, or calls from before the newest layout, which may leave some.
 bool Node::OwesOthers() const {
   return !handoff_.counted() || !replica_.holds_no_hints() || coordinator_.AnyBefore(adopted_before_);
+}
+
+void Node::NoticeStrays() {
+  const bool member = layouts_.HasMember(config_.self);
+  const bool none_left = !layouts_.moving() && dropper_.done();
+  if (member && none_left) replica_.holdings().SetStrays(Strays::kSound);
+  if (member || dropper_.has_leftover() || !replica_.holds_no_hints()) {
+    holds_data_ = true;
+  } else if (none_left && !OwesOthers()) {
+    holds_data_ = false;
+  }
 }
 
 void Node::NoticeFull(const Turn& turn) {
@@ -259,6 +275,7 @@ void Node::Tick(Now now, Outbox& out) {
     if (static_cast<void*>(&job) == &refill_) exchange_.SetStreamedTo(turn, refill_.streaming());
     PassOnNews(turn);
   });
+  if (layouts_.view != nullptr) NoticeStrays();
   coordinator_.SetClockIsOff(stable_cut_.clock_is_off());
   GivePages(turn);
 }

@@ -26,6 +26,7 @@
 #include "server/core/repair/exchange.h"
 #include "server/core/repair/handoff.h"
 #include "server/core/repair/stable_cut.h"
+#include "server/core/repair/vetter.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
@@ -96,8 +97,8 @@ class Node {
   // The background jobs, in the order of their ticks. Each has Tick and next_deadline.
   static void ForEachJob(auto& node, auto visit) {
     [&](auto&... job) { (visit(job), ...); }(node.moved_, node.refilled_, node.refill_, node.exchange_,
-                                             node.handoff_, node.stable_cut_, node.collector_, node.dropper_,
-                                             node.movement_, node.catch_up_);
+                                             node.vetter_, node.handoff_, node.stable_cut_, node.collector_,
+                                             node.dropper_, node.movement_, node.catch_up_);
   }
 
   absl::Status ServesClients() const;
@@ -115,6 +116,7 @@ class Node {
   void PassOnNews(const Turn& turn);
   void NoticeErased(const Turn& turn);
   void NoticeFull(const Turn& turn);
+  void NoticeStrays();
   void NoticeMoved(const Turn& turn);
   void NoticeReplies(const Turn& turn, size_t first);
   void GivePages(const Turn& turn);
@@ -131,6 +133,7 @@ class Node {
   RegisterAcceptor acceptor_;
   Coordinator coordinator_;
   Exchange exchange_;
+  Vetter vetter_;
   Handoff handoff_;
   StableCut stable_cut_;
   Collector collector_;
@@ -149,6 +152,7 @@ class Node {
   std::vector<FromPeer> ahead_;  // requests of peers whose layout is newer, until this node has it
   OpId adopted_before_ = 0;      // the first call by the replicas of now
   bool draining_ = false;
+  bool holds_data_ = config_.cuts.excused != 0;  // as in LaneSteps; a node that once joined has an excuse
   // No member has told its stable cut in this life, which would show the store to be an older copy.
   bool unheard_ = false;
   bool unchecked_ = false;  // and clients wait for that, until `check_until_`

@@ -69,7 +69,10 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
           },
           [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
           [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
-          [&](peer::FetchReply& reply) { coordinator_.FetchReply(turn, from, op, std::move(reply)); },
+          [&](peer::FetchReply& reply) {
+            if (KindOf(op) == OpKind::kExchange) return vetter_.FetchReply(turn, from, op, std::move(reply));
+            coordinator_.FetchReply(turn, from, op, std::move(reply));
+          },
           [&](peer::FetchPage& page) {
             if (page.move) {
               waiting_pages_.Add(std::move(input));

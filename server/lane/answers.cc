@@ -151,6 +151,7 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
   if (batch.voter) set(kMetaVoter, EncodeVoterState(*batch.voter));
   if (batch.cuts) set(kMetaStableCut, EncodeCutMarks(*batch.cuts));
   if (batch.cuts) set(kMetaCutOfAll, EncodeCutOfAll(*batch.cuts));
+  if (batch.cuts) set(kMetaVouchedCut, EncodeVouchedCut(*batch.cuts));
   for (const std::string& key : batch.stale) facts.push_back({Table::kCollect, key, nullptr});
   if (batch.filled) facts.push_back({Table::kMeta, std::string(kMetaFilling), nullptr});
   if (batch.filled) facts.push_back({Table::kMeta, std::string(kMetaRefill), nullptr});
@@ -166,6 +167,12 @@ absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<Actor
   status.Update(LoadFact(engine, kMetaCutOfAll, DecodeCutOfAll, of_all));
   config.cuts.all = of_all.all;
   config.cuts.excused = of_all.excused;
+  CutMarks vouched;
+  status.Update(LoadFact(engine, kMetaVouchedCut, DecodeVouchedCut, vouched));
+  // Without the fact, 0.3 has used the store last. A cut above the excuse came by an exchange, and a member
+  // announces none while it has rows outside its ranges.
+  const uint64_t exchanged = config.cuts.cut > config.cuts.excused ? config.cuts.cut : 0;
+  config.cuts.vouched = vouched.cut == config.cuts.cut ? vouched.vouched : exchanged;
   config.restarted = actor.has_value();
   status.Update(LoadFact(engine, kMetaMoves, DecodeMoveState, config.moves));
   LoadFact(engine, kMetaRefill, DecodeMoveState, config.refill).IgnoreError();  // anti-entropy fills it then
@@ -184,7 +191,8 @@ absl::StatusOr<std::vector<EngineWrite>> FactsToFillAnew(Engine& engine) {
   // `ready` stays. Without it the node would clear its new ranges again, and they may hold the last copy of a
   // row. It compares them with the old replicas instead, which removes what was deleted.
   std::ranges::fill(moves.progress, MoveProgress{.mixed = true});
-  return std::vector{Fact(kMetaStableCut, EncodeCutMarks(marks)), Fact(kMetaMoves, EncodeMoveState(moves))};
+  return std::vector{Fact(kMetaStableCut, EncodeCutMarks(marks)), Fact(kMetaVouchedCut, EncodeVouchedCut({})),
+                     Fact(kMetaMoves, EncodeMoveState(moves))};
 }
 
 }  // namespace gyre

@@ -236,6 +236,7 @@ void Lane::Publish(Now now) {
   numbers_.consensus = node_.consensus();
   numbers_.filling = exchange.filling();
   numbers_.dropping = !node_.dropper().done();
+  numbers_.rows_healed = node_.replica().rows_healed();
   numbers_.hints_refused = node_.replica().hints_refused();
   numbers_.hints_counted = node_.handoff().counted();
   numbers_.clock_offset_ms = node_.stable_cut().clock_offset_ms();

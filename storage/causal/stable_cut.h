@@ -33,6 +33,8 @@ struct CutMarks {
   // While it filled or fetched, others held cuts up to this without it. So only an `all` above both this and
   // `cut` shows that its store is an older copy.
   uint64_t excused = 0;
+  // No row on this disk, in whatever range, holds a value that was superseded at or below this.
+  uint64_t vouched = 0;
   bool operator==(const CutMarks&) const = default;
 };
 

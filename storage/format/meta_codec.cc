@@ -84,4 +84,13 @@ absl::StatusOr<CutMarks> DecodeCutOfAll(std::string_view bytes) {
   return CutMarks{.all = two->confirmed, .excused = two->cut};
 }
 
+// With `cut`, by which a reader notices that a release without this fact has used the store since.
+std::string EncodeVouchedCut(const CutMarks& marks) { return EncodeCutMarks({marks.vouched, marks.cut}); }
+
+absl::StatusOr<CutMarks> DecodeVouchedCut(std::string_view bytes) {
+  const absl::StatusOr<CutMarks> two = DecodeCutMarks(bytes);
+  if (!two.ok()) return two.status();
+  return CutMarks{.cut = two->cut, .vouched = two->confirmed};
+}
+
 }  // namespace gyre

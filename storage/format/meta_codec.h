@@ -21,9 +21,10 @@ constexpr std::string_view kMetaMembership =
     "cluster/";  // prefix: what server/core/membership/membership persists
 inline std::string MembershipKey(std::string_view name) { return std::string(kMetaMembership).append(name); }
 
-constexpr std::string_view kMetaStableCut = "stable-cut";  // CutMarks: confirmed and cut
-constexpr std::string_view kMetaCutOfAll = "cut-of-all";   // CutMarks: all and excused; 0.2 ignores it
-constexpr std::string_view kMetaMoves = "moves";           // MoveState (server/core/movement/movement_task.h)
+constexpr std::string_view kMetaStableCut = "stable-cut";    // CutMarks: confirmed and cut
+constexpr std::string_view kMetaCutOfAll = "cut-of-all";     // CutMarks: all and excused; 0.2 ignores it
+constexpr std::string_view kMetaVouchedCut = "vouched-cut";  // CutMarks: vouched; 0.3 ignores it
+constexpr std::string_view kMetaMoves = "moves";    // MoveState (server/core/movement/movement_task.h)
 constexpr std::string_view kMetaRefill = "refill";  // the same, of a new store that fills; 0.2 ignores it
 constexpr std::string_view kMetaVoter = "voter";    // VoterState (register_codec.h)
 
@@ -31,8 +32,10 @@ std::string EncodeActorState(const ActorState& state);
 absl::StatusOr<ActorState> DecodeActorState(std::string_view bytes);
 std::string EncodeCutMarks(const CutMarks& marks);
 absl::StatusOr<CutMarks> DecodeCutMarks(std::string_view bytes);
-// The same for the other two numbers of CutMarks. Each decoder leaves the two that it does not read at 0.
+// The same for the other numbers of CutMarks. Each decoder leaves those that it does not read at 0.
 std::string EncodeCutOfAll(const CutMarks& marks);
 absl::StatusOr<CutMarks> DecodeCutOfAll(std::string_view bytes);
+std::string EncodeVouchedCut(const CutMarks& marks);
+absl::StatusOr<CutMarks> DecodeVouchedCut(std::string_view bytes);
 
 }  // namespace gyre

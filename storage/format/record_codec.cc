@@ -353,4 +353,16 @@ absl::StatusOr<CutRecord> MergeAtCuts(const CutRecord& ours, const CutRecord& th
   return MergeAtCuts(low, high, rule, Values::kSkipped);
 }
 
+bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut) {
+  if (theirs == nullptr || OldestCounter(*theirs) > cut) return false;
+  const absl::StatusOr<Record> other = Decode(*theirs, Values::kSkipped);
+  const absl::StatusOr<Record> mine = ours ? Decode(*ours, Values::kSkipped) : Record{};
+  if (!other.ok() || !mine.ok()) return false;
+  return std::ranges::any_of(other->versions, [&](const Version& version) {
+    return version.dot.counter <= cut && ExpiryCut(version.dot.counter, version.expires_ms) > cut &&
+           !mine->seen.Covers(version.dot) &&
+           std::ranges::count(mine->superseded, version.write_id, &SupersededWrite::write_id) == 0;
+  });
+}
+
 }  // namespace gyre

@@ -96,6 +96,10 @@ struct CutRecord {
 // version at or below it that it does not hold. The result is as good as read under the higher one.
 absl::StatusOr<CutRecord> MergeAtCuts(const CutRecord& ours, const CutRecord& theirs, ConflictRule rule);
 
+// Whether `theirs` holds a value at or below `cut` that `ours` has never seen, and that has not expired by
+// then. Either may be nullptr. False when one cannot be decoded.
+bool LacksOldValue(const RecordBytes& ours, const RecordBytes& theirs, uint64_t cut);
+
 // A 128-bit hash, as the Merkle tree sums it.
 struct RowHash {
   uint64_t high = 0;

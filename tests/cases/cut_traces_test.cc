@@ -166,7 +166,7 @@ TEST_F(CutTraces, Trace5_ALateRepairOfAReadBringsNothingBack) {
 
 // A read got an old value from one replica before, and nothing from another after the cut rose: it is
 // awaited before a promise is given, and the higher cut decides the merge all the same.
-TEST_F(CutTraces, Trace5_AReadUnderWayIsAwaitedAndTheHigherCutDecidesItsMerge) {
+TEST_F(CutTraces, Trace5_AReadUnderWayIsAwaitedAndAsksAgainAtAHigherCut) {
   BothSay({.ready = kNow});
   Call(GetCall{.key = "k", .r = kAll}, Seconds(30));
   std::map<NodeId, OpId> asked;
@@ -179,6 +179,11 @@ TEST_F(CutTraces, Trace5_AReadUnderWayIsAwaitedAndTheHigherCutDecidesItsMerge) {
   EXPECT_EQ(node->replica().cuts().promised, 0u);
   Sent();
   Answer(kB, asked[kB], peer::FetchReply{.cut = kNow});
+  ASSERT_TRUE(out.replies.empty());
+  for (const Outbox::Send& send : Sent()) {
+    ASSERT_TRUE(std::holds_alternative<peer::FetchRow>(send.message.body));
+    Answer(send.to, send.message.op, peer::FetchReply{.cut = kNow});
+  }
   EXPECT_TRUE(std::get<GetResult>(Reply().result).values.empty());
   for (const Outbox::Send& send : Sent()) {
     const auto* store = std::get_if<peer::StoreRow>(&send.message.body);
@@ -323,7 +328,7 @@ TEST_F(CutTraces, Trace8_AFillingReplicaAnswersNoReads) {
 }
 
 // A live value below the cut, and then all its replicas may have forgotten something: none of them knows
-// what the cut covers, so nothing is dropped, and the cut begins anew.
+// what the cut covers, so nothing is dropped. Once they are equal, they take the cut of all again.
 void FillAll(ScriptedCluster& cluster, const std::set<size_t>& with_row) {
   PutEverywhere(cluster);
   const uint64_t put = cluster.OnDisk(0, "k").seen.Max();
@@ -341,7 +346,7 @@ void FillAll(ScriptedCluster& cluster, const std::set<size_t>& with_row) {
       if (cluster.core(node).exchange().filling()) return false;
     return true;
   }));
-  for (size_t node = 0; node < 3; ++node) EXPECT_LT(cluster.core(node).replica().cuts().held, put);
+  for (size_t node = 0; node < 3; ++node) EXPECT_GE(cluster.core(node).replica().cuts().held, put);
   cluster.Quiesce();
   for (size_t node = 0; node < 3; ++node) {
     EXPECT_EQ(cluster.Values(node, "k"), Values{"old"});

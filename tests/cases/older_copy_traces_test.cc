@@ -122,10 +122,15 @@ TEST(SetBackDisk, TwoThatRefillDoNotHandEachOtherDeletedValues) {
     c.node(node).FillAnew();
   }
   c.Start(1);
+  c.Run(Seconds(10));
+  EXPECT_EQ(c.RowsOnDisk(1), 1u) << "node 2 may be a full replica that has the value";
+  // Node 2 says that it refills, and learns nothing from node 0.
+  c.SetFilter([](size_t from, size_t to, const Message&) { return from != 0 || to != 2; });
+  c.Start(2);
   ASSERT_TRUE(c.RunUntil([&] { return c.RowsOnDisk(1) == 0; }));
   c.Part({0});
-  c.Start(2);
   c.Run(Seconds(30));
+  ASSERT_EQ(c.RowsOnDisk(2), 1u);
   EXPECT_EQ(c.RowsOnDisk(1), 0u);
 }
 
@@ -264,6 +269,8 @@ TEST(SetBackDisk, GivesUpAWriteThatTheClusterHasLost) {
 // Nodes 0 and 1 have no row to answer with, and the cut of all is too low to tell anything about the write.
 TEST(SetBackDisk, DropsALostWriteOfAKeyThatNoOtherReplicaHas) {
   ScriptedCluster c;
+  PutAndWait(c, "k");
+  DeleteAndCollect(c, "k");
   const sim::SimNode::Copy copy = CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne});
   RaiseTheCutButNotThatOfAll(c);
   StartToRefill(c, 2, copy);
@@ -272,6 +279,16 @@ TEST(SetBackDisk, DropsALostWriteOfAKeyThatNoOtherReplicaHas) {
   ASSERT_GT(c.core(0).replica().cuts().held, write);
   ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
   for (const size_t node : {0, 1, 2}) EXPECT_EQ(c.RowsOnDisk(node), 0u) << node;
+}
+
+TEST(SetBackDisk, BringsALostWriteBackWhileNoTombstoneWasEverCollected) {
+  ScriptedCluster c;
+  const sim::SimNode::Copy copy = CopyWithLostWrite(c, {.key = "cart", .value = "tea", .w = kOne});
+  RaiseTheCutButNotThatOfAll(c);
+  StartToRefill(c, 2, copy);
+  ASSERT_EQ(c.CutOfAll(0), 0u);
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
+  for (const size_t node : {0, 1, 2}) EXPECT_EQ(c.RowsOnDisk(node), 1u) << node;
 }
 
 // "tea" would supersede "milk". Without "salt", the row would be a tombstone then, and be collected at once.

@@ -107,7 +107,8 @@ class Coordinator {
     bool behind = false;     // as of a read
     std::string next_range;  // as of its ScanPlan
     ScanMerge merge;
-    HeldBytes held;  // pages
+    HeldBytes held;          // pages
+    uint64_t known_cut = 0;  // Cuts::highest at its start
   };
   struct ForwardOp {
     Origin origin;
@@ -148,6 +149,7 @@ class Coordinator {
   // coordinator_read.cc
   void BeginRead(const Turn& turn, Origin origin, GetCall call, Micros deadline);
   void SettleRead(const Turn& turn, OpId id, ReadOp& op);
+  void AskAgain(const Turn& turn, OpId id, uint64_t cut);
   void EndRead(const Turn& turn, OpId id, const absl::StatusOr<CutRecord>& merged);
   template <typename AnyOp>
   bool Hold(const Turn& turn, OpId id, AnyOp& op, size_t bytes);

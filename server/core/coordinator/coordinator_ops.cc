@@ -115,12 +115,16 @@ ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token
 ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict) {
   ReplicaSet holders = ReplicaSet::Of(*turn.view(), keyspace, token);
   const bool sloppy = !strict && !keyspace.strict;
+  Quorum::Slots by_other = 0;
   const View* const other = turn.layouts.other.get();
   if (const KeyspaceSpec* there = other == nullptr ? nullptr : other->Keyspace(keyspace.id)) {
     holders.Join(ReplicaSet::Of(*other, *there, token));
-    if (sloppy) StandIn(turn, *other, token, static_cast<Quorum::Slots>(~holders.first()), holders);
+    // An old member stands in for an old replica. After an abort, nobody would wait for a newcomer's hints.
+    const auto only_other = static_cast<Quorum::Slots>(~holders.first());
+    by_other = turn.view()->layout.abort ? only_other : holders.second();
+    if (sloppy) StandIn(turn, *other, token, by_other, holders);
   }
-  if (sloppy) StandIn(turn, *turn.view(), token, holders.first(), holders);
+  if (sloppy) StandIn(turn, *turn.view(), token, static_cast<Quorum::Slots>(~by_other), holders);
   return holders;
 }
 

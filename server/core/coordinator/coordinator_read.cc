@@ -65,7 +65,7 @@ void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micro
                           .floor = std::move(floor),
                           .held = HeldBytes(&answer_bytes_)},
                    alarm);
-  op.gather.Start(turn, id);
+  op.gather.Start(turn, id, replica_.cuts());
   SettleRead(turn, id, op);
 }
 
@@ -104,6 +104,7 @@ void Coordinator::SettleRead(const Turn& turn, OpId id, ReadOp& op) {
   }
   if (fanout.verdict() == Verdict::kLost) return FailLost(turn, id, op.origin, fanout);
   if (fanout.verdict() == Verdict::kPending || (op.replied && fanout.waiting())) return;
+  if (!op.replied && op.gather.MustAskAgain()) return AskAgain(turn, id, op.gather.highest_cut());
   const absl::StatusOr<CutRecord> merged = op.gather.Merged(op.keyspace->conflict);
   if (!op.replied) {
     Record record;
@@ -113,7 +114,7 @@ void Coordinator::SettleRead(const Turn& turn, OpId id, ReadOp& op) {
       status = decoded.status();
       if (decoded.ok()) record = *std::move(decoded);
     }
-    if (status.ok() && !HasSeen(record.seen, merged->cut, op.floor)) {
+    if (status.ok() && !HasSeen(record.seen, op.gather.highest_cut(), op.floor)) {
       // The replicas that answered are behind what the caller has seen: the others are asked, too.
       if (!fanout.waiting()) op.gather.AskNext(turn, id);
       if (fanout.waiting()) return;
@@ -132,6 +133,13 @@ void Coordinator::SettleRead(const Turn& turn, OpId id, ReadOp& op) {
   if (!fanout.waiting() || draining_) return EndRead(turn, id, merged);
   op.kept = op.gather.bytes();
   Linger(turn, id, *op.kept);
+}
+
+// Every full replica has seen all deletes up to `cut` by now. So an old value in the next answers is a live
+// one.
+void Coordinator::AskAgain(const Turn& turn, OpId id, uint64_t cut) {
+  replica_.holdings().SomeMemberHolds(cut);
+  BeginAnew(turn, id);
 }
 
 void Coordinator::EndRead(const Turn& turn, OpId id, const absl::StatusOr<CutRecord>& merged) {

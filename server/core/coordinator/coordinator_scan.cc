@@ -69,7 +69,8 @@ void Coordinator::BeginScan(const Turn& turn, Origin origin, ScanCall call, Micr
                           .deadline = deadline,
                           .next_range = std::move(plan->next_range),
                           .merge = ScanMerge(plan->replicas, *need, std::move(plan->page)),
-                          .held = HeldBytes(&answer_bytes_)},
+                          .held = HeldBytes(&answer_bytes_),
+                          .known_cut = replica_.cuts().highest},
                    deadline);
   AlarmAt(turn.now.steady + kPageLate, id);
   op.merge.Start(turn, id);
@@ -80,6 +81,9 @@ void Coordinator::SettleScan(const Turn& turn, OpId id, ScanOp& op) {
   const Fanout& fanout = op.merge.fanout();
   if (fanout.verdict() == Verdict::kLost) return FailLost(turn, id, op.origin, fanout);
   if (fanout.verdict() == Verdict::kPending) return;
+  // As in Gather::MustAskAgain: a tombstone may have come and gone between two of the pages.
+  if (const auto [lowest, highest] = op.merge.cuts(); highest > std::max(lowest, op.known_cut))
+    return AskAgain(turn, id, highest);
   absl::StatusOr<ScanMerge::Merged> merged = op.merge.Take(op.keyspace->conflict);
   // During a rebalance a row is decided only by a majority in each layout, and the page was read in one.
   if (merged.ok() && op.merge.page().tells_contested && turn.layouts.moving()) {

@@ -171,7 +171,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   RowTable::Entry* row = nullptr;
   const absl::StatusOr<RecordBytes> base = BaseOf(turn, id, *op, row);
   if (!base.ok()) return FailWrite(turn, id, base.status());
-  if (row == nullptr) return;  // it waits for a row
+  if (row == nullptr) return;  // it waits for a row, or begins anew
   Record record;
   if (*base != nullptr) {
     absl::StatusOr<Record> decoded = DecodeRecord(**base);
@@ -203,7 +203,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
     auto gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
                                            op->is_retry() ? put->write_id : WriteId{},
                                            op->keyspace->conflict == ConflictRule::kSiblings);
-    gather->Start(turn, id);
+    gather->Start(turn, id, replica_.cuts());
     op->stage = WriteOp::Reading{std::move(gather)};
     AlarmAt(turn.now.steady + fetch_latency_.p95(), id);
     return SettleGather(turn, id, *op);
@@ -262,10 +262,19 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
   }
   const bool is_fallback = op.own_key != op.row_key;
   const CutRecord& found = std::get<WriteOp::Preparing>(op.stage).found;
-  absl::StatusOr<CutRecord> base =
-      is_fallback ? MergeAtCuts({own->latest}, found, op.keyspace->conflict)
-                  : replica_.holdings().Merge(replica_.holdings().AtCut(op.row_key, own->latest), found,
-                                              op.keyspace->conflict);
+  absl::StatusOr<RecordBytes> base = own->latest;
+  if (found.record != nullptr) {
+    const absl::StatusOr<Intake> intake =
+        replica_.Take(turn, op.own_key, own->latest, found, op.keyspace->conflict);
+    if (!intake.ok()) return intake.status();
+    // The own row must be vetted first, or the read is from before the cut of all.
+    if (intake->verdict == Intake::kDisputed ||
+        (!intake->taken() && NewestCounter(*found.record) > replica_.cuts().held)) {
+      BeginAnewSoon(turn, id, op);
+      return RecordBytes();
+    }
+    base = intake->row;
+  }
   std::vector<std::string> keys;
   if (is_fallback) keys = {op.own_key, op.row_key};
   for (int slot = 0; slot < op.replicas.size() && is_fallback; ++slot)
@@ -276,11 +285,11 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
       rows.Park(keys[i], ResumeWrite{id}, turn.out, std::span(keys).first(i));
       return RecordBytes();
     }
-    if (base.ok()) base = MergeAtCuts(*base, {other->latest}, op.keyspace->conflict);
+    if (base.ok()) base = MergeBytes(*base, other->latest, op.keyspace->conflict);
   }
   if (!base.ok()) return base.status();
   row = own;
-  return Collected(base->record, replica_.holdings().collect_cut(turn, op.row_key));
+  return Collected(*std::move(base), replica_.holdings().collect_cut(turn, op.row_key));
 }
 
 void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
@@ -295,6 +304,7 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
                                                      "; nothing was changed"),
                               {fanout.quorum().acks(), need}));
   }
+  if (gather.MustAskAgain()) return AskAgain(turn, id, gather.highest_cut());
   absl::StatusOr<CutRecord> found = gather.Merged(op.keyspace->conflict);
   if (!found.ok()) return FailWrite(turn, id, found.status());
   if (found->record == nullptr) found->record = EmptyRecord();

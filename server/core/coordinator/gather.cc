@@ -1,6 +1,7 @@
 // Gather: reads one row from its replicas.
 #include "server/core/coordinator/gather.h"
 
+#include <absl/container/inlined_vector.h>
 #include <algorithm>
 
 #include "server/core/coordinator/coordinator_ops.h"
@@ -14,7 +15,19 @@ auto Gather::Ask(const Turn& turn, OpId op) const {
   };
 }
 
-void Gather::Start(const Turn& turn, OpId op) { fanout_.Start(turn, Ask(turn, op)); }
+auto Gather::Answers() const {
+  absl::InlinedVector<const CutRecord*, Quorum::kReplicasMax> answers;
+  for (int slot = 0; slot < fanout_.replicas().size(); ++slot) {
+    if ((good_ >> slot & 1) != 0) answers.push_back(&records_[static_cast<size_t>(slot)]);
+  }
+  return answers;
+}
+
+void Gather::Start(const Turn& turn, OpId op, const Cuts& cuts) {
+  forgotten_ = cuts.forgotten;
+  highest_ = cuts.highest;
+  fanout_.Start(turn, Ask(turn, op));
+}
 
 void Gather::AskNext(const Turn& turn, OpId op) { fanout_.AskNext(turn, Ask(turn, op)); }
 
@@ -38,22 +51,30 @@ Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply 
 }
 
 absl::StatusOr<CutRecord> Gather::Merged(ConflictRule rule) const {
-  std::optional<CutRecord> merged;
-  for (int slot = 0; slot < fanout_.replicas().size(); ++slot) {
-    if ((good_ >> slot & 1) == 0) continue;
-    const CutRecord& answer = records_[static_cast<size_t>(slot)];
-    if (!merged) {
-      // Decoded as the others are, so that damage shows.
-      absl::StatusOr<CutRecord> first = MergeAtCuts({nullptr, answer.cut}, answer, rule);
-      if (!first.ok()) return first;
-      merged = *std::move(first);
-      continue;
-    }
-    absl::StatusOr<CutRecord> next = MergeAtCuts(*merged, answer, rule);
-    if (!next.ok()) return next;
-    merged = *std::move(next);
+  std::optional<CutRecord> current;
+  std::optional<CutRecord> outdated;  // also the answers of fallbacks, which hold no old values
+  for (const CutRecord* const answer : Answers()) {
+    std::optional<CutRecord>& side = answer->cut >= forgotten_ ? current : outdated;
+    // The first is decoded as the others are, so that damage shows.
+    absl::StatusOr<RecordBytes> merged = MergeBytes(side ? side->record : nullptr, answer->record, rule);
+    if (!merged.ok()) return merged.status();
+    side = CutRecord{*std::move(merged), side ? std::min(side->cut, answer->cut) : answer->cut};
   }
-  return merged.value_or(CutRecord{});
+  if (current && outdated) return MergeAtCuts(*current, *outdated, rule);
+  return current ? *std::move(current) : outdated.value_or(CutRecord{});
+}
+
+uint64_t Gather::highest_cut() const { return std::ranges::max_element(records_, {}, &CutRecord::cut)->cut; }
+
+bool Gather::MustAskAgain() const {
+  if (highest_cut() <= highest_) return false;
+  const auto answers = Answers();
+  return std::ranges::any_of(answers, [&](const CutRecord* later) {
+    return std::ranges::any_of(answers, [&](const CutRecord* earlier) {
+      return later->cut > std::max(highest_, earlier->cut) &&
+             LacksOldValue(later->record, earlier->record, later->cut);
+    });
+  });
 }
 
 size_t Gather::bytes() const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/core/coordinator/fanout.h"
+#include "server/core/replica/holdings.h"
 
 namespace gyre {
 
@@ -22,7 +23,8 @@ class Gather {
          bool marks = true)
       : fanout_(replicas, need), row_key_(std::move(row_key)), write_id_(write_id), marks_(marks) {}
 
-  void Start(const Turn& turn, OpId op);
+  // `cuts`: what the coordinator knows now, before any replica has read the row.
+  void Start(const Turn& turn, OpId op, const Cuts& cuts = {});
   void AskNext(const Turn& turn, OpId op);
   // An answer; one that failed is made up for by the next replica. Answers of nodes that were not asked are
   // ignored.
@@ -41,19 +43,27 @@ class Gather {
   size_t bytes() const;  // of all answers so far
   const std::string& row_key() const { return row_key_; }
 
-  // The merge of all good answers so far; without a record when none has a row. DATA_LOSS when one cannot be
-  // decoded.
+  // The merge of all good answers so far, under the lowest of their cuts; without a record when none has a
+  // row. A replica's missing row counts as a delete only against an answer from below the cut of all.
+  // DATA_LOSS when one cannot be decoded.
   absl::StatusOr<CutRecord> Merged(ConflictRule rule) const;
+  uint64_t highest_cut() const;  // of the answers
+  // A has answered `milk`, and C has no such value under a cut that nobody knew at the start. Either C has
+  // lost it, or it was deleted and collected after A's answer. A read that starts with that cut tells which.
+  bool MustAskAgain() const;
   // The primaries that answered with something else than `merged`: read repair owes it to them.
   std::vector<NodeId> Stale(const RecordBytes& merged) const;
 
  private:
   auto Ask(const Turn& turn, OpId op) const;
+  auto Answers() const;
 
   Fanout fanout_;
   std::string row_key_;
   WriteId write_id_;
   Recall recall_;
+  uint64_t forgotten_ = 0;  // these two as in Cuts, at the start
+  uint64_t highest_ = 0;
   bool marks_ = true;
   uint8_t good_ = 0;  // bit per slot: records_ holds its answer
   std::array<CutRecord, Quorum::kReplicasMax> records_;

@@ -27,6 +27,9 @@ class ScanMerge {
   const Fanout& fanout() const { return fanout_; }
   const peer::FetchPage& page() const { return page_; }
 
+  // The lowest and the highest cut of the pages. REQUIRES: one has come.
+  std::pair<uint64_t, uint64_t> cuts() const;
+
   struct Merged {
     std::vector<Row> rows;   // ordered by row key, in the direction of the page
     std::string covered_to;  // row key: everything up to it (inclusive) is in `rows`; empty when complete

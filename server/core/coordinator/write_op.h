@@ -29,7 +29,8 @@ struct WriteOp {
   struct Reading {
     std::unique_ptr<Gather> gather;  // large, and few writes need one
   };
-  // A replica knows a layout that this node does not: it begins anew when there was time to learn it.
+  // It begins anew in a moment. A replica knows a later layout, or what was read does not fit the own row
+  // yet.
   struct AwaitingLayout {};
 
   // The record that went to the replicas, and what they said.

@@ -41,11 +41,13 @@ struct Layouts {
   // believed instead (membership_twin.h).
   bool confirmed = true;
   uint64_t stamp = 0;  // counts what membership handed to the lane in this life
+  // Sorted; the newcomers of an aborted rebalance that run, and still hand over rows or hints.
+  std::vector<NodeId> turned_back = {};
 
   const std::shared_ptr<const View>& reads() const { return reads_other ? other : view; }
   bool moving() const { return other != nullptr; }
   // The stable cut does not rise: not all who may hold something old can be asked for it (stable_cut.h).
-  bool cut_rests() const { return moving() || !leaving.empty(); }
+  bool cut_rests() const { return moving() || !leaving.empty() || !turned_back.empty(); }
   LayoutMark mark() const {
     return view == nullptr ? LayoutMark{} : LayoutMark{view->layout.epoch, view->layout.fence, reads_other};
   }
@@ -61,6 +63,15 @@ struct Layouts {
   }
   // It never returns (Layout::given_up).
   bool GaveUp(NodeId node) const { return view != nullptr && view->layout.GaveUp(node); }
+  // The rebalance under way makes it a member.
+  bool Joins(NodeId node) const {
+    return moving() && !view->layout.abort && other->ring.IndexOf(node) < 0 && view->ring.IndexOf(node) >= 0;
+  }
+  // It may exchange rows with the members: it is one, or hands over what it got as one.
+  bool MayLink(NodeId node) const {
+    return !GaveUp(node) && (HasMember(node) || std::ranges::binary_search(view->layout.removed, node) ||
+                             std::ranges::binary_search(turned_back, node));
+  }
   // A member of either.
   bool HasMember(NodeId node) const {
     return view->ring.IndexOf(node) >= 0 || (other != nullptr && other->ring.IndexOf(node) >= 0);
@@ -78,6 +89,8 @@ struct LaneSteps {
   bool filling = false;    // its store was lost, and it has not compared it with all replicas yet
   bool unchecked = false;  // it has yet to hear whether its store is an older copy
   bool older_copy = false;  // the members' stable cut shows that its store was set back (stable_cut.h)
+  bool holds_data = false;  // it is a member, or has yet to hand over the rows and hints that it got as one
+  bool hands_over = false;  // it may have rows that have moved, and is not stuck with them
 };
 
 }  // namespace gyre

@@ -165,6 +165,22 @@ std::string LossSentence(const KeyspaceSpec& keyspace, const AtRisk& risk) {
   return sentence;
 }
 
+bool StrandsWithout(const Nodes& nodes, const Layouts& layouts) {
+  if (!layouts.moving() || layouts.view->layout.abort) return false;
+  return Strands(*layouts.other, *layouts.view, GivenUp(layouts.view->layout, nodes).given_up);
+}
+
+// An older member would end such a rebalance, and the old replicas' rows would be refused later.
+absl::Status CheckAllGoBack(const Nodes& nodes, const Layouts& layouts, const ClusterStatistics& statistics) {
+  if (!layouts.reads_other || !StrandsWithout(nodes, layouts)) return absl::OkStatus();
+  for (const NodeId node : ParticipantsIn(layouts)) {
+    if (!IsUp(statistics, node) || !Predates(feature::kGoingBack, statistics.at(node).version)) continue;
+    return absl::FailedPreconditionError(
+        WhyHeldBack(feature::kGoingBack, WhatItRuns(NodeName(node), statistics.at(node).version)));
+  }
+  return absl::OkStatus();
+}
+
 Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterStatistics& statistics) {
   Farewell farewell = {.given_up = nodes};
   // While reads go by the layout before, that one has every write.
@@ -192,7 +208,14 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
   const bool newcomer = std::ranges::any_of(nodes, [&](NodeId node) {
     return layouts.reads_other && layouts.other->ring.IndexOf(node) < 0 && layouts.HasMember(node);
   });
-  if (newcomer) {
+  if (StrandsWithout(nodes, layouts)) {
+    farewell.warnings.emplace_back(
+        layouts.reads_other
+            ? "Too few new replicas would be left of some keys, so the nodes abort the rebalance, and go "
+              "back to the old replicas."
+            : "Too few new replicas are left of some keys, and reads have switched to them. The old replicas "
+              "keep those rows until the given-up nodes are replaced or removed: leave them running.");
+  } else if (newcomer) {
     farewell.warnings.emplace_back(
         "The rebalance goes on to a ring in which a new node is missing. gyre cluster moves abort would go "
         "back to "
@@ -289,6 +312,9 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
   const Nodes participants = ParticipantsIn(layouts);
   for (const NodeId node : nodes) {
     if (layout.GaveUp(node)) continue;
+    if (!IsIn(participants, node) && IsIn(layouts.turned_back, node))
+      return absl::InvalidArgumentError(
+          NodeName(node) + " is no member, because its join was aborted; to end the wait for it, stop it");
     if (!IsIn(participants, node) && !IsIn(layout.removed, node)) {
       return absl::InvalidArgumentError(NodeName(node) +
                                         " is no member, so nobody waits for it; see gyre cluster status");
@@ -310,6 +336,7 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
         Arguments(up));
   }
   if (absl::Status status = CheckAllKnowGiveUp(participants, statistics); !status.ok()) return status;
+  if (absl::Status status = CheckAllGoBack(nodes, layouts, statistics); !status.ok()) return status;
   return FarewellTo(nodes, layouts, statistics);
 }
 
@@ -335,6 +362,10 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
   }
   if (absl::Status status = CheckAllKnowGiveUp(kept, statistics); !status.ok()) return status;
   Farewell farewell = FarewellTo(others, layouts, statistics);
+  if (!CheckAllGoBack(others, layouts, statistics).ok())
+    farewell.warnings.emplace_back(
+        "A member before 0.4.0 may end the rebalance instead, and lose the old rows. Upgrade all members "
+        "first.");
   if (!others.empty()) {
     farewell.warnings.push_back(
         "Make sure that " + NodeNames(others) +
@@ -373,6 +404,11 @@ std::vector<std::string> ObstaclesTo(const View& base, const View& next, const N
     if (base.ring.IndexOf(member.id) >= 0 || IsUp(statistics, member.id)) continue;
     obstacles.push_back("the new " + NodeName(member.id) +
                         " cannot be reached: start it, or plan without it");
+  }
+  if (Strands(base, next, layout.given_up)) {
+    const Nodes staying = Those(MembersOf(next.layout), [&](NodeId node) { return layout.GaveUp(node); });
+    obstacles.push_back("some keys would have too few replicas left beside " + NodeNames(staying) +
+                        ", given up: name those in this plan by --replace or --remove");
   }
   const auto is_gone = [&](NodeId node) { return layout.GaveUp(node) || IsIn(forced, node); };
   const Nodes away =

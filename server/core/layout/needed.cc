@@ -18,7 +18,43 @@ int ReadersOf(const KeyspaceSpec& keyspace) {
   return r + CountOf(keyspace.w, keyspace.n) > keyspace.n ? r : keyspace.n / 2 + 1;
 }
 
+struct ReplicasLeft {
+  size_t before = 0;
+  size_t after = 0;
+  size_t places_after = 0;
+};
+
+// Whether `holds` for the replicas that are not given up, of any range that moves.
+bool AnyRange(const View& from, const View& to, const std::vector<NodeId>& given_up, auto holds) {
+  if (given_up.empty()) return false;
+  const auto left = [&](const std::vector<NodeId>& nodes) {
+    return static_cast<size_t>(std::ranges::count_if(
+        nodes, [&](NodeId node) { return !std::ranges::binary_search(given_up, node); }));
+  };
+  std::set<std::pair<int, int>> seen;
+  for (const KeyspaceSpec& keyspace : to.layout.keyspaces) {
+    const KeyspaceSpec* const was = from.Keyspace(keyspace.id);
+    if (was == nullptr || !seen.insert({was->n, keyspace.n}).second) continue;
+    for (const RingChange& change :
+         DiffRings({from.ring, static_cast<size_t>(was->n)}, {to.ring, static_cast<size_t>(keyspace.n)})) {
+      if (holds(ReplicasLeft{left(change.before), left(change.after), change.after.size()})) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
+
+bool Strands(const View& from, const View& to, const std::vector<NodeId>& given_up) {
+  return AnyRange(from, to, given_up, [](const ReplicasLeft& left) {
+    return left.after <= left.places_after / 2 && left.after < left.before;
+  });
+}
+
+bool AbortStrands(const View& from, const View& to) {
+  return AnyRange(from, to, to.layout.given_up,
+                  [](const ReplicasLeft& left) { return left.before == 0 && left.after > 0; });
+}
 
 std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing) {
   const bool same_ring = before.layout.members == after.layout.members;

@@ -16,6 +16,13 @@ namespace gyre {
 // out.
 std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing = true);
 
+// Whether some range would lose its majority to given-up nodes by the move from `from` to `to`, and has more
+// replicas left where it is. Such a rebalance must not end. `given_up` is sorted.
+bool Strands(const View& from, const View& to, const std::vector<NodeId>& given_up);
+// Whether an abort would take some range from a new replica that remains back to old ones that are all given
+// up.
+bool AbortStrands(const View& from, const View& to);
+
 // The sets of primary replicas of one layout, and how many of each may be unheard of. Computed when first
 // needed.
 class ReplicaSets {

@@ -21,7 +21,7 @@ class RebuildRules {
     if (layouts.moving()) FindPartners(*layouts.other);
   }
 
-  std::string Obstacle() const {
+  std::string Obstacle(bool hands_over) const {
     for (const NodeId node : RemainingOf(layouts_.view->layout)) {
       if (node == self_ || Of(node).up) continue;
       return "a member is away, without which this node could not become full again: " + NodeName(node);
@@ -32,6 +32,8 @@ class RebuildRules {
     }
     if (std::ranges::any_of(partners_, [&](NodeId node) { return WaitsForThisRebuild(node); })) return "";
     if (WaitsForThisRebuild(self_)) return WhoStillFetches();
+    // After a rebuild those rows would be suspect, and refused.
+    if (hands_over) return "this node hands over rows that have moved, which may be the last copies";
     return WhoNeedsThisNode();
   }
 
@@ -120,11 +122,11 @@ std::string NoOtherReplica(const View& view) {
   return "";
 }
 
-std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts,
-                                     const ClusterStatistics& statistics) {
+std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
+                                     bool hands_over) {
   if (layouts.view == nullptr) return "this node belongs to no cluster yet";
   if (std::string obstacle = NoOtherReplica(*layouts.view); !obstacle.empty()) return obstacle;
-  return RebuildRules(self, layouts, statistics).Obstacle();
+  return RebuildRules(self, layouts, statistics).Obstacle(hands_over);
 }
 
 bool RebuildNotice::HasRunOut(Micros now, bool free, const Layouts& layouts) {

@@ -18,8 +18,9 @@ namespace gyre {
 std::string NoOtherReplica(const View& view);
 
 // Why `self` must not rebuild its store now, and what ends the wait; empty: it may. A pure function.
-std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts,
-                                     const ClusterStatistics& statistics);
+// `hands_over`: as in its LaneSteps.
+std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
+                                     bool hands_over = false);
 
 // Two nodes may find damage at the same moment, and each would count on the other. So a node announces its
 // rebuild (NodeStatistics::rebuilds_next), and begins only when gossip has had time to bring an obstacle.

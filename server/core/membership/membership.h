@@ -235,6 +235,7 @@ class Membership {
   bool HasLeft(NodeId node) const;
   void ForgetLeavers(Now now);
   void NoteLeavers(Now now);
+  void NoteTurnedBack(Now now);
   void HeardOfLeavers(Now now, const control::Hello& hello);
   void NoticeRemoval(Now now, MembershipOutbox& out);
   void SayThatAllIsHandedOver(Now now, MembershipOutbox& out);

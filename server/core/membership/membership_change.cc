@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "server/core/layout/layout_line.h"
+#include "server/core/layout/needed.h"
 
 namespace gyre {
 namespace {
@@ -52,6 +53,12 @@ struct Applier {
       return absl::FailedPreconditionError("no data moves: there is nothing to go back from");
     }
     if (newest.abort) return absl::FailedPreconditionError("it goes back already: " + base.progress);
+    if (AbortStrands(*base.other, base.newest) && !Strands(*base.other, base.newest, newest.given_up)) {
+      return absl::FailedPreconditionError(
+          "all old replicas of some keys are given up, so only the new ones can have their rows; nothing was "
+          "changed. Let the rebalance end. If a new node is gone for good, too, run gyre cluster give-up for "
+          "it");
+    }
     Layout next = AbortOf(newest, base.other->layout, abort.lost);
     if (IsAbortOf(newest, base.other->layout, next)) return next;
     return absl::InvalidArgumentError(

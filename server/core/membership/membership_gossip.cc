@@ -39,9 +39,13 @@ void Membership::Gossip(Now now, MembershipOutbox& out) {
   gossip_at_ = now.steady + (view() ? FailureDetector::kRound : kGreetEvery);
   facts_.layout_epoch = epoch();
   facts_.layout_vote_lost = view() && IsVoter() && Abstains();
+  if (view() && view()->ring.IndexOf(self()) < 0 &&
+      !std::ranges::binary_search(view()->layout.removed, self()))
+    facts_.dropping = lane_.holds_data;
   if (HasLeft(self())) facts_.dropping = !handed_over_;
   book_.Beat(now.steady, facts_);
   if (view()) ForgetLeavers(now);
+  if (view()) NoteTurnedBack(now);
   if (leavers_.TakeChanged()) {
     out.persists.push_back({MembershipKey("leavers"), EncodeLeavers(leavers_.stored())});
   }

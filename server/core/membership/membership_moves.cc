@@ -37,6 +37,7 @@ void Moves::Begin(std::shared_ptr<const View> view, std::shared_ptr<const View> 
   all_acked_stamp_ = 0;
   layouts_.view = std::move(view);
   layouts_.other = std::move(other);
+  LookForStranded();
   layouts_.acked.clear();
   layouts_.all_acked = false;
   layouts_.reads_other = false;
@@ -51,7 +52,12 @@ void Moves::CarryOn(std::shared_ptr<const View> view) {
   assert(view->layout.fence == this->view()->layout.fence);
   layouts_.view = std::move(view);
   ++layouts_.stamp;
+  LookForStranded();
   Publish();
+}
+
+void Moves::LookForStranded() {
+  strands_ = moving() && !view()->layout.abort && Strands(*other(), *view(), view()->layout.given_up);
 }
 
 void Moves::SetAway(std::vector<NodeId> away) {
@@ -108,6 +114,12 @@ void Moves::Retire() {
 void Moves::SetLeaving(std::vector<NodeId> leaving) {
   if (layouts_.leaving == leaving) return;
   layouts_.leaving = std::move(leaving);
+  ++layouts_.stamp;
+}
+
+void Moves::SetTurnedBack(std::vector<NodeId> nodes) {
+  if (layouts_.turned_back == nodes) return;
+  layouts_.turned_back = std::move(nodes);
   ++layouts_.stamp;
 }
 
@@ -227,6 +239,7 @@ std::vector<NodeId> Moves::Awaited() const {
 
 std::string Moves::Progress() const {
   assert(moving());
+  if (must_go_back()) return "new replicas are given up, so the nodes are about to abort the rebalance";
   const std::vector<NodeId> awaited = Awaited();
   return "data moves from the layout of epoch " + std::to_string(other()->layout.epoch) +
          " to that of epoch " + std::to_string(view()->layout.epoch) +
@@ -235,6 +248,8 @@ std::string Moves::Progress() const {
 }
 
 bool Moves::TakesPart(NodeId node) const {
+  // Where all members were given up, the voters are in neither ring. They, too, must rule out an abort.
+  if (moving() && std::ranges::binary_search(view()->layout.voters, node)) return true;
   return view()->ring.IndexOf(node) >= 0 || (moving() && other()->ring.IndexOf(node) >= 0) ||
          steps_.contains(node);  // of a layout that has retired
 }

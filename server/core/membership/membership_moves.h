@@ -58,6 +58,7 @@ class Moves {
 
   // For the lane, too (layouts.h). REQUIRES: Begin was called.
   void SetLeaving(std::vector<NodeId> leaving);
+  void SetTurnedBack(std::vector<NodeId> nodes);
   void SetConfirmed(bool confirmed);
 
   // Takes the steps of this node that can be taken, and lets the other layout retire if it can. Steps must be
@@ -80,6 +81,8 @@ class Moves {
   // So many voters are known to be committed that the others are no majority for an abort. (With half of four
   // voters on each side that is so; to ask for a majority of the committed would leave both sides waiting.)
   bool AbortIsImpossible() const;
+  // Its new replicas are given up (Strands), so the rebalance is to be aborted, and still can be.
+  bool must_go_back() const { return strands_ && moving() && !AbortIsImpossible(); }
   // This store has fetched what the newest layout gives it. The own step may be what others remember.
   bool fetched() const { return fetched_; }
   // This node would commit itself now, if it were not bound.
@@ -113,6 +116,7 @@ class Moves {
   bool MayRetire();
   MoveStep AwaitedStep() const;
   MoveStep NextStep(const LaneSteps& lane, bool bound);
+  void LookForStranded();
   void Publish();
 
   NodeId self_;
@@ -122,6 +126,7 @@ class Moves {
   std::vector<NodeId> away_;
   mutable std::optional<std::vector<NodeId>> gainers_;  // computed when somebody is away
   Layouts layouts_;
+  bool strands_ = false;
   bool fetched_ = false;
   bool handed_over_ = false;        // the lane was told to read by the newest layout
   uint64_t handed_over_stamp_ = 0;  // of the layouts that said so

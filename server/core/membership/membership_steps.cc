@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/features.h"
 #include "server/core/membership/membership.h"
 #include "server/core/membership/membership_codec.h"
 #include "storage/format/meta_codec.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr Micros kForgetAfter = Seconds(60);
 constexpr Micros kTellAllFor = Seconds(5);  // that nothing is left to be waited for
+constexpr Micros kTurnedBackPatience = Seconds(10);
 constexpr size_t kTellAtOnce = 8;
 
 }  // namespace
@@ -99,6 +101,24 @@ void Membership::NoteLeavers(Now now) {
     }
   }
   moves_.SetLeaving(leavers_.leaving());
+}
+
+// The old replicas have had every write, but one of them may have lost its disk since. So the newcomers of an
+// aborted rebalance hand over what they hold. The usual reason for an abort is that they are dead, so they
+// are waited for only while they are heard of.
+void Membership::NoteTurnedBack(Now now) {
+  std::vector<NodeId> nodes;
+  const auto is_old = [](const NodeInfoValue& info) {
+    return HoldsBack(feature::kHandOverAfterAbort, info.facts.version);
+  };
+  for (const auto& [id, info] : book_.nodes()) {
+    if (!info.facts.dropping || view()->ring.IndexOf(id) >= 0 || layouts().GaveUp(id) || is_old(info) ||
+        std::ranges::binary_search(view()->layout.removed, id))
+      continue;
+    const std::optional<Micros> heard = book_.last_heard(id);
+    if (heard && now.steady - *heard < kTurnedBackPatience) nodes.push_back(id);
+  }
+  moves_.SetTurnedBack(std::move(nodes));
 }
 
 void Membership::HeardOfLeavers(Now now, const control::Hello& hello) {

@@ -46,6 +46,8 @@ std::optional<LayoutChange::What> Membership::Unasked(Now now) const {
   // dead.
   if (accepted && accepted->given_up != layout.given_up) return LayoutChange::GiveUp{accepted->given_up};
   if (moves_.moving()) {
+    if (moves_.must_go_back() && (!votes || (MayAbort() && !Abstains())))
+      return votes ? std::optional<LayoutChange::What>(LayoutChange::Abort{}) : std::nullopt;
     // Too few voters may commit themselves: they have lost their votes, or wait for a layout that they
     // accepted.
     if (bound_since_ && now.steady - *bound_since_ >= kStandsStill && Wanted(LayoutChange::GiveUp{}).ok())
@@ -92,7 +94,7 @@ void Membership::TellOfUnasked(const absl::Status& status, MembershipOutbox& out
       status.ok()
           ? ""
           : "A change of the layout that nodes make by themselves (a new node joins, the members become "
-            "voters, or lost votes return) was not made; it is tried again: " +
+            "voters, a rebalance goes back, or lost votes return) was not made; it is tried again: " +
                 std::string(status.message());
   if (std::exchange(unasked_said_, sentence) != sentence && !sentence.empty()) out.log.push_back(sentence);
 }

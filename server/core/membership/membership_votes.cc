@@ -88,6 +88,8 @@ bool Membership::MayAccept(const Layout& layout) const {
 // Whether this node may not commit itself to the newest layout (now).
 bool Membership::IsBound(Now now) const {
   if (!moves_.moving() || moves_.AbortIsImpossible()) return false;
+  // A voter that may not help to abort commits itself, so that one of the two outcomes gets its majority.
+  if (moves_.must_go_back() && (!IsVoter() || MayAbort())) return true;
   if (!IsVoter()) return false;
   // What it accepted last may have taken the place of an abort that it accepted before.
   const bool helped_to_abort = acceptor_.accepted.has_value();

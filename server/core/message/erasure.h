@@ -19,6 +19,7 @@ enum class RowCause : uint8_t {
   kDelivered,   // a hint that its receivers have confirmed
   kHandedOver,  // a row that has moved, and that all its replicas were offered
   kCleared,     // a row from an earlier layout, before this node fetches its range
+  kVetted,      // old values of a store that refills, which all full replicas lack
 };
 inline bool Erases(RowCause cause) { return cause >= RowCause::kCollected; }
 
@@ -28,6 +29,7 @@ struct EraseRow {
   OpId op = 0;                            // the asker's
   std::string row_key;
   uint64_t holdings = 0;  // Holdings::changes when it was asked for. After a further change it fails
+  CutRecord full = {};    // for kVetted: the merge of what all full replicas hold, under their lowest cut
 };
 
 struct RowErased {

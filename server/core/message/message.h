@@ -65,7 +65,7 @@ struct StoreRow {
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
 };
 struct StoreReply {
-  // OUT_OF_RANGE: nothing in it is news above the receiver's stable cut, and it was read under a lower one.
+  // OUT_OF_RANGE: it was read below the receiver's cut of all, and may hold a deleted value (Holdings::Take).
   absl::StatusCode code = absl::StatusCode::kOk;
   bool more = false;  // the receiver holds more than it was sent
   uint32_t rows = 1;  // it answers so many StoreRow of one page, which never leave their node

@@ -31,6 +31,7 @@ void Dropper::LayoutsChanged(const Turn& turn) {
   keyspaces_.clear();
   walked_to_.clear();
   leftover_.reset();
+  failures_ = 0;
   erased_to_.clear();
   page_op_ = 0;
   rows_.clear();
@@ -61,8 +62,13 @@ void Dropper::Tick(const Turn& turn) {
     if (!leftover_->erasing) return Offer(turn);
     return EraseNext(turn, leftover_->span);
   }
-  // Nobody counts on a node that has left.
-  if (turn.view()->ring.IndexOf(turn.self) < 0) replica_.holdings().SetDropping(true);
+  // A row that came behind the walk would stay unnoticed, and miss its deletes.
+  const bool ranges_moved = turn.view()->layout.fence != 0 || turn.view()->ring.IndexOf(turn.self) < 0;
+  if (ranges_moved && !replica_.holdings().dropping()) {
+    replica_.holdings().SetDropping(true);
+    commits_before_ = replica_.commits_begun();
+  }
+  if (replica_.commits_ended() < commits_before_) return Later(turn, kDiskPause);
   while (!keyspaces_.empty()) {
     const uint32_t keyspace = keyspaces_.back();
     if (walked_to_.empty()) walked_to_ = RowKeyFloor(keyspace, 0);
@@ -91,7 +97,7 @@ void Dropper::ReadPage(const Turn& turn, const std::string& begin, const std::st
 void Dropper::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
   if (op != page_op_) return;
   page_op_ = 0;
-  if (page.code != absl::StatusCode::kOk) return Later(turn, kRetryAfter);
+  if (page.code != absl::StatusCode::kOk) return Retry(turn);
   Later(turn, Micros{});
   if (!clear_.empty() || (leftover_ && leftover_->erasing)) return Erase(turn, page);
   Walk(turn, page);
@@ -117,9 +123,6 @@ void Dropper::Walk(const Turn& turn, const peer::FetchPageReply& page) {
     return;
   }
   leftover_ = Leftover{keyspace->id, piece, span, {}, false};
-  // What a newcomer fetched for a layout that was gone back from, others have; and it has no links to them
-  // any more.
-  if (self < 0 && turn.view()->layout.abort) return;
   for (const MemberIndex member : range.members)
     leftover_->to_ask.insert(turn.view()->ring.members()[member].id);
   // Where all replicas are given up these rows may be the last copy: they wait for the next layout.
@@ -130,7 +133,8 @@ void Dropper::Walk(const Turn& turn, const peer::FetchPageReply& page) {
 void Dropper::Offer(const Turn& turn) {
   if (leftover_->to_ask.empty()) {
     // Who was removed while it was away ends when all is offered, and its directory goes as a whole.
-    const bool ends = turn.view()->ring.IndexOf(turn.self) < 0 && !turn.layouts.confirmed;
+    const bool ends =
+        std::ranges::binary_search(turn.view()->layout.removed, turn.self) && !turn.layouts.confirmed;
     if (ends) return SpanErased(turn);
     // What it minted of these rows it will not know any more.
     replica_.clock().Retire();
@@ -150,12 +154,21 @@ void Dropper::Offer(const Turn& turn) {
 void Dropper::ErrandEnded(const Turn& turn, OpId id, bool ok) {
   const auto errand = errands_.find(id);
   if (errand == errands_.end()) return;
-  if (!ok) Later(turn, kRetryAfter);
+  if (!ok) Retry(turn);
   if (ok && leftover_) {
     leftover_->to_ask.erase(errand->second);
+    leftover_->confirmed.insert(errand->second);
     if (leftover_->to_ask.empty()) Later(turn, Micros{});
   }
   errands_.erase(errand);
+}
+
+void Dropper::PeerLost(NodeId node) {
+  if (!leftover_ || leftover_->confirmed.erase(node) == 0) return;
+  leftover_->to_ask.insert(node);
+  leftover_->erasing = false;
+  page_op_ = 0;
+  erased_to_.clear();
 }
 
 // Behind what was erased: the disk still reads past all of that, which would take longer with each page.
@@ -180,7 +193,7 @@ void Dropper::Erase(const Turn& turn, const peer::FetchPageReply& page) {
 void Dropper::Erased(const Turn& turn, const RowErased& answer) {
   if (rows_.erase(answer.op) == 0) return;
   failed_ = failed_ || answer.outcome == RowErased::kFailed;
-  if (rows_.empty() && std::exchange(failed_, false)) Later(turn, kRetryAfter);
+  if (rows_.empty() && std::exchange(failed_, false)) Retry(turn);
 }
 
 void Dropper::SpanErased(const Turn&) {
@@ -190,6 +203,7 @@ void Dropper::SpanErased(const Turn&) {
   }
   walked_to_ = leftover_->span.end;
   leftover_.reset();
+  failures_ = 0;
 }
 
 }  // namespace gyre

@@ -3,8 +3,8 @@
 // Two occasions. When a layout retired, what this node holds beyond its share is first offered to all
 // replicas of it (an errand of Exchange, in which only what they lack travels), and erased when each of them
 // has confirmed that: so nothing is dropped that only this node has. And before a layout gives this node a
-// range, what it still has there of an earlier time is erased without that: it may be older than what the
-// stable cut let go, and would come back.
+// range, what it still has there is erased without that if it is suspect (Strays): it may be older than what
+// the stable cut let go, and would come back.
 //
 // A value driven by its node. One page is under way at a time: that is the budget.
 #pragma once
@@ -36,6 +36,11 @@ class Dropper {
   bool cleared() const { return clear_.empty(); }
   // Nothing is left that is not this node's.
   bool done() const { return done_; }
+  // One range fails again and again, as it does when its rows cannot be read here or on a replica.
+  bool stuck() const { return failures_ >= kFailuresMax; }
+  bool has_leftover() const { return leftover_.has_value(); }
+  // It may come back without its disk, so what it has confirmed counts no more.
+  void PeerLost(NodeId node);
 
   void Tick(const Turn& turn);
   std::optional<Micros> next_deadline() const;
@@ -49,6 +54,7 @@ class Dropper {
 
  private:
   static constexpr uint32_t kPageRows = 256;
+  static constexpr uint64_t kFailuresMax = 20;
   static constexpr Micros kPagesApart = Millis(5);
   static constexpr Micros kDiskPause = Millis(50);
   static constexpr Micros kRetryAfter = Seconds(1);
@@ -61,6 +67,10 @@ class Dropper {
   void EraseNext(const Turn& turn, const KeySpan& span);
   void Erase(const Turn& turn, const peer::FetchPageReply& page);
   void SpanErased(const Turn& turn);
+  void Retry(const Turn& turn) {
+    ++failures_;
+    Later(turn, kRetryAfter);
+  }
   void Later(const Turn& turn, Micros pause) { next_at_ = turn.now.steady + pause; }
 
   Replica& replica_;
@@ -68,6 +78,7 @@ class Dropper {
   OpId next_op_;
   ReplicaRangesCache ranges_;
   bool done_ = true;
+  uint64_t commits_before_ = 0;      // Replica::commits_begun when it stopped taking rows that have moved
   std::vector<KeySpan> clear_;       // to be erased, the last one now
   std::vector<uint32_t> keyspaces_;  // still to be walked, the last one now
   std::string walked_to_;            // row key, in that
@@ -78,6 +89,7 @@ class Dropper {
     KeySpan span;
     std::set<NodeId> to_ask;  // who has not confirmed yet that it lacks nothing of it
     bool erasing = false;
+    std::set<NodeId> confirmed = {};
   };
   std::optional<Leftover> leftover_;
   std::string erased_to_;  // row key, in the span that is being erased; empty: from its beginning
@@ -85,6 +97,7 @@ class Dropper {
   std::set<OpId> rows_;    // that are being erased
   bool failed_ = false;    // one of them could not be
   std::map<OpId, NodeId> errands_;
+  uint64_t failures_ = 0;  // since the last range was done
   Micros next_at_;
 };
 

@@ -50,7 +50,7 @@ void Movement::LayoutsChanged(const Turn& turn) {
     if (tasks_[i].stays) tasks_[i].progress.fetched = tasks_[i].progress.mixed = true;
   }
   synced_ = ready_ && !tasks_.empty() && AllDone();
-  if (!ready_) dropper_.Clear(turn, SpansGained());
+  clearing_ = false;
   Gain();
   BeginRuns();
   Settle(turn);
@@ -62,7 +62,19 @@ void Movement::DoWithoutGivenUp(const Turn& turn) {
     std::erase_if(task.before, [&](NodeId node) { return turn.layouts.GaveUp(node); });
   StartOver();
   BeginRuns();
-  if (!ready_ && !ready_on_its_way_) dropper_.Clear(turn, SpansGained());
+  clearing_ = false;
+}
+
+// Rows from an earlier layout may be the last copies, so sound ones stay. A node that joins erases all that
+// is suspect, and not only what lies in its new ranges: from then on it vouches for every row that it has.
+void Movement::ClearStrays(const Turn& turn) {
+  const Strays strays = replica_.holdings().strays();
+  clearing_ = strays != Strays::kUnchecked;
+  if (strays != Strays::kSuspect) return;
+  std::vector<KeySpan> all;
+  for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces)
+    all.push_back(SpansOf(keyspace.id, kWholeRing).front());
+  dropper_.Clear(turn, turn.layouts.Joins(turn.self) ? std::move(all) : SpansGained());
 }
 
 std::vector<KeySpan> Movement::SpansGained() const {
@@ -109,7 +121,10 @@ void Movement::Committed(const Turn& turn, bool ok) {
 
 // What may have become true: that it is ready, that it has all.
 void Movement::Settle(const Turn& turn) {
-  if (!ready_ && !ready_on_its_way_ && dropper_.cleared()) {
+  const bool prepares = !ready_ && !ready_on_its_way_;
+  if (prepares && !clearing_) ClearStrays(turn);
+  if (prepares && clearing_ && dropper_.cleared()) {
+    if (turn.layouts.Joins(turn.self)) replica_.holdings().SetStrays(Strays::kSound);
     state_.ready = ready_on_its_way_ = true;
     Persist(turn);
   }

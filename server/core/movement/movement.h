@@ -72,6 +72,7 @@ class Movement {
   bool MayFetch() const { return ready_ && can_fetch_ && !state_.control.paused; }
   void DoWithoutGivenUp(const Turn& turn);
   std::vector<KeySpan> SpansGained() const;
+  void ClearStrays(const Turn& turn);
   void BeginRuns();
   void Advance(const Turn& turn, MoveTask& task, Run& run);
   void Fetch(const Turn& turn, MoveTask& task, Run& run);
@@ -94,6 +95,7 @@ class Movement {
   std::map<size_t, Run> runs_;  // by task: the first ones that are not done
   uint64_t epoch_ = 0;          // of the newest layout that the tasks go by
   bool ready_ = false;
+  bool clearing_ = false;  // the dropper was told what has to go before that
   bool ready_on_its_way_ = false;
   bool synced_ = false;
   bool synced_on_its_way_ = false;

@@ -43,8 +43,8 @@ void Refill::AddTasks(const Turn& turn, uint32_t keyspace, const ReplicaRange& r
   } while (first != 0);
 }
 
-// Only a replica with the highest cut will do: of any other, this node takes the old rows for deleted ones
-// (Holdings::IsBelowCut). The one that is being streamed from stays, if it may. Zero: there is none now.
+// Only a replica with the highest cut will do: the old rows of another may be refused (Holdings::Take). The
+// one that is being streamed from stays, if it may. Zero: there is none now.
 NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
   const MoveTask& task = tasks_[index];
   uint64_t highest = 0;

@@ -151,11 +151,14 @@ void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
   // Between `after` and itself with a zero byte no key lies: that would be asked again for ever.
   if (reply.covered_to <= after + '\0' || reply.covered_to > question->covered_to) return Abandon(turn);
   const std::vector<Row> rows = std::exchange(question->rows, {});
+  // Rows outside this node's complete ranges may be the last copies, so the peer is to take their old values.
+  // But under a cut above its own, a peer of 0.3 would drop the values that they lack.
+  const uint64_t cut = std::max(question->cut, std::min(replica_.cuts().vouched, reply.cut));
   auto row = rows.begin();
   for (const std::string& wanted : reply.wanted) {
     row = std::find_if(row, rows.end(), [&](const Row& r) { return r.row_key == wanted; });
     if (row == rows.end()) return Abandon(turn);
-    SendRow(turn, op, row->row_key, {row->record, question->cut});
+    SendRow(turn, op, row->row_key, {row->record, cut});
   }
   auto own = rows.begin();
   for (const Row& theirs : reply.rows) {
@@ -191,9 +194,9 @@ void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, co
   const bool lacked =
       own.record == nullptr && Fetches() && !replica_.filling() && replica_.holdings().filling(row.row_key);
   if (lacked) cut = std::max(cut, replica_.holdings().CutToMeet(turn, row.row_key));
-  const CutRecord theirs = {row.record, cut};
-  const absl::StatusOr<CutRecord> merged =
-      replica_.holdings().Merge(own, theirs, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
+  const absl::StatusOr<Intake> merged =
+      replica_.holdings().Take(turn, row.row_key, own.record, {row.record, cut},
+                               keyspace ? keyspace->conflict : ConflictRule::kSiblings);
   if (!merged.ok()) {
     work_->succeeded = false;
     return;
@@ -203,9 +206,10 @@ void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, co
         {.row_key = row.row_key, .record = row.record, .cut = cut, .repair = true});
   // This node may hold an older row that it has not read. It must not claim, under its cut, to hold none.
   if (work_->newer_than != 0 && own.record == nullptr) return;
-  if (merged->record == nullptr || *merged->record != *row.record) {
-    SendRow(turn, question, row.row_key, {merged->record ? merged->record : EmptyRecord(), merged->cut});
-  }
+  if (merged->verdict == Intake::kDisputed || SameRecord(merged->row, row.record)) return;
+  // A row that this node still fetches has just been checked against the peer's cut.
+  const bool checked = merged->taken() && replica_.holdings().filling(row.row_key);
+  SendRow(turn, question, row.row_key, {merged->row ? merged->row : EmptyRecord(), checked ? cut : own.cut});
 }
 
 void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {

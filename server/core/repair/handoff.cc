@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/layout/replica_set.h"
 #include "storage/format/row_key.h"
 
@@ -164,12 +165,10 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   const auto is_outdated = [&](const RecordBytes& record) {
     return turn.layouts.HasMember(turn.self) && NewestCounter(*record) <= replica_.cuts().all;
   };
-  // Who has no row is no replica, and covers nothing.
-  const bool has_row = own.latest && !(replica_.filling() && is_outdated(own.latest));
-  const CutRecord held = has_row ? replica_.holdings().AtCut(delivery.row_key, own.latest) : CutRecord{};
   const CutRecord data = {IsEmptyRecord(hint.latest) || is_outdated(hint.latest) ? nullptr : hint.latest};
+  const bool has_row = keyspace != nullptr && own.latest && !(replica_.filling() && is_outdated(own.latest));
   const absl::StatusOr<CutRecord> record =
-      MergeAtCuts(held, data, keyspace ? keyspace->conflict : ConflictRule::kSiblings);
+      has_row ? WithOwnRow(turn, *keyspace, delivery.row_key, own.latest, data.record) : data;
   delivery.own = own.latest;
   delivery.hint = hint.latest;
   delivery.sent = true;
@@ -197,6 +196,21 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   const CutRecord& sent = to_target ? *record : data;
   for (const NodeId heir : delivery.to)
     turn.Send(heir, op, peer::StoreRow{.row_key = delivery.row_key, .record = sent.record, .cut = sent.cut});
+}
+
+// Only a full replica of the key gets all its deletes, so only its row travels with a cut. Any other row may
+// be refused, and must not take the hint's values with it. Nor may the cut cover an old value of the hint.
+absl::StatusOr<CutRecord> Handoff::WithOwnRow(const Turn& turn, const KeyspaceSpec& keyspace,
+                                              const std::string& row_key, const RecordBytes& own,
+                                              const RecordBytes& data) const {
+  RowKeyParts parts;
+  ParseRowKey(row_key, parts);
+  const bool replica =
+      ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), Token{parts.token}).SlotOf(turn.self) >= 0;
+  if (!replica || replica_.holdings().filling(row_key)) return CutRecord{data ? data : own};
+  const uint64_t cut = replica_.cuts().held;
+  if (LacksOldValue(own, data, cut)) return CutRecord{data};
+  return MergeAtCuts({own, cut}, {data, cut}, keyspace.conflict);
 }
 
 // Who is to have what a hint is for: the target, while a layout gives it the row; else a replica of now, this

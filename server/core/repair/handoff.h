@@ -104,6 +104,9 @@ class Handoff {
   void CountPage(const Turn& turn, const peer::FetchPageReply& page);
   void Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable::Entry& own,
             const RowTable::Entry& hint);
+  absl::StatusOr<CutRecord> WithOwnRow(const Turn& turn, const KeyspaceSpec& keyspace,
+                                       const std::string& row_key, const RecordBytes& own,
+                                       const RecordBytes& data) const;
   std::vector<NodeId> HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const;
   void Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint);
   void End(OpId op);

@@ -46,6 +46,8 @@ StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, co
   parts_.replica.holdings().Promise(marks.confirmed);
   parts_.replica.holdings().Hold(marks.cut);
   parts_.replica.holdings().AllHold(marks.all);
+  parts_.replica.holdings().Vouch(marks.vouched);
+  if (marks.vouched >= std::max(marks.cut, marks.all)) parts_.replica.holdings().SetStrays(Strays::kSound);
 }
 
 void StableCut::Tick(const Turn& turn) {
@@ -75,9 +77,9 @@ void StableCut::Tick(const Turn& turn) {
   // What one replica holds all of its range have exchanged for: a newcomer has what the one before it had,
   // and takes its cut with it. Else what it gives on later would pass for older than what the others let go.
   // One that is ahead of this node's clock is none (HearCuts).
-  const uint64_t full = filling || marks_.cut >= sent_.excused ? 0 : CutOfFull(turn);
+  const uint64_t full = filling || marks_.cut >= sent_.excused ? 0 : CutOfSources(turn);
   const bool past = full <= CounterOfMillis(turn.now.wall_ms + drift_ms_);
-  const uint64_t reached = filling ? 0 : std::max(exchanged, past ? full : 0);
+  const uint64_t reached = filling || stranger_ ? 0 : std::max(exchanged, past ? full : 0);
   if (reached > sent_.cut) {
     assert(!filling);  // a cut says that every row below it is here
     sent_.cut = reached;
@@ -115,6 +117,11 @@ void StableCut::Confirm(const Turn& turn) {
 
 // All that was sent before is in it: batches may fail, or be joined.
 void StableCut::Persist(const Turn& turn) {
+  Holdings& holdings = parts_.replica.holdings();
+  if (holdings.strays() == Strays::kSound) {
+    sent_.vouched = std::max({sent_.vouched, sent_.cut, sent_.all, HighestOfThisLayout(turn)});
+    holdings.Vouch(sent_.vouched);
+  }
   on_its_way_ = true;
   turn.out.cuts = sent_;
 }
@@ -124,7 +131,8 @@ void StableCut::Committed(const CutMarks& marks, bool ok) {
   next_at_ = {};
   if (!ok) return;
   marks_ = {std::max(marks_.confirmed, marks.confirmed), std::max(marks_.cut, marks.cut),
-            std::max(marks_.all, marks.all), std::max(marks_.excused, marks.excused)};
+            std::max(marks_.all, marks.all), std::max(marks_.excused, marks.excused),
+            std::max(marks_.vouched, marks.vouched)};
   parts_.replica.holdings().Hold(marks_.cut);
 }
 
@@ -164,6 +172,7 @@ void StableCut::HearCuts(const Turn& turn) {
   for (const auto& [node, member] : members_) {
     const peer::CutState& state = member.state;
     if (state.all <= present) replica.holdings().AllHold(state.all);
+    replica.holdings().SomeMemberCollects(state.all);
     // This node's clock may have gone back: it mints above whatever it is told.
     replica.holdings().MintAbove(std::max({state.confirmed, state.cut, state.all}));
   }
@@ -172,7 +181,38 @@ void StableCut::HearCuts(const Turn& turn) {
   const CutMarks before = sent_;
   sent_.all = replica.cuts().all;
   if (IsExcused()) sent_.excused = std::max(sent_.excused, std::min(replica.cuts().heard_of, kCounterMax));
-  if (sent_ != before) Persist(turn);
+  if (replica.holdings().strays() == Strays::kUnchecked) CheckStrays(turn);
+  const bool vouches_for_more =
+      replica.holdings().strays() == Strays::kSound && sent_.vouched < std::max(sent_.cut, sent_.all);
+  if (sent_ != before || vouches_for_more) Persist(turn);
+}
+
+// A member with a later layout may have gone on without this node.
+uint64_t StableCut::HighestOfThisLayout(const Turn& turn) const {
+  uint64_t highest = 0;
+  for (const auto& [node, member] : members_) {
+    if (member.fence == turn.view()->layout.fence)
+      highest = std::max({highest, member.state.cut, member.state.kept_cut});
+  }
+  return std::min(highest, kCounterMax);
+}
+
+// This node joins again, and may have rows of a rebalance that was aborted. They are good if the cut has
+// stood still since. Any old member knows that, unless it refills.
+void StableCut::CheckStrays(const Turn& turn) {
+  bool told = false;
+  bool all_said = true;
+  for (const auto& old : turn.layouts.other->layout.members) {
+    const auto member = members_.find(old.id);
+    if (member == members_.end() || member->second.fence != fence_) {
+      all_said = all_said && turn.layouts.GaveUp(old.id);
+    } else {
+      told = told || !member->second.state.filling || member->second.state.kept_cut != 0;
+    }
+  }
+  if (!told && !all_said) return;
+  const bool stood_still = sent_.vouched >= parts_.replica.cuts().highest;
+  parts_.replica.holdings().SetStrays(stood_still ? Strays::kSound : Strays::kSuspect);
 }
 
 void StableCut::LayoutsChanged(const Turn& turn) {
@@ -180,6 +220,14 @@ void StableCut::LayoutsChanged(const Turn& turn) {
   const bool joins = turn.layouts.moving() && turn.layouts.other->ring.IndexOf(turn.self) < 0 &&
                      turn.view()->ring.IndexOf(turn.self) >= 0;
   if (joins) parts_.replica.holdings().DoubtMintFloor();
+  Holdings& holdings = parts_.replica.holdings();
+  const bool another_move = std::exchange(fence_, turn.view()->layout.fence) != turn.view()->layout.fence;
+  if (turn.layouts.Joins(turn.self)) {
+    // Without an excuse on its disk it has never been a member, and has nothing to keep.
+    if (another_move) holdings.SetStrays(sent_.excused == 0 ? Strays::kSuspect : Strays::kUnchecked);
+  } else if (!IsOldMember(turn) || holdings.strays() == Strays::kUnchecked) {
+    holdings.SetStrays(Strays::kSuspect);
+  }
   // A node that becomes a member without a movement has no time to hear the others before.
   const bool was_stranger = std::exchange(stranger_, !turn.layouts.HasMember(turn.self));
   joins_ = !IsOldMember(turn) || was_stranger;
@@ -214,10 +262,16 @@ bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
 }
 
 void StableCut::Filled(const Turn& turn) {
-  sent_.cut = marks_.cut = CutOfFull(turn);
+  sent_.cut = marks_.cut = CutOfSources(turn);
   parts_.replica.holdings().Hold(marks_.cut);
   next_at_ = {};
   Persist(turn);
+}
+
+// The sources may have left or be down by now, but each of them has held the cut of all. Without that cut
+// this node could neither heal a replica, nor show an older copy what was deleted.
+uint64_t StableCut::CutOfSources(const Turn& turn) {
+  return stranger_ ? 0 : std::max(CutOfFull(turn), parts_.replica.cuts().all);
 }
 
 // What the replicas hold that do not fill, by the range for which that is least: one of which all replicas
@@ -300,6 +354,11 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
                                   : "it was removed while it was away, and may come back for an hour "
                                     "to hand over what only it has; gyre cluster give-up ends the wait"});
   }
+  for (const NodeId node : turn.layouts.turned_back)
+    blockers.push_back(
+        {node,
+         "its join was aborted, and it hands over what only it has. It needs a link to each member, which "
+         "must run 0.4.0 or later. Stopping it ends the wait, and gives that data up"});
   if (!blockers.empty()) return blockers;
   for (const NodeId node : members) {
     if (state(node)->ready + CounterOfMillis(drift_ms_ + kSlowClockMs) < self_.ready) {

@@ -135,6 +135,9 @@ class StableCut {
   void Tell(const Turn& turn, NodeId node, OpId op) const;
   void HearCuts(const Turn& turn);
   uint64_t CutOfFull(const Turn& turn);
+  uint64_t CutOfSources(const Turn& turn);
+  uint64_t HighestOfThisLayout(const Turn& turn) const;
+  void CheckStrays(const Turn& turn);
 
   const Parts parts_;
   const uint64_t drift_ms_;
@@ -150,6 +153,7 @@ class StableCut {
   bool stranger_ = false;         // it is no member of an active layout
   size_t given_up_ = 0;           // nodes
   uint64_t gave_up_at_ = 0;       // the epoch at which this node learnt of the last of them
+  uint64_t fence_ = 0;            // of the newest layout
   bool was_filling_ = false;
   bool hands_over_ = false;
   peer::CutState self_;

@@ -7,6 +7,13 @@
 #include "storage/format/row_key.h"
 
 namespace gyre {
+namespace {
+
+bool HaveSameValues(const RecordBytes& a, const RecordBytes& b) {
+  return a == b || PutsOf(a ? *a : *EmptyRecord()) == PutsOf(b ? *b : *EmptyRecord());
+}
+
+}  // namespace
 
 // The highest cut of the row's replicas that do not fill. This node gets from that replica whatever lies
 // below it. Another one that fills may be an older copy, and bring a value that was deleted.
@@ -25,28 +32,45 @@ uint64_t Holdings::CutOfReplicas(const Turn& turn, std::string_view row_key) con
 }
 
 uint64_t Holdings::CutToMeet(const Turn& turn, std::string_view row_key) const {
-  // What this node held of its own when it lost its store says nothing. What it holds beside what it gains
-  // does.
-  const bool borrows = filling_ || (lacks_cut_of_all() && !filling(row_key));
-  const uint64_t held = borrows ? CutOfReplicas(turn, row_key) : cuts_.held;
-  return filling(row_key) ? std::max(cuts_.full, held) : held;
+  // What this node held of its own when it lost its store says nothing.
+  if (filling_) return std::max(cuts_.full, CutOfReplicas(turn, row_key));
+  return std::max({cuts_.held, cuts_.forgotten, filling(row_key) ? cuts_.full : 0});
 }
 
-// All of it was known or superseded when this node's cut rose, though there may be nothing left that says so.
-bool Holdings::IsBelowCut(const Turn& turn, const peer::StoreRow& store) const {
-  // CutToMeet is at most this, and looks up the row's replicas. Nearly all rows of a stream can skip that.
-  if (store.cut >= std::max({cuts_.held, cuts_.full, highest_peer_cut_})) return false;
-  const uint64_t cut = CutToMeet(turn, store.row_key);
-  if (store.cut >= cut || IsEmptyRecord(store.record)) return false;
-  return NewestCounter(*store.record) <= cut && DecodeRecord(*store.record).ok();
+// A sender that holds the cut of all has seen every delete that anybody has forgotten. Of another sender, not
+// even the new values are taken: the version vector would cover the old one, and act as its delete.
+bool Holdings::IsOutdated(const Turn& turn, std::string_view row_key, const RecordBytes& own,
+                          const CutRecord& theirs) const {
+  if (theirs.cut >= cuts_.forgotten || theirs.record == nullptr) return false;
+  const uint64_t cut = CutToMeet(turn, row_key);
+  if (theirs.cut >= cut || IsEmptyRecord(theirs.record)) return false;
+  if (NewestCounter(*theirs.record) <= cut) return DecodeRecord(*theirs.record).ok();
+  return LacksOldValue(own, theirs.record, cut);
+}
+
+absl::StatusOr<Intake> Holdings::Take(const Turn& turn, std::string_view row_key, const RecordBytes& own,
+                                      const CutRecord& theirs, ConflictRule rule) const {
+  if (IsOutdated(turn, row_key, own, theirs)) return Intake{Intake::kOutdated, own};
+  absl::StatusOr<RecordBytes> merged = MergeBytes(own, theirs.record, rule);
+  if (!merged.ok()) return merged.status();
+  if (own != nullptr && doubts(row_key)) {
+    absl::StatusOr<RecordBytes> vetted = Vetted(own, theirs, rule);
+    if (!vetted.ok()) return vetted.status();
+    if (!HaveSameValues(*merged, *vetted)) return Intake{Intake::kDisputed, own};
+    return Intake{Intake::kTaken, *std::move(vetted)};
+  }
+  const bool healed = *merged != own && !filling(row_key) && LacksOldValue(own, *merged, cuts_.held);
+  return Intake{healed ? Intake::kHealed : Intake::kTaken, *std::move(merged)};
 }
 
 // An older copy of a disk may hold a write that the other replicas never got, and that lies below their cut
 // by now. They refuse it. If it still counted here, it would supersede the values that they have kept.
-absl::StatusOr<CutRecord> Holdings::Merge(const CutRecord& own, const CutRecord& theirs,
-                                          ConflictRule rule) const {
-  const bool void_here = filling_ && own.record != nullptr && NewestCounter(*own.record) <= theirs.cut;
-  return MergeAtCuts(void_here ? CutRecord{nullptr, own.cut} : own, theirs, rule);
+absl::StatusOr<RecordBytes> Holdings::Vetted(const RecordBytes& own, const CutRecord& full,
+                                             ConflictRule rule) {
+  const bool void_here = own != nullptr && NewestCounter(*own) <= full.cut;
+  absl::StatusOr<CutRecord> merged = MergeAtCuts({void_here ? nullptr : own}, full, rule);
+  if (!merged.ok()) return merged.status();
+  return SameRecord(merged->record, own) ? own : std::move(merged->record);
 }
 
 // Most records hold nothing to collect, and then the row's own cut need not be looked up.

@@ -17,12 +17,36 @@ namespace gyre {
 // The stable cuts that a node's merges go by, as StableCut (repair/stable_cut.h) has told the replica of
 // them.
 struct Cuts {
-  uint64_t held = 0;      // by this node
-  uint64_t promised = 0;  // nothing at or below this is taken or made, but as a replica from a replica
-  uint64_t all = 0;       // held by all members: what it makes collectible goes
-  uint64_t full = 0;      // while this node fills: held by the replicas that do not
-  uint64_t heard_of = 0;  // the highest that any member has confirmed: this node mints above it
-  bool known = true;      // heard_of is at least what this node itself promised in an earlier life
+  uint64_t held = 0;       // by this node
+  uint64_t promised = 0;   // nothing at or below this is taken or made, but as a replica from a replica
+  uint64_t all = 0;        // held by all members: what it makes collectible goes
+  uint64_t full = 0;       // while this node fills: held by the replicas that do not
+  uint64_t heard_of = 0;   // the highest that any member has confirmed: this node mints above it
+  uint64_t forgotten = 0;  // the highest `all` that any member has told: tombstones up to it may be gone
+  uint64_t highest = 0;    // that any member is known to hold: every full replica has seen all up to it
+  uint64_t vouched = 0;    // as in CutMarks
+  bool known = true;       // heard_of is at least what this node itself promised in an earlier life
+};
+
+// Whether the rows outside a node's complete ranges may hold values whose tombstones are gone. Those are the
+// rows that have moved away, and the rows of ranges that it gains.
+enum class Strays : uint8_t {
+  kSound,      // no: the stable cut has never gone on without this store
+  kUnchecked,  // the node joins again, and has yet to hear how far the cut has got
+  kSuspect,
+};
+
+// What becomes of a node's row when a record arrives.
+struct Intake {
+  enum Verdict : uint8_t {
+    kTaken,
+    kHealed,    // taken, with an old value that this full replica should have had
+    kOutdated,  // refused as a whole: it may hold a value whose tombstone is gone
+    kDisputed,  // not taken yet: the own row may hold such a value, and must be vetted first
+  };
+  Verdict verdict = kTaken;
+  RecordBytes row;  // the own one, unless it was taken
+  bool taken() const { return verdict <= kHealed; }
 };
 
 // A value of its node's Replica. Not thread-safe.
@@ -56,6 +80,11 @@ class Holdings {
   bool filling(std::string_view begin, std::string_view end) const {
     return filling_ || (gaining() && gaining_.Meet(begin, end));
   }
+  // A store that refills is always suspect.
+  Strays strays() const { return strays_; }
+  void SetStrays(Strays strays) { strays_ = filling_ ? Strays::kSuspect : strays; }
+  // The row may hold a value whose tombstone is gone.
+  bool doubts(std::string_view row_key) const { return strays_ != Strays::kSound && filling(row_key); }
   // From here on rows that no layout gives this node are refused: they are being dropped.
   void SetDropping(bool dropping) { dropping_ = dropping; }
   bool dropping() const { return dropping_; }
@@ -64,14 +93,24 @@ class Holdings {
   void Promise(uint64_t cut) { cuts_.promised = cut; }
   void Hold(uint64_t cut) {
     cuts_.held = cut;
+    SomeMemberHolds(cut);
     MintAbove(cut);
   }
-  void AllHold(uint64_t cut) { cuts_.all = std::max(cuts_.all, cut); }
+  void AllHold(uint64_t cut) {
+    cuts_.all = std::max(cuts_.all, cut);
+    SomeMemberCollects(cut);
+  }
+  void SomeMemberCollects(uint64_t cut) {
+    cuts_.forgotten = std::max(cuts_.forgotten, cut);
+    SomeMemberHolds(cut);
+  }
+  void SomeMemberHolds(uint64_t cut) { cuts_.highest = std::max(cuts_.highest, cut); }
+  void Vouch(uint64_t cut) { cuts_.vouched = cut; }
   void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
   // The cut that a peer last said it holds, but for ranges that it gains; 0: it refills its store.
   void PeerHolds(NodeId node, uint64_t cut) {
     peer_cuts_[node] = cut;
-    highest_peer_cut_ = std::max(highest_peer_cut_, cut);
+    SomeMemberHolds(cut);
   }
   std::optional<uint64_t> CutOfPeer(NodeId node) const {  // nullopt: it has not said one
     const auto said = peer_cuts_.find(node);
@@ -87,8 +126,7 @@ class Holdings {
   uint64_t read_cut(std::string_view begin, std::string_view end) const {
     return filling(begin, end) ? 0 : cuts_.held;
   }
-  // StoreRow refuses a record with OUT_OF_RANGE if it was read under a lower cut than this, and holds nothing
-  // above it.
+  // Values at or below this cut are old: this node has them, or gets them from a full replica.
   uint64_t CutToMeet(const Turn& turn, std::string_view row_key) const;
   // This node does not hold the cut that all members once held. It has refilled or joined since, or still
   // does.
@@ -98,14 +136,15 @@ class Holdings {
   uint64_t collect_cut(const Turn& turn, std::string_view row_key) const {
     return lacks_cut_of_all() ? std::min(cuts_.all, CutOfReplicas(turn, row_key)) : cuts_.all;
   }
-  CutRecord AtCut(std::string_view row_key, RecordBytes record) const {
-    return {std::move(record), read_cut(row_key)};
-  }
-  // What this node's row becomes when it takes a record of another replica. Fails as MergeAtCuts does.
-  absl::StatusOr<CutRecord> Merge(const CutRecord& own, const CutRecord& theirs, ConflictRule rule) const;
+  // Judges a record of another node, and merges it by version vectors. The lack of a value in `theirs` never
+  // takes it out of `own`. Fails as MergeBytes does.
+  absl::StatusOr<Intake> Take(const Turn& turn, std::string_view row_key, const RecordBytes& own,
+                              const CutRecord& theirs, ConflictRule rule) const;
+  // What stays of a row in doubt, if `full` is the merge of all full replicas under their lowest cut.
+  static absl::StatusOr<RecordBytes> Vetted(const RecordBytes& own, const CutRecord& full, ConflictRule rule);
   // What this node mints must be above; before `cuts().known` it mints nothing.
   uint64_t mint_floor() const { return std::max(cuts_.promised, cuts_.heard_of); }
-  bool IsBelowCut(const Turn& turn, const peer::StoreRow& store) const;
+
   RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
 
   void SetHealth(StoreHealth health);
@@ -117,6 +156,8 @@ class Holdings {
   bool hints_yield() const { return hints_yield_; }
 
  private:
+  bool IsOutdated(const Turn& turn, std::string_view row_key, const RecordBytes& own,
+                  const CutRecord& theirs) const;
   uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
 
   bool filling_;
@@ -126,7 +167,7 @@ class Holdings {
   uint64_t changes_ = 0;  // counts the changes of the layouts, and of where it fills
   Cuts cuts_;
   std::map<NodeId, uint64_t> peer_cuts_;
-  uint64_t highest_peer_cut_ = 0;  // that any has ever said
+  Strays strays_ = Strays::kSuspect;
   absl::Status health_;
   absl::Status room_;
   bool takes_repairs_ = true;

@@ -68,6 +68,21 @@ bool Replica::HasRoomFor(const peer::StoreRow& store, const RecordBytes& before,
   return !has_value || (before != nullptr && after->size() < before->size());
 }
 
+absl::StatusOr<Intake> Replica::Take(const Turn& turn, const std::string& row_key, const RecordBytes& own,
+                                     const CutRecord& theirs, ConflictRule rule) {
+  // Hints are merged as they came: none of what they hold is at or below a cut.
+  if (IsHintKey(row_key)) {
+    absl::StatusOr<RecordBytes> merged = MergeBytes(own, theirs.record, rule);
+    if (!merged.ok()) return merged.status();
+    return Intake{Intake::kTaken, *std::move(merged)};
+  }
+  absl::StatusOr<Intake> intake = holdings_.Take(turn, row_key, own, theirs, rule);
+  if (!intake.ok()) return intake;
+  if (intake->verdict == Intake::kHealed) ++rows_healed_;
+  if (intake->verdict == Intake::kDisputed && disputed_.size() < kDisputedMax) disputed_.insert(row_key);
+  return intake;
+}
+
 void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   const auto& store = std::get<peer::StoreRow>(input.message.body);
   const auto answer = [&](absl::StatusCode code, bool more = false) {
@@ -92,20 +107,17 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
   if (NewestCounter(*store.record) > CounterOfMillis(turn.now.wall_ms + drift_ms_)) {
     ++records_from_the_future_;
   }
-  const bool below = !store.hint_for && holdings_.IsBelowCut(turn, store);
-  RecordBytes merged = row->latest;
-  if (!below) {
-    // Hints are merged as they came: none of what they hold is at or below a cut.
-    absl::StatusOr<CutRecord> both =
-        store.hint_for ? MergeAtCuts({row->latest}, {store.record}, rule)
-                       : holdings_.Merge(holdings_.AtCut(key, row->latest), {store.record, store.cut}, rule);
-    if (!both.ok()) {
-      ++stores_refused_;
-      return answer(both.status().code());
-    }
-    merged = std::move(both->record);
-    if (!store.hint_for) merged = holdings_.WithoutCollectible(turn, key, std::move(merged));
-    if (!store.hint_for && IsEmptyRecord(merged)) merged = nullptr;
+  absl::StatusOr<Intake> intake = Take(turn, key, row->latest, {store.record, store.cut}, rule);
+  if (!intake.ok()) {
+    ++stores_refused_;
+    return answer(intake.status().code());
+  }
+  if (intake->verdict == Intake::kDisputed) return answer(absl::StatusCode::kUnavailable);
+  const bool below = intake->verdict == Intake::kOutdated;
+  RecordBytes merged = std::move(intake->row);
+  if (!below && !store.hint_for) {
+    merged = holdings_.WithoutCollectible(turn, key, std::move(merged));
+    if (IsEmptyRecord(merged)) merged = nullptr;
   }
   if (!HasRoomFor(store, row->latest, merged)) return answer(holdings_.room().code());
   if (store.hint_for && !HintFits(key, *row, merged)) return answer(absl::StatusCode::kResourceExhausted);
@@ -285,6 +297,7 @@ void Replica::Commit(const Turn& turn, RowCommit change) {
     ++hint_commits_;
     hint_bytes_on_the_way_ += BytesOfHint(change.row_key, change.after);
   }
+  ++commits_begun_;
   change.before = change.row->latest;
   rows_.Change(*change.row, change.after);
   turn.out.commits.push_back(std::move(change));
@@ -332,6 +345,7 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
   // A batch of streamed rows outgrows the processor's cache, so it is prefetched piece by piece.
   constexpr size_t kPieceRows = 64;
   const std::span<const RowCommit> rows = batch.rows;
+  commits_ended_ += rows.size();
   for (size_t i = 0; i < rows.size(); i += kPieceRows)
     RowsCommitted(turn, rows.subspan(i, std::min(kPieceRows, rows.size() - i)), batch.status.code());
   const bool ok = batch.status.ok();

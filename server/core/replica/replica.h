@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -87,6 +88,18 @@ class Replica {
   bool has_erased() const { return !erased_.empty(); }
   std::vector<RowErased> TakeErased() { return std::exchange(erased_, {}); }
 
+  // Holdings::Take for a row that is about to be changed. It counts what is healed, and notes what is
+  // disputed.
+  absl::StatusOr<Intake> Take(const Turn& turn, const std::string& row_key, const RecordBytes& own,
+                              const CutRecord& theirs, ConflictRule rule);
+  // Row keys that wait to be vetted (repair/vetter.h).
+  std::set<std::string>& disputed() { return disputed_; }
+  // Rows that this full replica lacked below its stable cut, and got back. A rising number.
+  uint64_t rows_healed() const { return rows_healed_; }
+  // Changes of rows since the start. They end in the order in which they began.
+  uint64_t commits_begun() const { return commits_begun_; }
+  uint64_t commits_ended() const { return commits_ended_; }
+
   // A record that knows more of this node's own writes than its row does shows that the row lost some: ends
   // the actor.
   void NoticeOwnDots(const RecordBytes& ours, const RecordBytes& theirs);
@@ -126,7 +139,9 @@ class Replica {
   bool holds_no_hints() const { return hints_.empty() && !hints_on_their_way(); }
 
   // Too much waits for the disk already: whoever can wait with what leads to more commits should.
-  bool disk_is_behind() const { return bytes_on_the_way_ > kBytesOnTheWayMax; }
+  bool disk_is_behind() const {
+    return bytes_on_the_way_ > kBytesOnTheWayMax || disputed_.size() > kDisputedMax / 8;
+  }
   RowTable& rows() { return rows_; }
   const RowTable& rows() const { return rows_; }
   ActorClock& clock() { return clock_; }
@@ -136,6 +151,7 @@ class Replica {
   // Two of the lane's largest batches, so that the next one can be merged while one is being synced.
   static constexpr uint64_t kBytesOnTheWayMax = 8 << 20;
   static constexpr uint64_t kBytesOnTheWayFull = 128 << 20;
+  static constexpr size_t kDisputedMax = 32768;  // the next comparison finds the others again
 
   bool hints_on_their_way() const { return hint_commits_ > 0 || rows_.parked_hints() > 0; }
   void Commit(const Turn& turn, RowCommit change);  // fills in `before`
@@ -164,6 +180,10 @@ class Replica {
   uint64_t bytes_on_the_way_ = 0;  // of rows and hints that are becoming durable
   Holdings holdings_;
   std::vector<RowErased> erased_;
+  std::set<std::string> disputed_;
+  uint64_t rows_healed_ = 0;
+  uint64_t commits_begun_ = 0;
+  uint64_t commits_ended_ = 0;
   RowTable rows_;
   RecentWrites recent_;
   ActorClock clock_;

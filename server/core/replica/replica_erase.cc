@@ -40,6 +40,14 @@ RecordBytes Replica::Remains(const Turn& turn, const EraseRow& asked, const Reco
       [[fallthrough]];
     case RowCause::kCleared:
       return nullptr;
+    case RowCause::kVetted: {
+      RowKeyParts parts;
+      ParseRowKey(asked.row_key, parts);
+      const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
+      if (keyspace == nullptr || !holdings_.doubts(asked.row_key)) return row;
+      return holdings_.WithoutCollectible(
+          turn, asked.row_key, Holdings::Vetted(row, asked.full, keyspace->conflict).value_or(row));
+    }
     case RowCause::kWritten:
     case RowCause::kMerged:
     case RowCause::kStreamed:

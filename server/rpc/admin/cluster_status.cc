@@ -124,6 +124,7 @@ void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, b
   status.set_converged(view != nullptr && IsFinished(view->layout) && IsConverged(status.topology()));
   FillStableCut(outlook, *status.mutable_stable_cut());
   if (view == nullptr) return;
+  if (!outlook.state.layouts().turned_back.empty()) status.set_converged(false);
   FillLeavers(outlook, status);
   FillDiagnosis(outlook, status);
   if (brief) return;

@@ -17,11 +17,6 @@ Micros RetryAfter(int failures) {
 
 }  // namespace
 
-bool MayLink(const Layouts& layouts, NodeId node) {
-  if (layouts.GaveUp(node)) return false;
-  return layouts.HasMember(node) || std::ranges::binary_search(layouts.view->layout.removed, node);
-}
-
 PeerLinks::PeerLinks(NodeId self, Clock& clock, Lanes& lanes, PeerLink::World world)
     : self_(self), clock_(clock), started_(clock.Read().steady), lanes_(lanes), world_(world) {}
 
@@ -32,10 +27,10 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
   absl::MutexLock lock(&mutex_);
   if (stopped_) return log;
   cluster_id_ = layouts.view->layout.cluster_id;
-  outsider_ = !MayLink(layouts, self_);
+  outsider_ = !layouts.MayLink(self_);
   std::erase_if(ending_, [](const auto& link) { return link->ended(); });
   for (const auto& [id, info] : known) {
-    if (id == self_ || !MayLink(layouts, id) || info.peer_address.empty()) continue;
+    if (id == self_ || !layouts.MayLink(id) || info.peer_address.empty()) continue;
     Peer& peer = PeerOf(id);
     if (peer.link != nullptr && peer.address != info.peer_address) peer.link->Cancel();  // it moved
     if (peer.link != nullptr && peer.link->up()) peer.failures = 0;
@@ -51,7 +46,7 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
   }
   absl::erase_if(peers_, [&](auto& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     auto& [id, peer] = entry;
-    if (MayLink(layouts, id) && (layouts.HasMember(id) || known.contains(id))) return false;
+    if (layouts.MayLink(id) && (layouts.HasMember(id) || known.contains(id))) return false;
     End(std::move(peer.link));
     TellLane(id, peer);
     peer.address.clear();

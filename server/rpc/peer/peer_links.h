@@ -23,9 +23,6 @@
 
 namespace gyre {
 
-// Whether that node may be linked, if it is known. REQUIRES: layouts.view.
-bool MayLink(const Layouts& layouts, NodeId node);
-
 class PeerLinks {
  public:
   PeerLinks(NodeId self, Clock& clock, Lanes& lanes, PeerLink::World world);

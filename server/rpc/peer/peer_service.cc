@@ -123,7 +123,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     }
     // One that has left is heard while it hands over what is left with it.
     const bool member = layouts.HasMember(from);
-    const bool leaver = !member && MayLink(layouts, from) && backend_.state.known()->contains(from);
+    const bool leaver = !member && layouts.MayLink(from) && backend_.state.known()->contains(from);
     if ((!member && !leaver) || from == backend_.self) {
       return absl::FailedPreconditionError("node " + ToString(from) + " is no other member of this cluster");
     }

@@ -176,6 +176,12 @@ std::string Describe(const Message& message) {
              message.body);
 }
 
+std::string Describe(RowCause cause) {
+  constexpr const char* kNames[] = {"written",   "merged",      "streamed", "collected",
+                                    "delivered", "handed over", "cleared",  "vetted"};
+  return kNames[static_cast<size_t>(cause)];
+}
+
 std::string Describe(const Input& input) {
   return std::visit(
       Overloaded{

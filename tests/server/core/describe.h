@@ -12,6 +12,7 @@ namespace gyre {
 std::string Describe(const Call& call);
 std::string Describe(const CallResult& result);
 std::string Describe(const Message& message);
+std::string Describe(RowCause cause);
 std::string Describe(const Input& input);
 // A line for each obligation, each ending in '\n'.
 std::string Describe(const Outbox& out);

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "server/core/layout/layout_line.h"
+#include "server/core/membership/membership_change.h"
 #include "server/core/membership/membership_codec.h"
 #include "tests/server/core/layout/plans.h"
 
@@ -35,6 +36,42 @@ std::vector<std::string> Commands(const Diagnosis& diagnosis) {
   commands.reserve(diagnosis.advice.size());
   for (const Advice& advice : diagnosis.advice) commands.push_back(advice.command);
   return commands;
+}
+
+// A is being replaced by X, and each key has one replica.
+Layouts ReplacingTheOnlyReplica() {
+  Layout before = FirstOf({A, B, C});
+  before.keyspaces[0].n = 1;
+  return {.view = *MakeView(*WithMembers(before, {.replace = {{A, {X}}}})),
+          .other = *MakeView(before),
+          .reads_other = true};
+}
+
+TEST(StrandedRanges, AGiveUpSaysThatTheRebalanceGoesBack) {
+  ClusterStatistics statistics = OnlyUp({A, B, C});
+  EXPECT_THAT(std::string(PlanGiveUp(ReplacingTheOnlyReplica(), {X}, statistics).status().message()),
+              HasSubstr("gyre cluster moves abort"));
+  for (auto& [node, said] : statistics) said.version = "0.4.0";
+  EXPECT_THAT(PlanGiveUp(ReplacingTheOnlyReplica(), {X}, statistics)->warnings,
+              testing::Contains(HasSubstr("the nodes abort the rebalance")));
+}
+
+TEST(StrandedRanges, AnAbortDoesNotGoBackToReplicasThatAreGivenUp) {
+  const Layouts layouts = ReplacingTheOnlyReplica();
+  const auto abort_without = [&](NodeId node) {
+    return Apply({.newest = **MakeView(GivenUp(layouts.view->layout, {node})), .other = layouts.other.get()},
+                 LayoutChange::Abort{})
+        .status();
+  };
+  EXPECT_TRUE(abort_without(X).ok());
+  EXPECT_THAT(std::string(abort_without(A).message()), HasSubstr("Let the rebalance end"));
+}
+
+TEST(StrandedRanges, APlanDoesNotMoveKeysToAMemberThatIsGivenUp) {
+  const auto base = *MakeView(GivenUp(ReplacingTheOnlyReplica().other->layout, {C}));
+  EXPECT_THAT(MakePlan(*base, {.remove = {A}}, OnlyUp({A, B}))->obstacles,
+              ElementsAre(HasSubstr("--replace or --remove")));
+  EXPECT_THAT(MakePlan(*base, {.remove = {A, C}}, OnlyUp({A, B}))->obstacles, IsEmpty());
 }
 
 TEST(Diagnose, AdvisesNothingWhileAllAreUp) {

@@ -40,6 +40,13 @@ TEST_F(Rebuilds, NeedAClusterToFillFrom) {
   EXPECT_THAT(ObstacleOf(A), HasSubstr("no second replica"));
 }
 
+TEST_F(Rebuilds, WaitUntilMovedRowsAreHandedOverUnlessARecoveryWaitsForThem) {
+  const Layouts layouts = {.view = *MakeView(layout)};
+  EXPECT_THAT(ClusterObstacleToRebuild(A, layouts, said, /*hands_over=*/true), HasSubstr("hands over rows"));
+  said[C].awaited_rebuilds = {A};
+  EXPECT_EQ(ClusterObstacleToRebuild(A, layouts, said, /*hands_over=*/true), "");
+}
+
 TEST_F(Rebuilds, WaitForTheVoteOfAnotherMember) {
   said[A].abstains = said[D].abstains = true;
   EXPECT_EQ(ObstacleOf(A), "");

@@ -165,14 +165,27 @@ TEST_F(StableCutTest, ARecordEntirelyBelowItThatWasReadUnderALowerOneIsNoNews) {
   EXPECT_EQ(OnDisk("k").versions.size(), 1u);
 }
 
-TEST_F(StableCutTest, AnOldSiblingInALateRecordIsLeftOut) {
+// Stored without the old value, its version vector would delete that value on the other replicas.
+TEST_F(StableCutTest, ALateRecordWithAnOldSiblingIsRefusedAsAWhole) {
   Hold(1000);
   Record late = RecordOf("old", kB, 900);
   ApplyPut(late, {.dot = {{kC.value, 1}, 2000}, .value = "new"}, std::make_unique<CausalContext>().get());
   ASSERT_EQ(late.versions.size(), 2u);
-  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(late), .cut = 0}), absl::StatusCode::kOk);
-  ASSERT_EQ(OnDisk("k").versions.size(), 1u);
-  EXPECT_EQ(OnDisk("k").versions[0].value, "new");
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(late), .cut = 0}),
+            absl::StatusCode::kOutOfRange);
+  EXPECT_TRUE(OnDisk("k").empty());
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(late), .cut = 1000}), absl::StatusCode::kOk);
+  EXPECT_EQ(OnDisk("k"), late);
+  EXPECT_EQ(node->replica().rows_healed(), 1u);
+}
+
+TEST_F(StableCutTest, AFullReplicaKeepsWhatAPeerWithAHigherCutLacks) {
+  const Record milk = RecordOf("milk", kB, 900);
+  disk[RowKeyOf("k")] = Encoded(milk);
+  Hold(1000);
+  EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = EmptyRecord(), .cut = 2000}), absl::StatusCode::kOk);
+  EXPECT_EQ(OnDisk("k"), milk);
+  EXPECT_EQ(node->replica().rows_healed(), 0u);
 }
 
 TEST_F(StableCutTest, WhatAllHoldIsCollectedAtEveryMerge) {

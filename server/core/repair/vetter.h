@@ -1,0 +1,52 @@
+// Decides whether an old value on a store that refills was deleted, by asking all full replicas.
+//
+// B is started on an older copy of its disk, with `milk`. The full replica C has no such row. Either `milk`
+// was deleted and its tombstone is gone, or C has silently lost it. So B asks A, too. It drops `milk` only if
+// both lack it. If A has it, B sends it to C.
+//
+// A value driven by its node. If a replica does not answer, the row stays, and the next comparison disputes
+// it again.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/core/replica/replica.h"
+
+namespace gyre {
+
+class Vetter {
+ public:
+  // It is the only part that fetches rows under operations of anti-entropy's kind.
+  Vetter(Replica& replica, OpId first_op)
+      : replica_(replica), next_op_(OfKind(OpKind::kExchange, first_op)) {}
+
+  void Tick(const Turn& turn);
+  std::optional<Micros> next_deadline() const;
+  void FetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply reply);
+  void Erased(const RowErased& answer) { cases_.erase(answer.op); }
+
+ private:
+  static constexpr size_t kCasesMax = 256;
+  static constexpr Micros kPatience = Seconds(3);
+
+  struct Case {
+    std::string row_key;
+    ConflictRule rule = ConflictRule::kSiblings;
+    uint64_t holdings = 0;  // as in EraseRow
+    Micros patience;
+    std::vector<NodeId> awaited = {};
+    std::map<NodeId, CutRecord> answers = {};  // of the full replicas
+  };
+
+  void Begin(const Turn& turn, std::string row_key);
+  bool Decide(const Turn& turn, OpId op, const Case& vetted);
+
+  Replica& replica_;
+  OpId next_op_;
+  std::map<OpId, Case> cases_;
+};
+
+}  // namespace gyre
