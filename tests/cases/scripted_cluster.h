@@ -121,9 +121,8 @@ class ScriptedCluster final : private sim::SimNode::Host {
     if (!withheld_ && !layouts_.GaveUp(node.id())) node.Push(NewLayouts{layouts_});
   }
   void RecordSeen(sim::SimNode&, const std::string&, const RecordBytes&) override {}
-  void RowDurable(sim::SimNode& node, const std::string& row_key, const RecordBytes&,
-                  const RecordBytes&) override {
-    if (durable_) durable_(IndexOf(node.id()), row_key);
+  void RowDurable(sim::SimNode& node, const RowCommit& change) override {
+    if (durable_ && !IsHintKey(change.row_key)) durable_(IndexOf(node.id()), change.row_key);
   }
   void TurnEnded(sim::SimNode&) override {}
 

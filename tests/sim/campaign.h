@@ -16,6 +16,7 @@ struct Campaign {
   int nodes = 0;                                     // as in Options
   bool losses = false;                               // the same
   bool fail_fast = false;                            // no seed begins after a violation
+  Edition edition = Options().edition;
 };
 
 // Plays its seeds on `threads` threads; one seed of 75 is played twice.

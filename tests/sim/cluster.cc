@@ -40,8 +40,8 @@ std::vector<Message> WithoutForwards(const std::vector<Message>& batch) {
 
 }  // namespace
 
-Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& without, bool losses)
-    : world_(world), weather_(Weather::Draw(world.random())), invariants_(world) {
+// `nodes` becomes the number of all, with those that are no members yet.
+Layout Cluster::DrawForStorm(int& nodes, bool losses) {
   Random& random = world_.random();
   constexpr int kUsualSizes[] = {3, 3, 4, 5, 5, 6, 2, 1};
   if (nodes == 0) nodes = kUsualSizes[random.Below(std::size(kUsualSizes))];
@@ -57,7 +57,7 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   if (more_changes && first >= 3) ++nodes;
   if (weather_.layout_change != Micros{})
     nodes += 1 + static_cast<int>(random.Below(3));  // that are no members yet
-  first_members_ = static_cast<size_t>(first);
+
   std::vector<FirstMember> members;
   for (int i = 1; i <= first; ++i) members.push_back({.id = NodeId{static_cast<uint64_t>(i)}, .zone = ""});
   Layout layout = FirstLayout(std::move(members));
@@ -73,6 +73,15 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
   for (KeyspaceSpec& keyspace : layout.keyspaces) keyspace.partition = DrawPartitionRule(world_);
+  return layout;
+}
+
+Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& without, bool losses)
+    : world_(world), weather_(Weather::Draw(world.random())), invariants_(world) {
+  Layout layout = world_.recoveries() ? DrawForRecoveries(nodes) : DrawForStorm(nodes, losses);
+  first_members_ = layout.members.size();
+  const int first = static_cast<int>(first_members_);
+  nodes = std::max(nodes, first);
   for (const FaultKind& kind : kFaultKinds) {
     if (std::ranges::find(without, kind.name) != without.end()) kind.end(weather_);
   }
@@ -98,6 +107,7 @@ void Cluster::Ask(Question question) {
   const uint64_t ticket = ++last_ticket_;
   SimNode& node = *nodes_[question.node];
   const Micros timeout = question.timeout;
+  ledger_.Asked(question.call);
   Waiting& waiting = waiting_[ticket] = {.node = &node, .life = node.life(), .question = std::move(question)};
   if (!node.alive() || IsDead(node.id())) {
     const CallResult refused = {.status = absl::UnavailableError("connection refused")};
@@ -152,6 +162,7 @@ void Cluster::Replied(SimNode& from, std::vector<Outbox::Reply> replies) {
     }
     waiting.answered = true;
     waiting.question.answered(reply.result);
+    ledger_.Answered(waiting.question.call, reply.result);
     if (!healed_ && reply.result.status.ok() && world_.random().Chance(weather_.crash_at_answer)) {
       world_.In(Millis(1), [this, index = IndexOf(from.id())] {
         if (!healed_) Crash(index);
@@ -212,7 +223,7 @@ void Cluster::NoticeLinks() {
 }
 
 void Cluster::NoticeLink(size_t a, size_t b) {
-  const bool whole = Reachable(a, b) && Reachable(b, a);
+  const bool whole = Reachable(a, b) && Reachable(b, a) && MayLink(a, b);
   const bool believed = link(a, b).believed && link(b, a).believed;
   if (whole == believed && link(a, b).believed == link(b, a).believed) return;
   for (const auto& [one, other] : {std::pair(a, b), std::pair(b, a)}) {
@@ -259,11 +270,11 @@ void Cluster::Stop(size_t index, Store store) {
   if (store != Store::kStays) {
     forgetful_.insert(index);
     ever_damaged_.insert(index);
+    recently_damaged_.insert(index);
     store_damaged_ = true;
   }
   if (store == Store::kIsLost) ++stores_lost_;
-  if (store == Store::kIsLost && view().digest != complete_->digest)
-    invariants_.LostWhileMoving(complete_, node.id());
+  was_away_.insert(index);
   switch (store) {
     case Store::kStays:
       node.Crash();
@@ -312,7 +323,7 @@ void Cluster::Rot(size_t index) {
   ++stores_lost_;
   store_damaged_ = true;
   node.Rot();
-  Lost();
+  Lost(/*silently=*/true);
   world_.In(world_.random().Skewed(Millis(5), world_.Slowly(Seconds(3))), [this, index] {
     if (nodes_[index]->rotten()) Crash(index, Store::kIsRebuilt);
   });
@@ -339,6 +350,7 @@ void Cluster::Partition() {
     return text;
   });
   for (const auto& [a, b] : cut) link(a, b).cut = true;
+  for (const auto& [a, b] : cut) was_away_.insert({a, b});
   world_.In(random.Skewed(Millis(50), world_.Slowly(Seconds(6))), [this, cut] { Mend(cut); });
 }
 
@@ -401,9 +413,17 @@ void Cluster::Heal() {
   healed_ = true;
   for (Link& each : links_) each.cut = false;
   for (size_t i = 0; i < nodes_.size(); ++i) {
-    if (nodes_[i]->rotten() && nodes_[i]->alive()) Stop(i, Store::kIsRebuilt);
-    if (nodes_[i]->rotten()) {
+    controls_[i]->SetOldVersion(false);
+    if (nodes_[i]->needs_scrub()) {
+      Halt(*nodes_[i]);
+      nodes_[i]->Scrub();
+    }
+    // In recoveries the nodes decide that by themselves.
+    const bool rebuilds = nodes_[i]->rotten() && !world_.recoveries();
+    if (rebuilds && nodes_[i]->alive()) Stop(i, Store::kIsRebuilt);
+    if (rebuilds && nodes_[i]->rotten()) {
       ever_damaged_.insert(i);
+      recently_damaged_.insert(i);
       nodes_[i]->RebuildStore();
       Lost();
     }

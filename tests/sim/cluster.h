@@ -13,6 +13,7 @@
 #include "tests/sim/control.h"
 #include "tests/sim/expiry_bound.h"
 #include "tests/sim/invariants.h"
+#include "tests/sim/ledger.h"
 #include "tests/sim/node.h"
 
 namespace gyre::sim {
@@ -81,13 +82,38 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // A node that was given up runs again, though no client gets to it.
   void Haunt(NodeId node);
   // What `gyre cluster status` at that node rests on. REQUIRES: it runs, and has a layout.
-  ClusterStatistics StatisticsAt(SimNode& node);
+  ClusterStatistics StatisticsAt(SimNode& node) override;
   SimControl& Control(const SimNode& node) { return *controls_[IndexOf(node.id())]; }
   // Keyspaces of which an operator was told that they may lose writes.
   std::set<uint32_t>& told() { return told_; }
   // The newest layout by which all replicas have their rows.
   const View& CompleteView();
 
+  bool ever_lost() const { return last_loss_at_ != Micros{}; }
+  // It neither refills, nor runs on an older copy.
+  bool IsFull(NodeId node);
+  // These two since the last EndTroubles. Its store was lost, rebuilt or set back; it could not link with
+  // all.
+  bool WasDamaged(NodeId node) const { return recently_damaged_.contains(IndexOf(node)); }
+  bool WasAway(NodeId node) const { return was_away_.contains(IndexOf(node)); }
+
+  // Recoveries: cluster_recoveries.cc. Troubles last until Heal, and count until EndTroubles.
+  void BeginTroubles();
+  void EndTroubles();
+  std::string DrawZone();
+  SimNode* AnyRunningMember();      // nullptr: there is none
+  std::vector<SimNode*> Victims();  // the members in a random order, but for one that is intact
+  bool AnyRotten() const { return std::ranges::any_of(Living(), &SimNode::rotten); }
+  void NoteRegisterReplicas(const Layout& layout);  // that layout may become active
+  void Halt(SimNode& node);
+  void Resume(SimNode& node);
+  void Inflict(Loss loss, SimNode& node);
+  void LoseRowsSilently(SimNode& node);
+  void RotBlock(SimNode& node);
+  void CutOneWay(const SimNode& from, const SimNode& to);  // in place of an earlier cut
+  void RunOldVersion(SimNode& node);
+
+  Ledger& ledger() { return ledger_; }
   size_t size() const { return nodes_.size(); }
   SimNode& node(size_t index) { return *nodes_[index]; }
   // The newest layout that any node knows.
@@ -136,16 +162,21 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void OlderCopy(SimNode& node) override;
   void RecordSeen(SimNode& node, const std::string& row_key, const RecordBytes& record) override {
     invariants_.RecordSeen(node, row_key, record);
+    ledger_.RecordSeen(node, row_key, record);
   }
-  void RowDurable(SimNode& node, const std::string& row_key, const RecordBytes& before,
-                  const RecordBytes& after) override {
-    invariants_.RowDurable(node, row_key, before, after);
+  void Rebuilds(SimNode& node, bool awaited) override;
+  void RowDurable(SimNode& node, const RowCommit& change) override {
+    invariants_.RowDurable(node, change);
+    ledger_.RowDurable(node, change);
   }
   void TurnEnded(SimNode& node) override {
     invariants_.TurnEnded(node);
     expiry_bound_.TurnEnded(node);
   }
 
+  Layout DrawForStorm(int& nodes, bool losses);
+  Layout DrawForRecoveries(int nodes);
+  bool MayLink(size_t a, size_t b);
   void Deliver(SimNode& from, size_t to, LayoutMark layout, const std::vector<Message>& batch);
   void CheckAnswered(uint64_t ticket);
   void Finish(uint64_t ticket, const CallResult* result);
@@ -176,7 +207,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void NoticeGivenUp();
   void Bury(size_t index);
   void EndCopies(size_t index);
-  void Lost();
+  void Lost(bool silently = false);
   bool IsIntact(size_t index);
   void Partition();
   void Mend(const std::vector<std::pair<size_t, size_t>>& cut);
@@ -192,6 +223,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   Weather weather_;
   bool healed_ = false;
   Invariants invariants_;
+  Ledger ledger_{world_, *this};
   ExpiryBound expiry_bound_{world_};
   std::shared_ptr<const View> view_;
   size_t first_members_ = 0;
@@ -210,7 +242,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::vector<Link> links_;
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, Waiting> waiting_;
-  std::function<void()> disk_lost_;
+  std::function<void()> disk_lost_ = [] {};
   std::function<void(bool away)> away_;
 
   // A node that runs on an older copy.
@@ -225,10 +257,14 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::map<size_t, std::vector<SimNode::Copy>> copies_;
   std::multimap<size_t, OnCopy> on_copies_;
   std::set<size_t> ever_damaged_;  // their stores were lost, rebuilt or set back
+  std::set<size_t> recently_damaged_;
+  std::set<size_t> was_away_;
+  Micros last_loss_at_;
+  uint64_t zones_ = 0;
   std::set<uint32_t> told_;
   std::shared_ptr<const View> complete_;
-  std::function<void()> lost_;
-  std::function<void()> registers_lost_;
+  std::function<void()> lost_ = [] {};
+  std::function<void()> registers_lost_ = [] {};
 };
 
 // Of a keyspace: half of them have none.

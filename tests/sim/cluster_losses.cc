@@ -45,8 +45,13 @@ void Cluster::CopyDisks() {
 }
 
 bool Cluster::IsIntact(size_t index) {
+  return !gone_[index] && !nodes_[index]->rotten() && IsFull(nodes_[index]->id());
+}
+
+bool Cluster::IsFull(NodeId node) {
+  const size_t index = IndexOf(node);
   const auto [first, last] = on_copies_.equal_range(index);
-  return !gone_[index] && !nodes_[index]->rotten() && !nodes_[index]->DurablyFills() &&
+  return !nodes_[index]->DurablyFills() &&
          std::all_of(first, last, [](const auto& entry) { return entry.second.ended_at.has_value(); });
 }
 
@@ -134,6 +139,7 @@ void Cluster::SetBack(size_t index) {
   ++stores_lost_;
   store_damaged_ = true;
   ever_damaged_.insert(index);
+  recently_damaged_.insert(index);
   disk_lost_();
   registers_lost_();
   invariants_.SetBack(node);
@@ -146,7 +152,7 @@ void Cluster::SetBack(size_t index) {
     if (nodes_[other]->DurableCuts().all > std::max(cuts.cut, cuts.excused)) copy.witnesses.insert(other);
   }
   if (!node.DurablyFills()) on_copies_.emplace(index, std::move(copy));
-  Lost();
+  Lost(/*silently=*/true);
   StartLater(index, random.Skewed(Millis(5), Seconds(4)));
 }
 
@@ -206,7 +212,9 @@ void Cluster::NoticeGivenUp() {
   }
 }
 
-void Cluster::Lost() {
+void Cluster::Lost(bool silently) {
+  if (!silently || !ever_lost()) last_loss_at_ = world_.now();
+  ledger_.Look(silently);
   if (world_.losses()) lost_();
 }
 
@@ -243,7 +251,11 @@ ClusterStatistics Cluster::StatisticsAt(SimNode& node) {
   const Membership& membership = Control(node).membership();
   return StatisticsFrom(membership.layouts(), membership.known(), membership.steps(), [&](NodeId id) {
     const std::optional<Micros> heard = membership.last_heard(id);
-    const bool linked = link(IndexOf(node.id()), IndexOf(id)).believed;
+    const Layouts& layouts = membership.layouts();
+    const bool outside = world_.recoveries() &&
+                         (layouts.view == nullptr || !layouts.MayLink(id) || !layouts.MayLink(node.id()));
+    const bool linked = outside ? heard && node.Steady() - *heard < Seconds(3)
+                                : link(IndexOf(node.id()), IndexOf(id)).believed;
     const bool suspected = membership.detector().Suspects(id);
     return Sight{.up = id == node.id() || (linked && heard && !suspected),
                  .suspected = suspected,

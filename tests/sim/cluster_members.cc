@@ -102,14 +102,16 @@ void Cluster::Removed(SimNode& node) {
 void Cluster::MayBeStopped(SimNode& node) {
   const size_t index = IndexOf(node.id());
   LeavesNoMore(index);
-  if (!stop_asked_.insert(index).second || !world_.random().Chance(0.5)) return;
+  if (!stop_asked_.insert(index).second || !world_.random().Chance(world_.recoveries() ? 1 : 0.5)) return;
   world_.Trace(node.name(), [] { return std::string("is stopped: it has left"); });
   End(index);
 }
 
 // For good, and its disk with it.
 void Cluster::End(size_t index) {
+  view();
   gone_[index] = true;
+  if (!dead_.contains(index)) ledger_.Dismissed(*nodes_[index]);
   LeavesNoMore(index);
   world_.In({0}, [this, index] {
     if (nodes_[index]->alive()) Stop(index, Store::kStays);
@@ -278,6 +280,7 @@ void Cluster::AbortMove(int attempts) {
 void Cluster::AcceptLoss(NodeId closed) {
   SimNode& node = *nodes_[IndexOf(closed)];
   if (!node.alive() || !node.lane().node().catch_up().closed()) return;
+  if (world_.recoveries() && !healed_) return;  // a voter may only be stopped
   if (stores_lost_ <= registers_n_min_ / 2)
     world_.Violated(node.name() + " is closed, although no majority was lost");
   world_.Trace("operator", [&] { return "accepts the loss at " + node.name(); });
@@ -292,6 +295,7 @@ std::string Cluster::Unsettled() {
   for (SimNode* node : Living()) {
     SimControl& control = Control(*node);
     if (!control.running()) return node->name() + " does not run";
+    if (node->rotten()) return node->name() + " is damaged";
     const Layouts& layouts = control.layouts();
     if (layouts.view == nullptr || layouts.view->digest != newest.digest) {
       return node->name() + " does not know the newest layout";

@@ -4,6 +4,7 @@
 #include <cassert>
 #include <utility>
 
+#include "ring/features.h"
 #include "server/core/membership/membership_codec.h"
 #include "server/lane/control_thread.h"
 #include "storage/format/meta_codec.h"
@@ -60,6 +61,8 @@ void SimControl::Stop() {
   inbox_.clear();
   out_ = {};
   blocked_ = false;
+  notice_ = {};
+  rebuilds_next_ = false;
   wake_.reset();
   for (auto& [ticket, done] : std::exchange(waiting_, {})) done(absl::UnknownError("the node crashed"));
 }
@@ -96,15 +99,40 @@ void SimControl::WakeAt(Micros when) {
   });
 }
 
+NodeFactsValue SimControl::Facts() const {
+  static const std::string kVersions[] = {FirstVersionAt(kOwnLevel), FirstVersionAt(kOwnLevel - 1)};
+  const Node& core = node_.lane().node();
+  NodeFactsValue facts = {.filling = core.exchange().filling(),
+                          .abstains = core.catch_up().abstains(),
+                          .closed = core.catch_up().closed(),
+                          .version = kVersions[old_version_ ? 1 : 0]};
+  facts.rebuilds_next = rebuilds_next_;
+  facts.awaited_rebuilds = core.awaited_rebuilds();
+  return facts;
+}
+
+// As StoreWatch does it.
+void SimControl::WatchStore() {
+  watch_at_ = world_.now() + Millis(500);
+  const ClusterStatistics statistics = host_.StatisticsAt(node_);
+  const std::string obstacle =
+      ClusterObstacleToRebuild(node_.id(), layouts(), statistics, node_.lane().node().steps().hands_over);
+  rebuilds_next_ = obstacle.empty();
+  if (!obstacle.empty()) world_.Trace(node_.name(), [&] { return "does not rebuild: " + obstacle; });
+  if (!notice_.HasRunOut(node_.Steady(), rebuilds_next_, layouts())) return;
+  host_.Rebuilds(node_, std::ranges::any_of(statistics, [&](const auto& each) {
+                   return IsAmong(each.second.awaited_rebuilds, node_.id());
+                 }));
+}
+
 void SimControl::Turn() {
   wake_.reset();
   if (node_.paused()) return WakeAt(node_.paused_until());
   if (blocked_ && !Persist()) return WakeAt(world_.now() + kPersistAgain);
+  if (world_.recoveries() && node_.rotten() && world_.now() >= watch_at_) WatchStore();
   const auto each = [&](const auto& step) {
     membership_->SetLaneSteps(node_.lane().node().steps());
-    const Node& core = node_.lane().node();
-    membership_->SetFacts(
-        {.filling = core.exchange().filling(), .closed = core.catch_up().closed(), .version = "simulated"});
+    membership_->SetFacts(Facts());
     step(node_.Time(), out_);
     return Persist();
   };

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "server/core/layout/rebuild.h"
 #include "server/core/membership/membership.h"
 #include "tests/sim/node.h"
 #include "tests/sim/world.h"
@@ -26,6 +27,9 @@ class SimControl {
     virtual void OlderCopy(SimNode& node) = 0;
     // It has left and handed over all. Told again and again.
     virtual void MayBeStopped(SimNode& node) = 0;
+    virtual ClusterStatistics StatisticsAt(SimNode& node) = 0;
+    // It has decided to rebuild its damaged store. `awaited`: some recovery cannot go on without that.
+    virtual void Rebuilds(SimNode& node, bool awaited) = 0;
   };
 
   SimControl(World& world, Host& host, SimNode& node) : world_(world), host_(host), node_(node) {}
@@ -44,6 +48,8 @@ class SimControl {
   using Done = std::function<void(const absl::Status& status)>;
   void Change(LayoutChange::What what, Micros timeout, Done done);
 
+  // It says that it runs the release before, so the gates of ring/features.h close. Its code stays today's.
+  void SetOldVersion(bool old) { old_version_ = old; }
   bool running() const { return membership_.has_value(); }
   // REQUIRES: running.
   const Membership& membership() const { return *membership_; }
@@ -54,6 +60,8 @@ class SimControl {
   void WakeAt(Micros when);
   void Carry(MembershipOutbox& out);
   bool Persist();
+  void WatchStore();
+  NodeFactsValue Facts() const;
 
   World& world_;
   Host& host_;
@@ -65,6 +73,10 @@ class SimControl {
   std::map<uint64_t, Done> waiting_;
   uint64_t next_ticket_ = 1;
   uint64_t life_ = 0;
+  bool old_version_ = false;
+  RebuildNotice notice_;
+  bool rebuilds_next_ = false;
+  Micros watch_at_;
   std::optional<Micros> wake_;
 };
 

@@ -81,7 +81,6 @@ void Invariants::RegisterSeen(const SimNode& node, const std::string& row_key, c
 }
 
 void Invariants::SetBack(const SimNode& node) {
-  set_back_ = true;
   for (auto& [actor, highest] : highest_) {
     if (actor.node != node.id().value) continue;
     if (highest != 0) reused_.insert(actor);
@@ -97,34 +96,27 @@ void Invariants::TurnEnded(const SimNode& node) {
                    std::to_string(clock.last_counter()));
   }
   highest = clock.last_counter();
+  highest_cut_ = std::max(highest_cut_, node.lane().node().replica().cuts().held);
   seen_.clear();
 }
 
-bool Invariants::AllSourcesWereLost(const std::string& row_key) const {
-  RowKeyParts parts;
-  ParseRowKey(row_key, parts);
-  for (const auto& [view, lost] : lost_while_moving_) {
-    const KeyspaceSpec* const keyspace = view->Keyspace(parts.keyspace);
-    if (keyspace == nullptr) continue;
-    const ReplicaSet sources = ReplicaSet::Of(*view, *keyspace, Token{parts.token});
-    if (std::ranges::all_of(sources.ids(), [&nodes = lost](NodeId node) { return nodes.contains(node); }))
-      return true;
+// Whether the node may do that at all. The ledger looks whether it was a last copy.
+void Invariants::RowDurable(const SimNode& node, const RowCommit& change) {
+  const std::string& row_key = change.row_key;
+  const RecordBytes& before = change.before;
+  const RecordBytes& after = change.after;
+  if (before == nullptr || IsHintKey(row_key)) return;
+  const Replica& replica = node.lane().node().replica();
+  if (change.cause == RowCause::kHandedOver || change.cause == RowCause::kCleared) {
+    // An older copy may have begun that by the layouts of the copy.
+    if (MayDrop(node, row_key) || node.lane().node().steps().older_copy || replica.filling()) return;
   }
-  return false;
-}
-
-void Invariants::RowDurable(const SimNode& node, const std::string& row_key, const RecordBytes& before,
-                            const RecordBytes& after) {
-  if (before == nullptr || (after == nullptr && MayDrop(node, row_key))) return;
-  const uint64_t cut = node.lane().node().replica().cuts().all;
-  const RecordBytes lasts = Collected(before, cut);
+  if (change.cause == RowCause::kVetted) world_.Add(Count::kVetted);
+  const RecordBytes lasts = Collected(before, replica.cuts().all);
   if (lasts != before) world_.Add(Count::kCollected);
-  // An older copy learns that a value was deleted from the cut alone, and the tombstone is collected at once.
-  if (set_back_ && NewestCounter(*before) <= cut) return;
-  // And it may have begun to clear a range by the layouts of the copy.
-  if (set_back_ && after == nullptr && node.lane().node().replica().filling()) return;
-  const bool below_cut = NewestCounter(*before) <= node.lane().node().replica().holdings().mint_floor();
-  if (after == nullptr && below_cut && AllSourcesWereLost(row_key)) return;
+  // A node that fills takes the row of the full replicas in place of an old one.
+  const bool fills = replica.holdings().filling(row_key) || change.cause == RowCause::kVetted;
+  if (fills && OldestCounter(*before) <= highest_cut_) return;
   if (!Decode(after).seen.Covers(Decode(lasts).seen)) {
     Fail(node, "forgot something of " + DescribeRowKey(row_key) + ": it held " + DescribeRecord(before) +
                    " and now holds " + DescribeRecord(after));

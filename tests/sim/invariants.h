@@ -18,8 +18,7 @@ class Invariants {
   explicit Invariants(World& world) : world_(world) {}
 
   void RecordSeen(const SimNode& node, const std::string& row_key, const RecordBytes& record);
-  void RowDurable(const SimNode& node, const std::string& row_key, const RecordBytes& before,
-                  const RecordBytes& after);
+  void RowDurable(const SimNode& node, const RowCommit& change);
   void TurnEnded(const SimNode& node);
 
   // A write was acknowledged as stored by `w` nodes at this moment: replicas, or others that hold a hint for
@@ -35,11 +34,6 @@ class Invariants {
   // wrote since. A key that it writes so is spoiled: the new write passes for one that has seen those.
   void SetBack(const SimNode& node);
   bool IsSpoiled(const std::string& row_key) const { return spoiled_.contains(row_key); }
-  // The node has lost its store while data moves from the layout `complete`. If all replicas of a row do so,
-  // the row is lost, even though one of its new replicas may have fetched it already.
-  void LostWhileMoving(std::shared_ptr<const View> complete, NodeId node) {
-    lost_while_moving_[std::move(complete)].insert(node);
-  }
   // Too many voters have forgotten what they accepted, so a ballot may be used again.
   void RegistersForgot() { registers_forgot_ = true; }
   // The dots that a put was written under.
@@ -56,7 +50,6 @@ class Invariants {
     WriteId write_id;
   };
   void Fail(const SimNode& node, const std::string& sentence);
-  bool AllSourcesWereLost(const std::string& row_key) const;
 
   World& world_;
   std::map<std::pair<std::string, uint64_t>, RememberedWrite> proposed_;
@@ -67,8 +60,7 @@ class Invariants {
   std::vector<std::pair<std::string, RecordBytes>> seen_;       // in this turn
   std::set<Actor> reused_;                                      // by nodes that were set back
   std::set<std::string> spoiled_;                               // row keys
-  std::map<std::shared_ptr<const View>, std::set<NodeId>> lost_while_moving_;
-  bool set_back_ = false;
+  uint64_t highest_cut_ = 0;                                    // that any node has held
   bool registers_forgot_ = false;
 };
 

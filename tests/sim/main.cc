@@ -51,6 +51,9 @@ int main(int argc, char** argv) {
   app.add_option("--nodes", options.nodes, "how many nodes; 0: the seed decides")->check(CLI::Range(0, 16));
   app.add_flag("--losses", options.losses,
                "nodes or stores are lost for good in every seed, and not in every second");
+  app.add_flag_callback(
+      "--recoveries", [&] { options.edition = gyre::sim::Edition::kRecoveries; },
+      "keys rest, and faults and commands meet each other's recovery");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   app.add_option_function<int>(
          "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },
@@ -89,12 +92,18 @@ int main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : 2;
   }
 
+  std::setvbuf(stdout, nullptr, options.trace ? _IOFBF : _IOLBF,
+               BUFSIZ);  // a long run shows its failures at once
   const auto begun = std::chrono::steady_clock::now();
   const unsigned threads = std::max(1u, std::thread::hardware_concurrency());
   if (campaign) {
     const auto end = begun + std::chrono::minutes(minutes);
-    const Batch batch = gyre::sim::Run(
-        {.first = options.seed, .end = end, .nodes = options.nodes, .losses = options.losses}, threads);
+    const Batch batch = gyre::sim::Run({.first = options.seed,
+                                        .end = end,
+                                        .nodes = options.nodes,
+                                        .losses = options.losses,
+                                        .edition = options.edition},
+                                       threads);
     return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
   }
   if (many->count() == 0) {
@@ -114,8 +123,12 @@ int main(int argc, char** argv) {
     return 2;
   }
   std::printf("seeds %llu to %llu\n", first, last);
-  gyre::sim::Campaign seeds = {
-      .first = first, .last = last, .nodes = options.nodes, .losses = options.losses, .fail_fast = fail_fast};
+  gyre::sim::Campaign seeds = {.first = first,
+                               .last = last,
+                               .nodes = options.nodes,
+                               .losses = options.losses,
+                               .fail_fast = fail_fast,
+                               .edition = options.edition};
   Batch batch = gyre::sim::Run(seeds, threads);
   const uint64_t seeds_max = until_valid ? 3 * batch.seeds : 0;
   while (batch.seeds < seeds_max && batch.failed.empty() && !batch.Emptiness().empty()) {
@@ -124,10 +137,11 @@ int main(int argc, char** argv) {
     batch.Add(gyre::sim::Run(seeds, threads));
   }
   if (fail_fast && !batch.failed.empty()) {
-    std::printf(
-        "replay: %s\n",
-        gyre::sim::CommandOf({.seed = batch.failed[0], .nodes = options.nodes, .losses = options.losses})
-            .c_str());
+    std::printf("replay: %s\n", gyre::sim::CommandOf({.seed = batch.failed[0],
+                                                      .nodes = options.nodes,
+                                                      .edition = options.edition,
+                                                      .losses = options.losses})
+                                    .c_str());
     return 1;
   }
   return Conclude(batch, options, std::chrono::steady_clock::now() - begun);

@@ -155,7 +155,7 @@ void SimNode::RebuildStore() {
   if (alive()) Crash();
   world_.Trace(name_, [] { return std::string("rebuilds its store"); });
   ForgetWhatRestsOnRows();
-  std::vector<EngineWrite> left_behind;
+  std::vector<EngineWrite> left_behind = std::exchange(unearthed_, {});
   for (auto& [table, key] : std::exchange(rotten_, {})) {
     // What was written again since can be read.
     if (absl::IsDataLoss(engine_.Get(table, key).status()))
@@ -351,11 +351,23 @@ absl::Status SimNode::Write(const Batch& batch) {
   std::vector<RowWrite> rows;
   for (const RowCommit& row : batch.rows) rows.push_back({row.row_key, row.before, row.after});
   std::vector<RecordBytes> before;
-  for (const RowWrite& row : rows) before.push_back(Durable(row.row_key));
+  std::map<std::string_view, RecordBytes> changed;  // a batch may change a row twice
+  for (const RowWrite& row : rows) {
+    const auto [last, first] = changed.try_emplace(row.row_key, row.after);
+    before.push_back(first ? Durable(row.row_key) : std::exchange(last->second, row.after));
+  }
+  for (const RowWrite& row : rows) {
+    uint64_t target = 0;
+    std::string_view hinted;
+    if (ParseHintKey(row.row_key, target, hinted)) ever_hinted_.insert(NodeId{target});
+  }
   absl::Status status = store_->Commit(rows, FactsOf(batch), Durability::kDisk);
   if (status.ok()) {
     for (size_t i = 0; i < rows.size(); ++i)
-      if (!IsHintKey(rows[i].row_key)) host_.RowDurable(*this, rows[i].row_key, before[i], rows[i].after);
+      host_.RowDurable(*this, {.row_key = rows[i].row_key,
+                               .before = before[i],
+                               .after = rows[i].after,
+                               .cause = batch.rows[i].cause});
   }
   return status;
 }

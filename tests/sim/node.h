@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,8 +28,8 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
     virtual void LayoutWanted(SimNode& node, NodeId from) = 0;
     // This node made or passed on this record.
     virtual void RecordSeen(SimNode& node, const std::string& row_key, const RecordBytes& record) = 0;
-    virtual void RowDurable(SimNode& node, const std::string& row_key, const RecordBytes& before,
-                            const RecordBytes& after) = 0;
+    // Of rows and hints. `change.before` is what the disk had.
+    virtual void RowDurable(SimNode& node, const RowCommit& change) = 0;
     virtual void TurnEnded(SimNode& node) = 0;
   };
 
@@ -47,6 +48,11 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   void LoseDisk();
   // Some rows and hints cannot be read any more: what scans the disk fails in the middle.
   void Rot();
+  // The same for some neighbouring rows. False: the keyspace has none here.
+  bool RotBlock(uint32_t keyspace);
+  bool CanRead(const std::string& row_key) {
+    return !absl::IsDataLoss(engine_.Get(Table::kRows, row_key).status());
+  }
   bool rotten() const { return !rotten_.empty(); }
   // Crashes, and starts with a store of all that can be read of the old one, which fills.
   void RebuildStore();
@@ -60,6 +66,13 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   Copy CopyDisk();
   // REQUIRES: not alive.
   void PutBack(const Copy& copy);
+  // Some rows of `copy` that were erased since will be in the rebuilt store.
+  void Unearth(const Copy& copy);
+  // Some rows below its stable cut vanish without an error. Unless `sums_know`, its Merkle sums still count
+  // them until Scrub. REQUIRES for both: not alive.
+  void LoseRows(bool sums_know);
+  void Scrub();
+  bool needs_scrub() const { return needs_scrub_; }
   // Keeps its rows and fills, as the real node does with an older copy. REQUIRES: not alive.
   void FillAnew();
   // What its disk says of the stable cut, and whether it fills.
@@ -73,6 +86,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   void SetDiskFull(bool full);
   // From now on the disk works.
   void Heal();
+  void Afflict() { healed_ = false; }
   void Push(Input input);
 
   NodeId id() const { return id_; }
@@ -86,6 +100,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   const Lane& lane() const { return *lane_; }
   const NodeLimits& limits() const { return limits_; }
   uint64_t stores_lost() const { return stores_; }
+  const std::set<NodeId>& ever_hinted() const { return ever_hinted_; }  // it has stored a hint for these
   Store& store() { return *store_; }
   MemoryEngine& engine() { return engine_; }
   // What a loss of power at this moment would leave; nullptr: no row.
@@ -130,6 +145,9 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   uint64_t stores_ = 0;  // that were lost
   uint64_t cluster_id_ = 0;
   std::vector<std::pair<Table, std::string>> rotten_;
+  std::vector<EngineWrite> unearthed_;
+  std::set<NodeId> ever_hinted_;
+  bool needs_scrub_ = false;
   bool healed_ = false;
   bool disk_full_ = false;
   Micros steady_offset_;

@@ -76,6 +76,11 @@ bool Operator::TakeOver(SimNode& at, const Advice& advice, const ClusterStatisti
 bool Operator::Confirm(SimNode& at, const absl::StatusOr<Farewell>& farewell, LayoutChange::What what,
                        Count count) {
   if (!farewell.ok()) {
+    // That error names another way.
+    if (farewell.status().message().find("moves abort") != absl::string_view::npos) {
+      Run(at, LayoutChange::Abort{}, Count::kAborts, [] {});
+      return true;
+    }
     world_.Violated("the status advises what is refused: " + farewell.status().ToString());
     return false;
   }
@@ -95,7 +100,7 @@ bool Operator::Replace(SimNode& at, const Advice& advice, const ClusterStatistic
   for (const NodeId old : advice.nodes) {
     NodeId& fresh = replacements_[old];
     if (!fresh || cluster_.IsGone(fresh) || layouts.HasMember(fresh)) fresh = cluster_.AddNode();
-    changes.replace.push_back({old, {.node = fresh, .zone = ""}});
+    changes.replace.push_back({old, {.node = fresh, .zone = cluster_.DrawZone()}});
   }
   const absl::StatusOr<Plan> plan = MakePlan(*layouts.view, changes, statistics);
   if (!plan.ok() || !plan->obstacles.empty()) {

@@ -40,6 +40,7 @@ void Shorten(Options& options) {
 }  // namespace
 
 Options Reduced(Options failing) {
+  if (failing.edition == Edition::kRecoveries) return failing;  // its troubles are few already
   DropKinds(failing);
   Shorten(failing);
   while (DropKinds(failing)) {
@@ -51,7 +52,8 @@ std::string CommandOf(const Options& options) {
   std::string command = "gyre_sim --seed " + std::to_string(options.seed);
   if (options.nodes != 0) command += " --nodes " + std::to_string(options.nodes);
   if (options.losses) command += " --losses";
-  if (options.edition != Options().edition)
+  if (options.edition == Edition::kRecoveries) command += " --recoveries";
+  if (options.edition < Options().edition)
     command += " --edition " + std::to_string(static_cast<int>(options.edition));
   for (size_t i = 0; i < options.without.size(); ++i)
     command += (i == 0 ? " --without " : ",") + options.without[i];

@@ -11,6 +11,7 @@
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/recoveries.h"
 #include "tests/sim/register_clients.h"
 
 namespace gyre::sim {
@@ -157,8 +158,10 @@ void AwaitNewKeyspace(World& world, Cluster& cluster, const std::string& name) {
 void ReadAll(World& world, Cluster& cluster, Clients& clients) {
   const size_t keys = clients.history().Keys().size();
   size_t read = 0;
+  cluster.ledger().Expect(Ledger::Reads::kBothRules);
   if (world.ok()) clients.ReadAll(read);
   world.RunUntil(world.now() + kCalm);
+  cluster.ledger().Expect(Ledger::Reads::kNothing);
   if (read < keys && world.ok()) {
     world.Violated("after all faults were over only " + std::to_string(read) + " of " + std::to_string(keys) +
                    " keys could be read from all their replicas");
@@ -276,9 +279,11 @@ Micros Play(World& world, const Options& options) {
 }  // namespace
 
 Report Simulate(const Options& options) {
-  World world(options.seed, options.trace, options.seed % 4 == 0 ? kSlower : 1, options.edition);
-  const Micros faults = Play(world, options);
-  return {world.violations(), world.counts(), world.now(), faults, world.digest()};
+  const bool storm = options.edition != Edition::kRecoveries;
+  World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? kSlower : 1, options.edition);
+  const Micros faults = storm ? Play(world, options) : Micros{};
+  if (!storm) PlayRecoveries(world, options);
+  return {world.violations(), world.counts(), world.now(), faults, world.digest(), world.verdicts()};
 }
 
 void Batch::Run(const Options& options, bool twice) {
@@ -287,6 +292,8 @@ void Batch::Run(const Options& options, bool twice) {
     report.violations.push_back("played twice, it was not the same");
   }
   ++seeds;
+  recoveries = options.edition == Edition::kRecoveries;
+  verdicts.Add(report.verdicts);
   simulated = simulated + report.simulated;
   for (size_t i = 0; i < counts.size(); ++i) counts[i] += report.counts[i];
   if (report.violations.empty()) return;
@@ -297,6 +304,8 @@ void Batch::Run(const Options& options, bool twice) {
 
 void Batch::Add(const Batch& other) {
   seeds += other.seeds;
+  recoveries = recoveries || other.recoveries;
+  verdicts.Add(other.verdicts);
   failed.insert(failed.end(), other.failed.begin(), other.failed.end());
   for (size_t i = 0; i < counts.size(); ++i) counts[i] += other.counts[i];
   simulated = simulated + other.simulated;
@@ -304,6 +313,9 @@ void Batch::Add(const Batch& other) {
 
 std::string Batch::Emptiness() const {
   for (size_t i = 0; i < counts.size(); ++i) {
+    const auto kind = static_cast<Count>(i);
+    const bool of_both = kind == Count::kMovements || kind == Count::kCollected;
+    if (recoveries ? kind < Count::kDeaths && !of_both : kind >= Count::kSilentLosses) continue;
     // Every kind must have come up about once in two seeds; of lasting losses, in twenty.
     if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) ? 2 : 20) < seeds)
       return "too little happened: " + std::to_string(counts[i]) + " " + kCountNames[i];
@@ -324,7 +336,11 @@ std::string Batch::Summary() const {
                      " simulated minutes, " + std::to_string(Faults()) + " faults, " +
                      std::to_string(failed.size()) + " with violations;";
   for (size_t i = 0; i < counts.size(); ++i)
-    text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
+    if (counts[i] > 0 || !recoveries) text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
+  text.back() = '.';
+  text += "\n" + std::to_string(verdicts.keys) + " keys in the ledger; excused:";
+  for (size_t i = 0; i < kExcuseNames.size(); ++i)
+    text += " " + std::to_string(verdicts.excused[i]) + " " + kExcuseNames[i] + ",";
   text.back() = '.';
   return text;
 }

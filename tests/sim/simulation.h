@@ -28,6 +28,7 @@ struct Report {
   Micros simulated;
   Micros faults;  // so long calls and faults went on
   uint64_t digest = 0;
+  Verdicts verdicts;
 };
 
 Report Simulate(const Options& options);
@@ -43,6 +44,9 @@ struct Batch {
   std::vector<uint64_t> failed;
   Counts counts = {};
   Micros simulated;
+
+  Verdicts verdicts;
+  bool recoveries = false;
 
   void Run(const Options& options, bool twice);
   void Add(const Batch& other);

@@ -1,0 +1,47 @@
+// An operator who does not read the advice, and gives any command that Gyre accepts.
+#pragma once
+
+#include <vector>
+
+#include "tests/sim/cluster.h"
+
+namespace gyre::sim {
+
+// Each command is given at a random member, and runs the world until it is answered. One that Gyre refuses
+// does nothing.
+class AnyCommand {
+ public:
+  AnyCommand(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
+
+  enum class Change : uint8_t {
+    kAdd,
+    kReplaceOne,
+    kReplaceRunning,
+    kRemove,
+    kWeight,
+    kZone,
+    kReplicas,
+    kRemoveGivenUp
+  };
+  void Rebalance(Change change);
+  void RebalanceAnyhow();
+  void Abort();
+  // Of nodes that are down, whether they would return or not.
+  void GiveUp();
+  // Also while a majority lives. Only when the others are dead, as the command demands.
+  void TakeOver();
+  void CreateOrDropKeyspace();
+  void PauseMoves(bool paused);
+  bool paused() const { return paused_; }
+
+ private:
+  MemberChanges Draw(Change change, const Layout& layout);
+  MemberChanges::Newcomer Newcomer(std::vector<NodeId>& spare);
+  bool Run(SimNode& at, LayoutChange::What what, const char* name);
+
+  World& world_;
+  Cluster& cluster_;
+  bool paused_ = false;
+};
+
+}  // namespace gyre::sim

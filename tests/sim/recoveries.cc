@@ -1,0 +1,287 @@
+// Rounds of troubles, each with the calm after it.
+#include "tests/sim/recoveries.h"
+
+#include <algorithm>
+
+#include "server/core/layout/rebuild.h"
+#include "tests/sim/any_command.h"
+#include "tests/sim/operator.h"
+#include "tests/sim/resting_keys.h"
+#include "tests/sim/troubles.h"
+
+namespace gyre::sim {
+namespace {
+
+class Recoveries {
+ public:
+  Recoveries(World& world, const Options& options)
+      : world_(world), cluster_(world, options.nodes, options.without) {}
+
+  void Play() {
+    constexpr int kRounds = 3;
+    cluster_.Heal();
+    Wait(Seconds(2));
+    keys_.PutNew(200);
+    Wait(Seconds(1));
+    keys_.PutAgain(40);
+    Wait(Seconds(1));
+    Judge();
+    for (int round = 0; round < kRounds && world_.ok(); ++round) {
+      cluster_.CopyDisks();
+      DeleteAndRest();
+      Troubles();
+      if (world_.ok()) Calm();
+      if (world_.ok()) Judge();
+    }
+  }
+
+ private:
+  using Loss = Cluster::Loss;
+  using Change = AnyCommand::Change;
+
+  void Wait(Micros time) { world_.RunUntil(world_.now() + time); }
+
+  void Troubles() {
+    Random& random = world_.random();
+    cluster_.BeginTroubles();
+    if (random.Chance(0.05)) cluster_.RunOldVersion(*cluster_.Members().front());
+    cluster_.ledger().Expect(Ledger::Reads::kOldValues);
+    veterans_ = cluster_.Members();
+    lost_silently_ = false;
+    fence_ = cluster_.view().layout.fence;
+    for (const Trouble trouble : DrawTroubles(random)) {
+      if (!world_.ok()) return;
+      world_.Trace("trouble", [&] { return kTroubleNames[static_cast<size_t>(trouble)]; });
+      Cause(trouble);
+      // A rebalance may copy a silent loss to all new replicas, until the old ones hand their rows over.
+      if (lost_silently_ && cluster_.view().layout.fence != fence_) ReadsMayMiss();
+      keys_.PutNew(3);
+      keys_.DeleteSome(2);
+      keys_.GetSome(5);
+      Wait(random.Skewed({0}, Seconds(6)));
+    }
+  }
+
+  void Cause(Trouble trouble) {
+    switch (trouble) {
+      case Trouble::kStopMember:
+        return StopMember();
+      case Trouble::kStopNewcomers:
+        return EndNewcomers(/*for_good=*/false);
+      case Trouble::kStartMembers:
+        return Start(veterans_);
+      case Trouble::kStartAll:
+        return Start(cluster_.Living());
+      case Trouble::kKillMember:
+        return Inflict(Loss::kDeath);
+      case Trouble::kKillNewcomers:
+        return EndNewcomers(/*for_good=*/true);
+      case Trouble::kLoseDisk:
+        return Inflict(Loss::kStore);
+      case Trouble::kOlderCopy:
+        return Inflict(Loss::kOlderCopy);
+      case Trouble::kSilentLoss:
+        return LoseSilently();
+      case Trouble::kRot:
+        return Rot();
+      case Trouble::kOneWayCut:
+        return CutOneWay();
+      case Trouble::kAnyRebalance:
+        return command_.RebalanceAnyhow();
+      case Trouble::kAdd:
+        return command_.Rebalance(Change::kAdd);
+      case Trouble::kReplaceOne:
+        return command_.Rebalance(Change::kReplaceOne);
+      case Trouble::kReplaceRunning:
+        return command_.Rebalance(Change::kReplaceRunning);
+      case Trouble::kRemoveGivenUp:
+        return command_.Rebalance(Change::kRemoveGivenUp);
+      case Trouble::kPauseMoves:
+        return command_.PauseMoves(true);
+      case Trouble::kFinishMoves:
+        return FinishMoves();
+      case Trouble::kAbort:
+        return command_.Abort();
+      case Trouble::kGiveUp:
+        Wait(kSuspected);
+        return command_.GiveUp();
+      case Trouble::kTakeOver:
+        return command_.TakeOver();
+      case Trouble::kKeyspace:
+        return command_.CreateOrDropKeyspace();
+      case Trouble::kFollowAdvice:
+        return FollowAdvice();
+      case Trouble::kPuts:
+        keys_.PutNew(30);
+        return keys_.PutAgain(40);
+      case Trouble::kGets:
+        return keys_.GetSome(100);
+      case Trouble::kDeleteAndRest:
+        return DeleteAndRest();
+    }
+  }
+
+  void ReadsMayMiss() { cluster_.ledger().Expect(Ledger::Reads::kNothing); }
+
+  // It may be given up with the only copy of a row.
+  void StopMember() {
+    ReadsMayMiss();
+    const std::vector<SimNode*> victims = cluster_.Victims();
+    if (!victims.empty()) cluster_.Halt(*victims.front());
+    Wait(Millis(500));
+  }
+
+  void Start(const std::vector<SimNode*>& nodes) {
+    for (SimNode* node : nodes) cluster_.Resume(*node);
+  }
+
+  // If a newcomer has not fetched its rows, the old placement still holds, and all of them may go.
+  void EndNewcomers(bool for_good) {
+    const auto is_veteran = [&](SimNode* node) { return std::ranges::count(veterans_, node) > 0; };
+    std::vector<SimNode*> victims = cluster_.Members();
+    std::erase_if(victims, [&](SimNode* node) { return is_veteran(node) || !node->alive(); });
+    const bool early = command_.paused() && std::ranges::all_of(victims, [&](SimNode* node) {
+                         const Node& core = node->lane().node();
+                         return core.layouts().Joins(node->id()) && !core.movement().synced();
+                       });
+    if (!early) {
+      ReadsMayMiss();
+      victims = cluster_.Victims();
+      std::erase_if(victims, is_veteran);
+    }
+    for (SimNode* node : victims) for_good ? cluster_.Inflict(Loss::kDeath, *node) : cluster_.Halt(*node);
+  }
+
+  // A node that is stopped comes first.
+  void Inflict(Loss loss) {
+    ReadsMayMiss();
+    std::vector<SimNode*> victims = cluster_.Victims();
+    if (world_.random().Chance(0.7))
+      std::ranges::stable_partition(victims, [](const SimNode* node) { return !node->alive(); });
+    if (!victims.empty()) cluster_.Inflict(loss, *victims.front());
+  }
+
+  // The worst moment is a power cut while the node's cut is ahead of the others.
+  void LoseSilently() {
+    if (std::exchange(lost_silently_, true)) ReadsMayMiss();
+    SimNode* node = cluster_.AnyRunningMember();
+    const auto one_is_ahead = [&] {
+      std::vector<SimNode*> members = cluster_.Members();
+      std::erase_if(members, [&](SimNode* each) { return !each->alive() || cluster_.IsGone(each->id()); });
+      if (members.empty()) return false;
+      const auto cut_of = [](const SimNode* each) { return each->lane().node().replica().cuts().held; };
+      const auto [behind, ahead] = std::ranges::minmax(members, {}, cut_of);
+      node = ahead;
+      return cut_of(ahead) > cut_of(behind);
+    };
+    const bool power_cut = world_.random().Chance(0.6) && world_.Await(one_is_ahead, Seconds(12), Millis(5));
+    if (node == nullptr || node->rotten()) return;
+    for (SimNode* each : power_cut ? cluster_.Living() : std::vector<SimNode*>()) cluster_.Halt(*each);
+    cluster_.LoseRowsSilently(*node);
+    if (power_cut) Start(cluster_.Living());
+    Wait(Millis(150));  // until it takes calls
+  }
+
+  // A store with the only replica of some keys is never rebuilt.
+  void Rot() {
+    SimNode* const node = cluster_.AnyRunningMember();
+    if (node == nullptr || !NoOtherReplica(cluster_.view()).empty() ||
+        !NoOtherReplica(cluster_.CompleteView()).empty())
+      return;
+    ReadsMayMiss();
+    cluster_.RotBlock(*node);
+  }
+
+  void CutOneWay() {
+    SimNode* const from = cluster_.AnyRunningMember();
+    SimNode* const to = cluster_.AnyRunningMember();
+    if (from == to) return;
+    ReadsMayMiss();
+    cluster_.CutOneWay(*from, *to);
+    const uint64_t lives = from->life() + to->life();
+    Wait(kSuspected);
+    if (!from->alive() || !to->alive() || from->life() + to->life() != lives) return;
+    const Layouts& layouts = cluster_.Control(*from).layouts();
+    if (!layouts.HasMember(to->id()) || layouts.GaveUp(to->id())) return;
+    if (PlanGiveUp(layouts, {to->id()}, cluster_.StatisticsAt(*from)).ok())
+      world_.Violated(from->name() + " would give up " + to->name() + ", whose heartbeats it hears");
+  }
+
+  void FinishMoves() {
+    command_.PauseMoves(false);
+    world_.Await([&] { return cluster_.CompleteView().digest == cluster_.view().digest; }, Seconds(15),
+                 Millis(100));
+  }
+
+  void FollowAdvice() {
+    const Micros end = world_.now() + world_.random().Between(kSuspected, Seconds(15));
+    person_.Watch(end);
+    world_.RunUntil(end);
+  }
+
+  // Until all that is written by now lies below the cut of all, and is collected. False if that takes longer.
+  bool AwaitCut(Micros patience) {
+    const uint64_t now = CounterOfMillis(static_cast<uint64_t>(world_.wall_ms()));
+    const auto passed = [&](const SimNode* node) {
+      return node->alive() && node->lane().node().replica().cuts().all > now;
+    };
+    const bool reached =
+        world_.Await([&] { return std::ranges::all_of(cluster_.Members(), passed); }, patience, Millis(500));
+    Wait(Millis(500));
+    return reached;
+  }
+
+  void DeleteAndRest() {
+    keys_.DeleteSome(25);
+    keys_.PutAgain(15);
+    Wait(Seconds(1));
+    AwaitCut(Seconds(40));
+  }
+
+  // From here on the operator does only what the status advises.
+  void Calm() {
+    cluster_.Heal();
+    Wait(kSuspected);
+    const auto settles = [&] {
+      command_.PauseMoves(false);
+      person_.Look();
+      return cluster_.Unsettled().empty();
+    };
+    if (!world_.Await(settles, Seconds(240), Seconds(1)))
+      return world_.Violated("the cluster does not recover: " + cluster_.Unsettled());
+    if (!AwaitCut(Seconds(120))) return world_.Violated("the stable cut stands still");
+    cluster_.CheckCopiesNoticed();
+    cluster_.EndTroubles();
+  }
+
+  void Judge() {
+    for (const std::string& row_key : cluster_.ledger().RowKeys()) {
+      RowKeyParts parts;
+      ParseRowKey(row_key, parts);
+      cluster_.invariants().Converged(
+          row_key,
+          cluster_.ReplicasOf(cluster_.view().Keyspace(parts.keyspace)->name, std::string(parts.key)));
+    }
+    cluster_.ledger().Expect(Ledger::Reads::kBothRules);
+    keys_.GetAll();
+    cluster_.ledger().Expect(Ledger::Reads::kOldValues);
+  }
+
+  static constexpr Micros kSuspected = Seconds(5);  // a node that is down is taken for that by then
+
+  World& world_;
+  Cluster cluster_;
+  RestingKeys keys_{world_, cluster_};
+  AnyCommand command_{world_, cluster_};
+  Operator person_{world_, cluster_};
+  // Of this round.
+  std::vector<SimNode*> veterans_;  // the members at its start
+  uint64_t fence_ = 0;              // at its start
+  bool lost_silently_ = false;
+};
+
+}  // namespace
+
+void PlayRecoveries(World& world, const Options& options) { Recoveries(world, options).Play(); }
+
+}  // namespace gyre::sim

@@ -1,0 +1,20 @@
+// No recovery erases a last copy or revives a deleted value, whatever strikes meanwhile.
+#include <cstdio>
+#include <gtest/gtest.h>
+
+#include "tests/sim/simulation.h"
+
+namespace gyre::sim {
+namespace {
+
+TEST(RecoveriesSim, TheFirstSeeds) {
+  Batch batch;
+  for (uint64_t seed = 1; seed <= 150; ++seed)
+    batch.Run({.seed = seed, .edition = Edition::kRecoveries}, seed % 75 == 0);
+  std::printf("%s\n", batch.Summary().c_str());
+  EXPECT_EQ(batch.failed, std::vector<uint64_t>());
+  EXPECT_EQ(batch.Emptiness(), "");
+}
+
+}  // namespace
+}  // namespace gyre::sim

@@ -1,0 +1,106 @@
+// What can happen in a round of a recovery, and in which orders it is drawn.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <vector>
+
+#include "tests/sim/random.h"
+
+namespace gyre::sim {
+
+enum class Trouble : uint8_t {
+  // Faults.
+  kStopMember,
+  kStopNewcomers,
+  kStartMembers,
+  kStartAll,
+  kKillMember,
+  kKillNewcomers,
+  kLoseDisk,
+  kOlderCopy,
+  kSilentLoss,
+  kRot,
+  kOneWayCut,
+  // Commands.
+  kAnyRebalance,
+  kAdd,
+  kReplaceOne,
+  kReplaceRunning,
+  kRemoveGivenUp,
+  kPauseMoves,
+  kFinishMoves,
+  kAbort,
+  kGiveUp,
+  kTakeOver,
+  kKeyspace,
+  kFollowAdvice,
+  // Clients.
+  kPuts,
+  kGets,
+  kDeleteAndRest,
+};
+inline constexpr std::array kTroubleNames = {"stop a member",
+                                             "stop the newcomers",
+                                             "start the old members",
+                                             "start all",
+                                             "kill a member",
+                                             "kill the newcomers",
+                                             "lose a disk",
+                                             "older copy",
+                                             "silent loss",
+                                             "rot",
+                                             "one-way cut",
+                                             "any rebalance",
+                                             "add",
+                                             "replace one",
+                                             "replace the running",
+                                             "remove the given-up",
+                                             "pause moves",
+                                             "finish moves",
+                                             "abort",
+                                             "give up",
+                                             "take over",
+                                             "keyspace",
+                                             "follow the advice",
+                                             "puts",
+                                             "gets",
+                                             "delete and rest"};
+
+// Pure chance would seldom get six steps in the right order. So most rounds follow a plot, which chance then
+// cuts and adds to.
+inline std::vector<Trouble> DrawTroubles(Random& random) {
+  using enum Trouble;
+  const auto any = [&] { return static_cast<Trouble>(random.Below(kTroubleNames.size())); };
+  const auto one_of = [&](const std::vector<Trouble>& some) { return some[random.Below(some.size())]; };
+  const auto loss = [&] { return one_of({kKillMember, kLoseDisk, kOlderCopy, kSilentLoss, kRot}); };
+  const auto join = [&] { return one_of({kAdd, kAdd, kReplaceOne, kReplaceRunning}); };
+  const std::vector<Trouble> plots[] = {
+      {any(), any(), any(), any(), any(), any()},
+      {kAnyRebalance, any(), any(), any(), any()},
+      {kAnyRebalance, kPuts, kFinishMoves, kAnyRebalance},
+      {kAnyRebalance, loss(), any(), kAnyRebalance},
+      {loss(), loss(), any()},
+      {kSilentLoss, one_of({kGets, kPuts, kPuts}), one_of({kOlderCopy, kRot, kAnyRebalance})},
+      {kRot, kSilentLoss, kPuts},
+      {kRot, kLoseDisk},
+      {kKillMember, kRot, kFollowAdvice},
+      {kPauseMoves, join(), kKillNewcomers, kGiveUp, kFinishMoves, kGets,
+       one_of({kRemoveGivenUp, kFollowAdvice}), kGets},
+      {join(), kFinishMoves, kKillNewcomers, one_of({kRot, kGets}), kGiveUp, kTakeOver, kRemoveGivenUp},
+      {kPauseMoves, join(), kPuts, one_of({kLoseDisk, kLoseDisk, kOlderCopy}), kAbort},
+      {kPauseMoves, join(), kStopMember, kPuts, one_of({kStopNewcomers, kStopNewcomers, kGets}),
+       kStartMembers, kAbort, kDeleteAndRest},
+      {kPauseMoves, join(), kPuts, kStopNewcomers, kAbort, kDeleteAndRest, kStopMember, kAdd, kFinishMoves,
+       kPuts},
+      {kStopMember, kReplaceRunning, kFinishMoves, kOlderCopy},
+  };
+  std::vector<Trouble> troubles;
+  for (const Trouble trouble : plots[random.Below(std::size(plots))]) {
+    if (random.Chance(0.1)) troubles.push_back(any());
+    if (random.Chance(0.95)) troubles.push_back(trouble);
+  }
+  return troubles;
+}
+
+}  // namespace gyre::sim
