@@ -42,6 +42,11 @@ class ClusterState {
     absl::MutexLock lock(&mutex_);
     return known_;
   }
+  // Blocks until the control loop has published what it knows once more, or for `timeout`.
+  void AwaitNews(absl::Duration timeout) const {
+    const absl::MutexLock lock(&mutex_);
+    news_.WaitWithTimeout(&mutex_, timeout);
+  }
   // nullopt: not in this life.
   std::optional<Micros> heard(NodeId node) const {
     absl::MutexLock lock(&mutex_);
@@ -79,10 +84,12 @@ class ClusterState {
     auto next = std::make_shared<const Known>(std::move(known));
     absl::MutexLock lock(&mutex_);
     known_ = std::move(next);
+    news_.SignalAll();
   }
 
  private:
   mutable absl::Mutex mutex_;
+  mutable absl::CondVar news_;
   Layouts layouts_ ABSL_GUARDED_BY(mutex_);
   std::vector<control::MemberStep> steps_ ABSL_GUARDED_BY(mutex_);
   Standing standing_ ABSL_GUARDED_BY(mutex_);

@@ -15,7 +15,7 @@ bool HeartbeatAdvances(const Layouts& layouts, NodeId node, const Sight& sight) 
 
 ClusterStatistics StatisticsFrom(const Layouts& layouts, const std::map<NodeId, NodeInfoValue>& known,
                                  const std::vector<control::MemberStep>& steps,
-                                 absl::FunctionRef<Sight(NodeId)> sight_of) {
+                                 const std::function<Sight(NodeId)>& sight_of) {
   ClusterStatistics statistics;
   for (const auto& [id, info] : known) {
     const NodeFactsValue& facts = info.facts;

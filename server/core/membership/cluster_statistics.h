@@ -4,7 +4,7 @@
 // heartbeat advances is alive, even if this node cannot reach it, and must not be treated as lost.
 #pragma once
 
-#include <absl/functional/function_ref.h>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -26,6 +26,6 @@ struct Sight {
 // `known` and `steps`: as Membership has them. A pure function.
 ClusterStatistics StatisticsFrom(const Layouts& layouts, const std::map<NodeId, NodeInfoValue>& known,
                                  const std::vector<control::MemberStep>& steps,
-                                 absl::FunctionRef<Sight(NodeId)> sight_of);
+                                 const std::function<Sight(NodeId)>& sight_of);
 
 }  // namespace gyre

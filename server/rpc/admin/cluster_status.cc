@@ -1,7 +1,7 @@
 // The cluster as this node sees it, for operators.
 #include "server/rpc/admin/cluster_status.h"
 
-#include <absl/time/clock.h>
+#include <absl/time/time.h>
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -79,7 +79,7 @@ ClusterStatistics SettledStatisticsOf(const Outlook& outlook) {
   const Micros end = outlook.clock.Read().steady + Liveness::kCutAfter;
   ClusterStatistics statistics = StatisticsOf(outlook);
   while (std::ranges::any_of(statistics, may_have_stopped) && outlook.clock.Read().steady < end) {
-    absl::SleepFor(absl::Milliseconds(50));
+    outlook.state.AwaitNews(absl::Milliseconds(200));
     statistics = StatisticsOf(outlook);
   }
   return statistics;
