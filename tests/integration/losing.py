@@ -141,10 +141,11 @@ def wait_collected(cluster, seconds=60):
 class Operator:
     """Knows which machines run, and beyond that nothing but the status."""
 
-    def __init__(self, cluster, asked=None):
-        """`asked`: the member at which commands are run; by default the first that runs."""
+    def __init__(self, cluster, asked=None, start_node=None):
+        """`asked`: the member at which commands are run; by default the first that runs. `start_node` returns a new node."""
         self.cluster = cluster
         self._at = [asked or living(cluster)[0]]
+        self._start_node = start_node or (lambda: add_node(cluster))
         self.done = []  # the kinds of advice that were followed, in order
         self.told = []  # what the commands said may be lost, before they changed anything
         self.refusals = []  # of commands that were advised, and failed
@@ -172,7 +173,7 @@ class Operator:
         """Whether all commands of the step succeeded."""
         places = step["command"].count("NEW")
         while len(self._spares) < places:
-            self._spares.append(add_node(self.cluster))
+            self._spares.append(self._start_node())
         spares = iter(self._spares)
         words = shlex.split(re.sub("NEW", lambda _: id_of(next(spares)), step["command"]))[1:]
         if not self._run(words) or (words[1] == "plan" and not self._run(["cluster", "apply", words[-1]])):
