@@ -178,7 +178,7 @@ class InABrowser(unittest.TestCase):
         self.inspect("partition", "keyspaces", f"{MARKUP}: orders 100 %", "until :")
 
     def test_damage_that_waits_for_an_operator(self):
-        cluster = self.enterContext(Cluster(1))
+        cluster = self.enterContext(Cluster(3))
         self.watch(cluster)
         self.assertEqual(cluster.cli("node", "verify").code, 0)
         os.truncate(os.path.join(cluster.nodes[0].data_dir, "store/CURRENT"), 3)
