@@ -256,7 +256,8 @@ std::vector<std::string> CheckIncludes(const Source& source) {
 
 std::vector<std::string> CheckBans(const Source& source) {
   std::vector<std::string> wrong;
-  if (source.path == "tests/tidy_test.cc") return wrong;  // names what it bans
+  if (source.path == "tests/tidy_test.cc") return wrong;           // names what it bans
+  if (source.path.starts_with("tests/released/0.")) return wrong;  // stays as its release has put it down
   const std::vector<std::string> lines = LinesOf(source.text);
   for (size_t i = 0; i < lines.size(); ++i) {
     const std::string code = lines[i].substr(0, lines[i].find("//"));
