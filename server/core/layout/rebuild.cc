@@ -55,6 +55,7 @@ class RebuildRules {
       const int needed = keyspace.linearizable() ? keyspace.n / 2 + 1 : 1;
       for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
         std::vector<NodeId> others;
+        others.reserve(range.members.size());
         for (const MemberIndex index : range.members) others.push_back(view.ring.members()[index].id);
         if (std::erase(others, self_) == 0) continue;
         const size_t given_up = std::erase_if(others, [&](NodeId node) { return layouts_.GaveUp(node); });
@@ -89,7 +90,7 @@ class RebuildRules {
       std::string wait;
       if (Of(node).filling) wait = " refills, and needs this node's rows";
       if (Of(node).abstains) wait = " has yet to get back its vote in linearizable keyspaces";
-      if (!wait.empty()) wait = WaitFor(NodeName(node) + wait, StopsAtDamage(node));
+      if (!wait.empty()) wait = WaitFor(NodeName(node).append(wait), StopsAtDamage(node));
       if (!wait.empty()) return wait;
     }
     if (short_of_replicas_.empty()) return "";

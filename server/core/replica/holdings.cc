@@ -70,7 +70,7 @@ absl::StatusOr<RecordBytes> Holdings::Vetted(const RecordBytes& own, const CutRe
   const bool void_here = own != nullptr && NewestCounter(*own) <= full.cut;
   absl::StatusOr<CutRecord> merged = MergeAtCuts({void_here ? nullptr : own}, full, rule);
   if (!merged.ok()) return merged.status();
-  return SameRecord(merged->record, own) ? own : std::move(merged->record);
+  return SameRecord(merged->record, own) ? own : merged->record;
 }
 
 // Most records hold nothing to collect, and then the row's own cut need not be looked up.

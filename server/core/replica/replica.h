@@ -40,7 +40,7 @@ class Replica {
         hint_bytes_max_(limits.hint_bytes),
         holdings_(filling),
         rows_(limits.row_cache_bytes),
-        clock_(std::move(clock)) {}
+        clock_(clock) {}
 
   // Before the first row is stored.
   void Begin(const Turn& turn) { recent_.Begin(turn.now.steady); }
