@@ -18,6 +18,7 @@ constexpr Micros kChangeTimeout = Seconds(5);
 std::string Cluster::Progress() {
   std::string text;
   for (SimNode* node : Living()) {
+    if (!node->alive()) continue;
     const Movement& movement = node->lane().node().movement();
     const auto left =
         std::ranges::count_if(movement.tasks(), [](const MoveTask& t) { return !t.progress.done; });
