@@ -62,6 +62,21 @@ TEST_F(DamagedSources, AReplicaThatFillsDoesNotMakeUpForALeaf) {
   EXPECT_THAT(cluster.core(c).awaited_rebuilds(), testing::ElementsAre(Id(a)));
 }
 
+// B has the row that A cannot read, and C refuses it for as long as A holds a cut.
+TEST_F(DamagedSources, TwoRefillsThatDifferInTheLeafAskForTheRebuild) {
+  const uint64_t written = cluster.OnDisk(b, KeyOf(1)).seen.Max();
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(a) > written; }));
+  cluster.Run(Seconds(1));
+  Rot(a, 1);
+  cluster.Kill(b);
+  cluster.node(b).FillAnew();
+  LoseStore(c);
+  cluster.Start(b);
+  cluster.Run(Seconds(30));
+  ASSERT_TRUE(cluster.OnDisk(c, KeyOf(1)).empty());
+  EXPECT_THAT(cluster.core(c).awaited_rebuilds(), testing::ElementsAre(Id(a)));
+}
+
 TEST_F(DamagedSources, AReplacementTakesEachLeafFromAReplicaThatCanReadIt) {
   Rot(a, 1);
   Rot(b, 2);

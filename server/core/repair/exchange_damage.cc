@@ -51,7 +51,10 @@ void Exchange::FillPastDamage() {
     if (filled_.contains(key)) continue;
     const NodeId source{std::get<0>(key)};
     if (!std::ranges::binary_search(unread_.Damaged(RangeOfTask(key)), source)) {
-      goes_on = true;
+      // Two nodes that refill refuse each other's old rows, so they may differ until the damaged one has
+      // rebuilt.
+      const bool refills_too = replica_.cuts().forgotten > 0 && replica_.holdings().CutOfPeer(source) == 0;
+      goes_on = goes_on || !refills_too;
     } else if (unread_.Covered(RangeOfTask(key))) {
       filled_.insert(key);
     } else {
