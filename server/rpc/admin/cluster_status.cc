@@ -76,11 +76,22 @@ ClusterStatistics SettledStatisticsOf(const Outlook& outlook) {
   const auto may_have_stopped = [&](const auto& each) {
     return each.second.cut_off && LivenessOf(outlook, each.first).unlinked_for < Liveness::kCutAfter;
   };
-  const Micros end = outlook.clock.Read().steady + Liveness::kCutAfter;
+  const auto alive = [](const ClusterStatistics& statistics) {
+    return std::ranges::count_if(statistics,
+                                 [](const auto& each) { return each.second.up || each.second.cut_off; });
+  };
+  // Nodes that are cut off together are suspected some rounds of gossip apart. In between, a majority may
+  // seem to be left.
+  constexpr Micros kQuiet = Millis(800);
+  const auto now = [&] { return outlook.clock.Read().steady; };
+  const Micros end = now() + Liveness::kCutAfter + kQuiet;
+  Micros quiet_at;
   ClusterStatistics statistics = StatisticsOf(outlook);
-  while (std::ranges::any_of(statistics, may_have_stopped) && outlook.clock.Read().steady < end) {
+  while ((std::ranges::any_of(statistics, may_have_stopped) || now() < quiet_at) && now() < end) {
     outlook.state.AwaitNews(absl::Milliseconds(200));
+    const auto before = alive(statistics);
     statistics = StatisticsOf(outlook);
+    if (alive(statistics) < before) quiet_at = now() + kQuiet;
   }
   return statistics;
 }
