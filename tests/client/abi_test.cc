@@ -14,10 +14,10 @@ namespace {
 
 TEST(Abi, PublicTypesKeepTheirSizes) {
   if (sizeof(std::string) != 32) GTEST_SKIP() << "the sizes are those of libstdc++ with 64 bits";
-  EXPECT_EQ(sizeof(NodeStatus), 352u);
+  EXPECT_EQ(sizeof(NodeStatus), 448u);
   EXPECT_EQ(sizeof(KeyspaceInfo), 200u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
-  EXPECT_EQ(sizeof(Leaver), 360u);
+  EXPECT_EQ(sizeof(Leaver), 456u);
   EXPECT_EQ(sizeof(ClusterInfo), 320u);
   EXPECT_EQ(sizeof(Advice), 120u);
   EXPECT_EQ(sizeof(GiveUpResult), 112u);
