@@ -10,7 +10,7 @@ namespace gyre {
 // What this node knows of each node that it has heard of.
 ClusterStatistics StatisticsOf(const Outlook& outlook);
 // The same, for a command. A node that has just stopped looks like one behind a cut link, so this waits until
-// the heartbeats tell which it is. It blocks for up to Liveness::kCutAfter: not for a thread of gRPC.
+// the heartbeats tell which it is. It blocks for up to five seconds: not for a thread of gRPC.
 ClusterStatistics SettledStatisticsOf(const Outlook& outlook);
 // Empty before the cluster has formed.
 Diagnosis DiagnosisOf(const Outlook& outlook);
