@@ -40,7 +40,9 @@ Node::Node(Config config, ActorClock clock)
       refilled_(replica_, dropper_, taking_),
       movement_(replica_, exchange_, dropper_, moved_, config.moves),
       refill_(replica_, refilled_, config.filling ? config.refill : std::nullopt),
-      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}) {}
+      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}) {
+  replica_.holdings().SetOrphans(std::move(config.orphans));
+}
 
 void Node::Step(Now now, Input&& input, Outbox& out) {
   const Turn turn = TurnAt(now, out);

@@ -43,6 +43,7 @@ class Node {
     VoterState voter = {};   // the same
     bool restarted = false;  // the store was used before, so it may be an older copy
     std::optional<MoveState> refill = {};  // set: the store took the place of a lost one, and was empty
+    Orphans orphans = {};
   };
 
   Node(Config config, ActorClock clock);

@@ -148,6 +148,7 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
   if (batch.actor) set(kMetaActor, EncodeActorState(*batch.actor));
   if (batch.moves) set(kMetaMoves, *batch.moves);
   if (batch.refill) set(kMetaRefill, *batch.refill);
+  if (batch.orphans) set(kMetaOrphans, *batch.orphans);
   if (batch.voter) set(kMetaVoter, EncodeVoterState(*batch.voter));
   if (batch.cuts) set(kMetaStableCut, EncodeCutMarks(*batch.cuts));
   if (batch.cuts) set(kMetaCutOfAll, EncodeCutOfAll(*batch.cuts));
@@ -175,6 +176,7 @@ absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<Actor
   config.cuts.vouched = vouched.cut == config.cuts.cut ? vouched.vouched : exchanged;
   config.restarted = actor.has_value();
   status.Update(LoadFact(engine, kMetaMoves, DecodeMoveState, config.moves));
+  status.Update(LoadFact(engine, kMetaOrphans, DecodeOrphans, config.orphans));
   LoadFact(engine, kMetaRefill, DecodeMoveState, config.refill).IgnoreError();  // anti-entropy fills it then
   status.Update(LoadFact(engine, kMetaVoter, DecodeVoterState, config.voter));
   return status;

@@ -183,6 +183,7 @@ void Lane::Collect(Now now, std::vector<Input>& to_self) {
   if (out_.cuts) waiting_.cuts = std::exchange(out_.cuts, std::nullopt);
   if (out_.moves) waiting_.moves = std::exchange(out_.moves, std::nullopt);
   if (out_.refill) waiting_.refill = std::exchange(out_.refill, std::nullopt);
+  if (out_.orphans) waiting_.orphans = std::exchange(out_.orphans, std::nullopt);
   if (out_.voter) waiting_.voter = std::exchange(out_.voter, std::nullopt);
   std::move(out_.stale.begin(), out_.stale.end(), std::back_inserter(waiting_.stale));
   out_.stale.clear();
@@ -199,6 +200,7 @@ void Lane::StartCommit() {
                        .cuts = std::exchange(waiting_.cuts, std::nullopt),
                        .moves = std::exchange(waiting_.moves, std::nullopt),
                        .refill = std::exchange(waiting_.refill, std::nullopt),
+                       .orphans = std::exchange(waiting_.orphans, std::nullopt),
                        .voter = std::exchange(waiting_.voter, std::nullopt),
                        .stale = std::exchange(waiting_.stale, {}),
                        .filled = std::exchange(waiting_.filled, false)};

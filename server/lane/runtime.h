@@ -55,8 +55,9 @@ class Disk {
     std::vector<RowCommit> rows;
     std::optional<ActorState> actor;
     std::optional<CutMarks> cuts;
-    std::optional<std::string> moves;   // storage/format/meta_codec.h, kMetaMoves
-    std::optional<std::string> refill;  // the same, kMetaRefill
+    std::optional<std::string> moves;    // storage/format/meta_codec.h, kMetaMoves
+    std::optional<std::string> refill;   // the same, kMetaRefill
+    std::optional<std::string> orphans;  // kMetaOrphans
     std::optional<VoterState> voter;
     std::vector<std::string> stale;  // collect keys to be erased
     bool filled = false;  // this node is filling no more (storage/format/meta_codec.h, kMetaFilling)

@@ -24,9 +24,10 @@ inline std::string MembershipKey(std::string_view name) { return std::string(kMe
 constexpr std::string_view kMetaStableCut = "stable-cut";    // CutMarks: confirmed and cut
 constexpr std::string_view kMetaCutOfAll = "cut-of-all";     // CutMarks: all and excused; 0.2 ignores it
 constexpr std::string_view kMetaVouchedCut = "vouched-cut";  // CutMarks: vouched; 0.3 ignores it
-constexpr std::string_view kMetaMoves = "moves";    // MoveState (server/core/movement/movement_task.h)
-constexpr std::string_view kMetaRefill = "refill";  // the same, of a new store that fills; 0.2 ignores it
-constexpr std::string_view kMetaVoter = "voter";    // VoterState (register_codec.h)
+constexpr std::string_view kMetaMoves = "moves";      // MoveState (server/core/movement/movement_task.h)
+constexpr std::string_view kMetaRefill = "refill";    // the same, of a new store that fills; 0.2 ignores it
+constexpr std::string_view kMetaOrphans = "orphans";  // server/core/replica/orphans.h; 0.3 ignores it
+constexpr std::string_view kMetaVoter = "voter";      // VoterState (register_codec.h)
 
 std::string EncodeActorState(const ActorState& state);
 absl::StatusOr<ActorState> DecodeActorState(std::string_view bytes);

@@ -38,6 +38,20 @@ class KeySpans {
     std::ranges::sort(spans_, {}, &KeySpan::begin);
   }
   bool empty() const { return spans_.empty(); }
+  const std::vector<KeySpan>& all() const { return spans_; }
+  // The parts of `spans` that lie in none of these.
+  std::vector<KeySpan> CutOutOf(const std::vector<KeySpan>& spans) const {
+    std::vector<KeySpan> rest;
+    for (KeySpan span : spans) {
+      auto hole = std::ranges::upper_bound(spans_, span.begin, {}, &KeySpan::end);
+      for (; hole != spans_.end() && hole->begin < span.end; ++hole) {
+        if (span.begin < hole->begin) rest.push_back({span.begin, hole->begin});
+        span.begin = hole->end;
+      }
+      if (span.begin < span.end) rest.push_back(std::move(span));
+    }
+    return rest;
+  }
   bool Contain(std::string_view row_key) const {
     const auto next = std::ranges::upper_bound(spans_, row_key, {},
                                                [](const KeySpan& s) { return std::string_view(s.begin); });

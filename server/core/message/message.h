@@ -401,6 +401,7 @@ struct Outbox {
   std::optional<CutMarks> cuts;         // the same
   std::optional<std::string> moves;     // the same (server/core/movement/movement_task.h)
   std::optional<std::string> refill;    // the same; nobody is told when it is durable
+  std::optional<std::string> orphans;   // encoded Orphans; only together with `moves`
   std::optional<VoterState> voter;      // the same
   std::vector<std::string> stale;       // collect keys of no row, to be erased with the next batch
   std::vector<Reply> replies;

@@ -2,6 +2,7 @@
 #include "server/core/movement/movement.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace gyre {
@@ -44,11 +45,15 @@ void Movement::LayoutsChanged(const Turn& turn) {
     state_.ready = false;
     state_.progress.assign(tasks_.size(), {});
   }
+  std::vector<KeySpan> orphans;
   for (size_t i = 0; i < tasks_.size(); ++i) {
     tasks_[i].progress = state_.progress[i];
+    if (tasks_[i].orphan) orphans.push_back(tasks_[i].span);
     // Who stays has rows of its own: it compares.
     if (tasks_[i].stays) tasks_[i].progress.fetched = tasks_[i].progress.mixed = true;
   }
+  orphans_ = KeySpans(std::move(orphans));
+  orphans_until_.reset();
   synced_ = ready_ && !tasks_.empty() && AllDone();
   clearing_ = false;
   Gain();
@@ -67,6 +72,7 @@ void Movement::DoWithoutGivenUp(const Turn& turn) {
 
 // Rows from an earlier layout may be the last copies, so sound ones stay. A node that joins erases all that
 // is suspect, and not only what lies in its new ranges: from then on it vouches for every row that it has.
+// In orphaned ranges even suspect rows stay, because nobody has better ones.
 void Movement::ClearStrays(const Turn& turn) {
   const Strays strays = replica_.holdings().strays();
   clearing_ = strays != Strays::kUnchecked;
@@ -74,7 +80,19 @@ void Movement::ClearStrays(const Turn& turn) {
   std::vector<KeySpan> all;
   for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces)
     all.push_back(SpansOf(keyspace.id, kWholeRing).front());
-  dropper_.Clear(turn, turn.layouts.Joins(turn.self) ? std::move(all) : SpansGained());
+  dropper_.Clear(turn, orphans_.CutOutOf(turn.layouts.Joins(turn.self) ? all : SpansGained()));
+}
+
+// No member confirms a new time while data moves, so `heard_of` soon stands still.
+void Movement::AdoptOrphans(const Turn& turn) {
+  if (orphans_.empty() || orphans_until_ == replica_.cuts().heard_of) return;
+  orphans_until_ = replica_.cuts().heard_of;
+  const Orphans* const earlier = replica_.holdings().orphans();
+  std::vector<KeySpan> spans = orphans_.all();
+  if (earlier != nullptr)
+    std::ranges::move(orphans_.CutOutOf(earlier->spans.all()), std::back_inserter(spans));
+  replica_.holdings().SetOrphans({KeySpans(std::move(spans)), *orphans_until_});
+  Persist(turn);
 }
 
 std::vector<KeySpan> Movement::SpansGained() const {
@@ -102,6 +120,8 @@ bool Movement::advances() const {
 void Movement::Persist(const Turn& turn) {
   for (size_t i = 0; i < tasks_.size(); ++i) state_.progress[i] = tasks_[i].progress;
   turn.out.moves = EncodeMoveState(state_);
+  if (const Orphans* const orphans = replica_.holdings().orphans())
+    turn.out.orphans = EncodeOrphans(*orphans);
 }
 
 void Movement::Committed(const Turn& turn, bool ok) {
@@ -121,6 +141,7 @@ void Movement::Committed(const Turn& turn, bool ok) {
 
 // What may have become true: that it is ready, that it has all.
 void Movement::Settle(const Turn& turn) {
+  AdoptOrphans(turn);
   const bool prepares = !ready_ && !ready_on_its_way_;
   if (prepares && !clearing_) ClearStrays(turn);
   if (prepares && clearing_ && dropper_.cleared()) {

@@ -73,6 +73,7 @@ class Movement {
   void DoWithoutGivenUp(const Turn& turn);
   std::vector<KeySpan> SpansGained() const;
   void ClearStrays(const Turn& turn);
+  void AdoptOrphans(const Turn& turn);
   void BeginRuns();
   void Advance(const Turn& turn, MoveTask& task, Run& run);
   void Fetch(const Turn& turn, MoveTask& task, Run& run);
@@ -92,8 +93,10 @@ class Movement {
   Streams& streams_;
   MoveState state_;
   std::vector<MoveTask> tasks_;
-  std::map<size_t, Run> runs_;  // by task: the first ones that are not done
-  uint64_t epoch_ = 0;          // of the newest layout that the tasks go by
+  KeySpans orphans_;                       // of those tasks
+  std::optional<uint64_t> orphans_until_;  // Orphans::until_cut, once they are adopted
+  std::map<size_t, Run> runs_;             // by task: the first ones that are not done
+  uint64_t epoch_ = 0;                     // of the newest layout that the tasks go by
   bool ready_ = false;
   bool clearing_ = false;  // the dropper was told what has to go before that
   bool ready_on_its_way_ = false;

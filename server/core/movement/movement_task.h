@@ -38,8 +38,9 @@ struct MoveTask {
   KeySpan span;
   NodeId leaver;  // whose place this node takes; zero: nobody's
   std::vector<NodeId>
-      before;          // the replicas before, most preferred first, without this node and those given up
-  bool stays = false;  // this node was one of them: the number of replicas changes
+      before;           // the replicas before, most preferred first, without this node and those given up
+  bool stays = false;   // this node was one of them: the number of replicas changes
+  bool orphan = false;  // all of them were given up before the rebalance began
   MoveProgress progress;
 
   double FractionDone() const;  // of the range's tokens, that were fetched

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cassert>
 #include <limits>
+#include <set>
 #include <utility>
 
 namespace gyre {
@@ -281,17 +282,19 @@ uint64_t StableCut::CutOfFull(const Turn& turn) {
   const bool stays = turn.view()->ring.IndexOf(turn.self) >= 0;
   const std::shared_ptr<const View>& view = stays ? turn.view() : turn.reads();
   const int self = view->ring.IndexOf(turn.self);
+  std::vector<uint64_t> cuts(view->ring.members().size());
+  for (const auto& [node, member] : members_) {
+    const int index = view->ring.IndexOf(node);
+    if (index >= 0 && !member.state.filling) cuts[index] = member.state.cut;
+  }
+  std::set<int> replica_counts;
+  for (const KeyspaceSpec& keyspace : view->layout.keyspaces) replica_counts.insert(keyspace.n);
   std::optional<uint64_t> least;
-  for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
-    for (const ReplicaRange& range : ranges_.Of(view, keyspace.n)) {
+  for (const int n : replica_counts) {
+    for (const ReplicaRange& range : ranges_.Of(view, n)) {
       if (std::ranges::find(range.members, self) == range.members.end()) continue;
       uint64_t cut = 0;
-      for (const MemberIndex index : range.members) {
-        const auto member = members_.find(view->ring.members()[index].id);
-        if (member != members_.end() && !member->second.state.filling) {
-          cut = std::max(cut, member->second.state.cut);
-        }
-      }
+      for (const MemberIndex index : range.members) cut = std::max(cut, cuts[index]);
       least = std::min(least.value_or(cut), cut);
     }
   }

@@ -42,6 +42,7 @@ uint64_t Holdings::CutToMeet(const Turn& turn, std::string_view row_key) const {
 bool Holdings::IsOutdated(const Turn& turn, std::string_view row_key, const RecordBytes& own,
                           const CutRecord& theirs) const {
   if (theirs.cut >= cuts_.forgotten || theirs.record == nullptr) return false;
+  if (orphans() != nullptr && orphans_.spans.Contain(row_key)) return false;
   const uint64_t cut = CutToMeet(turn, row_key);
   if (theirs.cut >= cut || IsEmptyRecord(theirs.record)) return false;
   if (NewestCounter(*theirs.record) <= cut) return DecodeRecord(*theirs.record).ok();

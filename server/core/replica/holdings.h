@@ -11,6 +11,7 @@
 #include "server/core/layout/key_span.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
+#include "server/core/replica/orphans.h"
 
 namespace gyre {
 
@@ -79,6 +80,11 @@ class Holdings {
   }
   bool filling(std::string_view begin, std::string_view end) const {
     return filling_ || (gaining() && gaining_.Meet(begin, end));
+  }
+  void SetOrphans(Orphans orphans) { orphans_ = std::move(orphans); }
+  // nullptr: there are none any more.
+  const Orphans* orphans() const {
+    return orphans_.spans.empty() || cuts_.forgotten > orphans_.until_cut ? nullptr : &orphans_;
   }
   // A store that refills is always suspect.
   Strays strays() const { return strays_; }
@@ -161,6 +167,7 @@ class Holdings {
   uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
 
   bool filling_;
+  Orphans orphans_;
   KeySpans gaining_;
   bool gaining_ready_ = true;
   bool dropping_ = false;

@@ -38,8 +38,10 @@ TEST(RocksCached, ItIsRightOrSilentAndReadsNothing) {
   world.Reopen();
   int told = 0;
   int silent = 0;
+  std::string key;
   for (int i = 0; i < 5000; ++i) {
-    const std::string key = RowKeyOf(static_cast<int>(random() % (i % 2 == 0 ? kKeys : 10)));
+    // Any key may push the few hot ones out, but not one that was read just before.
+    if (i % 3 != 2) key = RowKeyOf(static_cast<int>(random() % (i % 3 == 0 ? kKeys : 10)));
     const uint64_t reads = ReadCallsOfThisThread();
     const auto cached = world.engine().GetCached(Table::kRows, key);
     ASSERT_EQ(ReadCallsOfThisThread(), reads);
