@@ -12,6 +12,7 @@
 #include "proto/channel.h"
 #include "ring/features.h"
 #include "ring/partition.h"
+#include "ring/ring.h"
 #include "ring/token.h"
 
 namespace gyre {
@@ -30,6 +31,8 @@ std::string StateName(v1::Node::State state) {
 }
 
 NodeStatus NodeOf(const v1::Node& wire) {
+  std::vector<std::string> cut_from;
+  for (const uint64_t id : wire.facts().cut_from()) cut_from.push_back(ToString(NodeId{id}));
   return {.id = wire.id(),
           .address = wire.address(),
           .zone = wire.zone(),
@@ -59,7 +62,8 @@ NodeStatus NodeOf(const v1::Node& wire) {
           .rebuild_obstacle = wire.facts().rebuild_obstacle(),
           .damage_met = wire.facts().damage_met(),
           .rows_healed = wire.facts().rows_healed(),
-          .scrubbed_ms = wire.facts().scrubbed_ms()};
+          .scrubbed_ms = wire.facts().scrubbed_ms(),
+          .cut_from = std::move(cut_from)};
 }
 
 StableCutInfo StableCutOf(const v1::StableCut& wire) {
@@ -201,6 +205,12 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
   }
   for (const v1::Keyspace& keyspace : topology.keyspaces()) info.keyspaces.push_back(KeyspaceOf(keyspace));
   return info;
+}
+
+absl::StatusOr<uint32_t> AdminClient::HiddenKeyspaces() {
+  const auto stubs = Reach();
+  if (!stubs.ok()) return stubs.status();
+  return (*stubs)->reached.topology().hidden_keyspaces();
 }
 
 absl::StatusOr<std::vector<KeyspaceInfo>> AdminClient::Keyspaces() {

@@ -110,9 +110,13 @@ void Call::Attempt(PeerId peer) {
   if (now >= deadline_) return End(plan_.AtDeadline());
   IfWrite(request_, [&](auto& write) {
     // Also to the same node: its process may be another by now, and it may forward to any coordinator.
-    if (plan_.may_have_been_sent()) write.retry = true;
+    if (plan_.may_have_effect()) write.retry = true;
+    if (!write.retry) first_attempt_ = now;
     if (!plan_.may_have_effect() && !stamp_is_given_) write.stamp_ms = connection_->Stamp();
   });
+  // The lower of two clocks, so that one which is ahead cannot make the retry replace a later write.
+  if (auto* const put = std::get_if<PutRequest>(&request_); put != nullptr && put->retry && first_attempt_)
+    put->begun_ms = std::min(put->stamp_ms, connection_->NodeTimeAt(*first_attempt_));
   peer_ = peer;
   ++attempts_;
   attempt_begun_ = now;

@@ -69,6 +69,8 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
   bool stamp_is_given_ = false;  // by the program, so it cannot be corrected
   // Its stamp is of now, although an earlier run of the program may have sent it long ago.
   bool resumed_without_stamp_ = false;
+  // Of the first attempt that may have had an effect. nullopt: an earlier run of the program made that.
+  std::optional<TimePoint> first_attempt_;
   TimePoint deadline_;
   uint32_t attempts_ = 0;
   TimePoint attempt_begun_;

@@ -159,6 +159,11 @@ class GrpcConnection final : public Connection,
     return drift_ == milliseconds(0) ? Connection::ClockDrift() : drift_;
   }
 
+  uint64_t NodeTimeAt(TimePoint time) override {
+    const std::lock_guard lock(mutex_);
+    return node_epoch_ ? static_cast<uint64_t>((time - *node_epoch_) / milliseconds(1)) : 0;
+  }
+
   bool OnTopology(PeerId peer, const v1::Topology& topology) override;
   void OnEpoch(PeerId peer, uint64_t layout_epoch) override {
     // Without a topology there is nothing to be older; 0 means that the reply did not say.
@@ -260,6 +265,8 @@ class GrpcConnection final : public Connection,
   std::vector<PeerId> absent_;   // where those of them that are not up may be
   size_t next_absent_ = 0;
   milliseconds drift_{0};  // the highest that a node has told
+  // 1970 by the clock of the node that answered last. A slow answer makes it later, and so times earlier.
+  std::optional<TimePoint> node_epoch_;
   TimePoint topology_at_;
   bool all_up_ = true;
   bool ended_ = false;
@@ -279,6 +286,7 @@ bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
     origins_[peer] = origin;
     if (lineage_.Disowns(origin)) return false;
     drift_ = std::max(drift_, milliseconds(topology.clock_drift_ms()));
+    if (topology.now_ms() != 0) node_epoch_ = Clock::now() - milliseconds(topology.now_ms());
     if (origin.cluster == 0) return true;  // not formed: there is nothing to place keys by
     const bool behind = routing_ && topology.layout_epoch() < routing_->epoch();
     if (behind && !lineage_.IsSucceededBy(origin)) return true;

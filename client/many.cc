@@ -1,11 +1,14 @@
 // GetMany and PutMany: a window of asynchronous calls that moves over the keys.
-#include <absl/container/flat_hash_set.h>
+#include <absl/container/flat_hash_map.h>
 #include <algorithm>
 #include <condition_variable>
+#include <deque>
 #include <functional>
+#include <list>
 #include <mutex>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/callbacks.h"
 #include "client/handle.h"
@@ -28,6 +31,7 @@ class CallWindow {
     size_t calls = 0;
     std::function<Item(size_t index)> item;
     std::function<void(size_t index, CallWindow& window)> start;  // leads to one Ended
+    bool reads = false;
   };
 
   CallWindow(Job job, Connection& connection, std::chrono::milliseconds timeout, std::stop_token stop)
@@ -37,12 +41,17 @@ class CallWindow {
         stop_(std::move(stop)),
         answered_at_(connection.Now()) {}
 
-  // Returns when no call is under way any more: the index of the first that was not made, and why.
-  std::pair<size_t, absl::Status> Run() {
+  // Returns when no call is under way any more: the indexes of those that were not made, and why. If
+  // `refusal` is an error, none is made.
+  std::pair<std::vector<size_t>, absl::Status> Run(absl::Status refusal) {
     std::unique_lock lock(mutex_);
+    given_up_ = std::move(refusal);
     StartMore(lock);
     idle_.wait(lock, [this] { return under_way_ == 0 && !starting_; });
-    return {next_, given_up_};
+    std::vector<size_t> left(ready_.begin(), ready_.end());
+    for (const auto& [key, behind] : keys_) left.insert(left.end(), behind.begin(), behind.end());
+    while (next_ < job_.calls) left.push_back(next_++);
+    return {std::move(left), given_up_};
   }
 
   void Ended(size_t index, const absl::Status& status, size_t answer_bytes) {
@@ -51,9 +60,14 @@ class CallWindow {
     std::unique_lock lock(mutex_);
     --under_way_;
     bytes_ -= item.bytes;
-    if (!item.key.empty()) keys_.erase(item.key);
-    answer_bytes_ = std::max(answer_bytes, answer_bytes_ - answer_bytes_ / kCallsFirst);
-    if (!absl::IsUnavailable(status) && !OutcomeUnknown(status)) {
+    if (!item.key.empty()) PassKeyOn(item.key);
+    if (status.ok()) answer_bytes_ = std::max(answer_bytes, answer_bytes_ - answer_bytes_ / kCallsFirst);
+    if (job_.reads && absl::IsResourceExhausted(status)) {
+      // The size of a value shows only in its answer, so the window may have been too wide.
+      room_ = std::max<size_t>(room_ / 2, 1);
+      if (++refusals_[index] < kTriesMax) ready_.push_back(index);
+      if (now - answered_at_ > patience_) given_up_.Update(status);
+    } else if (!absl::IsUnavailable(status) && !OutcomeUnknown(status)) {
       answered_at_ = now;
       room_ = std::min(room_ + 1, kCallsMax);
     } else if (now - answered_at_ > patience_) {
@@ -69,12 +83,14 @@ class CallWindow {
   static constexpr size_t kCallsFirst = 16;  // until answers have shown how large the values are
   static constexpr size_t kCallsMax = 1024;
   static constexpr size_t kBytesMax = 16 << 20;
+  static constexpr int kTriesMax = 4;
 
   // One thread at a time does this. A call may be answered before `start` returns, and must not recurse then.
   void StartMore(std::unique_lock<std::mutex>& lock) {
     if (std::exchange(starting_, true)) return;
-    while (next_ < job_.calls && TakeRoom(job_.item(next_))) {
-      const size_t index = next_++;
+    while (FindReady() && TakeRoom(job_.item(ready_.front()))) {
+      const size_t index = ready_.front();
+      ready_.pop_front();
       lock.unlock();
       job_.start(index, *this);
       lock.lock();
@@ -82,12 +98,31 @@ class CallWindow {
     starting_ = false;
   }
 
+  // A call that waits for its key does not hold up those behind it.
+  bool FindReady() {
+    for (; ready_.empty() && next_ < job_.calls; ++next_) {
+      const std::string_view key = job_.item(next_).key;
+      if (key.empty() || keys_.try_emplace(key).second) {
+        ready_.push_back(next_);
+      } else {
+        keys_[key].push_back(next_);
+      }
+    }
+    return !ready_.empty();
+  }
+
+  void PassKeyOn(std::string_view key) {
+    const auto behind = keys_.find(key);
+    if (behind->second.empty()) return keys_.erase(behind);
+    ready_.push_back(behind->second.front());
+    behind->second.pop_front();
+  }
+
   bool TakeRoom(const Item& item) {
     if (stop_.stop_requested()) given_up_.Update(StoppedByToken());
     if (!given_up_.ok()) return false;
     const size_t expected = bytes_ + item.bytes + (under_way_ + 1) * answer_bytes_;
     if (under_way_ > 0 && (under_way_ >= room_ || expected > kBytesMax)) return false;
-    if (!item.key.empty() && !keys_.insert(item.key).second) return false;
     ++under_way_;
     bytes_ += item.bytes;
     return true;
@@ -103,9 +138,12 @@ class CallWindow {
   size_t next_ = 0;
   size_t under_way_ = 0;
   size_t room_ = kCallsFirst;
-  size_t bytes_ = 0;         // of the requests under way
-  size_t answer_bytes_ = 0;  // about the largest of the last answers
-  absl::flat_hash_set<std::string_view> keys_;
+  size_t bytes_ = 0;          // of the requests under way
+  size_t answer_bytes_ = 0;   // about the largest of the last answers
+  std::deque<size_t> ready_;  // before next_, and waiting only for room
+  // Of the calls that are ready or under way, with the later calls that have the same key.
+  absl::flat_hash_map<std::string_view, std::list<size_t>> keys_;
+  absl::flat_hash_map<size_t, int> refusals_;  // by index
   bool starting_ = false;
   TimePoint answered_at_;
   absl::Status given_up_;
@@ -122,8 +160,8 @@ size_t BytesOfValues(const absl::StatusOr<GetResult>& result) {
 template <typename Result>
 void RunWindow(CallWindow& window, absl::Status refusal, std::vector<absl::StatusOr<Result>>& results) {
   refusal.Update(MayBlock());
-  const auto [made, why] = refusal.ok() ? window.Run() : std::pair(size_t{0}, refusal);
-  for (size_t i = made; i < results.size(); ++i) results[i] = why;
+  const auto [left, why] = window.Run(std::move(refusal));
+  for (const size_t i : left) results[i] = why;
 }
 
 }  // namespace
@@ -139,8 +177,8 @@ std::vector<absl::StatusOr<GetResult>> Client::GetMany(const std::vector<std::st
       window.Ended(i, results[i].status(), BytesOfValues(results[i]));
     });
   };
-  CallWindow window({keys.size(), item, start}, *handle_->connection, options.timeout.value_or(timeout_),
-                    stop);
+  CallWindow window({keys.size(), item, start, /*reads=*/true}, *handle_->connection,
+                    options.timeout.value_or(timeout_), stop);
   RunWindow(window,
             options.context ? absl::InvalidArgumentError("a context is of one key: give it to Get")
                             : absl::OkStatus(),

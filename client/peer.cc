@@ -148,7 +148,8 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
     const std::lock_guard lock(mutex_);
     const TimePoint now = Clock::now();
     before = load(now);
-    environment_.pace->Add(before.silent);
+    if (replies.replies_size() > 0) environment_.pace->Add(before.silent);
+    if (replies.notice() == v1::SessionReplies::CLOSED) closed_stream_ = streams_;
     heard_at_ = now;
     for (v1::SessionReply& reply : *replies.mutable_replies()) {
       epoch = std::max(epoch, LayoutEpochOf(reply));
@@ -163,6 +164,7 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
   }
   if (more) Cork::Defer(shared_from_this());  // there is room in the window again
   if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) {
+    if (replies.notice() != v1::SessionReplies::NONE) host->OnTrouble(id_, 1);
     host->OnEpoch(id_, epoch);
     if (before.stalls()) host->OnStall(id_, before.silent);
   }
@@ -193,9 +195,16 @@ void Peer::OnBroken(uint64_t stream) {
 void Peer::OnEnded(uint64_t stream, const grpc::Status& why) {
   const Cork cork;
   std::vector<Outstanding::Entry> lost;
+  bool closed = false;
   {
     const std::lock_guard lock(mutex_);
     lost = outstanding_.TakeIf([&](const Outstanding::Entry& entry) { return entry.stream == stream; });
+    closed = closed_stream_ == stream;
+  }
+  if (closed) {
+    for (Outstanding::Entry& entry : lost) entry.stream = 0;
+    return Fail(lost, Fate::kNotSent,
+                absl::UnavailableError("node " + address_ + " has stopped, and did not begin the call"));
   }
   // Where the node said why it read no further, what it said that of had no effect.
   for (Outstanding::Entry& entry : lost) {

@@ -108,6 +108,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   std::shared_ptr<v1::Kv::Stub> replaced_stub_;  // by one with a newer certificate
   std::shared_ptr<SessionStream> stream_;
   uint64_t streams_ = 0;
+  uint64_t closed_stream_ = 0;  // the node has answered all that it took from this one
   Outstanding outstanding_;
   SendQueue queue_{outstanding_};
   Patience patience_;

@@ -20,7 +20,6 @@ NextStep RetryPlan::After(Fate fate, const absl::Status& status) {
   if (absl::IsUnavailable(status) && (fate == Fate::kAnswered || !answered_ || unavailable_.ok()))
     unavailable_ = status;
   if (fate == Fate::kAnswered) answered_ = true;
-  if (fate != Fate::kNotSent) may_have_been_sent_ = true;
   if (fate == Fate::kNotSent && status.code() == absl::StatusCode::kDeadlineExceeded) silent_ = true;
   hurry_ = fate == Fate::kNotSent;
   if (!hurry_) {

@@ -42,10 +42,7 @@ class RetryPlan {
   // was silent, and UNAVAILABLE if all refused; what a node did answer stays.
   absl::Status AtDeadline() const;
 
-  // True when the next attempt must be marked: a node may have seen an earlier one; of a kPut, whatever it
-  // said to it.
-  bool may_have_been_sent() const { return kind_ == CallKind::kPut ? may_have_been_sent_ : may_have_effect_; }
-  // False while every attempt was refused, or not sent.
+  // False while every attempt was refused, or not sent. The next one is then a first attempt again.
   bool may_have_effect() const { return may_have_effect_; }
   // How long to wait before the next attempt: 20 ms, doubling to a second, of which the lower half is sure
   // and the upper half follows `random`. Nothing before another node is tried because the last could not be
@@ -57,7 +54,6 @@ class RetryPlan {
 
  private:
   CallKind kind_;
-  bool may_have_been_sent_ = false;
   bool may_have_effect_ = false;
   bool answered_ = false;
   bool silent_ = false;  // a node let its time pass without a word, although nothing was sent to it

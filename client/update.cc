@@ -2,6 +2,7 @@
 #include "client/update.h"
 
 #include <algorithm>
+#include <atomic>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -90,9 +91,19 @@ class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
 
   void Start() {
     if (update_.options.stop.stop_requested()) return End(StoppedByToken());
-    update_.client.AsyncGet(
-        update_.key, OptionsOfRead(update_.options),
-        [self = shared_from_this()](absl::StatusOr<GetResult> read) { self->Read(std::move(read)); });
+    const auto self = shared_from_this();
+    // The answer and a stop may come at the same time. The first one goes on.
+    const auto taken = std::make_shared<std::atomic<bool>>(false);
+    const auto on_stop =
+        std::make_shared<std::stop_callback<std::function<void()>>>(update_.options.stop, [self, taken] {
+          Connection& connection = *self->update_.connection;
+          if (!taken->exchange(true))
+            connection.RunAt(connection.Now(), [self](Wake) { self->End(StoppedByToken()); });
+        });
+    update_.client.AsyncGet(update_.key, OptionsOfRead(update_.options),
+                            [self, taken, on_stop](absl::StatusOr<GetResult> read) {
+                              if (!taken->exchange(true)) self->Read(std::move(read));
+                            });
   }
 
  private:

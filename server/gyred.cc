@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "client/console/console.h"
+#include "proto/queued_log.h"
 #include "server/core/node.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/machine.h"
@@ -24,13 +25,14 @@
 #include "server/lane/lane_thread.h"
 #include "server/lane_network.h"
 #include "server/node_facts.h"
+#include "server/node_sizes.h"
 #include "server/observe/healed_rows.h"
 #include "server/observe/http.h"
-#include "server/observe/line_budget.h"
 #include "server/observe/node_metrics.h"
 #include "server/observe/partition_watch.h"
 #include "server/observe/slow_log.h"
 #include "server/observe/state_log.h"
+#include "server/orderly_stop.h"
 #include "server/rpc/admin/cluster_status.h"
 #include "server/rpc/base/credentials.h"
 #include "server/rpc/peer/peer_links.h"
@@ -39,10 +41,14 @@
 #include "server/security/certificate_watch.h"
 #include "server/security/permissions.h"
 #include "server/store_watch.h"
+#include "server/write_refusal.h"
 #include "storage/format/meta_codec.h"
 
 namespace gyre {
 namespace {
+
+// After a stall of this length the node is not ready, and refuses writes.
+constexpr std::chrono::seconds kDiskPatience{10};
 
 void Log(const std::string& sentence) { spdlog::info("{}", sentence); }
 void Warn(const std::string& sentence) { spdlog::warn("{}", sentence); }
@@ -66,42 +72,6 @@ uint64_t RandomSeed() {
   return getrandom(&seed, sizeof seed, 0) == sizeof seed ? seed : 1;
 }
 
-// RocksDB repeats some warnings with every batch.
-void WarnOfRocks(const std::string& text) {
-  static absl::Mutex mutex(absl::kConstInit);
-  static LineBudget budget(1);
-  const absl::MutexLock lock(&mutex);
-  if (budget.Take(absl::Now())) Warn("RocksDB: " + text);
-}
-
-StoreSizes SizesOf(const Config& config) {
-  const Machine machine = LookAtMachine(config.node.data_dir);
-  const auto share =
-      static_cast<uint64_t>(config.storage.memory_share * static_cast<double>(machine.memory_bytes));
-  StoreSizes sizes = SizesFor(config.storage.memory_bytes + share, machine);
-  sizes.rocks.blob_files = config.storage.blob_files;
-  sizes.rocks.warn = WarnOfRocks;
-  return sizes;
-}
-
-uint64_t HintBytesOf(const Config& config) {
-  if (config.limits.hint_share == 0) return config.limits.hint_bytes;
-  const uint64_t disk_bytes = LookAtMachine(config.node.data_dir).disk_bytes;
-  return disk_bytes == 0 ? NodeLimits().hint_bytes
-                         : static_cast<uint64_t>(config.limits.hint_share * static_cast<double>(disk_bytes));
-}
-
-NodeLimits LimitsOf(const Config& config) {
-  return {.value_bytes = config.limits.value_bytes,
-          .siblings = config.limits.siblings,
-          .record_bytes = config.limits.record_bytes,
-          .calls_in_flight = config.limits.requests_in_flight,
-          .row_cache_bytes = SizesOf(config).row_cache_bytes,
-          .hint_bytes = HintBytesOf(config),
-          .drift_ms = static_cast<uint64_t>(config.limits.clock_drift.count()),
-          .slow = Millis(config.log.slow_request.count())};
-}
-
 class RunningNode : public Gyred {
  public:
   RunningNode(const Config& config, Identity identity, NodeStore opened, Lasting& lasting,
@@ -114,7 +84,7 @@ class RunningNode : public Gyred {
         http_(*lasting.http),
         recorder_(lasting.recorder),
         certificate_(std::move(certificate)),
-        permissions_(*Permissions::Parse(config.security.permissions)),
+
         engine_(std::move(opened_.engine)),
         store_(*engine_),
         disk_(store_,
@@ -123,7 +93,8 @@ class RunningNode : public Gyred {
                .disk_reserve_bytes = config.limits.disk_reserve_bytes,
                .took = [this](absl::Duration time) { commit_seconds_.Observe(absl::ToDoubleSeconds(time)); },
                .turned = LogDisk,
-               .pulse = watchdog_.commit()},
+               .pulse = watchdog_.commit(),
+               .cores = static_cast<size_t>(LookAtMachine(config.node.data_dir).cores)},
               lanes_.of_the_lane()),
         links_(identity_.node(), clock_, lanes_, {counters_, credentials_, access()}),
         teller_(credentials_),
@@ -133,6 +104,7 @@ class RunningNode : public Gyred {
 
   absl::Status Serve();
   void Tend() override;
+  void Reload(const Config& config) override;
   bool WantsNewStart() override { return store_watch_.WantsNewStart(); }
   void Drain() override;
   absl::Status end() const override {
@@ -148,6 +120,8 @@ class RunningNode : public Gyred {
   void Joined(const Layouts& layouts);
   void Removed(const std::string& why);
   absl::Status TellReady();
+  absl::Status DiskAnswers(std::chrono::seconds within) const;
+  Liveness LivenessOf(NodeId node) const;
 
   const Config config_;
   Identity identity_;
@@ -160,7 +134,7 @@ class RunningNode : public Gyred {
   MachineClock clock_;
   Lanes lanes_;
   const std::unique_ptr<CertificateWatch> certificate_;  // nullptr: TLS is off
-  const Permissions permissions_;
+  CurrentPermissions permissions_;
   RpcCounters counters_;
   Credentials credentials_{certificate_.get(), counters_};
   LaneStats lane_stats_;
@@ -184,7 +158,7 @@ class RunningNode : public Gyred {
   PeerLinks links_;
   Teller teller_;
   LaneNetwork network_;
-  KeyspaceChores chores_{disk_, {config_.limits.partition_rows, config_.limits.partition_bytes}};
+  KeyspaceChores chores_{disk_};
   StoreWatch store_watch_{{identity_, opened_, *engine_, damage_, occupied_, disk_, lane_stats_, state_,
                            [this] { return StatisticsOf(backend_->outlook()); }, clock_,
                            config_.limits.disk_reserve_bytes}};
@@ -306,6 +280,7 @@ void RunningNode::Removed(const std::string& why) {
 }
 
 absl::Status RunningNode::Serve() {
+  Reload(config_);
   const Now now = clock_.Read();
   Node::Config node = {.self = identity_.node(),
                        .limits = LimitsOf(config_),
@@ -326,6 +301,9 @@ absl::Status RunningNode::Serve() {
                  {counters_, lane_stats_, disk_, *engine_, state_, lanes_, admission_, links_, occupied_,
                   damage_, scrubber_, certificate_.get(), [this] { return backend_->outlook(); }});
   watchdog_.AddMetrics(metrics_);
+  metrics_.AddCallback(Metrics::Kind::kCounter, "gyre_log_lines_dropped_total",
+                       "Lines of the log that were dropped, because stderr did not take them.",
+                       [] { return static_cast<double>(QueuedLog::Get()->dropped()); });
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
                            .lanes = lanes_,
@@ -341,7 +319,7 @@ absl::Status RunningNode::Serve() {
                            .calls_in_flight_max = config_.limits.requests_in_flight,
                            .clock_drift_ms = static_cast<uint64_t>(config_.limits.clock_drift.count()),
                            .incoming_link = [this](NodeId from, bool open) { links_.Incoming(from, open); },
-                           .liveness = [this](NodeId node) { return links_.LivenessOf(node); },
+                           .liveness = [this](NodeId node) { return LivenessOf(node); },
                            .stats =
                                [this](const v1::NodeStatsRequest& request, v1::NodeStatsReply& reply) {
                                  for (const auto& [name, value] : metrics_.Values())
@@ -371,10 +349,32 @@ absl::Status RunningNode::Serve() {
   return absl::OkStatus();
 }
 
+void RunningNode::Reload(const Config& config) {
+  permissions_.Set(*Permissions::Parse(config.security.permissions));
+  chores_.Configure({config.limits.partition_rows, config.limits.partition_bytes});
+  lanes_.ToAll(NewLimits{LimitsOf(config)});
+}
+
+absl::Status RunningNode::DiskAnswers(std::chrono::seconds within) const {
+  const std::chrono::milliseconds stall = watchdog_.commit_stall();
+  if (stall <= within) return absl::OkStatus();
+  return absl::UnavailableError(
+      fmt::format("the disk of {} stalls: no write has ended for {} s. Check that disk",
+                  identity_.store_dir(), stall.count() / 1000));
+}
+
+// A stall is told at once, because the peers suspect a node whose gossip waits for the disk within seconds.
+Liveness RunningNode::LivenessOf(NodeId node) const {
+  Liveness liveness = links_.LivenessOf(node);
+  if (node == identity_.node()) liveness.disk_stall = RefusalOf(DiskAnswers({}));
+  return liveness;
+}
+
 // The same at all doors. What changed between two questions is told within half a second.
 absl::Status RunningNode::TellReady() {
   const absl::MutexLock lock(&ready_mutex_);
   absl::Status ready = watchdog_.alive();
+  ready.Update(DiskAnswers(kDiskPatience));
   ready.Update(ReadinessOf(lane_stats_.Read()));
   servers_->SetServing(ready.ok());
   return ready;
@@ -382,6 +382,7 @@ absl::Status RunningNode::TellReady() {
 
 void RunningNode::Tend() {
   TellReady().IgnoreError();
+  if (absl::Status stall = DiskAnswers(kDiskPatience); !stall.ok()) disk_.Stalls(std::move(stall));
   if (const std::shared_ptr<const View> view = state_.view()) {
     partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
   }
@@ -400,7 +401,11 @@ void RunningNode::Drain() {
   if (std::exchange(drained_, true)) return;
   if (console_ != nullptr) console_->Stop();
   http_.Ask(NotReady("this node is going out of service"));
-  if (servers_ != nullptr) servers_->SetServing(false);
+  if (servers_ != nullptr) {
+    servers_->SetServing(false);
+    GiveNotice(*backend_);
+  }
+  front_.Reach(Front::Stage::kRefusing);
   admission_.End();
   healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
   scrubber_.Stop();
@@ -408,6 +413,7 @@ void RunningNode::Drain() {
   std::optional<ActorState> clean;
   if (lane_) clean = lane_->Join();
   network_.Flush();
+  front_.Reach(Front::Stage::kClosed);
   if (servers_ != nullptr) servers_->Stop();
   network_.SetControl(nullptr);
   if (control_) control_->Stop();
@@ -452,15 +458,7 @@ absl::StatusOr<std::unique_ptr<Gyred>> Gyred::Start(const Config& config, Lastin
     lasting.http->Ask(std::move(opening));
   }
   const StoreSizes sizes = SizesOf(config);
-  spdlog::info(
-      "the store has {} MiB of block cache, {} MiB of memtables and {} MiB of row cache (storage.memory)",
-      sizes.rocks.cache_bytes >> 20, sizes.rocks.write_buffer_bytes >> 20, sizes.row_cache_bytes >> 20);
-  if (const uint64_t allowed = MemoryAllowed(); allowed != 0 && config.storage.memory_bytes > allowed) {
-    spdlog::warn(
-        "storage.memory is more than the {} MiB that this node may use, so it will be killed when its "
-        "caches fill; set a lower one, such as \"25%\"",
-        allowed >> 20);
-  }
+  LogSizes(config, sizes);
   absl::StatusOr<NodeStore> store = OpenNodeStore(*identity, lasting.damage, go_on, sizes.rocks);
   if (!store.ok()) return store.status();
   const NodeId self = identity->node();

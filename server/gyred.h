@@ -37,6 +37,9 @@ class Gyred {
   // Its chores. To be called about twice a second, on the thread that started it.
   virtual void Tend() = 0;
 
+  // Takes the permissions and limits that server/settings/reload.cc lists. On the same thread.
+  virtual void Reload(const Config& config) = 0;
+
   // To be asked before each of those calls. True: its store is damaged and shall be
   // rebuilt, or lost, or behind. So this node is to be drained and ended, and started anew.
   virtual bool WantsNewStart() = 0;
@@ -44,7 +47,7 @@ class Gyred {
   // Why it can serve no more; OK while it can. To be asked as often: then it is to be drained, too.
   virtual absl::Status end() const = 0;
 
-  // Stops taking calls, answers what is under way, makes the end clean. Takes at most about ten seconds.
+  // Tells clients and peers, answers what is under way, makes the end clean. Takes at most about ten seconds.
   virtual void Drain() = 0;
 };
 

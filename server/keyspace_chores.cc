@@ -25,7 +25,7 @@ void KeyspaceChores::EraseDropped(const Layouts& layouts) {
 
 void KeyspaceChores::CountPartitions(const std::shared_ptr<const View>& view,
                                      const ClusterState::Known& known) {
-  const RowTotals limits = PartitionLimits(configured_, *view, known);
+  const RowTotals limits = PartitionLimits({rows_max_, bytes_max_}, *view, known);
   if (view == counted_.first && limits == counted_.second) return;
   counted_ = {view, limits};
   disk_.Start([view, limits](Store& store) {

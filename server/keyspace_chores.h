@@ -13,9 +13,13 @@ namespace gyre {
 // `disk` must have stopped before this ends.
 class KeyspaceChores {
  public:
-  // `configured`: how large a partition may be.
-  KeyspaceChores(CommitThread& disk, RowTotals configured) : disk_(disk), configured_(configured) {}
+  explicit KeyspaceChores(CommitThread& disk) : disk_(disk) {}
 
+  // How large a partition may be, by the settings. For any thread.
+  void Configure(RowTotals limits) {
+    rows_max_ = limits.rows;
+    bytes_max_ = limits.bytes;
+  }
   // Starts to erase the rows of dropped keyspaces. For any thread.
   void EraseDropped(const Layouts& layouts);
   bool erasing() const { return erasing_; }  // it stays so after a failure
@@ -24,7 +28,8 @@ class KeyspaceChores {
 
  private:
   CommitThread& disk_;
-  const RowTotals configured_;
+  std::atomic<uint64_t> rows_max_ = 0;
+  std::atomic<uint64_t> bytes_max_ = 0;
   std::atomic<bool> erasing_ = false;
   std::pair<std::shared_ptr<const View>, RowTotals> counted_;  // as the store was last told
 };

@@ -1,30 +1,59 @@
 // gyred: reads its settings, serves until it is told to stop, ends cleanly; begins anew when its store is
 // damaged or lost.
+#include <absl/strings/str_join.h>
 #include <absl/synchronization/mutex.h>
 #include <cstdio>
 #include <signal.h>
+#include <spdlog/spdlog.h>
 #include <string>
 #include <sys/resource.h>
 #include <systemd/sd-daemon.h>
 #include <vector>
 
+#include "proto/queued_log.h"
 #include "proto/standard_files.h"
 #include "server/datadir/identity.h"
 #include "server/gyred.h"
 #include "server/lane/allocator.h"
 #include "server/observe/log.h"
 #include "server/settings/config.h"
+#include "server/settings/reload.h"
 
 extern char** environ;
 
 extern "C" const char* malloc_conf;
 const char* malloc_conf = gyre::kAllocatorSettings;
 
+namespace {
+
+// Once the log is in use, a plain write to stderr could block for ever.
+int ExitCode(const absl::Status& end) {
+  gyre::QueuedLog::Get()->LastWords(end.ok() ? "" : "gyred: " + std::string(end.message()) + "\n");
+  return end.ok() ? 0 : 1;
+}
+
+void TakeReload(const absl::StatusOr<gyre::Reloaded>& reloaded, const gyre::Invocation& running,
+                gyre::Gyred& node) {
+  if (!reloaded.ok())
+    return spdlog::error("the settings were not reloaded, and stay as they were: {}",
+                         std::string(reloaded.status().message()));
+  gyre::ChangeLog(running.config.log.level, running.config.log.format);
+  node.Reload(running.config);
+  for (const std::string& warning : running.warnings) gyre::LogWarning(warning, {});
+  if (!reloaded->need_restart.empty())
+    spdlog::warn("these settings have changed, but need a restart: {}",
+                 absl::StrJoin(reloaded->need_restart, ", "));
+  spdlog::info("the settings were reloaded; changed: {}",
+               reloaded->applied.empty() ? "none" : absl::StrJoin(reloaded->applied, ", "));
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
-  const absl::StatusOr<gyre::Invocation> invocation = gyre::ReadConfig(arguments, environment);
+  absl::StatusOr<gyre::Invocation> invocation = gyre::ReadConfig(arguments, environment);
   if (!invocation.ok()) {
     std::fprintf(stderr, "gyred: %s\n", std::string(invocation.status().message()).c_str());
     return 2;
@@ -63,6 +92,7 @@ int main(int argc, char** argv) {
   sigemptyset(&signals);
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGHUP);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   signal(SIGPIPE, SIG_IGN);
 
@@ -75,25 +105,22 @@ int main(int argc, char** argv) {
   for (;;) {
     absl::StatusOr<std::unique_ptr<gyre::Gyred>> node =
         gyre::Gyred::Start(invocation->config, lasting, go_on);
-    if (absl::IsCancelled(node.status())) return 0;
-    if (!node.ok()) {
-      std::fprintf(stderr, "gyred: %s\n", std::string(node.status().message()).c_str());
-      return 1;
-    }
+    if (!node.ok()) return ExitCode(absl::IsCancelled(node.status()) ? absl::OkStatus() : node.status());
     sd_notify(0, "READY=1\nSTATUS=serving");  // does nothing where no systemd asked to be told
     const timespec look_every = {.tv_sec = 0, .tv_nsec = 500'000'000};
     bool told_to_end = false;
     while (!told_to_end && (*node)->end().ok() && !(*node)->WantsNewStart()) {
       (*node)->Tend();
-      told_to_end = sigtimedwait(&signals, nullptr, &look_every) > 0;
+      const int caught = sigtimedwait(&signals, nullptr, &look_every);
+      if (caught == SIGHUP)
+        TakeReload(gyre::Reload(*invocation, arguments, environment), *invocation, **node);
+      told_to_end = caught == SIGTERM || caught == SIGINT;
     }
     if (told_to_end) lasting.watchdog.ProcessEnds();
     sd_notify(0, told_to_end ? "STOPPING=1" : "STATUS=beginning anew with another store");
     (*node)->Drain();
-    if (const absl::Status end = (*node)->end(); !end.ok()) {
-      std::fprintf(stderr, "gyred: %s\n", std::string(end.message()).c_str());
-      return 1;
-    }
-    if (told_to_end) return 0;
+    const absl::Status end = (*node)->end();
+    node->reset();
+    if (told_to_end || !end.ok()) return ExitCode(end);
   }
 }

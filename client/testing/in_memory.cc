@@ -12,6 +12,7 @@
 
 #include "client/testing/memory_keyspace.h"
 #include "client/testing/test_clock.h"
+#include "ring/rules.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -133,6 +134,7 @@ class InMemory::Link final : public Connection {
     return keyspace != state_->keyspaces.end() && keyspace->second.linearizable();
   }
   uint64_t Stamp() override { return state_->NowMs(); }
+  uint64_t NodeTimeAt(TimePoint) override { return UINT64_MAX; }  // the stamp is exact here
 
  private:
   const std::shared_ptr<State> state_;
@@ -145,11 +147,15 @@ InMemory::InMemory() : state_(std::make_shared<State>()) {
 }
 
 absl::Status InMemory::CreateKeyspace(const Keyspace& keyspace) {
-  if (keyspace.name.empty() || keyspace.ttl.count() < 0)
-    return absl::InvalidArgumentError("a keyspace needs a name, and its ttl cannot be negative");
-  if (!keyspace.partition_until.empty() && keyspace.partition_bytes != 0)
-    return absl::InvalidArgumentError("partition_until and partition_bytes exclude each other");
+  if (keyspace.ttl.count() < 0) return absl::InvalidArgumentError("ttl cannot be negative");
+  absl::Status status =
+      rules::CheckKeyspace(keyspace.name, {keyspace.partition_until, keyspace.partition_bytes},
+                           static_cast<uint64_t>(keyspace.ttl.count()));
+  if (!status.ok()) return status;
   const std::lock_guard lock(state_->mutex);
+  if (state_->keyspaces.size() >= rules::kKeyspacesMax && !state_->keyspaces.contains(keyspace.name))
+    return absl::ResourceExhaustedError("a cluster has at most " + std::to_string(rules::kKeyspacesMax) +
+                                        " keyspaces");
   if (state_->keyspaces.try_emplace(keyspace.name, keyspace).second) return absl::OkStatus();
   return absl::AlreadyExistsError("keyspace \"" + keyspace.name + "\" exists already");
 }

@@ -8,42 +8,35 @@
 #include <charconv>
 #include <utility>
 
+#include "ring/rules.h"
+
 namespace gyre {
 inline namespace sdk_v1 {
 namespace testing {
 namespace {
 
-// The nodes' limits, or their defaults.
-constexpr size_t kLongestKey = 4096;
-constexpr size_t kLongestValue = 1 << 20;
-constexpr size_t kMostSiblings = 32;
-constexpr uint32_t kMostPageRows = 1000;
-constexpr std::chrono::milliseconds kLongestTtl = std::chrono::days(100 * 365);
-
+constexpr size_t kBytesBesideValue = 32;  // in a record of real nodes, at least
 constexpr size_t kTokenDigits = 16;
 
 AttemptResult Invalid(const std::string& why) { return {.status = absl::InvalidArgumentError(why)}; }
 
-absl::Status CheckKeyLength(const std::string& key) {
-  if (!key.empty() && key.size() <= kLongestKey) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("key has ", key.size(), " bytes; it must have 1 to 4096"));
+absl::Status CheckPut(const PutRequest& put, uint64_t now_ms) {
+  if (put.if_absent && put.if_version)
+    return absl::InvalidArgumentError("if_absent and if_version exclude each other");
+  if (put.write_id.size() != 16) return absl::InvalidArgumentError("write_id must have 16 bytes");
+  const std::optional<int64_t> ttl_ms = put.ttl ? std::optional(put.ttl->count()) : std::nullopt;
+  absl::Status status =
+      rules::CheckPut({put.key, put.value.size(), ttl_ms, put.expires_at_ms, put.else_expires_at_ms},
+                      rules::kDefaultValueBytes, now_ms);
+  status.Update(rules::CheckSumBounds(put.lowest.value_or(INT64_MIN), put.highest.value_or(INT64_MAX)));
+  return status;
 }
 
-absl::Status CheckPut(const PutRequest& put, uint64_t now_ms) {
-  const auto is_expiry = [&](uint64_t ms) {
-    return (ms < 1'000'000'000 || ms >= 100'000'000'000) && ms <= now_ms + kLongestTtl.count();
-  };
-  const char* wrong = nullptr;
-  if (put.value.size() > kLongestValue) wrong = "value has over 1 MiB, the default of limits.value_bytes";
-  if (put.ttl && (*put.ttl < std::chrono::seconds(1) || *put.ttl > kLongestTtl))
-    wrong = "ttl must be from 1 second to 100 years";
-  if (put.ttl && put.expires_at_ms) wrong = "ttl and expires_at exclude each other";
-  if (!is_expiry(put.expires_at_ms.value_or(0)) || !is_expiry(put.else_expires_at_ms))
-    wrong = "expires_at must be in milliseconds since 1970, and at most 100 years ahead";
-  if (put.if_absent && put.if_version) wrong = "if_absent and if_version exclude each other";
-  if (put.lowest.value_or(INT64_MIN) > put.highest.value_or(INT64_MAX)) wrong = "lowest is above highest";
-  if (put.write_id.size() != 16) wrong = "write_id must have 16 bytes";
-  return wrong == nullptr ? absl::OkStatus() : absl::InvalidArgumentError(wrong);
+absl::Status CheckRoomBeside(const std::vector<Value>& siblings, const std::string& value) {
+  if (siblings.size() >= rules::kDefaultSiblings) return rules::TooManySiblings(siblings.size());
+  size_t bytes = value.size() + kBytesBesideValue;
+  for (const Value& sibling : siblings) bytes += sibling.bytes.size();
+  return bytes > rules::kDefaultRecordBytes ? rules::RecordTooLarge(bytes) : absl::OkStatus();
 }
 
 absl::StatusOr<int64_t> SumOf(const PutRequest& add, const std::vector<Value>& siblings) {
@@ -62,9 +55,15 @@ absl::StatusOr<int64_t> SumOf(const PutRequest& add, const std::vector<Value>& s
   return sum;
 }
 
-absl::Status CheckReplicas(const std::optional<Replicas>& asked, bool linearizable) {
-  if (!linearizable || asked.value_or(Replicas::Quorum()) == Replicas::Quorum()) return absl::OkStatus();
-  return absl::InvalidArgumentError("a linearizable keyspace always asks a majority; leave out r and w");
+// A keyspace has no N here, so any count passes that some cluster could serve.
+absl::Status CheckReplicas(const char* field, const std::optional<Replicas>& asked,
+                           const InMemory::Keyspace& keyspace) {
+  if (!asked || *asked == Replicas::Quorum()) return absl::OkStatus();
+  const bool named = *asked == Replicas::One() || *asked == Replicas::All();
+  const ReplicaCount count = {ReplicaCount::How::kCount, named ? 1 : asked->count()};
+  return keyspace.conflict == InMemory::Conflict::kLinearizable
+             ? rules::CheckMajority(count, keyspace.name)
+             : rules::CheckCount(field, count, keyspace.name, rules::kReplicasMax);
 }
 
 uint64_t VersionOf(const std::vector<Value>& siblings) {
@@ -132,8 +131,8 @@ template <typename Write>
 std::optional<AttemptResult> MemoryKeyspace::Judge(const Write& write, std::optional<uint64_t> if_version,
                                                    const Siblings& siblings, uint64_t now_ms,
                                                    Seen& replaced) const {
-  if (absl::Status status = CheckKeyLength(write.key); !status.ok()) return AttemptResult{.status = status};
-  if (absl::Status status = CheckReplicas(write.w, linearizable()); !status.ok())
+  if (absl::Status status = rules::CheckKey(write.key); !status.ok()) return AttemptResult{.status = status};
+  if (absl::Status status = CheckReplicas("w", write.w, settings_); !status.ok())
     return AttemptResult{.status = status};
   if ((if_version || write.not_after_ms != 0) && !linearizable())
     return Invalid("keyspace \"" + settings_.name + "\" knows no conditions");
@@ -166,13 +165,22 @@ uint64_t MemoryKeyspace::ExpiryOf(const PutRequest& put, const Siblings& sibling
   return ttl_ms == 0 ? put.else_expires_at_ms : now_ms + ttl_ms;
 }
 
+// As on nodes with the default limits.clock_drift_ms.
+uint64_t MemoryKeyspace::WritesBefore(uint64_t begun_ms) const {
+  constexpr uint64_t kDriftMs = 2000;
+  const auto later = last_put_at_.lower_bound(begun_ms - std::min(begun_ms, kDriftMs));
+  return later == last_put_at_.begin() ? 0 : std::prev(later)->second;
+}
+
 AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
   if (absl::Status status = CheckPut(put, now_ms); !status.ok()) return {.status = status};
   if ((put.delta || put.version_above != 0) && !linearizable())
     return Invalid("keyspace \"" + settings_.name + "\" knows no conditions and no add");
   Siblings siblings = Live(put.key, now_ms);
   // A retry replaces nothing that its first attempt may not have seen.
-  Seen replaced = {put.retry && settings_.conflict == InMemory::Conflict::kSiblings ? 0 : writes_};
+  Seen replaced = {put.retry && settings_.conflict == InMemory::Conflict::kSiblings
+                       ? WritesBefore(put.begun_ms)
+                       : writes_};
   if (auto refused = Judge(put, put.if_absent ? 0 : put.if_version, siblings, now_ms, replaced))
     return *std::move(refused);
   const absl::StatusOr<int64_t> sum = put.delta ? SumOf(put, siblings) : 0;
@@ -180,12 +188,9 @@ AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
 
   const uint64_t expires_at_ms = ExpiryOf(put, siblings, now_ms);
   std::erase_if(siblings, [&](const Value& value) { return replaced.Covers(value); });
-  if (siblings.size() >= kMostSiblings) {
-    return {
-        .status = absl::ResourceExhaustedError(
-            "the key has 32 siblings, the default of limits.siblings; read it and write with its context")};
-  }
+  if (absl::Status status = CheckRoomBeside(siblings, put.value); !status.ok()) return {.status = status};
   const uint64_t version = writes_ = std::max(writes_, put.version_above) + 1;
+  last_put_at_[now_ms] = version;
   const Seen seen = siblings.empty() ? Seen{version} : Seen{replaced.up_to, version};
   siblings.push_back({put.delta ? std::to_string(*sum) : put.value, absl::StrCat("memory:", version),
                       expires_at_ms, version});
@@ -198,8 +203,8 @@ AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
 }
 
 AttemptResult MemoryKeyspace::Answer(const GetRequest& get, uint64_t now_ms) {
-  if (absl::Status status = CheckKeyLength(get.key); !status.ok()) return {.status = status};
-  if (absl::Status status = CheckReplicas(get.r, linearizable()); !status.ok()) return {.status = status};
+  if (absl::Status status = rules::CheckKey(get.key); !status.ok()) return {.status = status};
+  if (absl::Status status = CheckReplicas("r", get.r, settings_); !status.ok()) return {.status = status};
   for (const std::string& context : get.contexts) {
     if (const auto seen = SeenBy(get.key, context); !seen.ok() && !linearizable())
       return {.status = seen.status()};
@@ -226,27 +231,17 @@ AttemptResult MemoryKeyspace::Answer(const DeleteRequest& del, uint64_t now_ms) 
 
 // The cursor is the place of the last row that was given.
 AttemptResult MemoryKeyspace::Answer(const ScanRequest& scan, uint64_t now_ms) {
-  if (scan.page_rows > kMostPageRows) return Invalid("limit must be 1 to 1000, or 0 for the server's choice");
   const ScanRequest::Range range = scan.range.value_or(ScanRequest::Range{});
   const std::string partition(partition_.PartitionOf(scan.prefix.empty() ? range.from : scan.prefix));
-  if (scan.range && !partition_)
-    return Invalid("keyspace \"" + settings_.name +
-                   "\" has no partitions; scan it, or make one with partition_until");
-  if (scan.range && partition.empty())
-    return Invalid("prefix, or else from, must name a partition of keyspace \"" + settings_.name + "\"");
-  if (scan.prefix.empty() && !range.to.empty() && !range.to.starts_with(partition))
-    return Invalid("to is not in the partition of from, and a range is of one partition");
-
+  absl::Status status = CheckReplicas("r", scan.r, settings_);
+  status.Update(rules::CheckScan({scan.range.has_value(), scan.prefix, range.from, range.to, scan.after_key,
+                                  scan.first_token, scan.last_token, scan.page_rows},
+                                 settings_.name, partition_));
+  if (!status.ok()) return {.status = status};
   const auto within_tokens = [&](const std::string& key) {
     const uint64_t token = partition_.TokenOf(key).value;
     return token >= scan.first_token && token <= scan.last_token;
   };
-  if (!partition.empty() &&
-      (!scan.after_key.empty() || scan.first_token != 0 || scan.last_token != UINT64_MAX))
-    return Invalid("prefix names a partition; leave out after_key and the tokens, or ask for a range");
-  if (scan.first_token > scan.last_token) return Invalid("first_token is above last_token");
-  if (!scan.after_key.empty() && !within_tokens(scan.after_key))
-    return Invalid("after_key does not lie between first_token and last_token");
 
   // The rows from `first` up to `last` hold all that is left to give, and perhaps more.
   auto first = scan.after_key.empty() ? rows_.begin() : rows_.upper_bound(PlaceOf(scan.after_key));
@@ -254,7 +249,7 @@ AttemptResult MemoryKeyspace::Answer(const ScanRequest& scan, uint64_t now_ms) {
   if (!partition.empty()) {
     const std::string token = PlaceOf(partition).substr(0, kTokenDigits);
     first = rows_.lower_bound(token + partition);
-    last = rows_.lower_bound(token + std::string(kLongestKey + 1, '\xff'));
+    last = rows_.lower_bound(token + std::string(rules::kKeyBytesMax + 1, '\xff'));
   }
   if (!scan.cursor.empty()) {
     if (scan.cursor.size() <= kTokenDigits || PlaceOf(scan.cursor.substr(kTokenDigits)) != scan.cursor ||
@@ -276,7 +271,8 @@ AttemptResult MemoryKeyspace::Answer(const ScanRequest& scan, uint64_t now_ms) {
       if (scan.keys_only) value.bytes.clear();
     }
     page.rows.push_back({key, std::move(row.values), std::move(row.context)});
-    if (page.rows.size() == (scan.page_rows == 0 ? kMostPageRows : scan.page_rows)) page.next_cursor = place;
+    if (page.rows.size() == (scan.page_rows == 0 ? rules::kPageRowsMax : scan.page_rows))
+      page.next_cursor = place;
   }
   return {.reply = std::move(page)};
 }

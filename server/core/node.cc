@@ -26,12 +26,12 @@ Node::Node(Config config, ActorClock clock)
       replica_(config.limits, headroom_, std::move(clock), config.filling),
       clock_{.drift_ms = config.limits.drift_ms},
       acceptor_(replica_, config.voter),
-      coordinator_(config_.limits, replica_, acceptor_, clock_, config.first_op),
+      coordinator_(config_.limits, replica_, acceptor_, clock_, restarts_, config.first_op),
       exchange_(replica_, config.first_op),
       vetter_(replica_, config.first_op),
       handoff_(replica_, headroom_, config.first_op),
       stable_cut_(config.cuts, config.limits.drift_ms, config.first_op,
-                  {replica_, coordinator_, exchange_, handoff_, clock_}),
+                  {replica_, coordinator_, exchange_, handoff_, clock_, restarts_}),
       collector_(replica_, config.first_op),
       dropper_(replica_, exchange_, config.first_op),
       taking_(headroom_, config.moves.control.bytes_per_second),
@@ -79,6 +79,11 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                    if (replica_.health().ok()) coordinator_.ClockAdvanced(turn);
                  },
                  [&](FullPartitions& full) { coordinator_.SetFull(std::move(full)); },
+                 [&](NewLimits& next) {
+                   coordinator_.SetLimits(next.limits);
+                   replica_.SetLimits(next.limits);
+                 },
+                 [&](AnnounceStop&) { StepAnnounceStop(turn); },
                  [&](Drain&) {
                    draining_ = true;
                    coordinator_.Drain(turn);
@@ -127,18 +132,6 @@ void Node::NoticeReplies(const Turn& turn, size_t first) {
   }
 }
 
-void Node::StepPeerDown(const Turn& turn, NodeId node) {
-  if (node == config_.self || up_.erase(node) == 0) return;
-  stable_cut_.PeerLost(node);
-  coordinator_.PeerLost(turn, node);
-  exchange_.PeerLost(turn, node);
-  handoff_.PeerLost(node);
-  dropper_.PeerLost(node);
-  for (Streams* const streams : {&moved_, &refilled_}) streams->PeerLost(node);
-  waiting_pages_.PeerLost(node);
-  catch_up_.PeerLost(node);
-}
-
 void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   std::vector<FromPeer> prepares = acceptor_.Committed(turn, batch);
   if (batch.cuts) stable_cut_.Committed(*batch.cuts, batch.status.ok());
@@ -165,7 +158,7 @@ void Node::NoticeMoved(const Turn& turn) {
 }
 
 absl::Status Node::ServesClients() const {
-  if (draining_) return absl::UnavailableError("this node is shutting down");
+  if (draining_) return ShutsDown();
   if (confirmed()) return absl::OkStatus();
   if (older_copy_)
     return absl::UnavailableError(
@@ -264,6 +257,7 @@ void Node::Tick(Now now, Outbox& out) {
   coordinator_.Tick(turn);
   NoticeReplies(turn, replies);
   headroom_.Tick(now.steady, calls_in_flight() > 0);
+  ReleasePeers(turn);
   if (draining_) return;
   if (older_copy_) {  // it repairs nothing any more, but whoever waits for a repair still gets an answer
     exchange_.EndWaits(turn);
@@ -283,8 +277,8 @@ void Node::Tick(Now now, Outbox& out) {
 }
 
 std::optional<Micros> Node::next_deadline() const {
-  if (draining_ || older_copy_) return coordinator_.next_deadline();
-  std::optional<Micros> next = coordinator_.next_deadline();
+  std::optional<Micros> next = Earlier(coordinator_.next_deadline(), restarts_.next_deadline());
+  if (draining_ || older_copy_) return next;
   ForEachJob(*this, [&](const auto& job) { next = Earlier(next, job.next_deadline()); });
   return waiting_pages_.empty() ? next : Earlier(next, giving_.next_at());
 }
@@ -376,6 +370,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   }
   if (!has_peers) unheard_ = unchecked_ = false;
   if (others) adopted_before_ = coordinator_.next_op();
+  if (first && config_.restarted && has_peers) restarts_.Started(turn);
   if (first) replica_.Begin(turn);
   if (first) exchange_.Wake(turn);
   if (others) {

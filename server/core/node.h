@@ -67,6 +67,7 @@ class Node {
   uint64_t peer_messages_refused() const {
     return replica_.stores_refused() + coordinator_.forwards_refused();
   }
+  const Restarts& restarts() const { return restarts_; }
   const Replica& replica() const { return replica_; }
   const Exchange& exchange() const { return exchange_; }
   const Handoff& handoff() const { return handoff_; }
@@ -107,6 +108,8 @@ class Node {
   Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
   bool Hears(const Turn& turn, const FromPeer& input);
   void StepPeerDown(const Turn& turn, NodeId node);
+  void StepAnnounceStop(const Turn& turn);
+  void ReleasePeers(const Turn& turn);
   void StepFromPeer(const Turn& turn, FromPeer&& input);
   void StepConfirmations(const Turn& turn, const Confirmations& stored);
   void StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply);
@@ -132,6 +135,7 @@ class Node {
   Replica replica_;
   AgreedClock clock_;
   RegisterAcceptor acceptor_;
+  Restarts restarts_;
   Coordinator coordinator_;
   Exchange exchange_;
   Vetter vetter_;

@@ -1,9 +1,11 @@
 // A Node: which part a message of a peer is for, and whether both work by the same layouts.
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <variant>
 
 #include "server/core/base/overloaded.h"
+#include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/node.h"
 #include "storage/format/row_key.h"
 
@@ -35,91 +37,123 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
   const NodeId from = input.from;
   const OpId op = input.message.op;
   if (!Hears(turn, input) || WorksByOther(turn, input)) return;
-  std::visit(
-      Overloaded{
-          [&](peer::Forward& forward) {
-            if (input.arrived == Micros{}) input.arrived = turn.now.steady;
-            const Micros deadline = input.arrived + forward.timeout;
-            const Origin origin = Origin::OfPeer(input, forward.call);
-            if (draining_)
-              return coordinator_.Refuse(turn, origin, absl::UnavailableError("this node is shutting down"));
-            // Its caller has gone on, and a delete would now meet what was written since.
-            if (turn.now.steady > deadline)
-              return coordinator_.Refuse(
-                  turn, origin,
-                  absl::UnavailableError("the call was not begun in time; nothing was changed"));
-            // Its keyspace may be new, or have new settings. That layout is on its way to us.
-            if (input.layout.epoch > epoch && ahead_.size() < kAheadMax)
-              return ahead_.push_back(std::move(input));
-            coordinator_.Begin(turn, origin, std::move(forward.call), deadline);
-          },
-          [&](peer::ForwardReply& reply) {
-            coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
-          },
-          [&](peer::StoreRow& store) {
-            RowKeyParts parts;
-            const bool unknown =
-                ParseRowKey(store.row_key, parts) && layouts_.view->Keyspace(parts.keyspace) == nullptr;
-            // The sender knows a layout with this keyspace: it is on its way to us.
-            if (unknown && input.layout.epoch > epoch && ahead_.size() < kAheadMax) {
-              ahead_.push_back(std::move(input));
-            } else {
-              replica_.StoreRow(turn, std::move(input));
-            }
-          },
-          [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
-          [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
-          [&](peer::FetchReply& reply) {
-            if (KindOf(op) == OpKind::kExchange) return vetter_.FetchReply(turn, from, op, std::move(reply));
-            coordinator_.FetchReply(turn, from, op, std::move(reply));
-          },
-          [&](peer::FetchPage& page) {
-            if (page.move) {
-              waiting_pages_.Add(std::move(input));
-              return GivePages(turn);
-            }
-            if (!acceptor_.Shows(turn, page))
-              return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
-            // The acceptor needs to know when the read began, and this node's own messages carry no time.
-            if (page.tells_contested && input.arrived == Micros{}) input.arrived = turn.now.steady;
-            replica_.FetchPage(turn, std::move(input));
-          },
-          [&](peer::FetchPageReply& reply) {
-            if (KindOf(op) != OpKind::kMovement)
-              return coordinator_.FetchPageReply(turn, from, op, std::move(reply));
-            for (Streams* const streams : {&moved_, &refilled_}) streams->PageReply(turn, from, op, reply);
-          },
-          [&](peer::CompareSums& asked) {
-            turn.out.sum_reads.push_back(
-                {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
-          },
-          [&](peer::CompareSumsReply& reply) { exchange_.SumsReply(turn, from, op, reply); },
-          [&](peer::CompareRows& asked) {
-            // What is wanted of it would be more to write.
-            if (replica_.disk_is_behind()) {
-              return turn.Send(from, op,
-                               peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
-            }
-            const peer::FetchPage page = {.after = asked.after,
-                                          .end = asked.end,
-                                          .rows_max = ScanCall::kRowsMax,
-                                          .bytes_max = peer::FetchPage::kBytesMax,
-                                          .newer_than = asked.newer_than};
-            replica_.ReadPage(turn,
-                              {from, op, PageRequest::Use::kCompare, page, std::move(asked), input.arrived});
-          },
-          [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
-          [&](peer::CutState& state) {
-            stable_cut_.Receive(turn, from, input.layout.fence, op, state);
-            catch_up_.HeardOfEpoch(from, input.layout.epoch);
-          },
-          [&](peer::Propose&) { acceptor_.Answer(turn, std::move(input)); },
-          [&](peer::Vote& vote) {
-            coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
-          },
-          [&](peer::Reach& said) { catch_up_.Receive(turn, from, input.layout.epoch, said); },
-      },
-      input.message.body);
+  std::visit(Overloaded{
+                 [&](peer::Forward& forward) {
+                   if (input.arrived == Micros{}) input.arrived = turn.now.steady;
+                   const Micros deadline = input.arrived + forward.timeout;
+                   const Origin origin = Origin::OfPeer(input, forward.call);
+                   if (draining_) return coordinator_.Refuse(turn, origin, ShutsDown());
+                   // Its caller has gone on, and a delete would now meet what was written since.
+                   if (turn.now.steady > deadline)
+                     return coordinator_.Refuse(
+                         turn, origin,
+                         absl::UnavailableError("the call was not begun in time; nothing was changed"));
+                   // Its keyspace may be new, or have new settings. That layout is on its way to us.
+                   if (input.layout.epoch > epoch && ahead_.size() < kAheadMax)
+                     return ahead_.push_back(std::move(input));
+                   coordinator_.Begin(turn, origin, std::move(forward.call), deadline);
+                 },
+                 [&](peer::ForwardReply& reply) {
+                   coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
+                 },
+                 [&](peer::StoreRow& store) {
+                   RowKeyParts parts;
+                   const bool unknown = ParseRowKey(store.row_key, parts) &&
+                                        layouts_.view->Keyspace(parts.keyspace) == nullptr;
+                   // The sender knows a layout with this keyspace: it is on its way to us.
+                   if (unknown && input.layout.epoch > epoch && ahead_.size() < kAheadMax) {
+                     ahead_.push_back(std::move(input));
+                   } else {
+                     replica_.StoreRow(turn, std::move(input));
+                   }
+                 },
+                 [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
+                 [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
+                 [&](peer::FetchReply& reply) {
+                   if (KindOf(op) == OpKind::kExchange)
+                     return vetter_.FetchReply(turn, from, op, std::move(reply));
+                   coordinator_.FetchReply(turn, from, op, std::move(reply));
+                 },
+                 [&](peer::FetchPage& page) {
+                   if (page.move) {
+                     waiting_pages_.Add(std::move(input));
+                     return GivePages(turn);
+                   }
+                   if (!acceptor_.Shows(turn, page))
+                     return turn.Send(from, op, peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
+                   // The acceptor needs to know when the read began, and this node's own messages carry no
+                   // time.
+                   if (page.tells_contested && input.arrived == Micros{}) input.arrived = turn.now.steady;
+                   replica_.FetchPage(turn, std::move(input));
+                 },
+                 [&](peer::FetchPageReply& reply) {
+                   if (KindOf(op) != OpKind::kMovement)
+                     return coordinator_.FetchPageReply(turn, from, op, std::move(reply));
+                   for (Streams* const streams : {&moved_, &refilled_})
+                     streams->PageReply(turn, from, op, reply);
+                 },
+                 [&](peer::CompareSums& asked) {
+                   turn.out.sum_reads.push_back(
+                       {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
+                 },
+                 [&](peer::CompareSumsReply& reply) { exchange_.SumsReply(turn, from, op, reply); },
+                 [&](peer::CompareRows& asked) {
+                   // What is wanted of it would be more to write.
+                   if (replica_.disk_is_behind()) {
+                     return turn.Send(from, op,
+                                      peer::CompareRowsReply{.code = absl::StatusCode::kResourceExhausted});
+                   }
+                   const peer::FetchPage page = {.after = asked.after,
+                                                 .end = asked.end,
+                                                 .rows_max = ScanCall::kRowsMax,
+                                                 .bytes_max = peer::FetchPage::kBytesMax,
+                                                 .newer_than = asked.newer_than};
+                   replica_.ReadPage(
+                       turn, {from, op, PageRequest::Use::kCompare, page, std::move(asked), input.arrived});
+                 },
+                 [&](peer::CompareRowsReply& reply) { exchange_.RowsReply(turn, from, op, reply); },
+                 [&](peer::CutState& state) {
+                   restarts_.Heard(turn, from, op, state, coordinator_.next_op(), up_);
+                   stable_cut_.Receive(turn, from, input.layout.fence, op, state);
+                   catch_up_.HeardOfEpoch(from, input.layout.epoch);
+                 },
+                 [&](peer::Propose&) { acceptor_.Answer(turn, std::move(input)); },
+                 [&](peer::Vote& vote) {
+                   coordinator_.proposer().Answered(turn, from, input.layout.fence, op, std::move(vote));
+                 },
+                 [&](peer::Reach& said) { catch_up_.Receive(turn, from, input.layout.epoch, said); },
+             },
+             input.message.body);
+}
+
+void Node::StepPeerDown(const Turn& turn, NodeId node) {
+  if (node == config_.self) return;
+  const bool was_stopping = restarts_.PeerLost(node);
+  if (up_.erase(node) == 0 && !was_stopping) return;
+  stable_cut_.PeerLost(node);
+  coordinator_.PeerLost(turn, node);
+  exchange_.PeerLost(turn, node);
+  handoff_.PeerLost(node);
+  dropper_.PeerLost(node);
+  for (Streams* const streams : {&moved_, &refilled_}) streams->PeerLost(node);
+  waiting_pages_.PeerLost(node);
+  catch_up_.PeerLost(node);
+}
+
+// An older copy speaks to nobody.
+void Node::StepAnnounceStop(const Turn& turn) {
+  if (older_copy_ || layouts_.view == nullptr || restarts_.stopping()) return;
+  restarts_.Stop(turn);
+  for (const NodeId node : std::set(up_.begin(), up_.end())) {
+    if (node != turn.self) stable_cut_.PeerUp(turn, node);
+  }
+}
+
+void Node::ReleasePeers(const Turn& turn) {
+  const auto any_before = [this](OpId op) { return coordinator_.AnyBefore(op); };
+  for (const NodeId node : restarts_.Tick(turn.now.steady, any_before)) {
+    if (!older_copy_) stable_cut_.PeerUp(turn, node);
+  }
 }
 
 // The layouts may have changed while a request waited.

@@ -6,54 +6,87 @@
 #include <fstream>
 #include <sched.h>
 #include <sys/resource.h>
+#include <sys/sysinfo.h>
 
 namespace gyre {
 namespace {
 
 constexpr uint64_t kMebibyte = 1 << 20;
 
-// The lowest number in the files `name` of `group` and the groups above it. A container often sees only the
-// topmost, which is then its own.
-uint64_t LowestLimit(const std::string& mount, std::filesystem::path group, const char* name) {
-  uint64_t lowest = UINT64_MAX;
-  for (;; group = group.parent_path()) {
-    uint64_t limit = 0;
-    if (std::ifstream(mount + group.string() + "/" + name) >> limit)
-      lowest = std::min(lowest, limit);  // or "max"
-    if (!group.has_relative_path()) return lowest;
+constexpr int64_t kNoLimit = int64_t{1} << 62;  // version 1 writes about 2^63 for none
+
+void Lower(std::optional<uint64_t>& limit, int64_t to) {
+  if (to > 0 && to < kNoLimit) limit = std::min<uint64_t>(limit.value_or(to), to);
+}
+
+// A file that is missing, or says "max" or -1, sets no limit.
+void ReadGroup(const std::string& directory, GroupLimits& limits) {
+  for (const char* const name : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
+    if (int64_t bytes = 0; std::ifstream(directory + name) >> bytes) Lower(limits.memory_bytes, bytes);
   }
+  int64_t quota = 0;
+  int64_t period = 0;
+  if (!(std::ifstream(directory + "/cpu.max") >> quota >> period)) {
+    std::ifstream(directory + "/cpu.cfs_quota_us") >> quota;
+    std::ifstream(directory + "/cpu.cfs_period_us") >> period;
+  }
+  if (quota > 0 && period > 0) Lower(limits.cores, (quota - 1) / period + 1);
+}
+
+// Some containers show their own memory in /proc/meminfo, and systemd can hide that file.
+uint64_t MemoryOfMachine() {
+  std::string name;
+  uint64_t kibibytes = 0;
+  if (std::ifstream("/proc/meminfo") >> name >> kibibytes && name == "MemTotal:") return kibibytes << 10;
+  struct sysinfo info = {};
+  return sysinfo(&info) == 0 ? uint64_t{info.totalram} * info.mem_unit : 0;
 }
 
 }  // namespace
 
-uint64_t MemoryAllowed(const std::string& root) {
-  uint64_t allowed = UINT64_MAX;
-  std::string name;
-  uint64_t kibibytes = 0;
-  if (std::ifstream(root + "/proc/meminfo") >> name >> kibibytes && name == "MemTotal:")
-    allowed = kibibytes << 10;
+GroupLimits ReadGroupLimits(const std::string& root) {
+  GroupLimits limits;
   std::ifstream groups(root + "/proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {  // NUMBER:CONTROLLERS:PATH
     const size_t first = line.find(':');
     const size_t second = line.find(':', first + 1);
     if (second == std::string::npos) continue;
-    const std::string controllers = line.substr(first + 1, second - first - 1);
-    const std::string group = line.substr(second + 1);
-    if (controllers.empty())
-      allowed = std::min(allowed, LowestLimit(root + "/sys/fs/cgroup", group, "memory.max"));
-    if (controllers == "memory")
-      allowed =
-          std::min(allowed, LowestLimit(root + "/sys/fs/cgroup/memory", group, "memory.limit_in_bytes"));
+    const std::string mount = root + "/sys/fs/cgroup/" + line.substr(first + 1, second - first - 1);
+    std::error_code error;
+    if (std::filesystem::is_empty(mount, error) || error) continue;
+    limits.readable = true;
+    // A container often sees only the topmost group, which is then its own.
+    for (std::filesystem::path group = line.substr(second + 1);; group = group.parent_path()) {
+      ReadGroup(mount + group.string(), limits);
+      if (!group.has_relative_path()) break;
+    }
   }
-  return allowed == UINT64_MAX ? 0 : allowed;
+  return limits;
 }
 
 Machine LookAtMachine(const std::string& data_dir) {
-  Machine machine = {.memory_bytes = MemoryAllowed()};
-  if (cpu_set_t cores{}; sched_getaffinity(0, sizeof cores, &cores) == 0) machine.cores = CPU_COUNT(&cores);
+  Machine machine;
+  GroupLimits limits = ReadGroupLimits();
+  Lower(limits.memory_bytes, static_cast<int64_t>(MemoryOfMachine()));
+  if (cpu_set_t cores{}; sched_getaffinity(0, sizeof cores, &cores) == 0)
+    Lower(limits.cores, CPU_COUNT(&cores));
+  machine.memory_bytes = limits.memory_bytes.value_or(0);
+  machine.cores = static_cast<int>(limits.cores.value_or(0));
   if (rlimit files{}; getrlimit(RLIMIT_NOFILE, &files) == 0) machine.open_files = files.rlim_cur;
   std::error_code error;
   if (const auto space = std::filesystem::space(data_dir, error); !error) machine.disk_bytes = space.capacity;
+
+  const auto need = [&](bool known, const char* what) {
+    if (!known) machine.unknown.push_back(std::string("this node cannot learn ") + what);
+  };
+  need(limits.readable,
+       "the limits of its control group, and goes by the whole machine. If it may use less, set "
+       "storage.memory in bytes");
+  need(machine.memory_bytes != 0,
+       "how much memory it has, so any share comes to 16 MiB. Set storage.memory in bytes");
+  need(machine.cores != 0, "how many processors it has, and compacts with one thread");
+  need(machine.open_files != 0, "how many files it may open");
+  need(machine.disk_bytes != 0, "the size of its disk. Set limits.hint_bytes in bytes");
   return machine;
 }
 

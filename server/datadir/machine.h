@@ -3,7 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "storage/rocks/rocks_engine.h"
 
@@ -12,14 +14,21 @@ namespace gyre {
 // 0: not known.
 struct Machine {
   uint64_t memory_bytes = 0;  // of the machine, or the lowest limit of this process's control groups
-  int cores = 0;              // on which this process may run
+  int cores = 0;              // on which this process may run, or its quota, rounded up
   uint64_t open_files = 0;    // that this process may have
   uint64_t disk_bytes = 0;    // of the file system
+  std::vector<std::string> unknown = {};  // a sentence for each fact that could not be learnt
 };
 Machine LookAtMachine(const std::string& data_dir);
 
-// Reads /proc and /sys/fs/cgroup, of either version, below the directory `root`. 0: neither tells.
-uint64_t MemoryAllowed(const std::string& root = "");
+// The lowest limits of this process's control groups and of those above them. nullopt: there is none.
+struct GroupLimits {
+  bool readable = false;
+  std::optional<uint64_t> memory_bytes = {};  // at which it is killed, or throttled
+  std::optional<uint64_t> cores = {};
+};
+// Reads /proc/self/cgroup and /sys/fs/cgroup, of either version, below the directory `root`.
+GroupLimits ReadGroupLimits(const std::string& root = "");
 
 // The least that a share of the machine's memory comes to.
 inline constexpr uint64_t kStoreMemoryMin = 16 << 20;

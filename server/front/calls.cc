@@ -23,14 +23,14 @@ void Calls::Remove(uint64_t number) {
   waiters_.erase(it);
 }
 
-void Calls::GiveUpStalled() {
+void Calls::TellAll(void (Waiter::*news)()) {
   std::vector<std::shared_ptr<Waiter>> waiters;
   {
     absl::MutexLock lock(&mutex_);
     waiters.reserve(waiters_.size());
     for (const auto& [number, waiter] : waiters_) waiters.push_back(waiter);
   }
-  for (const std::shared_ptr<Waiter>& waiter : waiters) waiter->GiveUpStalled();
+  for (const std::shared_ptr<Waiter>& waiter : waiters) (*waiter.*news)();
 }
 
 void Calls::Answer(std::vector<Outbox::Reply> replies) {

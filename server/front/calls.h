@@ -21,6 +21,8 @@ class Waiter {
   virtual void Answered(std::vector<Outbox::Reply> replies) = 0;
   // Some times a second while memory is short: who holds replies that nobody takes lets go of them.
   virtual void GiveUpStalled() {}
+  // The node has reached another stage of its stop: see Front::stage.
+  virtual void StageChanged() {}
 };
 
 class Calls {
@@ -35,7 +37,7 @@ class Calls {
   static Ticket TicketFor(uint64_t waiter, uint32_t place) { return {waiter << kPlaceBits | place}; }
   static uint32_t PlaceOf(Ticket ticket) { return static_cast<uint32_t>(ticket.value); }
 
-  void GiveUpStalled();
+  void TellAll(void (Waiter::*news)());
   // Hands each reply to the one who waits for it.
   void Answer(std::vector<Outbox::Reply> replies);
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/core/base/overloaded.h"
+#include "server/core/coordinator/coordinator_ops.h"
 
 namespace gyre {
 namespace {
@@ -75,7 +76,7 @@ absl::Status Front::Check(const Caller& caller, const Call& call) {
       return status;
     }
   }
-  return CheckMembersKnow(state_, call);
+  return stage() >= Stage::kRefusing ? ShutsDown() : CheckMembersKnow(state_, call);
 }
 
 void Front::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {
@@ -114,7 +115,12 @@ void Front::Submit(const Caller& caller, std::vector<Request> requests, Expect e
 
 void Front::Tick() {
   admission_.Tick();
-  if (admission_.tight()) calls_.GiveUpStalled();
+  if (admission_.tight()) calls_.TellAll(&Waiter::GiveUpStalled);
+}
+
+void Front::Reach(Stage stage) {
+  stage_ = stage;
+  calls_.TellAll(&Waiter::StageChanged);
 }
 
 }  // namespace gyre

@@ -3,6 +3,7 @@
 
 #include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -51,6 +52,17 @@ class Front {
   // Refuses calls that have waited too long for memory. To be called some times a second.
   void Tick();
 
+  // How far the node's stop has got.
+  enum class Stage : uint8_t {
+    kServing,
+    kStopping,  // clients are told to go elsewhere, but still served
+    kRefusing,  // new calls get UNAVAILABLE, and have no effect
+    kClosed,    // sessions take no more calls, and end when they have answered the rest
+  };
+  Stage stage() const { return stage_; }
+  // Tells the waiters. REQUIRES: no waiter's lock is held.
+  void Reach(Stage stage);
+
  private:
   absl::Status Check(const Caller& caller, const Call& call);
 
@@ -59,6 +71,7 @@ class Front {
   Admission& admission_;
   Calls& calls_;
   RpcCounters& counters_;
+  std::atomic<Stage> stage_ = Stage::kServing;
 };
 
 }  // namespace gyre

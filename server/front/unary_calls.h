@@ -36,12 +36,9 @@ class UnaryCalls : public Waiter {
       left.swap(waiting_);
     }
     for (auto& [place, waiting] : left) {
-      waiting.done(
-          {.status = waiting.is_write ? OutcomeUnknown("this node is shutting down") : ShuttingDown()});
+      waiting.done({.status = waiting.is_write ? OutcomeUnknown("this node is shutting down") : ShutsDown()});
     }
   }
-
-  static absl::Status ShuttingDown() { return absl::UnavailableError("this node is shutting down"); }
 
   void Answered(std::vector<Outbox::Reply> replies) override {
     for (Outbox::Reply& reply : replies) {

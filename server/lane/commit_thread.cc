@@ -32,7 +32,7 @@ CommitThread::CommitThread(Store& store, Options options, Inbox<Input>& lane)
     : store_(store),
       options_(std::move(options)),
       lane_(lane),
-      readers_(store, clock_, lane),
+      readers_(store, clock_, lane, options_.cores),
       save_at_(absl::Now() + kSaveEvery),
       watch_at_(absl::Now()),
       thread_([this] { Loop(); }) {}
@@ -229,15 +229,14 @@ bool CommitThread::IsOverloaded(absl::Time now) {
 }
 
 void CommitThread::SetHealth(StoreHealth health) {
-  const absl::Status before = this->health();
+  const absl::MutexLock lock(&health_mutex_);  // so that the lane hears of changes in their order
+  const bool was_ok = std::exchange(health_, health.status).ok();
   const bool hints_yielded = std::exchange(hints_yield_, health.hints_yield);
-  if (before.ok() && health.status.ok() && hints_yielded == health.hints_yield) return;
-  {
-    const absl::MutexLock lock(&health_mutex_);
-    health_ = health.status;
-  }
-  if (options_.turned && before.ok() != health.status.ok()) options_.turned(health.status);
+  if (was_ok && health.status.ok() && hints_yielded == health.hints_yield) return;
+  if (options_.turned && was_ok != health.status.ok()) options_.turned(health.status);
   lane_.Push(std::move(health));
 }
+
+void CommitThread::Stalls(absl::Status why) { SetHealth({std::move(why)}); }
 
 }  // namespace gyre

@@ -39,6 +39,7 @@ class CommitThread : public Disk {
     // Is told when the disk begins to refuse writes, and with OK when it takes them again.
     std::function<void(const absl::Status&)> turned = {};
     std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
+    size_t cores = 2;  // that this process may use
   };
   // Answers go to `lane`, which must outlive this.
   CommitThread(Store& store, Options options, Inbox<Input>& lane);
@@ -66,6 +67,10 @@ class CommitThread : public Disk {
   bool StartCompaction();
   absl::StatusOr<bool> CompactionEnded() { return store_.engine().CompactionEnded(); }
   uint64_t store_bytes() const { return store_.engine().EstimateSize().bytes; }
+
+  // This object's thread waits for the disk, so it cannot say that itself. The lane refuses writes with `why`
+  // until the thread runs again. Any thread.
+  void Stalls(absl::Status why);
 
   // Ends after what was pushed before. Idempotent.
   void Stop();
@@ -133,9 +138,9 @@ class CommitThread : public Disk {
   absl::Time watch_at_;
   absl::Time written_at_;  // when rows last were
   uint64_t bytes_since_watch_ = 0;
-  bool hints_yield_ = false;  // as last told to the lane
-  bool failed_ = false;       // a batch has, and the engine has not resumed since
-  double pressure_ = 0;       // as in Engine::Backlog
+  bool hints_yield_ ABSL_GUARDED_BY(health_mutex_) = false;  // as last told to the lane
+  bool failed_ = false;  // a batch has, and the engine has not resumed since
+  double pressure_ = 0;  // as in Engine::Backlog
   absl::Time pressure_due_;
   std::optional<absl::Time> overloaded_since_;
   struct {

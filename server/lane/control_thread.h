@@ -46,9 +46,14 @@ class ControlThread {
   ControlThread(Membership membership, Clock& clock, CommitThread& disk, ClusterState& state, Hooks hooks);
   ~ControlThread() { Stop(); }
 
-  void Receive(control::Message message) { inbox_.Push(std::move(message)); }
+  // Both are dropped while many wait, as they do when the disk stalls. Peers say everything again.
+  void Receive(control::Message message) {
+    if (inbox_.size() < kWaitingMax) inbox_.Push(std::move(message));
+  }
   // This peer knows more of the layouts: it is asked at once.
-  void WantLayout(NodeId from) { inbox_.Push(LayoutWantedFrom{from}); }
+  void WantLayout(NodeId from) {
+    if (inbox_.size() < kWaitingMax) inbox_.Push(LayoutWantedFrom{from});
+  }
 
   // Asks for a change of the layout; `done` is called once, on the control thread: the view that has it, or
   // why not. A change of a keyspace is told as LayoutChange::until_known says.
@@ -62,6 +67,8 @@ class ControlThread {
   static absl::StatusOr<std::map<std::string, std::string>> Load(Engine& engine);
 
  private:
+  static constexpr size_t kWaitingMax = 2048;
+
   struct LayoutWantedFrom {
     NodeId peer;
   };

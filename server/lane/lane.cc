@@ -232,6 +232,8 @@ void Lane::Publish(Now now) {
   for (const auto& [node, delivered] : node_.replica().hints_delivered()) hints[node].delivered = delivered;
   numbers_.hints_held = held;
   numbers_.confirmed = node_.confirmed();
+  numbers_.released = node_.restarts().stopping() && node_.restarts().released();
+  numbers_.stopping_peers = node_.restarts().stopping_peers();
   numbers_.abstains = node_.catch_up().abstains();
   numbers_.closed = node_.catch_up().closed();
   numbers_.awaited_rebuilds = node_.awaited_rebuilds();

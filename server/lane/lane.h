@@ -47,7 +47,7 @@ class Lane {
   // Nothing is under way: no call, no read, no commit.
   bool idle() const {
     return node_.calls_in_flight() == 0 && rows_.empty() && rows_on_disk_ == 0 && !committing_ &&
-           waiting_.empty();
+           waiting_.empty() && node_.restarts().released();
   }
   const Node& node() const { return node_; }
 

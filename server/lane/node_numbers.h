@@ -51,7 +51,9 @@ struct NodeNumbers {
   LaneSteps steps = {};
   bool confirmed = false;  // it has heard that this node belongs, and takes calls
   bool filling = false;
-  bool dropping = false;  // rows that the layout gives to this node no more
+  bool dropping = false;                    // rows that the layout gives to this node no more
+  bool released = false;                    // this node stops, and its peers need it no more
+  std::vector<NodeId> stopping_peers = {};  // sorted; nearly always empty
   uint64_t calls_in_flight = 0;
   uint64_t peer_messages_refused = 0;  // well-formed nonsense
 

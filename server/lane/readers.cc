@@ -23,8 +23,8 @@ int64_t SleepsOfThisThread() {
 
 }  // namespace
 
-Readers::Readers(Store& store, Clock& clock, Inbox<Input>& lane)
-    : store_(store), clock_(clock), lane_(lane), cores_(std::max(2U, std::thread::hardware_concurrency())) {
+Readers::Readers(Store& store, Clock& clock, Inbox<Input>& lane, size_t cores)
+    : store_(store), clock_(clock), lane_(lane), cores_(std::max<size_t>(2, cores)) {
   for (size_t i = 0; i < kRowThreads; ++i) threads_.emplace_back([this] { RowLoop(); });
   for (size_t i = 0; i < kPageThreads; ++i) threads_.emplace_back([this] { PageLoop(); });
 }

@@ -41,7 +41,7 @@ class Readers {
   static constexpr Micros kWaitMax = Seconds(1);
 
   // All three must outlive this. Answers go to `lane`.
-  Readers(Store& store, Clock& clock, Inbox<Input>& lane);
+  Readers(Store& store, Clock& clock, Inbox<Input>& lane, size_t cores = 2);
   ~Readers() { Stop(); }
 
   // As in Disk.

@@ -5,10 +5,11 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 #include <string>
 #include <utility>
+
+#include "proto/queued_log.h"
 
 namespace gyre {
 namespace {
@@ -76,7 +77,13 @@ class FieldsFlag : public spdlog::custom_flag_formatter {
 }  // namespace
 
 void SetUpLog(LogLevel level, LogFormat format) {
-  auto logger = std::make_shared<spdlog::logger>("gyred", std::make_shared<spdlog::sinks::stderr_sink_mt>());
+  spdlog::set_default_logger(std::make_shared<spdlog::logger>("gyred", QueuedLog::Get()));
+  gpr_set_log_function([](gpr_log_func_args* said) { spdlog::debug("gRPC: {}", said->message); });
+  ChangeLog(level, format);
+}
+
+void ChangeLog(LogLevel level, LogFormat format) {
+  spdlog::logger* const logger = spdlog::default_logger_raw();
   if (format == LogFormat::kJson) {
     logger->set_formatter(std::make_unique<JsonFormatter>());
   } else {
@@ -85,8 +92,6 @@ void SetUpLog(LogLevel level, LogFormat format) {
     logger->set_formatter(std::move(formatter));
   }
   logger->set_level(LevelOf(level));
-  spdlog::set_default_logger(std::move(logger));
-  gpr_set_log_function([](gpr_log_func_args* said) { spdlog::debug("gRPC: {}", said->message); });
 }
 
 void LogWarning(const std::string& sentence, const std::vector<LogField>& fields) {

@@ -17,6 +17,8 @@ namespace gyre {
 // itself is thread-safe. What gRPC has to say goes the same way, as debug: anybody who connects can make it
 // say something.
 void SetUpLog(LogLevel level, LogFormat format);
+// The same for a log that is in use. Any thread.
+void ChangeLog(LogLevel level, LogFormat format);
 
 // What a line says beside its sentence, for programs: name="value" behind the sentence, in JSON a member.
 // Names are letters and '_', and none of time, level and message.

@@ -15,7 +15,7 @@
 
 namespace gyre {
 
-// On a thread of its own: whoever reads our stderr may be slow, and a lane waits for nobody. At most
+// On a thread of its own: a lane that is slow already should not also format lines. At most
 // kLinesPerSecond lines of each kind (calls; a replica's parts in them) are written; how many were left out
 // is said once that is over. Every slow call is counted, in gyre_slow_requests_total.
 //

@@ -19,8 +19,6 @@ using std::chrono::milliseconds;
 
 // A drain takes about ten seconds. systemd and Kubernetes kill the process after 60, without saying why.
 constexpr std::chrono::seconds kCleanEndWithin{50};
-constexpr std::chrono::seconds kLastLineWithin{1};
-constexpr size_t kLinesWaitingMax = 100;
 
 // Empty when /proc cannot be read, as in a process that has no descriptor left.
 std::vector<ThreadActivity> ReadThreadActivity() {
@@ -57,13 +55,10 @@ std::string NoProgressOf(size_t thread, const Stall& stall) {
 Watchdog::Watchdog(milliseconds limit, std::function<bool()> go_on)
     : limit_(limit),
       go_on_(std::move(go_on)),
-      writing_([this] { WriteLines(); }),
+
       watching_([this] { Watch(); }) {}
 
 Watchdog::~Watchdog() {
-  // In this order, so that a log that blocks cannot keep the process from ending.
-  lines_.Close();
-  writing_.join();
   stop_.set_value();
   watching_.join();
 }
@@ -129,21 +124,22 @@ void Watchdog::Publish(const PerWatchedThread<Stall>& stalls) {
     before = std::exchange(stalls_, stalls);
   }
   for (size_t i = 0; i < stalls.size(); ++i) {
-    if (stalls[i].verdict == before[i].verdict || lines_.size() >= kLinesWaitingMax) continue;
+    if (stalls[i].verdict == before[i].verdict) continue;
     switch (stalls[i].verdict) {
       case Stall::Verdict::kFine:
-        lines_.Push({.text = fmt::format("the {} thread makes progress again", kWatchedThreads[i])});
+        spdlog::warn("the {} thread makes progress again", kWatchedThreads[i]);
         break;
       case Stall::Verdict::kWaitsForDisk:
-        lines_.Push({.text = NoProgressOf(i, stalls[i]) +
-                             ", and the store is busy or waits for its disk. A restart would not help, so "
-                             "/livez still answers 200. Check the disk"});
+        spdlog::warn(
+            "{}, and the store is busy or waits for its disk. A restart would not help, so "
+            "/livez still answers 200. Check the disk",
+            NoProgressOf(i, stalls[i]));
         break;
       case Stall::Verdict::kHangs:
-        lines_.Push({.error = true,
-                     .text = NoProgressOf(i, stalls[i]) +
-                             ", and the disk is not the cause: it hangs. /livez fails from now on. Restart "
-                             "this node if its service manager does not, and report this as a bug"});
+        spdlog::error(
+            "{}, and the disk is not the cause: it hangs. /livez fails from now on. Restart "
+            "this node if its service manager does not, and report this as a bug",
+            NoProgressOf(i, stalls[i]));
         break;
     }
   }
@@ -151,26 +147,12 @@ void Watchdog::Publish(const PerWatchedThread<Stall>& stalls) {
 
 // Without destructors, which would wait for the thread that hangs. For the store this is a kill -9.
 void Watchdog::EndProcess(const std::string& why) {
-  const auto written = std::make_shared<std::promise<void>>();
-  const std::future<void> done = written->get_future();
-  lines_.Push({.error = true,
-               .text = "this node ends without finishing its drain, because " + why +
-                       ". Its store stays whole, and the next start recovers as after a crash",
-               .written = written});
-  done.wait_for(kLastLineWithin);
+  spdlog::error(
+      "this node ends without finishing its drain, because {}. Its store stays whole, and the next start "
+      "recovers as after a crash",
+      why);
+  spdlog::default_logger()->flush();
   std::_Exit(1);
-}
-
-void Watchdog::WriteLines() {
-  NameThisThread("watchdog log");
-  for (bool open = true; open;) {
-    std::vector<Line> lines;
-    open = lines_.Drain(absl::InfiniteFuture(), lines);
-    for (const Line& line : lines) {
-      spdlog::log(line.error ? spdlog::level::err : spdlog::level::warn, "{}", line.text);
-      if (line.written != nullptr) line.written->set_value();
-    }
-  }
 }
 
 }  // namespace gyre

@@ -18,7 +18,6 @@
 #include <string>
 #include <thread>
 
-#include "server/lane/inbox.h"
 #include "server/lane/pulse.h"
 #include "server/observe/metrics.h"
 #include "server/observe/stall_detector.h"
@@ -43,22 +42,17 @@ class Watchdog {
 
   // UNAVAILABLE, naming the threads, while any hangs.
   absl::Status alive() const;
+  // For how long the commit thread has made no progress; 0 up to two seconds.
+  std::chrono::milliseconds commit_stall() const { return stalls()[1].time; }
 
   // `metrics` must not be read after this object is gone.
   void AddMetrics(Metrics& metrics) const;
 
  private:
-  struct Line {
-    bool error = false;
-    std::string text;
-    std::shared_ptr<std::promise<void>> written = nullptr;
-  };
-
   PerWatchedThread<Stall> stalls() const;
   void Watch();
   void Publish(const PerWatchedThread<Stall>& stalls);
-  [[noreturn]] void EndProcess(const std::string& why);
-  void WriteLines();
+  [[noreturn]] static void EndProcess(const std::string& why);
 
   const std::chrono::milliseconds limit_;
   const std::function<bool()> go_on_;
@@ -67,10 +61,7 @@ class Watchdog {
   std::atomic<bool> ending_ = false;
   mutable absl::Mutex mutex_;
   PerWatchedThread<Stall> stalls_ ABSL_GUARDED_BY(mutex_);
-  // The log may be on the disk that stalls, so the watching thread does not write to it itself.
-  Inbox<Line> lines_;
   std::promise<void> stop_;  // unlike Abseil's waits, that for a future ignores the time of day
-  std::thread writing_;
   std::thread watching_;
 };
 

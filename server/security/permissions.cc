@@ -84,6 +84,10 @@ bool Rights::May(Verb verb, std::string_view keyspace) const {
   return verbs != verbs_.end() && (verbs->second & bit) != 0;
 }
 
+bool Rights::MayUse(std::string_view keyspace) const {
+  return std::ranges::any_of(kVerbs, [&](const VerbName& each) { return May(each.verb, keyspace); });
+}
+
 void Rights::Add(uint8_t verbs, std::string_view keyspace) {
   (keyspace.ends_with(kAll) ? by_prefix_[std::string(WithoutStar(keyspace))]
                             : verbs_[std::string(keyspace)]) |= verbs;
@@ -113,6 +117,16 @@ absl::StatusOr<Permissions> Permissions::Parse(std::span<const std::string> text
 const Rights& Permissions::Of(std::string_view client) const {
   const auto rights = clients_.find(client);
   return rights == clients_.end() ? all_ : rights->second;
+}
+
+void CurrentPermissions::Set(Permissions permissions) {
+  const std::lock_guard lock(mutex_);
+  permissions_ = std::make_shared<const Permissions>(std::move(permissions));
+}
+
+std::shared_ptr<const Rights> CurrentPermissions::Of(std::string_view client) const {
+  const std::lock_guard lock(mutex_);
+  return {permissions_, &permissions_->Of(client)};
 }
 
 }  // namespace gyre

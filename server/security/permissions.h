@@ -9,6 +9,8 @@
 #include <absl/status/statusor.h>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <mutex>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,6 +26,7 @@ enum class Verb : uint8_t { kRead = 1, kWrite = 2, kDelete = 4, kScan = 8, kMana
 class Rights {
  public:
   bool May(Verb verb, std::string_view keyspace) const;
+  bool MayUse(std::string_view keyspace) const;  // with any verb
 
  private:
   friend class Permissions;
@@ -45,6 +48,17 @@ class Permissions {
  private:
   Rights all_;                                          // of whom no permission names
   std::map<std::string, Rights, std::less<>> clients_;  // with what all may
+};
+
+// The permissions in force, which a reload replaces. Thread-safe.
+class CurrentPermissions {
+ public:
+  void Set(Permissions permissions);
+  std::shared_ptr<const Rights> Of(std::string_view client) const;
+
+ private:
+  mutable std::mutex mutex_;
+  std::shared_ptr<const Permissions> permissions_ = std::make_shared<const Permissions>();
 };
 
 }  // namespace gyre

@@ -195,7 +195,7 @@ absl::StatusOr<Flags> ReadFlags(std::span<const std::string> arguments) {
   for (size_t i = 0; i < arguments.size(); ++i) {
     const std::string& argument = arguments[i];
     if (argument == "--help" || argument == "--version" || argument == "--print-config" ||
-        argument == "--print-identity") {
+        argument == "--print-identity" || argument == "--check-config") {
       if (flags.print != "--help") flags.print = argument;
       continue;
     }
@@ -346,9 +346,11 @@ std::string Help() {
       "usage: gyred [--config FILE]... [--SECTION.NAME=VALUE]...\n"
       "\n"
       "One node of a Gyre cluster. It serves until SIGTERM, then drains and exits 0.\n"
+      "SIGHUP makes it read its settings again.\n"
       "\n"
       "  --config FILE    read settings from a TOML file; given again, the later file wins\n"
       "  --print-config   print the effective settings and where each came from\n"
+      "  --check-config   exit 0 if the settings are right, else 2 and why not\n"
       "  --print-identity print this node's id, made now if it is new: its certificate names it\n"
       "  --version        print the version\n"
       "  --help           print this\n"
@@ -393,7 +395,9 @@ absl::StatusOr<Invocation> ReadConfig(std::span<const std::string> arguments,
   if (auto status = CheckTogether(given, invocation.config); !status.ok()) return status;
   StoreAll(given, invocation.config);  // again: what is advertised is settled now
   invocation.warnings = WarningsOf(given, invocation.config);
-  if (!flags->print.empty()) invocation.text = PrintConfig(given);
+  for (const auto& [name, value] : given) invocation.texts.emplace(name, value.text);
+  invocation.files = flags->files;
+  if (flags->print == "--print-config") invocation.text = PrintConfig(given);
   return invocation;
 }
 

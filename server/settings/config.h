@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -91,6 +92,8 @@ struct Invocation {
   std::string text;  // for kPrint: goes to stdout as it is, then exit 0
   // Sentences about what is allowed and has no effect, each with where it stands: for the log, or stderr.
   std::vector<std::string> warnings;
+  std::map<std::string, std::string> texts;  // for kServe: each setting as it was given, by name
+  std::vector<std::string> files;            // of --config
 };
 
 // Reads a command line (without the program's name) and an environment of NAME=VALUE. Reads the files of

@@ -14,7 +14,7 @@ namespace {
 
 TEST(Abi, PublicTypesKeepTheirSizes) {
   if (sizeof(std::string) != 32) GTEST_SKIP() << "the sizes are those of libstdc++ with 64 bits";
-  EXPECT_EQ(sizeof(NodeStatus), 448u);
+  EXPECT_EQ(sizeof(NodeStatus), 472u);
   EXPECT_EQ(sizeof(KeyspaceInfo), 200u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
   EXPECT_EQ(sizeof(Leaver), 456u);
@@ -44,7 +44,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(AdminClient), 136u);
   EXPECT_EQ(sizeof(Options), 216u);
   EXPECT_EQ(sizeof(Client), 56u);
-  EXPECT_EQ(sizeof(PutRequest), 352u);
+  EXPECT_EQ(sizeof(PutRequest), 360u);
   EXPECT_EQ(sizeof(GetRequest), 120u);
   EXPECT_EQ(sizeof(DeleteRequest), 216u);
   EXPECT_EQ(sizeof(ScanRequest), 264u);

@@ -138,6 +138,41 @@ TEST(Session, APutOutlivesItsSession) {
   EXPECT_EQ(write_ids.size(), 1u);
 }
 
+TEST(Session, ADeleteThatAClosingNodeDidNotBeginGoesToAnother) {
+  FakeKv closing([](const v1::SessionBatch&, v1::SessionReplies& replies) {
+    replies.set_notice(v1::SessionReplies::CLOSED);
+    return true;
+  });
+  FakeKv other(Echo);
+  EXPECT_EQ(ClientOf({closing.address(), other.address()}).Delete("k").status(), absl::OkStatus());
+  EXPECT_EQ(closing.handled(), 1);
+}
+
+TEST(Session, PutManyGoesPastAnEntryThatWaitsForItsKey) {
+  v1::SessionBatch held;  // the node answers two at a time
+  std::string order;
+  FakeKv node([&](const v1::SessionBatch& batch, v1::SessionReplies& replies) {
+    for (const v1::SessionRequest& request : batch.requests()) order += request.put().value();
+    held.MergeFrom(batch);
+    if (held.requests_size() == 2) AnswerAll(std::exchange(held, {}), replies, "");
+    return true;
+  });
+  for (const auto& put : ClientOf({node.address()}).PutMany({{"a", "1"}, {"a", "2"}, {"b", "3"}, {"b", "4"}}))
+    EXPECT_TRUE(put.ok());
+  node.handled();
+  EXPECT_EQ(order, "1324");
+}
+
+TEST(Session, AStopEndsAnUpdateThatWaitsForItsRead) {
+  FakeKv node([](const v1::SessionBatch&, v1::SessionReplies&) { return true; });
+  Client client = ClientOf({node.address()});
+  std::stop_source stop;
+  auto updated = client.StartUpdate("k", [](const auto&) { return std::optional<std::string>("v"); },
+                                    {.stop = stop.get_token()});
+  stop.request_stop();
+  EXPECT_EQ(updated.get().code(), StatusCode::kCancelled);
+}
+
 TEST(Session, ADeleteWhoseSessionBrokeIsUnknown) {
   FakeKv node([](const v1::SessionBatch&, v1::SessionReplies&) { return false; });
   Client client = ClientOf({node.address()});

@@ -70,10 +70,31 @@ TEST_F(ClientTest, AnUnsentPutIsNotMarked) {
   EXPECT_FALSE(Put(1).retry);
 }
 
-TEST_F(ClientTest, ARefusedPutIsMarkedAsItWasSent) {
+TEST_F(ClientTest, ARefusedPutIsSentAgainAsAFirstAttempt) {
   mock->script = {Answer(StatusCode::kUnavailable), Ok(PutResult{})};
   ASSERT_TRUE(client.Put("k", "v").ok());
-  EXPECT_TRUE(Put(1).retry);
+  EXPECT_FALSE(Put(1).retry);
+}
+
+TEST_F(ClientTest, ARetrySaysWhenItBeganByTheSlowerClockUnlessItIsResumed) {
+  mock->script = {Silent(), Ok(PutResult{}), Silent(), Ok(PutResult{}), Silent(), Ok(PutResult{})};
+  mock->CorrectStamp(90'000);
+  ASSERT_TRUE(client.Put("k", "v").ok());
+  EXPECT_EQ(Put(1).begun_ms, 1000u);
+  mock->CorrectStamp(500);
+  ASSERT_TRUE(client.Put("k", "v").ok());
+  EXPECT_EQ(Put(3).begun_ms, 500u);
+  ASSERT_TRUE(client.Put("k", "v", {.write_id = "0123456789abcdef", .may_have_been_sent = true}).ok());
+  EXPECT_EQ(Put(5).begun_ms, 0u);
+}
+
+TEST_F(ClientTest, GetManyAsksAgainWhereANodeHadNoRoomButNotForEver) {
+  mock->when_unscripted = Answer(StatusCode::kResourceExhausted);
+  mock->script = {mock->when_unscripted, Ok(GetResult{})};
+  const auto got = client.GetMany({"a", "b"});
+  EXPECT_TRUE(got[0].ok());
+  EXPECT_EQ(got[1].status().code(), StatusCode::kResourceExhausted);
+  EXPECT_EQ(mock->sent.size(), 6u);
 }
 
 TEST_F(ClientTest, AfterShutdownNothingIsTriedAgain) {

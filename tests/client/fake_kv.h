@@ -92,7 +92,8 @@ class FakeKv final : private v1::Kv::Service {
         ++handled_;
       }
       if (!goes_on) return grpc::Status(grpc::StatusCode::UNAVAILABLE, "the node is going away");
-      if (replies.replies_size() > 0) stream->Write(replies);
+      if (replies.ByteSizeLong() > 0) stream->Write(replies);
+      if (replies.notice() == v1::SessionReplies::CLOSED) break;
     }
     return grpc::Status::OK;
   }

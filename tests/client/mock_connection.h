@@ -50,6 +50,9 @@ class MockConnection final : public Connection {
   uint64_t Random() override { return ++random_; }
   void Shutdown() override { ended = true; }
   uint64_t Stamp() override { return stamp_ms_++; }
+  uint64_t NodeTimeAt(TimePoint time) override {
+    return static_cast<uint64_t>(time.time_since_epoch() / std::chrono::milliseconds(1));
+  }
   void CorrectStamp(uint64_t stamp_ms) override { stamp_ms_ = stamp_ms; }
 
   std::deque<AttemptResult> script;

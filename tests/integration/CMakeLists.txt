@@ -1,6 +1,6 @@
 # Tests of real processes: each *_test.py is one ctest entry of the same name. One runs at a time, for their clusters share the
 # machine's two cores; beside it one of those that wait for most of their time, and look at no clock. They have other ports.
-set(patient accept as_meant backup backup_loss campaign collect counters cut_link documents dynamodb embedded linearizable local machines manual moves package packages
+set(patient accept as_meant backup backup_loss campaign collect counters cut_link documents dynamodb embedded linearizable local lock machines manual moves package packages
     partitions ranges readers references rotten_files scrub sdk second_fault space take_over)
 set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
@@ -32,12 +32,14 @@ add_executable(large_cluster large/main.cc)
 target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
 gyre_build_fast(large_cluster)
 
-# Programs over the SDK, for sdk_test.py and tests/campaign/locks.py.
+# Programs over the SDK, for sdk_test.py, unnoticed_restart_test.py and tests/campaign/locks.py.
 add_executable(sdk_contract sdk/contract.cc)
 target_link_libraries(sdk_contract PRIVATE gyre_client GTest::gmock GTest::gtest_main)
 add_executable(lock_holder sdk/lock_holder.cc)
 target_link_libraries(lock_holder PRIVATE gyre_client)
-gyre_build_fast(sdk_contract lock_holder)
+add_executable(steady_load sdk/steady_load.cc)
+target_link_libraries(steady_load PRIVATE gyre_client)
+gyre_build_fast(sdk_contract lock_holder steady_load)
 
 # Makes a silent loss, for backup_loss_test.py.
 add_executable(erase_rows erase_rows.cc)

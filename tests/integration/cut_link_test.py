@@ -26,7 +26,7 @@ class CutLink(unittest.TestCase):
         for command in (["give-up", id_of(far), "--yes"], ["take-over", "--keep", id_of(asked), id_of(third), "--yes"],
                         ["apply", "plan.json", "--force"]):
             result = gyre(cluster, "cluster", *command, nodes=[asked])
-            self.assertTrue(result.code != 0 and "its heartbeats arrive" in result.stderr, result)
+            self.assertTrue(result.code != 0 and "runs, and is not lost" in result.stderr, result)
 
         hosts.heal()
         wait_status(cluster, "the link is back", lambda now: not now["advice"] and all(node["state"] == "up" for node in now["nodes"]))

@@ -146,6 +146,22 @@ class Watchdog(unittest.TestCase):
         self.assertNotIn(HANGS, self.listen())
         self.assertEqual(self.node.values(b"key"), [b"late"])
 
+    def test_the_status_names_a_disk_that_stalls_and_advises_no_give_up(self):
+        disk = self.enterContext(Faulty(f"{self.scratch}/disk"))
+        cluster = self.enterContext(Cluster(3, data_dirs=[None, None, f"{disk.place}/data"]))
+        first, stalled = cluster.nodes[0], cluster.nodes[2]
+        named = f"the disk of {disk.place}/data/store stalls"
+        with frozen(disk.place):
+            cluster.cli("keyspace", "create", "stops-its-gossip", nodes=[first])
+            wait_until("it is not ready", lambda: named in stalled.http("/readyz")[1])
+            status = cluster.cli("cluster", "status", nodes=[first]).stdout.decode()
+            self.assertIn(named, status)
+            self.assertNotIn("give-up", status)
+            self.assertIn("is not lost", cluster.cli("cluster", "give-up", stalled.address, "--yes", nodes=[first]).stderr)
+            self.assertEqual(cluster.cli("put", "key", "value", nodes=[stalled, first]).code, 0)
+        stalled.wait_ready()
+        wait_until("it takes writes", lambda: cluster.cli("put", "key", "value", "-w", "all").code == 0)
+
     def test_retries_on_a_disk_that_refuses_writes_are_no_hang(self):
         disk = self.enterContext(Faulty(f"{self.scratch}/disk"))
         self.start(f"{disk.place}/data")

@@ -19,26 +19,38 @@ class MachineTest : public testing::Test {
     std::filesystem::create_directories(path.parent_path());
     std::ofstream(path) << content;
   }
-  uint64_t Allowed() const { return MemoryAllowed(root_.path()); }
+  uint64_t Allowed() const { return ReadGroupLimits(root_.path()).memory_bytes.value_or(0); }
 
   TemporaryDirectory root_;
 };
 
 TEST_F(MachineTest, TheLowestLimitOfAllGroupsAboveCounts) {
-  EXPECT_EQ(Allowed(), 0u);
-  File("/proc/meminfo", "MemTotal:        8388608 kB\nMemFree: 1 kB\n");
+  EXPECT_FALSE(ReadGroupLimits(root_.path()).readable);
   File("/proc/self/cgroup", "0::/system.slice/gyred.service\n");
   File("/sys/fs/cgroup/system.slice/gyred.service/memory.max", "max\n");
-  EXPECT_EQ(Allowed(), 8192 * kMebi);
+  EXPECT_EQ(Allowed(), 0u);
   File("/sys/fs/cgroup/system.slice/memory.max", "1073741824\n");
   EXPECT_EQ(Allowed(), 1024 * kMebi);
+  File("/sys/fs/cgroup/system.slice/gyred.service/memory.high", "268435456\n");
+  EXPECT_EQ(Allowed(), 256 * kMebi);
+}
+
+TEST_F(MachineTest, AQuotaOfProcessorTimeIsRoundedUpToCores) {
+  File("/proc/self/cgroup", "0::/a\n5:cpu,cpuacct:/b\n");
+  File("/sys/fs/cgroup/a/cpu.max", "max 100000\n");
+  File("/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", "-1\n");
+  File("/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us", "100000\n");
+  EXPECT_EQ(ReadGroupLimits(root_.path()).cores, std::nullopt);
+  File("/sys/fs/cgroup/a/cpu.max", "250000 100000\n");
+  EXPECT_EQ(ReadGroupLimits(root_.path()).cores, 3u);
+  File("/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", "200000\n");
+  EXPECT_EQ(ReadGroupLimits(root_.path()).cores, 2u);
 }
 
 TEST_F(MachineTest, AContainerSeesItsOwnGroupAtTheTop) {
-  File("/proc/meminfo", "MemTotal: 8388608 kB\n");
   File("/proc/self/cgroup", "5:cpu,cpuacct:/docker/4f\n4:memory:/docker/4f\n");
   File("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
-  EXPECT_EQ(Allowed(), 8192 * kMebi);
+  EXPECT_EQ(Allowed(), 0u);
   File("/sys/fs/cgroup/memory/memory.limit_in_bytes", "536870912\n");
   EXPECT_EQ(Allowed(), 512 * kMebi);
 }

@@ -9,4 +9,4 @@ add_executable(gyre_sim main.cc)
 target_link_libraries(gyre_sim PRIVATE gyre_sim_world ${GYRE_ALLOCATOR})
 
 gyre_tests(sim NEEDS gyre_sim_world ${GYRE_ALLOCATOR})
-set_tests_properties(cluster_sim_test PROPERTIES TIMEOUT 1200)  # five minutes of one core, beside other tests
+set_tests_properties(cluster_sim_test recoveries_sim_test PROPERTIES TIMEOUT 3600)  # minutes of one core, at the lowest priority

@@ -229,7 +229,9 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
     }
     world_.Add(Count::kRetries);
     PutCall again = *put;
-    again.retry = true;
+    // Those with a stamp do as the SDK does.
+    again.retry = again.stamp_ms == 0 || event.unknown;
+    again.begun_ms = again.stamp_ms;
     const size_t to = random.Chance(0.5) ? node : random.Below(cluster_.size());
     world_.In(random.Between({0}, Millis(300)),
               [this, &client, id, again, to] { Attempt(client, id, again, to); });

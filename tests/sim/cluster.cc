@@ -373,6 +373,12 @@ void Cluster::BeginFaults(Micros end) {
   Random& random = world_.random();
   if (loses()) BeginLosses(end);
   Repeat(weather_.crash, end, [this] { Crash(AnyNode()); });
+  Repeat(world_.losses() ? weather_.crash : Micros{}, end, [this, &random] {
+    const size_t index = AnyNode();
+    nodes_[index]->StopInOrder(random.Skewed(Millis(1), Seconds(1)), [this, index] {
+      healed_ ? CrashFor(index, Store::kStays, Millis(5)) : Crash(index);
+    });
+  });
   if (weather_.disk_lost && nodes_.size() > 1) {
     store_to_lose_ = true;  // then, or earlier while data moves (ChangeMembers)
                             // Early, for it may have to wait its turn.

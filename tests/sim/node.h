@@ -44,6 +44,8 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   // A new life, on what the last one left on disk.
   void Start(Layouts layouts);
   void Crash();
+  // Stops as gyred does after SIGTERM. `ended` is called unless this life ends otherwise, and must end it.
+  void StopInOrder(Micros notice, std::function<void()> ended);
   // Crashes, and what was on the disk is gone.
   void LoseDisk();
   // Some rows and hints cannot be read any more: what scans the disk fails in the middle.
@@ -122,6 +124,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   absl::StatusOr<RecordBytes> ReadRow(const std::string& row_key);
   bool ReadFails();
   void ReadLate(std::function<Input()> read);
+  void AwaitIdle(Micros patience, std::function<void()> ended);
   void OpenStore();
   void ClaimToFill(bool set_back = false);
   void ForgetWhatRestsOnRows();

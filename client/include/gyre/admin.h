@@ -58,6 +58,7 @@ struct NodeStatus {
   uint64_t damage_met = 0;   ///< how often since its process started, also in stores that were rebuilt since
   uint64_t rows_healed = 0;  ///< that it had lost without an error, and got back, since its process started
   uint64_t scrubbed_ms = 0;  ///< when its last complete scrub ended, since 1970; 0: this store has had none
+  std::vector<std::string> cut_from = {};  ///< ids of up to 16 members that run, but have no link with it
 };
 /// A keyspace and its rules.
 struct KeyspaceInfo {
@@ -252,8 +253,10 @@ class GYRE_EXPORT AdminClient {
 
   /// Members, their state and share, and whether all is converged.
   absl::StatusOr<ClusterInfo> ClusterStatus();
-  /// All keyspaces. The certificate of a client will do.
+  /// All keyspaces. With the certificate of a client, those in which it has a permission.
   absl::StatusOr<std::vector<KeyspaceInfo>> Keyspaces();
+  /// How many keyspaces that leaves out. They count towards the cluster's limit, too.
+  absl::StatusOr<uint32_t> HiddenKeyspaces();
   /// Which nodes hold a key.
   absl::StatusOr<Location> Locate(const std::string& keyspace, const std::string& key);
   /// Makes one; needs a majority of the voters, as the two below. A client with the permission `manage` may

@@ -51,6 +51,7 @@ struct PutRequest {
   std::optional<int64_t> lowest = {};  ///< these two of an add
   std::optional<int64_t> highest = {};
   uint64_t not_after_ms = 0;
+  uint64_t begun_ms = 0;  ///< of a retry, as in kv.proto
 };
 /// One get.
 struct GetRequest {
@@ -180,6 +181,8 @@ class GYRE_EXPORT Connection {
   virtual void CorrectStamp(uint64_t /*stamp_ms*/) {}
   /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. Its default until a node has said.
   virtual std::chrono::milliseconds ClockDrift() { return std::chrono::seconds(2); }
+  /// At most what a node's clock showed at `time`, in milliseconds since 1970; 0: not known.
+  virtual uint64_t NodeTimeAt(TimePoint /*time*/) { return 0; }
 };
 
 }  // namespace sdk_v1

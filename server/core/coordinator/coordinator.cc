@@ -205,7 +205,11 @@ void Coordinator::OnTimer(const Turn& turn, OpId id) {
 void Coordinator::OnTimer(const Turn& turn, OpId id, WriteOp& op) {
   if (turn.now.steady < op.deadline) {
     if (op.In<WriteOp::AwaitingLayout>()) return BeginAnew(turn, id);
-    if (const auto* reading = op.In<WriteOp::Reading>()) reading->gather->AskNext(turn, id);
+    const auto* const reading = op.In<WriteOp::Reading>();
+    if (reading == nullptr) return;
+    if (turn.now.steady >= reading->optional_until.value_or(op.deadline))
+      return WriteWithoutRead(turn, id, op);
+    reading->gather->AskNext(turn, id);
     return;
   }
   if (op.sent() == nullptr) return FailWrite(turn, id, WriteNotBegun(op.need.need));

@@ -22,6 +22,7 @@
 #include "server/core/coordinator/held_bytes.h"
 #include "server/core/coordinator/latency.h"
 #include "server/core/coordinator/origin.h"
+#include "server/core/coordinator/restarts.h"
 #include "server/core/coordinator/scan_merge.h"
 #include "server/core/coordinator/write_op.h"
 #include "server/core/layout/replica_ranges_cache.h"
@@ -35,10 +36,11 @@ class Coordinator {
  public:
   // `first_op` is above every operation of earlier lives of this node.
   Coordinator(const NodeLimits& limits, Replica& replica, const RegisterAcceptor& acceptor,
-              const AgreedClock& clock, OpId first_op)
+              const AgreedClock& clock, const Restarts& restarts, OpId first_op)
       : limits_(limits),
         replica_(replica),
         clock_(clock),
+        restarts_(restarts),
         next_op_(first_op),
         proposer_(replica, acceptor, clock, next_op_) {}
 
@@ -60,6 +62,7 @@ class Coordinator {
   void Tick(const Turn& turn);
   // While it is, another replica coordinates what this node can hand on.
   void SetClockIsOff(bool off) { clock_is_off_ = off; }
+  void SetLimits(const NodeLimits& limits) { limits_ = limits; }
   void SetFull(FullPartitions full) { full_ = std::move(full); }
   // From now on no late answer is waited for.
   void Drain(const Turn& turn);
@@ -133,9 +136,7 @@ class Coordinator {
   absl::Status Prepare(const Turn& turn, WriteOp& op, PutCall& put) const;
   absl::Status Prepare(const Turn& turn, WriteOp& op, const DeleteCall& del) const;
   absl::Status PrepareQuorum(const Turn& turn, WriteOp& op) const;
-  void SettleGather(const Turn& turn, OpId id, WriteOp& op);
-  bool EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, const RecordBytes& base,
-                   Record& record);
+
   bool InFullPartition(std::string_view row_key) const;
   bool AddsToFullPartition(const WriteOp& op, const Record& record) const;
   void ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);
@@ -146,6 +147,14 @@ class Coordinator {
   void SettleWrite(const Turn& turn, OpId id, WriteOp& op);
   void EndWrite(const Turn& turn, OpId id);
   void FailWrite(const Turn& turn, OpId id, absl::Status status);
+  // coordinator_write_read.cc
+  bool MayLackLastWrite(const WriteOp& op) const;
+  void ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool needed);
+  void SettleGather(const Turn& turn, OpId id, WriteOp& op);
+  void WriteWithoutRead(const Turn& turn, OpId id, WriteOp& op);
+  bool EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, const RecordBytes& base,
+                   Record& record);
+  CausalContext ContextOfRetry(const Turn& turn, const PutCall& put, const Record& record) const;
   // coordinator_read.cc
   void BeginRead(const Turn& turn, Origin origin, GetCall call, Micros deadline);
   void SettleRead(const Turn& turn, OpId id, ReadOp& op);
@@ -222,9 +231,10 @@ class Coordinator {
     auto operator<=>(const Alarm&) const = default;
   };
 
-  const NodeLimits limits_;
+  NodeLimits limits_;
   Replica& replica_;
   const AgreedClock& clock_;
+  const Restarts& restarts_;
   OpId next_op_;
   RegisterProposer proposer_;
   size_t answer_bytes_ = 0;  // of replicas, held for what has no reply yet; outlives ops_

@@ -11,19 +11,7 @@ namespace gyre {
 namespace {
 
 const std::string kDefaultKeyspace = "default";
-constexpr int64_t kTtlMillisMin = 1000;
-constexpr int64_t kTtlMillisMax = int64_t{100} * 365 * 24 * 3600 * 1000;
-
-absl::Status CheckExpiresAt(uint64_t expires_ms, uint64_t now_ms) {
-  const auto wrong = [&](const char* why) {
-    return absl::InvalidArgumentError("expires_at is " + std::to_string(expires_ms) + " ms since 1970" + why);
-  };
-  // Read as seconds, these are the years 2001 to 5138. As milliseconds they end in 1973.
-  if (expires_ms >= 1'000'000'000 && expires_ms < 100'000'000'000)
-    return wrong(", which is long ago and looks like seconds; multiply it by 1000");
-  if (expires_ms > now_ms + kTtlMillisMax) return wrong("; it must be at most 100 years ahead");
-  return absl::OkStatus();
-}
+static_assert(rules::kKeyBytesMax == kKeyBytesMax && rules::kPageRowsMax == ScanCall::kRowsMax);
 
 absl::Status CheckRetry(bool retry, const WriteId& write_id) {
   if (!retry || !write_id.empty()) return absl::OkStatus();
@@ -57,6 +45,11 @@ absl::Status OutcomeUnknown(const std::string& why) {
                             "; the write may still take effect. Read the key to see");
 }
 
+absl::Status ShutsDown() {
+  return WithAcks(absl::UnavailableError("this node is shutting down; nothing was changed. Ask another node"),
+                  {0, 1});
+}
+
 absl::Status WriteNotBegun(int need) {
   return WithAcks(absl::UnavailableError("the write was not begun in time; nothing was changed. Try again"),
                   {0, need});
@@ -85,12 +78,8 @@ absl::Status ReadTimedOut(const Quorum& quorum) {
 absl::StatusOr<int> NeededReplicas(const char* field, const std::optional<ReplicaCount>& asked,
                                    const ReplicaCount& usual, const KeyspaceSpec& keyspace, int replicas) {
   const ReplicaCount& count = asked ? *asked : usual;
-  if (CountOf(count, keyspace.n) == 0) {
-    return absl::InvalidArgumentError(std::string(field) + " is " + std::to_string(count.count) +
-                                      " but must be 1 to " + std::to_string(keyspace.n) +
-                                      ", the replicas of keyspace \"" + keyspace.name +
-                                      "\", or one, quorum or all");
-  }
+  if (absl::Status status = rules::CheckCount(field, count, keyspace.name, keyspace.n); !status.ok())
+    return status;
   const int need = CountOf(count, replicas);
   if (need == 0) {
     return WithAcks(absl::UnavailableError(std::string(field) + " is " + std::to_string(count.count) +
@@ -145,31 +134,9 @@ std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_onl
   return values;
 }
 
-absl::Status CheckKey(const std::string& key) {
-  if (key.empty()) return absl::InvalidArgumentError("key is empty; it must have 1 to 4096 bytes");
-  if (key.size() > kKeyBytesMax) {
-    return absl::InvalidArgumentError("key has " + std::to_string(key.size()) + " bytes; it must have 1 to " +
-                                      std::to_string(kKeyBytesMax));
-  }
-  return absl::OkStatus();
-}
-
 absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t now_ms) {
-  if (absl::Status status = CheckKey(call.key); !status.ok()) return status;
-  if (call.value.size() > limits.value_bytes) {
-    return absl::InvalidArgumentError("value has " + std::to_string(call.value.size()) +
-                                      " bytes; the limit is " + std::to_string(limits.value_bytes) +
-                                      " (limits.value_bytes)");
-  }
-  if (call.ttl_ms && (*call.ttl_ms < kTtlMillisMin || *call.ttl_ms > kTtlMillisMax)) {
-    return absl::InvalidArgumentError("ttl is " + std::to_string(*call.ttl_ms) +
-                                      " ms; it must be from 1 second to 100 years");
-  }
-  if (call.expires_ms) {
-    if (call.ttl_ms) return absl::InvalidArgumentError("ttl and expires_at exclude each other");
-    if (absl::Status status = CheckExpiresAt(*call.expires_ms, now_ms); !status.ok()) return status;
-  }
-  if (absl::Status status = CheckExpiresAt(call.else_expires_ms, now_ms); !status.ok()) return status;
+  const rules::Put put = {call.key, call.value.size(), call.ttl_ms, call.expires_ms, call.else_expires_ms};
+  if (absl::Status status = rules::CheckPut(put, limits.value_bytes, now_ms); !status.ok()) return status;
   return CheckRetry(call.retry, call.write_id);
 }
 
@@ -179,9 +146,7 @@ absl::Status CheckWrite(const DeleteCall& call) {
 }
 
 absl::Status CheckMajority(const KeyspaceSpec& keyspace, const std::optional<ReplicaCount>& asked) {
-  if (!keyspace.linearizable() || !asked || asked->how == ReplicaCount::How::kQuorum) return absl::OkStatus();
-  return absl::InvalidArgumentError("keyspace \"" + keyspace.name +
-                                    "\" is linearizable and always asks a majority; leave out r and w");
+  return keyspace.linearizable() ? rules::CheckMajority(asked, keyspace.name) : absl::OkStatus();
 }
 
 Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace) {

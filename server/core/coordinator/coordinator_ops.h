@@ -15,6 +15,8 @@ namespace gyre {
 
 // UNKNOWN: a write may have taken effect without its quorum.
 absl::Status OutcomeUnknown(const std::string& why);
+// UNAVAILABLE with counts, by which a client knows that the call had no effect.
+absl::Status ShutsDown();
 // What to say at the deadline of a write that `need` replicas must confirm: UNAVAILABLE if nothing was stored
 // or sent yet, else UNKNOWN. These and the next say how many replicas answered, in words and as Acks.
 absl::Status WriteNotBegun(int need);
@@ -44,7 +46,7 @@ const KeyspaceSpec& AsRead(const Turn& turn, const KeyspaceSpec& keyspace);
 std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_only);
 
 // OK, or INVALID_ARGUMENT: a key must have 1 to kKeyBytesMax bytes.
-absl::Status CheckKey(const std::string& key);
+using rules::CheckKey;
 // The same of its key, value, expiry and write id. Times are milliseconds since 1970.
 absl::Status CheckWrite(const PutCall& call, const NodeLimits& limits, uint64_t now_ms);
 absl::Status CheckWrite(const DeleteCall& call);

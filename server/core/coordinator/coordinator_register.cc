@@ -60,11 +60,8 @@ absl::StatusOr<RegisterCommand> CommandOf(const DeleteCall& del, const Setting& 
 absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in) {
   if (absl::Status status = CheckWrite(put, in.limits, in.now_ms); !status.ok()) return status;
   if (absl::Status status = CheckMajority(in.keyspace, put.w); !status.ok()) return status;
-  if (put.bounds.lowest > put.bounds.highest) {
-    return absl::InvalidArgumentError("lowest is " + std::to_string(put.bounds.lowest) + " and highest " +
-                                      std::to_string(put.bounds.highest) +
-                                      ", so no sum could be within them");
-  }
+  if (absl::Status status = rules::CheckSumBounds(put.bounds.lowest, put.bounds.highest); !status.ok())
+    return status;
   if (put.version_above > FirstVersionOf(CounterOfMillis(in.now_ms + kVersionAheadMsMax))) {
     return absl::FailedPreconditionError(
         "version " + std::to_string(put.version_above) +

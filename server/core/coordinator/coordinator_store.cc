@@ -29,7 +29,7 @@ void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry&
 
 void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
   WriteOp::Sent& sent = *op.sent();
-  if (!turn.Up(op.replicas[slot])) {
+  if (!turn.Up(op.replicas[slot]) && !restarts_.WaitsFor(op.replicas[slot], id)) {
     sent.quorum.No(slot);
     return;
   }

@@ -198,16 +198,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   const bool must_read = from_future || lacks_own || op->is_retry() || (put == nullptr && !op->context) ||
                          replica_.holdings().filling(op->row_key) || may_overwrite ||
                          (put && put->keep_expiry);
-  if (must_read && !found.record) {
-    const ReplicaSet readers = ReadersOf(turn, *op->keyspace, op->token, op->strict);
-    auto gather = std::make_unique<Gather>(readers, readers.size() / 2 + 1, op->row_key,
-                                           op->is_retry() ? put->write_id : WriteId{},
-                                           op->keyspace->conflict == ConflictRule::kSiblings);
-    gather->Start(turn, id, replica_.cuts());
-    op->stage = WriteOp::Reading{std::move(gather)};
-    AlarmAt(turn.now.steady + fetch_latency_.p95(), id);
-    return SettleGather(turn, id, *op);
-  }
+  if (!found.record && (must_read || MayLackLastWrite(*op))) return ReadBeforeWrite(turn, id, *op, must_read);
   if (from_future) {
     return FailWrite(
         turn, id,
@@ -219,34 +210,8 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   // it.
   replica_.NoticeOwnDots(row->latest, found.record);
   if (op->context) replica_.NoticeOwnDots(row->latest, *op->context);
+  if (op->is_retry() && !put->context) op->context = ContextOfRetry(turn, *put, record);
   ChangeRow(turn, id, *op, *row, std::move(record));
-}
-
-// For a retry whose value the quorum does not hold: either no attempt has arrived, or the value was replaced.
-// False: it may be applied. That includes one which the record names as superseded, for it stays dead.
-bool Coordinator::EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row,
-                              const RecordBytes& base, Record& record) {
-  Gather::Recall recall = std::get<WriteOp::Preparing>(op.stage).recall;
-  if (recall.held) {  // one replica has the value, and another the write that replaced it
-    recall.replaced = true;
-    if (op.keyspace->conflict == ConflictRule::kSiblings)
-      NoteSuperseded(record, {*recall.held, op.put()->write_id});
-  }
-  if (std::ranges::count(record.superseded, op.put()->write_id, &SupersededWrite::write_id) > 0) return false;
-  if (recall.replaced && op.keyspace->conflict == ConflictRule::kLastWriteWins && !record.empty()) {
-    op.expires_ms.reset();
-    Store(turn, id, op, row, base, EncodeContext({.seen = record.seen}, op.keyspace->id, op.key()));
-    return true;
-  }
-  const uint64_t now_ms = clock_.Ms(turn.now);
-  const uint64_t age_ms = op.put()->stamp_ms == 0 ? 0 : now_ms - std::min(now_ms, op.put()->stamp_ms);
-  if (!recall.replaced && age_ms <= recall.memory_ms) return false;
-  FailWrite(turn, id,
-            absl::UnknownError(
-                "outcome unknown: the first attempt of this put was " + std::to_string(age_ms / 1000) +
-                " s ago by its stamp, and the replicas no longer know what became of it. This attempt "
-                "changed nothing. Read the key, and if need be put it again under a new write id"));
-  return true;
 }
 
 // What the write builds on, and the row that it changes; without the row (and a meaning) while one must be
@@ -290,31 +255,6 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
   if (!base.ok()) return base.status();
   row = own;
   return Collected(*std::move(base), replica_.holdings().collect_cut(turn, op.row_key));
-}
-
-void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
-  const Gather& gather = *std::get<WriteOp::Reading>(op.stage).gather;
-  const Fanout& fanout = gather.fanout();
-  if (fanout.verdict() == Verdict::kPending) return;
-  if (fanout.verdict() == Verdict::kLost) {
-    const int need = fanout.quorum().need();
-    return FailWrite(turn, id,
-                     WithAcks(absl::UnavailableError("the read before the write failed: " +
-                                                     DescribeMissing(turn, fanout.replicas(), need) +
-                                                     "; nothing was changed"),
-                              {fanout.quorum().acks(), need}));
-  }
-  if (gather.MustAskAgain()) return AskAgain(turn, id, gather.highest_cut());
-  absl::StatusOr<CutRecord> found = gather.Merged(op.keyspace->conflict);
-  if (!found.ok()) return FailWrite(turn, id, found.status());
-  if (found->record == nullptr) found->record = EmptyRecord();
-  if (op.put() == nullptr && !op.context) {
-    absl::StatusOr<Record> seen = DecodeRecord(*found->record);
-    if (!seen.ok()) return FailWrite(turn, id, seen.status());
-    op.context = CausalContext{.seen = std::move(seen->seen)};
-  }
-  op.stage = WriteOp::Preparing{*std::move(found), gather.recall()};
-  Resume(turn, id);
 }
 
 bool Coordinator::InFullPartition(std::string_view row_key) const {
@@ -365,17 +305,11 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
       op.call);
   const size_t siblings = record.versions.size();
   if (siblings > limits_.siblings && siblings > siblings_before) {
-    return FailWrite(turn, id,
-                     absl::ResourceExhaustedError(
-                         "the key has " + std::to_string(siblings_before) +
-                         " siblings, the limit (limits.siblings); read it and write with its context"));
+    return FailWrite(turn, id, rules::TooManySiblings(siblings_before));
   }
   auto bytes = std::make_shared<const std::string>(EncodeRecord(record));
   if (bytes->size() > limits_.record_bytes && bytes->size() > bytes_before) {
-    return FailWrite(turn, id,
-                     absl::ResourceExhaustedError(
-                         "all siblings of the key together would have " + std::to_string(bytes->size()) +
-                         " bytes, over the limit (limits.record_bytes); read it and write with its context"));
+    return FailWrite(turn, id, rules::RecordTooLarge(bytes->size()));
   }
   if (op.own_key != op.row_key && !replica_.HintFits(op.own_key, row, bytes)) {
     return FailWrite(

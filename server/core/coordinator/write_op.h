@@ -27,7 +27,8 @@ struct WriteOp {
   };
   // It reads a quorum, for this node's row may lack what it has to build on.
   struct Reading {
-    std::unique_ptr<Gather> gather;  // large, and few writes need one
+    std::unique_ptr<Gather> gather;             // large, and few writes need one
+    std::optional<Micros> optional_until = {};  // set: the write can do without it, and does from then on
   };
   // It begins anew in a moment. A replica knows a later layout, or what was read does not fit the own row
   // yet.

@@ -39,8 +39,8 @@ absl::Status CheckNoneIsCutOff(const std::vector<NodeId>& nodes, const ClusterSt
     if (IsUp(statistics, node) || !IsAlive(statistics, node)) continue;
     return absl::FailedPreconditionError(
         NodeName(node) +
-        " runs: its heartbeats arrive, and only its link with the node that was asked is cut. Restore that "
-        "link, or stop the node for good, and try again");
+        " runs, and is not lost. Its link with the node that was asked is cut, or its disk stalls: gyre "
+        "cluster status says which. Mend that, or stop the node for good, and try again");
   }
   return absl::OkStatus();
 }

@@ -17,25 +17,7 @@ namespace {
 
 absl::Status Invalid(const std::string& message) { return absl::InvalidArgumentError(message); }
 
-bool IsNameCharacter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' ||
-         c == '.';
-}
-
 std::string Quoted(std::string_view name) { return std::string("'").append(name).append("'"); }
-
-absl::Status CheckName(std::string_view name) {
-  if (name.empty())
-    return Invalid("name: a keyspace needs a name of 1 to 64 letters, digits, '_', '-' or '.'");
-  if (name.size() > KeyspaceSpec::kNameBytesMax) {
-    return Invalid("name: " + std::to_string(name.size()) + " bytes are too long; at most " +
-                   std::to_string(KeyspaceSpec::kNameBytesMax) + " are allowed");
-  }
-  if (!std::ranges::all_of(name, IsNameCharacter)) {
-    return Invalid("name: only letters, digits, '_', '-' and '.' are allowed");
-  }
-  return absl::OkStatus();
-}
 
 absl::Status CheckCount(const std::string& field, const KeyspaceSpec& keyspace, const ReplicaCount& need) {
   // It would get lost on the wire, and with it the digest.
@@ -126,7 +108,9 @@ absl::Status NoSuchKeyspace(std::string_view name) {
 }  // namespace
 
 absl::Status CheckKeyspace(const KeyspaceSpec& keyspace) {
-  if (const absl::Status status = CheckName(keyspace.name); !status.ok()) return status;
+  if (const absl::Status status = rules::CheckKeyspace(keyspace.name, keyspace.partition, keyspace.ttl_ms);
+      !status.ok())
+    return status;
   if (keyspace.n < 1 || keyspace.n > KeyspaceSpec::kReplicasMax) {
     return Invalid("n: " + std::to_string(keyspace.n) + " replicas are not possible; choose 1 to " +
                    std::to_string(KeyspaceSpec::kReplicasMax));
@@ -138,15 +122,6 @@ absl::Status CheckKeyspace(const KeyspaceSpec& keyspace) {
   }
   if (keyspace.linearizable() && (keyspace.r != ReplicaCount{} || keyspace.w != ReplicaCount{})) {
     return Invalid("r, w: a linearizable keyspace always asks a majority; leave them out");
-  }
-  const PartitionRule& rule = keyspace.partition;
-  if (rule.until.size() > PartitionRule::kUntilBytesMax || rule.bytes > PartitionRule::kBytesMax ||
-      (!rule.until.empty() && rule.bytes != 0)) {
-    return Invalid("partition: give either a separator of 1 to 16 bytes, or a length of 1 to 256 bytes");
-  }
-  if (keyspace.ttl_ms > KeyspaceSpec::kTtlMsMax) {
-    return Invalid("ttl: " + std::to_string(keyspace.ttl_ms) + " ms are too long; at most " +
-                   std::to_string(KeyspaceSpec::kTtlMsMax) + " (a hundred years) are allowed");
   }
   return absl::OkStatus();
 }

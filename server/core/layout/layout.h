@@ -13,14 +13,15 @@
 #include "ring/partition.h"
 #include "ring/replica_count.h"
 #include "ring/ring.h"
+#include "ring/rules.h"
 #include "storage/causal/record.h"
 
 namespace gyre {
 
 struct KeyspaceSpec {
-  static constexpr size_t kNameBytesMax = 64;
-  static constexpr int kReplicasMax = 8;
-  static constexpr uint64_t kTtlMsMax = uint64_t{100} * 365 * 24 * 3600 * 1000;  // a hundred years
+  static constexpr size_t kNameBytesMax = rules::kKeyspaceNameBytesMax;
+  static constexpr int kReplicasMax = rules::kReplicasMax;
+  static constexpr uint64_t kTtlMsMax = rules::kTtlMsMax;
   uint32_t id = 0;   // never used again, also after a drop
   std::string name;  // letters, digits, '_', '-', '.'; 1 to kNameBytesMax
   int n = 3;
@@ -38,7 +39,7 @@ struct KeyspaceSpec {
 absl::Status CheckKeyspace(const KeyspaceSpec& keyspace);
 
 struct Layout {
-  static constexpr size_t kKeyspacesMax = 256;
+  static constexpr size_t kKeyspacesMax = rules::kKeyspacesMax;
   static constexpr size_t kRemovedMax = size_t{1} << 16;
   static constexpr size_t kFormerIdsMax = 64;  // beyond, the oldest are forgotten
   uint64_t cluster_id = 0;                     // the hash of the first members' ids; random after a take-over

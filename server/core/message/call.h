@@ -45,6 +45,7 @@ struct PutCall {
   uint64_t else_expires_ms = 0;
   SumBounds bounds = {};      // of an add
   uint64_t not_after_ms = 0;  // for linearizable keyspaces
+  uint64_t begun_ms = 0;      // of a retry; kv.proto says what it allows
 };
 struct DeleteCall {
   std::string keyspace;

@@ -16,6 +16,7 @@
 #include "server/core/layout/layouts.h"
 #include "server/core/message/call.h"
 #include "server/core/message/erasure.h"
+#include "server/core/message/node_limits.h"
 #include "server/core/message/slow.h"
 #include "storage/causal/actor_clock.h"
 #include "storage/format/record_codec.h"
@@ -172,6 +173,10 @@ struct CutState {
   // For peer_clocks.h; zero: none.
   Micros steady = {};  // the sender's steady clock
   Micros echo = {};    // the receiver's, as it last told it, plus the time since that was heard
+  // For coordinator/restarts.h.
+  bool stopping = false;    // begin nothing more with the sender
+  bool releases = false;    // the receiver stops, and no call of the sender needs it any more
+  bool owes_hints = false;  // to the receiver
 };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
 struct Propose {
@@ -324,6 +329,12 @@ struct StoreHealth {
 struct FullPartitions {
   std::vector<std::string> floors;  // sorted
 };
+// This node is to stop: it tells its peers, and goes on serving until Drain.
+struct AnnounceStop {};
+// The settings were read again. The row cache and the drift stay as they are.
+struct NewLimits {
+  NodeLimits limits;
+};
 // No more calls from clients; finish what is under way.
 struct Drain {};
 // Compare everything with the other replicas now. With a ticket: OK once a round that began later found all
@@ -370,9 +381,10 @@ struct BulkDone {
 // An operator's word: a node that is closed goes on without what too many replicas have lost.
 struct AcceptLoss {};
 
-using Input = std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
-                           StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint,
-                           EraseRow, ControlMoves, FullPartitions, AcceptLoss, Confirmations, BulkDone>;
+using Input =
+    std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
+                 StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint, EraseRow,
+                 ControlMoves, FullPartitions, AcceptLoss, Confirmations, BulkDone, AnnounceStop, NewLimits>;
 
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {

@@ -154,7 +154,9 @@ void Dropper::Offer(const Turn& turn) {
 void Dropper::ErrandEnded(const Turn& turn, OpId id, bool ok) {
   const auto errand = errands_.find(id);
   if (errand == errands_.end()) return;
-  if (!ok) Retry(turn);
+  // A replica that is away will take the rows later, so that is no sign of being stuck.
+  const bool will_pass = !turn.Up(errand->second);
+  if (!ok) will_pass ? Later(turn, kRetryAfter) : Retry(turn);
   if (ok && leftover_) {
     leftover_->to_ask.erase(errand->second);
     leftover_->confirmed.insert(errand->second);
@@ -166,7 +168,7 @@ void Dropper::ErrandEnded(const Turn& turn, OpId id, bool ok) {
 void Dropper::PeerLost(NodeId node) {
   if (!leftover_ || leftover_->confirmed.erase(node) == 0) return;
   leftover_->to_ask.insert(node);
-  leftover_->erasing = false;
+  if (std::exchange(leftover_->erasing, false)) replica_.holdings().ProofLost();
   page_op_ = 0;
   erased_to_.clear();
 }

@@ -32,8 +32,9 @@ void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace,
               std::vector<MoveTask>& tasks) {
   const bool was = IsAmong(change.before, self);
   MoveTask task = {.keyspace = keyspace.id, .stays = was};
-  task.orphan =
-      std::ranges::all_of(change.before, [&](NodeId node) { return layouts.other->layout.GaveUp(node); });
+  task.orphan = std::ranges::all_of(change.before, [&](NodeId node) {
+    return layouts.other->layout.GaveUp(node) || std::ranges::binary_search(layouts.view->layout.lost, node);
+  });
   for (const NodeId node : change.before) {
     if (node != self && !layouts.GaveUp(node) && !std::ranges::binary_search(layouts.view->layout.lost, node))
       task.before.push_back(node);

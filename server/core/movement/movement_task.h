@@ -40,7 +40,7 @@ struct MoveTask {
   std::vector<NodeId>
       before;           // the replicas before, most preferred first, without this node and those given up
   bool stays = false;   // this node was one of them: the number of replicas changes
-  bool orphan = false;  // all of them were given up before the rebalance began
+  bool orphan = false;  // all of them were lost or given up when the rebalance began
   MoveProgress progress;
 
   double FractionDone() const;  // of the range's tokens, that were fetched

@@ -329,6 +329,8 @@ void StableCut::Publish(const Turn& turn) {
 void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
   peer::CutState state = published_;
   clocks_.Stamp(turn.now, node, state);
+  parts_.restarts.Stamp(node, state);
+  state.owes_hints = parts_.replica.hints().contains(node);
   turn.Send(node, op, state);
 }
 

@@ -57,6 +57,7 @@ class StableCut {
     Exchange& exchange;
     const Handoff& handoff;
     AgreedClock& clock;
+    const Restarts& restarts;
   };
 
   // `marks`: what the last life left on disk. `drift_ms`: how far apart clocks may be.

@@ -57,6 +57,8 @@ class Holdings {
   explicit Holdings(bool filling) : filling_(filling), cuts_{.known = !filling} {}
 
   void LayoutsChanged() { ++changes_; }
+  // Erasures that still wait for their rows must not happen.
+  void ProofLost() { ++changes_; }
   uint64_t changes() const { return changes_; }
 
   // A filling replica takes writes and gives data to comparisons, but answers no read: it may have forgotten

@@ -26,7 +26,7 @@ std::string EncodeOrphans(const Orphans& orphans) {
 }
 
 absl::StatusOr<Orphans> DecodeOrphans(std::string_view bytes) {
-  const absl::Status garbled = absl::DataLossError(
+  absl::Status garbled = absl::DataLossError(
       "the stored list of orphaned ranges is garbled; restore the store, or wipe the node");
   if (!CheckAndStrip(bytes)) return garbled;
   ByteReader in(bytes);

@@ -116,6 +116,10 @@ class Replica {
   // Changes of hints that became durable. A rising number.
   uint64_t hint_changes() const { return hint_changes_; }
   uint64_t hints_refused() const { return hints_refused_; }  // at the limit
+  void SetLimits(const NodeLimits& limits) {
+    slow_ = limits.slow;
+    hint_bytes_max_ = limits.hint_bytes;
+  }
   // Records with a counter further ahead of this node's clock than clocks may be.
   uint64_t records_from_the_future() const { return records_from_the_future_; }
   // Stores that no peer in its right mind asks for.
@@ -165,8 +169,8 @@ class Replica {
 
   Headroom& headroom_;
   const uint64_t drift_ms_;
-  const Micros slow_;
-  const uint64_t hint_bytes_max_;
+  Micros slow_;
+  uint64_t hint_bytes_max_;
   std::map<NodeId, HintCount> hints_;
   std::map<NodeId, uint64_t> hints_delivered_;
   uint64_t hint_bytes_ = 0;             // durable

@@ -158,7 +158,7 @@ grpc::ServerUnaryReactor* AdminService::OnLane(grpc::CallbackServerContext* cont
         backend_.clock.Read().steady + ServerTimeout(MillisLeft(context->deadline()), timeout_ms_max);
     backend_.lanes.ToKeeper(ask(Calls::TicketFor(unary_number_, *place), deadline));
   } else {
-    reactor->Finish(ToGrpc(UnaryCalls::ShuttingDown()));
+    reactor->Finish(ToGrpc(ShutsDown()));
   }
   return reactor;
 }

@@ -45,7 +45,7 @@ struct AdminService::Digesting {
 };
 
 absl::Status AdminService::StillWanted(const grpc::CallbackServerContext& context) const {
-  if (ending_) return UnaryCalls::ShuttingDown();
+  if (ending_) return ShutsDown();
   return context.IsCancelled() ? absl::CancelledError("the caller no longer waits") : absl::OkStatus();
 }
 
@@ -80,7 +80,7 @@ void AdminService::QueueStep(const std::shared_ptr<Digesting>& digesting) {
     if (status.ok() && digesting->next < digesting->ranges.size()) return QueueStep(digesting);
     digesting->reactor->Finish(ToGrpc(status));
   };
-  if (!backend_.disk.Start(step)) digesting->reactor->Finish(ToGrpc(UnaryCalls::ShuttingDown()));
+  if (!backend_.disk.Start(step)) digesting->reactor->Finish(ToGrpc(ShutsDown()));
 }
 
 grpc::ServerUnaryReactor* AdminService::NodeVerify(grpc::CallbackServerContext* context,

@@ -61,20 +61,21 @@ void FillDiagnosis(const Outlook& outlook, v1::ClusterStatusReply& status) {
 
 ClusterStatistics StatisticsOf(const Outlook& outlook) {
   const Micros now = outlook.clock.Read().steady;
-  return StatisticsFrom(outlook.state.layouts(), *outlook.state.known(), outlook.state.steps(),
-                        [&](NodeId node) {
-                          const Liveness liveness = LivenessOf(outlook, node);
-                          const bool up = liveness.state == Liveness::State::kUp;
-                          const std::optional<Micros> heard = outlook.state.heard(node);
-                          return Sight{.up = up,
-                                       .suspected = !up && !liveness.unlinked_for,
-                                       .silent_for = heard ? std::optional(now - *heard) : std::nullopt};
-                        });
+  return StatisticsFrom(
+      outlook.state.layouts(), *outlook.state.known(), outlook.state.steps(), [&](NodeId node) {
+        const Liveness liveness = LivenessOf(outlook, node);
+        const bool up = liveness.state == Liveness::State::kUp;
+        const std::optional<Micros> heard = outlook.state.heard(node);
+        return Sight{.up = up,
+                     .suspected = !up && !liveness.unlinked_for && liveness.disk_stall.empty(),
+                     .silent_for = heard ? std::optional(now - *heard) : std::nullopt};
+      });
 }
 
 ClusterStatistics SettledStatisticsOf(const Outlook& outlook) {
   const auto may_have_stopped = [&](const auto& each) {
-    return each.second.cut_off && LivenessOf(outlook, each.first).unlinked_for < Liveness::kCutAfter;
+    return each.second.cut_off && LivenessOf(outlook, each.first).disk_stall.empty() &&
+           LivenessOf(outlook, each.first).unlinked_for < Liveness::kCutAfter;
   };
   const auto alive = [](const ClusterStatistics& statistics) {
     return std::ranges::count_if(statistics,

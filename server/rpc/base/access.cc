@@ -21,17 +21,16 @@ absl::StatusOr<Principal> Identify(const grpc::AuthContext& caller) {
 
 }  // namespace
 
-const Rights* Access::RightsOf(const grpc::ServerContextBase& context) const {
-  static const Rights kNone;
+std::shared_ptr<const Rights> Access::RightsOf(const grpc::ServerContextBase& context) const {
   if (permissions_ == nullptr) return nullptr;
   const absl::StatusOr<Principal> principal = Identify(*context.auth_context());
-  if (!principal.ok()) return &kNone;
+  if (!principal.ok()) return std::make_shared<const Rights>();
   if (principal->role == Role::kAdmin) return nullptr;
-  return &permissions_->Of(principal->name);
+  return permissions_->Of(principal->name);
 }
 
 absl::Status Access::MayManage(const grpc::ServerContextBase& context, const std::string& keyspace) const {
-  const Rights* const rights = RightsOf(context);
+  const std::shared_ptr<const Rights> rights = RightsOf(context);
   if (rights == nullptr || rights->May(Verb::kManage, keyspace)) return absl::OkStatus();
   const absl::StatusOr<Principal> principal = Identify(*context.auth_context());
   if (!principal.ok()) return principal.status();

@@ -15,10 +15,10 @@ class Access {
  public:
   // `permissions` is nullptr where nobody proves who it is, and everybody may do everything. It outlives
   // this.
-  explicit Access(const Permissions* permissions) : permissions_(permissions) {}
+  explicit Access(const CurrentPermissions* permissions) : permissions_(permissions) {}
 
-  // What a call or a session may do; nullptr: everything. Lives as long as the permissions.
-  const Rights* RightsOf(const grpc::ServerContextBase& context) const;
+  // What the caller may do now; nullptr: everything.
+  std::shared_ptr<const Rights> RightsOf(const grpc::ServerContextBase& context) const;
 
   // Whether the caller may create and drop that keyspace: PERMISSION_DENIED, a sentence.
   absl::Status MayManage(const grpc::ServerContextBase& context, const std::string& keyspace) const;
@@ -33,7 +33,7 @@ class Access {
   void LogChange(const grpc::ServerContextBase& context, const google::protobuf::Message& request) const;
 
  private:
-  const Permissions* permissions_;
+  const CurrentPermissions* permissions_;
 };
 
 }  // namespace gyre

@@ -165,7 +165,8 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .keep_expiry = request.keep_expiry(),
                   .tell_value_found = request.tell_value_found(),
                   .else_expires_ms = request.else_expires_at_ms(),
-                  .not_after_ms = request.not_after_ms()};
+                  .not_after_ms = request.not_after_ms(),
+                  .begun_ms = request.begun_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -278,6 +279,7 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   request.set_tell_value_found(call.tell_value_found);
   request.set_else_expires_at_ms(call.else_expires_ms);
   request.set_not_after_ms(call.not_after_ms);
+  request.set_begun_ms(call.begun_ms);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "server/core/base/time.h"
 
@@ -19,6 +20,8 @@ struct Liveness {
   // For how long it has had no link without being suspected. A member that has stopped is suspected before
   // this reaches kCutAfter.
   std::optional<Micros> unlinked_for = {};
+  // What it says on its link while its disk stalls. It is alive then, even if its gossip has stopped.
+  std::string disk_stall = {};
   static constexpr Micros kCutAfter = Seconds(4);
 };
 

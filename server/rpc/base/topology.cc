@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "server/core/membership/membership_moves.h"
@@ -69,6 +70,8 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
     v1::Node& node = *topology.add_nodes();
     FillNode(outlook, id, info, node);
     if (info != nullptr) FromFacts(info->facts, *node.mutable_facts(), /*with_rows=*/!brief);
+    if (std::string stall = LivenessOf(outlook, id).disk_stall; !stall.empty())
+      node.mutable_facts()->set_refuses_writes(std::move(stall));
     return node;
   };
   const auto add_member = [&](const Member& member) -> v1::Node& {
@@ -105,6 +108,41 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
     if (view != nullptr && (layouts.HasMember(id) || layouts.GaveUp(id))) continue;
     // One that has left is known only while it hands over what is left with it.
     if (view == nullptr || !std::ranges::binary_search(view->layout.removed, id)) add(id);
+  }
+}
+
+void MarkStopping(const std::vector<NodeId>& stopping, v1::Topology& topology) {
+  for (const NodeId id : stopping) {
+    const auto node = std::find_if(topology.mutable_nodes()->begin(), topology.mutable_nodes()->end(),
+                                   [text = ToString(id)](const v1::Node& each) { return each.id() == text; });
+    if (node != topology.mutable_nodes()->end() && node->state() == v1::Node::UP)
+      node->set_state(v1::Node::SUSPECT);
+  }
+}
+
+void KeepWhatIsPermitted(const Rights& rights, v1::Topology& topology) {
+  std::set<uint32_t> permitted;
+  for (const v1::Keyspace& keyspace : std::exchange(*topology.mutable_keyspaces(), {})) {
+    if (!rights.MayUse(keyspace.name())) {
+      topology.set_hidden_keyspaces(topology.hidden_keyspaces() + 1);
+      continue;
+    }
+    permitted.insert(keyspace.id());
+    *topology.add_keyspaces() = keyspace;
+  }
+  for (v1::Node& node : *topology.mutable_nodes()) {
+    // Copied one by one, so that a new fact is hidden until somebody decides otherwise.
+    v1::NodeFacts& shown = *node.mutable_facts();
+    const v1::NodeFacts all = std::exchange(shown, {});
+    shown.set_filling(all.filling());
+    shown.set_version(all.version());
+    shown.set_layout_epoch(all.layout_epoch());
+    for (const v1::KeyspaceRows& rows : all.rows()) {
+      if (permitted.contains(rows.keyspace())) *shown.add_rows() = rows;
+    }
+    for (const v1::Partition& partition : all.partitions()) {
+      if (permitted.contains(partition.keyspace_id())) *shown.add_partitions() = partition;
+    }
   }
 }
 

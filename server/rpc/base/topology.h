@@ -10,6 +10,10 @@ namespace gyre {
 // no members. Before the cluster has formed: all nodes known, and layout_epoch 0.
 // `brief`: as in ClusterStatusRequest.
 void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief = false);
+// Shows these nodes as SUSPECT, so that clients prefer others.
+void MarkStopping(const std::vector<NodeId>& stopping, v1::Topology& topology);
+// Leaves what a client needs for its calls, and the sizes of the keyspaces in which it has a permission.
+void KeepWhatIsPermitted(const Rights& rights, v1::Topology& topology);
 
 // Fills Topology.serving_ring, which stays empty unless reads go by the layout from before a rebalance.
 void FillServingRing(const Layouts& layouts, v1::Topology& topology);

@@ -92,12 +92,13 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   };
   const auto expect = [&](std::span<const size_t> costs) {
     const auto place = unary_->Add(std::bind_front(done, costs[0]), std::is_same_v<Result, WriteResult>);
-    if (!place) reactor->Leave(ToGrpc(UnaryCalls::ShuttingDown()), 0, 0);
+    if (!place) done(0, {.status = ShutsDown()});
     return place;
   };
   std::vector<Front::Request> one;
   one.push_back({ToCall(std::move(parsed)), MillisLeft(context->deadline())});
-  backend_.front.Submit({unary_number_, backend_.access.RightsOf(*context), share_}, std::move(one), expect);
+  backend_.front.Submit({unary_number_, backend_.access.RightsOf(*context).get(), share_}, std::move(one),
+                        expect);
   return reactor;
 }
 
@@ -133,10 +134,18 @@ grpc::ServerUnaryReactor* KvService::Range(grpc::CallbackServerContext* context,
 
 grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context, const grpc::ByteBuffer*,
                                               grpc::ByteBuffer* reply) {
+  // An SDK asks this before it opens a session. After a refusal it knows that its calls were not sent.
+  const Front::Stage stage = backend_.front.stage();
+  if (stage >= Front::Stage::kRefusing) return Finished(context, ShutsDown());
   v1::TopologyReply wire;
-  FillTopology(backend_.outlook(), *wire.mutable_topology());
-  FillServingRing(backend_.state.layouts(), *wire.mutable_topology());
-  wire.mutable_topology()->set_clock_drift_ms(backend_.clock_drift_ms);
+  v1::Topology& topology = *wire.mutable_topology();
+  FillTopology(backend_.outlook(), topology);
+  FillServingRing(backend_.state.layouts(), topology);
+  MarkStopping(backend_.lane_stats.Read().stopping_peers, topology);
+  if (stage == Front::Stage::kStopping) MarkStopping({backend_.self}, topology);
+  if (const auto rights = backend_.access.RightsOf(*context)) KeepWhatIsPermitted(*rights, topology);
+  topology.set_clock_drift_ms(backend_.clock_drift_ms);
+  topology.set_now_ms(backend_.clock.Read().wall_ms);
   *reply = Serialize(wire);
   return Finished(context, absl::OkStatus());
 }

@@ -12,9 +12,10 @@ namespace gyre {
 
 std::shared_ptr<Session> Session::Start(Backend& backend, grpc::CallbackServerContext* context) {
   std::shared_ptr<Session> session(new Session(backend, context));
+  session->StartRead(&session->incoming_);  // before a stop can finish it; gRPC holds it back until we return
   session->number_ = backend.calls.Add(session);
   backend.counters.sessions_open.fetch_add(1, std::memory_order_relaxed);
-  session->StartRead(&session->incoming_);
+  session->StageChanged();
   return session;
 }
 
@@ -26,7 +27,7 @@ void Session::OnReadDone(bool ok) {
   }
   {
     const absl::MutexLock lock(&mutex_);
-    if (!ok || !parsed.ok() || gone_) {
+    if (!ok || !parsed.ok() || half_closed_) {
       reading_ = false;
       half_closed_ = true;
       if (end_.ok()) end_ = parsed;
@@ -62,12 +63,15 @@ void Session::SubmitBatch() {
     requests.push_back({ToCall(std::move(request)), timeout_ms});
   }
   batch_.Clear();
-  backend_.front.Submit({number_, rights_, share_}, std::move(requests), [&](std::span<const size_t> costs) {
-    const absl::MutexLock lock(&mutex_);
-    const uint32_t first = next_place_;
-    for (size_t i = 0; i < count; ++i) asked_[next_place_++] = {ids[i], costs[i]};
-    return first;
-  });
+  const std::shared_ptr<const Rights> rights =
+      backend_.access.RightsOf(*context_);  // a reload may change them
+  backend_.front.Submit({number_, rights.get(), share_}, std::move(requests),
+                        [&](std::span<const size_t> costs) {
+                          const absl::MutexLock lock(&mutex_);
+                          const uint32_t first = next_place_;
+                          for (size_t i = 0; i < count; ++i) asked_[next_place_++] = {ids[i], costs[i]};
+                          return first;
+                        });
 }
 
 void Session::ReadNext() {
@@ -118,6 +122,8 @@ size_t Session::AddReply(uint64_t id, CallResult result) {
   if (outgoing_.empty() || outgoing_.back().bytes > kReplyBytesMax) outgoing_.emplace_back();
   v1::SessionReply& reply = *outgoing_.back().message->add_replies();
   reply.set_id(id);
+  // This makes an SDK before 0.4 fetch the topology, which sends it elsewhere.
+  if (backend_.front.stage() != Front::Stage::kServing) ++result.layout_epoch;
   const bool failed = !result.status.ok();
   FromResult(std::move(result), reply);
   size_t bytes = reply.ByteSizeLong();
@@ -188,9 +194,25 @@ void Session::GiveUpStalled() {
   FinishIfOver();
 }
 
+void Session::StageChanged() {
+  const absl::MutexLock lock(&mutex_);
+  if (half_closed_) return;
+  const Front::Stage stage = backend_.front.stage();
+  if (stage == Front::Stage::kStopping) Notify(v1::SessionReplies::STOPPING);
+  if (stage != Front::Stage::kClosed) return;
+  half_closed_ = owes_closed_ = true;
+  FinishIfOver();
+}
+
+void Session::Notify(v1::SessionReplies::Notice notice) {
+  outgoing_.emplace_back().message->set_notice(notice);
+  WriteNext();
+}
+
 void Session::FinishIfOver() {
   if (!half_closed_ || finished_ || writing_ || looking_ || cancelling_) return;
   if (!gone_ && (!outgoing_.empty() || !asked_.empty())) return;
+  if (!gone_ && std::exchange(owes_closed_, false)) return Notify(v1::SessionReplies::CLOSED);
   finished_ = true;
   Finish(ToGrpc(end_));
 }

@@ -25,6 +25,7 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
 
   void Answered(std::vector<Outbox::Reply> replies) override;
   void GiveUpStalled() override;
+  void StageChanged() override;
 
   void OnReadDone(bool ok) override;
   void OnWriteDone(bool ok) override;
@@ -40,10 +41,10 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   static constexpr Micros kStalled = Seconds(10);
   static constexpr size_t kBytesPerSecondLeast = 64 << 10;
 
-  Session(Backend& backend, grpc::CallbackServerContext* context)
-      : backend_(backend), context_(context), rights_(backend.access.RightsOf(*context)) {}
+  Session(Backend& backend, grpc::CallbackServerContext* context) : backend_(backend), context_(context) {}
   void SubmitBatch() ABSL_LOCKS_EXCLUDED(mutex_);
   size_t AddReply(uint64_t id, CallResult result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Notify(v1::SessionReplies::Notice notice) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ReadNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void DropReplies() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -60,7 +61,6 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
 
   Backend& backend_;
   grpc::CallbackServerContext* const context_;
-  const Rights* const rights_;
   uint64_t number_ = 0;  // as a waiter
   Admission::Share share_{/*limited=*/true};
   grpc::ByteBuffer incoming_;
@@ -78,7 +78,8 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   bool reading_ ABSL_GUARDED_BY(mutex_) = true;  // a read is under way, or what it brought is looked at
   bool looking_ ABSL_GUARDED_BY(mutex_) = false;
   bool half_closed_ ABSL_GUARDED_BY(mutex_) = false;
-  bool gone_ ABSL_GUARDED_BY(mutex_) = false;  // nobody takes replies any more
+  bool owes_closed_ ABSL_GUARDED_BY(mutex_) = false;  // the notice that follows the last reply
+  bool gone_ ABSL_GUARDED_BY(mutex_) = false;         // nobody takes replies any more
   bool cancelling_ ABSL_GUARDED_BY(mutex_) = false;
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
   bool done_ ABSL_GUARDED_BY(mutex_) = false;  // gRPC has let go

@@ -234,7 +234,10 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     .filling = state.filling(),
                                     .kept_cut = state.kept_cut(),
                                     .steady = {static_cast<int64_t>(state.steady_us())},
-                                    .echo = {static_cast<int64_t>(state.echo_us())}};
+                                    .echo = {static_cast<int64_t>(state.echo_us())},
+                                    .stopping = state.stopping(),
+                                    .releases = state.releases(),
+                                    .owes_hints = state.owes_hints()};
       return message;
     }
     case v1::PeerMessage::kPropose: {

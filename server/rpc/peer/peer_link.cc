@@ -132,6 +132,7 @@ void PeerLink::OnReadDone(bool ok) {
   if (welcome && !up_.exchange(true, std::memory_order_acq_rel)) changed_();
   absl::MutexLock lock(&mutex_);
   if (!welcome) return Close();
+  disk_stall_ = welcome_.disk_stall().size() <= kSmallBytes ? welcome_.disk_stall() : "its disk stalls";
   StartRead(&welcome_);
 }
 

@@ -51,6 +51,11 @@ class PeerLink : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::LinkWelcom
     absl::MutexLock lock(&mutex_);
     return waiting_bytes_;
   }
+  // As in Liveness.
+  std::string disk_stall() const {
+    absl::MutexLock lock(&mutex_);
+    return up() ? disk_stall_ : std::string();
+  }
   bool up() const { return up_.load(std::memory_order_acquire); }
   bool ended() const { return ended_.HasBeenNotified(); }
   void Cancel() { context_.TryCancel(); }
@@ -93,6 +98,7 @@ class PeerLink : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::LinkWelcom
   mutable absl::Mutex mutex_;
   std::deque<Outgoing> outgoing_ ABSL_GUARDED_BY(mutex_);  // the first is being written if writing_
   size_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::string disk_stall_ ABSL_GUARDED_BY(mutex_);
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool held_ ABSL_GUARDED_BY(mutex_) = true;  // gRPC waits for us before OnDone
 };

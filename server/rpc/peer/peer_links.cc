@@ -147,6 +147,7 @@ Liveness PeerLinks::LivenessOf(NodeId node) const {
   const Micros now = clock_.Read().steady;
   Liveness liveness = {.state = peer->second.state, .lasting = now - peer->second.since};
   if (const std::optional<Micros> since = peer->second.unlinked_since) liveness.unlinked_for = now - *since;
+  if (peer->second.link != nullptr) liveness.disk_stall = peer->second.link->disk_stall();
   return liveness;
 }
 

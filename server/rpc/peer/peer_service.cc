@@ -81,7 +81,9 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
   }
   void Beat() override {
     const absl::MutexLock lock(&mutex_);
-    if (!ended_ && !std::exchange(writing_, true)) StartWrite(&welcome_);
+    if (ended_ || std::exchange(writing_, true)) return;
+    welcome_.set_disk_stall(backend_.liveness(backend_.self).disk_stall);
+    StartWrite(&welcome_);
   }
   void End(const absl::Status& status) {
     {

@@ -60,6 +60,19 @@ class Contract : public testing::Test {
   InMemory memory_;
 };
 
+TEST_F(Contract, WhatNoClusterServesIsRefused) {
+  gyre::Client client = In("default");
+  EXPECT_EQ(client.Put(key, "v", {.w = gyre::Replicas::Count(0)}).status().code(), Code::kInvalidArgument);
+  EXPECT_EQ(client.Get(key, {.r = gyre::Replicas::Count(9)}).status().code(), Code::kInvalidArgument);
+  const auto go_on = [](const gyre::ScanRow&) { return true; };
+  EXPECT_EQ(In("exact").Scan({.r = gyre::Replicas::One()}, go_on).code(), Code::kInvalidArgument);
+  EXPECT_EQ(InMemory().CreateKeyspace({"shop:carts"}).code(), Code::kInvalidArgument);
+  const gyre::PutOptions beside = {.w = gyre::Replicas::All(), .context = client.Get(key)->context};
+  const std::string large(1'000'000, 'x');
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(client.Put(key, large, beside).ok());
+  EXPECT_EQ(client.Put(key, large, beside).status().code(), Code::kResourceExhausted);
+}
+
 TEST_F(Contract, AWriteMayBeBoundToTheClustersTime) {
   gyre::Client client = In("exact");
   const uint64_t now_ms = client.Get(key)->now_ms;

@@ -212,6 +212,8 @@ std::string Describe(const Input& input) {
           [](const FullPartitions& full) {
             return std::to_string(full.floors.size()) + " partitions are full";
           },
+          [](const AnnounceStop&) { return std::string("announce the stop"); },
+          [](const NewLimits&) { return std::string("new limits"); },
           [](const Drain&) { return std::string("drain"); },
           [](const SumsRead& read) { return "read " + std::to_string(read.sums.size()) + " sums"; },
           [](const RepairNow& repair) {

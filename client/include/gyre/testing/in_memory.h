@@ -56,7 +56,7 @@ class GYRE_EXPORT InMemory {
   /// It has the keyspace "default", with siblings.
   InMemory();
 
-  /// ALREADY_EXISTS; INVALID_ARGUMENT without a name, or with both rules of partitions.
+  /// ALREADY_EXISTS; INVALID_ARGUMENT and RESOURCE_EXHAUSTED where nodes would say so.
   absl::Status CreateKeyspace(const Keyspace& keyspace);
 
   /// A client with a connection of its own. `options` need no endpoints.

@@ -1,0 +1,66 @@
+// Who stops, who has released whom, and whose keys have another coordinator.
+#include "server/core/coordinator/restarts.h"
+
+namespace gyre {
+
+void Restarts::Stop(const Turn& turn) {
+  patience_ = turn.now.steady + kReleasePatience;
+  unsteady_[turn.self] = turn.now.steady + kAftermath;
+  awaited_ = turn.up;
+  awaited_.erase(turn.self);
+}
+
+void Restarts::Heard(const Turn& turn, NodeId from, OpId op, const peer::CutState& state, OpId next_op,
+                     absl::flat_hash_set<NodeId>& up) {
+  if (state.releases) awaited_.erase(from);
+  if (restarted_ && heard_.insert(from).second && state.owes_hints) Started(turn);  // a link that came late
+  // Only after a start. Under overload hints come and go all the time, and more reads would add to it.
+  if (state.owes_hints && unsteady_.contains(turn.self)) Started(turn);
+  const auto leaver = leavers_.find(from);
+  if (state.stopping && up.erase(from) > 0) {
+    leavers_[from] = {op, next_op};
+    unsteady_[from] = turn.now.steady + kAftermath;
+  } else if (!state.stopping && leaver != leavers_.end() && op > leaver->second.said_by) {
+    leavers_.erase(leaver);  // that was a late word of its last life
+    up.insert(from);
+  }
+}
+
+bool Restarts::PeerLost(NodeId node) {
+  awaited_.erase(node);
+  return leavers_.erase(node) > 0;
+}
+
+std::vector<NodeId> Restarts::Tick(Micros now, const std::function<bool(OpId)>& any_before) {
+  if (patience_ && now >= *patience_) awaited_.clear();
+  std::erase_if(unsteady_, [&](const auto& each) { return now >= each.second; });
+  std::vector<NodeId> released;
+  for (auto& [node, leaver] : leavers_) {
+    if (leaver.released || any_before(leaver.begun_before)) continue;
+    leaver.released = true;
+    released.push_back(node);
+  }
+  return released;
+}
+
+void Restarts::Stamp(NodeId to, peer::CutState& state) const {
+  const auto leaver = leavers_.find(to);
+  state.stopping = stopping();
+  state.releases = leaver != leavers_.end() && leaver->second.released;
+}
+
+std::vector<NodeId> Restarts::stopping_peers() const {
+  std::vector<NodeId> nodes;
+  nodes.reserve(leavers_.size());
+  for (const auto& [node, leaver] : leavers_) nodes.push_back(node);
+  return nodes;
+}
+
+bool Restarts::Unsettles(const ReplicaSet& replicas) const {
+  for (int slot = 0; !unsteady_.empty() && slot < replicas.size(); ++slot) {
+    if (unsteady_.contains(replicas.primary(slot))) return true;
+  }
+  return false;
+}
+
+}  // namespace gyre

@@ -1,0 +1,77 @@
+// What a node knows of its own restart and of its peers' restarts, so that no client notices one.
+//
+// A node that is to stop says so first. Each peer then begins nothing more with it, and *releases* it when
+// the calls that it began before have ended. docs/design/restarts.md has the whole sequence.
+//
+// A restart also gives keys another coordinator, whose row may lack the last write. A put without a context
+// would leave that write as a sibling. So for some seconds such puts read a quorum first.
+#pragma once
+
+#include <absl/container/flat_hash_set.h>
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "server/core/layout/replica_set.h"
+#include "server/core/message/turn.h"
+
+namespace gyre {
+
+// A value of its node. Not thread-safe.
+class Restarts {
+ public:
+  // A peer of 0.3 releases nobody, and any peer may hang.
+  static constexpr Micros kReleasePatience = Seconds(2);
+  // So long after its last sign, a restart still makes puts read.
+  static constexpr Micros kAftermath = Seconds(10);
+
+  // This node has started on a store that was used before.
+  void Started(const Turn& turn) {
+    restarted_ = true;
+    unsteady_[turn.self] = turn.now.steady + kAftermath;
+  }
+  // This node is to stop. The peers that are up must be told.
+  void Stop(const Turn& turn);
+  bool stopping() const { return patience_.has_value(); }
+  // It may end: each peer has released it, or has had its time.
+  bool released() const { return awaited_.empty(); }
+
+  // `op` is that of the message, and `next_op` that of this node's next call. Keeps `up` free of the peers
+  // that stop.
+  void Heard(const Turn& turn, NodeId from, OpId op, const peer::CutState& state, OpId next_op,
+             absl::flat_hash_set<NodeId>& up);
+  // The link has broken. True: that peer had said that it stops.
+  bool PeerLost(NodeId node);
+  // Returns the peers that are released now, and must be told. `any_before` is Coordinator::AnyBefore.
+  std::vector<NodeId> Tick(Micros now, const std::function<bool(OpId)>& any_before);
+  std::optional<Micros> next_deadline() const { return released() ? std::nullopt : patience_; }
+  // Adds what `to` must know.
+  void Stamp(NodeId to, peer::CutState& state) const;
+
+  // That peer stops, but waits for this call.
+  bool WaitsFor(NodeId node, OpId op) const {
+    const auto leaver = leavers_.find(node);
+    return leaver != leavers_.end() && op < leaver->second.begun_before;
+  }
+  // Sorted; they are still linked.
+  std::vector<NodeId> stopping_peers() const;
+  // One of these replicas restarts, or has just done so.
+  bool Unsettles(const ReplicaSet& replicas) const;
+
+ private:
+  struct Leaver {
+    OpId said_by = 0;       // its message; an earlier one that comes late is no news
+    OpId begun_before = 0;  // these calls of this node may need it
+    bool released = false;
+  };
+
+  bool restarted_ = false;
+  absl::flat_hash_set<NodeId> heard_;  // since then
+  std::optional<Micros> patience_;
+  absl::flat_hash_set<NodeId> awaited_;
+  std::map<NodeId, Leaver> leavers_;
+  std::map<NodeId, Micros> unsteady_;  // until when
+};
+
+}  // namespace gyre

@@ -1,0 +1,15 @@
+// What the settings come to on this machine.
+#pragma once
+
+#include "server/core/message/node_limits.h"
+#include "server/datadir/machine.h"
+#include "server/settings/config.h"
+
+namespace gyre {
+
+StoreSizes SizesOf(const Config& config);
+NodeLimits LimitsOf(const Config& config);
+// Also warns of each fact of the machine that cannot be learnt.
+void LogSizes(const Config& config, const StoreSizes& sizes);
+
+}  // namespace gyre
