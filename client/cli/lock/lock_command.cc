@@ -1,0 +1,230 @@
+// lock: runs a command while it holds a lock.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <atomic>
+#include <csignal>
+#include <cstdio>
+#include <memory>
+#include <unistd.h>
+
+#include "client/cli/base/options.h"
+#include "client/cli/base/pause.h"
+#include "client/cli/base/session.h"
+#include "client/cli/lock/guard.h"
+#include "client/cli/lock/guarded_command.h"
+#include "gyre/lock.h"
+
+namespace gyre::cli {
+namespace {
+
+struct LockFlags {
+  std::string key;
+  std::vector<std::string> command;
+  std::string ttl;
+  std::string wait;
+  std::string holder;
+  std::string linger = "10s";
+  int conflict_exit_code = kConflict;
+};
+
+// As a shell has them.
+constexpr int kCannotBeRun = 126;
+constexpr int kNoSuchProgram = 127;
+// Before the lock can pass on, so that the kill has taken effect by then.
+constexpr std::chrono::milliseconds kKillAhead{100};
+
+// Between SIGTERM and SIGKILL, for what a command has left running.
+constexpr std::chrono::seconds kLeftoverNotice{2};
+
+// For the witness to tell whether a signal was for the whole group.
+constexpr absl::Duration kWitnessTime = absl::Milliseconds(100);
+
+std::atomic<unsigned> signals_caught = 0;  // a bit each
+std::atomic<bool> ctrl_c_typed = false;
+
+void CatchSignals() {
+  struct sigaction action = {};
+  action.sa_flags = SA_SIGINFO | SA_RESTART;
+  action.sa_sigaction = [](int number, siginfo_t* info, void*) {
+    signals_caught |= 1U << number;
+    if (number == SIGINT && info->si_code == SI_KERNEL) ctrl_c_typed = true;
+  };
+  for (const int number : kSignalsPassedOn) {
+    // What was ignored, as by nohup, stays so for the command, too.
+    struct sigaction before = {};
+    if (sigaction(number, nullptr, &before) == 0 && before.sa_handler != SIG_IGN)
+      sigaction(number, &action, nullptr);
+  }
+}
+
+// These two throw what becomes exit code 2.
+std::chrono::milliseconds TimeOrZero(const char* flag, const std::string& text) {
+  const auto time = text == "0" ? std::chrono::milliseconds(0) : ParseDuration(text);
+  if (!time) throw CLI::ValidationError(flag, "must be 0, or like 30s, 5m or 1h");
+  return *time;
+}
+
+LockOptions LockOptionsOf(const LockFlags& flags) {
+  LockOptions options = {.holder = flags.holder};
+  options.ttl = TtlOf(flags.ttl).value_or(options.ttl);
+  if (!flags.wait.empty()) options.wait = TimeOrZero("--wait", flags.wait);
+  return options;
+}
+
+// Says why it waits, because a wrong address would otherwise look like a busy lock.
+absl::StatusOr<Lock> TakeLock(const Session& session, const Client& client, const std::string& key,
+                              const LockOptions& options) {
+  LockOptions once = options;
+  once.wait = std::chrono::milliseconds(0);
+  absl::StatusOr<Lock> lock = Lock::Acquire(client, key, once);
+  if (options.wait == once.wait || !(absl::IsAborted(lock.status()) || absl::IsUnavailable(lock.status())))
+    return lock;
+  session.Note("waiting: " + std::string(lock.status().message()));
+  return Lock::Acquire(client, key, options);
+}
+
+// Keeps a command within the time of its lock, and passes signals on.
+class Supervision {
+ public:
+  Supervision(GuardedCommand& command, const Lock& lock) : command_(command), lock_(lock) {}
+
+  // The command's exit code. What still runs afterwards has had its time, and is to be killed.
+  int Run(std::chrono::milliseconds linger) {
+    while (!command_.Ended() && Step(absl::Milliseconds(10))) {
+    }
+    if (command_.Ended() == 0) caught_ = 0;  // it has used those signals for something else
+    const auto ended = Clock::now();
+    const auto since = [](Clock::time_point time) {
+      return std::chrono::floor<std::chrono::milliseconds>(Clock::now() - time);
+    };
+    // Those of `| tee >(gzip)` end a moment after their shell.
+    while (LeftoversGoOn() && (lost_ || (caught_ == 0 && since(ended) < linger))) {
+    }
+    if (const std::vector<pid_t> left = command_.Living(); !left.empty() && Step({})) {
+      std::fprintf(stderr,
+                   "gyre: the command has left %zu process(es) running, which are ended now; --linger gives "
+                   "them longer\n",
+                   left.size());
+      command_.Signal(1U << SIGTERM, /*arrived=*/false);
+      for (const auto told = Clock::now(); LeftoversGoOn() && since(told) < kLeftoverNotice;) {
+      }
+    }
+    return command_.Ended().value_or(kSignalled + SIGKILL);
+  }
+
+  // A shell ends its script after Ctrl-C only if the program has died of SIGINT. A command that succeeds has
+  // used the key for something else, as psql does.
+  bool WasInterrupted(int code) const {
+    if (lost_ || code == 0) return false;
+    return ctrl_c_typed || (((caught_ | signals_caught) >> SIGINT & 1) != 0 && code == kSignalled + SIGINT);
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  bool LeftoversGoOn() { return !command_.Living().empty() && Step(absl::Milliseconds(50)); }
+
+  // False: nothing may run any more.
+  bool Step(absl::Duration pause) {
+    if (signals_caught != 0) {
+      Pause(kWitnessTime);
+      const unsigned signals = signals_caught.exchange(0);
+      caught_ |= signals;
+      command_.Signal(signals, /*arrived=*/true);
+    }
+    const auto deadline = lock_.safe_until() - kKillAhead;
+    if (!lock_.held() && !std::exchange(lost_, true)) command_.Signal(1U << SIGTERM, /*arrived=*/false);
+    command_.SetDeadline(deadline);
+    Pause(pause);
+    return command_.IsGuarded() && Clock::now() < deadline;
+  }
+
+  GuardedCommand& command_;
+  const Lock& lock_;
+  bool lost_ = false;
+  unsigned caught_ = 0;  // signals so far
+};
+
+void ReleaseLock(Session& session, Lock& lock) {
+  const absl::Status released = lock.Release();
+  if (absl::IsAborted(released)) {
+    return session.Fail(kOutcomeUnknown, "ABORTED",
+                        std::string(released.message()) + ". The command may not have finished its work");
+  }
+  if (!released.ok())
+    session.Note("the lock was not released, and will expire: " + std::string(released.message()));
+}
+
+void RunLocked(Session& session, const LockFlags& flags) {
+  if (session.memory != nullptr)
+    return session.FailUsage("lock runs a program, so it cannot be used in gyre shell");
+  const LockOptions options = LockOptionsOf(flags);
+  const std::chrono::milliseconds linger = TimeOrZero("--linger", flags.linger);
+  const absl::StatusOr<Client> client = session.Connect();
+  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
+  absl::StatusOr<Lock> lock = TakeLock(session, *client, flags.key, options);
+  if (!lock.ok()) {
+    session.Fail(lock.status(), Effect::kRead);
+    if (absl::IsAborted(lock.status())) session.exit_code = flags.conflict_exit_code;
+    return;
+  }
+
+  CatchSignals();
+  auto command = GuardedCommand::Start(flags.command, "GYRE_LOCK_TOKEN=" + std::to_string(lock->token()),
+                                       lock->safe_until() - kKillAhead);
+  if (!command.ok()) {
+    session.FailHere(command.status());
+    session.exit_code = absl::IsNotFound(command.status()) ? kNoSuchProgram : kCannotBeRun;
+    if (absl::IsDeadlineExceeded(command.status())) session.exit_code = kOutcomeUnknown;
+    return;
+  }
+  Supervision supervision(**command, *lock);
+  session.exit_code = supervision.Run(linger);
+  const bool interrupted = supervision.WasInterrupted(session.exit_code);
+  command->reset();  // its children must not go on without the lock
+
+  ReleaseLock(session, *lock);
+  if (!interrupted) return;
+  std::signal(SIGINT, SIG_DFL);
+  std::raise(SIGINT);
+}
+
+}  // namespace
+
+void AddLockCommand(CLI::App& app, Session& session) {
+  constexpr int kManyWords = 1 << 20;  // see AddKeys
+  const auto flags = std::make_shared<LockFlags>();
+  CLI::App* lock = app.add_subcommand(
+      "lock", "run a command while holding a lock in a linearizable keyspace: lock KEY -- COMMAND");
+  lock->footer(
+      "The command finds its fencing token in GYRE_LOCK_TOKEN. If the lock cannot be renewed, the command "
+      "gets\n"
+      "SIGTERM, and SIGKILL before the lock can pass to another. The exit code is the command's; 4 if "
+      "another\n"
+      "holds the lock when --wait is over, and 6 if the lock was lost.");
+  lock->add_option("KEY", flags->key, "the key of the lock")->required();
+  lock->add_option("COMMAND", flags->command, "the program and its arguments")
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
+      ->allow_extra_args(false)
+      ->expected(kManyWords, CLI::detail::expected_max_vector_size);
+  lock->add_option("--ttl", flags->ttl, "how long the lock outlives a holder that has died (default 15s)")
+      ->check(NotEmpty());
+  lock->add_option("--wait", flags->wait, "give up after: 0, 30s, 5m (default: never)")->check(NotEmpty());
+  lock->add_option("--holder", flags->holder, "what those who wait are told (default: host and process id)")
+      ->check(NotEmpty());
+  lock->add_option("--linger", flags->linger,
+                   "how long processes that the command leaves behind may go on, with the lock (default 10s)")
+      ->check(NotEmpty());
+  lock->add_option("-E,--conflict-exit-code", flags->conflict_exit_code,
+                   "the exit code if another holds the lock (default 4)")
+      ->transform(WholeNumber(0, 255));
+  lock->callback([&app, &session, flags] {
+    if (flags->command.empty()) throw CLI::RequiredError("COMMAND");
+    if (std::ranges::count(app.remaining(true), "--") == 0)
+      throw CLI::ValidationError("COMMAND",
+                                 "must follow --, or its options would be taken for those of gyre");
+    RunLocked(session, *flags);
+  });
+}
+
+}  // namespace gyre::cli
