@@ -33,6 +33,29 @@ class Bulk(ClusterTest):
 
 
 class Import(Bulk):
+    def test_a_table_without_a_header_is_read_as_meant(self):
+        def read(text, *flags):
+            shown = self.cluster.cli("import", "-", "--dry-run", *flags, stdin=text.encode())
+            self.assert_exit(0, shown)
+            return {row["key"]: row["value"] for row in map(json.loads, shown.stdout.splitlines())}
+
+        self.assertEqual(read("Ada,7\n", "--columns", "name, id", "--key-field", "id"), {"7": '{"name":"Ada"}'})
+        self.assertEqual(read('\ufeffa,1\n\ufeff"b",2\n', "--no-header"), {"a": "1", "b": "2"})
+        self.assertEqual(read('a,"x\n1,2,3\ny"\nb,z\n', "--no-header"), {"a": "x\n1,2,3\ny", "b": "z"})
+        self.assert_exit(2, self.cluster.cli("import", "-", "--key-field", "1", stdin=b"1,Ada\n2,Bo\n"), "say --no-header")
+        self.assertEqual(read("1,Ada\n", "--key-field", "1", "--no-header"), {"1": '{"2":"Ada"}'})
+        self.assertEqual(read("1,name\n7,Ada\n", "--key-field", "1", "--skip-lines", "1", "--columns", "1,name"), {"7": '{"name":"Ada"}'})
+        self.assert_exit(0, self.cluster.cli("import", "-", "--dry-run", "--key-field", "1", stdin=b"0,1\na,b\n"), "line of numbers")
+
+    def test_stray_spaces_and_repeated_keys_are_told(self):
+        table = b"twice,1\nspaced ,2\ntwice,3\n"
+        said = self.cluster.cli("import", "-", "--no-header", stdin=table)
+        self.assert_exit(0, said, "part of the key: 1, first in line 2")
+        self.assert_exit(0, said, "replace the earlier row: 1, first in line 3")
+        self.assertEqual(json.loads(self.cluster.cli("import", "-", "--no-header", "-o", "json", stdin=table).stdout),
+                         {"imported": 3, "failed": 0, "keys_with_spaces": 1, "repeated_keys": 1})
+        self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=b"twice\nspaced \n"), "part of the key: 1, first in line 2")
+
     def test_tables_and_arrays(self):
         table = self.path("people.csv", "Staff\r\n\r\nid;name\r\n7;Zoë\r\n8;\"a;b\"\r\n".encode("utf-16"))
         self.assert_exit(2, self.cluster.cli("import", table), "Its header has: id, name")

@@ -75,6 +75,7 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
     if (!line.ok()) return line.status();
     if (line->empty()) return false;
     ++line_;
+    DropByteOrderMark(*line);
     while (line->ends_with('\n') || line->ends_with('\r')) line->pop_back();
     if (IsBlankLine(*line)) continue;
     if (form_ == Form::kUnknown) {
@@ -87,12 +88,22 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
     }
     if (form_ == Form::kArray)
       return absl::InvalidArgumentError("this is a JSON array: jq -c '.[]' makes a line of each element");
+    if (form_ == Form::kText && HasStraySpace(*line) && with_spaces_++ == 0) first_with_spaces_ = line_;
     absl::StatusOr<std::string> named = KeyOf(*std::move(line));
     if (!named.ok())
       return absl::InvalidArgumentError(absl::StrCat("line ", line_, " ", named.status().message()));
     key = *std::move(named);
     return true;
   }
+}
+
+std::string KeyList::Warning() const {
+  return with_spaces_ == 0 ? "" : SpacesWarning(with_spaces_, first_with_spaces_);
+}
+
+std::string SpacesWarning(uint64_t keys, uint64_t first_line) {
+  return absl::StrCat("keys with a space at the beginning or end, which is part of the key: ", keys,
+                      ", first in line ", first_line);
 }
 
 }  // namespace gyre::cli

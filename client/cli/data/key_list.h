@@ -13,6 +13,8 @@ namespace gyre::cli {
 // The line, without its end, that KeyList reads as `key`. That is the key itself, unless it would be taken
 // for something else, such as two keys. Then it is "gyre-base64:" and the key in base64.
 std::string LineOfKey(const std::string& key);
+// About keys for which HasStraySpace holds.
+std::string SpacesWarning(uint64_t keys, uint64_t first_line);
 
 // Keys of the command line, or of a file: one a line, or {"key"} as `gyre scan` and `export` write it.
 class KeyList {
@@ -27,6 +29,8 @@ class KeyList {
   // From now on a first line with a tab is refused. It is what `scan` writes without --keys-only, and the
   // further lines of a value would be taken for keys.
   void RefuseValues() { refuses_values_ = true; }
+  // What people should be told of the keys so far; empty: nothing.
+  std::string Warning() const;
 
  private:
   enum class Form : uint8_t { kUnknown, kText, kJson, kArray };
@@ -40,6 +44,8 @@ class KeyList {
   Form form_ = Form::kUnknown;
   bool refuses_values_ = false;
   uint64_t line_ = 0;
+  uint64_t with_spaces_ = 0;        // keys
+  uint64_t first_with_spaces_ = 0;  // its line
 };
 
 }  // namespace gyre::cli

@@ -24,7 +24,7 @@ struct Answer {
 
 // Calls `start` for each key, and `look` for each answer.
 template <typename Result>
-void ForEach(Failures& failures, KeyList& keys, size_t most, Effect effect,
+void ForEach(const Session& session, Failures& failures, KeyList& keys, size_t most, Effect effect,
              const std::function<void(const std::string& key, Client::Callback<Result> done)>& start,
              const std::function<void(const std::string& key, const Result& result)>& look) {
   using Calls = InOrder<Answer<Result>>;
@@ -44,6 +44,7 @@ void ForEach(Failures& failures, KeyList& keys, size_t most, Effect effect,
     });
   }
   calls.LookAtAll();
+  if (const std::string warning = keys.Warning(); !warning.empty()) session.Note(warning);
   if (!more.ok()) failures.End(kUsage, more.status());
 }
 
@@ -89,7 +90,7 @@ void GetMany(Session& session, KeyList keys, const GetOptions& options,
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   Failures failures(session);
   ForEach<GetResult>(
-      failures, keys, kGetsMax, Effect::kRead,
+      session, failures, keys, kGetsMax, Effect::kRead,
       [&](const std::string& key, Client::Callback<GetResult> done) {
         client->AsyncGet(key, options, std::move(done));
       },
@@ -104,7 +105,7 @@ void DeleteMany(Session& session, KeyList keys, const DeleteOptions& options) {
   uint64_t absent = 0;
   keys.RefuseValues();
   ForEach<DeleteResult>(
-      failures, keys, kDeletesMax, Effect::kWrite,
+      session, failures, keys, kDeletesMax, Effect::kWrite,
       [&](const std::string& key, Client::Callback<DeleteResult> done) {
         client->AsyncDelete(key, options, std::move(done));
       },

@@ -24,6 +24,16 @@ constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 
 }  // namespace
 
+void DropByteOrderMark(std::string& line) {
+  while (line.starts_with(kUtf8Mark)) line.erase(0, kUtf8Mark.size());
+}
+
+bool HasStraySpace(std::string_view text) {
+  constexpr std::string_view kSpaces[] = {" ", "\t", "\xc2\xa0"};
+  return std::ranges::any_of(
+      kSpaces, [&](std::string_view space) { return text.starts_with(space) || text.ends_with(space); });
+}
+
 // Converts to UTF-8, part by part; what is cut off at the end of one waits for the next.
 struct TextInput::Decoder {
   explicit Decoder(const std::string& encoding) : handle(iconv_open("UTF-8", encoding.c_str())) {}

@@ -13,6 +13,11 @@
 
 namespace gyre::cli {
 
+// Where files were joined, each has brought its mark to the beginning of a line.
+void DropByteOrderMark(std::string& line);
+// Whether it begins or ends with a space, a tab or a no-break space. People seldom mean that in a key.
+bool HasStraySpace(std::string_view text);
+
 // For one thread. Its memory does not grow with the text.
 class TextInput {
  public:

@@ -6,7 +6,9 @@
 #include "client/cli/base/progress.h"
 #include "client/cli/base/text.h"
 #include "client/cli/data/failures.h"
+#include "client/cli/data/key_list.h"
 #include "client/cli/import/import.h"
+#include "ring/token.h"
 
 namespace gyre::cli {
 namespace {
@@ -31,7 +33,16 @@ absl::Status CheckSizes(const Row& row) {
 
 }  // namespace
 
+void ImportRemarks::SawKey(const Row& row) {
+  if (row.key_has_spaces) with_spaces_.Add(row);
+  const uint64_t hash = TokenOf(row.key).value;
+  if (keys_.contains(hash)) return repeated_.Add(row);
+  keys_forgotten_ = keys_.size() == kKeysRemembered;
+  if (!keys_forgotten_) keys_.insert(hash);
+}
+
 void ImportRemarks::Saw(const Row& row) {
+  if (row.status.ok()) SawKey(row);
   expiry_left_out_ = expiry_left_out_ || row.leaves_out_expiry;
   if (!row.status.ok() || ++rows_ > kJudgedRows) return;
   for (const RowValue& value : row.values) {
@@ -49,6 +60,13 @@ void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm
   if (skipped.maybe_rows > 0)
     session.Note(absl::StrCat("lines that look like rows, but were taken for the rest of a quoted cell: ",
                               skipped.maybe_rows, "; --no-quotes takes them for rows"));
+  if (skipped.header_of_numbers)
+    session.Note("a line of numbers was taken for the header; --no-header takes it for a row");
+  if (with_spaces_.rows > 0) session.Note(SpacesWarning(with_spaces_.rows, with_spaces_.first_line));
+  if (repeated_.rows > 0)
+    session.Note(absl::StrCat("rows whose key was seen before, and which replace the earlier row: ",
+                              keys_forgotten_ ? "at least " : "", repeated_.rows, ", first in line ",
+                              repeated_.first_line));
   if (expiry_left_out_)
     session.Note(
         "the field expires_at has set no expiry; it does so only in lines as export writes them, read "
@@ -64,6 +82,9 @@ Json ImportRemarks::AsJson(const Rows& rows) const {
   Json json = Json::object();
   if (const uint64_t lines = skipped.title_lines + skipped.headers + skipped.maybe_rows; lines > 0)
     json["skipped_lines"] = lines;
+  if (skipped.header_of_numbers) json["header_of_numbers"] = true;
+  if (with_spaces_.rows > 0) json["keys_with_spaces"] = with_spaces_.rows;
+  if (repeated_.rows > 0) json["repeated_keys"] = repeated_.rows;
   if (expiry_left_out_) json["expiry_left_out"] = true;
   return json;
 }

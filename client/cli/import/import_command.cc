@@ -10,6 +10,7 @@
 
 #include "client/cli/base/options.h"
 #include "client/cli/base/text.h"
+#include "client/cli/import/cells.h"
 #include "client/cli/import/import.h"
 #include "client/cli/import/import_check.h"
 #include "client/cli/import/import_place.h"
@@ -179,6 +180,7 @@ void ImportFile(Session& session, ImportFlags& flags) {
   if (!flags.separator.empty())
     flags.form.separator = flags.separator == "tab" ? '\t' : flags.separator.front();
   if (!flags.columns.empty()) flags.form.columns = absl::StrSplit(flags.columns, ',');
+  for (std::string& name : flags.form.columns) name = std::string(Trimmed(name));
   const auto input = TextInput::Open(flags.path, flags.encoding);
   if (!input.ok()) return session.FailHere(input.status());
   const auto rows = Rows::Of(**input, flags.form);

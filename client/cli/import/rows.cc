@@ -56,7 +56,7 @@ std::string NamesOf(std::span<const Field> fields) {
 }
 
 absl::StatusOr<std::string> KeyOfFields(std::span<const Field> fields, const KeyTemplate& key,
-                                        const RowForm& form) {
+                                        const RowForm& form, bool& has_spaces) {
   std::string made = key.first;
   for (const KeyTemplate::Part& part : key.parts) {
     const auto field = Find(fields, part.field);
@@ -70,6 +70,7 @@ absl::StatusOr<std::string> KeyOfFields(std::span<const Field> fields, const Key
       return WrongRow("has \"" + part.then + "\" within its \"" + part.field +
                       "\", so another row could get the same key; choose another separator for the key");
     }
+    has_spaces = has_spaces || (form.base64.empty() && HasStraySpace(*bytes));
     made += *bytes + part.then;
   }
   return made;
@@ -106,7 +107,7 @@ absl::Status RowForm::Check() const {
 
 absl::Status TakeFields(std::span<const Field> fields, const RowForm& form, Row& row) {
   const KeyTemplate key = form.Key();
-  absl::StatusOr<std::string> name = KeyOfFields(fields, key, form);
+  absl::StatusOr<std::string> name = KeyOfFields(fields, key, form, row.key_has_spaces);
   if (!name.ok()) return name.status();
   row.key = *std::move(name);
   if (!form.TakesAll()) {

@@ -54,6 +54,7 @@ struct Row {
   std::string key = {};
   std::vector<RowValue> values = {};  // several: siblings
   bool leaves_out_expiry = false;     // it has a field "expires_at" that was not read
+  bool key_has_spaces = false;        // at an end of one of its fields
   absl::Status status = {};           // not OK: this row is wrong, and has neither key nor values
   // How `text` was read, of a wrong row.
   RowForm form = {};
@@ -73,6 +74,7 @@ class Rows {
     uint64_t title_lines = 0;
     uint64_t headers = 0;     // that came again
     uint64_t maybe_rows = 0;  // within a quoted cell of TSV; without quoting they would be rows
+    bool header_of_numbers = false;
   };
   virtual Skipped skipped() const { return {}; }
 

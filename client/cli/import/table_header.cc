@@ -24,16 +24,18 @@ struct RowAhead {
   size_t end = 0;
   absl::Status status = {};
   Cells cells = {};  // as a header
+  size_t width = 0;  // with the empty cells at its end; 0: it is no row
 };
 
-std::vector<RowAhead> RowsAhead(const Lines& ahead, char separator) {
+std::vector<RowAhead> RowsAhead(const Lines& ahead, CellParser::Style style) {
   std::vector<RowAhead> rows;
   for (size_t begin = 0; begin < ahead.size(); begin = rows.back().end) {
     RowAhead& row = rows.emplace_back(RowAhead{.begin = begin, .end = begin});
-    CellParser parser({.separator = separator, .padded = true});
+    CellParser parser(style);
     absl::StatusOr<bool> whole = false;
     while (whole.ok() && !*whole && row.end < ahead.size()) whole = parser.Add(ahead[row.end++], row.cells);
     if (whole.value_or(false)) {
+      row.width = row.cells.size();
       row.cells = AsHeader(std::move(row.cells));
     } else {  // a title may be anything
       row = {.begin = begin, .end = begin + 1, .status = whole.status()};
@@ -57,7 +59,7 @@ absl::Status WrongColumns(const std::string& what, Cells cells) {
 absl::Status NoSuchColumn(const Lines& ahead, const std::string& name) {
   Cells widest;
   for (const char separator : kSeparators) {
-    for (RowAhead& row : RowsAhead(ahead, separator)) {
+    for (RowAhead& row : RowsAhead(ahead, {.separator = separator, .padded = true})) {
       if (absl::IsOutOfRange(row.status))
         return absl::InvalidArgumentError(
             absl::StrCat("has more than ", kCellsMax, " columns, which is the limit"));
@@ -121,7 +123,7 @@ absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, co
   size_t at = 0;
   char found_with = '\0';
   for (const char separator : SeparatorsOf(form)) {
-    std::vector<RowAhead> tried = RowsAhead(ahead, separator);
+    std::vector<RowAhead> tried = RowsAhead(ahead, {.separator = separator, .padded = true});
     const auto row = std::ranges::find_if(
         tried, [&](const RowAhead& each) { return HasColumn(Numbered(each.cells), name); });
     if (row == tried.end() || (found_with != '\0' && row->begin >= rows[at].begin)) continue;
@@ -150,12 +152,9 @@ absl::StatusOr<TableHeader> GivenHeader(const Lines& ahead, RowForm& form) {
   bool is_tied = false;
   for (const char separator : SeparatorsOf(form)) {
     std::vector<size_t> widths;
-    for (const std::string& line : ahead) {
-      Cells cells;
-      const absl::StatusOr<bool> whole =
-          CellParser({.separator = separator, .quotes = !form.no_quotes}).Add(line, cells);
-      if (absl::IsOutOfRange(whole.status())) return NoSuchColumn(ahead, "");
-      if (whole.value_or(false)) widths.push_back(cells.size());
+    for (const RowAhead& row : RowsAhead(ahead, {.separator = separator, .quotes = !form.no_quotes})) {
+      if (absl::IsOutOfRange(row.status)) return NoSuchColumn(ahead, "");
+      if (row.width > 0) widths.push_back(row.width);
     }
     const size_t width = !form.columns.empty() ? form.columns.size() : widths.empty() ? 0 : widths.front();
     const size_t lines = width > 1 ? std::ranges::count(widths, width) : 0;
@@ -213,6 +212,22 @@ Cells AsHeader(Cells cells) {
   for (std::string& cell : cells) cell = std::string(Trimmed(cell));
   while (!cells.empty() && cells.back().empty()) cells.pop_back();
   return cells;
+}
+
+absl::Status CheckHeaderIsNoRow(TableHeader& header, uint64_t first, const RowForm& form) {
+  const std::string name = form.Key().parts.front().field;
+  const Cells numbers = Numbered(Cells(header.written.size()));
+  if (!form.HasHeader() || !HasColumn(numbers, name) || !HasColumn(header.written, name))
+    return absl::OkStatus();
+  // pandas numbers columns that have no names.
+  header.of_numbers = std::ranges::all_of(header.written, [&](const std::string& cell) {
+    return cell.empty() || cell == "0" || HasColumn(numbers, cell);
+  });
+  if (header.of_numbers) return absl::OkStatus();
+  const uint64_t line = first + header.lines - 1;
+  return absl::InvalidArgumentError(absl::StrCat(
+      "has \"", name, "\" in line ", line, ", which looks like a row and not like a header. If column ", name,
+      " is the key, say --no-header. If that line is the header, say --skip-lines ", line, " and --columns"));
 }
 
 absl::StatusOr<TableHeader> FindHeader(const Lines& ahead, uint64_t first, RowForm& form) {

@@ -13,7 +13,6 @@ namespace gyre::cli {
 namespace {
 
 constexpr size_t kLinesMax = 100'000;  // of a cell
-constexpr std::string_view kMarkOfUtf8 = "\xef\xbb\xbf";
 
 class CellRows final : public Rows {
  public:
@@ -25,6 +24,7 @@ class CellRows final : public Rows {
         begin_(number + header_.lines) {
     ahead_.erase(ahead_.begin(), ahead_.begin() + static_cast<std::ptrdiff_t>(header_.lines));
     skipped_.title_lines = header_.title_lines;
+    skipped_.header_of_numbers = header_.of_numbers;
   }
 
   absl::StatusOr<bool> Next(Row& row) override {
@@ -32,9 +32,9 @@ class CellRows final : public Rows {
       Cells cells;
       absl::StatusOr<bool> more = NextCells(row, cells);
       if (!more.ok() || !*more) return more;
-      const Cells trimmed = row.text.starts_with(kMarkOfUtf8) ? BehindMark(row.text) : AsHeader(cells);
-      if (row.status.ok() && AsHeader(cells).empty()) continue;
-      if (row.status.ok() && !trimmed.empty() && std::ranges::is_permutation(trimmed, header_.written)) {
+      const Cells trimmed = AsHeader(cells);
+      if (row.status.ok() && trimmed.empty()) continue;
+      if (row.status.ok() && std::ranges::is_permutation(trimmed, header_.written)) {
         if (trimmed != header_.written) {
           return absl::InvalidArgumentError(
               absl::StrCat("line ", row.line,
@@ -61,13 +61,6 @@ class CellRows final : public Rows {
   Skipped skipped() const override { return skipped_; }
 
  private:
-  // Where files were joined, each header may have its byte order mark.
-  Cells BehindMark(std::string_view line) const {
-    Cells cells;
-    CellParser(header_.style).Add(line.substr(kMarkOfUtf8.size()), cells).IgnoreError();
-    return AsHeader(std::move(cells));
-  }
-
   absl::StatusOr<std::string> NextLine() {
     if (ahead_.empty()) return input_ == nullptr ? std::string() : input_->NextLine();
     std::string line = std::move(ahead_.front());
@@ -92,6 +85,7 @@ class CellRows final : public Rows {
     for (size_t bytes = 0;;) {
       absl::StatusOr<std::string> line = NextLine();
       if (!line.ok()) return line.status();
+      if (lines.empty()) DropByteOrderMark(*line);
       if (lines.empty() && line->empty()) return absl::OutOfRangeError("the table has ended");
       const bool at_end = line->empty();
       const absl::StatusOr<bool> whole = parser.Add(*line, cells);
@@ -160,6 +154,9 @@ absl::StatusOr<std::unique_ptr<Rows>> TableRows(TextInput* input, RowForm form, 
                                                 uint64_t number) {
   absl::StatusOr<TableHeader> header = FindHeader(ahead, number, form);
   if (!header.ok()) return header.status();
+  if (input != nullptr) {  // a rejected row comes with its header
+    if (absl::Status status = CheckHeaderIsNoRow(*header, number, form); !status.ok()) return status;
+  }
   return std::make_unique<CellRows>(input, std::move(form), *std::move(header), std::move(ahead), number);
 }
 
