@@ -296,11 +296,16 @@ class Bench {
 };
 
 void RunBench(Session& session, const BenchFlags& flags) {
+  absl::StatusOr<Client> client = session.Connect();
+  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const bool exact = flags.remembers_keys() || flags.op == "add";
   if (flags.partition_rows != 0 || exact) {  // before anything is written
     const auto keyspaces = session.Admin().Keyspaces();
     if (!keyspaces.ok()) return session.Fail(keyspaces.status(), Effect::kRead);
     const auto found = std::ranges::find(*keyspaces, session.keyspace, &KeyspaceInfo::name);
+    // One that is forbidden is not listed, either.
+    const absl::Status tried = found == keyspaces->end() ? client->Get("bench").status() : absl::OkStatus();
+    if (absl::IsPermissionDenied(tried)) return session.Fail(tried, Effect::kRead);
     if (exact && (found == keyspaces->end() || found->conflict != "linearizable")) {
       return session.FailUsage(
           "this needs a --keyspace that was made by gyre keyspace create NAME --conflict linearizable");
@@ -310,8 +315,6 @@ void RunBench(Session& session, const BenchFlags& flags) {
           "this needs a --keyspace that was made by gyre keyspace create NAME --partition-until /");
     }
   }
-  absl::StatusOr<Client> client = session.Connect();
-  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   absl::StatusOr<std::unique_ptr<OutputFile>> history = nullptr;
   if (!flags.history.empty()) {
     history = OutputFile::Create(flags.history);

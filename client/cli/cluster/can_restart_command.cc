@@ -27,10 +27,13 @@ ReplicaCount RuleOf(const std::optional<Replicas>& replicas) {
 }
 
 // Why a member cannot stand in for the one that is restarted; "" when it can.
-std::string Unfit(const NodeStatus& node) {
+std::string Unfit(const NodeStatus& node, const std::string& restarted) {
   if (node.given_up)
     return "was given up, and counts as a replica that is down until it is replaced or removed";
   if (node.state != "up") return "is " + node.state;
+  for (const std::string& other : node.cut_from) {
+    if (other != restarted) return "has no link with node " + other;
+  }
   if (node.filling) return "fills its store and answers no reads";
   if (node.abstains) return "has no vote in linearizable keyspaces";
   if (!node.refuses_writes.empty()) return "refuses writes";
@@ -84,7 +87,7 @@ absl::StatusOr<std::vector<std::string>> Obstacles(const ClusterInfo& info, cons
     NodeId parsed;
     if (!node.member || !ParseNodeId(node.id, parsed)) continue;
     const int index = ring->IndexOf(parsed);
-    const std::string unfit = Unfit(node);
+    const std::string unfit = Unfit(node, id);
     if (index < 0 || (node.id != id && unfit.empty())) continue;
     stays[static_cast<size_t>(index)] = false;
     if (node.id != id) others += "; node " + node.id + " " + unfit;
@@ -115,36 +118,59 @@ absl::StatusOr<std::string> MemberOf(const ClusterInfo& info, const std::string&
       "\": see gyre cluster status");
 }
 
-// Whether the node could not be restarted even if all members that can return were well: no wait helps then.
-bool BarredByGivenUp(ClusterInfo info, const std::string& id) {
-  if (info.active_layouts > 1 || std::ranges::none_of(info.nodes, &NodeStatus::given_up)) return false;
+// Whether the node could not be restarted even if all members that can return were well.
+bool IsBarred(ClusterInfo info, const std::string& id, bool given_up_return) {
   for (NodeStatus& node : info.nodes) {
-    if (node.given_up) continue;
-    node.state = "up";
-    node.filling = node.abstains = false;
-    node.refuses_writes.clear();
-    node.hints_owed = 0;
+    node = {.id = node.id,
+            .zone = node.zone,
+            .weight = node.weight,
+            .state = "up",
+            .member = node.member,
+            .tokens = node.tokens,
+            .given_up = node.given_up && !given_up_return};
   }
   const auto obstacles = Obstacles(info, id);
   return obstacles.ok() && !obstacles->empty();
 }
 
-void CanRestart(Session& session, const std::string& beginning, bool wait) {
+// Empty while waiting may help.
+std::string ChoiceLeft(const ClusterInfo& info, const std::string& id) {
+  if (info.active_layouts > 1 || !IsBarred(info, id, /*given_up_return=*/false)) return "";
+  if (!IsBarred(info, id, /*given_up_return=*/true))
+    return "waiting does not help: gyre cluster status names the plan that replaces given-up nodes";
+  return "waiting does not help, because such a keyspace needs all its replicas: give it more replicas or a "
+         "lower r and w, or accept with --except KEYSPACE that its calls may fail during the restart";
+}
+
+absl::Status LeaveOut(const std::vector<std::string>& keyspaces, ClusterInfo& info) {
+  for (const std::string& name : keyspaces) {
+    if (std::ranges::count(info.keyspaces, name, &KeyspaceInfo::name) == 0)
+      return absl::InvalidArgumentError("--except: there is no keyspace \"" + name +
+                                        "\": see gyre keyspace list");
+  }
+  std::erase_if(info.keyspaces,
+                [&](const KeyspaceInfo& each) { return std::ranges::count(keyspaces, each.name) > 0; });
+  return absl::OkStatus();
+}
+
+void CanRestart(Session& session, const std::string& beginning, const std::vector<std::string>& except,
+                bool wait) {
   std::string told;
   for (;;) {
-    const auto info = session.Admin().ClusterStatus();
+    auto info = session.Admin().ClusterStatus();
     std::string id;
     std::vector<std::string> why;
     if (info.ok()) {
       const auto member = MemberOf(*info, beginning);
       if (!member.ok()) return session.Fail(member.status(), Effect::kRead);
       id = *member;
+      if (const absl::Status status = LeaveOut(except, *info); !status.ok())
+        return session.Fail(status, Effect::kRead);
       auto obstacles = Obstacles(*info, id);
       if (!obstacles.ok()) return session.Fail(obstacles.status(), Effect::kRead);
       why = *std::move(obstacles);
-      if (!why.empty() && BarredByGivenUp(*info, id)) {
-        why.emplace_back(
-            "waiting does not help: gyre cluster status names the plan that replaces given-up nodes");
+      if (std::string choice = why.empty() ? "" : ChoiceLeft(*info, id); !choice.empty()) {
+        why.push_back(std::move(choice));
         wait = false;
       }
     } else if (!wait) {
@@ -154,7 +180,8 @@ void CanRestart(Session& session, const std::string& beginning, bool wait) {
     }
     if (why.empty()) {
       if (session.json) return session.Print(Json{{"node", id}, {"can_restart", true}, {"why_not", why}});
-      return session.Print("node " + id + " can be restarted: every key keeps its quorum");
+      return session.Print("node " + id + " can be restarted: every key keeps its quorum" +
+                           (except.empty() ? "" : ", except in " + absl::StrJoin(except, ", ")));
     }
     if (!wait) {
       if (session.json) {
@@ -184,8 +211,11 @@ void AddCanRestartCommand(CLI::App& cluster, Session& session) {
       ->required()
       ->transform(NodeName());
   command->add_flag("--wait", *wait,
-                    "until it is so, however long that takes; not for nodes that were given up");
-  command->callback([&session, id, wait] { CanRestart(session, *id, *wait); });
+                    "until it is so, however long that takes; it ends if waiting cannot help");
+  const auto except = std::make_shared<std::vector<std::string>>();
+  command->add_option("--except", *except, "a keyspace whose calls may fail meanwhile; may be repeated")
+      ->allow_extra_args(false);
+  command->callback([&session, id, except, wait] { CanRestart(session, *id, *except, *wait); });
 }
 
 }  // namespace gyre::cli

@@ -61,6 +61,22 @@ TEST_F(CanRestartTest, AQuorumIsOfTheMembersIfTheyAreFewerThanN) {
   EXPECT_EQ(CanRestart("0000000000000002"), kDone) << err;
 }
 
+TEST_F(CanRestartTest, NotWhileTheOtherTwoHaveNoLink) {
+  topology.mutable_nodes(0)->mutable_facts()->add_cut_from(3);
+  EXPECT_EQ(CanRestart("0000000000000002"), kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("node 0000000000000001 has no link with node 0000000000000003"));
+  EXPECT_EQ(CanRestart("0000000000000003"), kDone) << err;
+}
+
+TEST_F(CanRestartTest, WithTwoReplicasItDoesNotWaitAndNamesTheChoice) {
+  AddKeyspace("cache", 2);
+  EXPECT_EQ(CanRestart("0000000000000002"), kOtherFailure);
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "0000000000000002", "--wait"}), kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("--except KEYSPACE"));
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "--except", "cache", "0000000000000002"}), kDone) << err;
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "--except", "cash", "0000000000000002"}), kUsage);
+}
+
 TEST_F(CanRestartTest, NotWhileAnotherIsAway) {
   topology.mutable_nodes(0)->set_state(v1::Node::DOWN);
   EXPECT_EQ(CanRestart("0000000000000002"), kOtherFailure);
