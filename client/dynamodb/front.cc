@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/dynamodb/http/signature.h"
+#include "proto/queued_log.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -61,7 +62,8 @@ absl::StatusOr<Cluster> ClusterOf(const Flags& flags) {
       .create_keyspace =
           [admin](const KeyspaceInfo& keyspace) { return admin->CreateKeyspace(keyspace).status(); },
       .drop_keyspace = [admin](const std::string& name) { return admin->DropKeyspace(name).status(); },
-      .keyspaces = [admin] { return admin->Keyspaces(); }};
+      .keyspaces = [admin] { return admin->Keyspaces(); },
+      .hidden_keyspaces = [admin] { return admin->HiddenKeyspaces(); }};
 }
 
 Front::Front(Flags flags, Cluster cluster)
@@ -110,6 +112,7 @@ void Front::Stop() { server_->Stop(kStopPatience); }
 absl::Status Front::ReadFiles() {
   absl::Status status = flags_.access_keys.empty() ? absl::OkStatus() : ReadAccessKeys();
   if (!flags_.https_key.empty()) status.Update(ReadCertificate());
+  files_refused_ = !status.ok();
   return status;
 }
 
@@ -139,6 +142,8 @@ absl::Status Front::ReadCertificate() {
     return absl::InvalidArgumentError(
         Join(flags_.https_certificate, " and ", flags_.https_key, ": ", std::string(status.message())));
   certificate_text_ = *chain + *key;
+  if (std::cmp_less(server_->numbers().certificate_expiry, time(nullptr)))
+    spdlog::error("{} has expired, so clients will refuse it; replace it", flags_.https_certificate);
   spdlog::info("new connections get the certificate of {}", flags_.https_certificate);
   return absl::OkStatus();
 }
@@ -218,6 +223,17 @@ std::string Front::Metrics() const {
       Metric("tables_pending",
              "Tables that wait for keyspaces, for an index to fill, or for a change of expiry.",
              tables_pending_),
+      Metric("healthy", "1 while the front can read its catalog of tables from the cluster.",
+             catalog_is_open_ ? 1 : 0),
+      Metric("files_refused",
+             "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
+             files_refused_ ? 1 : 0),
+      Metric("certificate_expiry_seconds",
+             "When the HTTPS certificate in use expires, since 1970; 0 without HTTPS.",
+             http.certificate_expiry),
+      Metric("log_lines_dropped_total",
+             "Lines of the log that were dropped, because stderr did not take them.",
+             QueuedLog::Get()->dropped()),
       Metric("job_failures_total", "Steps of background work that failed. The log says why.", job_failures_));
 }
 

@@ -56,7 +56,8 @@ class Front {
 
   std::string keys_text_;  // what the files had when they were last taken
   std::string certificate_text_;
-  bool catalog_is_open_ = false;
+  std::atomic<bool> files_refused_ = false;
+  std::atomic<bool> catalog_is_open_ = false;
   std::vector<std::string> problems_;  // that were logged last
   std::atomic<uint64_t> tables_pending_ = 0;
   std::atomic<uint64_t> job_failures_ = 0;

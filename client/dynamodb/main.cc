@@ -3,13 +3,14 @@
 #include <cstdio>
 #include <poll.h>
 #include <signal.h>
-#include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
+#include <systemd/sd-daemon.h>
 #include <thread>
 
 #include "client/dynamodb/front.h"
 #include "gyre/version.h"
+#include "proto/queued_log.h"
 #include "proto/standard_files.h"
 
 // jemalloc reads this. By default it keeps the address space that large requests once took, in several arenas
@@ -22,7 +23,7 @@ namespace {
 
 // Without destructors, because calls to the cluster may still be under way.
 [[noreturn]] void Exit(int code, std::string_view why = {}) {
-  if (!why.empty()) std::fprintf(stderr, "gyre-dynamodb: %s\n", std::string(why).c_str());
+  QueuedLog::Get()->LastWords(why.empty() ? "" : Join("gyre-dynamodb: ", why, "\n"));
   std::fflush(nullptr);
   std::_Exit(code);
 }
@@ -74,6 +75,7 @@ void RaiseFileLimit(const Flags& flags) {
   ExitUnlessOk(2, cluster.status());
   Front& front = *new Front(flags, *std::move(cluster));
   ExitUnlessOk(1, front.Start());
+  sd_notify(0, "READY=1");  // does nothing where no systemd asked to be told
   std::thread([&front] {
     for (;;) poll(nullptr, 0, front.Tend() ? 0 : 1000);
   }).detach();
@@ -104,7 +106,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): one wou
   }
   signal(SIGPIPE, SIG_IGN);
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-  spdlog::set_default_logger(spdlog::stderr_logger_mt("gyre-dynamodb"));
+  spdlog::set_default_logger(std::make_shared<spdlog::logger>("gyre-dynamodb", gyre::QueuedLog::Get()));
   spdlog::set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %l %v", spdlog::pattern_time_type::utc);
   if (!flags->mend_indexes) Serve(*flags);
   absl::StatusOr<Cluster> cluster = ClusterOf(*flags);

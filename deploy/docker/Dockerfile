@@ -7,15 +7,16 @@ COPY . .
 RUN cmake --preset release && ninja -C build gyre_installable && cmake --install build --prefix /usr/local --strip \
     --component server && cmake --install build --prefix /usr/local --strip --component cli \
     && cmake --install build --prefix /usr/local --strip --component dynamodb
-# What the programs are linked to, by the package that brings it.
-RUN ldd /usr/local/bin/gyre* | awk '$3 ~ "^/" { print $3 }' | sort -u | xargs realpath \
-    | xargs dpkg-query --search | cut -d: -f1 | sort -u >/runtime-packages
+# What the programs are linked to, by the package that brings it. dpkg knows some libraries of /usr/lib under /lib.
+RUN ldd /usr/local/bin/gyre* | awk '$2 == "=>" { print $3 }' | sort -u | xargs realpath --canonicalize-existing \
+    | sed 's|^/usr|*|' | xargs dpkg-query --search >/owners && cut -d: -f1 /owners | sort -u >/runtime-packages
 
 FROM debian:12-slim
 RUN --mount=from=build,source=/runtime-packages,target=/runtime-packages \
     apt-get update && xargs apt-get install --yes --no-install-recommends </runtime-packages \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/bin/gyred /usr/local/bin/gyre /usr/local/bin/gyre-dynamodb /usr/local/bin/
+RUN gyred --version && gyre version && gyre-dynamodb --version
 RUN install --directory --owner=65532 --group=65532 --mode=0750 /var/lib/gyre
 # By number, so that Kubernetes can see that it is not root.
 USER 65532:65532

@@ -11,6 +11,7 @@ import unittest
 
 from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED, free_ports, run, wait_until
+from fronts import Front, Unsigned
 from secured import SecuredCluster
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -56,7 +57,7 @@ class Units(unittest.TestCase):
         template = text_of("systemd", "gyred@.service").splitlines()[1:]
         different = [(a, b) for a, b in zip(one, template) if a != b]
         self.assertEqual([a.split("=")[0] for a, _ in different],
-                         ["Description", "ExecStart", "StateDirectory", "WorkingDirectory"])
+                         ["Description", "ExecStart", "ExecReload", "StateDirectory", "WorkingDirectory"])
         self.assertTrue(all("%i" in b for _, b in different))
 
 
@@ -229,6 +230,14 @@ class Watched(ClusterTest):
         need("promtool")
         output("promtool", "check", "rules", os.path.join(DEPLOY, "prometheus", "alerts.yaml"))
         output("promtool", "test", "rules", os.path.join(DEPLOY, "prometheus", "alerts_test.yaml"))
+        output("promtool", "test", "rules", os.path.join(DEPLOY, "prometheus", "dynamodb-alerts_test.yaml"))
+
+    def test_every_metric_of_the_front_that_is_named_exists(self):
+        named = set(METRIC.findall(text_of("prometheus", "dynamodb-alerts.yaml") + text_of("grafana", "gyre-dynamodb.json")))
+        self.assertGreater(len(named), 8)
+        with Front(self.cluster) as front:
+            Unsigned(front.port).must("ListTables")
+            self.assertEqual(named - set(METRIC.findall(front.get("/metrics")[1])), set())
 
     def test_every_metric_that_is_named_exists(self):
         alerts = set(METRIC.findall(text_of("prometheus", "alerts.yaml")))

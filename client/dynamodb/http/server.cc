@@ -2,8 +2,10 @@
 #include "client/dynamodb/http/server.h"
 
 #include <absl/synchronization/notification.h>
+#include <atomic>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <ctime>
 #include <mutex>
 #include <pthread.h>
 #include <thread>
@@ -52,7 +54,15 @@ class AsioServer final : public HttpServer {
     }
     if (SSL_CTX_check_private_key(context->native_handle()) != 1)
       return absl::InvalidArgumentError("the key does not belong to the certificate");
+    const X509* const certificate = SSL_CTX_get0_certificate(context->native_handle());
     const std::lock_guard lock(tls_mutex_);
+    if (tls_ != nullptr && X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0)
+      return absl::InvalidArgumentError("the certificate has expired");
+    if (tls_ != nullptr && X509_cmp_current_time(X509_get0_notBefore(certificate)) >= 0)
+      return absl::InvalidArgumentError("the certificate is not valid yet");
+    std::tm expiry = {};
+    ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &expiry);
+    certificate_expiry_ = static_cast<uint64_t>(std::max<time_t>(timegm(&expiry), 1));
     tls_ = std::move(context);
     return absl::OkStatus();
   }
@@ -80,7 +90,8 @@ class AsioServer final : public HttpServer {
   }
 
   HttpNumbers numbers() const override {
-    return {shared_.connections, shared_.buffer_bytes, shared_.refused, shared_.timed_out};
+    return {shared_.connections, shared_.buffer_bytes, shared_.refused, shared_.timed_out,
+            certificate_expiry_};
   }
 
  private:
@@ -135,6 +146,7 @@ class AsioServer final : public HttpServer {
   std::vector<HttpLoop> loops_;
   asio::ip::tcp::acceptor acceptor_;
   size_t accepted_ = 0;
+  std::atomic<uint64_t> certificate_expiry_ = 0;
   std::mutex tls_mutex_;
   std::shared_ptr<asio::ssl::context> tls_;
   absl::Notification drained_;

@@ -39,7 +39,8 @@ struct HttpNumbers {
   uint64_t buffer_bytes = 0;
   uint64_t refused =
       0;  // connections beyond the limit, and requests that were malformed, too large, or found no memory
-  uint64_t timed_out = 0;  // connections that were closed in the middle of a request or a response
+  uint64_t timed_out = 0;           // connections that were closed in the middle of a request or a response
+  uint64_t certificate_expiry = 0;  // seconds since 1970; 0: there is none
 };
 
 // Threads: any.
@@ -50,7 +51,7 @@ class HttpServer {
   virtual ~HttpServer() = default;
 
   // Connections that are accepted from now on use HTTPS with this chain and key, in PEM. On an error nothing
-  // changes.
+  // changes. A certificate that is not valid now replaces no other.
   virtual absl::Status UseCertificate(const std::string& chain, const std::string& key) = 0;
   virtual void Start() = 0;
   // Accepts no more, and waits at most so long for the requests under way to be answered. Then it ends its

@@ -19,10 +19,11 @@ namespace gyre::dynamodb {
 struct Cluster {
   Client client;
   uint32_t replicas = 3;  // of the keyspaces that the front creates
-  // These three block.
+  // These four block.
   std::function<absl::Status(const KeyspaceInfo&)> create_keyspace;
   std::function<absl::Status(const std::string&)> drop_keyspace;
   std::function<absl::StatusOr<std::vector<KeyspaceInfo>>()> keyspaces;
+  std::function<absl::StatusOr<uint32_t>()> hidden_keyspaces = [] { return 0U; };
   // Runs a task once, after that time. The task does not block.
   std::function<void(std::chrono::microseconds, std::function<void()>)> after;
 };

@@ -91,7 +91,7 @@ void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, size_t more) {
   for (const KeyspaceInfo& keyspace : OrThrow(cluster.keyspaces())) names.insert(keyspace.name);
   for (const Table& table : catalog.Glance())
     names.merge(KeyspacesWanted(table));  // some may wait for a rebalance
-  const size_t keyspaces = names.size();
+  const size_t keyspaces = names.size() + OrThrow(cluster.hidden_keyspaces());
   if (keyspaces + more <= kKeyspacesMax) return;
   throw Error(Error::Kind::kLimitExceeded,
               Join("each table and each index takes a keyspace. The cluster has ", keyspaces, " of at most ",
