@@ -64,14 +64,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  },
                  [&](RepairNow& asked) { exchange_.RepairNow(turn, asked); },
                  [&](Committed& batch) { StepCommitted(turn, std::move(batch)); },
-                 [&](PeerUp& peer) {
-                   if (layouts_.GaveUp(peer.node)) return;
-                   up_.insert(peer.node);
-                   exchange_.Wake(turn);  // it may have missed something
-                   handoff_.PeerUp(turn, peer.node);
-                   stable_cut_.PeerUp(turn, peer.node);
-                   catch_up_.PeerUp(turn, peer.node);
-                 },
+                 [&](PeerUp& peer) { StepPeerUp(turn, peer.node); },
                  [&](PeerDown& peer) { StepPeerDown(turn, peer.node); },
                  [&](NewLayouts& next) { Adopt(now, out, std::move(next.layouts)); },
                  [&](StoreHealth& health) {
@@ -257,7 +250,7 @@ void Node::Tick(Now now, Outbox& out) {
   coordinator_.Tick(turn);
   NoticeReplies(turn, replies);
   headroom_.Tick(now.steady, calls_in_flight() > 0);
-  ReleasePeers(turn);
+  TickRestarts(turn);
   if (draining_) return;
   if (older_copy_) {  // it repairs nothing any more, but whoever waits for a repair still gets an answer
     exchange_.EndWaits(turn);

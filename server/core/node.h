@@ -107,9 +107,10 @@ class Node {
   bool OwesOthers() const;
   Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
   bool Hears(const Turn& turn, const FromPeer& input);
+  void StepPeerUp(const Turn& turn, NodeId node);
   void StepPeerDown(const Turn& turn, NodeId node);
   void StepAnnounceStop(const Turn& turn);
-  void ReleasePeers(const Turn& turn);
+  void TickRestarts(const Turn& turn);
   void StepFromPeer(const Turn& turn, FromPeer&& input);
   void StepConfirmations(const Turn& turn, const Confirmations& stored);
   void StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, peer::StoreReply reply);

@@ -126,6 +126,15 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
              input.message.body);
 }
 
+void Node::StepPeerUp(const Turn& turn, NodeId node) {
+  if (layouts_.GaveUp(node)) return;
+  up_.insert(node);
+  exchange_.Wake(turn);  // it may have missed something
+  handoff_.PeerUp(turn, node);
+  stable_cut_.PeerUp(turn, node);
+  catch_up_.PeerUp(turn, node);
+}
+
 void Node::StepPeerDown(const Turn& turn, NodeId node) {
   if (node == config_.self) return;
   const bool was_stopping = restarts_.PeerLost(node);
@@ -149,7 +158,8 @@ void Node::StepAnnounceStop(const Turn& turn) {
   }
 }
 
-void Node::ReleasePeers(const Turn& turn) {
+void Node::TickRestarts(const Turn& turn) {
+  for (const NodeId node : restarts_.TakeStayers(turn.now.steady)) StepPeerUp(turn, node);
   const auto any_before = [this](OpId op) { return coordinator_.AnyBefore(op); };
   for (const NodeId node : restarts_.Tick(turn.now.steady, any_before)) {
     if (!older_copy_) stable_cut_.PeerUp(turn, node);

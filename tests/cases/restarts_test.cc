@@ -70,6 +70,18 @@ TEST_F(Restarting, APeerThatSaysNothingIsNotWaitedForLong) {
   EXPECT_TRUE(cluster.core(0).restarts().released());
 }
 
+TEST_F(Restarting, APeerThatIsStillLinkedLongAfterItsNoticeCountsAsUp) {
+  cluster.node(0).Push(AnnounceStop{});
+  cluster.Run(Millis(10));
+  cluster.SetFilter([](size_t from, size_t, const Message& message) {
+    return from != 0 || !std::holds_alternative<peer::CutState>(message.body);
+  });
+  cluster.Run(Restarts::kStopMax - Seconds(1));
+  EXPECT_TRUE(absl::IsUnavailable(cluster.Ask(1, GetCall{.key = "k", .r = kAll}).status));
+  cluster.Run(Seconds(1));
+  EXPECT_EQ(cluster.Ask(1, GetCall{.key = "k", .r = kAll}).status, absl::OkStatus());
+}
+
 TEST_F(Restarting, ARetryReplacesAnOldValueButNoLaterOneOfASlowClock) {
   const std::string nothing_seen = cluster.Get(0, {.key = "k"}).context;
   cluster.Put(2, {.key = "k", .value = "old"});

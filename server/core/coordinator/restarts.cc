@@ -18,11 +18,10 @@ void Restarts::Heard(const Turn& turn, NodeId from, OpId op, const peer::CutStat
   if (state.owes_hints && unsteady_.contains(turn.self)) Started(turn);
   const auto leaver = leavers_.find(from);
   if (state.stopping && up.erase(from) > 0) {
-    leavers_[from] = {op, next_op};
+    leavers_[from] = {op, next_op, turn.now.steady + kStopMax};
     unsteady_[from] = turn.now.steady + kAftermath;
   } else if (!state.stopping && leaver != leavers_.end() && op > leaver->second.said_by) {
-    leavers_.erase(leaver);  // that was a late word of its last life
-    up.insert(from);
+    leaver->second.gone_by = turn.now.steady;  // that was a late word of its last life
   }
 }
 
@@ -41,6 +40,22 @@ std::vector<NodeId> Restarts::Tick(Micros now, const std::function<bool(OpId)>& 
     released.push_back(node);
   }
   return released;
+}
+
+// A node that is no member gets no regular message that would correct a late one.
+std::vector<NodeId> Restarts::TakeStayers(Micros now) {
+  std::vector<NodeId> stayers;
+  for (const auto& [node, leaver] : leavers_) {
+    if (now >= leaver.gone_by) stayers.push_back(node);
+  }
+  for (const NodeId node : stayers) leavers_.erase(node);
+  return stayers;
+}
+
+std::optional<Micros> Restarts::next_deadline() const {
+  std::optional<Micros> next = released() ? std::nullopt : patience_;
+  for (const auto& [node, leaver] : leavers_) next = Earlier(next, leaver.gone_by);
+  return next;
 }
 
 void Restarts::Stamp(NodeId to, peer::CutState& state) const {

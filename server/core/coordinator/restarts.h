@@ -25,6 +25,8 @@ class Restarts {
   static constexpr Micros kReleasePatience = Seconds(2);
   // So long after its last sign, a restart still makes puts read.
   static constexpr Micros kAftermath = Seconds(10);
+  // Longer than all stages of a stop. A peer that is still linked by then does not stop after all.
+  static constexpr Micros kStopMax = Seconds(10);
 
   // This node has started on a store that was used before.
   void Started(const Turn& turn) {
@@ -45,7 +47,9 @@ class Restarts {
   bool PeerLost(NodeId node);
   // Returns the peers that are released now, and must be told. `any_before` is Coordinator::AnyBefore.
   std::vector<NodeId> Tick(Micros now, const std::function<bool(OpId)>& any_before);
-  std::optional<Micros> next_deadline() const { return released() ? std::nullopt : patience_; }
+  // Returns the peers that have said that they stop, and serve all the same. They count as up again.
+  std::vector<NodeId> TakeStayers(Micros now);
+  std::optional<Micros> next_deadline() const;
   // Adds what `to` must know.
   void Stamp(NodeId to, peer::CutState& state) const;
 
@@ -63,6 +67,7 @@ class Restarts {
   struct Leaver {
     OpId said_by = 0;       // its message; an earlier one that comes late is no news
     OpId begun_before = 0;  // these calls of this node may need it
+    Micros gone_by;         // at the latest, if the message was of its present life
     bool released = false;
   };
 
