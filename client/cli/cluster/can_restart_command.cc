@@ -160,6 +160,7 @@ void CanRestart(Session& session, const std::string& beginning, const std::vecto
     auto info = session.Admin().ClusterStatus();
     std::string id;
     std::vector<std::string> why;
+    std::string choice;
     if (info.ok()) {
       const auto member = MemberOf(*info, beginning);
       if (!member.ok()) return session.Fail(member.status(), Effect::kRead);
@@ -169,10 +170,7 @@ void CanRestart(Session& session, const std::string& beginning, const std::vecto
       auto obstacles = Obstacles(*info, id);
       if (!obstacles.ok()) return session.Fail(obstacles.status(), Effect::kRead);
       why = *std::move(obstacles);
-      if (std::string choice = why.empty() ? "" : ChoiceLeft(*info, id); !choice.empty()) {
-        why.push_back(std::move(choice));
-        wait = false;
-      }
+      if (!why.empty()) choice = ChoiceLeft(*info, id);
     } else if (!wait) {
       return session.Fail(info.status(), Effect::kRead);
     } else {
@@ -183,12 +181,15 @@ void CanRestart(Session& session, const std::string& beginning, const std::vecto
       return session.Print("node " + id + " can be restarted: every key keeps its quorum" +
                            (except.empty() ? "" : ", except in " + absl::StrJoin(except, ", ")));
     }
-    if (!wait) {
+    if (!wait || !choice.empty()) {
       if (session.json) {
-        session.Print(Json{{"node", id}, {"can_restart", false}, {"why_not", why}});
+        Json answer = {{"node", id}, {"can_restart", false}, {"why_not", why}};
+        if (!choice.empty()) answer["choice"] = choice;
+        session.Print(answer);
         session.exit_code = kOtherFailure;
         return;
       }
+      if (!choice.empty()) why.push_back(choice);
       return session.Fail(kOtherFailure, "FAILED_PRECONDITION",
                           "node " + id + " should not be restarted now: " + absl::StrJoin(why, "; "));
     }

@@ -110,6 +110,7 @@ TEST_F(CanRestartTest, EveryKeyspaceCounts) {
   ASSERT_EQ(answer["why_not"].size(), 2u);
   EXPECT_THAT(answer["why_not"][0].get<std::string>(), HasSubstr("\"alone\" needs 1 of its 1 replicas"));
   EXPECT_THAT(answer["why_not"][1].get<std::string>(), HasSubstr("\"all\" needs 3 of its 3 replicas"));
+  EXPECT_THAT(answer["choice"].get<std::string>(), HasSubstr("--except KEYSPACE"));
 }
 
 TEST_F(CanRestartTest, ANodeThatWasGivenUpIsNoReplicaAndIsNotWaitedFor) {
