@@ -100,7 +100,7 @@ class Locks(ClusterTest):
 
     def test_the_command_ends_with_gyre_and_with_its_guard(self):
         for victim in ("gyre", "guard"):
-            holder, guard, child = self.holding(victim, "sleep 100 & echo $PPID $!; wait")
+            holder, guard, child = self.holding(victim, "sleep 100 & echo $PPID $!; wait # gyre")
             self.assertNotIn("gyre", "".join(pathlib.Path(f"/proc/{guard}/{name}").read_text() for name in ("comm", "cmdline")))
             os.kill(holder.pid if victim == "gyre" else guard, signal.SIGKILL)
             wait_until("the child is gone", lambda: not runs(child), seconds=10)
@@ -112,9 +112,34 @@ class Locks(ClusterTest):
             self.assertEqual((holder.communicate(timeout=30)[0], holder.returncode), ("cleaned\n", 3))
 
     def test_a_child_in_a_session_of_its_own_is_no_daemon_when_a_signal_ends_its_parent(self):
-        holder, child = self.holding("session", """setsid sh -c 'trap "" TERM; echo $$; exec sleep 60' & wait""")
+        script = """setsid sh -c 'trap "" TERM; echo $$; exec sleep 60' & wait"""
+        for send in (os.kill, os.killpg):
+            holder, child = self.holding("session", script, "--linger", "0")
+            send(holder.pid, signal.SIGTERM)
+            self.assertEqual((holder.wait(30), runs(child)), (143, False))
+        holder, child = self.holding("session", script)
+        os.killpg(holder.pid, signal.SIGKILL)
+        wait_until("the child is gone", lambda: not runs(child), seconds=10)
+
+    def test_a_signal_of_systemd_to_all_processes_is_not_sent_again(self):
+        script = "trap 'sleep 0.5 && echo cleaned; exit 3' TERM; sleep 100 & echo $PPID; wait"
+        holder, guard = self.holding("unit", script)
+        systemd = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-"))) / "systemd"
+        systemd.symlink_to("/bin/sh")
+        with subprocess.Popen([systemd, "-c", f"kill -TERM {guard} -{holder.pid}; read _"], stdin=subprocess.PIPE):
+            self.assertEqual((holder.communicate(timeout=30)[0], holder.returncode), ("cleaned\n", 3))
+
+    def test_a_child_that_cleans_up_after_a_signal_gets_its_time(self):
+        holder, _ = self.holding("cleans", "(trap 'sleep 2.5 && echo cleaned; exit' TERM; sleep 100 & echo 0; wait) & wait")
         holder.terminate()
-        self.assertEqual((holder.wait(30), runs(child)), (143, False))
+        self.assertEqual((holder.communicate(timeout=30), holder.returncode), (("cleaned\n", ""), 143))
+
+    def test_a_signal_that_ends_what_was_left_running_is_no_success(self):
+        holder, shell = self.holding("cut", "sleep 100 & echo $$", "--linger", "60s")
+        wait_until("the command is reaped", lambda: not os.path.exists(f"/proc/{shell}"))
+        self.assert_exit(4, self.cluster.cli("-k", "locks", "lock", "cut", "--wait", "1s", "--", "true"))
+        holder.terminate()
+        self.assertEqual(holder.wait(30), -signal.SIGTERM)
 
     def test_what_is_left_running_is_ended_with_a_word_but_no_daemon(self):
         holder, daemon, child = self.holding("left", "setsid sleep 60 >&- 2>&- & daemon=$!; sleep 60 & echo $daemon $!", "--linger", "2s")

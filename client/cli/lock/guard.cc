@@ -6,10 +6,14 @@
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <cstring>
 #include <fcntl.h>
+#include <fstream>
 #include <poll.h>
+#include <string>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -49,26 +53,38 @@ pid_t ForkWitness(int socket) {
   _exit(0);
 }
 
-// The process id, or minus an errno.
+// From now on no signal that is meant for the command hits the guard: not by group, and not by `pkill -f`.
+// One from before is passed on, because the command may have missed it.
+void StepAside(char** words) {
+  setsid();
+  for (; *words != nullptr; ++words) std::memset(*words, 0, std::strlen(*words));
+}
+
+// The process id, or minus an errno. The command stays in the caller's group, and begins when the guard has
+// left it.
 pid_t ForkCommand(char** words) {
-  int failure[2];
-  if (pipe2(failure, O_CLOEXEC) != 0) return -errno;
+  int ends[2];
+  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return -errno;
+  GuardReport report;
   const pid_t guard = getpid();
   const pid_t command = fork();
   if (command < 0) return -errno;
   if (command == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);  // should the guard be killed together with gyre
+    close(ends[0]);
+    if (read(ends[1], &report, sizeof report) <= 0) _exit(1);
     std::signal(SIGPIPE, SIG_DFL);
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, nullptr);
     if (getppid() == guard) execvp(words[0], words);  // which gives a script without #! to sh
-    Report(failure[1], {GuardReport::kStarted, -errno});
+    Report(ends[1], {GuardReport::kStarted, -errno});
     _exit(1);
   }
-  close(failure[1]);
-  GuardReport failed;
-  return read(failure[0], &failed, sizeof failed) > 0 ? failed.number : command;
+  close(ends[1]);
+  StepAside(words);
+  Report(ends[0], {GuardReport::kStarted, command});
+  return read(ends[0], &report, sizeof report) > 0 ? report.number : command;
 }
 
 void Reap(int socket, pid_t command) {
@@ -78,6 +94,13 @@ void Reap(int socket, pid_t command) {
       Report(socket,
              {GuardReport::kEnded, WIFEXITED(status) ? WEXITSTATUS(status) : kSignalled + WTERMSIG(status)});
   }
+}
+
+// It signals every process of a service, and so the command, too.
+bool IsSystemd(uint32_t process) {
+  std::string name;
+  std::ifstream("/proc/" + std::to_string(process) + "/comm") >> name;
+  return process == 1 || name == "systemd";
 }
 
 void WaitForDeadline(int socket, pid_t command, std::chrono::steady_clock::time_point deadline) {
@@ -92,7 +115,8 @@ void WaitForDeadline(int socket, pid_t command, std::chrono::steady_clock::time_
     poll(news, 2, static_cast<int>(std::clamp<int64_t>(left.count(), 0, kLongestPollMs)));
     if (news[0].revents == 0 ? left.count() <= 0 : read(socket, &deadline, sizeof deadline) <= 0) return;
     signalfd_siginfo got = {};
-    if (news[1].revents != 0 && read(signals, &got, sizeof got) > 0 && got.ssi_signo != SIGCHLD)
+    if (news[1].revents == 0 || read(signals, &got, sizeof got) <= 0) continue;
+    if (got.ssi_signo != SIGCHLD && !IsSystemd(got.ssi_pid))
       Report(socket, {GuardReport::kGuardGot, static_cast<int>(got.ssi_signo)});
   }
 }
@@ -109,8 +133,7 @@ void RunGuard(char** arguments) {
   if (read(socket, &deadline, sizeof deadline) <= 0) _exit(1);
   const pid_t witness = ForkWitness(socket);
   const pid_t command = std::chrono::steady_clock::now() < deadline ? ForkCommand(arguments + 2) : -ETIMEDOUT;
-  Offspring offspring = {getpid(), {getsid(0), command}, {witness}};
-  setsid();  // a signal for the group from before this is passed on, as the command may have missed it
+  Offspring offspring = {.reaper = getpid(), .strangers = {witness}, .with_daemons = true};
   Report(socket, {GuardReport::kWitness, witness});
   Report(socket, {GuardReport::kStarted, command});
   CloseAllBut(socket);

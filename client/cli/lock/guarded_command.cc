@@ -56,7 +56,7 @@ absl::StatusOr<std::unique_ptr<GuardedCommand>> GuardedCommand::Start(const std:
   // If the guard is killed, the offspring falls to this process.
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   Offspring& offspring = started->offspring_ = {.reaper = getpid(), .sessions = {getsid(0)}};
-  offspring.strangers = offspring.Living();
+  offspring.strangers = Offspring{.reaper = getpid(), .with_daemons = true}.Living();
   const int error = SpawnGuard(ends[1], variable, words, started->guard_);
   close(ends[1]);
   if (error != 0) return CannotRun(kThisProgram, error);
@@ -74,9 +74,9 @@ absl::StatusOr<std::unique_ptr<GuardedCommand>> GuardedCommand::Start(const std:
 GuardedCommand::~GuardedCommand() {
   const bool guarded = IsGuarded();
   offspring_.Kill();
+  if (guarded) kill(guard_, SIGKILL);  // first, or it takes the closed socket for the death of this process
   close(socket_);
   if (!guarded) return;
-  kill(guard_, SIGKILL);
   TEMP_FAILURE_RETRY(waitpid(guard_, nullptr, 0));
   if (witness_ <= 0) return;
   // It has fallen to this process, and dies with the guard. In a container nobody else may reap it.

@@ -32,6 +32,8 @@ class GuardedCommand {
   void SetDeadline(TimePoint deadline);
   // The command and its offspring, as far as they run.
   std::vector<pid_t> Living() const;
+  // From now on that includes what looks like a daemon (offspring.h).
+  void IncludeDaemons() { offspring_.with_daemons = true; }
   // Sends them a set of signals, a bit each. `arrived`: this process got those a moment ago, and whoever has
   // got them with it is left out.
   void Signal(unsigned signals, bool arrived);

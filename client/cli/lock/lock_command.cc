@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <csignal>
 #include <cstdio>
 #include <memory>
@@ -92,12 +93,14 @@ class Supervision {
   int Run(std::chrono::milliseconds linger) {
     while (!command_.Ended() && Step(absl::Milliseconds(10))) {
     }
-    if (command_.Ended() == 0) caught_ = 0;  // it has used those signals for something else
+    Step({});  // a signal that has ended the command may not be counted yet
+    until_end_ = std::exchange(caught_, 0);
+    if (lost_ || !command_.Ended() || (until_end_ != 0 && command_.Ended() != 0)) command_.IncludeDaemons();
     const auto ended = Clock::now();
     const auto since = [](Clock::time_point time) {
       return std::chrono::floor<std::chrono::milliseconds>(Clock::now() - time);
     };
-    // Those of `| tee >(gzip)` end a moment after their shell.
+    // Those of `| tee >(gzip)` end a moment after their shell. A further signal ends the wait.
     while (LeftoversGoOn() && (lost_ || (caught_ == 0 && since(ended) < linger))) {
     }
     if (const std::vector<pid_t> left = command_.Living(); !left.empty() && Step({})) {
@@ -112,11 +115,14 @@ class Supervision {
     return command_.Ended().value_or(kSignalled + SIGKILL);
   }
 
-  // A shell ends its script after Ctrl-C only if the program has died of SIGINT. A command that succeeds has
-  // used the key for something else, as psql does.
-  bool WasInterrupted(int code) const {
-    if (lost_ || code == 0) return false;
-    return ctrl_c_typed || (((caught_ | signals_caught) >> SIGINT & 1) != 0 && code == kSignalled + SIGINT);
+  // The signal of which `gyre` must die, or 0. A shell ends its script after Ctrl-C only if the program has
+  // died of SIGINT. A command that succeeds has used the key for something else, as psql does.
+  int FatalSignal(int code) const {
+    if (lost_) return 0;
+    // One that came after the command's end may have cut short what that left running.
+    if (const unsigned later = caught_ | signals_caught; later != 0) return std::countr_zero(later);
+    const bool passed_on = (until_end_ >> SIGINT & 1) != 0 && code == kSignalled + SIGINT;
+    return code != 0 && (ctrl_c_typed || passed_on) ? SIGINT : 0;
   }
 
  private:
@@ -142,7 +148,8 @@ class Supervision {
   GuardedCommand& command_;
   const Lock& lock_;
   bool lost_ = false;
-  unsigned caught_ = 0;  // signals so far
+  unsigned until_end_ = 0;  // the signals that came while the command ran
+  unsigned caught_ = 0;     // the signals so far, without those
 };
 
 void ReleaseLock(Session& session, Lock& lock) {
@@ -179,14 +186,14 @@ void RunLocked(Session& session, const LockFlags& flags) {
     return;
   }
   Supervision supervision(**command, *lock);
-  session.exit_code = supervision.Run(linger);
-  const bool interrupted = supervision.WasInterrupted(session.exit_code);
+  const int code = session.exit_code = supervision.Run(linger);
   command->reset();  // its children must not go on without the lock
 
   ReleaseLock(session, *lock);
-  if (!interrupted) return;
-  std::signal(SIGINT, SIG_DFL);
-  std::raise(SIGINT);
+  const int fatal = supervision.FatalSignal(code);
+  if (fatal == 0) return;
+  std::signal(fatal, SIG_DFL);
+  std::raise(fatal);
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ std::vector<pid_t> Offspring::Living() const {
   std::map<pid_t, std::vector<Process>> children = LivingProcesses();
   std::vector<pid_t> living;
   for (const Process& child : children[reaper]) {
-    if (sessions.contains(child.session) && std::ranges::count(strangers, child.id) == 0)
+    if ((with_daemons || sessions.contains(child.session)) && std::ranges::count(strangers, child.id) == 0)
       living.push_back(child.id);
   }
   for (size_t i = 0; i < living.size(); ++i) {

@@ -7,11 +7,12 @@
 
 namespace gyre::cli {
 
-// Reads /proc. A daemon does not belong: it has both lost its parent and made a session of its own.
+// Reads /proc. A *daemon* is a process that has both lost its parent and made a session of its own.
 struct Offspring {
   pid_t reaper = 0;                   // the command's parent, which also adopts its orphans
   std::set<pid_t> sessions = {};      // an orphan belongs if it is in one of these
   std::vector<pid_t> strangers = {};  // other children of the reaper
+  bool with_daemons = false;          // a signal that ends a parent makes any child look like one
 
   // Those that have not ended, parents first.
   std::vector<pid_t> Living() const;
