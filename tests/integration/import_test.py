@@ -54,6 +54,8 @@ class Import(Bulk):
         self.assert_exit(0, said, "replace the earlier row: 1, first in line 3")
         self.assertEqual(json.loads(self.cluster.cli("import", "-", "--no-header", "-o", "json", stdin=table).stdout),
                          {"imported": 3, "failed": 0, "keys_with_spaces": 1, "repeated_keys": 1})
+        for row, flags in ((b'{"key":"spaced ","value":"x"}', []), (b"key,value\nspaced ,eA==", ["--base64", "value"])):
+            self.assert_exit(0, self.cluster.cli("import", "-", *flags, stdin=row + b"\n"), "part of the key: 1")
         self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=b"twice\nspaced \n"), "part of the key: 1, first in line 2")
 
     def test_tables_and_arrays(self):

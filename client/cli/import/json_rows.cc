@@ -70,6 +70,7 @@ absl::Status TakeExportedRow(const std::vector<JsonMember>& members, Row& row) {
     return Wrong("has no \"value\": --value-field NAME says which field it is, and * takes all but the key");
   }
   row.key = **key;
+  row.key_has_spaces = std::ranges::count(members, "key", &JsonMember::name) > 0 && HasStraySpace(row.key);
   row.values = std::move(found);
   return absl::OkStatus();
 }

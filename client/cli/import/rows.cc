@@ -70,7 +70,7 @@ absl::StatusOr<std::string> KeyOfFields(std::span<const Field> fields, const Key
       return WrongRow("has \"" + part.then + "\" within its \"" + part.field +
                       "\", so another row could get the same key; choose another separator for the key");
     }
-    has_spaces = has_spaces || (form.base64.empty() && HasStraySpace(*bytes));
+    has_spaces = has_spaces || (std::ranges::count(form.base64, part.field) == 0 && HasStraySpace(*bytes));
     made += *bytes + part.then;
   }
   return made;
