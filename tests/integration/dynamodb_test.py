@@ -211,7 +211,7 @@ class OneCluster(unittest.TestCase):
         page = read(ROOT / "docs/using/dynamodb.md")
         names = re.findall(r"^# TYPE (\S+)", self.front.get("/metrics")[1], re.MULTILINE)
         flags = re.findall(r"^  (--[a-z-]+)", run([PROGRAM, "--help"]).stdout.decode(), re.MULTILINE)
-        self.assertEqual((len(names), len(flags)), (9, 16))
+        self.assertEqual((len(names), len(flags)), (13, 16))
         self.assertEqual([name for name in names + flags if name not in page and name not in ("--help", "--version")], [])
 
     def test_tables_survive_a_restore_into_a_cluster_with_certificates(self):

@@ -51,7 +51,7 @@ class LostStore(RottingTest):
         self.check_all_equal(writer.next)
 
     def test_it_is_removed(self):
-        self.lose(lambda sick: shutil.rmtree(store(sick)))
+        self.lose(lambda sick: shutil.rmtree(store(sick), ignore_errors=True))  # the node makes and removes files meanwhile
 
     def test_it_is_moved_away(self):
         self.lose(lambda sick: os.rename(store(sick), store(sick, "away")))
@@ -73,7 +73,9 @@ class LostStore(RottingTest):
     def test_a_node_without_its_identity_ends(self):
         self.put_all(100)
         sick = self.nodes[2]
+        sick.pause()  # or a file that it makes meanwhile keeps the directory there
         shutil.rmtree(sick.data_dir)
+        sick.resume()
         self.assertEqual(sick.process.wait(20), 1)
         sick.process = None
         self.assertIn("and with it the node's identity", sick.log())

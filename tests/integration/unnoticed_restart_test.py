@@ -62,13 +62,17 @@ class Restarts(ClusterTest):
             importing.communicate(b"".join(lines[ROWS * 2 // 3:]), timeout=90)
         self.assertEqual(importing.returncode, 0)
 
-    def assert_overwritten_despite(self, program, end):
+    def coordinator_of_old_values(self, program):
         calls = [node.metric("gyre_session_calls_total") for node in self.nodes]
         self.overwrite(program, "old", lambda: None)
         coordinator = max(self.nodes, key=lambda node: node.metric("gyre_session_calls_total") - calls[node.index - 1])
         self.assert_exit(0, self.cluster.cli("cluster", "repair", "--wait", seconds=90))
         written = coordinator.topology()
         wait_until("the values are well in the past", lambda: coordinator.topology().now_ms > written.now_ms + 2 * written.clock_drift_ms)
+        return coordinator
+
+    def assert_overwritten_despite(self, program, end):
+        coordinator = self.coordinator_of_old_values(program)
         self.overwrite(program, "new", lambda: end(coordinator.process))
         coordinator.process.wait(15)
         self.cluster.start()
@@ -77,6 +81,20 @@ class Restarts(ClusterTest):
 
     def test_a_retry_after_a_crash_replaces_the_old_value(self):
         self.assert_overwritten_despite(GYRE, subprocess.Popen.kill)
+
+    def test_the_first_attempts_that_a_paused_node_runs_late_replace_no_later_write(self):
+        coordinator = self.coordinator_of_old_values(GYRE)
+        try:
+            self.overwrite(GYRE, "new", coordinator.pause)
+            self.overwrite(GYRE, "later", lambda: None)
+        finally:
+            coordinator.resume()
+        self.cluster.wait_connected()
+        self.assert_exit(0, self.cluster.cli("cluster", "repair", "--wait", seconds=90))
+        rows = coordinator.scan(prefix=b"row", r=kv_pb2.Replicas(name=kv_pb2.Replicas.ALL))
+        # A value that is only seconds older may stay as a sibling.
+        self.assertEqual((len(rows), {frozenset(value.value for value in row.values) - {b"new"} for row in rows}),
+                         (ROWS, {frozenset([b"later"])}))
 
     @unittest.skipUnless("CLI_RELEASED" in os.environ, "the gyre of the last release is not there")
     def test_an_sdk_of_the_last_release_is_sent_elsewhere_in_time(self):

@@ -91,9 +91,13 @@ TEST_F(AcksTest, AClusterThatIsTooSmallHasNone) {
 TEST_F(AcksTest, OtherFailuresSayNothingOfThem) {
   Call(PutCall{.key = "", .value = "v"});
   ExpectFailure(StatusCode::kInvalidArgument, std::nullopt);
+}
+
+// The counts tell a client that the call had no effect. UNAVAILABLE without them may also come from gRPC.
+TEST_F(AcksTest, ANodeThatShutsDownSaysThatNobodyStoredTheWrite) {
   Step(Drain{});
   Call(kPut);
-  ExpectFailure(StatusCode::kUnavailable, std::nullopt);
+  ExpectFailure(StatusCode::kUnavailable, Acks{0, 1});
 }
 
 // The node that was asked passes on what the coordinator counted, which has less time, so that it comes
