@@ -59,6 +59,18 @@ void DeleteAndCollect(ScriptedCluster& c, const std::string& key) {
   ASSERT_TRUE(c.RunUntilCollected());
 }
 
+TEST(SetBackDisk, RefillsWithoutAWaitForEachRangeThatDiffers) {
+  ScriptedCluster c({.nodes = 5});
+  const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  for (int i = 0; i < 200; ++i) PutAndWait(c, KeyOf(i));
+  const size_t rows = c.RowsOnDisk(2);
+  StartToRefill(c, 2, copy);
+  const Micros begun = c.now();
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
+  EXPECT_LT((c.now() - begun).value, Seconds(4).value);
+  EXPECT_EQ(c.RowsOnDisk(2), rows);
+}
+
 TEST(SetBackDisk, IsNoticedThoughAllMembersWereRestarted) {
   ScriptedCluster c;
   PutAndWait(c, "k");

@@ -110,6 +110,8 @@ std::vector<Exchange::Task> Exchange::Shared(const Turn& turn) {
       }
     }
   }
+  // After rows from one peer, those of another must wait (ComparesRowsWithAnother).
+  if (filling_) std::ranges::stable_sort(tasks, {}, &Task::peer);
   return tasks;
 }
 
@@ -200,7 +202,9 @@ void Exchange::NextQuestion(const Turn& turn) {
   if (!work.by_rows && !work.questions.empty()) return;
   if (!work.suspects.empty()) {
     // What an errand gives away nobody writes any more: a second look would see the same.
-    const bool looked = work.looks > 0 || work.task.give_only;
+    // An older copy of a disk differs in most ranges, so a refill does not wait in its first comparison.
+    const bool expected = filling_ && work.task.errand == 0 && !compared_.contains(work.task.Key());
+    const bool looked = work.looks > 0 || work.task.give_only || expected;
     if (!looked || ComparesRowsWithAnother(turn, work.task.peer)) return LookLater(turn);
     if (GlanceLater(turn)) return;
     MaybeTakeNewerFirst();
