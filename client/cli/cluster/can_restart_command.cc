@@ -35,6 +35,7 @@ std::string Unfit(const NodeStatus& node, const std::string& restarted) {
     if (other != restarted) return "has no link with node " + other;
   }
   if (node.filling) return "fills its store and answers no reads";
+  if (node.damaged) return "has a damaged store, and cannot read all its rows";
   if (node.abstains) return "has no vote in linearizable keyspaces";
   if (!node.refuses_writes.empty()) return "refuses writes";
   if (node.hints_owed > 0)

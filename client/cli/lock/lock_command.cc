@@ -214,7 +214,8 @@ void AddLockCommand(CLI::App& app, Session& session) {
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->allow_extra_args(false)
       ->expected(kManyWords, CLI::detail::expected_max_vector_size);
-  lock->add_option("--ttl", flags->ttl, "how long the lock outlives a holder that has died (default 15s)")
+  lock->add_option("--ttl", flags->ttl,
+                   "how long the lock outlives a holder that has died: 5s to 24h (default 15s)")
       ->check(NotEmpty());
   lock->add_option("--wait", flags->wait, "give up after: 0, 30s, 5m (default: never)")->check(NotEmpty());
   lock->add_option("--holder", flags->holder, "what those who wait are told (default: host and process id)")
@@ -224,6 +225,7 @@ void AddLockCommand(CLI::App& app, Session& session) {
       ->check(NotEmpty());
   lock->add_option("-E,--conflict-exit-code", flags->conflict_exit_code,
                    "the exit code if another holds the lock (default 4)")
+      ->type_name("N")
       ->transform(WholeNumber(0, 255));
   lock->callback([&app, &session, flags] {
     if (flags->command.empty()) throw CLI::RequiredError("COMMAND");

@@ -101,6 +101,13 @@ TEST_F(CanRestartTest, NotWhileAnotherFillsRefusesWritesOrIsOwedHints) {
   EXPECT_THAT(err, HasSubstr("node 0000000000000001 lacks 7 hints that others hold for it"));
 }
 
+TEST_F(CanRestartTest, NotWhileAnotherIsDamaged) {
+  topology.mutable_nodes(0)->mutable_facts()->set_damaged(true);
+  EXPECT_EQ(CanRestart("0000000000000002"), kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("node 0000000000000001 has a damaged store"));
+  EXPECT_EQ(CanRestart("0000000000000001"), kDone) << err;
+}
+
 TEST_F(CanRestartTest, EveryKeyspaceCounts) {
   AddKeyspace("alone", 1);
   AddKeyspace("all", 3).mutable_w()->set_name(v1::Replicas::ALL);
