@@ -234,9 +234,9 @@ bool Node::WorksByOther(const Turn& turn, FromPeer& input) {
   }
   if (theirs.fence < ours.fence) return refuse(kWrongLayout);
   // Once this node reads by the newest layout, writes may reach no quorum of the one before.
-  // The vetter asks only about what lies below the stable cut, and the old replicas keep that to the end.
-  const bool reads =
-      (fetch && KindOf(input.message.op) != OpKind::kExchange) || (page != nullptr && !page->move);
+  // The vetter asks only about what lies below the stable cut. The old replicas keep that while data moves.
+  const bool vets = KindOf(input.message.op) == OpKind::kExchange && layouts_.moving();
+  const bool reads = (fetch && !vets) || (page != nullptr && !page->move);
   if (reads && theirs.reads_other && !ours.reads_other) return refuse(kWrongLayout);
   return false;
 }

@@ -47,8 +47,9 @@ StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, co
   parts_.replica.holdings().Promise(marks.confirmed);
   parts_.replica.holdings().Hold(marks.cut);
   parts_.replica.holdings().AllHold(marks.all);
-  parts_.replica.holdings().Vouch(parts_.replica.filling() ? 0 : marks.vouched);  // or deleted rows spread
-  if (marks.vouched >= std::max(marks.cut, marks.all)) parts_.replica.holdings().SetStrays(Strays::kSound);
+  if (parts_.replica.filling()) marks_.vouched = sent_.vouched = 0;  // or its deleted rows would spread
+  parts_.replica.holdings().Vouch(marks_.vouched);
+  if (marks_.vouched >= std::max(marks.cut, marks.all)) parts_.replica.holdings().SetStrays(Strays::kSound);
 }
 
 void StableCut::Tick(const Turn& turn) {

@@ -56,5 +56,22 @@ TEST_F(SilentLossTest, TheReadBeforeAPutKeepsTheValueAsASibling) {
   EXPECT_EQ(OnDisk("k").versions.size(), 2u);
 }
 
+// B is an older copy, and still reads by the layout before. Once that has retired, A may have dropped the
+// row.
+TEST_F(SilentLossTest, AVetterOfTheOldLayoutIsAnsweredOnlyWhileDataMoves) {
+  const auto answer_to = [&](OpKind kind) {
+    Step(FromPeer{kB, {2, 2, /*reads_other=*/true}, {OfKind(kind, 5), peer::FetchRow{RowKeyOf("k")}}});
+    Settle();
+    return std::get<peer::FetchReply>(Sent().back().message.body).code;
+  };
+  Layout next = ThreeNodes()->layout;
+  next.epoch = next.fence = 2;
+  Step(NewLayouts{{.view = *MakeView(next), .other = ThreeNodes(), .stamp = 2}});
+  EXPECT_EQ(answer_to(OpKind::kCall), kWrongLayout);
+  EXPECT_EQ(answer_to(OpKind::kExchange), absl::StatusCode::kOk);
+  Step(NewLayouts{{.view = *MakeView(next), .stamp = 3}});
+  EXPECT_EQ(answer_to(OpKind::kExchange), kWrongLayout);
+}
+
 }  // namespace
 }  // namespace gyre
