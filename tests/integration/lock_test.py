@@ -113,10 +113,10 @@ class Locks(ClusterTest):
 
     def test_a_child_in_a_session_of_its_own_is_no_daemon_when_a_signal_ends_its_parent(self):
         script = """setsid sh -c 'trap "" TERM; echo $$; exec sleep 60' & wait"""
-        for send in (os.kill, os.killpg):
-            holder, child = self.holding("session", script, "--linger", "0")
+        for send, trap, code in ((os.kill, "", 143), (os.killpg, "", 143), (os.killpg, "trap 'exit 0' TERM; ", 0)):
+            holder, child = self.holding("session", trap + script, "--linger", "0")
             send(holder.pid, signal.SIGTERM)
-            self.assertEqual((holder.wait(30), runs(child)), (143, False))
+            self.assertEqual((holder.wait(30), runs(child)), (code, False))
         holder, child = self.holding("session", script)
         os.killpg(holder.pid, signal.SIGKILL)
         wait_until("the child is gone", lambda: not runs(child), seconds=10)

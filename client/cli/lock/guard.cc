@@ -41,23 +41,22 @@ sigset_t SetOfSignalsPassedOn() {
   return signals;
 }
 
-pid_t ForkWitness(int socket) {
+// Or `pkill -f` would take this process for the command.
+void HideWords(char** words) {
+  for (; *words != nullptr; ++words) std::memset(*words, 0, std::strlen(*words));
+}
+
+pid_t ForkWitness(int socket, char** words) {
   const pid_t guard = getpid();
   if (const pid_t witness = fork(); witness != 0) return witness;
   prctl(PR_SET_PDEATHSIG, SIGKILL);
+  HideWords(words);
   CloseAllBut(socket);
   for (const sigset_t signals = SetOfSignalsPassedOn(); getppid() == guard;) {
     if (const int number = sigwaitinfo(&signals, nullptr); number > 0)
       Report(socket, {GuardReport::kWitnessGot, number});
   }
   _exit(0);
-}
-
-// From now on no signal that is meant for the command hits the guard: not by group, and not by `pkill -f`.
-// One from before is passed on, because the command may have missed it.
-void StepAside(char** words) {
-  setsid();
-  for (; *words != nullptr; ++words) std::memset(*words, 0, std::strlen(*words));
 }
 
 // The process id, or minus an errno. The command stays in the caller's group, and begins when the guard has
@@ -82,7 +81,8 @@ pid_t ForkCommand(char** words) {
     _exit(1);
   }
   close(ends[1]);
-  StepAside(words);
+  setsid();  // a signal for the group from before this is passed on, as the command may have missed it
+  HideWords(words);
   Report(ends[0], {GuardReport::kStarted, command});
   return read(ends[0], &report, sizeof report) > 0 ? report.number : command;
 }
@@ -131,7 +131,7 @@ void RunGuard(char** arguments) {
   putenv(arguments[1]);
   std::chrono::steady_clock::time_point deadline;
   if (read(socket, &deadline, sizeof deadline) <= 0) _exit(1);
-  const pid_t witness = ForkWitness(socket);
+  const pid_t witness = ForkWitness(socket, arguments + 2);
   const pid_t command = std::chrono::steady_clock::now() < deadline ? ForkCommand(arguments + 2) : -ETIMEDOUT;
   Offspring offspring = {.reaper = getpid(), .strangers = {witness}, .with_daemons = true};
   Report(socket, {GuardReport::kWitness, witness});

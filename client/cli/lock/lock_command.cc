@@ -95,7 +95,9 @@ class Supervision {
     }
     Step({});  // a signal that has ended the command may not be counted yet
     until_end_ = std::exchange(caught_, 0);
-    if (lost_ || !command_.Ended() || (until_end_ != 0 && command_.Ended() != 0)) command_.IncludeDaemons();
+    // A command that succeeds has used the other signals for something else.
+    const unsigned ending = command_.Ended() == 0 ? until_end_ & (1U << SIGTERM) : until_end_;
+    if (ending != 0 || !command_.Ended()) command_.IncludeDaemons();
     const auto ended = Clock::now();
     const auto since = [](Clock::time_point time) {
       return std::chrono::floor<std::chrono::milliseconds>(Clock::now() - time);
@@ -139,7 +141,10 @@ class Supervision {
       command_.Signal(signals, /*arrived=*/true);
     }
     const auto deadline = lock_.safe_until() - kKillAhead;
-    if (!lock_.held() && !std::exchange(lost_, true)) command_.Signal(1U << SIGTERM, /*arrived=*/false);
+    if (!lock_.held() && !std::exchange(lost_, true)) {
+      command_.IncludeDaemons();
+      command_.Signal(1U << SIGTERM, /*arrived=*/false);
+    }
     command_.SetDeadline(deadline);
     Pause(pause);
     return command_.IsGuarded() && Clock::now() < deadline;
