@@ -17,7 +17,9 @@ class Recoveries {
   Recoveries(World& world, const Options& options)
       : world_(world), cluster_(world, options.nodes, options.without) {}
 
-  void Play() {
+  // The death of newcomers does harm only if they were all replicas of a range. That is rare, so it may get
+  // a further round.
+  void Play(bool newcomers_die_last) {
     constexpr int kRounds = 3;
     cluster_.Heal();
     Wait(Seconds(2));
@@ -26,22 +28,27 @@ class Recoveries {
     keys_.PutAgain(40);
     Wait(Seconds(1));
     Judge();
-    for (int round = 0; round < kRounds && world_.ok(); ++round) {
-      cluster_.CopyDisks();
-      DeleteAndRest();
-      Troubles();
-      if (world_.ok()) Calm();
-      if (world_.ok()) Judge();
-    }
+    for (int round = 0; round < kRounds; ++round) Round(DrawTroubles);
+    if (newcomers_die_last) Round(DrawDeathOfNewcomers);
   }
 
  private:
   using Loss = Cluster::Loss;
   using Change = AnyCommand::Change;
+  using Draw = std::vector<Trouble> (*)(Random&);
 
   void Wait(Micros time) { world_.RunUntil(world_.now() + time); }
 
-  void Troubles() {
+  void Round(Draw draw) {
+    if (!world_.ok()) return;
+    cluster_.CopyDisks();
+    DeleteAndRest();
+    Troubles(draw);
+    if (world_.ok()) Calm();
+    if (world_.ok()) Judge();
+  }
+
+  void Troubles(Draw draw) {
     Random& random = world_.random();
     cluster_.BeginTroubles();
     if (random.Chance(0.05)) cluster_.RunOldVersion(*cluster_.Members().front());
@@ -49,7 +56,7 @@ class Recoveries {
     veterans_ = cluster_.Members();
     lost_silently_ = false;
     fence_ = cluster_.view().layout.fence;
-    for (const Trouble trouble : DrawTroubles(random)) {
+    for (const Trouble trouble : draw(random)) {
       if (!world_.ok()) return;
       world_.Trace("trouble", [&] { return kTroubleNames[static_cast<size_t>(trouble)]; });
       Cause(trouble);
@@ -282,6 +289,8 @@ class Recoveries {
 
 }  // namespace
 
-void PlayRecoveries(World& world, const Options& options) { Recoveries(world, options).Play(); }
+void PlayRecoveries(World& world, const Options& options) {
+  Recoveries(world, options).Play(/*newcomers_die_last=*/options.seed % 3 == 0);
+}
 
 }  // namespace gyre::sim

@@ -67,14 +67,36 @@ inline constexpr std::array kTroubleNames = {"stop a member",
                                              "gets",
                                              "delete and rest"};
 
+inline Trouble DrawOneOf(Random& random, const std::vector<Trouble>& some) {
+  return some[random.Below(some.size())];
+}
+
+inline Trouble DrawJoin(Random& random) {
+  using enum Trouble;
+  return DrawOneOf(random, {kAdd, kAdd, kReplaceOne, kReplaceRunning});
+}
+
+// The newcomers die before they have their rows, and are given up.
+inline std::vector<Trouble> DrawDeathOfNewcomers(Random& random) {
+  using enum Trouble;
+  return {kPauseMoves,
+          DrawJoin(random),
+          kKillNewcomers,
+          kGiveUp,
+          kFinishMoves,
+          kGets,
+          DrawOneOf(random, {kRemoveGivenUp, kFollowAdvice}),
+          kGets};
+}
+
 // Pure chance would seldom get six steps in the right order. So most rounds follow a plot, which chance then
 // cuts and adds to.
 inline std::vector<Trouble> DrawTroubles(Random& random) {
   using enum Trouble;
   const auto any = [&] { return static_cast<Trouble>(random.Below(kTroubleNames.size())); };
-  const auto one_of = [&](const std::vector<Trouble>& some) { return some[random.Below(some.size())]; };
+  const auto one_of = [&](const std::vector<Trouble>& some) { return DrawOneOf(random, some); };
   const auto loss = [&] { return one_of({kKillMember, kLoseDisk, kOlderCopy, kSilentLoss, kRot}); };
-  const auto join = [&] { return one_of({kAdd, kAdd, kReplaceOne, kReplaceRunning}); };
+  const auto join = [&] { return DrawJoin(random); };
   const std::vector<Trouble> plots[] = {
       {any(), any(), any(), any(), any(), any()},
       {kAnyRebalance, any(), any(), any(), any()},
@@ -85,8 +107,7 @@ inline std::vector<Trouble> DrawTroubles(Random& random) {
       {kRot, kSilentLoss, kPuts},
       {kRot, kLoseDisk},
       {kKillMember, kRot, kFollowAdvice},
-      {kPauseMoves, join(), kKillNewcomers, kGiveUp, kFinishMoves, kGets,
-       one_of({kRemoveGivenUp, kFollowAdvice}), kGets},
+      DrawDeathOfNewcomers(random),
       {join(), kFinishMoves, kKillNewcomers, one_of({kRot, kGets}), kGiveUp, kTakeOver, kRemoveGivenUp},
       {kPauseMoves, join(), kPuts, one_of({kLoseDisk, kLoseDisk, kOlderCopy}), kAbort},
       {kPauseMoves, join(), kStopMember, kPuts, one_of({kStopNewcomers, kStopNewcomers, kGets}),
