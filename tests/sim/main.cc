@@ -16,18 +16,12 @@ namespace {
 using gyre::sim::Batch;
 using gyre::sim::Options;
 
-// Further seeds add to what has happened, and not to what must happen.
-std::string EmptinessAsOf(uint64_t seeds_asked, Batch batch) {
-  batch.seeds = seeds_asked;
-  return batch.Emptiness();
-}
-
 // The last lines, with the first failure made small, and the exit code.
-int Conclude(const Batch& batch, uint64_t seeds_asked, Options options, std::chrono::duration<double> took) {
+int Conclude(const Batch& batch, Options options, std::chrono::duration<double> took) {
   const double minutes = static_cast<double>(batch.simulated.value) / 60e6;
   std::printf("%s\n%.1f cluster-hours in %.1f minutes, %.1f simulated minutes a second\n",
               batch.Summary().c_str(), minutes / 60, took.count() / 60, minutes / took.count());
-  const std::string emptiness = EmptinessAsOf(seeds_asked, batch);
+  const std::string emptiness = batch.Emptiness();
   if (!emptiness.empty()) std::printf("invalid: %s\n", emptiness.c_str());
   for (size_t i = 0; i < batch.failed.size(); ++i) {
     options.seed = batch.failed[i];
@@ -110,7 +104,7 @@ int main(int argc, char** argv) {
                                         .losses = options.losses,
                                         .edition = options.edition},
                                        threads);
-    return Conclude(batch, batch.seeds, options, std::chrono::steady_clock::now() - begun);
+    return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
   }
   if (many->count() == 0) {
     if (until > 0) options.until = gyre::Micros{static_cast<int64_t>(until * 1e6)};
@@ -136,9 +130,8 @@ int main(int argc, char** argv) {
                                .fail_fast = fail_fast,
                                .edition = options.edition};
   Batch batch = gyre::sim::Run(seeds, threads);
-  const uint64_t seeds_asked = batch.seeds;
-  const uint64_t seeds_max = until_valid ? 3 * seeds_asked : 0;
-  while (batch.seeds < seeds_max && batch.failed.empty() && !EmptinessAsOf(seeds_asked, batch).empty()) {
+  const uint64_t seeds_max = until_valid ? 3 * batch.seeds : 0;
+  while (batch.seeds < seeds_max && batch.failed.empty() && !batch.Emptiness().empty()) {
     seeds.first = seeds.last + 1;
     seeds.last += 2;  // not by the number of cores, so that every machine plays the same
     batch.Add(gyre::sim::Run(seeds, threads));
@@ -151,5 +144,5 @@ int main(int argc, char** argv) {
                                     .c_str());
     return 1;
   }
-  return Conclude(batch, seeds_asked, options, std::chrono::steady_clock::now() - begun);
+  return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
 }
