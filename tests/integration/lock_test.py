@@ -12,7 +12,7 @@ from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, wait_until
 from terminal import Terminal
 
 SCRIPTS = {
-    "ask": 'echo begun >/dev/tty; read -r answer </dev/tty; echo "$answer" >>out',
+    "ask": 'echo $$ >pid; echo begun >/dev/tty; read -r answer </dev/tty; echo "$answer" >>out',
     "steps": '$LOCK "$@"; echo went on >>out',
     "cleans": 'trap "echo cleaned >>out; exit 1" INT; echo begun; read -r _',
     "late": 'seq 3 > >(cat >part; sleep 0.3; wc -l <part >>out)',
@@ -36,6 +36,10 @@ SITUATIONS = [
 ]
 LOCKERS = {"flock": {"LOCK": "flock file", "TRY": "flock --wait 0 -E 75 file"},
            "gyre": {"LOCK": f"{GYRE} lock key --", "TRY": f"{GYRE} lock key --wait 0 -E 75 --"}}
+
+
+def is_stopped(pid):
+    return "State:\tT" in pathlib.Path(f"/proc/{pid}/status").read_text()
 
 
 def runs(pid):
@@ -87,6 +91,8 @@ class Locks(ClusterTest):
         for locker in LOCKERS:
             terminal, out = self.shell(locker)
             for keys, shown in (("$LOCK sh ask\n", "begun"), ("\x1a", "[148]"), ("fg\n", "sh ask"), ("yes\n", "[0]")):
+                if keys == "fg\n":  # the shell waits only for the locker, and a command that has not stopped yet would read the "f"
+                    wait_until("the command is stopped", lambda: is_stopped(int((out.parent / "pid").read_text())), seconds=10)
                 terminal.type(keys)
                 terminal.until(shown)
             self.assertEqual(out.read_text(), "yes\n")
