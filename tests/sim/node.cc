@@ -296,7 +296,8 @@ void SimNode::ReadLate(std::function<Input()> read) {
       return world_.random().Between({20}, weather_.slow_read_max);
     return world_.random().Skewed({20}, Millis(healed_ ? 1 : 5));
   };
-  world_.In(a_while(), [this, life = life_, read = std::move(read), second = a_while()] {
+  const Micros second = a_while();  // not as an argument: compilers evaluate those in different orders
+  world_.In(a_while(), [this, life = life_, read = std::move(read), second] {
     if (life != life_ || !alive()) return;
     world_.In(second, [this, life, input = read()] {
       if (life == life_) Push(input);
