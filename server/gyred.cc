@@ -114,7 +114,7 @@ class RunningNode : public Gyred {
 
  private:
   Access access() const { return Access(certificate_ ? &permissions_ : nullptr); }
-  absl::StatusOr<Membership> MakeMembership();
+  absl::StatusOr<std::unique_ptr<Membership>> MakeMembership();
   NodeFactsValue Facts();
   ControlThread::Hooks MembershipHooks();
   void Joined(const Layouts& layouts);
@@ -183,7 +183,7 @@ class RunningNode : public Gyred {
   absl::Status end_ ABSL_GUARDED_BY(end_mutex_);
 };
 
-absl::StatusOr<Membership> RunningNode::MakeMembership() {
+absl::StatusOr<std::unique_ptr<Membership>> RunningNode::MakeMembership() {
   absl::StatusOr<std::map<std::string, std::string>> persisted = ControlThread::Load(*engine_);
   if (!persisted.ok()) return persisted.status();
   Membership::Config config;
@@ -202,18 +202,18 @@ absl::StatusOr<Membership> RunningNode::MakeMembership() {
   config.filling = opened_.filling;
   config.restarted = identity_.cluster() != 0;
   absl::Status status;
-  Membership membership(std::move(config), *persisted, &status);
+  auto membership = std::make_unique<Membership>(config, *persisted, &status);
   if (!status.ok()) return status;
   const uint64_t recorded = identity_.cluster();
   // A take-over reaches the store first. If the node ended before it reached the identity, Joined does that.
-  if (membership.view() != nullptr && recorded != 0 && recorded != membership.view()->layout.cluster_id &&
-      !membership.view()->layout.Succeeds(recorded)) {
+  if (membership->view() != nullptr && recorded != 0 && recorded != membership->view()->layout.cluster_id &&
+      !membership->view()->layout.Succeeds(recorded)) {
     return absl::FailedPreconditionError("the store in " + identity_.store_dir() + " is of cluster " +
-                                         ToString(Token{membership.view()->layout.cluster_id}) +
+                                         ToString(Token{membership->view()->layout.cluster_id}) +
                                          " but the identity beside it is of cluster " +
                                          ToString(Token{recorded}) + "; put back the right one");
   }
-  if (const std::string removed = membership.removed(); !removed.empty()) {
+  if (const std::string removed = membership->removed(); !removed.empty()) {
     return absl::FailedPreconditionError(removed + " (" + identity_.data_dir() + ")");
   }
   return membership;
@@ -288,7 +288,7 @@ absl::Status RunningNode::Serve() {
                        .filling = opened_.filling};
   std::optional<ActorState> actor;
   if (absl::Status status = LoadFacts(*engine_, node, actor); !status.ok()) return status;
-  absl::StatusOr<Membership> membership = MakeMembership();
+  absl::StatusOr<std::unique_ptr<Membership>> membership = MakeMembership();
   if (!membership.ok()) return membership.status();
 
   lane_stats_.Publish({.filling = opened_.filling});

@@ -1,7 +1,7 @@
 // What a node tells the others of itself, by gossip.
 #pragma once
 
-#include "server/core/membership/membership_messages.h"
+#include "server/core/membership/base/messages.h"
 #include "server/datadir/store_damage.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"

@@ -188,7 +188,7 @@ absl::Status CheckRebuild(Engine& damaged, const std::string& path, const Identi
   absl::Status status;
   Membership::Config config;
   config.self = {.id = identity.node(), .peer_address = "nowhere"};  // it is only asked what it remembers
-  const Membership membership(std::move(config), of_membership, &status);
+  const Membership membership(config, of_membership, &status);
   if (!status.ok()) return Unreadable(path, status);
   if (membership.view() == nullptr) {
     return Unreadable(path, absl::DataLossError("the layout of the cluster cannot be read"));

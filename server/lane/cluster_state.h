@@ -14,7 +14,7 @@
 #include "ring/features.h"
 #include "server/core/base/time.h"
 #include "server/core/layout/layouts.h"
-#include "server/core/membership/membership_messages.h"
+#include "server/core/membership/base/messages.h"
 
 namespace gyre {
 

@@ -22,18 +22,18 @@ ClusterState::Heard HeardOf(const Membership& membership) {
 
 }  // namespace
 
-ControlThread::ControlThread(Membership membership, Clock& clock, CommitThread& disk, ClusterState& state,
-                             Hooks hooks)
+ControlThread::ControlThread(std::unique_ptr<Membership> membership, Clock& clock, CommitThread& disk,
+                             ClusterState& state, Hooks hooks)
     : membership_(std::move(membership)),
       clock_(clock),
       disk_(disk),
       state_(state),
       hooks_(std::move(hooks)) {
-  state_.SetKnown(membership_.known());
-  if (membership_.view() != nullptr) {
-    state_.SetLayouts(membership_.layouts());
-    state_.SetSteps(membership_.steps());
-    hooks_.new_layouts(membership_.layouts());
+  state_.SetKnown(membership_->known());
+  if (membership_->view() != nullptr) {
+    state_.SetLayouts(membership_->layouts());
+    state_.SetSteps(membership_->steps());
+    hooks_.new_layouts(membership_->layouts());
   }
   thread_ = std::thread([this] { Loop(); });
 }
@@ -59,24 +59,24 @@ void ControlThread::Loop() {
   bool open = true;
   while (open) {
     hooks_.pulse->Beat();
-    const Micros wait = membership_.next_deadline() - clock_.Read().steady;
+    const Micros wait = membership_->next_deadline() - clock_.Read().steady;
     open = inbox_.Drain(absl::Now() + absl::Microseconds(std::max<int64_t>(wait.value, 0)), items);
     for (Item& item : items) {
       Step(clock_.Read(), std::move(item));
       Carry(out_);
     }
     items.clear();
-    membership_.SetFacts(hooks_.facts());
-    membership_.SetLaneSteps(hooks_.steps());
-    membership_.Tick(clock_.Read(), out_);
+    membership_->SetFacts(hooks_.facts());
+    membership_->SetLaneSteps(hooks_.steps());
+    membership_->Tick(clock_.Read(), out_);
     Carry(out_);
-    state_.SetKnown(membership_.known());
-    state_.SetSteps(membership_.steps());
-    state_.SetStanding({.progress = membership_.progress(),
-                        .awaited = membership_.awaited(),
-                        .taking_over = membership_.taking_over()});
-    state_.SetHeard(HeardOf(membership_));
-    hooks_.known(membership_.known(), membership_.detector().suspects());
+    state_.SetKnown(membership_->known());
+    state_.SetSteps(membership_->steps());
+    state_.SetStanding({.progress = membership_->progress(),
+                        .awaited = membership_->awaited(),
+                        .taking_over = membership_->taking_over()});
+    state_.SetHeard(HeardOf(*membership_));
+    hooks_.known(membership_->known(), membership_->detector().suspects());
   }
   for (auto& [ticket, done] : waiting_)
     done(absl::UnknownError("outcome unknown: this node is shutting down"));
@@ -85,14 +85,14 @@ void ControlThread::Loop() {
 
 void ControlThread::Step(Now now, Item item) {
   if (const auto* message = std::get_if<control::Message>(&item)) {
-    membership_.Step(now, *message, out_);
+    membership_->Step(now, *message, out_);
   } else if (auto* wanted = std::get_if<ChangeWanted>(&item)) {
     wanted->change.ticket = next_ticket_++;
     wanted->change.deadline = now.steady + wanted->timeout;
     waiting_[wanted->change.ticket] = std::move(wanted->done);
-    membership_.Change(now, std::move(wanted->change), out_);
+    membership_->Change(now, std::move(wanted->change), out_);
   } else {
-    membership_.WantLayout(now, std::get<LayoutWantedFrom>(item).peer, out_);
+    membership_->WantLayout(now, std::get<LayoutWantedFrom>(item).peer, out_);
   }
 }
 

@@ -43,7 +43,8 @@ class ControlThread {
     std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
   };
   // What membership persisted in earlier lives must have been given to `membership` already.
-  ControlThread(Membership membership, Clock& clock, CommitThread& disk, ClusterState& state, Hooks hooks);
+  ControlThread(std::unique_ptr<Membership> membership, Clock& clock, CommitThread& disk, ClusterState& state,
+                Hooks hooks);
   ~ControlThread() { Stop(); }
 
   // Both are dropped while many wait, as they do when the disk stalls. Peers say everything again.
@@ -84,7 +85,7 @@ class ControlThread {
   void Carry(MembershipOutbox& out);
   void Persist(const std::vector<MembershipOutbox::Persist>& persists);
 
-  Membership membership_;
+  const std::unique_ptr<Membership> membership_;
   Clock& clock_;
   CommitThread& disk_;
   ClusterState& state_;

@@ -4,7 +4,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <optional>
 
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "server/rpc/base/convert_control.h"
 #include "tests/fuzz/fuzz.h"
 

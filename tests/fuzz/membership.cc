@@ -1,5 +1,5 @@
 // All that membership persists: one encoding each, and layouts that keep their rules.
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace gyre {

@@ -8,7 +8,7 @@
 #include <memory>
 #include <string>
 
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "server/core/movement/movement_task.h"
 #include "server/rpc/base/convert_control.h"
 #include "server/rpc/base/convert_kv.h"

@@ -6,8 +6,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "server/core/membership/base/codec.h"
 #include "server/core/membership/membership.h"
-#include "server/core/membership/membership_codec.h"
 #include "server/core/movement/movement_task.h"
 #include "storage/format/meta_codec.h"
 #include "tests/server/core/turns.h"

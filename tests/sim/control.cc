@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "ring/features.h"
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "server/lane/control_thread.h"
 #include "storage/format/meta_codec.h"
 

@@ -10,7 +10,7 @@
 
 namespace gyre {
 
-// How far a member is with the newest layout, in this order. Told by gossip (membership_moves.h); never goes
+// How far a member is with the newest layout, in this order. Told by gossip (moves.h); never goes
 // back.
 enum class MoveStep : uint8_t {
   kNone = 0,  // it may not know the layout
@@ -34,11 +34,11 @@ struct Layouts {
   bool reads_other = false;           // reads go by `other`, which is complete; REQUIRES: other
   std::vector<NodeId> acked;          // sorted; members (of both) known to have acked `view`
   bool all_acked = false;             // enough of them, so that what moves may be fetched
-  // Sorted; no members any more, but they may still hold what nobody else has (membership_leavers.h).
+  // Sorted; no members any more, but they may still hold what nobody else has (leavers.h).
   std::vector<NodeId> leaving;
   // After a start: somebody who knows has said that this node still belongs to the cluster, or nobody could
-  // be asked. Until then it answers no clients (membership_start.cc), nor while another process of it is
-  // believed instead (membership_twin.h).
+  // be asked. Until then it answers no clients (belonging.h), nor while another process of it is
+  // believed instead (twin.h).
   bool confirmed = true;
   uint64_t stamp = 0;  // counts what membership handed to the lane in this life
   // Sorted; the newcomers of an aborted rebalance that run, and still hand over rows or hints.

@@ -1,7 +1,7 @@
 // From links, heartbeats and facts to statistics.
 #include "server/core/membership/cluster_statistics.h"
 
-#include "server/core/membership/failure_detector.h"
+#include "server/core/membership/base/failure_detector.h"
 
 namespace gyre {
 namespace {

@@ -12,7 +12,7 @@
 #include "server/core/base/time.h"
 #include "server/core/layout/layouts.h"
 #include "server/core/layout/plan.h"
-#include "server/core/membership/membership_messages.h"
+#include "server/core/membership/base/messages.h"
 
 namespace gyre {
 

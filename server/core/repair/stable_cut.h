@@ -15,7 +15,7 @@
 //
 // While a layout moves data the cut rests: nobody confirms, and after it all exchange anew. The members are
 // those of both layouts. It rests, too, while somebody who has left may hold what nobody else has
-// (membership_leavers.h), for below a cut that would pass for old. What all members hold decides what is
+// (leavers.h), for below a cut that would pass for old. What all members hold decides what is
 // collected. So one member that is away holds everything back, visibly, and nobody has to lead. Records carry
 // the cut under which they were read, so that one which was long on its way is recognised
 // (Replica::StoreRow). tests/cases/cut_traces_test.cc has traces that break weaker rules. A node that

@@ -4,7 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include "proto/peer.grpc.pb.h"
-#include "server/core/membership/membership_messages.h"
+#include "server/core/membership/base/messages.h"
 #include "server/rpc/base/convert_layout.h"
 
 namespace gyre {

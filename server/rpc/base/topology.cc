@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "server/core/membership/membership_moves.h"
+#include "server/core/membership/base/moves.h"
 #include "server/rpc/base/convert_control.h"
 
 namespace gyre {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "proto/peer.grpc.pb.h"
-#include "server/core/membership/membership_messages.h"
+#include "server/core/membership/base/messages.h"
 #include "server/rpc/base/credentials.h"
 
 namespace gyre {

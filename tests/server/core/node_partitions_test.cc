@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "server/core/layout/row_spread.h"
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "storage/format/context_codec.h"
 #include "tests/server/core/driven_node.h"
 

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <gtest/gtest.h>
 
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "server/rpc/base/convert_control.h"
 #include "storage/format/meta_codec.h"
 #include "tests/server/core/membership/membership_cluster.h"

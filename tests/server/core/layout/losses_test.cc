@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "server/core/layout/layout_line.h"
-#include "server/core/membership/membership_change.h"
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/agreement/change.h"
+#include "server/core/membership/base/codec.h"
 #include "tests/server/core/layout/plans.h"
 
 namespace gyre {

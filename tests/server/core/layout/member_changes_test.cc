@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/core/membership/membership_change.h"
+#include "server/core/membership/agreement/change.h"
 #include "tests/server/core/layout/plans.h"
 
 namespace gyre {

@@ -1,6 +1,6 @@
 // The failure detector: who is suspected when, and that it is found out in time, by few messages, and only of
 // the dead.
-#include "server/core/membership/failure_detector.h"
+#include "server/core/membership/base/failure_detector.h"
 
 #include <algorithm>
 #include <gtest/gtest.h>

@@ -1,11 +1,10 @@
 // What membership persists: round trips, and refusal of everything else.
-#include "server/core/membership/membership_codec.h"
-
 #include <functional>
 #include <gtest/gtest.h>
 #include <string>
 #include <vector>
 
+#include "server/core/membership/base/codec.h"
 #include "storage/format/bytes.h"
 
 namespace gyre {

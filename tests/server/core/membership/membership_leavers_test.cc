@@ -1,10 +1,10 @@
 // Who has left and is waited for, and for how long.
-#include "server/core/membership/membership_leavers.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <set>
 #include <vector>
+
+#include "server/core/membership/base/leavers.h"
 
 namespace gyre {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "tests/server/core/membership/membership_cluster.h"
 
 namespace gyre {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "server/core/layout/layout_line.h"
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "tests/server/core/membership/moving_cluster.h"
 
 namespace gyre {

@@ -1,10 +1,9 @@
 // The two roles of choosing a layout, answer by answer.
-#include "server/core/membership/membership_paxos.h"
-
 #include <gtest/gtest.h>
 #include <string>
 #include <vector>
 
+#include "server/core/membership/base/paxos.h"
 #include "tests/server/core/turns.h"
 
 namespace gyre {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/membership/membership_codec.h"
+#include "server/core/membership/base/codec.h"
 #include "tests/server/core/membership/membership_cluster.h"
 
 namespace gyre {
@@ -338,12 +338,12 @@ TEST(Changing, AMinorityChangesNothing) {
 TEST(Changing, TooManyAtOnceAreRefusedEarly) {
   Three cluster;
   cluster.node(0).side = 1;
-  for (size_t i = 0; i < Membership::kChangesMax; ++i) cluster.Create(0, Seconds(2));
+  for (size_t i = 0; i < Proposals::kChangesMax; ++i) cluster.Create(0, Seconds(2));
   const uint64_t one_more = cluster.Create(0, Seconds(2));
   ASSERT_NE(cluster.AnswerTo(one_more), nullptr);
   EXPECT_EQ(cluster.AnswerTo(one_more)->code(), absl::StatusCode::kResourceExhausted);
   cluster.Run(Seconds(3));
-  EXPECT_EQ(cluster.answers().size(), Membership::kChangesMax + 1);
+  EXPECT_EQ(cluster.answers().size(), Proposals::kChangesMax + 1);
 }
 
 TEST(Changing, AfterAnAcceptTheOutcomeIsUnknown) {

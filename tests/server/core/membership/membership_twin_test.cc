@@ -1,9 +1,8 @@
 // A node is believed again whatever its clock says and whatever became of its store, but not beside another
 // process of itself.
-#include "server/core/membership/membership_twin.h"
-
 #include <gtest/gtest.h>
 
+#include "server/core/membership/lifecycle/twin.h"
 #include "tests/server/core/membership/moving_cluster.h"
 
 namespace gyre {

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "server/core/layout/layout_line.h"
+#include "server/core/membership/base/codec.h"
 #include "server/core/membership/membership.h"
-#include "server/core/membership/membership_codec.h"
 #include "tests/server/core/turns.h"
 
 namespace gyre {

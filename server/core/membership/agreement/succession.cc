@@ -1,0 +1,200 @@
+// Forms the cluster, and makes chosen layouts active.
+#include "server/core/membership/agreement/succession.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace gyre {
+namespace {
+
+std::string ClusterName(uint64_t id) { return ToString(Token{id}); }
+
+std::string LayoutName(const View& view) {
+  return "epoch " + std::to_string(view.layout.epoch) + ", digest " + ToString(Token{view.digest});
+}
+
+}  // namespace
+
+absl::Status Succession::Load(const Persisted& persisted, bool filling) {
+  if (absl::Status status = LoadLayouts(persisted, filling); !status.ok()) return status;
+  return LoadOne(persisted, "promise", DecodePromise,
+                 [&](control::FormationPromise promise) { return formation_.Remember(std::move(promise)); });
+}
+
+absl::Status Succession::LoadLayouts(const Persisted& persisted, bool filling) {
+  std::shared_ptr<const View> view;
+  std::shared_ptr<const View> other;
+  std::optional<StoredSteps> steps;
+  const auto make = [](Layout layout, std::shared_ptr<const View>& made) {
+    auto result = MakeView(std::move(layout));
+    if (result.ok()) made = *std::move(result);
+    return result.ok();
+  };
+  absl::Status status = LoadOne(persisted, "layout", DecodeLayout,
+                                [&](Layout layout) { return make(std::move(layout), view); });
+  if (!status.ok() || view == nullptr) return status;
+  // A movement is stored under the epoch of the layout that began it.
+  const uint64_t epoch = view->layout.moves() ? view->layout.fence : view->layout.epoch;
+  // What belongs to an older layout is settled. That of one which moves data must be there: without it an
+  // unfinished movement would look like one that is over.
+  bool complete = !view->layout.moves();
+  status = LoadOne(persisted, "other", DecodeOther, [&](StoredOther stored) {
+    if (stored.epoch != epoch) return stored.epoch < epoch;
+    complete = true;
+    if (!stored.other) return true;
+    return view->layout.moves() && make(*std::move(stored.other), other) &&
+           other->digest == view->layout.moves_from();
+  });
+  if (!status.ok()) return status;
+  status = LoadOne(persisted, "steps", DecodeSteps, [&](StoredSteps stored) {
+    if (stored.epoch == epoch) steps = std::move(stored);
+    return stored.epoch <= epoch;
+  });
+  if (!status.ok()) return status;
+  if (!complete || (view->layout.moves() && !steps)) {
+    return absl::DataLossError("what is stored about the movement to the layout of epoch " +
+                               std::to_string(epoch) + " is missing; restore the store");
+  }
+  known_.moves.Begin(std::move(view), std::move(other));
+  if (steps) known_.moves.Remember(steps->steps, filling);
+  return absl::OkStatus();
+}
+
+uint64_t Succession::cluster_id() const {
+  if (known_.view()) return known_.view()->layout.cluster_id;
+  return formation_.cluster_id() != 0 ? formation_.cluster_id() : earlier_cluster_;
+}
+
+void Succession::Heard(NodeId from, const control::Hello& hello) {
+  if (known_.view() || !known_.book.nodes().contains(from)) return;
+  if (hello.layout_epoch == 0) {
+    formation_.HeardExpect(from, hello.bootstrap_expect);
+  } else {
+    formation_.HeardOfLayout(from);
+  }
+}
+
+void Succession::Heard(NodeId from, const control::FormationPromise& promise) {
+  if (!known_.view()) formation_.HeardPromise(from, promise);
+}
+
+std::optional<Layout> Succession::Form(MembershipOutbox& out) {
+  if (formation_.TryPromise(known_.book.nodes())) {
+    out.persists.push_back({MembershipKey("promise"), EncodePromise(*formation_.promise())});
+    for (const NodeInfoValue& node : formation_.promise()->nodes) {
+      if (node.id != known_.self()) post_.Send({node.id, node.peer_address}, *formation_.promise(), out);
+    }
+  }
+  std::optional<Layout> first = formation_.Formed();
+  if (first && first->members.size() == 1) {
+    out.warnings.push_back(
+        "This node has formed a cluster of its own, as cluster.bootstrap_expect is 1: each key has one copy. "
+        "If it was meant for a cluster with others, stop it, remove its data directory with what was "
+        "written to it, and set cluster.seeds and cluster.bootstrap_expect as those have them.");
+  }
+  return first;
+}
+
+void Succession::TellPromise(MembershipOutbox& out) {
+  if (formation_.promise()) {
+    for (const NodeInfoValue& node : formation_.promise()->nodes) {
+      if (node.id != known_.self()) post_.Send(node.id, *formation_.promise(), out);
+    }
+  }
+  if (const std::string obstacle = this->obstacle(); obstacle != obstacle_said_) {
+    out.log.push_back(obstacle);
+    obstacle_said_ = obstacle;
+  }
+}
+
+// The view of the layout that is active beside a pushed one; nullptr without one.
+absl::StatusOr<std::shared_ptr<const View>> Succession::CheckOther(const control::LayoutPush& push) const {
+  if (!push.other) return nullptr;
+  if (!push.layout.moves() || push.other->epoch + 1 != push.layout.fence ||
+      DigestOf(*push.other) != push.layout.moves_from()) {
+    return absl::InvalidArgumentError("it came with a layout that is not its base");
+  }
+  if (known_.view() && known_.view()->digest == push.layout.moves_from()) return known_.view();
+  if (absl::Status status = CheckLayout(*push.other); !status.ok()) return status;
+  return MakeView(*push.other);
+}
+
+std::optional<Succession::Checked> Succession::Check(Now now, control::Peer from,
+                                                     const control::LayoutPush& push, MembershipOutbox& out) {
+  const Layout& layout = push.layout;
+  const bool taken_over = layout.Succeeds(cluster_id()) && !layout.GaveUp(known_.self());
+  const bool same_cluster = cluster_id() == 0 || layout.cluster_id == cluster_id() || taken_over;
+  const bool same_line = !known_.view() || taken_over || layout.epoch != known_.epoch() + 1 ||
+                         layout.base_digest == known_.view()->digest;
+  absl::Status status = CheckLayout(layout);
+  if (!same_cluster) status = absl::InvalidArgumentError("it is of another cluster");
+  if (!same_line)
+    status = absl::InvalidArgumentError("it does not follow this node's layout; two were chosen");
+  absl::StatusOr<std::shared_ptr<const View>> made = status.ok() ? MakeView(layout) : status;
+  absl::StatusOr<std::shared_ptr<const View>> other = made.ok() ? CheckOther(push) : made.status();
+  if (!other.ok()) {
+    post_.WarnOncePerMinute(now, from.id,
+                            "Refused the layout of epoch " + std::to_string(layout.epoch) + " of cluster " +
+                                ClusterName(layout.cluster_id) + " from node " + ToString(from.id) + " at " +
+                                from.address + ": " + std::string(other.status().message()) + ".",
+                            out);
+    return std::nullopt;
+  }
+  return Checked{*std::move(made), *std::move(other)};
+}
+
+void Succession::Activate(Checked checked, const std::vector<control::MemberStep>& steps,
+                          MembershipOutbox& out) {
+  const Layout& layout = checked.view->layout;
+  if (layout.moves() && known_.view() && known_.view()->layout.moves() &&
+      known_.view()->layout.fence == layout.fence) {
+    known_.moves.CarryOn(std::move(checked.view));
+    if (!checked.other) known_.moves.Retire();
+  } else {
+    known_.moves.Begin(std::move(checked.view), std::move(checked.other));
+  }
+  LearnSteps(steps);
+  if (!known_.view()->layout.moves()) return;
+  PersistOther(out);
+  PersistSteps(out);
+}
+
+void Succession::PersistLayout(MembershipOutbox& out) const {
+  const Layout& layout = known_.view()->layout;
+  out.persists.push_back({MembershipKey("layout"), EncodeLayout(layout)});
+  out.log.push_back(
+      "A layout of cluster " + ClusterName(layout.cluster_id) + " is active: " + LayoutName(*known_.view()) +
+      ", " + std::to_string(layout.members.size()) + " members, " + std::to_string(layout.keyspaces.size()) +
+      " keyspaces" +
+      (known_.view()->ring.IndexOf(known_.self()) >= 0 ? "." : "; this node is not among the members.") +
+      (known_.moves.moving() ? " Data moves to it from that of epoch " +
+                                   std::to_string(known_.moves.other()->layout.epoch) + "."
+                             : ""));
+  if (!layout.given_up.empty()) out.log.back() += " Given up for good: " + NodeNames(layout.given_up) + ".";
+}
+
+void Succession::LearnSteps(const std::vector<control::MemberStep>& steps) {
+  if (!known_.view() || !known_.view()->layout.moves()) return;
+  known_.moves.Learn(std::span(steps).first(std::min(steps.size(), control::kStepsMax)));
+}
+
+void Succession::PersistOther(MembershipOutbox& out) const {
+  StoredOther stored = {.epoch = known_.view()->layout.fence, .other = std::nullopt};
+  if (known_.moves.moving()) stored.other = known_.moves.other()->layout;
+  out.persists.push_back({MembershipKey("other"), EncodeOther(stored)});
+}
+
+void Succession::PersistSteps(MembershipOutbox& out) const {
+  out.persists.push_back(
+      {MembershipKey("steps"), EncodeSteps({known_.view()->layout.fence, known_.moves.steps()})});
+}
+
+void Succession::Retired(MembershipOutbox& out) const {
+  PersistOther(out);
+  out.log.push_back("The layout before that of epoch " + std::to_string(known_.epoch()) +
+                    " has retired: the data that was to move has moved" +
+                    (known_.view()->layout.abort ? " back." : "."));
+}
+
+}  // namespace gyre

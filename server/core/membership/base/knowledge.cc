@@ -1,0 +1,26 @@
+// Questions that several parts of membership ask.
+#include "server/core/membership/base/knowledge.h"
+
+#include <algorithm>
+
+namespace gyre {
+
+control::LayoutPush Knowledge::Push() const {
+  control::LayoutPush push = {.layout = view()->layout};
+  if (moves.moving()) push.other = moves.other()->layout;
+  if (view()->layout.moves()) push.steps = moves.steps();
+  return push;
+}
+
+bool Knowledge::IsVoter() const { return std::ranges::binary_search(view()->layout.voters, self()); }
+
+bool Knowledge::HasLeft(NodeId node) const {
+  if (!view() || layouts().HasMember(node)) return false;
+  return std::ranges::binary_search(view()->layout.removed, node) || layouts().GaveUp(node);
+}
+
+bool Knowledge::HasRunFor(Micros time) const {
+  return book.self().heartbeat >= static_cast<uint64_t>(time.value / FailureDetector::kRound.value);
+}
+
+}  // namespace gyre

@@ -1,0 +1,83 @@
+// Judges a message by its sender and its cluster.
+#include "server/core/membership/gossip/message_filter.h"
+
+#include <string>
+#include <variant>
+
+namespace gyre {
+
+bool MessageFilter::Admit(Now now, const control::Message& message, MembershipOutbox& out) {
+  const NodeInfoValue& me = known_.book.self();
+  if (!message.from || message.from_address.empty()) return false;
+  if (message.from == me.id) {
+    // From our own address it is what we sent to a seed that is this node under another name.
+    if (message.from_address != me.peer_address) {
+      post_.WarnOncePerMinute(now, message.from,
+                              "Dropped a message from " + message.from_address +
+                                  ", whose sender says that it is this node (" + ToString(me.id) +
+                                  "): if it goes on, two processes have the same data; stop one of them.",
+                              out);
+    }
+    return false;
+  }
+  const bool ours = message.cluster_id == 0 || succession_.cluster_id() == 0 ||
+                    message.cluster_id == succession_.cluster_id();
+  if (known_.layouts().GaveUp(message.from)) {
+    post_.WarnOncePerMinute(
+        now, message.from,
+        "Dropped a message of node " + ToString(message.from) + " at " + message.from_address +
+            ", which was given up and still runs: stop it for good, and remove its data directory.",
+        out);
+    // It ends when it sees that. The lost side of a take-over only warns, because it might be the larger one.
+    if (std::holds_alternative<control::Hello>(message.body))
+      post_.Send({message.from, message.from_address}, known_.Push(), out);
+    return false;
+  }
+  if (Shuns(message)) return false;
+  return ours || AdmitOtherCluster(now, message, out);
+}
+
+// While it is undecided whether the sender is given up, it must not bring a layout or a vote that the
+// decision has not taken into account.
+bool MessageFilter::Shuns(const control::Message& message) const {
+  if (std::holds_alternative<control::TakeOverProposal>(message.body)) return false;
+  const auto* const push = std::get_if<control::LayoutPush>(&message.body);
+  if (push != nullptr && take_over_.Outlived(message.from, push->layout)) return false;
+  if (take_over_.under_way()) return !take_over_.Keeps(message.from);
+  return votes_.accepted() && votes_.accepted()->GaveUp(message.from);
+}
+
+// A node that has not heard of a take-over yet follows it, unless it is on the lost side.
+bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, MembershipOutbox& out) {
+  if (known_.view() && known_.view()->layout.Succeeds(message.cluster_id)) {
+    if (std::holds_alternative<control::Hello>(message.body))
+      post_.Send({message.from, message.from_address}, known_.Push(), out);
+    return false;
+  }
+  const std::string dropped = "Dropped a message of node " + ToString(message.from) + " at " +
+                              message.from_address + ": it belongs to cluster " +
+                              ToString(Token{message.cluster_id});
+  const auto* const push = std::get_if<control::LayoutPush>(&message.body);
+  if (push != nullptr && push->layout.Succeeds(succession_.cluster_id())) {
+    if (!push->layout.GaveUp(known_.self()) && push->layout.epoch > known_.epoch()) return true;
+    post_.WarnOncePerMinute(
+        now, known_.self(),
+        dropped +
+            ", which has taken this cluster over without this node. What clients write here "
+            "never gets there: stop this node for good, and remove its data directory.",
+        out);
+    return false;
+  }
+  if (take_over_.under_way() && message.cluster_id == take_over_.cluster_id())
+    return false;  // its layout is on its way
+  post_.WarnOncePerMinute(
+      now, message.from,
+      dropped + ", this node " +
+          (known_.view() || !succession_.has_promised() ? "to " : "has promised to form ") +
+          ToString(Token{succession_.cluster_id()}) +
+          "; check the seeds of both, or remove the data directory of the one that is wrong here.",
+      out);
+  return false;
+}
+
+}  // namespace gyre

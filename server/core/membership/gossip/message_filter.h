@@ -1,0 +1,31 @@
+// Whose messages membership takes in. It drops those of other clusters, and of nodes that are given up.
+#pragma once
+
+#include "server/core/membership/agreement/succession.h"
+#include "server/core/membership/agreement/take_over.h"
+#include "server/core/membership/agreement/votes.h"
+#include "server/core/membership/base/post.h"
+
+namespace gyre {
+
+class MessageFilter {
+ public:
+  MessageFilter(const Knowledge& known, ControlPost& post, const Succession& succession,
+                const TakeOver& take_over, const Votes& votes)
+      : known_(known), post_(post), succession_(succession), take_over_(take_over), votes_(votes) {}
+
+  // A message that is dropped may cause a warning, and its sender may be sent the newest layout.
+  bool Admit(Now now, const control::Message& message, MembershipOutbox& out);
+
+ private:
+  bool AdmitOtherCluster(Now now, const control::Message& message, MembershipOutbox& out);
+  bool Shuns(const control::Message& message) const;
+
+  const Knowledge& known_;
+  ControlPost& post_;
+  const Succession& succession_;
+  const TakeOver& take_over_;
+  const Votes& votes_;
+};
+
+}  // namespace gyre

@@ -1,0 +1,94 @@
+// Notices that this node was removed, and decides when it may end.
+#include "server/core/membership/lifecycle/departure.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace gyre {
+namespace {
+
+constexpr Micros kTellAllFor = Seconds(5);  // that nothing is left to be waited for
+
+}  // namespace
+
+absl::Status Departure::Load(const Persisted& persisted) {
+  return LoadOne(persisted, "left", DecodeRound, [&](uint64_t left_at) {
+    handed_over_ = true;
+    return left_at <= known_.epoch();
+  });
+}
+
+// Where nothing moves there is no layout before in which it could take part while it leaves.
+void Departure::BeforeLayout(const Layout& next) {
+  const bool follows = known_.view() && known_.layouts().confirmed &&
+                       next.base_digest == known_.view()->digest && !next.moves();
+  if (follows && known_.view()->ring.IndexOf(known_.self()) >= 0) left_in_order_ = true;
+}
+
+void Departure::Heard(const control::Hello& hello) {
+  const auto told = std::span(hello.handed_over).first(std::min(hello.handed_over.size(), Leavers::kToldMax));
+  if (std::ranges::find(told, known_.self()) != told.end()) others_know_ = handed_over_;
+}
+
+bool Departure::Notice(Now now, MembershipOutbox& out) {
+  if (!known_.view() || removal_said_) return false;
+  if (known_.layouts().GaveUp(known_.self())) {
+    removal_said_ = true;
+    left_in_order_ = false;
+    known_.moves.SetConfirmed(false);
+    out.removed = removed();
+    return false;
+  }
+  if (!known_.HasLeft(known_.self())) {
+    left_in_order_ = known_.layouts().confirmed &&
+                     std::ranges::binary_search(known_.view()->layout.removed, known_.self());
+    return false;
+  }
+  if (!left_in_order_ && !std::exchange(late_said_, true)) {
+    known_.moves.SetConfirmed(false);
+    out.log.push_back(
+        "This node was removed from the cluster while it was away, as the layout of epoch " +
+        std::to_string(known_.epoch()) +
+        " says: it answers no clients, hands over what nobody else has, and then ends. Its data "
+        "directory is needed until then.");
+  }
+  if (!handed_over_) {
+    const bool votes = std::ranges::binary_search(known_.view()->layout.voters, known_.self());
+    if (votes || !known_.moves.LaneIsDone(known_.lane)) return false;
+    handed_over_ = true;
+    ends_at_ = now.steady + kTellAllFor;
+    out.persists.push_back({MembershipKey("left"), EncodeRound(known_.epoch())});
+    return true;
+  }
+  if (!others_know_ && now.steady < ends_at_) return false;
+  removal_said_ = true;
+  if (left_in_order_) {
+    out.log.push_back("This node has left the cluster and handed over all it had: it may be stopped.");
+  } else {
+    out.removed = removed();
+  }
+  return false;
+}
+
+std::string Departure::removed() const {
+  if (known_.layouts().GaveUp(known_.self())) {
+    return "this node (" + ToString(known_.self()) + ") was given up, as the layout of epoch " +
+           std::to_string(known_.epoch()) +
+           " says, and never joins again: its rows may be older than deletes that the others have forgotten; "
+           "remove its data directory, identity included, to start as a new node";
+  }
+  if (!handed_over_ || !known_.HasLeft(known_.self())) return "";
+  const std::string too_old =
+      known_.lane.too_old == 0
+          ? ""
+          : " (" + std::to_string(known_.lane.too_old) +
+                " records were not taken, for they are older than what the others remember of "
+                "deletes: they were replaced or deleted meanwhile, or never reached another node)";
+  return "this node (" + ToString(known_.self()) + ") was removed from the cluster, as the layout of epoch " +
+         std::to_string(known_.epoch()) + " says, has handed over what only it had" + too_old +
+         ", and never joins again; remove its data directory, "
+         "identity included, to start as a new node";
+}
+
+}  // namespace gyre
