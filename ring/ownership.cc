@@ -16,16 +16,6 @@ std::vector<Share> SharesOf(const Ring& ring, size_t replicas) {
   return shares;
 }
 
-std::vector<Positions> CopiesLeft(const Ring& ring, size_t replicas, const std::vector<bool>& counts) {
-  std::vector<Positions> widths(ring.PrimariesOfArc(0, replicas).size() + 1);
-  for (size_t arc = 0; arc < ring.arc_count(); ++arc) {
-    size_t copies = 0;
-    for (const MemberIndex member : ring.PrimariesOfArc(arc, replicas)) copies += counts[member] ? 1 : 0;
-    widths[copies] += TokenRange{ring.ArcBegin(arc), ring.ArcEnd(arc)}.width();
-  }
-  return widths;
-}
-
 double FractionOf(Positions positions) { return std::ldexp(static_cast<double>(positions), -64); }
 
 }  // namespace gyre

@@ -21,11 +21,6 @@ struct Share {
 // Ring::kPreferencesMax.
 std::vector<Share> SharesOf(const Ring& ring, size_t replicas);
 
-// How many copies are left if only the members for which `counts` holds can be asked. Element k is the number
-// of positions that have exactly k such replicas. The last element is for those that have all. REQUIRES:
-// `counts` has an element for each member, by its index; `replicas` as above.
-std::vector<Positions> CopiesLeft(const Ring& ring, size_t replicas, const std::vector<bool>& counts);
-
 // The part of the ring that so many positions are, for display: 1.0 is one whole ring.
 double FractionOf(Positions positions);
 

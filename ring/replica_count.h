@@ -1,5 +1,4 @@
-// How many of a key's replicas must answer a call. Nodes, `gyre cluster can-restart` and the console all go
-// by this one rule.
+// How many of a key's replicas must answer a call. replication.h says which replicas those are.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +13,14 @@ struct ReplicaCount {
   bool operator==(const ReplicaCount&) const = default;
 };
 
+constexpr int Majority(int replicas) { return replicas / 2 + 1; }
+
 // The answers that `need` asks for of a key that has `replicas`, which is N, or the number of members if
 // that is less. Only a count can be more than there are; then no call succeeds.
 constexpr int64_t AnswersNeeded(const ReplicaCount& need, int replicas) {
   switch (need.how) {
     case ReplicaCount::How::kQuorum:
-      return replicas / 2 + 1;
+      return Majority(replicas);
     case ReplicaCount::How::kOne:
       return 1;
     case ReplicaCount::How::kAll:

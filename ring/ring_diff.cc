@@ -14,15 +14,6 @@ std::vector<Token> EndsOf(const Ring& ring) {
   return ends;
 }
 
-std::vector<NodeId> PrimariesAt(Placement placement, Token token) {
-  std::vector<NodeId> nodes;
-  for (const MemberIndex member :
-       placement.ring.PrimariesOfArc(placement.ring.ArcOf(token), placement.replicas)) {
-    nodes.push_back(placement.ring.members()[member].id);
-  }
-  return nodes;
-}
-
 // Those of `nodes` that are not in `others`, in their order.
 std::vector<NodeId> Without(const std::vector<NodeId>& nodes, const std::vector<NodeId>& others) {
   std::vector<NodeId> rest;
@@ -42,15 +33,18 @@ std::vector<Replacement> Pair(const std::vector<NodeId>& before, const std::vect
 
 }  // namespace
 
-std::vector<RingChange> DiffRings(Placement before, Placement after) {
+std::vector<RingChange> DiffRings(const Replication& before, const Replication& after) {
   // No list changes between two neighbouring ends of either ring.
   std::vector<Token> ends;
-  std::ranges::set_union(EndsOf(before.ring), EndsOf(after.ring), std::back_inserter(ends));
+  std::ranges::set_union(EndsOf(before.ring()), EndsOf(after.ring()), std::back_inserter(ends));
   std::vector<RingChange> ranges;
   ranges.reserve(ends.size());
   for (size_t i = 0; i < ends.size(); ++i) {
     const Token begin = ends[i == 0 ? ends.size() - 1 : i - 1];
-    ranges.push_back({{begin, ends[i]}, PrimariesAt(before, ends[i]), PrimariesAt(after, ends[i]), {}});
+    ranges.push_back({{begin, ends[i]},
+                      before.NodesOf(before.HoldersOf(ends[i])),
+                      after.NodesOf(after.HoldersOf(ends[i])),
+                      {}});
   }
   std::vector<RingChange> changes = MergeNeighbours(
       std::move(ranges),

@@ -1,20 +1,12 @@
 // What differs between two rings, exactly: which ranges of tokens change hands, and from whom to whom.
 #pragma once
 
-#include <cstddef>
 #include <vector>
 
-#include "ring/ring.h"
+#include "ring/replication.h"
 #include "ring/token_range.h"
 
 namespace gyre {
-
-// Where a keyspace lies: a ring, and how many replicas it wants there.
-// REQUIRES: 1 <= replicas <= Ring::kPreferencesMax. The ring outlives the call.
-struct Placement {
-  const Ring& ring;
-  size_t replicas;
-};
 
 // One replica of a range that changes hands.
 struct Replacement {
@@ -37,6 +29,6 @@ struct RingChange : TokenRange {
 
 // The changes, ordered by `end`; only the first range may wrap. Tokens in no range have the same list in
 // both. A pure function: whoever holds both rings gets the same answer.
-std::vector<RingChange> DiffRings(Placement before, Placement after);
+std::vector<RingChange> DiffRings(const Replication& before, const Replication& after);
 
 }  // namespace gyre

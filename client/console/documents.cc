@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "ring/replica_count.h"
+#include "ring/replication.h"
 
 namespace gyre {
 namespace {
@@ -147,6 +147,30 @@ ReplicaCount RuleOf(const v1::Replicas& replicas) {
   return {replicas.name() == v1::Replicas::ALL ? ReplicaCount::How::kAll : ReplicaCount::How::kQuorum};
 }
 
+bool Readable(const v1::Node& node) { return node.state() == v1::Node::UP && !node.facts().filling(); }
+bool Writable(const v1::Node& node) {
+  return node.state() == v1::Node::UP && node.facts().refuses_writes().empty();
+}
+
+Replication ReplicationOf(const Ring& ring, const v1::Keyspace& keyspace) {
+  return {ring, std::clamp<size_t>(keyspace.n(), 1, Ring::kPreferencesMax), RuleOf(keyspace.r()),
+          RuleOf(keyspace.w())};
+}
+
+// The sizes of the quorums, and the fractions of the ring that lack one. `exposed`: the holders that cannot
+// be read are a write quorum, so a write may be on them alone.
+Json QuorumsOf(const Replication& replication, const Survey& survey) {
+  using enum Replication::Need;
+  const std::vector<bool> readable = survey.MembersThatAre(Readable);
+  std::vector<bool> missing = readable;
+  missing.flip();
+  return {{"reads_need", replication.QuorumSize(kRead)},
+          {"writes_need", replication.QuorumSize(kWrite)},
+          {"unreadable", FractionOf(replication.WithoutQuorum(kRead, readable))},
+          {"unwritable", FractionOf(replication.WithoutQuorum(kWrite, survey.MembersThatAre(Writable)))},
+          {"exposed", FractionOf(kAllPositions - replication.WithoutQuorum(kWrite, missing))}};
+}
+
 Json KeyspacesOf(const Survey& survey) {
   std::map<std::string_view, double> calls;
   for (const v1::Node& node : survey.status.topology().nodes()) {
@@ -154,7 +178,7 @@ Json KeyspacesOf(const Survey& survey) {
     if (report == survey.reports.end() || node.state() != v1::Node::UP) continue;
     for (const auto& [keyspace, each] : report->second.calls) calls[keyspace] += each.per_second;
   }
-  const size_t members = survey.ring ? survey.ring->members().size() : 0;
+  std::map<std::string, Json> quorums;  // by N, R and W, which most keyspaces share
   Json keyspaces = Json::array();
   for (const v1::Keyspace& keyspace : survey.status.topology().keyspaces()) {
     Json& json = keyspaces.emplace_back();
@@ -162,9 +186,11 @@ Json KeyspacesOf(const Survey& survey) {
     json["n"] = keyspace.n();
     json["r"] = ReplicasOf(keyspace.r());
     json["w"] = ReplicasOf(keyspace.w());
-    const auto replicas = static_cast<int>(std::min<size_t>(keyspace.n(), members));
-    json["reads_need"] = AnswersNeeded(RuleOf(keyspace.r()), replicas);
-    json["writes_need"] = AnswersNeeded(RuleOf(keyspace.w()), replicas);
+    if (survey.ring) {
+      Json& known = quorums[json["n"].dump() + json["r"].dump() + json["w"].dump()];
+      if (known.is_null()) known = QuorumsOf(ReplicationOf(*survey.ring, keyspace), survey);
+      json.update(known);
+    }
     json["conflict"] = keyspace.conflict();
     json["ttl_ms"] = keyspace.ttl_ms();
     json["strict"] = keyspace.strict();
@@ -177,11 +203,6 @@ Json KeyspacesOf(const Survey& survey) {
     }
   }
   return keyspaces;
-}
-
-bool Readable(const v1::Node& node) { return node.state() == v1::Node::UP && !node.facts().filling(); }
-bool Writable(const v1::Node& node) {
-  return node.state() == v1::Node::UP && node.facts().refuses_writes().empty();
 }
 
 // By N.

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "ring/ownership.h"
+#include "ring/replication.h"
 
 namespace gyre {
 namespace {
@@ -120,13 +120,17 @@ void Survey::TakeStats(const std::string& node, v1::NodeStatsReply reply, int64_
   }
 }
 
-std::vector<double> Survey::Copies(size_t n, bool (*able)(const v1::Node&)) const {
-  if (!ring) return {};
-  n = std::clamp<size_t>(n, 1, Ring::kPreferencesMax);
+std::vector<bool> Survey::MembersThatAre(bool (*able)(const v1::Node&)) const {
   std::vector<bool> counts;
   for (const v1::Node& node : status.topology().nodes()) counts.push_back(able(node));
   counts.resize(ring->members().size());
-  const std::vector<Positions> widths = CopiesLeft(*ring, n, counts);
+  return counts;
+}
+
+std::vector<double> Survey::Copies(size_t n, bool (*able)(const v1::Node&)) const {
+  if (!ring) return {};
+  const Replication replication(*ring, std::clamp<size_t>(n, 1, Ring::kPreferencesMax));
+  const std::vector<Positions> widths = replication.CopiesLeft(MembersThatAre(able));
   std::vector<double> fractions(widths.size());
   std::ranges::transform(widths, fractions.begin(), FractionOf);
   return fractions;

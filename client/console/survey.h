@@ -42,6 +42,8 @@ struct Survey {
   std::vector<v1::Node> NextToAsk(int64_t now_ms) const;
   void TakeStats(const std::string& node, v1::NodeStatsReply reply, int64_t now_ms);
 
+  // By member index. REQUIRES: ring.
+  std::vector<bool> MembersThatAre(bool (*able)(const v1::Node&)) const;
   // At [k], the fraction of the ring of whose `n` replicas k are among `able`. Empty without a ring.
   std::vector<double> Copies(size_t n, bool (*able)(const v1::Node&)) const;
   // Of all nodes together, as far as all that answer have told theirs.

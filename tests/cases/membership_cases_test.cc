@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-#include "ring/replica_ranges.h"
+#include "ring/replication.h"
 #include "server/core/layout/plan.h"
 #include "tests/server/core/membership/moving_cluster.h"
 
@@ -113,7 +113,7 @@ TEST(CasesE, Case57_TheReplicasOfAKeyAreOnDistinctNodesWhoeverJoinsAndLeaves) {
     const std::shared_ptr<const View> view = *MakeView(layout);
     for (const size_t n : {1, 2, 3, 5}) {
       Positions width = 0;
-      for (const ReplicaRange& range : ReplicaRangesOf(view->ring, n)) {
+      for (const ReplicaRange& range : Replication(view->ring, n).Ranges()) {
         const std::set<MemberIndex> distinct(range.members.begin(), range.members.end());
         EXPECT_EQ(distinct.size(), range.members.size());
         EXPECT_EQ(distinct.size(), std::min(n, members.size())) << "n " << n << ", change " << change;

@@ -103,18 +103,5 @@ TEST(FractionOf, IsOneForTheWholeRing) {
   EXPECT_EQ(FractionOf(3 * kAllPositions), 3.0);
 }
 
-// Each node ends a quarter of the ring, and with N = 2 shares it with the next.
-TEST(Ownership, CopiesLeftCountsPositionsByTheirReplicasThatCount) {
-  constexpr uint64_t kQuarter = uint64_t{1} << 62;
-  const Ring ring =
-      RingOf({Node(1, {0}), Node(2, {kQuarter}), Node(3, {2 * kQuarter}), Node(4, {3 * kQuarter})});
-  const Positions quarter = kQuarter;
-  EXPECT_TRUE((CopiesLeft(ring, 2, {true, true, true, true}) == std::vector<Positions>{0, 0, 4 * quarter}));
-  EXPECT_TRUE(
-      (CopiesLeft(ring, 2, {false, false, true, true}) == std::vector{quarter, 2 * quarter, quarter}));
-  EXPECT_TRUE((CopiesLeft(ring, 2, {false, true, false, true}) == std::vector<Positions>{0, 4 * quarter, 0}));
-  EXPECT_EQ(CopiesLeft(ring, 6, {true, true, true, true}).size(), 5u);
-}
-
 }  // namespace
 }  // namespace gyre

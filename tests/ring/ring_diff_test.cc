@@ -12,6 +12,11 @@
 namespace gyre {
 namespace {
 
+struct Placement {
+  const Ring& ring;
+  size_t replicas;
+};
+
 std::vector<NodeId> ListAt(Placement placement, Token token) {
   std::vector<NodeId> nodes;
   for (const MemberIndex member :
@@ -50,7 +55,8 @@ void CheckReplacements(const RingChange& change) {
 }
 
 void CheckAgainstBruteForce(Placement before, Placement after) {
-  const std::vector<RingChange> changes = DiffRings(before, after);
+  const std::vector<RingChange> changes =
+      DiffRings({before.ring, before.replicas}, {after.ring, after.replicas});
   CheckShape(changes);
   for (const RingChange& change : changes) CheckReplacements(change);
 

@@ -1,4 +1,7 @@
-// cluster can-restart: whether every key keeps its quorum while one node is away.
+// cluster can-restart: whether a node may stop now.
+//
+// It may if every key keeps its read and its write quorum among the other members that are fit, and no data
+// moves. Unfit says what keeps a member from counting, and ring/replication.h what a quorum is.
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_join.h>
 #include <algorithm>
@@ -9,9 +12,7 @@
 #include "client/cli/base/pause.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
-#include "ring/ownership.h"
-#include "ring/replica_count.h"
-#include "ring/ring.h"
+#include "ring/replication.h"
 
 namespace gyre::cli {
 namespace {
@@ -41,24 +42,6 @@ std::string Unfit(const NodeStatus& node, const std::string& restarted) {
   if (node.hints_owed > 0)
     return "lacks " + std::to_string(node.hints_owed) + " hints that others hold for it";
   return "";
-}
-
-struct Needs {
-  std::string keyspace;
-  size_t replicas = 0;  // that hold a key
-  size_t answers = 0;   // that reads and writes need, whichever need more
-};
-
-std::vector<Needs> NeedsOf(const ClusterInfo& info, size_t members) {
-  std::vector<Needs> needs;
-  for (const KeyspaceInfo& keyspace : info.keyspaces) {
-    const size_t replicas = std::min<size_t>(keyspace.n, members);
-    const auto answers = [&](const std::optional<Replicas>& need) {
-      return static_cast<size_t>(AnswersNeeded(RuleOf(need), static_cast<int>(replicas)));
-    };
-    needs.push_back({keyspace.name, replicas, std::max(answers(keyspace.r), answers(keyspace.w))});
-  }
-  return needs;
 }
 
 absl::StatusOr<Ring> RingOf(const ClusterInfo& info) {
@@ -93,13 +76,17 @@ absl::StatusOr<std::vector<std::string>> Obstacles(const ClusterInfo& info, cons
     stays[static_cast<size_t>(index)] = false;
     if (node.id != id) others += "; node " + node.id + " " + unfit;
   }
-  for (const Needs& needs : NeedsOf(info, ring->members().size())) {
-    const std::vector<Positions> left = CopiesLeft(*ring, needs.replicas, stays);
-    const auto fewest = static_cast<size_t>(
-        std::ranges::find_if(left, [](Positions width) { return width != 0; }) - left.begin());
-    if (fewest >= needs.answers) continue;
-    why.push_back("keyspace \"" + needs.keyspace + "\" needs " + std::to_string(needs.answers) + " of its " +
-                  std::to_string(needs.replicas) + " replicas, and some keys would have " +
+  for (const KeyspaceInfo& keyspace : info.keyspaces) {
+    using enum Replication::Need;
+    const Replication replication(*ring, std::clamp<size_t>(keyspace.n, 1, Ring::kPreferencesMax),
+                                  RuleOf(keyspace.r), RuleOf(keyspace.w));
+    const Replication::Need need =
+        replication.QuorumSize(kRead) > replication.QuorumSize(kWrite) ? kRead : kWrite;
+    if (replication.WithoutQuorum(need, stays) == 0) continue;
+    const std::vector<Positions> left = replication.CopiesLeft(stays);
+    const auto fewest = std::ranges::find_if(left, [](Positions width) { return width != 0; }) - left.begin();
+    why.push_back("keyspace \"" + keyspace.name + "\" needs " + std::to_string(replication.QuorumSize(need)) +
+                  " of its " + std::to_string(replication.copies()) + " replicas, and some keys would have " +
                   std::to_string(fewest) + others);
   }
   return why;

@@ -1,5 +1,5 @@
-// What it means for data that some replicas cannot serve. It promises only what follows from N, R and W.
-import { percent, some, sum } from "./words.js";
+// What it means for data that some replicas cannot serve. The console works out which keys lack a quorum (documents.cc).
+import { percent, some } from "./words.js";
 
 export const isUp = (node) => node.state === "UP";
 export const isDamaged = (node) => node.since?.damage || (isUp(node) && (node.damage || node.compactions_stopped));
@@ -10,23 +10,16 @@ const inKeyspaces = (found) => `${found.length === 1 ? "keyspace" : "keyspaces"}
 // Rows then lie by two layouts, perhaps with two N, of which only the new one is told.
 const WHILE_MOVING = { level: "warning", data: "How many copies are left cannot be told while data moves: keep all disks until that is over." };
 
-// By keyspace; `parts[k]` is the share of its keys with k copies.
-function coverage(cluster, kind) {
-  return cluster.keyspaces.map(({ name, n, reads_need: r, writes_need: w, strict }) => {
-    const parts = cluster.copies[n][kind];
-    return { name, strict, replicas: parts.length - 1, parts, r, w };
-  });
-}
-
-// The keys that have fewer copies than `enough` says, as words; "" where there are none.
-function below(keyspaces, enough) {
-  const found = keyspaces.map((each) => ({ ...each, part: sum(each.parts.slice(0, Math.max(enough(each), 0))) })).filter((each) => each.part > 0);
+// The keys that are "unreadable", "unwritable" or "exposed", as words; "" where there are none.
+function keysThatAre(keyspaces, kind) {
+  const found = keyspaces.map((each) => ({ name: each.name, part: each[kind] })).filter((each) => each.part > 0);
   const parts = new Set(found.map((each) => each.part));
   return found.length === 0 ? "" : `${parts.size > 1 ? "up to " : ""}${percent(Math.max(...parts))} of keys in ${inKeyspaces(found)}`;
 }
 
 // Of the N that most keyspaces have.
-function copiesLeft(keyspaces) {
+function copiesLeft(cluster) {
+  const keyspaces = cluster.keyspaces.map(({ n }) => cluster.copies[n].readable).map((parts) => ({ parts, replicas: parts.length - 1 }));
   const alike = (one) => keyspaces.filter((each) => each.replicas === one.replicas).length;
   const { parts, replicas } = keyspaces.reduce((most, each) => (alike(each) > alike(most) ? each : most));
   const lacking = parts.slice(0, -1).flatMap((part, k) => (part > 0 ? [`${percent(part)} of keys have ${copiesText(k)}`] : []));
@@ -37,7 +30,7 @@ function copiesLeft(keyspaces) {
 function doubt(cluster, keyspaces, missing) {
   const others = cluster.leavers.filter((node) => !node.handed_over && !node.given_up).length +
     cluster.nodes.filter((node) => node.member && isDamaged(node) && !missing.includes(node)).length;
-  if (keyspaces.some((each) => !each.strict && missing.length >= each.w)) {
+  if (keyspaces.some((each) => !each.strict && missing.length >= each.writes_need)) {
     return "Writes for which one of them stood in as a fallback may be only on these nodes: keep their disks.";
   }
   return others > 0 ? "Another node is damaged, or has left without handing over, so some writes may be only here: keep all disks." : "";
@@ -46,21 +39,21 @@ function doubt(cluster, keyspaces, missing) {
 // For members that are away, or have lost their stores: { level, verdict, data }.
 export function ofMissingCopies(cluster) {
   if (cluster.moving) return WHILE_MOVING;
-  const keyspaces = coverage(cluster, "readable");
+  const { keyspaces } = cluster;
   if (keyspaces.length === 0) return { level: "warning", data: "There is no keyspace." };
   const missing = cluster.nodes.filter((node) => node.member && (!isUp(node) || node.filling));
-  const unreadable = below(keyspaces, (each) => each.r);
+  const unreadable = keysThatAre(keyspaces, "unreadable");
   const takers = cluster.nodes.filter((node) => node.member && isUp(node)).length;  // each may stand in as a fallback
-  const unwritable = below(coverage(cluster, "writable").filter((each) => each.strict || takers < each.w), (each) => each.w);
+  const unwritable = keysThatAre(keyspaces.filter((each) => each.strict || takers < each.writes_need), "unwritable");
   const failing = [unreadable && "reads", unwritable && "writes"].filter(Boolean).join(" and ");
   // A write was acknowledged by W nodes, which may be just those that are missing.
-  const exposed = below(keyspaces, (each) => each.replicas - each.w + 1);
+  const exposed = keysThatAre(keyspaces, "exposed");
   const fate = missing.every(isUp) ? "may have gone with the lost stores" : "may be only on these nodes: keep their disks";
   const loss = exposed ? `Some writes to ${exposed} ${fate}.` : doubt(cluster, keyspaces, missing);
   return {
     level: failing || exposed ? "critical" : "warning",
     verdict: failing ? `${failing} can fail` : exposed ? "writes are at risk" : loss ? "every key can be read" : "no key can be lost",
-    data: [loss || "No key can be lost by this, unless it was written with a lower W than its keyspace has now.", copiesLeft(keyspaces),
+    data: [loss || "No key can be lost by this, unless it was written with a lower W than its keyspace has now.", copiesLeft(cluster),
       unreadable && `Reads of ${unreadable} can fail for want of a quorum.`,
       unwritable && `Writes to ${unwritable} can fail for want of a quorum.`].filter(Boolean).join(" "),
   };
@@ -68,7 +61,7 @@ export function ofMissingCopies(cluster) {
 
 // The same for members whose disks take no writes.
 export function ofRefusedWrites(cluster) {
-  const failing = below(coverage(cluster, "writable"), (each) => each.w);
+  const failing = keysThatAre(cluster.keyspaces, "unwritable");
   if (failing) {
     return { level: "critical", verdict: "writes can fail", data: `Writes to ${failing} can fail for want of a quorum. What is stored stays.` };
   }

@@ -27,7 +27,7 @@ ReplicaSet VotersOf(const Layouts& layouts, const std::string& row_key) {
 
 Quorum MajoritiesOf(const ReplicaSet& voters) {
   const auto majority = [](Quorum::Slots slots) {
-    return Quorum::Group{slots, static_cast<uint8_t>(slots == 0 ? 0 : std::popcount(slots) / 2 + 1)};
+    return Quorum::Group{slots, static_cast<uint8_t>(slots == 0 ? 0 : Majority(std::popcount(slots)))};
   };
   return {voters.size(), majority(voters.first()), majority(voters.second())};
 }

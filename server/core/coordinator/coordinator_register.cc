@@ -141,7 +141,7 @@ void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceS
   // All go to the first replica that is up, so that two compete only while they disagree on who that is.
   const Token token = keyspace.partition.TokenOf(call.key);
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
-  const int majority = replicas.size() / 2 + 1;
+  const int majority = Majority(replicas.size());
   const auto first = std::ranges::find_if(replicas.ids(), [&](NodeId node) { return turn.Up(node); });
   if (first == replicas.ids().end()) {
     return Fail(turn, origin,

@@ -18,7 +18,7 @@ bool Coordinator::MayLackLastWrite(const WriteOp& op) const {
 // A read that is not `needed` must not make the write fail: with W = 1 it goes on without any peer.
 void Coordinator::ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool needed) {
   const ReplicaSet readers = ReadersOf(turn, *op.keyspace, op.token, op.strict);
-  WriteOp::Reading reading = {std::make_unique<Gather>(readers, readers.size() / 2 + 1, op.row_key,
+  WriteOp::Reading reading = {std::make_unique<Gather>(readers, Majority(readers.size()), op.row_key,
                                                        op.is_retry() ? op.put()->write_id : WriteId{},
                                                        op.keyspace->conflict == ConflictRule::kSiblings)};
   if (!needed) {

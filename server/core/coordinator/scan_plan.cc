@@ -73,10 +73,10 @@ absl::StatusOr<ScanPlan> PlanScan(const ScanCall& call, const KeyspaceSpec& keys
   if (!partition.empty()) return PlanPartition(call, keyspace, *view, partition);
   std::string after = StartOfPage(call, keyspace);
   ParseRowKey(after, at);
-  const ReplicaRange& range = RangeHolding(ranges.Of(view, keyspace.n), Token{at.token});
+  const ReplicaRange& range = RangeHolding(ranges.Of(view, keyspace), Token{at.token});
   const bool last = range.whole() || range.end < Token{at.token} || range.end.value >= call.last_token;
   const std::string end = RowKeyCeiling(keyspace.id, last ? call.last_token : range.end.value);
-  return ScanPlan{.replicas = ReplicaSet::OfMembers(*view, range.members, keyspace.n),
+  return ScanPlan{.replicas = ReplicaSet::OfMembers(*view, range.members),
                   .page = {.after = std::move(after), .end = end},
                   .next_range = last ? "" : end};
 }

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "ring/partition.h"
-#include "ring/replica_count.h"
+#include "ring/replication.h"
 #include "ring/ring.h"
 #include "ring/rules.h"
 #include "storage/causal/record.h"
@@ -124,6 +124,10 @@ struct View {
   // nullptr when there is no such keyspace.
   const KeyspaceSpec* Keyspace(std::string_view name) const;
   const KeyspaceSpec* Keyspace(uint32_t id) const;
+  // Valid as long as this view.
+  Replication ReplicationOf(const KeyspaceSpec& keyspace) const {
+    return {ring, static_cast<size_t>(keyspace.n), keyspace.r, keyspace.w};
+  }
 };
 // INVALID_ARGUMENT when the members make no ring, or the keyspaces are not sorted by id.
 absl::StatusOr<std::shared_ptr<const View>> MakeView(Layout layout);

@@ -12,8 +12,6 @@
 #include <utility>
 
 #include "ring/features.h"
-#include "ring/ownership.h"
-#include "ring/replica_ranges.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/cut_links.h"
 #include "server/core/layout/layout_line.h"
@@ -132,17 +130,18 @@ struct AtRisk {
 AtRisk RiskOf(const View& view, const KeyspaceSpec& keyspace, const Nodes& nodes, const Layouts& layouts,
               const ClusterStatistics& statistics) {
   AtRisk risk;
-  for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
-    Nodes replicas;
-    for (const MemberIndex index : range.members) replicas.push_back(view.ring.members()[index].id);
+  const Replication replication = view.ReplicationOf(keyspace);
+  for (const ReplicaRange& range : replication.Ranges()) {
+    const Nodes replicas = replication.NodesOf(range.members);
     if (std::ranges::none_of(replicas, [&](NodeId node) { return IsIn(nodes, node); })) continue;
     const Nodes gone = Those(replicas, [&](NodeId node) {
       const auto said = statistics.find(node);
       return IsIn(nodes, node) || layouts.GaveUp(node) || (said != statistics.end() && said->second.filling);
     });
-    const size_t quorum = std::min(replicas.size(), static_cast<size_t>(CountOf(keyspace.w, keyspace.n)));
-    if (gone.size() >= quorum) risk.quorum += FractionOf(range.width());
-    if (gone.size() == replicas.size()) risk.all += FractionOf(range.width());
+    const bool all = gone.size() == replicas.size();
+    if (all || replication.IsQuorum(Replication::Need::kWrite, gone))
+      risk.quorum += FractionOf(range.width());
+    if (all) risk.all += FractionOf(range.width());
   }
   return risk;
 }
@@ -187,13 +186,14 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
   std::vector<const View*> holding = {layouts.reads().get()};
   if (layouts.moving() && !layouts.reads_other && !layouts.view->layout.abort)
     holding.push_back(layouts.other.get());
-  std::map<std::tuple<const View*, int, int>, AtRisk> risks;  // by N and W, which most keyspaces share
+  std::map<std::tuple<const View*, int, size_t>, AtRisk> risks;  // by N and W, which most keyspaces share
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     AtRisk risk;
     for (const View* const view : holding) {
       const KeyspaceSpec* const there = view->Keyspace(keyspace.id);
       if (there == nullptr) continue;
-      const auto [known, is_new] = risks.try_emplace({view, there->n, CountOf(there->w, there->n)});
+      const size_t writers = view->ReplicationOf(*there).QuorumSize(Replication::Need::kWrite);
+      const auto [known, is_new] = risks.try_emplace({view, there->n, writers});
       if (is_new) known->second = RiskOf(*view, *there, nodes, layouts, statistics);
       const AtRisk& by_this = known->second;
       risk = {std::max(risk.quorum, by_this.quorum), std::max(risk.all, by_this.all)};
@@ -232,9 +232,8 @@ Nodes MissedAsSources(const View& base, const View& next, const Nodes& away,
                       const ClusterStatistics& statistics) {
   Nodes missed;
   for (const KeyspaceSpec& keyspace : next.layout.keyspaces) {
-    const auto before = static_cast<size_t>(base.Keyspace(keyspace.id)->n);
-    for (const RingChange& change :
-         DiffRings({base.ring, before}, {next.ring, static_cast<size_t>(keyspace.n)})) {
+    const Replication before = base.ReplicationOf(*base.Keyspace(keyspace.id));
+    for (const RingChange& change : DiffRings(before, next.ReplicationOf(keyspace))) {
       for (const auto& [leaver, newcomer] : change.replacements) {
         if (!newcomer || (IsUp(statistics, leaver) && !statistics.at(leaver).filling)) continue;
         for (const NodeId node : change.before) {

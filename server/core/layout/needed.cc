@@ -2,58 +2,61 @@
 #include "server/core/layout/needed.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 
-#include "ring/replica_ranges.h"
 #include "ring/ring_diff.h"
 
 namespace gyre {
 namespace {
 
-// How many replicas of a key may not be missing. R replicas that have not heard of an abort could still
-// answer a read by what it takes back. A read is only promised to see a write when R + W > n; with less in
-// the keyspace a client may ask for more, up to quorums.
-int ReadersOf(const KeyspaceSpec& keyspace) {
-  const int r = CountOf(keyspace.r, keyspace.n);
-  return r + CountOf(keyspace.w, keyspace.n) > keyspace.n ? r : keyspace.n / 2 + 1;
-}
-
+// Of one range that moves: its holders that are not given up.
 struct ReplicasLeft {
-  size_t before = 0;
-  size_t after = 0;
-  size_t places_after = 0;
+  std::vector<NodeId> before;
+  std::vector<NodeId> after;
 };
 
-// Whether `holds` for the replicas that are not given up, of any range that moves.
+// Whether `holds` for any range that moves. It is given the range's replicas, and the policy after the move.
 bool AnyRange(const View& from, const View& to, const std::vector<NodeId>& given_up, auto holds) {
   if (given_up.empty()) return false;
-  const auto left = [&](const std::vector<NodeId>& nodes) {
-    return static_cast<size_t>(std::ranges::count_if(
-        nodes, [&](NodeId node) { return !std::ranges::binary_search(given_up, node); }));
+  const auto left = [&](std::vector<NodeId> nodes) {
+    std::erase_if(nodes, [&](NodeId node) { return std::ranges::binary_search(given_up, node); });
+    return nodes;
   };
   std::set<std::pair<int, int>> seen;
   for (const KeyspaceSpec& keyspace : to.layout.keyspaces) {
     const KeyspaceSpec* const was = from.Keyspace(keyspace.id);
     if (was == nullptr || !seen.insert({was->n, keyspace.n}).second) continue;
-    for (const RingChange& change :
-         DiffRings({from.ring, static_cast<size_t>(was->n)}, {to.ring, static_cast<size_t>(keyspace.n)})) {
-      if (holds(ReplicasLeft{left(change.before), left(change.after), change.after.size()})) return true;
+    const Replication after = to.ReplicationOf(keyspace);
+    for (const RingChange& change : DiffRings(from.ReplicationOf(*was), after)) {
+      if (holds(ReplicasLeft{left(change.before), left(change.after)}, after)) return true;
     }
   }
   return false;
 }
 
+// A read is only promised to see a write where the two meet. Elsewhere a client may ask for more, up to
+// majorities.
+bool MakeQuorum(const Replication& replication, std::span<const NodeId> some, ReplicaSets::Need need) {
+  using enum Replication::Need;
+  if (need == ReplicaSets::Need::kRead)
+    return replication.IsQuorum(replication.ReadsMeetWrites() ? kRead : kMajority, some);
+  return replication.IsQuorum(kRead, some) || replication.IsQuorum(kWrite, some);
+}
+
 }  // namespace
 
 bool Strands(const View& from, const View& to, const std::vector<NodeId>& given_up) {
-  return AnyRange(from, to, given_up, [](const ReplicasLeft& left) {
-    return left.after <= left.places_after / 2 && left.after < left.before;
+  return AnyRange(from, to, given_up, [](const ReplicasLeft& left, const Replication& after) {
+    return !after.IsQuorum(Replication::Need::kMajority, left.after) &&
+           left.after.size() < left.before.size();
   });
 }
 
 bool AbortStrands(const View& from, const View& to) {
-  return AnyRange(from, to, to.layout.given_up,
-                  [](const ReplicasLeft& left) { return left.before == 0 && left.after > 0; });
+  return AnyRange(from, to, to.layout.given_up, [](const ReplicasLeft& left, const Replication&) {
+    return left.before.empty() && !left.after.empty();
+  });
 }
 
 std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing) {
@@ -64,8 +67,7 @@ std::vector<NodeId> GainersOf(const View& before, const View& after, bool compar
     const KeyspaceSpec* const was = before.Keyspace(keyspace.id);
     if (was == nullptr || (same_ring && was->n == keyspace.n) || !seen.insert({was->n, keyspace.n}).second)
       continue;
-    for (const RingChange& change : DiffRings({before.ring, static_cast<size_t>(was->n)},
-                                              {after.ring, static_cast<size_t>(keyspace.n)})) {
+    for (const RingChange& change : DiffRings(before.ReplicationOf(*was), after.ReplicationOf(keyspace))) {
       for (const NodeId node : change.after) {
         if ((comparing && was->n != keyspace.n) ||
             std::ranges::find(change.before, node) == change.before.end())
@@ -79,16 +81,12 @@ std::vector<NodeId> GainersOf(const View& before, const View& after, bool compar
 void ReplicaSets::Compute() {
   computed_ = true;
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
-    const auto [entry, added] = by_count_.try_emplace(keyspace.n);
-    OfCount& of = entry->second;
-    const int strict = std::min(CountOf(keyspace.r, keyspace.n), CountOf(keyspace.w, keyspace.n));
-    const int readers = ReadersOf(keyspace);
-    of.below[0] = added ? strict : std::min(of.below[0], strict);
-    of.below[1] = added ? readers : std::min(of.below[1], readers);
-    if (!added) continue;
-    for (ReplicaRange& range : ReplicaRangesOf(view_->ring, static_cast<size_t>(keyspace.n))) {
-      of.sets.push_back(std::move(range.members));
-    }
+    const Replication replication = view_->ReplicationOf(keyspace);
+    OfCount& of = by_count_[keyspace.n];
+    if (std::ranges::count(of.policies, replication) == 0) of.policies.push_back(replication);
+    if (!of.sets.empty()) continue;
+    for (const ReplicaRange& range : replication.Ranges())
+      of.sets.push_back(replication.NodesOf(range.members));
     std::ranges::sort(of.sets);
     of.sets.erase(std::ranges::unique(of.sets).begin(), of.sets.end());
   }
@@ -97,16 +95,18 @@ void ReplicaSets::Compute() {
 bool ReplicaSets::Enough(const Nodes& missing, const Nodes& given_up, Need need) {
   if (missing.empty()) return true;
   if (!computed_) Compute();
-  const auto count = [&](const std::vector<MemberIndex>& set, const Nodes& nodes) {
-    return std::ranges::count_if(set, [&](MemberIndex index) {
-      return std::ranges::binary_search(nodes, view_->ring.members()[index].id);
-    });
-  };
+  Nodes unheard;
   for (const auto& [replicas, of] : by_count_) {
-    const int below = of.below[static_cast<size_t>(need)];
-    for (const std::vector<MemberIndex>& set : of.sets) {
-      const auto unheard = count(set, missing);
-      if (unheard > 0 && unheard + count(set, given_up) >= below) return false;
+    for (const Nodes& set : of.sets) {
+      unheard.clear();
+      std::ranges::copy_if(set, std::back_inserter(unheard),
+                           [&](NodeId node) { return std::ranges::binary_search(missing, node); });
+      if (unheard.empty()) continue;
+      std::ranges::copy_if(set, std::back_inserter(unheard),
+                           [&](NodeId node) { return std::ranges::binary_search(given_up, node); });
+      for (const Replication& policy : of.policies) {
+        if (MakeQuorum(policy, unheard, need)) return false;
+      }
     }
   }
   return true;

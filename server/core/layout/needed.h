@@ -42,8 +42,8 @@ class ReplicaSets {
 
  private:
   struct OfCount {
-    int below[2] = {0, 0};  // so many may not be missing, by Need; the strictest of all keyspaces
-    std::vector<std::vector<MemberIndex>> sets;
+    std::vector<Replication> policies;  // of the keyspaces, each once
+    std::vector<Nodes> sets;
   };
   void Compute();
 

@@ -35,12 +35,12 @@ std::string Many(size_t count, const std::string& what) {
 // Of one keyspace: how thick its rows lie on the ring, by what the nodes say of themselves.
 class Densities {
  public:
-  Densities(const Ring& ring, const KeyspaceSpec& keyspace, const ClusterStatistics& statistics) {
-    const std::vector<Share> shares = SharesOf(ring, static_cast<size_t>(keyspace.n));
+  Densities(const View& view, const KeyspaceSpec& keyspace, const ClusterStatistics& statistics) {
+    const std::vector<Share> shares = view.ReplicationOf(keyspace).Shares();
     Positions positions = 0;
     RowTotals all;
     for (size_t i = 0; i < shares.size(); ++i) {
-      const auto node = statistics.find(ring.members()[i].id);
+      const auto node = statistics.find(view.ring.members()[i].id);
       if (node == statistics.end() || shares[i].replicated == 0) continue;
       const auto totals = node->second.rows.find(keyspace.id);
       if (totals == node->second.rows.end()) continue;
@@ -83,19 +83,16 @@ Balance BalanceOf(const View& view) {
   const KeyspaceSpec* keyspace = view.Keyspace("default");
   if (keyspace == nullptr && !view.layout.keyspaces.empty()) keyspace = &view.layout.keyspaces.front();
   const std::vector<Share> shares =
-      SharesOf(view.ring, keyspace == nullptr ? 1 : static_cast<size_t>(keyspace->n));
+      keyspace == nullptr ? SharesOf(view.ring, 1) : view.ReplicationOf(*keyspace).Shares();
   return {Unevenness(view.ring, shares, &Share::owned), Unevenness(view.ring, shares, &Share::replicated)};
 }
 
 // How many replicas of a range must be readable for a change that one of them leaves by: a quorum, one of
 // every set that acknowledged a write, and one of every set that a read may have asked.
-size_t ReadersNeeded(const KeyspaceSpec& keyspace, size_t replicas) {
-  size_t needed = std::min(static_cast<size_t>(keyspace.n / 2 + 1), replicas);
-  for (const ReplicaCount& count : {keyspace.r, keyspace.w}) {
-    const auto answers = static_cast<size_t>(std::max(CountOf(count, keyspace.n), 1));
-    if (answers <= replicas) needed = std::max(needed, replicas - answers + 1);
-  }
-  return needed;
+size_t ReadersNeeded(const Replication& replication) {
+  using enum Replication::Need;
+  return std::max(
+      {replication.QuorumSize(kMajority), replication.MeetingEvery(kRead), replication.MeetingEvery(kWrite)});
 }
 
 class Planning {
@@ -155,10 +152,10 @@ class Planning {
   }
 
   void LookAt(const KeyspaceSpec& before, const KeyspaceSpec& after, Plan& plan) {
-    const Densities densities(base_.ring, before, statistics_);
+    const Densities densities(base_, before, statistics_);
     std::map<std::vector<NodeId>, Endangered> endangered;  // by who cannot be read, sorted
     const std::vector<RingChange> changes =
-        DiffRings({base_.ring, static_cast<size_t>(before.n)}, {next_.ring, static_cast<size_t>(after.n)});
+        DiffRings(base_.ReplicationOf(before), next_.ReplicationOf(after));
     for (const RingChange& change : changes) {
       for (const Replacement& replacement : change.replacements) {
         if (!replacement.newcomer) continue;
@@ -184,7 +181,7 @@ class Planning {
     // What a given-up node held is lost already, and the operator was told so then.
     const auto leaves = [&](NodeId node) { return leaving_.contains(node) && !GaveUp(node); };
     if (std::ranges::none_of(change.before, leaves)) return;
-    const size_t needed = ReadersNeeded(keyspace, change.before.size());
+    const size_t needed = ReadersNeeded(base_.ReplicationOf(keyspace));
     if (change.before.size() - away.size() >= needed) return;
     const auto width = static_cast<double>(change.width());
     std::ranges::sort(away);

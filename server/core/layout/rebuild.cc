@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "ring/features.h"
-#include "ring/replica_ranges.h"
+#include "ring/replication.h"
 #include "server/core/layout/layout_line.h"
 
 namespace gyre {
@@ -52,14 +52,15 @@ class RebuildRules {
     std::set<std::pair<int, bool>> seen;
     for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
       if (!seen.emplace(keyspace.n, keyspace.linearizable()).second) continue;
-      const int needed = keyspace.linearizable() ? keyspace.n / 2 + 1 : 1;
-      for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
-        std::vector<NodeId> others;
-        others.reserve(range.members.size());
-        for (const MemberIndex index : range.members) others.push_back(view.ring.members()[index].id);
-        if (std::erase(others, self_) == 0) continue;
+      const Replication replication = view.ReplicationOf(keyspace);
+      for (const ReplicaRange& range : replication.RangesOf(self_)) {
+        std::vector<NodeId> others = replication.NodesOf(range.members);
+        std::erase(others, self_);
         const size_t given_up = std::erase_if(others, [&](NodeId node) { return layouts_.GaveUp(node); });
-        if (given_up > 0 && std::cmp_less(others.size(), needed)) short_of_replicas_ = keyspace.name;
+        const bool enough = keyspace.linearizable()
+                                ? replication.IsQuorum(Replication::Need::kMajority, others)
+                                : !others.empty();
+        if (given_up > 0 && !enough) short_of_replicas_ = keyspace.name;
         partners_.insert(others.begin(), others.end());
       }
     }

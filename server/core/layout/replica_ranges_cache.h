@@ -5,7 +5,7 @@
 #include <memory>
 #include <vector>
 
-#include "ring/replica_ranges.h"
+#include "ring/replication.h"
 #include "server/core/layout/layout.h"
 
 namespace gyre {
@@ -13,13 +13,13 @@ namespace gyre {
 class ReplicaRangesCache {
  public:
   // Valid until the next call with another view.
-  const std::vector<ReplicaRange>& Of(const std::shared_ptr<const View>& view, int replicas) {
+  const std::vector<ReplicaRange>& Of(const std::shared_ptr<const View>& view, const KeyspaceSpec& keyspace) {
     if (view_ != view) {
       view_ = view;
       ranges_.clear();
     }
-    std::vector<ReplicaRange>& ranges = ranges_[replicas];
-    if (ranges.empty()) ranges = ReplicaRangesOf(view->ring, static_cast<size_t>(replicas));
+    std::vector<ReplicaRange>& ranges = ranges_[keyspace.n];
+    if (ranges.empty()) ranges = view->ReplicationOf(keyspace).Ranges();
     return ranges;
   }
 

@@ -16,14 +16,13 @@ class ReplicaSet {
  public:
   ReplicaSet() = default;
 
-  // The first n of the key's preference list, or all members if there are fewer.
   static ReplicaSet Of(const View& view, const KeyspaceSpec& keyspace, Token token) {
-    return OfMembers(view, view.ring.Preferences(token), keyspace.n);
+    return OfMembers(view, view.ReplicationOf(keyspace).HoldersOf(token));
   }
-  static ReplicaSet OfMembers(const View& view, std::span<const MemberIndex> members, int n) {
+  // REQUIRES: at most Quorum::kReplicasMax.
+  static ReplicaSet OfMembers(const View& view, std::span<const MemberIndex> members) {
     ReplicaSet set;
     for (const MemberIndex index : members) {
-      if (set.size_ == n) break;
       set.ids_[static_cast<size_t>(set.size_++)] = view.ring.members()[index].id;
     }
     set.first_ = static_cast<Quorum::Slots>((1u << set.size_) - 1);

@@ -4,15 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "ring/replica_ranges.h"
+#include "ring/replication.h"
 
 namespace gyre {
-namespace {
-
-// So many of n replicas have one in common with every majority.
-size_t MeetingEveryMajority(int n) { return static_cast<size_t>(n - n / 2); }
-
-}  // namespace
 
 void CatchUp::LayoutsChanged(const Turn& turn) {
   if (epoch_ != turn.view()->layout.epoch || moving_ != turn.layouts.moving()) return Plan(turn);
@@ -32,8 +26,9 @@ void CatchUp::Plan(const Turn& turn) {
     for (const MoveTask& task : parts_.movement.tasks()) {
       const KeyspaceSpec& before = *turn.layouts.other->Keyspace(task.keyspace);
       if (!before.linearizable()) continue;
-      duties_.push_back(
-          {task.keyspace, task.range, task.before, MeetingEveryMajority(before.n) - (task.stays ? 1 : 0)});
+      const size_t need =
+          turn.layouts.other->ReplicationOf(before).MeetingEvery(Replication::Need::kMajority);
+      duties_.push_back({task.keyspace, task.range, task.before, need - (task.stays ? 1 : 0)});
     }
     stage_ = duties_.empty() ? Stage::kDone : Stage::kWaiting;
     return;
@@ -42,10 +37,12 @@ void CatchUp::Plan(const Turn& turn) {
   stage_ = registers_ && !moving_ && view.ring.IndexOf(turn.self) >= 0 ? Stage::kWaiting : Stage::kDone;
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
     if (!keyspace.linearizable()) continue;
-    for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
-      Duty duty = {.keyspace = keyspace.id, .range = range, .need = MeetingEveryMajority(keyspace.n)};
-      for (const MemberIndex member : range.members) duty.others.push_back(view.ring.members()[member].id);
-      if (std::erase(duty.others, turn.self) > 0) duties_.push_back(std::move(duty));
+    const Replication replication = view.ReplicationOf(keyspace);
+    for (const ReplicaRange& range : replication.RangesOf(turn.self)) {
+      std::vector<NodeId> others = replication.NodesOf(range.members);
+      std::erase(others, turn.self);
+      duties_.push_back(
+          {keyspace.id, range, std::move(others), replication.MeetingEvery(Replication::Need::kMajority)});
     }
   }
 }

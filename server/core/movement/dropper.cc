@@ -114,7 +114,7 @@ void Dropper::Walk(const Turn& turn, const peer::FetchPageReply& page) {
   }
   RowKeyParts parts;
   ParseRowKey(page.rows.front().row_key, parts);
-  const ReplicaRange& range = RangeOf(ranges_.Of(turn.view(), keyspace->n), parts.token);
+  const ReplicaRange& range = RangeOf(ranges_.Of(turn.view(), *keyspace), parts.token);
   const TokenRange piece = PieceOf(range, parts.token);
   const KeySpan span = SpansOf(keyspace->id, piece).front();
   const int self = turn.view()->ring.IndexOf(turn.self);

@@ -57,8 +57,8 @@ std::vector<MoveTask> MoveTasksOf(const Layouts& layouts, NodeId self) {
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     const KeyspaceSpec* const before = layouts.other->Keyspace(keyspace.id);
     if (before == nullptr) continue;
-    const std::vector<RingChange> changes = DiffRings({layouts.other->ring, static_cast<size_t>(before->n)},
-                                                      {layouts.view->ring, static_cast<size_t>(keyspace.n)});
+    const std::vector<RingChange> changes =
+        DiffRings(layouts.other->ReplicationOf(*before), layouts.view->ReplicationOf(keyspace));
     for (const RingChange& change : changes) {
       if (!IsAmong(change.after, self)) continue;
       // Where the number of replicas is another, a quorum of now may meet none of before, unless those that

@@ -14,7 +14,7 @@ void Refill::LayoutsChanged(const Turn& turn) {
   tasks_.clear();
   failed_.clear();
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
-    for (const ReplicaRange& range : ranges_.Of(view_, keyspace.n)) AddTasks(turn, keyspace.id, range);
+    for (const ReplicaRange& range : ranges_.Of(view_, keyspace)) AddTasks(turn, keyspace.id, range);
   }
   const auto begin_of = [](const MoveTask& task) -> const std::string& { return task.span.begin; };
   std::ranges::sort(tasks_, {}, begin_of);

@@ -100,7 +100,7 @@ std::vector<Exchange::Task> Exchange::Shared(const Turn& turn) {
   const std::shared_ptr<const View>& view = turn.reads();
   const int self = view->ring.IndexOf(turn.self);
   for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
-    for (const ReplicaRange& range : ranges_.Of(view, keyspace.n)) {
+    for (const ReplicaRange& range : ranges_.Of(view, keyspace)) {
       if (std::find(range.members.begin(), range.members.end(), self) == range.members.end()) continue;
       for (const MemberIndex member : range.members) {
         const Task task = {view->ring.members()[member].id, keyspace.id, range};

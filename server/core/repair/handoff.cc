@@ -230,9 +230,10 @@ std::vector<NodeId> Handoff::HeirsOf(const Turn& turn, const KeyspaceSpec& keysp
     if (!turn.layouts.GaveUp(delivery.target)) return {delivery.target};
     // The hint counted as a copy of its own. It stays one unless the other replicas make up for it now.
     const auto is_away = [&](NodeId node) { return !turn.Up(node) && !turn.layouts.GaveUp(node); };
-    const ReplicaSet holders = ReplicaSet::Of(*turn.reads(), keyspace, token);
-    const auto up = std::ranges::count_if(holders.ids(), [&](NodeId node) { return turn.Up(node); });
-    if (std::ranges::any_of(ids, is_away) || up < CountOf(keyspace.w, keyspace.n)) return {};
+    const Replication replication = turn.reads()->ReplicationOf(keyspace);
+    std::vector<NodeId> up = replication.NodesOf(replication.HoldersOf(token));
+    std::erase_if(up, [&](NodeId node) { return !turn.Up(node); });
+    if (std::ranges::any_of(ids, is_away) || !replication.IsQuorum(Replication::Need::kWrite, up)) return {};
     std::vector<NodeId> others(ids.begin(), ids.end());
     std::erase_if(others, [&](NodeId node) { return turn.layouts.GaveUp(node); });
     return others;

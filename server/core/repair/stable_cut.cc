@@ -289,10 +289,10 @@ uint64_t StableCut::CutOfFull(const Turn& turn) {
     if (index >= 0 && !member.state.filling) cuts[index] = member.state.cut;
   }
   std::set<int> replica_counts;
-  for (const KeyspaceSpec& keyspace : view->layout.keyspaces) replica_counts.insert(keyspace.n);
   std::optional<uint64_t> least;
-  for (const int n : replica_counts) {
-    for (const ReplicaRange& range : ranges_.Of(view, n)) {
+  for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
+    if (!replica_counts.insert(keyspace.n).second) continue;
+    for (const ReplicaRange& range : ranges_.Of(view, keyspace)) {
       if (std::ranges::find(range.members, self) == range.members.end()) continue;
       uint64_t cut = 0;
       for (const MemberIndex index : range.members) cut = std::max(cut, cuts[index]);

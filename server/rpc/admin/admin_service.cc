@@ -64,11 +64,12 @@ grpc::ServerUnaryReactor* AdminService::Locate(grpc::CallbackServerContext* cont
   reply->set_partition(std::string((*keyspace)->partition.PartitionOf(request->key())));
   reply->set_layout_epoch(view->layout.epoch);
   const std::shared_ptr<const ClusterState::Known> known = backend_.state.known();
-  int place = 0;
+  const size_t copies = view->ReplicationOf(**keyspace).copies();
+  size_t place = 0;
   for (const MemberIndex index : view->ring.Preferences(token)) {
     const Member& member = view->ring.members()[index];
     const auto info = known->find(member.id);
-    v1::Node& node = place++ < (*keyspace)->n ? *reply->add_primaries() : *reply->add_fallbacks();
+    v1::Node& node = place++ < copies ? *reply->add_primaries() : *reply->add_fallbacks();
     FillNode(backend_.outlook(), member.id, info == known->end() ? nullptr : &info->second, node);
     node.set_zone(member.zone);
     node.set_weight(member.weight);

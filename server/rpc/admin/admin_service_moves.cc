@@ -101,7 +101,7 @@ class MoveTeller {
     const auto rows = info->second.facts.rows.find(keyspace->id);
     if (rows == info->second.facts.rows.end()) return {};
     std::vector<Share>& shares = shares_[keyspace->id];
-    if (shares.empty()) shares = SharesOf(giving_.ring, static_cast<size_t>(keyspace->n));
+    if (shares.empty()) shares = giving_.ReplicationOf(*keyspace).Shares();
     const Positions has = shares[static_cast<size_t>(giver)].replicated;
     if (has == 0) return {};
     const auto held =

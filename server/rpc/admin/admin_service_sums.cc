@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/replica_ranges.h"
+#include "ring/replication.h"
 #include "server/rpc/admin/admin_service.h"
 #include "server/rpc/base/status.h"
 
@@ -57,11 +57,9 @@ grpc::ServerUnaryReactor* AdminService::Digests(grpc::CallbackServerContext* con
   const auto digesting = std::make_shared<Digesting>();
   digesting->context = context;
   digesting->reactor = context->DefaultReactor();
-  const int self = view->ring.IndexOf(backend_.self);
   for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
     if (!request->keyspace().empty() && request->keyspace() != keyspace.name) continue;
-    for (const ReplicaRange& range : ReplicaRangesOf(view->ring, static_cast<size_t>(keyspace.n))) {
-      if (std::find(range.members.begin(), range.members.end(), self) == range.members.end()) continue;
+    for (const ReplicaRange& range : view->ReplicationOf(keyspace).RangesOf(backend_.self)) {
       v1::Digest* const digest = reply->add_digests();
       digest->set_keyspace(keyspace.name);
       digest->set_begin(range.begin.value);

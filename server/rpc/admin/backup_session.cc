@@ -8,7 +8,7 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include "ring/replica_ranges.h"
+#include "ring/replication.h"
 #include "server/core/base/headroom.h"
 #include "server/lane/thread_name.h"
 #include "server/rpc/base/convert_control.h"
@@ -130,10 +130,8 @@ absl::Status BackupSession::TakeMoment() {
 }
 
 void BackupSession::FillComplete(const View& view, v1::BackupHead& head) const {
-  const int self = view.ring.IndexOf(backend_.self);
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
-    for (const ReplicaRange& range : ReplicaRangesOf(view.ring, static_cast<size_t>(keyspace.n))) {
-      if (std::ranges::find(range.members, self) == range.members.end()) continue;
+    for (const ReplicaRange& range : view.ReplicationOf(keyspace).RangesOf(backend_.self)) {
       v1::BackupRange& complete = *head.add_complete();
       complete.set_keyspace(keyspace.id);
       complete.set_begin(range.begin.value);

@@ -141,7 +141,7 @@ void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, b
   FillDiagnosis(outlook, status);
   if (brief) return;
   const KeyspaceSpec* keyspace = view->Keyspace("default");
-  for (const Share& share : SharesOf(view->ring, static_cast<size_t>(keyspace ? keyspace->n : 1))) {
+  for (const Share& share : keyspace ? view->ReplicationOf(*keyspace).Shares() : SharesOf(view->ring, 1)) {
     v1::Share& to = *status.add_shares();
     to.set_owned(FractionOf(share.owned));
     to.set_replicated(FractionOf(share.replicated));

@@ -43,7 +43,7 @@ struct TurnOfA {
 
 inline ReplicaSet SetOf(const View& view, int n) {
   const MemberIndex members[] = {0, 1, 2};
-  return ReplicaSet::OfMembers(view, members, n);
+  return ReplicaSet::OfMembers(view, std::span(members).first(static_cast<size_t>(n)));
 }
 
 inline RecordBytes Encoded(const Record& record) {

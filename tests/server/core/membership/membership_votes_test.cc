@@ -359,6 +359,14 @@ TEST(Enough, CountsWhoIsMissingOfEachSetOfReplicas) {
   EXPECT_FALSE(enough(one, one, {0, 1}, Need::kRead)) << "but those that ask for more do";
 }
 
+TEST(Enough, GoesByTheReplicasThatThereAreWhereNIsLarger) {
+  Layout layout = FirstLayout({{IdOf(0), "a"}, {IdOf(1), "b"}, {IdOf(2), "c"}});
+  layout.keyspaces[0].n = 5;
+  ReplicaSets sets(*MakeView(layout));
+  EXPECT_TRUE(sets.Enough({IdOf(1)}, /*given_up=*/{}, ReplicaSets::Need::kReadAndWrite));
+  EXPECT_FALSE(sets.Enough({IdOf(0), IdOf(1)}, /*given_up=*/{}, ReplicaSets::Need::kReadAndWrite));
+}
+
 // Node 0 is given up but may still run. Node 1 has not heard of that, so the two could make a quorum.
 TEST(Enough, ANodeThatIsGivenUpCountsOnlyBesideOneThatIsMissing) {
   ReplicaSets sets(*MakeView(FirstLayout({{IdOf(0), "a"}, {IdOf(1), "b"}, {IdOf(2), "c"}})));

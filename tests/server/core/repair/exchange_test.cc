@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 #include <map>
 
-#include "ring/replica_ranges.h"
+#include "ring/replication.h"
 #include "server/core/node.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/turns.h"
@@ -341,7 +341,7 @@ TEST(Exchange, ARangeAroundTheLastTokenIsMadeEqual) {
   const TokenRange around = {Token{0 - kHalf}, Token{kHalf - 1}};
   const std::shared_ptr<const View> view = ThreeNodes({{.name = "pairs", .n = 2}});
   std::vector<NodeId> pair;
-  for (const ReplicaRange& range : ReplicaRangesOf(view->ring, 2)) {
+  for (const ReplicaRange& range : Replication(view->ring, 2).Ranges()) {
     if (!range.Contains(kLastToken)) continue;
     for (const MemberIndex member : range.members) pair.push_back(view->ring.members()[member].id);
   }
