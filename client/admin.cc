@@ -75,20 +75,16 @@ StableCutInfo StableCutOf(const v1::StableCut& wire) {
   return cut;
 }
 
-// Of the node that is asked, which else would make the keyspace without its rule. One that knows them looks
-// at the others.
-absl::Status CheckKnows(const Feature& needed, const v1::Topology& topology) {
-  std::string too_old;
+absl::Status CheckKnowsKeyspaceRules(const v1::Topology& topology) {
   for (const v1::Node& node : topology.nodes()) {
-    if (node.given_up()) continue;
+    if (node.id() != topology.answered_by()) continue;
     const std::string& version = node.facts().version();
-    const bool asked = node.id() == topology.answered_by();
-    if (asked && version.empty()) return absl::UnavailableError("the node has just started; ask again");
-    if (asked && !Predates(needed, version)) return absl::OkStatus();
-    if (Predates(needed, version))
-      too_old += WhatItRuns("node " + node.id() + " at " + node.address(), version);
+    if (version.empty()) return absl::UnavailableError("the node has just started; ask again");
+    if (!Predates(feature::kKeyspaceRules, version)) break;
+    return absl::FailedPreconditionError(
+        WhyHeldBack(feature::kKeyspaceRules, "node " + node.id() + " at " + node.address(), version));
   }
-  return absl::FailedPreconditionError(WhyHeldBack(needed, too_old));
+  return absl::OkStatus();
 }
 
 std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
@@ -267,12 +263,9 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
   wire.set_strict(keyspace.strict);
   wire.set_partition_until(keyspace.partition_until);
   wire.set_partition_bytes(keyspace.partition_bytes);
-  const bool linearizable = keyspace.conflict == "linearizable";
-  if (linearizable || PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
-    if (absl::Status known = CheckKnows(linearizable ? feature::kLinearizable : feature::kPartitions,
-                                        (*stubs)->reached.topology());
-        !known.ok())
-      return known;
+  if (keyspace.conflict == "linearizable" ||
+      PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
+    if (absl::Status known = CheckKnowsKeyspaceRules((*stubs)->reached.topology()); !known.ok()) return known;
   }
   const auto reply = (*stubs)->Call(&v1::Admin::Stub::CreateKeyspace, request);
   if (!reply.ok()) return reply.status();

@@ -5,8 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "ring/features.h"
-
 namespace gyre {
 inline namespace sdk_v1 {
 namespace {
@@ -128,15 +126,6 @@ void Fill(const ScanRequest& r, v1::SessionRequest& wire) {
   range.set_reverse(r.range->reverse);
 }
 
-ReleaseLevel LevelNeeded(const v1::SessionRequest& wire) {
-  if (wire.has_put_keeping()) return feature::kKeepExpiry.since;
-  if (wire.has_add_within()) return feature::kSumBounds.since;
-  if (wire.has_delete_in_time()) return feature::kNotAfter.since;
-  if (wire.has_scan_exactly() || wire.has_range_exactly()) return feature::kSettledPages.since;
-  if (wire.has_put_if() || wire.has_delete_if() || wire.has_add()) return feature::kLinearizable.since;
-  return wire.has_range() ? feature::kPartitions.since : 0;
-}
-
 template <typename Wires>
 std::vector<Value> ValuesOf(Wires& wires) {
   std::vector<Value> values;
@@ -242,7 +231,6 @@ void ToWire(const Replicas& replicas, v1::Replicas& wire) {
 
 void ToWire(const Request& request, v1::SessionRequest& wire) {
   std::visit([&](const auto& r) { Fill(r, wire); }, request);
-  wire.set_level(LevelNeeded(wire));
 }
 
 GetResult FromWire(v1::GetReply& wire) {

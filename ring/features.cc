@@ -28,20 +28,9 @@ bool Predates(const Feature& feature, std::string_view version) {
   return level != 0 && level < feature.since;
 }
 
-bool HoldsBack(const Feature& feature, std::string_view version, bool away) {
-  if (away && feature.away == Feature::Away::kPasses) return false;
-  const ReleaseLevel level = LevelOf(version);
-  return level == 0 ? feature.unknown == Feature::Unknown::kBlocks : level < feature.since;
-}
-
-std::string WhatItRuns(const std::string& node, std::string_view version) {
-  return node + (version.empty() ? " has not said its version" : " runs " + std::string(version)) + "; ";
-}
-
-std::string WhyHeldBack(const Feature& feature, const std::string& culprits) {
-  return std::string(feature.needs) + " version " + FirstVersionAt(feature.since) + " on every member" +
-         (feature.away == Feature::Away::kPasses ? " that is up" : "") + ", but " + culprits +
-         "nothing was changed. " + std::string(feature.advice);
+std::string WhyHeldBack(const Feature& feature, const std::string& node, std::string_view version) {
+  return std::string(feature.needs) + " version " + FirstVersionAt(feature.since) + " on every member, but " +
+         node + " runs " + std::string(version) + "; nothing was changed. " + std::string(feature.advice);
 }
 
 }  // namespace gyre

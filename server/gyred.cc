@@ -241,7 +241,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             front_.Tick();
             const Layouts layouts = state_.layouts();
             if (layouts.view == nullptr) return;
-            chores_.CountPartitions(layouts.view, known);
+            chores_.CountPartitions(layouts.view);
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
       .facts = [this] { return Facts(); },
@@ -268,7 +268,7 @@ void RunningNode::Joined(const Layouts& layouts) {
     spdlog::error("{}", std::string(status.message()));
   }
   chores_.EraseDropped(layouts);
-  chores_.CountPartitions(layouts.view, *state_.known());
+  chores_.CountPartitions(layouts.view);
   lanes_.ToAll(NewLayouts{layouts});
 }
 

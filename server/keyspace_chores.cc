@@ -23,9 +23,8 @@ void KeyspaceChores::EraseDropped(const Layouts& layouts) {
   });
 }
 
-void KeyspaceChores::CountPartitions(const std::shared_ptr<const View>& view,
-                                     const ClusterState::Known& known) {
-  const RowTotals limits = PartitionLimits({rows_max_, bytes_max_}, *view, known);
+void KeyspaceChores::CountPartitions(const std::shared_ptr<const View>& view) {
+  const RowTotals limits = {rows_max_, bytes_max_};
   if (view == counted_.first && limits == counted_.second) return;
   counted_ = {view, limits};
   disk_.Start([view, limits](Store& store) {

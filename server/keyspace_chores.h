@@ -24,7 +24,7 @@ class KeyspaceChores {
   void EraseDropped(const Layouts& layouts);
   bool erasing() const { return erasing_; }  // it stays so after a failure
   // For the control thread.
-  void CountPartitions(const std::shared_ptr<const View>& view, const ClusterState::Known& known);
+  void CountPartitions(const std::shared_ptr<const View>& view);
 
  private:
   CommitThread& disk_;

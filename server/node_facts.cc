@@ -75,10 +75,4 @@ absl::Status ReadinessOf(const NodeNumbers& lane) {
   return absl::OkStatus();
 }
 
-RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterState::Known& known) {
-  if (CheckMembersHave(feature::kLargePartitions, view, known).ok()) return configured;
-  return {std::min(configured.rows, kLimitsOfRelease02.rows),
-          std::min(configured.bytes, kLimitsOfRelease02.bytes)};
-}
-
 }  // namespace gyre

@@ -17,7 +17,4 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
 // OK, or UNAVAILABLE with why the node is not to be counted on yet.
 absl::Status ReadinessOf(const NodeNumbers& lane);
 
-// `configured`, or less while a member is known to run 0.2: that lists a whole partition to repair one row.
-RowTotals PartitionLimits(RowTotals configured, const View& view, const ClusterState::Known& known);
-
 }  // namespace gyre

@@ -39,28 +39,6 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
       call);
 }
 
-// The newest feature that a call needs of all members; nullptr: none.
-const Feature* FeatureOf(const Call& call) {
-  return std::visit(
-      Overloaded{
-          [](const PutCall& put) {
-            if (put.bounds != SumBounds{}) return &feature::kSumBounds;
-            if (put.keep_expiry) return &feature::kKeepExpiry;
-            return put.not_after_ms != 0 ? &feature::kNotAfter : nullptr;
-          },
-          [](const DeleteCall& del) { return del.not_after_ms != 0 ? &feature::kNotAfter : nullptr; },
-          [](const GetCall&) -> const Feature* { return nullptr; },
-          [](const ScanCall& scan) { return scan.mark_unsettled ? &feature::kSettledPages : nullptr; }},
-      call);
-}
-
-absl::Status CheckMembersKnow(const ClusterState& state, const Call& call) {
-  const Feature* const needed = FeatureOf(call);
-  if (needed == nullptr) return absl::OkStatus();
-  const std::shared_ptr<const View> view = state.view();
-  return view == nullptr ? absl::OkStatus() : CheckMembersHave(*needed, *view, *state.known());
-}
-
 }  // namespace
 
 Micros ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
@@ -76,7 +54,7 @@ absl::Status Front::Check(const Caller& caller, const Call& call) {
       return status;
     }
   }
-  return stage() >= Stage::kRefusing ? ShutsDown() : CheckMembersKnow(state_, call);
+  return stage() >= Stage::kRefusing ? ShutsDown() : absl::OkStatus();
 }
 
 void Front::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {

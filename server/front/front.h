@@ -45,8 +45,7 @@ class Front {
       : clock_(clock), state_(state), admission_(admission), calls_(calls), counters_(counters) {}
 
   // The waiter is told one result for each request, perhaps before this returns. A call that the caller has
-  // no right to make ends with PERMISSION_DENIED, and one that a member of 0.2 would get wrong with
-  // FAILED_PRECONDITION. REQUIRES: the waiter's lock is not held.
+  // no right to make ends with PERMISSION_DENIED. REQUIRES: the waiter's lock is not held.
   void Submit(const Caller& caller, std::vector<Request> requests, Expect expect);
 
   // Refuses calls that have waited too long for memory. To be called some times a second.

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "ring/features.h"
 #include "server/core/base/time.h"
 #include "server/core/layout/layouts.h"
 #include "server/core/membership/base/messages.h"
@@ -96,18 +95,5 @@ class ClusterState {
   Heard heard_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const Known> known_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const Known>();
 };
-
-// OK, or FAILED_PRECONDITION naming a member that holds the feature back. Members that are down count.
-inline absl::Status CheckMembersHave(const Feature& needed, const View& view,
-                                     const ClusterState::Known& known) {
-  for (const Member& member : view.layout.members) {
-    const auto info = known.find(member.id);
-    const auto version = info == known.end() ? std::string_view() : info->second.facts.version;
-    if (HoldsBack(needed, version) && !view.layout.GaveUp(member.id))
-      return absl::FailedPreconditionError(
-          WhyHeldBack(needed, WhatItRuns("node " + ToString(member.id), version)));
-  }
-  return absl::OkStatus();
-}
 
 }  // namespace gyre

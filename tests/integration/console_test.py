@@ -135,18 +135,6 @@ class InABrowser(unittest.TestCase):
         self.follow(cluster, "gyre cluster give-up", "--yes")
         self.inspect("movement-given-up", "movement", "No data moves", "was given up")
 
-    @unittest.skipUnless("GYRED_0_2" in os.environ, "GYRED_0_2 names no gyred of 0.2.0")
-    def test_nodes_of_0_2(self):
-        """They give no advice, so the page makes the plan itself."""
-        cluster = Cluster(5)
-        for node in cluster.nodes[:4]:
-            node.program = os.environ["GYRED_0_2"]
-        self.enterContext(cluster)
-        self.browser.open(self.enterContext(console(cluster.nodes[0].address)))
-        self.names("The members run different versions", cluster.nodes[4].address)
-        first, second = sorted(kill_for_good(cluster, *cluster.nodes[3:]))
-        self.names("2 nodes are down", f"gyre cluster plan --replace {first}=NEW --replace {second}=NEW")
-
     def test_a_keyspace_with_one_acknowledgement_is_promised_nothing(self):
         cluster = self.enterContext(Cluster(3))
         cluster.create_keyspace("fast", n=3, w=kv_pb2.Replicas(count=1))

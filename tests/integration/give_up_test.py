@@ -1,7 +1,6 @@
 """Nodes die for good while a majority of the voters lives: nothing waits for them once they are given up."""
 
 import json
-import os
 import unittest
 
 from cluster import ENVIRONMENT, GYRE, Cluster, run, wait_until
@@ -158,31 +157,6 @@ class GiveUp(unittest.TestCase):
         wait_until("it warns", lambda: f"--zone {own}=rack7" in node.log() and f"--weight {own}=4" in node.log())
         change(cluster, "--zone", f"{own}=rack7", "--weight", f"{own}=4")
         self.assertEqual([(each["zone"], each["weight"]) for each in status(cluster)["nodes"] if each["id"] == own], [("rack7", 4)])
-
-    @unittest.skipUnless("GYRED_0_2" in os.environ, "GYRED_0_2 names no gyred of 0.2.0")
-    def test_both_commands_are_refused_while_0_2_runs(self):
-        cluster = Cluster(5)
-        new, old = cluster.nodes[:2]
-        old.program = os.environ["GYRED_0_2"]
-        self.enterContext(cluster)
-        versions = wait_status(cluster, "all versions are known", lambda now: all(node["version"] for node in now["nodes"]))["nodes"]
-        version = next(node["version"] for node in versions if node["address"] == old.address)
-        (dead_id,) = kill_for_good(cluster, cluster.nodes[4])
-        give_up = ["cluster", "give-up", dead_id, "--yes"]
-        self.assert_refused(1, f"runs {version}", gyre(cluster, *give_up, nodes=[new]))
-        self.assert_refused(1, "runs 0.2.0 or older", gyre(cluster, *give_up, nodes=[old]))
-        kill_for_good(cluster, *cluster.nodes[2:4])
-        take_over = ["cluster", "take-over", "--keep", new.address, old.address, "--yes"]
-        self.assert_refused(1, f"runs {version}", gyre(cluster, *take_over, nodes=[new]))
-        self.assert_refused(1, "runs 0.2.0 or older", gyre(cluster, *take_over, nodes=[old]))
-
-        # What the errors advise.
-        old.stop()
-        old.program = new.program
-        old.start()
-        wait_status(cluster, "it is upgraded", lambda now: len({node["version"] for node in now["nodes"] if node["state"] == "up"}) == 1
-                    and sum(node["state"] == "up" for node in now["nodes"]) == 2)
-        said(cluster, *take_over)
 
 
 if __name__ == "__main__":

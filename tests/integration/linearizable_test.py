@@ -127,18 +127,6 @@ class Operators(unittest.TestCase):
         cluster.start()
         self.assertEqual(cluster.cli(*"-k names add n".split()).stdout, b"6\n")
 
-    @unittest.skipUnless("GYRED_0_1" in os.environ, "GYRED_0_1 names no gyred of 0.1.0")
-    def test_version_0_1_gets_no_such_keyspace_and_ignores_no_condition(self):
-        cluster = Cluster(2)
-        old, new = cluster.nodes
-        old.program = os.environ["GYRED_0_1"]
-        self.enterContext(cluster)
-        for asked in (old, new):
-            refused = cluster.cli(*"keyspace create names --conflict linearizable --n 2".split(), nodes=[asked])
-            self.assertIn(f"node {id_of(old)} at {old.address} runs 0.1.0", refused.stderr)
-        self.assertIn("older than the client", cluster.cli(*"put k v --if-absent".split(), nodes=[old]).stderr)
-        self.assertEqual(old.values(b"k"), [])
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -110,27 +110,5 @@ class Partitions(ClusterTest):
         self.assert_exit(2, self.cluster.cli("range", "a/"), "has no partitions")
 
 
-@unittest.skipUnless("GYRED_0_1" in os.environ, "GYRED_0_1 names no gyred of 0.1.0")
-class BesideVersion01(unittest.TestCase):
-    def test_they_wait_for_the_last_upgrade_and_bar_the_way_back(self):
-        cluster = Cluster(3)
-        old, new, _ = cluster.nodes
-        old.program = os.environ["GYRED_0_1"]
-        self.enterContext(cluster)
-        create = "keyspace create orders --partition-until /".split()
-        for asked in (old, new):
-            self.assertRegex(cluster.cli(*create, nodes=[asked]).stderr, f"but node {id_of(old)} at {old.address} runs 0.1.0; nothing")
-        old.stop()
-        old.program = new.program
-        cluster.start()
-        wait_until("it is made", lambda: cluster.cli(*create).code == 0)
-        old.stop()
-        old.program = os.environ["GYRED_0_1"]
-        old.start()
-        self.assertEqual(old.process.wait(30), 1)
-        self.assertIn("of a later version; run that version", old.log())
-        old.close()
-
-
 if __name__ == "__main__":
     unittest.main()

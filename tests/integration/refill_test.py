@@ -22,12 +22,12 @@ class Refill(ClusterTest):
     def setUp(self):
         pass  # each test begins a cluster of its own
 
-    def begin(self, released=None, variable="GYRED_RELEASED"):
-        """Node 0 is down and has lost its store. Node `released` runs the gyred that `variable` names."""
+    def begin(self, released=None):
+        """Node 0 is down and has lost its store. Node `released` runs the gyred of the last release."""
         self.cluster = Cluster(3)
         self.nodes = self.cluster.nodes
         if released is not None:
-            self.nodes[released].program = os.environ[variable]
+            self.nodes[released].program = os.environ["GYRED_RELEASED"]
         self.enterContext(self.cluster)
         put_keys(self.nodes[1], "key", KEYS)
         self.repaired = [node.metric(REPAIRED) for node in self.nodes[1:]]
@@ -74,12 +74,6 @@ class Refill(ClusterTest):
         lost.start()
         self.assert_full(lost)
         self.assertEqual(lost.metric(STREAMED), KEYS)
-
-    @unittest.skipUnless("GYRED_0_2" in os.environ, "GYRED_0_2 names no gyred of 0.2.0")
-    def test_0_2_still_fills_by_anti_entropy(self):
-        lost = self.begin(released=0, variable="GYRED_0_2")
-        lost.start()
-        self.assert_full(lost)
 
 
 if __name__ == "__main__":

@@ -96,28 +96,6 @@ class Sdk(ClusterTest):
         self.assertIn(b"the lock was lost", holder.stderr.read())
 
 
-@unittest.skipUnless("GYRED_0_2" in os.environ, "the gyred of 0.2.0 is not there")
-class BesideTheRelease(unittest.TestCase):
-    def test_what_a_node_of_0_2_would_ignore_is_refused(self):
-        cluster = Cluster(3)
-        cluster.nodes[2].program = os.environ["GYRED_0_2"]
-        with cluster:
-            cluster.create_keyspace("exact", n=3, conflict="linearizable")
-            for i in range(12):  # the old node coordinates some of them
-                for words in (["add", f"key{i}", "5", "--highest", "4"], ["put", f"key{i}", "v", "--keep-expiry"]):
-                    result = cluster.cli("-k", "exact", *words)
-                    self.assertRegex(result.stderr, "runs 0.2|older than the client", result)
-                    self.assertNotEqual(result.code, 0)
-            self.assertEqual(cluster.nodes[0].scan(keyspace="exact"), [])
-            # The others remember its version.
-            for node in reversed(cluster.nodes):
-                node.stop()
-            for node in cluster.nodes[:2]:
-                node.start()
-            cluster.nodes[0].wait_ready()
-            self.assertIn("runs 0.2", cluster.cli("put", "key", "v", "--keep-expiry", nodes=cluster.nodes[:1]).stderr)
-
-
 class Levels(unittest.TestCase):
     def test_a_call_that_needs_a_later_release_is_refused(self):
         node = self.enterContext(Cluster(1)).nodes[0]

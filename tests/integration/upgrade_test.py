@@ -3,7 +3,9 @@
 import os
 import unittest
 
-from cluster import GYRED, Cluster, kv_pb2
+from cluster import GYRED, Cluster, kv_pb2, wait_until
+from losing import status
+from moving import add_node, id_of
 
 OLDER = os.environ["GYRED_OLDER"]
 REFUSED = "gyre_peer_messages_refused_total"
@@ -42,6 +44,56 @@ class Upgrade(unittest.TestCase):
                 self.write_and_read(f"up-{node.index}")
             self.use(self.cluster.nodes[0], OLDER)
             self.write_and_read("back")
+
+
+@unittest.skipUnless({"GYRED_0_1", "GYRED_0_2", "GYRED_RELEASED"} <= set(os.environ), "the gyred of an earlier release is not there")
+class EarlierReleases(unittest.TestCase):
+    def test_a_member_of_two_releases_before_is_refused_until_it_is_upgraded_as_advised(self):
+        for variable, version in (("GYRED_0_2", "0.2.0"), ("GYRED_0_1", "0.1.0")):
+            cluster = Cluster(3)
+            new, other, old = cluster.nodes
+            for node in cluster.nodes:
+                node.program = os.environ[variable]
+            with self.subTest(version=version), cluster:
+                new.put(b"before", b"kept", w=ALL)
+                old_id = id_of(old)
+                for node in (new, other):
+                    node.stop()
+                    node.program = GYRED
+                    node.start()
+                new.wait_ready()
+                wait_until("the status advises the upgrade", lambda: [("upgrade", [old_id])] == [
+                    (step["kind"], step["nodes"]) for step in status(cluster, nodes=[new])["advice"]])
+                self.assertIn(f"runs {version} and gets no link", new.log())
+                self.assertIn(f"runs {version}; nothing was changed", cluster.cli("keyspace", "create", "more", nodes=[new]).stderr)
+                self.assertIn("runs, and is not lost", cluster.cli("cluster", "give-up", old_id, "--yes", nodes=[new]).stderr)
+                wait_until("the two that are left are a quorum", lambda: cluster.cli("put", "meanwhile", "kept", nodes=[new]).code == 0)
+
+                old.stop()
+                old.program = os.environ["GYRED_RELEASED"]
+                cluster.start()
+                wait_until("all have converged", lambda: status(cluster, nodes=[new])["converged"], 60)
+                self.assertEqual([old.values(key, r=ALL) for key in (b"before", b"meanwhile")], [[b"kept"], [b"kept"]])
+
+    def test_such_a_node_cannot_be_added(self):
+        cluster = self.enterContext(Cluster(3))
+        spare = add_node(cluster, program=os.environ["GYRED_0_2"])
+        spare_id = id_of(spare)
+        asked = cluster.nodes[:1]
+        wait_until("its version is known", lambda: "0.2.0" in [node["version"] for node in status(cluster, nodes=asked)["nodes"]])
+        plan = os.path.join(cluster.directory, "plan.json")
+        self.assertEqual(cluster.cli("cluster", "plan", "--add", spare_id, "--out", plan, nodes=asked).code, 0)
+        self.assertIn("runs 0.2.0; nothing was changed", cluster.cli("cluster", "apply", plan, nodes=asked).stderr)
+
+    def test_the_sdk_asks_0_1_for_nothing_that_it_would_ignore(self):
+        cluster = Cluster(1)
+        (old,) = cluster.nodes
+        old.program = os.environ["GYRED_0_1"]
+        self.enterContext(cluster)
+        for rule in (["--conflict", "linearizable", "--n", "1"], ["--partition-until", "/"]):
+            self.assertIn(f"node {id_of(old)} at {old.address} runs 0.1.0", cluster.cli("keyspace", "create", "names", *rule).stderr)
+        self.assertIn("older than the client", cluster.cli(*"put k v --if-absent".split()).stderr)
+        self.assertEqual(old.values(b"k"), [])
 
 
 if __name__ == "__main__":

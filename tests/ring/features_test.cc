@@ -15,20 +15,16 @@ TEST(Features, VersionsAreComparedAsNumbers) {
     EXPECT_EQ(LevelOf(none), 0u) << none;
 }
 
-TEST(Features, EachRowDecidesAboutUnknownAndAbsentMembers) {
-  EXPECT_TRUE(HoldsBack(feature::kGiveUp, "0.2.9"));
-  EXPECT_FALSE(HoldsBack(feature::kGiveUp, "0.3.0"));
-  EXPECT_FALSE(HoldsBack(feature::kGiveUp, "0.2.9", /*away=*/true));
-  EXPECT_TRUE(HoldsBack(feature::kKeepExpiry, "0.2.9", /*away=*/true));
-  EXPECT_TRUE(HoldsBack(feature::kPartitions, ""));
-  EXPECT_FALSE(Predates(feature::kPartitions, ""));
-  EXPECT_FALSE(HoldsBack(feature::kKeepExpiry, ""));
+TEST(Features, OnlyAVersionThatIsKnownCanBeTooOld) {
+  EXPECT_TRUE(Predates(feature::kGoingBack, "0.3.9"));
+  EXPECT_FALSE(Predates(feature::kGoingBack, "0.4.0"));
+  EXPECT_FALSE(Predates(feature::kGoingBack, ""));
 }
 
-TEST(Features, AnErrorNamesTheMembersAndTheWayOut) {
-  EXPECT_EQ(WhyHeldBack(feature::kPartitions, WhatItRuns("A", "0.1.0") + WhatItRuns("B", "")),
-            "partitions need version 0.2.0 on every member, but A runs 0.1.0; B has not said its version; "
-            "nothing was changed. Upgrade or start those first");
+TEST(Features, AnErrorNamesTheMemberAndTheWayOut) {
+  EXPECT_EQ(WhyHeldBack(feature::kKeyspaceRules, "A", "0.1.0"),
+            "partitions and linearizable keyspaces need version 0.2.0 on every member, but A runs 0.1.0; "
+            "nothing was changed. Upgrade it");
 }
 
 }  // namespace

@@ -3,9 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "server/core/layout/layout.h"
+#include "ring/features.h"
 #include "server/settings/config.h"
-#include "tests/server/core/turns.h"
 
 namespace gyre {
 namespace {
@@ -21,17 +20,6 @@ TEST(NodeFacts, ANodeWithoutItsVoteIsNotReady) {
 }
 
 TEST(OwnLevel, IsThatOfThisBuild) { EXPECT_EQ(LevelOf(kGyredVersion), kOwnLevel); }
-
-TEST(PartitionLimits, StayThoseOfRelease02WhileAMemberRunsIt) {
-  constexpr RowTotals kConfigured = {.rows = 10'000'000, .bytes = 1 << 20};
-  ClusterState::Known known;
-  known[kA].facts.version = "0.3.0";
-  known[NodeId{99}].facts.version = "0.2.0";  // no member
-  known[kB];                                  // not heard of yet
-  EXPECT_EQ(PartitionLimits(kConfigured, *ThreeNodes(), known), kConfigured);
-  known[kB].facts.version = "0.2.0";
-  EXPECT_EQ(PartitionLimits(kConfigured, *ThreeNodes(), known), (RowTotals{100'000, 1 << 20}));
-}
 
 }  // namespace
 }  // namespace gyre

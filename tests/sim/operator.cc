@@ -40,6 +40,7 @@ void Operator::Look() {
         for (const NodeId node : advice.nodes) cluster_.AcceptLoss(node);
         break;
       case Advice::Kind::kRestoreLink:  // the weather does that
+      case Advice::Kind::kUpgrade:      // no simulated node is that old
         break;
       case Advice::Kind::kReplace:
         if (Replace(at, advice, statistics)) return;

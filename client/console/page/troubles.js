@@ -309,7 +309,7 @@ function mixedVersions(cluster) {
   return versions.length > 1 && {
     level: "note", title: "The members run different versions", screens: ["nodes"], runbook: "Upgrade, or restart all nodes",
     cause: `${versions.map((version) => `${version}: ${some(members.filter((node) => node.version === version).map(nameOf))}`).join("; ")}.`,
-    data: "Nothing. What the newer version adds, such as giving a node up, is refused until all run it.",
+    data: "Nothing. What the newer version adds is refused until all run it.",
     steps: [["Finish the upgrade, one node after the other. Which runs what:", ["gyre", "cluster", "status"]]],
   };
 }

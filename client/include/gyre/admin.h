@@ -98,8 +98,9 @@ struct Leaver {
 };
 /// One step of the way out of a lasting loss. Take it only if the nodes that are down will not come back.
 struct Advice {
-  std::string kind = {};  ///< "take-over", "give-up", "accept-loss", "replace" or "restore-link"; later
-                          ///< versions may add kinds
+  /// "take-over", "give-up", "accept-loss", "replace", "restore-link" or "upgrade"; later versions may add
+  /// kinds
+  std::string kind = {};
   std::vector<std::string> nodes =
       {};                    ///< ids: of a take-over those to keep, otherwise those that it is about
   std::string problem = {};  ///< sentences
@@ -282,12 +283,12 @@ class GYRE_EXPORT AdminClient {
   /// Records that `nodes` (ids, or their beginnings) never return. The members refuse them from then on, and
   /// nothing waits for them any more. Needs a majority of the voters. With kApply it blocks for up to 15
   /// seconds, also where the timeout is shorter. To repeat it changes nothing.
-  /// FAILED_PRECONDITION: one of them is up, no majority would be left, or a member runs 0.2.0 or older.
+  /// FAILED_PRECONDITION: one of them is up, or no majority would be left.
   /// UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
   absl::StatusOr<GiveUpResult> GiveUp(const std::vector<std::string>& nodes, Deciding deciding);
   /// For a lost majority: the nodes in `keep` go on as the only voters, under a new cluster id, and all other
   /// members are given up. The asked node must be one of `keep`. Blocks as long as GiveUp.
-  /// FAILED_PRECONDITION: a kept node is down or runs 0.2.0 or older, or a member that is up is not kept.
+  /// FAILED_PRECONDITION: a kept node is down, or a member that is up is not kept.
   /// UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
   absl::StatusOr<GiveUpResult> TakeOver(const std::vector<std::string>& keep, Deciding deciding);
 

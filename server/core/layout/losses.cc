@@ -60,11 +60,6 @@ std::string WhyBlocked(const Layout& layout, const Nodes& away, const ClusterSta
   if (up.size() < MajorityOf(layout)) return OfVoters(up, layout, "can be reached");
   const Nodes voting = Those(up, [&](NodeId node) { return !statistics.at(node).vote_lost; });
   if (voting.size() >= MajorityOf(layout)) return "";
-  const Nodes old =
-      Those(up, [&](NodeId node) { return Predates(feature::kGiveUp, statistics.at(node).version); });
-  if (!old.empty())
-    return OfVoters(voting, layout, "have their vote") + ". Lost votes return after the upgrade of " +
-           NodeNames(old);
   return OfVoters(voting, layout, "have their vote") +
          ". The others lost it with their stores, and get it back " +
          (away.empty() ? "by themselves within seconds"
@@ -109,15 +104,18 @@ Advice ToReplace(const Nodes& nodes, bool moving) {
           command + " --out plan.json"};
 }
 
-absl::Status CheckAllKnowGiveUp(const Nodes& nodes, const ClusterStatistics& statistics) {
-  std::string too_old;
-  for (const NodeId node : nodes) {
-    // Membership judges an unknown version, when the change is proposed.
-    if (IsUp(statistics, node) && Predates(feature::kGiveUp, statistics.at(node).version))
-      too_old += WhatItRuns(NodeName(node), statistics.at(node).version);
-  }
-  if (too_old.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(WhyHeldBack(feature::kGiveUp, too_old));
+// Such nodes have no link with this one, but no firewall is to blame.
+std::optional<Advice> ToUpgrade(const Nodes& nodes, const ClusterStatistics& statistics) {
+  const Nodes old = Those(nodes, [&](NodeId node) {
+    return IsAlive(statistics, node) && Predates(feature::kServing, statistics.at(node).version);
+  });
+  if (old.empty()) return std::nullopt;
+  return Advice{Advice::Kind::kUpgrade, old,
+                "There is no link with " + NodeNames(old) +
+                    ", because only neighbouring releases serve together. " +
+                    "These nodes run, so do not give them up. Upgrade them to " +
+                    FirstVersionAt(feature::kServing.since) + ", one after the other, and then look again.",
+                "gyre cluster status"};
 }
 
 // Fractions of the ring.
@@ -175,7 +173,7 @@ absl::Status CheckAllGoBack(const Nodes& nodes, const Layouts& layouts, const Cl
   for (const NodeId node : ParticipantsIn(layouts)) {
     if (!IsUp(statistics, node) || !Predates(feature::kGoingBack, statistics.at(node).version)) continue;
     return absl::FailedPreconditionError(
-        WhyHeldBack(feature::kGoingBack, WhatItRuns(NodeName(node), statistics.at(node).version)));
+        WhyHeldBack(feature::kGoingBack, NodeName(node), statistics.at(node).version));
   }
   return absl::OkStatus();
 }
@@ -221,8 +219,6 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
         "back to "
         "the old replicas instead.");
   }
-  if (!NeedsFormat3(layouts.view->layout))
-    farewell.warnings.emplace_back("Afterwards no node can go back to version 0.2.0.");
   return farewell;
 }
 
@@ -274,6 +270,8 @@ std::string_view NameOf(Advice::Kind kind) {
       return "replace";
     case Advice::Kind::kRestoreLink:
       return "restore-link";
+    case Advice::Kind::kUpgrade:
+      return "upgrade";
   }
   return "?";
 }
@@ -300,7 +298,9 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   if (!closed.empty()) diagnosis.advice.push_back(ToAcceptLoss(closed));
   const Nodes to_replace = Those(MembersOf(layout), [&](NodeId node) { return layout.GaveUp(node); });
   if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts.moving()));
-  if (std::optional<Advice> links = ToRestoreLinks(statistics)) diagnosis.advice.push_back(*std::move(links));
+  std::optional<Advice> links = ToUpgrade(participants, statistics);
+  if (!links) links = ToRestoreLinks(statistics);
+  if (links) diagnosis.advice.push_back(*std::move(links));
   return diagnosis;
 }
 
@@ -334,7 +334,6 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
         "; nothing was changed. If the others are gone for good: gyre cluster take-over --keep" +
         Arguments(up));
   }
-  if (absl::Status status = CheckAllKnowGiveUp(participants, statistics); !status.ok()) return status;
   if (absl::Status status = CheckAllGoBack(nodes, layouts, statistics); !status.ok()) return status;
   return FarewellTo(nodes, layouts, statistics);
 }
@@ -359,7 +358,6 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
     return absl::FailedPreconditionError("a member that is up must be kept, and nothing was changed; add " +
                                          NodeNames(up) + " to --keep, or stop what is not kept for good");
   }
-  if (absl::Status status = CheckAllKnowGiveUp(kept, statistics); !status.ok()) return status;
   Farewell farewell = FarewellTo(others, layouts, statistics);
   if (!CheckAllGoBack(others, layouts, statistics).ok())
     farewell.warnings.emplace_back(

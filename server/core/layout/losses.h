@@ -1,5 +1,13 @@
 // Lasting losses: what an operator can do about nodes that never return, and what that may cost.
 //
+// A give-up adds the nodes to Layout::given_up, and changes nothing else in the layout. From then on:
+// - every member drops their messages and refuses their links, and they end when they hear of it;
+// - the stable cut, refills and rebalances no longer wait for them;
+// - hints for them go to the other replicas;
+// - they keep their tokens and their place among the voters, and count as down until a plan replaces or
+//   removes them. No row moves before that;
+// - a rebalance that they would leave without a majority of some new replicas goes back (needed.h).
+//
 // Pure functions of the active layouts and of what one node knows of the others. `gyre cluster status` prints
 // their answers, and the simulated operator does what they say and nothing else.
 #pragma once
@@ -16,7 +24,7 @@
 namespace gyre {
 
 struct Advice {
-  enum class Kind : uint8_t { kTakeOver, kGiveUp, kAcceptLoss, kReplace, kRestoreLink };
+  enum class Kind : uint8_t { kTakeOver, kGiveUp, kAcceptLoss, kReplace, kRestoreLink, kUpgrade };
   Kind kind = Kind::kGiveUp;
   std::vector<NodeId> nodes;  // sorted; of a take-over those to keep, otherwise those that it is about
   std::string problem;
@@ -45,13 +53,13 @@ struct Farewell {
 };
 
 // INVALID_ARGUMENT: no node is named, or one never was a member. FAILED_PRECONDITION: one of them runs, no
-// majority of the voters would be left, or a member that is up runs a version that cannot give up.
+// majority of the voters would be left, or a member is too old for what follows (ring/features.h).
 // REQUIRES: layouts.view; `nodes` is sorted.
 absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const std::vector<NodeId>& nodes,
                                     const ClusterStatistics& statistics);
 
-// INVALID_ARGUMENT: a kept node is no member. FAILED_PRECONDITION: a kept node is not up, is given up or runs
-// a version that cannot take over; a member that runs is not kept. REQUIRES: layouts.view; `kept` is sorted.
+// INVALID_ARGUMENT: a kept node is no member. FAILED_PRECONDITION: a kept node is not up or is given up; a
+// member that runs is not kept. REQUIRES: layouts.view; `kept` is sorted.
 absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const std::vector<NodeId>& kept,
                                       const ClusterStatistics& statistics);
 

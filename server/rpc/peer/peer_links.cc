@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/features.h"
+
 namespace gyre {
 namespace {
 
@@ -13,6 +15,12 @@ constexpr Micros kRetryMost = Millis(1000);
 Micros RetryAfter(int failures) {
   const int64_t wait = kRetryFirst.value << std::min(failures, 10);
   return std::min(Micros{wait}, kRetryMost);
+}
+
+std::string Refusal(const NodeInfoValue& info) {
+  return "Node " + ToString(info.id) + " at " + info.peer_address + " runs " + info.facts.version +
+         " and gets no link, because only neighbouring releases serve together. Upgrade it to " +
+         FirstVersionAt(feature::kServing.since) + ".";
 }
 
 }  // namespace
@@ -39,7 +47,10 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
       peer.retry_at = now + RetryAfter(peer.failures++);
     }
     peer.address = info.peer_address;
-    if (peer.link == nullptr && now >= peer.retry_at && !outsider_) OpenLink(id, peer);
+    const bool too_old = Predates(feature::kServing, info.facts.version);
+    if (too_old) End(std::exchange(peer.link, nullptr));
+    if (!std::exchange(peer.too_old, too_old) && too_old) log.push_back(Refusal(info));
+    if (peer.link == nullptr && now >= peer.retry_at && !outsider_ && !too_old) OpenLink(id, peer);
     peer.suspected = std::ranges::binary_search(suspects, id);
     TellLane(id, peer);
     if (std::exchange(peer.logged, peer.state) != peer.state) log.push_back(Sentence(id, peer));

@@ -63,6 +63,7 @@ class PeerLinks {
     int failures = 0;  // in a row
     int incoming = 0;  // links of the peer to this node; for a moment there may be two
     bool suspected = false;
+    bool too_old = false;  // to serve beside this node; the log was told
     Liveness::State state = Liveness::State::kSuspect;
     bool asked = false;  // the lane was told that it is up
     Liveness::State logged = Liveness::State::kSuspect;

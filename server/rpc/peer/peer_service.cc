@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "proto/arena_message.h"
+#include "ring/features.h"
 #include "server/rpc/base/convert_control.h"
 #include "server/rpc/base/status.h"
 #include "server/rpc/peer/convert_peer.h"
@@ -123,9 +124,15 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     if (layouts.GaveUp(from)) {
       return absl::FailedPreconditionError("node " + ToString(from) + " was given up, and never joins again");
     }
+    const std::shared_ptr<const ClusterState::Known> known = backend_.state.known();
+    const auto info = known->find(from);
+    if (info != known->end() && Predates(feature::kServing, info->second.facts.version)) {
+      return absl::FailedPreconditionError(
+          WhyHeldBack(feature::kServing, "node " + ToString(from), info->second.facts.version));
+    }
     // One that has left is heard while it hands over what is left with it.
     const bool member = layouts.HasMember(from);
-    const bool leaver = !member && layouts.MayLink(from) && backend_.state.known()->contains(from);
+    const bool leaver = !member && layouts.MayLink(from) && info != known->end();
     if ((!member && !leaver) || from == backend_.self) {
       return absl::FailedPreconditionError("node " + ToString(from) + " is no other member of this cluster");
     }

@@ -18,40 +18,14 @@ constexpr Micros kRoundsTakeTurns = Millis(1500);
 // An attempt of this node's own rests so long when another node begins a unanimous round.
 constexpr Micros kStandBack = Millis(700);
 
-// A layout of format 2 needs members that know it; those of such a base do.
-absl::Status CheckVersions(const View& base, const Layout& next,
-                           const std::map<NodeId, NodeInfoValue>& known) {
-  if (!NeedsFormat2(next) || next.abort) return absl::OkStatus();
-  const bool had = NeedsFormat2(base.layout);
-  const Feature& needed = HasRegisters(next) ? feature::kLinearizable : feature::kPartitions;
-  std::string too_old;
-  for (const Member& member : next.members) {
-    if (had && base.ring.IndexOf(member.id) >= 0) continue;
-    const auto info = known.find(member.id);
-    const std::string version = info == known.end() ? "" : info->second.facts.version;
-    if (!HoldsBack(needed, version)) continue;
-    too_old +=
-        WhatItRuns(NodeName(member.id) + (version.empty() ? "" : " at " + info->second.address), version);
-  }
-  if (too_old.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(WhyHeldBack(needed, too_old));
-}
-
-// A layout of format 3 needs that of the nodes that live. One that is away is upgraded before it returns.
-absl::Status CheckFormat3(const Layouts& layouts, const Layout& next,
-                          const std::map<NodeId, NodeInfoValue>& known, const FailureDetector& detector) {
-  if (!NeedsFormat3(next)) return absl::OkStatus();
-  const bool had = NeedsFormat3(layouts.view->layout);
-  for (const NodeId node : ParticipantsOf(next, layouts.moving() ? &layouts.other->layout : nullptr)) {
-    if (had && layouts.HasMember(node)) continue;
-    const auto info = known.find(node);
-    const std::string version = info == known.end() ? "" : info->second.facts.version;
-    // A voter that is no member, and was never heard of, counts as away.
-    const bool silent_voter =
-        version.empty() && !layouts.HasMember(node) && std::ranges::binary_search(next.voters, node);
-    if (HoldsBack(feature::kGiveUp, version, detector.Suspects(node) || silent_voter))
-      return absl::FailedPreconditionError(
-          WhyHeldBack(feature::kGiveUp, WhatItRuns(NodeName(node), version)));
+// An older node that is away is refused when it returns. An abort may be the way to get rid of one.
+absl::Status CheckVersions(const Knowledge& known, const Layout& next) {
+  if (next.begins_abort()) return absl::OkStatus();
+  for (const NodeId node : ParticipantsOf(next, known.other())) {
+    const auto info = known.book.nodes().find(node);
+    if (info == known.book.nodes().end() || known.detector.Suspects(node)) continue;
+    if (const std::string& version = info->second.facts.version; Predates(feature::kServing, version))
+      return absl::FailedPreconditionError(WhyHeldBack(feature::kServing, NodeName(node), version));
   }
   return absl::OkStatus();
 }
@@ -125,18 +99,12 @@ absl::StatusOr<Layout> Proposals::Wanted(const LayoutChange::What& what) const {
                                          .progress = known_.moves.moving() ? known_.moves.Progress() : ""},
                                         what);
   if (!wanted.ok()) return wanted;
-  // A plan that is forced gives its lost nodes up for good. Beside version 0.2 only the rebalance does
-  // without them.
+  // A plan that is forced gives its lost nodes up for good.
   if (std::holds_alternative<LayoutChange::Members>(what) && !wanted->lost.empty()) {
     const Layout given_up = GivenUp(known_.view()->layout, wanted->lost);
-    Layout for_good = *wanted;
-    for_good.given_up = given_up.given_up;
-    if (HasMajorityLeft(given_up) &&
-        CheckFormat3(known_.layouts(), for_good, known_.book.nodes(), known_.detector).ok())
-      wanted = std::move(for_good);
+    if (HasMajorityLeft(given_up)) wanted->given_up = given_up.given_up;
   }
-  absl::Status status = CheckVersions(*known_.view(), *wanted, known_.book.nodes());
-  status.Update(CheckFormat3(known_.layouts(), *wanted, known_.book.nodes(), known_.detector));
+  const absl::Status status = CheckVersions(known_, *wanted);
   return status.ok() ? std::move(wanted) : status;
 }
 

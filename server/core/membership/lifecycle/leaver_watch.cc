@@ -88,7 +88,7 @@ void LeaverWatch::Forget(Now now) {
 void LeaverWatch::NoteTurnedBack(Now now) {
   std::vector<NodeId> nodes;
   const auto is_old = [](const NodeInfoValue& info) {
-    return HoldsBack(feature::kHandOverAfterAbort, info.facts.version);
+    return Predates(feature::kHandOverAfterAbort, info.facts.version);
   };
   for (const auto& [id, info] : known_.book.nodes()) {
     if (!info.facts.dropping || known_.view()->ring.IndexOf(id) >= 0 || known_.layouts().GaveUp(id) ||

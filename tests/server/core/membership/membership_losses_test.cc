@@ -1,5 +1,6 @@
 // Nodes and stores that never return: giving up, and votes that come back.
 #include <algorithm>
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <variant>
 #include <vector>
@@ -86,16 +87,14 @@ TEST(GiveUp, TwiceChangesNothing) {
   EXPECT_EQ(c.layout().epoch, 2u);
 }
 
-TEST(GiveUp, IsRefusedBesideALivingMemberOfTheReleaseBefore) {
+TEST(GiveUp, IsRefusedBesideALivingMemberOfTwoReleasesBefore) {
   Losing c;
   c.Runs(1, "0.2.0");
   c.Die({2});
   EXPECT_EQ(c.GiveUp(0, {2}).code(), absl::StatusCode::kFailedPrecondition);
-  // By force it goes as it went there.
   MemberChanges forced = Losing::Replacing(2, 3);
   forced.lost = NodesOf({2});
-  ASSERT_TRUE(c.Apply(0, forced).ok());
-  EXPECT_FALSE(NeedsFormat3(c.layout()));
+  EXPECT_THAT(c.Apply(0, forced).message(), testing::HasSubstr("runs 0.2.0; nothing was changed. Upgrade"));
 }
 
 TEST(LastVersion, OfAMemberThatIsDownOutlivesRestartsOfAllOthers) {
@@ -232,7 +231,7 @@ TEST(LostVotes, ReturnWhenAllMembersHaveAnswered) {
   for (const int i : {1, 2}) c.Restart(i);
   EXPECT_TRUE(c.Settles());
   EXPECT_TRUE(c.TakesKeyspace(0));
-  EXPECT_FALSE(NeedsFormat3(c.layout()));  // so the nodes may still go back to 0.2
+  EXPECT_FALSE(NeedsFormat3(c.layout()));
 }
 
 TEST(LostVotes, ReturnDuringAMoveThatCannotEndWithoutThem) {
