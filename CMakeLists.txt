@@ -17,7 +17,7 @@ gyre_folder(ring      ring                  NEEDS absl::status absl::statusor Pk
 gyre_protos(proto     proto/kv.proto proto/admin.proto)
 gyre_folder(tls       proto/tls             NEEDS absl::status absl::statusor OpenSSL::Crypto)
 gyre_folder(typed     proto/typed           NEEDS absl::status absl::statusor)
-gyre_folder(client    client                WITH testing
+gyre_folder(client    client                WITH base transport calls admin testing
                                             NEEDS gyre_proto gyre_tls gyre_typed gyre_ring absl::flat_hash_set absl::synchronization)
 set_target_properties(gyre_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 include(deploy/cmake/sdk.cmake)
@@ -25,24 +25,25 @@ if(NOT GYRE_BUILD_SERVER)
   return()
 endif()
 
+gyre_folder(balance   ring/balance          NEEDS gyre_ring)
 gyre_folder(causal    storage/causal        NEEDS absl::inlined_vector)
 gyre_folder(format    storage/format        NEEDS gyre_causal absl::status absl::statusor PkgConfig::xxhash OpenSSL::Crypto)
 gyre_folder(files     storage/files)
-gyre_folder(storage   storage               WITH rescue rocks
+gyre_folder(storage   storage               WITH rescue rocks rocks/compaction rocks/salvage
                                             NEEDS gyre_format gyre_files absl::btree absl::flat_hash_map absl::synchronization RocksDB::rocksdb
                                                   PkgConfig::isal)
 set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks/rocks_checksum.cc has ours
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
-gyre_folder(core      server/core DEEP      NEEDS gyre_ring gyre_format absl::flat_hash_map absl::flat_hash_set)
+gyre_folder(core      server/core DEEP      NEEDS gyre_balance gyre_format absl::flat_hash_map absl::flat_hash_set)
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
 gyre_protos(peer      proto/peer.proto proto/health.proto)
 target_link_libraries(gyre_peer PUBLIC gyre_proto)
 gyre_folder(http      proto/http            NEEDS absl::statusor PkgConfig::httplib Threads::Threads)
-gyre_folder(console   client/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto)
-gyre_embed(gyre_console client/console/page)
+gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto)
+gyre_embed(gyre_console server/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
-gyre_folder(front     server/front          NEEDS gyre_lane gyre_security)
-gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_front gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
+gyre_folder(entry     server/entry          NEEDS gyre_lane gyre_security)
+gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
@@ -64,11 +65,10 @@ gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
 
 if(GYRE_BUILD_DYNAMODB)
   gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS Boost::headers absl::strings absl::flat_hash_set OpenSSL::Crypto)
-  gyre_folder(dynamodb_api   client/dynamodb/api   WITH ../table      NEEDS gyre_dynamodb_item gyre_client)
+  gyre_folder(dynamodb_api   client/dynamodb/api   WITH ../table      NEEDS gyre_dynamodb_item gyre_client prometheus-cpp::core)
   gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api OpenSSL::SSL ZLIB::ZLIB)
   gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog)
   gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb PkgConfig::libsystemd ${GYRE_ALLOCATOR})
-  target_compile_options(gyre_dynamodb_item PRIVATE $<$<CONFIG:Release>:-O2>)
   gyre_build_fast(gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)
 endif()
 

@@ -10,8 +10,8 @@
 #include <sys/random.h>
 #include <utility>
 
-#include "client/console/console.h"
 #include "proto/queued_log.h"
+#include "server/console/console.h"
 #include "server/core/node.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/machine.h"
@@ -151,7 +151,7 @@ class RunningNode : public Gyred {
       clock_,
       lanes_,
       calls_};
-  Front front_{clock_, state_, admission_, calls_, counters_};
+  Entry entry_{clock_, state_, admission_, calls_, counters_};
   std::unique_ptr<Engine> engine_;
   Store store_;
   CommitThread disk_;
@@ -238,7 +238,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .steps = [this] { return lane_stats_.Read().steps; },
       .known =
           [this](const ClusterState::Known& known, const std::vector<NodeId>& suspects) {
-            front_.Tick();
+            entry_.Tick();
             const Layouts layouts = state_.layouts();
             if (layouts.view == nullptr) return;
             chores_.CountPartitions(layouts.view);
@@ -307,7 +307,7 @@ absl::Status RunningNode::Serve() {
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
                            .lanes = lanes_,
-                           .front = front_,
+                           .entry = entry_,
                            .calls = calls_,
                            .admission = admission_,
                            .state = state_,
@@ -405,7 +405,7 @@ void RunningNode::Drain() {
     servers_->SetServing(false);
     GiveNotice(*backend_);
   }
-  front_.Reach(Front::Stage::kRefusing);
+  entry_.Reach(Entry::Stage::kRefusing);
   admission_.End();
   healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
   scrubber_.Stop();
@@ -413,7 +413,7 @@ void RunningNode::Drain() {
   std::optional<ActorState> clean;
   if (lane_) clean = lane_->Join();
   network_.Flush();
-  front_.Reach(Front::Stage::kClosed);
+  entry_.Reach(Entry::Stage::kClosed);
   if (servers_ != nullptr) servers_->Stop();
   network_.SetControl(nullptr);
   if (control_) control_->Stop();

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/front/calls.h"
+#include "server/entry/calls.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/control_thread.h"
 #include "server/lane/courier.h"

@@ -12,7 +12,7 @@ void GiveNotice(const Backend& backend) {
   constexpr Micros kQuiet = Millis(300);  // an SDK fetches a topology at most every 250 ms
   const auto now = [&] { return backend.clock.Read().steady; };
   backend.lanes.ToAll(AnnounceStop{});
-  backend.front.Reach(Front::Stage::kStopping);
+  backend.entry.Reach(Entry::Stage::kStopping);
   Micros quiet_at = now() + kQuiet;
   uint64_t calls = backend.counters.session_calls;
   for (const Micros end = now() + Restarts::kReleasePatience; now() < end; poll(nullptr, 0, kLookEveryMs)) {

@@ -43,6 +43,7 @@ const Floor kFloors[] = {
     {"storage/rocks/",
      {"storage/"},
      {"absl/", "isa-l/crc.h", "rocksdb/", "fcntl.h", "pthread.h", "pwd.h", "sys/", "unistd.h"}},
+    {"storage/rescue/", {"storage/"}, {"absl/", "isa-l/crc.h"}},
     {"storage/", {"storage/"}, {"absl/"}},
     {"server/core/",
      {"server/core/", "ring/", "storage/causal/", "storage/format/"},
@@ -58,23 +59,23 @@ const Floor kFloors[] = {
     {"server/security/",
      {"server/security/", "proto/tls/", "ring/"},
      {"absl/status/", "absl/synchronization/", "absl/time/", "spdlog/"}},
-    {"server/front/",
-     {"server/front/", "server/security/", "server/lane/", "server/core/", "storage/format/"},
+    {"server/entry/",
+     {"server/entry/", "server/security/", "server/lane/", "server/core/", "storage/format/"},
      {"absl/"}},
     {"server/rpc/",
-     {"server/rpc/", "server/front/", "server/security/", "server/lane/", "server/core/", "ring/",
+     {"server/rpc/", "server/entry/", "server/security/", "server/lane/", "server/core/", "ring/",
       "storage/causal/", "storage/format/", "storage/engine.h",
       "storage/moment_sums.h",  // a backup reads a snapshot
       "proto/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "spdlog/", "netdb.h", "netinet/", "poll.h", "sys/",
       "unistd.h"}},
+    {"server/console/",
+     {"server/console/", "proto/", "ring/"},
+     {"absl/", "grpcpp/", "nlohmann/", "openssl/crypto.h"}},
     {"server/",
-     {"server/", "ring/", "storage/", "proto/", "client/console/"},
+     {"server/", "ring/", "storage/", "proto/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "spdlog/", "toml++/", "prometheus/", "nlohmann/",
       "systemd/", "sys/", "fcntl.h", "poll.h", "regex.h", "sched.h", "signal.h", "unistd.h"}},
-    {"client/console/",
-     {"client/console/", "proto/", "ring/"},
-     {"absl/", "grpcpp/", "nlohmann/", "openssl/crypto.h"}},
     {"client/examples/", {}, {"absl/", "gyre/"}},
     // What is installed must not drag gRPC or the protocol into the builds of the SDK's users.
     {"client/include/gyre/mocks/", {"gyre/"}, {"absl/status/", "gmock/"}},
@@ -82,16 +83,16 @@ const Floor kFloors[] = {
     {"client/dynamodb/item/", {"client/dynamodb/"}, {"absl/strings/", "boost/json/", "openssl/sha.h"}},
     {"client/dynamodb/expression/", {"client/dynamodb/"}, {"absl/container/", "absl/strings/"}},
     {"client/dynamodb/table/", {"client/dynamodb/", "gyre/"}, {"absl/", "boost/json/"}},
-    {"client/dynamodb/api/", {"client/dynamodb/", "gyre/"}, {"absl/", "boost/json/"}},
+    {"client/dynamodb/api/", {"client/dynamodb/", "gyre/"}, {"absl/", "boost/json/", "prometheus/"}},
     {"client/dynamodb/",
      {"client/dynamodb/", "gyre/", "proto/queued_log.h", "proto/standard_files.h"},
-     {"absl/", "boost/asio/", "boost/beast/", "openssl/", "spdlog/", "systemd/", "arpa/", "sys/", "poll.h",
-      "pthread.h", "signal.h", "zlib.h"}},
+     {"absl/", "boost/asio/", "boost/beast/", "CLI/", "openssl/", "prometheus/", "spdlog/", "systemd/",
+      "arpa/", "sys/", "poll.h", "pthread.h", "signal.h", "zlib.h"}},
     {"client/backup/",
      {"client/", "gyre/", "proto/typed/", "storage/causal/", "storage/files/", "storage/format/"},
      {"absl/", "nlohmann/", "sys/", "dirent.h", "fcntl.h", "unistd.h"}},
     {"client/cli/",
-     {"client/", "gyre/", "ring/", "proto/", "storage/files/"},
+     {"client/", "gyre/", "ring/", "proto/", "storage/files/", "server/console/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "CLI/", "nlohmann/", "histedit.h", "iconv.h",
       "toml++/", "zlib.h", "sys/", "fcntl.h", "poll.h", "signal.h", "spawn.h", "termios.h", "unistd.h"}},
     {"client/",
@@ -99,8 +100,8 @@ const Floor kFloors[] = {
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "pthread.h", "unistd.h"}},
 };
 
-// The rooms of the server, the command line and the DynamoDB front, each from the bottom. A file may include
-// those of its own room, and of the rooms before it.
+// The rooms of the server, the SDK, the command line and the DynamoDB front, each from the bottom. A file may
+// include those of its own room, and of the rooms before it.
 const std::string_view kRooms[] = {"server/core/base/",
                                    "server/core/layout/",
                                    "server/core/message/",
@@ -117,16 +118,21 @@ const std::string_view kRooms[] = {"server/core/base/",
                                    "server/core/",
                                    "server/lane/",
                                    "server/security/",
-                                   "server/front/",
+                                   "server/entry/",
                                    "server/rpc/base/",
                                    "server/rpc/peer/",
                                    "server/rpc/kv/",
                                    "server/rpc/admin/",
                                    "server/rpc/",
+                                   "server/console/",
                                    "server/settings/",
                                    "server/datadir/",
                                    "server/observe/",
                                    "server/",
+                                   "client/base/",
+                                   "client/transport/",
+                                   "client/calls/",
+                                   "client/admin/",
                                    "client/cli/base/",
                                    "client/cli/data/",
                                    "client/cli/lock/",
@@ -166,7 +172,7 @@ const Ban kBans[] = {
     {"client/dynamodb/expression/", kImpure, "arguments"},
     // g++ 12 destroys a temporary twice that is an argument inside a co_await expression.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
-    {"server/front/", kInbox, "Lanes"},
+    {"server/entry/", kInbox, "Lanes"},
     {"server/rpc/", kInbox, "Lanes"},
     {"server/observe/", kInbox, "Lanes"},
     {"server/gyred", kInbox, "Lanes"},
@@ -177,6 +183,37 @@ const Ban kBans[] = {
      "a listing of the directory, as storage/rocks/rocks_logs.cc does"},
     {"", std::regex("\\bsleep_(for|until)\\b"), "a deadline"},
 };
+
+// The compiler cannot check which fields a std::mutex guards. These files have one; no other may.
+const std::vector<std::string_view> kWithPlainMutex = {"client/base/callbacks.h",
+                                                       "client/base/credentials.cc",
+                                                       "client/base/running.h",
+                                                       "client/base/timer.h",
+                                                       "client/calls/hedge.cc",
+                                                       "client/calls/hedge.h",
+                                                       "client/calls/lock.cc",
+                                                       "client/calls/many.cc",
+                                                       "client/calls/session_contexts.h",
+                                                       "client/calls/settle.cc",
+                                                       "client/calls/watch.h",
+                                                       "client/cli/bench/bench_command.cc",
+                                                       "client/cli/bench/register_load.h",
+                                                       "client/dynamodb/api/batches.cc",
+                                                       "client/dynamodb/api/turnstile.h",
+                                                       "client/dynamodb/front.h",
+                                                       "client/dynamodb/workers.h",
+                                                       "client/dynamodb/http/server.cc",
+                                                       "client/dynamodb/table/catalog.h",
+                                                       "client/dynamodb/table/cluster.cc",
+                                                       "client/dynamodb/table/item_writer.h",
+                                                       "client/testing/in_memory.cc",
+                                                       "client/testing/test_clock.h",
+                                                       "client/transport/grpc_connection.cc",
+                                                       "client/transport/peer.h",
+                                                       "client/transport/session_stream.h",
+                                                       "proto/queued_log.h",
+                                                       "server/observe/metrics.h",
+                                                       "server/security/permissions.h"};
 
 const std::string_view kTopLevel[] = {".ci",
                                       ".clang-format",
@@ -277,6 +314,13 @@ std::vector<std::string> CheckBans(const Source& source) {
   return wrong;
 }
 
+std::vector<std::string> CheckLocks(const Source& source) {
+  const bool may = StartsWithAny(source.path, {"tests/", "client/examples/"}) ||
+                   StartsWithAny(source.path, kWithPlainMutex);
+  if (may || source.text.find("std::mutex") == std::string::npos) return {};
+  return {source.path + ": use absl::Mutex and ABSL_GUARDED_BY, which tests/sanitize checks"};
+}
+
 std::vector<std::string> CheckFirstLine(const Source& source) {
   static const std::regex job("// \\S.{9,}");
   const std::vector<std::string> lines = LinesOf(source.text);
@@ -298,15 +342,13 @@ bool IsIgnored(const fs::path& path) {
   return name.starts_with("build") || name == ".local" || name == "__pycache__" || name.ends_with(".pyc");
 }
 
-std::vector<Source> AllSources() {
+std::vector<Source> SourcesWith(const std::set<std::string>& extensions) {
   std::vector<Source> sources;
   for (auto it = fs::recursive_directory_iterator(Root()); it != fs::recursive_directory_iterator(); ++it) {
     if (it->is_directory() && (IsIgnored(it->path()) || it->path().filename() == ".git")) {
       it.disable_recursion_pending();
     }
-    const std::string extension = it->path().extension();
-    if (!it->is_regular_file() || (extension != ".h" && extension != ".cc" && extension != ".proto"))
-      continue;
+    if (!it->is_regular_file() || !extensions.contains(it->path().extension())) continue;
     std::ostringstream text;
     text << std::ifstream(it->path()).rdbuf();
     sources.push_back({fs::relative(it->path(), Root()), text.str()});
@@ -314,6 +356,8 @@ std::vector<Source> AllSources() {
   std::sort(sources.begin(), sources.end(), [](const Source& a, const Source& b) { return a.path < b.path; });
   return sources;
 }
+
+std::vector<Source> AllSources() { return SourcesWith({".h", ".cc", ".proto"}); }
 
 class TidyTest : public testing::Test {
  protected:
@@ -329,6 +373,7 @@ class TidyTest : public testing::Test {
 
 TEST_F(TidyTest, FoldersIncludeOnlyWhatTheyMay) { HoldsForAll(CheckIncludes); }
 TEST_F(TidyTest, NothingBannedIsSaid) { HoldsForAll(CheckBans); }
+TEST_F(TidyTest, NewLocksCanBeChecked) { HoldsForAll(CheckLocks); }
 TEST_F(TidyTest, EveryFileSaysItsJobFirst) { HoldsForAll(CheckFirstLine); }
 TEST_F(TidyTest, NoFileAteTheProject) {
   HoldsForAll(CheckLength);
@@ -354,15 +399,12 @@ TEST_F(TidyTest, EveryFolderSaysWhatItIs) {
   }
 }
 
-TEST_F(TidyTest, ALargeFolderSaysWhyItIsOne) {
+TEST_F(TidyTest, NoFolderHasTooManySources) {
   std::map<fs::path, size_t> files;
-  for (const Source& source : AllSources()) ++files[fs::path(source.path).parent_path()];
-  for (const auto& [folder, count] : files) {
-    if (count <= kFilesOfFolderMax) continue;
-    std::ostringstream text;
-    text << std::ifstream(Root() / folder / "README.md").rdbuf();
-    EXPECT_THAT(text.str(), testing::HasSubstr("over 30 files")) << folder << " has " << count << " sources";
-  }
+  for (const Source& source : SourcesWith({".h", ".cc", ".proto", ".py", ".js"}))
+    ++files[fs::path(source.path).parent_path()];
+  for (const auto& [folder, count] : files)
+    EXPECT_LE(count, kFilesOfFolderMax) << folder << " needs sub-folders";
 }
 
 TEST_F(TidyTest, TheRootHoldsNothingElse) {
@@ -393,10 +435,10 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(
       CheckIncludes({"server/rpc/base/a.h", "#include \"server/rpc/kv/session.h\"\n"}),
       ElementsAre("server/rpc/base/a.h:1: server/rpc/base/ must not include server/rpc/kv/session.h"));
-  EXPECT_THAT(CheckIncludes({"server/front/a.h", "#include <grpcpp/grpcpp.h>\n"}),
-              ElementsAre("server/front/a.h:1: server/front/ must not include grpcpp/grpcpp.h"));
-  EXPECT_THAT(CheckIncludes({"client/client.cc", "#include \"server/core/node.h\"\n"}),
-              ElementsAre("client/client.cc:1: client/ must not include server/core/node.h"));
+  EXPECT_THAT(CheckIncludes({"server/entry/a.h", "#include <grpcpp/grpcpp.h>\n"}),
+              ElementsAre("server/entry/a.h:1: server/entry/ must not include grpcpp/grpcpp.h"));
+  EXPECT_THAT(CheckIncludes({"client/calls/client.cc", "#include \"server/core/node.h\"\n"}),
+              ElementsAre("client/calls/client.cc:1: client/ must not include server/core/node.h"));
   EXPECT_THAT(
       CheckIncludes({"client/include/gyre/client.h", "#include <grpcpp/grpcpp.h>\n"}),
       ElementsAre("client/include/gyre/client.h:1: client/include/ must not include grpcpp/grpcpp.h"));
@@ -408,6 +450,7 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(CheckBans({"server/core/node.cc", "// not even std::mutex\n"}), IsEmpty());
   EXPECT_THAT(CheckBans({"tests/a_test.cc", "  std::this_thread::sleep_for(1s);\n"}),
               ElementsAre("tests/a_test.cc:1: no file may say sleep_for; use a deadline"));
+  EXPECT_THAT(CheckLocks({"server/a.h", "std::mutex mutex_;\n"}), testing::SizeIs(1));
   EXPECT_THAT(CheckFirstLine({"ring/a.h", "#pragma once\n"}),
               ElementsAre("ring/a.h:1: the first line must be a comment that says the file's one job"));
   EXPECT_THAT(CheckLength({"ring/a.h", std::string(801, '\n')}),

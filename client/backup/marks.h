@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/admin_backup.h"
+#include "client/admin/admin_backup.h"
 
 namespace gyre::backup {
 

@@ -11,7 +11,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/admin_backup.h"
+#include "client/admin/admin_backup.h"
 #include "client/backup/directory.h"
 #include "client/backup/key_count.h"
 #include "client/backup/manifest.h"

@@ -16,7 +16,7 @@
 #include <toml++/toml.h>
 #include <unistd.h>
 
-#include "client/endpoint.h"
+#include "client/base/endpoint.h"
 #include "proto/typed/file_kind.h"
 #include "proto/typed/toml_text.h"
 #include "storage/files/replace.h"

@@ -8,8 +8,8 @@
 #include <filesystem>
 #include <memory>
 
+#include "client/base/endpoint.h"
 #include "client/cli/base/text.h"
-#include "client/endpoint.h"
 
 namespace gyre::cli {
 namespace {

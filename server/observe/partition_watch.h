@@ -9,7 +9,7 @@
 
 #include "proto/admin.pb.h"
 #include "server/core/base/time.h"
-#include "server/front/hot_keys.h"
+#include "server/entry/hot_keys.h"
 #include "server/observe/metrics.h"
 #include "storage/store.h"
 

@@ -298,9 +298,9 @@ std::span<const Setting> Settings() {
        0,
        4096,
        {},
-       "what clients may do, each \"CLIENT KEYSPACE VERBS\": the verbs are read, write, delete and scan "
-       "joined by "
-       "+, and * stands for all clients or keyspaces; with TLS, what is not listed is denied",
+       "what clients may do, each \"CLIENT KEYSPACE VERBS\": the verbs are read, write, delete, scan and "
+       "manage, joined by +; * stands for all clients or keyspaces, and shop.* for all keyspaces that begin "
+       "so; with TLS, what is not listed is denied",
        [](Config& c, const Value& v) { c.security.permissions = v.list; }},
       {"security.allow_insecure",
        Kind::kSwitch,

@@ -10,11 +10,11 @@
 #include <string_view>
 #include <vector>
 
-#include "storage/rocks/rocks_blobs.h"
+#include "storage/rocks/compaction/rocks_blobs.h"
+#include "storage/rocks/compaction/rocks_steps.h"
 #include "storage/rocks/rocks_engine.h"
 #include "storage/rocks/rocks_merging.h"
 #include "storage/rocks/rocks_pace.h"
-#include "storage/rocks/rocks_steps.h"
 #include "storage/rocks/rocks_sweeper.h"
 #include "storage/rocks/rocks_synced.h"
 

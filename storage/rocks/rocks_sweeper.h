@@ -28,11 +28,11 @@
 #include <vector>
 
 #include "storage/engine.h"
-#include "storage/rocks/rocks_blobs.h"
-#include "storage/rocks/rocks_garbage.h"
+#include "storage/rocks/compaction/rocks_blobs.h"
+#include "storage/rocks/compaction/rocks_garbage.h"
+#include "storage/rocks/compaction/rocks_steps.h"
 #include "storage/rocks/rocks_merging.h"
 #include "storage/rocks/rocks_pace.h"
-#include "storage/rocks/rocks_steps.h"
 
 namespace gyre {
 

@@ -1,16 +1,16 @@
 # Programs of the benchmarks; the scripts beside this drive them. Built with all the rest, so that they still build when they are wanted.
 set(out ${PROJECT_BINARY_DIR}/generated)
-file(MAKE_DIRECTORY ${out}/tests/bench)
+file(MAKE_DIRECTORY ${out}/tests/bench/programs)
 
 # The code that speaks a .proto of this folder, into the sources of TARGET.
 function(bench_proto target name)
-  set(made ${out}/tests/bench/${name}.pb.cc ${out}/tests/bench/${name}.grpc.pb.cc)
+  set(made ${out}/tests/bench/programs/${name}.pb.cc ${out}/tests/bench/programs/${name}.grpc.pb.cc)
   add_custom_command(
     OUTPUT ${made}
     COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR} --cpp_out=${out} --grpc_out=${out}
-            --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> tests/bench/${name}.proto
+            --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> tests/bench/programs/${name}.proto
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-    DEPENDS ${name}.proto
+    DEPENDS programs/${name}.proto
     VERBATIM)
   set_source_files_properties(${made} PROPERTIES COMPILE_OPTIONS -w)
   target_sources(${target} PRIVATE ${made})
@@ -18,46 +18,33 @@ function(bench_proto target name)
   target_link_libraries(${target} PRIVATE gRPC::grpc++ protobuf::libprotobuf ${GYRE_ALLOCATOR})
 endfunction()
 
-add_executable(unary_load unary_load.cc)
+add_executable(unary_load programs/unary_load.cc)
 bench_proto(unary_load etcd)
 target_link_libraries(unary_load PRIVATE gyre_proto)
 
-add_library(slow_reads MODULE slow_reads.cc)
+add_library(slow_reads MODULE programs/slow_reads.cc)
 
-add_executable(ceiling ceiling.cc)
+add_executable(ceiling programs/ceiling.cc)
 bench_proto(ceiling ceiling)
 target_link_libraries(ceiling PRIVATE gyre_storage)
 
-add_executable(lanes lanes.cc)
+add_executable(lanes programs/lanes.cc)
 target_link_libraries(lanes PRIVATE gyre_lane ${GYRE_ALLOCATOR})
 
-add_executable(store_load store_load.cc)
-target_link_libraries(store_load PRIVATE gyre_storage ${GYRE_ALLOCATOR})
-
-# A node whose Merkle sums never change, for what they cost: HashRow(std::string_view, std::string_view) is replaced.
-set(hash_row _ZN4gyre7HashRowESt17basic_string_viewIcSt11char_traitsIcEES3_)
-add_executable(gyred_without_tree ${PROJECT_SOURCE_DIR}/server/main.cc without_tree.cc)
-target_link_libraries(gyred_without_tree PRIVATE gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
-target_link_options(gyred_without_tree PRIVATE -Wl,--wrap=${hash_row})
-set_source_files_properties(without_tree.cc PROPERTIES COMPILE_DEFINITIONS "HASH_ROW_SYMBOL=\"${hash_row}\"")
-
-# The other ways to place keys, which nothing but the comparison and its test may link.
-add_library(placements STATIC placements.cc)
-target_link_libraries(placements PUBLIC gyre_ring)
-add_executable(placement placement.cc)
-target_link_libraries(placement PRIVATE placements gyre_core)
+add_executable(placement programs/placement.cc)
+target_link_libraries(placement PRIVATE gyre_core)
 
 # What the parts of a request cost by themselves. Its library is installed by tests/bench/micro alone.
 find_package(benchmark QUIET)
 if(benchmark_FOUND)
-  add_executable(micro micro.cc)
+  add_executable(micro programs/micro.cc)
   target_link_libraries(micro PRIVATE gyre_core gyre_storage benchmark::benchmark ${GYRE_ALLOCATOR})
 endif()
 
-add_executable(bench_many_keys many_keys.cc)
+add_executable(bench_many_keys programs/many_keys.cc)
 target_link_libraries(bench_many_keys PRIVATE gyre_client)
 
 if(GYRE_BUILD_DYNAMODB)
-  add_executable(dynamodb_load EXCLUDE_FROM_ALL dynamodb_load.cc)
+  add_executable(dynamodb_load EXCLUDE_FROM_ALL programs/dynamodb_load.cc)
   target_link_libraries(dynamodb_load PRIVATE gyre_dynamodb_http)
 endif()

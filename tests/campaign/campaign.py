@@ -14,7 +14,7 @@ import tempfile
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path += [HERE, os.path.join(HERE, "..", "integration")]
+sys.path += [HERE, os.path.join(HERE, "..", "harness")]
 
 import network  # noqa: E402
 

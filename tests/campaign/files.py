@@ -17,7 +17,7 @@ import time
 
 import grpc
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "integration"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "harness"))
 
 from cluster import Cluster, admin_pb2, kv_pb2, wait_until  # noqa: E402
 from losing import ALL, said, wait_collected  # noqa: E402

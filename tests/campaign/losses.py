@@ -22,7 +22,7 @@ import time
 
 import grpc
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "harness"))
 
 from cluster import DIE_WITH_PARENT, PORTS, Cluster, admin_pb2, kv_pb2, kv_pb2_grpc, open_channel, wait_until  # noqa: E402
 from losing import (ACCEPTED, FAST_BYTES_PER_SECOND, Operator, copy_disk, delete_keys, keys_of, living, put_copy_back,  # noqa: E402

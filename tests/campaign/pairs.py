@@ -21,7 +21,7 @@ import time
 
 import grpc
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "integration"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "harness"))
 
 import network  # noqa: E402
 from cluster import DIE_WITH_PARENT, Cluster, Node, admin_pb2, free_ports, kv_pb2  # noqa: E402

@@ -72,6 +72,12 @@ std::set<std::string> AllTests() {
   return tests;
 }
 
+bool IsIntegrationTest(const std::string& script) {
+  return std::ranges::any_of(
+      fs::directory_iterator(kTests / "integration"),
+      [&](const fs::directory_entry& folder) { return fs::exists(folder.path() / script); });
+}
+
 TEST(CaseTable, HasEachCaseOnceAndItsTestsExist) {
   std::map<char, std::set<int>> cases;
   const std::map<int, Row> table = Table(cases);
@@ -84,7 +90,7 @@ TEST(CaseTable, HasEachCaseOnceAndItsTestsExist) {
     for (const std::string& test : row.tests)
       EXPECT_TRUE(all.contains(test)) << "case " << number << " names " << test << ", which is nowhere";
     for (const std::string& script : row.scripts)
-      EXPECT_TRUE(fs::exists(kTests / "integration" / script)) << "case " << number << " names " << script;
+      EXPECT_TRUE(IsIntegrationTest(script)) << "case " << number << " names " << script;
   }
 }
 

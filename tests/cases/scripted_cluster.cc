@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "ring/allocator.h"
+#include "ring/balance/allocator.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/replica_set.h"
 #include "storage/format/row_key.h"

@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "tests/sim/node.h"
+#include "tests/sim/world/node.h"
 
 namespace gyre::cases {
 

@@ -3,7 +3,7 @@
 
 #include "server/lane/answers.h"
 #include "storage/format/meta_codec.h"
-#include "storage/memory_engine.h"
+#include "tests/storage/memory_engine.h"
 
 namespace gyre {
 namespace {

@@ -1,7 +1,7 @@
 // Which failures are tried again, where, and what status remains: the policy as a table.
 #include <gtest/gtest.h>
 
-#include "client/retry.h"
+#include "client/calls/retry.h"
 
 namespace gyre {
 namespace {

@@ -2,7 +2,7 @@
 #include <array>
 #include <gtest/gtest.h>
 
-#include "client/routing.h"
+#include "client/transport/routing.h"
 
 namespace gyre {
 namespace {

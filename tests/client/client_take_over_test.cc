@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/lineage.h"
+#include "client/transport/lineage.h"
 #include "gyre/client.h"
 #include "tests/client/fake_kv.h"
 

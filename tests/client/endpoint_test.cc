@@ -1,5 +1,5 @@
 // What clients take for the address of a node.
-#include "client/endpoint.h"
+#include "client/base/endpoint.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // What goes to a node next, how much of it, and how long the node gets for it.
-#include "client/send_queue.h"
+#include "client/transport/send_queue.h"
 
 #include <gtest/gtest.h>
 
-#include "client/patience.h"
+#include "client/transport/patience.h"
 
 namespace gyre {
 namespace {

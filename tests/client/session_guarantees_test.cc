@@ -1,8 +1,8 @@
 // Read-your-writes and hedging: what a client asks its nodes beyond a plain get.
 #include <gtest/gtest.h>
 
-#include "client/hedge.h"
-#include "client/session_contexts.h"
+#include "client/calls/hedge.h"
+#include "client/calls/session_contexts.h"
 #include "gyre/client.h"
 #include "gyre/mocks/mock_connection.h"
 

@@ -1,5 +1,5 @@
 // Tasks are told whether their time came or the timer was stopped.
-#include "client/timer.h"
+#include "client/base/timer.h"
 
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tests/sim/random.h"
+#include "tests/sim/world/random.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 

@@ -24,31 +24,31 @@ add_custom_target(integration_stubs ALL DEPENDS ${made})
 # A node of before the newest format of links, for upgrade_test.py. What it has itself is not taken from the library.
 set_source_files_properties(${PROJECT_SOURCE_DIR}/server/rpc/peer/peer_format.cc TARGET_DIRECTORY gyre_rpc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-add_executable(gyred_older ${PROJECT_SOURCE_DIR}/server/main.cc older/peer_format.cc)
+add_executable(gyred_older ${PROJECT_SOURCE_DIR}/server/main.cc programs/older/peer_format.cc)
 target_link_libraries(gyred_older PRIVATE gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
 
 # The answers of a thousand nodes, for console_test.py and tests/bench/console.
-add_executable(large_cluster large/main.cc)
+add_executable(large_cluster programs/large/main.cc)
 target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
 gyre_build_fast(large_cluster)
 
 # Programs over the SDK, for sdk_test.py, unnoticed_restart_test.py and tests/campaign/locks.py.
-add_executable(sdk_contract sdk/contract.cc)
+add_executable(sdk_contract programs/sdk/contract.cc)
 target_link_libraries(sdk_contract PRIVATE gyre_client GTest::gmock GTest::gtest_main)
-add_executable(lock_holder sdk/lock_holder.cc)
+add_executable(lock_holder programs/sdk/lock_holder.cc)
 target_link_libraries(lock_holder PRIVATE gyre_client)
-add_executable(steady_load sdk/steady_load.cc)
+add_executable(steady_load programs/sdk/steady_load.cc)
 target_link_libraries(steady_load PRIVATE gyre_client)
 gyre_build_fast(sdk_contract lock_holder steady_load)
 
 # Makes a silent loss, for backup_loss_test.py.
-add_executable(erase_rows erase_rows.cc)
+add_executable(erase_rows programs/erase_rows.cc)
 target_link_libraries(erase_rows PRIVATE gyre_storage)
 
 # Makes listeners fail, for accept_test.py.
-add_library(failing_accept MODULE failing_accept.cc)
+add_library(failing_accept MODULE programs/failing_accept.cc)
 
-file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
+file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*_test.py)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   string(REGEX REPLACE "_test$" "" subject ${name})
@@ -58,9 +58,9 @@ foreach(test ${tests})
     set(lane patient)
     set(ports 26000:30000)
   endif()
-  add_test(NAME integration_${name} COMMAND ${python} -B ${test})
+  add_test(NAME integration_${name} COMMAND ${python} -B ${test} --verbose)
   set_tests_properties(integration_${name} PROPERTIES
-    ENVIRONMENT "GYRED=${PROJECT_BINARY_DIR}/gyred;GYRED_OLDER=$<TARGET_FILE:gyred_older>;GYRE=${PROJECT_BINARY_DIR}/gyre;TEST_STUBS=${stubs};TEST_PORTS=${ports}"
+    ENVIRONMENT "GYRED=${PROJECT_BINARY_DIR}/gyred;GYRED_OLDER=$<TARGET_FILE:gyred_older>;GYRE=${PROJECT_BINARY_DIR}/gyre;TEST_STUBS=${stubs};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness;TEST_PORTS=${ports}"
     RESOURCE_LOCK cluster_${lane}
     COST 1000  # they begin first, and the others run beside them
     SKIP_RETURN_CODE 77

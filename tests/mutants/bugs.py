@@ -33,7 +33,7 @@ def sources_of_tests(root):
     """By the names that ctest has for them."""
     return {SIMULATOR: root / "tests/sim/main.cc",
             **{path.stem: path for path in root.glob("tests/**/*_test.cc")},
-            **{"integration_" + path.stem: path for path in root.glob("tests/integration/*_test.py")}}
+            **{"integration_" + path.stem: path for path in root.glob("tests/integration/*/*_test.py")}}
 
 
 def check_test(test, root):

@@ -40,7 +40,7 @@ def build_of_a_copy():
     subprocess.run(["cmake", "-S", source, "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release",
                     "-DCMAKE_CXX_FLAGS_RELEASE=-O1", "-DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON",
                     "-DCMAKE_UNITY_BUILD=ON", "-DCMAKE_UNITY_BUILD_BATCH_SIZE=20",
-                    "-DGYRE_SHARED_FOLDERS=causal;format;ring;core"], check=True, stdout=subprocess.DEVNULL)
+                    "-DGYRE_SHARED_FOLDERS=causal;format;ring;balance;core"], check=True, stdout=subprocess.DEVNULL)
     return folder
 
 

@@ -1,5 +1,5 @@
 // The hashed allocator: how many tokens, which, and that weight becomes load.
-#include "ring/allocator.h"
+#include "ring/balance/allocator.h"
 
 #include <algorithm>
 #include <gtest/gtest.h>

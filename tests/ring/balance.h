@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "ring/allocator.h"
-#include "ring/balanced.h"
-#include "ring/best_share.h"
+#include "ring/balance/allocator.h"
+#include "ring/balance/balanced.h"
+#include "ring/balance/best_share.h"
 #include "ring/ownership.h"
 #include "ring/ring.h"
 #include "ring/ring_diff.h"

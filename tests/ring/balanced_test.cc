@@ -1,5 +1,5 @@
 // The balanced allocator: how even it is, what it moves, and that it depends on nothing else.
-#include "ring/balanced.h"
+#include "ring/balance/balanced.h"
 
 #include <algorithm>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // The best possible shares: in proportion to weight, within what members and zones can hold.
-#include "ring/best_share.h"
+#include "ring/balance/best_share.h"
 
 #include <gtest/gtest.h>
 #include <string>

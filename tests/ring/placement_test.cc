@@ -1,98 +1,82 @@
-// One fact a row of the placement study: what moves when a node comes or leaves, under each scheme.
+// Which keys change their owner when a node comes or leaves, under each way to choose tokens.
+#include <algorithm>
 #include <gtest/gtest.h>
-#include <memory>
-#include <string_view>
+#include <string>
+#include <utility>
 #include <vector>
 
-#include "tests/bench/placement_study.h"
-#include "tests/bench/placements.h"
+#include "ring/balance/allocator.h"
+#include "ring/balance/balanced.h"
 
 namespace gyre {
 namespace {
 
-constexpr size_t kKeys = 20000;
+enum class Tokens : uint8_t { kOne, kHashed, kBalanced };
 
-class Placements : public testing::Test {
- protected:
-  Moves Joins(std::string_view scheme, size_t nodes) const {
-    const auto before = SchemeNamed(scheme).place(PlacementNodes(nodes));
-    const NodeId newcomer = PlacementNodes(nodes + 1).back();
-    return MovesOf(*before, *before->With(newcomer), newcomer, keys_);
-  }
-  // The node at `which` in the list leaves.
-  Moves Leaves(std::string_view scheme, size_t nodes, size_t which) const {
-    const auto before = SchemeNamed(scheme).place(PlacementNodes(nodes));
-    const NodeId leaver = PlacementNodes(nodes)[which];
-    return MovesOf(*before, *before->Without(leaver), leaver, keys_);
-  }
-  double KeysOf(std::string_view scheme, size_t nodes, size_t which) const {
-    const auto placed = SchemeNamed(scheme).place(PlacementNodes(nodes));
-    const NodeId node = PlacementNodes(nodes)[which];
-    const auto on_node = std::ranges::count_if(keys_, [&](Token key) { return placed->NodeOf(key) == node; });
-    return static_cast<double>(on_node) / kKeys;
-  }
-  const std::vector<Token> keys_ = PlacementKeys(kKeys);
+// As parts of all keys.
+struct OwnerChanges {
+  double all = 0;
+  double between_stayers = 0;
+  double of_the_node = 0;  // that the node which came or left owned before
 };
 
-TEST_F(Placements, ModuloMovesFourFifthsFromFourToFive) {
-  // Only keys whose remainders modulo 4 and 5 are equal stay: 4 of 20.
-  EXPECT_NEAR(Joins(kModulo, 4).all, .8, .01);
-  EXPECT_NEAR(Joins(kModulo, 4).between_stayers, .6, .01);
-  EXPECT_NEAR(Leaves(kModulo, 5, 4).all, .8, .01);
+// Ids as nodes choose them: at random.
+Member MemberNumber(size_t i) { return {.id = NodeId{TokenOf("node-" + std::to_string(i)).value}}; }
+
+std::vector<Member> WithTokens(Tokens tokens, const std::vector<Member>& before, std::vector<Member> after) {
+  if (tokens == Tokens::kBalanced) return BalancedTokens(before, std::move(after), 1);
+  for (Member& member : after) member.tokens = HashedTokens(member.id, tokens == Tokens::kOne ? 1 : 128);
+  return after;
 }
 
-TEST_F(Placements, TheRingMovesKeysOntoTheNewcomerOnly) {
-  for (const std::string_view ring : {kOneToken, kHashedRing, kBalancedRing}) {
+// Of `nodes` members, the one of number `which` leaves. If there is no such member, it comes.
+OwnerChanges Change(Tokens tokens, size_t nodes, size_t which) {
+  constexpr size_t kKeys = 20000;
+  std::vector<Member> members;
+  members.reserve(nodes);
+  for (size_t i = 0; i < nodes; ++i) members.push_back(MemberNumber(i));
+  members = WithTokens(tokens, {}, members);
+  const NodeId node = MemberNumber(which).id;
+  std::vector<Member> next = members;
+  if (std::erase_if(next, [&](const Member& member) { return member.id == node; }) == 0)
+    next.push_back(MemberNumber(which));
+  const Ring before = *Ring::Build(members);
+  const Ring after = *Ring::Build(WithTokens(tokens, members, next));
+  OwnerChanges keys;
+  for (size_t i = 0; i < kKeys; ++i) {
+    const Token key = TokenOf("key-" + std::to_string(i));
+    const NodeId from = before.members()[before.Preferences(key).front()].id;
+    const NodeId to = after.members()[after.Preferences(key).front()].id;
+    if (from == node) ++keys.of_the_node;
+    if (from != to) ++keys.all;
+    if (from != to && from != node && to != node) ++keys.between_stayers;
+  }
+  return {keys.all / kKeys, keys.between_stayers / kKeys, keys.of_the_node / kKeys};
+}
+
+TEST(Placements, TheRingMovesKeysOntoTheNewcomerOnly) {
+  for (const Tokens tokens : {Tokens::kOne, Tokens::kHashed, Tokens::kBalanced}) {
     for (const size_t nodes : {1, 4, 7}) {
-      const Moves moves = Joins(ring, nodes);
-      EXPECT_EQ(moves.between_stayers, 0) << ring << nodes;
-      EXPECT_GT(moves.all, 0) << ring << nodes;
+      const OwnerChanges changes = Change(tokens, nodes, nodes);
+      EXPECT_EQ(changes.between_stayers, 0) << nodes;
+      EXPECT_GT(changes.all, 0) << nodes;
     }
   }
-  EXPECT_NEAR(Joins(kBalancedRing, 4).all, .2, .02);
+  EXPECT_NEAR(Change(Tokens::kBalanced, 4, 4).all, .2, .02);
   // The balanced one may move some more where the newcomer alone would leave a node 3 % above the best.
-  EXPECT_LE(Joins(kBalancedRing, 10).between_stayers, .1 / 11);
+  EXPECT_LE(Change(Tokens::kBalanced, 10, 10).between_stayers, .1 / 11);
 }
 
-TEST_F(Placements, TheRingMovesKeysOffTheLeaverOnly) {
-  for (const std::string_view ring : {kOneToken, kHashedRing}) {
-    for (const size_t which : {0, 3, 9}) {
-      const Moves moves = Leaves(ring, 10, which);
-      EXPECT_EQ(moves.between_stayers, 0) << ring;
-      EXPECT_EQ(moves.all, KeysOf(ring, 10, which)) << ring;
-    }
-  }
-  // The balanced one may move some more to stay even.
-  for (const size_t which : {0, 3, 9}) EXPECT_LE(Leaves(kBalancedRing, 10, which).between_stayers, .025);
-}
-
-TEST_F(Placements, RendezvousMovesWhatItMust) {
-  EXPECT_EQ(Joins(kRendezvous, 10).between_stayers, 0);
+TEST(Placements, TheRingMovesKeysOffTheLeaverOnly) {
   for (const size_t which : {0, 3, 9}) {
-    EXPECT_EQ(Leaves(kRendezvous, 10, which).between_stayers, 0);
-    EXPECT_EQ(Leaves(kRendezvous, 10, which).all, KeysOf(kRendezvous, 10, which));
+    for (const Tokens tokens : {Tokens::kOne, Tokens::kHashed}) {
+      const OwnerChanges changes = Change(tokens, 10, which);
+      EXPECT_EQ(changes.between_stayers, 0) << which;
+      EXPECT_EQ(changes.all, changes.of_the_node) << which;
+    }
+    // The balanced one may move some more to stay even.
+    EXPECT_LE(Change(Tokens::kBalanced, 10, which).between_stayers, .025);
   }
-}
-
-TEST_F(Placements, JumpHashLosesItsLastNodeOnly) {
-  EXPECT_EQ(Joins(kJump, 10).between_stayers, 0);
-  EXPECT_EQ(Leaves(kJump, 10, 9).between_stayers, 0);
-  EXPECT_EQ(Leaves(kJump, 10, 9).all, KeysOf(kJump, 10, 9));
-  EXPECT_GT(Leaves(kJump, 10, 0).between_stayers, .1);  // those behind it are renumbered
-}
-
-TEST_F(Placements, MaglevMovesALittleMoreThanItMust) {
-  const Moves moves = Joins(kMaglev, 10);
-  EXPECT_GT(moves.between_stayers, 0);
-  EXPECT_LT(moves.between_stayers, .05);
-  EXPECT_GT(Leaves(kMaglev, 10, 3).between_stayers, 0);
-}
-
-TEST_F(Placements, FixedSlotsMoveWhatTheyMust) {
-  EXPECT_EQ(Joins(kSlots, 10).between_stayers, 0);
-  EXPECT_NEAR(Joins(kSlots, 10).all, 1 / 11., .01);
-  EXPECT_EQ(Leaves(kSlots, 10, 3).between_stayers, 0);
-  EXPECT_EQ(Leaves(kSlots, 10, 3).all, KeysOf(kSlots, 10, 3));
 }
 
 }  // namespace

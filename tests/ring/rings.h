@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/allocator.h"
+#include "ring/balance/allocator.h"
 #include "ring/ring.h"
 
 namespace gyre {

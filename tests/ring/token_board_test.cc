@@ -1,10 +1,10 @@
 // What is told of a token that is not placed or erased yet is what happens then.
-#include "ring/token_board.h"
+#include "ring/balance/token_board.h"
 
 #include <gtest/gtest.h>
 #include <vector>
 
-#include "ring/balanced.h"
+#include "ring/balance/balanced.h"
 #include "tests/ring/balance.h"
 
 namespace gyre {

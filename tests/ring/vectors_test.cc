@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ring/allocator.h"
+#include "ring/balance/allocator.h"
 #include "ring/partition.h"
 #include "ring/ring.h"
 

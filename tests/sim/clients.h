@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tests/sim/cluster.h"
-#include "tests/sim/history.h"
+#include "tests/sim/judges/history.h"
 #include "tests/sim/survivors.h"
 
 namespace gyre::sim {

@@ -10,11 +10,11 @@
 
 #include "server/core/layout/plan.h"
 #include "server/core/layout/replica_set.h"
-#include "tests/sim/control.h"
-#include "tests/sim/expiry_bound.h"
-#include "tests/sim/invariants.h"
-#include "tests/sim/ledger.h"
-#include "tests/sim/node.h"
+#include "tests/sim/judges/expiry_bound.h"
+#include "tests/sim/judges/invariants.h"
+#include "tests/sim/judges/ledger.h"
+#include "tests/sim/world/control.h"
+#include "tests/sim/world/node.h"
 
 namespace gyre::sim {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tests/sim/simulation.h"
-#include "tests/sim/weather.h"
+#include "tests/sim/world/weather.h"
 
 namespace gyre::sim {
 namespace {

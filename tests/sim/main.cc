@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tests/sim/campaign.h"
-#include "tests/sim/weather.h"
+#include "tests/sim/world/weather.h"
 
 namespace {
 

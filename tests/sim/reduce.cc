@@ -3,7 +3,7 @@
 #include <cstdio>
 
 #include "tests/sim/simulation.h"
-#include "tests/sim/weather.h"
+#include "tests/sim/world/weather.h"
 
 namespace gyre::sim {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "tests/sim/cluster.h"
-#include "tests/sim/linearizable.h"
-#include "tests/sim/world.h"
+#include "tests/sim/judges/linearizable.h"
+#include "tests/sim/world/world.h"
 
 namespace gyre::sim {
 

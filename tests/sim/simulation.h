@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/world.h"
+#include "tests/sim/world/world.h"
 
 namespace gyre::sim {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "tests/sim/cluster.h"
-#include "tests/sim/history.h"
+#include "tests/sim/judges/history.h"
 
 namespace gyre::sim {
 

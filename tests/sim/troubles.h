@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "tests/sim/random.h"
+#include "tests/sim/world/random.h"
 
 namespace gyre::sim {
 

@@ -1,5 +1,5 @@
 // The faults of the memory engine are exactly what they say.
-#include "storage/memory_engine.h"
+#include "tests/storage/memory_engine.h"
 
 #include <gtest/gtest.h>
 

@@ -7,8 +7,8 @@
 #include <thread>
 
 #include "storage/format/row_key.h"
-#include "storage/memory_engine.h"
 #include "storage/store.h"
+#include "tests/storage/memory_engine.h"
 
 namespace gyre {
 namespace {

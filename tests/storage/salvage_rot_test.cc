@@ -13,7 +13,7 @@
 
 #include "storage/rescue/salvage.h"
 #include "storage/rocks/rocks_open.h"
-#include "storage/rocks/rocks_sharing.h"
+#include "storage/rocks/salvage/rocks_sharing.h"
 #include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 

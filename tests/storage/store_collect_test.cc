@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 #include <set>
 
-#include "storage/memory_engine.h"
 #include "storage/store.h"
+#include "tests/storage/memory_engine.h"
 #include "tests/storage/worlds.h"
 
 namespace gyre {

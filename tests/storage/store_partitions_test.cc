@@ -5,9 +5,9 @@
 
 #include "storage/format/backup_chunk.h"
 #include "storage/format/row_key.h"
-#include "storage/memory_engine.h"
 #include "storage/rescue/damage.h"
 #include "storage/store.h"
+#include "tests/storage/memory_engine.h"
 
 namespace gyre {
 namespace {

@@ -9,9 +9,9 @@
 #include <string>
 
 #include "storage/format/row_key.h"
-#include "storage/memory_engine.h"
 #include "storage/merkle.h"
 #include "storage/store.h"
+#include "tests/storage/memory_engine.h"
 
 namespace gyre {
 

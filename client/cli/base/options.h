@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "client/base/endpoint.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/text.h"
-#include "client/endpoint.h"
 
 namespace gyre::cli {
 

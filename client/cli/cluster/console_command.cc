@@ -11,10 +11,10 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "client/base/credentials.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
-#include "client/console/console.h"
-#include "client/credentials.h"
+#include "server/console/console.h"
 
 namespace gyre::cli {
 namespace {

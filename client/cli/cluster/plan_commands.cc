@@ -8,6 +8,7 @@
 #include <sstream>
 #include <utility>
 
+#include "client/base/endpoint.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
@@ -19,7 +20,6 @@
 #include "client/cli/cluster/advice.h"
 #include "client/cli/cluster/leavers.h"
 #include "client/cli/cluster/plan_file.h"
-#include "client/endpoint.h"
 
 namespace gyre::cli {
 namespace {

@@ -236,7 +236,7 @@ struct HolderHints {
   std::vector<HintsHeld> hints = {};
 };
 
-class NodeBackup;  // client/admin_backup.h, which is not installed
+class NodeBackup;  // client/admin/admin_backup.h, which is not installed
 
 /// Asks one node of the cluster after the other, until one answers.
 ///

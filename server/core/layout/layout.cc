@@ -8,7 +8,7 @@
 #include <limits>
 #include <utility>
 
-#include "ring/balanced.h"
+#include "ring/balance/balanced.h"
 #include "server/core/layout/layout_codec.h"
 #include "storage/format/bytes.h"
 

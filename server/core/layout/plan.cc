@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "ring/allocator.h"
-#include "ring/balanced.h"
+#include "ring/balance/allocator.h"
+#include "ring/balance/balanced.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/layout_codec.h"
 #include "server/core/layout/layout_line.h"

@@ -1,4 +1,4 @@
-// The door through which rows are erased. docs/design/repair.md has the proof that each cause needs.
+// The door through which rows are erased. docs/design/deletes.md has the proof that each cause needs.
 #include <cassert>
 #include <utility>
 

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "proto/admin.grpc.pb.h"
-#include "server/front/unary_calls.h"
+#include "server/entry/unary_calls.h"
 #include "server/rpc/admin/planner.h"
 #include "server/rpc/base/backend.h"
 

@@ -6,10 +6,10 @@
 
 #include "proto/admin.pb.h"
 #include "server/core/message/message.h"
-#include "server/front/admission.h"
-#include "server/front/calls.h"
-#include "server/front/front.h"
-#include "server/front/rpc_counters.h"
+#include "server/entry/admission.h"
+#include "server/entry/calls.h"
+#include "server/entry/entry.h"
+#include "server/entry/rpc_counters.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
@@ -34,7 +34,7 @@ struct Backend {
   NodeId self;
   Clock& clock;
   Lanes& lanes;
-  Front& front;
+  Entry& entry;
   Calls& calls;
   Admission& admission;  // between clients and the lane
   ClusterState& state;

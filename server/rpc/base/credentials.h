@@ -9,7 +9,7 @@
 #include <grpcpp/grpcpp.h>
 #include <memory>
 
-#include "server/front/rpc_counters.h"
+#include "server/entry/rpc_counters.h"
 #include "server/security/certificate_watch.h"
 
 namespace gyre {

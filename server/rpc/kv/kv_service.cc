@@ -9,7 +9,7 @@
 
 #include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/coordinator/reason.h"
-#include "server/front/unary_calls.h"
+#include "server/entry/unary_calls.h"
 #include "server/rpc/base/convert_kv.h"
 #include "server/rpc/base/parse.h"
 #include "server/rpc/base/status.h"
@@ -95,9 +95,9 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
     if (!place) done(0, {.status = ShutsDown()});
     return place;
   };
-  std::vector<Front::Request> one;
+  std::vector<Entry::Request> one;
   one.push_back({ToCall(std::move(parsed)), MillisLeft(context->deadline())});
-  backend_.front.Submit({unary_number_, backend_.access.RightsOf(*context).get(), share_}, std::move(one),
+  backend_.entry.Submit({unary_number_, backend_.access.RightsOf(*context).get(), share_}, std::move(one),
                         expect);
   return reactor;
 }
@@ -135,14 +135,14 @@ grpc::ServerUnaryReactor* KvService::Range(grpc::CallbackServerContext* context,
 grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context, const grpc::ByteBuffer*,
                                               grpc::ByteBuffer* reply) {
   // An SDK asks this before it opens a session. After a refusal it knows that its calls were not sent.
-  const Front::Stage stage = backend_.front.stage();
-  if (stage >= Front::Stage::kRefusing) return Finished(context, ShutsDown());
+  const Entry::Stage stage = backend_.entry.stage();
+  if (stage >= Entry::Stage::kRefusing) return Finished(context, ShutsDown());
   v1::TopologyReply wire;
   v1::Topology& topology = *wire.mutable_topology();
   FillTopology(backend_.outlook(), topology);
   FillServingRing(backend_.state.layouts(), topology);
   MarkStopping(backend_.lane_stats.Read().stopping_peers, topology);
-  if (stage == Front::Stage::kStopping) MarkStopping({backend_.self}, topology);
+  if (stage == Entry::Stage::kStopping) MarkStopping({backend_.self}, topology);
   if (const auto rights = backend_.access.RightsOf(*context)) KeepWhatIsPermitted(*rights, topology);
   topology.set_clock_drift_ms(backend_.clock_drift_ms);
   topology.set_now_ms(backend_.clock.Read().wall_ms);

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "proto/kv.grpc.pb.h"
-#include "server/front/unary_calls.h"
+#include "server/entry/unary_calls.h"
 #include "server/rpc/base/backend.h"
 
 namespace gyre {

@@ -54,7 +54,7 @@ void Session::SubmitBatch() {
   const auto count = static_cast<size_t>(batch_->requests_size());
   backend_.counters.session_calls.fetch_add(count, std::memory_order_relaxed);
   std::vector<uint64_t> ids;
-  std::vector<Front::Request> requests;
+  std::vector<Entry::Request> requests;
   ids.reserve(count);
   requests.reserve(count);
   for (v1::SessionRequest& request : *batch_->mutable_requests()) {
@@ -65,7 +65,7 @@ void Session::SubmitBatch() {
   batch_.Clear();
   const std::shared_ptr<const Rights> rights =
       backend_.access.RightsOf(*context_);  // a reload may change them
-  backend_.front.Submit({number_, rights.get(), share_}, std::move(requests),
+  backend_.entry.Submit({number_, rights.get(), share_}, std::move(requests),
                         [&](std::span<const size_t> costs) {
                           const absl::MutexLock lock(&mutex_);
                           const uint32_t first = next_place_;
@@ -123,7 +123,7 @@ size_t Session::AddReply(uint64_t id, CallResult result) {
   v1::SessionReply& reply = *outgoing_.back().message->add_replies();
   reply.set_id(id);
   // This makes an SDK before 0.4 fetch the topology, which sends it elsewhere.
-  if (backend_.front.stage() != Front::Stage::kServing) ++result.layout_epoch;
+  if (backend_.entry.stage() != Entry::Stage::kServing) ++result.layout_epoch;
   const bool failed = !result.status.ok();
   FromResult(std::move(result), reply);
   size_t bytes = reply.ByteSizeLong();
@@ -197,9 +197,9 @@ void Session::GiveUpStalled() {
 void Session::StageChanged() {
   const absl::MutexLock lock(&mutex_);
   if (half_closed_) return;
-  const Front::Stage stage = backend_.front.stage();
-  if (stage == Front::Stage::kStopping) Notify(v1::SessionReplies::STOPPING);
-  if (stage != Front::Stage::kClosed) return;
+  const Entry::Stage stage = backend_.entry.stage();
+  if (stage == Entry::Stage::kStopping) Notify(v1::SessionReplies::STOPPING);
+  if (stage != Entry::Stage::kClosed) return;
   half_closed_ = owes_closed_ = true;
   FinishIfOver();
 }

@@ -15,7 +15,7 @@ namespace gyre {
 constexpr uint32_t kPeerFormatOldest = 1;
 constexpr uint32_t kPeerFormatWithStored = 2;
 
-// Not a constant in this header, so that a test links a node of before (tests/integration/older).
+// Not a constant in this header, so that a test links a node of before (tests/integration/programs/older).
 uint32_t PeerFormatNewest();
 
 }  // namespace gyre

@@ -17,7 +17,7 @@
 
 #include "proto/peer.grpc.pb.h"
 #include "server/core/message/message.h"
-#include "server/front/rpc_counters.h"
+#include "server/entry/rpc_counters.h"
 #include "server/rpc/base/access.h"
 #include "server/rpc/base/credentials.h"
 #include "server/rpc/peer/frame_writer.h"

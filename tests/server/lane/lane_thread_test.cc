@@ -11,7 +11,7 @@
 #include "server/core/layout/replica_set.h"
 #include "server/lane/commit_thread.h"
 #include "storage/format/row_key.h"
-#include "storage/memory_engine.h"
+#include "tests/storage/memory_engine.h"
 
 namespace gyre {
 namespace {

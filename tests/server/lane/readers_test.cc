@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "storage/format/row_key.h"
-#include "storage/memory_engine.h"
 #include "storage/rescue/watched_engine.h"
+#include "tests/storage/memory_engine.h"
 
 namespace gyre {
 namespace {

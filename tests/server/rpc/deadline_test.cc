@@ -1,7 +1,7 @@
 // How long a node works on a unary call, given the call's deadline.
 #include <gtest/gtest.h>
 
-#include "server/front/front.h"
+#include "server/entry/entry.h"
 #include "server/rpc/base/status.h"
 
 namespace gyre {

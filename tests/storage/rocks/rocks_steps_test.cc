@@ -1,5 +1,5 @@
 // The steps of a compaction by hand are small, and their size is known before.
-#include "storage/rocks/rocks_steps.h"
+#include "storage/rocks/compaction/rocks_steps.h"
 
 #include <gtest/gtest.h>
 #include <string>

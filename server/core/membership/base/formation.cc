@@ -5,7 +5,7 @@
 #include <cassert>
 #include <utility>
 
-#include "ring/allocator.h"
+#include "ring/balance/allocator.h"
 #include "server/core/membership/base/address_book.h"
 
 namespace gyre {

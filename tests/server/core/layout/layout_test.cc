@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/balanced.h"
+#include "ring/balance/balanced.h"
 #include "server/core/layout/layout_codec.h"
 #include "server/core/layout/layouts.h"
 #include "tests/server/core/layout/layouts.h"

@@ -1,0 +1,88 @@
+// Mutual TLS by files that may be replaced.
+#include "client/base/credentials.h"
+
+#include <array>
+#include <grpcpp/security/tls_credentials_options.h>
+#include <map>
+#include <mutex>
+#include <string_view>
+#include <vector>
+
+#include "client/base/forks.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace {
+
+// What this process uses of each set of files. Of the process and not of a client, as operators' calls each
+// make a connection of their own. Never destroyed, for threads may ask while the process ends.
+absl::StatusOr<std::shared_ptr<const KeptCertificate::Current>> InUse(const CertificateFiles& files) {
+  constexpr size_t kSetsMax = 64;
+  static std::mutex& mutex = *new std::mutex;
+  static auto& sets = *new std::map<std::array<std::string, 3>, KeptCertificate>;
+  const std::lock_guard lock(mutex);
+  const std::array paths = {files.ca, files.certificate, files.key};
+  if (sets.size() == kSetsMax && !sets.contains(paths)) sets.erase(sets.begin());
+  const auto check = [files](const CertificatePem& pem) {
+    return CheckCertificate(files, pem, CertificateUse::kClient);
+  };
+  KeptCertificate& kept = sets.try_emplace(paths, files, check).first->second;
+  kept.Look();
+  if (kept.current() == nullptr) return kept.refusal();
+  return kept.current();
+}
+
+bool Says(const std::string& message, std::string_view words) {
+  return message.find(words) != std::string::npos;
+}
+
+}  // namespace
+
+absl::StatusOr<Credentials> MakeCredentials(const std::optional<TlsFiles>& tls) {
+  if (absl::Status may = GrpcMayBeUsed(); !may.ok()) return may;
+  if (!tls) return Credentials{};
+  const auto current = InUse({.ca = tls->ca, .certificate = tls->certificate, .key = tls->key});
+  if (!current.ok()) return current.status();
+  const CertificatePem& pem = (*current)->pem;
+  grpc::experimental::TlsChannelCredentialsOptions options;
+  options.set_certificate_provider(std::make_shared<grpc::experimental::StaticDataCertificateProvider>(
+      pem.ca, std::vector<grpc::experimental::IdentityKeyCertPair>{{pem.key, pem.certificate}}));
+  options.watch_root_certs();
+  options.watch_identity_key_cert_pairs();
+  return Credentials{
+      .channel = grpc::experimental::TlsCredentials(options), .tls = tls, .certificate = *current};
+}
+
+absl::Status NotReached(const std::string& address, const Credentials& credentials,
+                        const grpc::Status& status) {
+  const std::string& why = status.error_message();
+  switch (status.error_code()) {
+    case grpc::StatusCode::DEADLINE_EXCEEDED:
+      return absl::DeadlineExceededError("node " + address + " did not answer in time");
+    case grpc::StatusCode::UNAUTHENTICATED:
+      return absl::UnauthenticatedError("node " + address + " refused this client: " + why);
+    case grpc::StatusCode::PERMISSION_DENIED:
+      return absl::PermissionDeniedError("node " + address + " refused this client: " + why);
+    default:
+      break;
+  }
+  // gRPC says in words only what failed. With TLS 1.3 the node judges after this side is done with the
+  // handshake, and closes the connection before its first byte.
+  if (Says(why, "handshake failed")) {
+    return absl::UnauthenticatedError("node " + address +
+                                      " is not trusted, or its certificate names another host: " + why);
+  }
+  const bool closed_at_once = Says(why, "failed to connect") && Says(why, "Socket closed");
+  if (closed_at_once && credentials.tls) {
+    return absl::UnauthenticatedError("node " + address +
+                                      " closed the connection after the handshake: it does not trust this "
+                                      "client's certificate (" +
+                                      why + ")");
+  }
+  return absl::UnavailableError(
+      "node " + address + " cannot be reached: " + why +
+      (closed_at_once ? "; if it serves with TLS, the client needs certificates, too" : ""));
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre

@@ -1,0 +1,195 @@
+// The retry loop: attempts, waits and the end of a call.
+#include "client/calls/call.h"
+
+#include <algorithm>
+#include <cassert>
+#include <cstring>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "client/base/callbacks.h"
+#include "client/transport/found.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace {
+
+using std::chrono::milliseconds;
+
+std::string NewWriteId(Connection& connection) {
+  const uint64_t words[2] = {connection.Random(), connection.Random()};
+  std::string id(sizeof(words), '\0');
+  std::memcpy(id.data(), words, sizeof(words));
+  return id;
+}
+
+absl::Status WrongFirstSentAt(uint64_t now_ms) {
+  return absl::UnknownError(
+      "outcome unknown: the key refuses the first_sent_at_ms of this put, so it cannot tell what became of "
+      "other attempts. The cluster's time is " +
+      std::to_string(now_ms) + " ms; check this machine's clock");
+}
+
+std::string_view NameOfKind(const Request& request) {
+  struct Names {
+    std::string_view operator()(const PutRequest& put) const { return put.delta ? "add" : "put"; }
+    std::string_view operator()(const GetRequest&) const { return "get"; }
+    std::string_view operator()(const DeleteRequest&) const { return "delete"; }
+    std::string_view operator()(const ScanRequest& scan) const { return scan.range ? "range" : "scan"; }
+  };
+  return std::visit(Names(), request);
+}
+
+void IfWrite(auto& request, auto visit) {
+  if (auto* put = std::get_if<PutRequest>(&request)) visit(*put);
+  if (auto* del = std::get_if<DeleteRequest>(&request)) visit(*del);
+}
+
+}  // namespace
+
+Call::Call(std::shared_ptr<Connection> connection, Request request, Settings settings)
+    : connection_(std::move(connection)),
+      request_(std::move(request)),
+      settings_(std::move(settings)),
+      ticket_(settings_.watch),
+      plan_(settings_.kind) {
+  assert(settings_.timeout.count() > 0);
+  IfWrite(request_, [&](auto& write) {
+    if (write.write_id.empty()) write.write_id = NewWriteId(*connection_);
+    stamp_is_given_ = write.stamp_ms != 0;
+    resumed_without_stamp_ = write.retry && !stamp_is_given_;
+  });
+  deadline_ = connection_->Now() + settings_.timeout;
+  if (settings_.not_first) tried_.push_back(*settings_.not_first);
+}
+
+void Call::Start() { AttemptElsewhere(); }
+
+// Asked after an attempt, for the first one brings the topology.
+bool Call::IsExactWrite() const {
+  bool exact = false;
+  IfWrite(request_, [&](const auto& write) {
+    exact = write.if_version || write.not_after_ms != 0 || connection_->IsLinearizable(write.keyspace);
+  });
+  const auto* const put = std::get_if<PutRequest>(&request_);
+  return exact || (put != nullptr && (put->if_absent || put->delta));
+}
+
+void Call::Done(AttemptResult result) {
+  slow_request_ = std::move(result.slow_request);
+  Tell(&Observer::OnAttempt, result.status, attempt_begun_);
+  if (result.fate == Fate::kAnswered && result.status.ok()) return Conclude(std::move(result.reply));
+  if (result.refusal && !absl::IsUnavailable(result.status)) {  // the last word on all attempts
+    if (absl::IsAborted(result.status) && resumed_without_stamp_) {
+      return End(
+          absl::UnknownError("outcome unknown: the condition does not hold now, but an earlier attempt of "
+                             "this put may be the cause. "
+                             "Read the key; with first_sent_at_ms the key could tell"));
+    }
+    if (absl::IsAborted(result.status))
+      result.status.SetPayload(kVersionPayload, absl::Cord(std::to_string(result.refusal->version)));
+    if (const auto* const found = std::get_if<GetResult>(&result.reply))
+      AttachValueFound(*found, result.status);
+    return End(std::move(result.status));
+  }
+  if (result.refusal && stamp_is_given_) return End(WrongFirstSentAt(result.refusal->stamp_ms));
+  if (result.refusal) connection_->CorrectStamp(result.refusal->stamp_ms);
+  if (result.refusal || IsExactWrite()) plan_.Exact();
+  const NextStep next = plan_.After(result.fate, result.status);
+  if (next == NextStep::kFinish) return End(plan_.Final());
+  if (next == NextStep::kSameNode) return Later(next);
+  tried_.push_back(peer_);
+  // A node that could not be reached costs no wait.
+  if (result.fate == Fate::kNotSent) return AttemptElsewhere();
+  Later(next);
+}
+
+void Call::Attempt(PeerId peer) {
+  const TimePoint now = connection_->Now();
+  if (now >= deadline_) return End(plan_.AtDeadline());
+  IfWrite(request_, [&](auto& write) {
+    // Also to the same node: its process may be another by now, and it may forward to any coordinator.
+    if (plan_.may_have_effect()) write.retry = true;
+    if (!write.retry) first_attempt_ = now;
+    if (!plan_.may_have_effect() && !stamp_is_given_) write.stamp_ms = connection_->Stamp();
+  });
+  // The lower of two clocks, so that one which is ahead cannot make the retry replace a later write.
+  if (auto* const put = std::get_if<PutRequest>(&request_); put != nullptr && put->retry && first_attempt_)
+    put->begun_ms = std::min(put->stamp_ms, connection_->NodeTimeAt(*first_attempt_));
+  peer_ = peer;
+  ++attempts_;
+  attempt_begun_ = now;
+  if (asked_.size() == kAskedMax) asked_.erase(asked_.begin());
+  asked_.push_back(peer);
+  // Rounded up, so that the node is never told 0, which means something else.
+  const milliseconds left = std::chrono::ceil<milliseconds>(deadline_ - now);
+  const milliseconds attempt = RetryPlan::AttemptTimeout(settings_.kind, settings_.timeout);
+  connection_->Send(peer, shared_from_this(),
+                    {.deadline = std::min(deadline_, now + attempt), .time_allowed = left});
+}
+
+void Call::AttemptElsewhere() {
+  std::optional<PeerId> peer;
+  if (tried_.size() < kRoundMax) peer = connection_->Pick(request_, tried_);
+  if (peer) return Attempt(*peer);
+  if (tried_.empty())
+    return End(absl::UnavailableError("there is no node to ask: give at least one endpoint"));
+  tried_.clear();
+  if (plan_.AfterRound() == NextStep::kFinish) return End(plan_.Final());
+  Later(NextStep::kOtherNode);
+}
+
+void Call::Later(NextStep next) {
+  const TimePoint time = std::min(deadline_, connection_->Now() + plan_.Delay(connection_->Random()));
+  connection_->RunAt(time, [self = shared_from_this(), next](Wake wake) {
+    if (wake == Wake::kStopped) {
+      self->plan_.After(Fate::kNotSent, absl::CancelledError("the client was destroyed"));
+      return self->End(self->plan_.Final());
+    }
+    if (self->connection_->Now() >= self->deadline_) return self->End(self->plan_.AtDeadline());
+    if (next == NextStep::kSameNode) return self->Attempt(self->peer_);
+    self->AttemptElsewhere();
+  });
+}
+
+void Call::End(absl::Status status) {
+  assert(!status.ok());
+  std::string asked;
+  for (const PeerId peer : asked_) {
+    if (!asked.empty()) asked += ',';
+    asked += connection_->AddressOf(peer);
+  }
+  if (!asked.empty()) status.SetPayload(kAskedPayload, absl::Cord(asked));
+  Conclude(std::move(status));
+}
+
+void Call::Conclude(absl::StatusOr<Reply> reply) {
+  ticket_.End([&] {
+    if (!settings_.races) TellEnd(reply.status(), deadline_ - settings_.timeout);
+    Finish(std::move(reply));
+  });
+}
+
+void Call::TellEnd(const absl::Status& status, TimePoint begun) const {
+  Tell(&Observer::OnCall, status, begun);
+}
+
+void Call::Tell(void (Observer::*method)(const CallEvent&), const absl::Status& status,
+                TimePoint begun) const {
+  Observer* const observer = settings_.watch->observer();
+  if (observer == nullptr) return;
+  const std::string node = attempts_ == 0 ? std::string() : connection_->AddressOf(peer());
+  const CallEvent event = {
+      .kind = NameOfKind(request_),
+      .keyspace = std::visit([](const auto& each) -> std::string_view { return each.keyspace; }, request_),
+      .node = node,
+      .time = connection_->Now() - begun,
+      .status = status,
+      .attempts = attempts_,
+      .slow_request = slow_request_};
+  Answer(std::bind_front(method, observer), event);
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre

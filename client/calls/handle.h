@@ -1,0 +1,41 @@
+// What the copies of a Client share. Internal to the SDK.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "client/base/forks.h"
+#include "client/calls/hedge.h"
+#include "client/calls/session_contexts.h"
+#include "client/calls/watch.h"
+#include "gyre/client.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+
+struct Client::Handle {
+  Handle(std::shared_ptr<Connection> owned, const Options& options)
+      : connection(std::move(owned)),
+        hedging{options.hedge_after, std::make_shared<HedgeBudget>(options.hedge_budget)},
+        contexts(options.read_your_writes ? std::make_shared<SessionContexts>() : nullptr),
+        watch(std::make_shared<Watch>(options.observer)) {}
+  Handle(const Handle&) = delete;
+  Handle& operator=(const Handle&) = delete;
+
+  // What the last client does. In a forked child all of it stays where it is: threads that are not there
+  // would be waited for, and what they were changing at that moment may be half changed.
+  static void Release(Handle* handle) {
+    if (!InItsProcess(handle->forks).ok()) return;
+    handle->connection->Shutdown();
+    delete handle;
+  }
+
+  const uint64_t forks = Forks();
+  const std::shared_ptr<Connection> connection;
+  const Hedging hedging;
+  const std::shared_ptr<SessionContexts> contexts;  // null: none are remembered
+  const std::shared_ptr<Watch> watch;
+};
+
+}  // namespace sdk_v1
+}  // namespace gyre

@@ -1,0 +1,70 @@
+// Reads the members and keyspaces of a topology.
+#include "client/transport/cluster_map.h"
+
+#include <map>
+#include <utility>
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace {
+
+Member MemberOfNode(NodeId id, const v1::Node& wire) {
+  Member member = {.id = id, .zone = wire.zone(), .weight = wire.weight(), .tokens = {}};
+  for (const uint64_t token : wire.tokens()) member.tokens.push_back(Token{token});
+  return member;
+}
+
+std::optional<Routing::Input> ServingOf(const v1::Topology& topology, const Routing::Input& newest) {
+  std::map<std::string, const v1::Node*> ring;  // by id
+  for (const v1::Node& wire : topology.serving_ring()) ring[wire.id()] = &wire;
+  std::set<std::string> refilling;
+  for (const v1::Node& wire : topology.nodes()) {
+    if (wire.member() && wire.state() == v1::Node::UP && wire.facts().filling()) refilling.insert(wire.id());
+  }
+  if (ring.empty() && refilling.empty()) return std::nullopt;
+
+  Routing::Input serving = newest;
+  for (Routing::Node& node : serving.nodes) {
+    const std::string id = ToString(node.member.id);
+    if (refilling.contains(id)) node.state = Routing::State::kRefilling;
+    if (const auto placed = ring.find(id); placed != ring.end()) {
+      node.member = MemberOfNode(node.member.id, *placed->second);
+    } else if (!ring.empty()) {
+      node.member.tokens.clear();  // it is joining
+    }
+  }
+  return serving;
+}
+
+}  // namespace
+
+ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const std::string&)> peer_of) {
+  ClusterMap map;
+  map.routing.epoch = topology.layout_epoch();
+  for (const v1::Keyspace& keyspace : topology.keyspaces()) {
+    map.routing.replicas[keyspace.name()] = keyspace.n();
+    if (const PartitionRule rule = {keyspace.partition_until(), keyspace.partition_bytes()})
+      map.routing.partitions[keyspace.name()] = rule;
+    if (keyspace.r().name() == v1::Replicas::ONE || keyspace.r().count() == 1)
+      map.read_by_one.insert(keyspace.name());
+    if (keyspace.conflict() == "linearizable") map.linearizable.insert(keyspace.name());
+  }
+  for (const v1::Node& wire : topology.nodes()) {
+    NodeId id;
+    if (!wire.member() || !ParseNodeId(wire.id(), id)) continue;
+    Routing::Node node{.member = MemberOfNode(id, wire), .peer = kNoPeer, .state = Routing::State::kUp};
+    if (wire.state() == v1::Node::SUSPECT) node.state = Routing::State::kSuspect;
+    if (wire.state() == v1::Node::DOWN) node.state = Routing::State::kDown;
+    const bool up = node.state == Routing::State::kUp;
+    if (!wire.given_up() && !wire.address().empty()) node.peer = peer_of(wire.address());
+    if (node.peer != kNoPeer) map.members.push_back(node.peer);
+    if (node.peer != kNoPeer && !up) map.absent.push_back(node.peer);
+    map.all_up = map.all_up && (up || wire.given_up());
+    map.routing.nodes.push_back(std::move(node));
+  }
+  map.serving = ServingOf(topology, map.routing);
+  return map;
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre

@@ -1,0 +1,387 @@
+// A node's probe, session, queue and deadlines.
+#include "client/transport/peer.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "client/transport/wire.h"
+#include "proto/channel.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace {
+
+using std::chrono::milliseconds;
+using Clock = std::chrono::steady_clock;
+
+constexpr int kReconnectFirstMs = 50;
+constexpr int kReconnectMaxMs = 1000;
+// How many connect timeouts one attempt of gRPC to connect may take: more than one, so that a probe of a
+// silent node ends by its own deadline, which tells it from one that was refused. After that gRPC
+// reports a failure at once, so a call that begins later hears UNAVAILABLE: true as well, as nothing was
+// sent.
+constexpr int kTimeoutsPerConnect = 4;
+// What a stream may have sent before it was read. Fixed, for gRPC's way of finding one by itself sends a ping
+// and a window update for nearly every message.
+constexpr int kLookaheadBytes = 1 << 20;
+constexpr milliseconds kProbePauseFirst{25};
+constexpr milliseconds kProbePauseMax{1000};
+
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseconds connect_timeout,
+                                           const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
+  return ChannelTo(address, credentials,
+                   {.receive_bytes_max = kMessageBytesMax,
+                    .send_bytes_max = kMessageBytesMax,
+                    .window_bytes = kLookaheadBytes,
+                    .connect_ms = static_cast<int>(kTimeoutsPerConnect * connect_timeout.count()),
+                    .reconnect_first_ms = kReconnectFirstMs,
+                    .reconnect_max_ms = kReconnectMaxMs});
+}
+
+absl::Status Disowned(const std::string& address) {
+  return absl::UnavailableError("node " + address +
+                                " was given up by its cluster, and is sent no calls: stop it for good, and "
+                                "take it out of the endpoints");
+}
+
+void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl::Status& status) {
+  for (Outstanding::Entry& entry : entries) {
+    const Fate fate = entry.stream == 0 ? unsent_fate : Fate::kLost;
+    entry.exchange->Done({.fate = fate, .status = status, .reply = {}});
+  }
+}
+
+}  // namespace
+
+struct Peer::Ask {
+  grpc::ClientContext context;
+  v1::TopologyRequest request;
+  v1::TopologyReply reply;
+};
+
+Peer::Peer(PeerId id, std::string address, Environment environment)
+    : id_(id),
+      address_(std::move(address)),
+      environment_(std::move(environment)),
+      credentials_(environment_.credentials),
+      outstanding_(environment_.in_flight) {}
+
+v1::Kv::Stub& Peer::Stub() {
+  if (stub_ == nullptr)
+    stub_ = v1::Kv::NewStub(MakeChannel(address_, environment_.connect_timeout, credentials_.channel));
+  return *stub_;
+}
+
+absl::Status Peer::Admit(size_t bytes) const {
+  if (state_ == State::kClosed) return absl::CancelledError("the client was destroyed");
+  if (outstanding_.size() >= kOutstandingMax || outstanding_.bytes() + bytes > kOutstandingBytesMax) {
+    return absl::ResourceExhaustedError("too many calls wait for node " + address_ +
+                                        ": let some finish before making more");
+  }
+  if (state_ == State::kIdle && failures_ > 0 && Clock::now() < probe_after_) {
+    return last_failure_;
+  }
+  return absl::OkStatus();
+}
+
+void Peer::Send(std::shared_ptr<Exchange> exchange, Connection::SendOptions options) {
+  const size_t bytes = WireBytes(exchange->request());
+  absl::Status refusal;
+  bool probe = false;
+  bool sweep = false;
+  {
+    const std::lock_guard lock(mutex_);
+    refusal = Admit(bytes);
+    if (refusal.ok()) {
+      const TimePoint now = Clock::now();
+      if (outstanding_.size() == 0) heard_at_ = now;
+      const Outstanding::Id id = outstanding_.Add({.exchange = exchange,
+                                                   .options = options,
+                                                   .added_at = now,
+                                                   .patience = options.deadline - now,
+                                                   .last = now + options.time_allowed,
+                                                   .stream = 0,
+                                                   .sent_at = {},
+                                                   .bytes = bytes});
+      queue_.Add(id);
+      probe = state_ == State::kIdle;
+      if (probe) state_ = State::kProbing;
+      sweep = options.deadline < sweep_at_;
+      if (sweep) sweep_at_ = options.deadline;
+    }
+  }
+  if (!refusal.ok())
+    return exchange->Done({.fate = Fate::kNotSent, .status = std::move(refusal), .reply = {}});
+  if (sweep) SweepAt(options.deadline);
+  if (probe) return Probe();
+  if (!Cork::Defer(shared_from_this())) Flush();
+}
+
+void Peer::Flush() {
+  std::shared_ptr<SessionStream> stream;
+  std::vector<SessionStream::Item> batch;
+  {
+    const std::lock_guard lock(mutex_);
+    if (state_ != State::kOpen || !queue_.Ready() || !stream_->BeginWrite()) return;
+    stream = stream_;
+    const TimePoint now = Clock::now();
+    for (const Outstanding::Id id : queue_.Take(now)) {
+      Outstanding::Entry& entry = *outstanding_.Find(id);
+      outstanding_.NoteSent(entry, stream->number(), now);
+      // Rounded up, so that the node is never told 0, which means something else.
+      batch.push_back({id, entry.exchange, std::chrono::ceil<milliseconds>(entry.last - now)});
+    }
+  }
+  stream->Write(batch);
+}
+
+void Peer::OnReplies(v1::SessionReplies& replies) {
+  const Cork cork;
+  std::vector<std::pair<std::shared_ptr<Exchange>, v1::SessionReply*>> answered;
+  answered.reserve(static_cast<size_t>(replies.replies_size()));
+  uint64_t epoch = 0;
+  Load before;
+  std::vector<Outstanding::Entry> shed;
+  bool more = false;
+  {
+    const std::lock_guard lock(mutex_);
+    const TimePoint now = Clock::now();
+    before = load(now);
+    if (replies.replies_size() > 0) environment_.pace->Add(before.silent);
+    if (replies.notice() == v1::SessionReplies::CLOSED) closed_stream_ = streams_;
+    heard_at_ = now;
+    for (v1::SessionReply& reply : *replies.mutable_replies()) {
+      epoch = std::max(epoch, LayoutEpochOf(reply));
+      // Late answers, of calls that have expired, find nothing.
+      Outstanding::Entry entry = outstanding_.Take(reply.id());
+      if (entry.exchange == nullptr) continue;
+      patience_.NoteAnswered(entry);
+      answered.emplace_back(std::move(entry.exchange), &reply);
+    }
+    shed = queue_.Shed(now);  // the node answers, so it is busy: another would be no better
+    more = !queue_.empty();
+  }
+  if (more) Cork::Defer(shared_from_this());  // there is room in the window again
+  if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) {
+    if (replies.notice() != v1::SessionReplies::NONE) host->OnTrouble(id_, 1);
+    host->OnEpoch(id_, epoch);
+    if (before.stalls()) host->OnStall(id_, before.silent);
+  }
+  for (auto& [exchange, reply] : answered) exchange->Done(FromWire(*reply));
+  if (shed.empty()) return;
+  Fail(shed, Fate::kNotSent,
+       absl::ResourceExhaustedError("the call waited for half of its time behind other large ones for node " +
+                                    address_ +
+                                    ", and was not sent: make fewer at a time, or allow them longer"));
+}
+
+void Peer::OnBroken(uint64_t stream) {
+  const Cork cork;
+  bool probe = false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (stream_ == nullptr || stream_->number() != stream) return;
+    stream_ = nullptr;
+    if (state_ == State::kClosed) return;
+    // What is still queued was not sent: it waits for the next session.
+    probe = !queue_.empty();
+    state_ = probe ? State::kProbing : State::kIdle;
+  }
+  if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) host->OnTrouble(id_, 1);
+  if (probe) Probe();
+}
+
+void Peer::OnEnded(uint64_t stream, const grpc::Status& why) {
+  const Cork cork;
+  std::vector<Outstanding::Entry> lost;
+  bool closed = false;
+  {
+    const std::lock_guard lock(mutex_);
+    lost = outstanding_.TakeIf([&](const Outstanding::Entry& entry) { return entry.stream == stream; });
+    closed = closed_stream_ == stream;
+  }
+  if (closed) {
+    for (Outstanding::Entry& entry : lost) entry.stream = 0;
+    return Fail(lost, Fate::kNotSent,
+                absl::UnavailableError("node " + address_ + " has stopped, and did not begin the call"));
+  }
+  // Where the node said why it read no further, what it said that of had no effect.
+  for (Outstanding::Entry& entry : lost) {
+    if (!RefusedAsTooLong(entry.exchange->request(), why.error_message())) continue;
+    std::exchange(entry.exchange, nullptr)
+        ->Done({.fate = Fate::kAnswered,
+                .status = absl::ResourceExhaustedError(
+                    "node " + address_ + " refused the request as too long: " + why.error_message()),
+                .reply = {}});
+  }
+  std::erase_if(lost, [](const Outstanding::Entry& entry) { return entry.exchange == nullptr; });
+  Fail(lost, Fate::kLost,
+       absl::UnavailableError("the session with node " + address_ + " ended before it answered" +
+                              (why.error_message().empty() ? "" : ": " + why.error_message())));
+}
+
+void Peer::AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done) {
+  RenewChannel();
+  auto ask = std::make_shared<Ask>();
+  ask->context.set_deadline(std::chrono::system_clock::now() + environment_.connect_timeout);
+  environment_.running->Enter();
+  v1::Kv::Stub* stub = nullptr;
+  {
+    const std::lock_guard lock(mutex_);
+    stub = &Stub();
+    std::erase_if(asks_, [](const std::weak_ptr<Ask>& old) { return old.expired(); });
+    asks_.push_back(ask);
+    if (state_ == State::kClosed) ask->context.TryCancel();
+  }
+  stub->async()->Topology(
+      &ask->context, &ask->request, &ask->reply,
+      [self = shared_from_this(), ask, done = std::move(done)](const grpc::Status& status) mutable {
+        {
+          const Cork cork;
+          done(status, ask->reply.topology());
+        }
+        const std::shared_ptr<Running> running = self->environment_.running;
+        done = nullptr;
+        ask = nullptr;
+        self = nullptr;
+        running->Leave();
+      });
+}
+
+// Without a session the next connection may have another certificate; those that are open stay. gRPC must not
+// destroy a channel on its own threads, nor while a call on it ends: so one that was replaced waits for the
+// next to be, and dies on the timer's thread.
+void Peer::RenewChannel() {
+  Credentials known;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!credentials_.tls || stream_ != nullptr) return;
+    known = credentials_;
+  }
+  absl::StatusOr<Credentials> now = MakeCredentials(known.tls);
+  if (!now.ok() || now->certificate == known.certificate) return;
+  std::shared_ptr<v1::Kv::Stub> gone;
+  {
+    const std::lock_guard lock(mutex_);
+    if (state_ == State::kClosed || credentials_.certificate != known.certificate) return;
+    credentials_ = *std::move(now);
+    gone = std::exchange(replaced_stub_, std::move(stub_));
+  }
+  if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
+}
+
+void Peer::Probe() {
+  AskTopology(
+      [this](const grpc::Status& status, const v1::Topology& topology) { OnProbed(status, topology); });
+}
+
+void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology) {
+  const std::shared_ptr<PeerHost> host = environment_.host.lock();
+  if (status.ok() && (host == nullptr || host->OnTopology(id_, topology))) {
+    if (host != nullptr) host->OnWell(id_);
+    return Open();
+  }
+  std::vector<Outstanding::Entry> unsent;
+  absl::Status failure;
+  int failures = 0;
+  {
+    const std::lock_guard lock(mutex_);
+    if (state_ != State::kProbing) return;  // closed meanwhile
+    state_ = State::kIdle;
+    failures = ++failures_;
+    const milliseconds pause = std::min(kProbePauseMax, kProbePauseFirst * (1 << std::min(failures, 8)));
+    // Spread by what differs between clients and nodes alike: where this object happens to lie.
+    const auto spread = static_cast<int64_t>((reinterpret_cast<uintptr_t>(this) >> 6) % 32);
+    probe_after_ = Clock::now() + pause - pause * spread / 64;
+    failure = last_failure_ = status.ok() ? Disowned(address_) : NotReached(address_, credentials_, status);
+    queue_.Clear();
+    unsent = outstanding_.TakeIf([](const Outstanding::Entry& entry) { return entry.stream == 0; });
+  }
+  if (host != nullptr) host->OnTrouble(id_, failures);
+  Fail(unsent, Fate::kNotSent, failure);
+}
+
+void Peer::Open() {
+  std::shared_ptr<SessionStream> stream;
+  v1::Kv::Stub* stub = nullptr;
+  {
+    const std::lock_guard lock(mutex_);
+    if (state_ != State::kProbing) return;  // closed meanwhile
+    failures_ = 0;
+    stream = stream_ = std::make_shared<SessionStream>(shared_from_this(), environment_.running, ++streams_);
+    stub = &Stub();
+  }
+  stream->Start(*stub);  // without the lock, as gRPC may react at once
+  {
+    const std::lock_guard lock(mutex_);
+    if (stream_ != stream || state_ != State::kProbing) return;  // broken or closed meanwhile
+    state_ = State::kOpen;
+  }
+  Flush();
+}
+
+void Peer::EndSession() {
+  std::shared_ptr<SessionStream> stream;
+  {
+    const std::lock_guard lock(mutex_);
+    stream = stream_;
+  }
+  if (stream != nullptr) stream->Cancel();
+}
+
+void Peer::SweepAt(TimePoint time) {
+  environment_.timer->RunAt(time, [weak = weak_from_this()](Wake wake) {
+    if (wake == Wake::kStopped) return;  // Shutdown answers what is outstanding
+    if (const std::shared_ptr<Peer> self = weak.lock()) self->Sweep();
+  });
+}
+
+void Peer::Sweep() {
+  const Cork cork;
+  const TimePoint now = Clock::now();
+  std::vector<Outstanding::Entry> late;
+  TimePoint next;
+  std::shared_ptr<SessionStream> hung;
+  {
+    const std::lock_guard lock(mutex_);
+    late = outstanding_.TakeIf([&](Outstanding::Entry& entry) {
+      return entry.options.deadline <= now && !patience_.Grant(entry, heard_at_, now);
+    });
+    next = sweep_at_ = outstanding_.NextDeadline();
+    // A node that answered nothing since is not slow but away.
+    const bool silent = std::any_of(late.begin(), late.end(), [&](const Outstanding::Entry& entry) {
+      return stream_ != nullptr && entry.stream == stream_->number() && heard_at_.load() <= entry.sent_at;
+    });
+    if (silent) hung = stream_;
+  }
+  if (next != TimePoint::max()) SweepAt(next);
+  if (hung != nullptr) {
+    if (const std::shared_ptr<PeerHost> host = environment_.host.lock())
+      host->OnStall(id_, now - heard_at_.load());
+    hung->Cancel();
+  }
+  Fail(late, Fate::kNotSent, absl::DeadlineExceededError("node " + address_ + " did not answer in time"));
+}
+
+void Peer::Shutdown() {
+  std::vector<Outstanding::Entry> left;
+  std::vector<std::shared_ptr<Ask>> asks;
+  std::shared_ptr<SessionStream> stream;
+  {
+    const std::lock_guard lock(mutex_);
+    state_ = State::kClosed;
+    queue_.Clear();
+    left = outstanding_.TakeIf([](const Outstanding::Entry&) { return true; });
+    stream = stream_;
+    for (const std::weak_ptr<Ask>& weak : asks_) asks.push_back(weak.lock());
+  }
+  if (stream != nullptr) stream->Cancel();
+  for (const std::shared_ptr<Ask>& ask : asks) {
+    if (ask != nullptr) ask->context.TryCancel();
+  }
+  Fail(left, Fate::kNotSent, absl::CancelledError("the client was destroyed"));
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre

@@ -1,0 +1,343 @@
+// Writes what is known as JSON. What it means is for the page to say (page/troubles.js).
+#include "server/console/documents.h"
+
+#include <absl/strings/escaping.h>
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "ring/replication.h"
+
+namespace gyre {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr std::pair<const char*, const char*> kCountersShown[] = {
+    {"disk_free", "gyre_disk_free_bytes"},
+    {"disk_size", "gyre_disk_size_bytes"},
+    {"expires_s", "gyre_certificate_expiry_seconds"},
+    {"clock_offset_s", "gyre_clock_offset_seconds"},
+    {"repair_rounds", "gyre_repair_rounds_total"},
+    {"repaired", "gyre_repair_records_sent_total"},
+    {"partition_fullness", "gyre_partition_fullness_max"},
+    {"partition_calls", "gyre_partition_calls_per_second_max"},
+};
+
+std::string TextOf(const Json& document) {
+  return document.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+Json MovesOf(const v1::MovesReply& reply) {
+  uint64_t done = 0;
+  uint64_t keys_done = 0;
+  uint64_t keys = 0;
+  uint64_t bytes_done = 0;
+  double seconds_left = 0;
+  for (const v1::Move& move : reply.moves()) {
+    done += move.state() == v1::Move::DONE ? 1 : 0;
+    keys_done += move.keys_done();
+    keys += move.keys_total();
+    bytes_done += move.bytes_done();
+    seconds_left = std::max(seconds_left, move.eta_seconds());
+  }
+  Json json;
+  json["ranges"] = reply.moves_size();
+  json["ranges_done"] = done;
+  json["keys"] = keys;
+  json["keys_done"] = keys_done;
+  json["bytes_done"] = bytes_done;
+  json["seconds_left"] = seconds_left;
+  json["paused"] = reply.paused();
+  json["rate"] = reply.bytes_per_second();
+  json["going_back"] = reply.going_back();
+  return json;
+}
+
+void AddReport(const NodeReport& report, Json& json) {
+  if (!report.error.empty()) json["silent"] = report.error;
+  if (report.answered_ms == 0) return;
+  json["answered_ms"] = report.answered_ms;
+  for (const auto& [field, metric] : kCountersShown) {
+    const auto counter = report.stats.counters().find(metric);
+    if (counter != report.stats.counters().end()) json[field] = counter->second;
+  }
+  for (const auto& [condition, lasting_ms] : report.stats.lasting_ms()) {
+    json["since"][condition] = report.answered_ms - static_cast<int64_t>(lasting_ms);
+  }
+  for (const auto& [series, value] : report.last) {
+    if (series.starts_with("calls/")) json["calls"] = json.value("calls", 0.0) + value;
+    if (series.starts_with("errors/") && value > 0)
+      json["errors"][series.substr(series.find('/') + 1)] = value;
+  }
+  if (report.moves) json["moves"] = MovesOf(*report.moves);
+}
+
+Json NodeOf(const v1::Node& node, int64_t told_ms) {
+  const v1::NodeFacts& facts = node.facts();
+  Json json;
+  json["id"] = node.id();
+  json["address"] = node.address();
+  json["zone"] = node.zone();
+  json["weight"] = node.weight();
+  json["state"] = v1::Node::State_Name(node.state());
+  json["state_since"] = told_ms - static_cast<int64_t>(node.state_ms());
+  json["member"] = node.member();
+  json["step"] = node.step();
+  json["keys"] = facts.keys();
+  json["bytes"] = facts.bytes();
+  json["hints_held"] = facts.hints_held();
+  json["collectible"] = facts.collectible();
+  json["unequal"] = facts.unequal_ranges();
+  json["epoch"] = facts.layout_epoch();
+  json["version"] = facts.version();
+  if (node.given_up()) json["given_up"] = true;
+  if (facts.layout_vote_lost()) json["layout_vote_lost"] = true;
+  if (facts.filling()) json["filling"] = true;
+  if (facts.closed()) json["closed"] = true;
+  if (facts.dropping()) json["dropping"] = true;
+  if (facts.compactions_stopped()) json["compactions_stopped"] = true;
+  if (facts.damaged()) json["damage"] = facts.damage();
+  if (!facts.rebuild_obstacle().empty()) json["rebuild_obstacle"] = facts.rebuild_obstacle();
+  if (facts.rows_healed() > 0) json["healed"] = facts.rows_healed();
+  if (facts.scrubbed_ms() > 0) json["scrubbed_ms"] = facts.scrubbed_ms();
+  if (!facts.refuses_writes().empty()) json["refuses"] = facts.refuses_writes();
+  return json;
+}
+
+Json NodesOf(const Survey& survey) {
+  const v1::Topology& topology = survey.status.topology();
+  std::map<std::string, uint64_t> owed;
+  for (const v1::Node& holder : topology.nodes()) {
+    for (const auto& [node, hints] : holder.facts().hints_for()) owed[ToString(NodeId{node})] += hints;
+  }
+  Json nodes = Json::array();
+  for (int i = 0; i < topology.nodes_size(); ++i) {
+    const v1::Node& node = topology.nodes(i);
+    Json& json = nodes.emplace_back(NodeOf(node, survey.status_ms));
+    json["hints_owed"] = owed[node.id()];
+    if (i < survey.status.shares_size()) {
+      json["owned"] = survey.status.shares(i).owned();
+      json["replicated"] = survey.status.shares(i).replicated();
+    }
+    const auto report = survey.reports.find(node.id());
+    if (report != survey.reports.end() && node.state() == v1::Node::UP) AddReport(report->second, json);
+  }
+  return nodes;
+}
+
+Json AdviceOf(const v1::ClusterStatusReply& status) {
+  Json steps = Json::array();
+  for (const v1::Advice& advice : status.advice()) {
+    Json& json = steps.emplace_back();
+    json["kind"] = advice.kind();
+    json["nodes"] = advice.nodes();
+    json["problem"] = advice.problem();
+    json["command"] = advice.command();
+  }
+  return steps;
+}
+
+Json ReplicasOf(const v1::Replicas& replicas) {
+  return replicas.has_count() ? Json(replicas.count()) : Json(v1::Replicas::Name_Name(replicas.name()));
+}
+
+ReplicaCount RuleOf(const v1::Replicas& replicas) {
+  if (replicas.has_count()) return {ReplicaCount::How::kCount, replicas.count()};
+  if (replicas.name() == v1::Replicas::ONE) return {ReplicaCount::How::kOne};
+  return {replicas.name() == v1::Replicas::ALL ? ReplicaCount::How::kAll : ReplicaCount::How::kQuorum};
+}
+
+bool Readable(const v1::Node& node) { return node.state() == v1::Node::UP && !node.facts().filling(); }
+bool Writable(const v1::Node& node) {
+  return node.state() == v1::Node::UP && node.facts().refuses_writes().empty();
+}
+
+Replication ReplicationOf(const Ring& ring, const v1::Keyspace& keyspace) {
+  return {ring, std::clamp<size_t>(keyspace.n(), 1, Ring::kPreferencesMax), RuleOf(keyspace.r()),
+          RuleOf(keyspace.w())};
+}
+
+// The sizes of the quorums, and the fractions of the ring that lack one. `exposed`: the holders that cannot
+// be read are a write quorum, so a write may be on them alone.
+Json QuorumsOf(const Replication& replication, const Survey& survey) {
+  using enum Replication::Need;
+  const std::vector<bool> readable = survey.MembersThatAre(Readable);
+  std::vector<bool> missing = readable;
+  missing.flip();
+  return {{"reads_need", replication.QuorumSize(kRead)},
+          {"writes_need", replication.QuorumSize(kWrite)},
+          {"unreadable", FractionOf(replication.WithoutQuorum(kRead, readable))},
+          {"unwritable", FractionOf(replication.WithoutQuorum(kWrite, survey.MembersThatAre(Writable)))},
+          {"exposed", FractionOf(kAllPositions - replication.WithoutQuorum(kWrite, missing))}};
+}
+
+Json KeyspacesOf(const Survey& survey) {
+  std::map<std::string_view, double> calls;
+  for (const v1::Node& node : survey.status.topology().nodes()) {
+    const auto report = survey.reports.find(node.id());
+    if (report == survey.reports.end() || node.state() != v1::Node::UP) continue;
+    for (const auto& [keyspace, each] : report->second.calls) calls[keyspace] += each.per_second;
+  }
+  std::map<std::string, Json> quorums;  // by N, R and W, which most keyspaces share
+  Json keyspaces = Json::array();
+  for (const v1::Keyspace& keyspace : survey.status.topology().keyspaces()) {
+    Json& json = keyspaces.emplace_back();
+    json["name"] = keyspace.name();
+    json["n"] = keyspace.n();
+    json["r"] = ReplicasOf(keyspace.r());
+    json["w"] = ReplicasOf(keyspace.w());
+    if (survey.ring) {
+      Json& known = quorums[json["n"].dump() + json["r"].dump() + json["w"].dump()];
+      if (known.is_null()) known = QuorumsOf(ReplicationOf(*survey.ring, keyspace), survey);
+      json.update(known);
+    }
+    json["conflict"] = keyspace.conflict();
+    json["ttl_ms"] = keyspace.ttl_ms();
+    json["strict"] = keyspace.strict();
+    json["partition_until_base64"] = absl::Base64Escape(keyspace.partition_until());
+    json["partition_bytes"] = keyspace.partition_bytes();
+    json["calls"] = calls[keyspace.name()];
+    if (const auto rows = survey.rows.find(keyspace.id()); rows != survey.rows.end()) {
+      json["rows"] = rows->second.rows();
+      json["bytes"] = rows->second.bytes();
+    }
+  }
+  return keyspaces;
+}
+
+// By N.
+Json CopiesOf(const Survey& survey) {
+  Json copies = Json::object();
+  for (const v1::Keyspace& keyspace : survey.status.topology().keyspaces()) {
+    Json& json = copies[std::to_string(keyspace.n())];
+    if (!json.is_null()) continue;
+    json["readable"] = survey.Copies(keyspace.n(), Readable);
+    json["writable"] = survey.Copies(keyspace.n(), Writable);
+  }
+  return copies;
+}
+
+// Keys with a number each.
+class Ranking {
+ public:
+  double& operator()(const std::string& keyspace, const std::string& key) {
+    return numbers_[{keyspace.empty() ? "default" : keyspace, key}];
+  }
+
+  Json Highest() const {
+    std::multimap<double, const Name*, std::greater<>> ranked;
+    for (const auto& [name, number] : numbers_) ranked.emplace(number, &name);
+    Json keys = Json::array();
+    for (const auto& [number, name] : ranked) {
+      if (keys.size() == Survey::kKeysKept || number == 0) break;
+      Json& json = keys.emplace_back();
+      json["keyspace"] = name->first;
+      json["key_base64"] = absl::Base64Escape(name->second);
+      json["number"] = number;
+    }
+    return keys;
+  }
+
+ private:
+  using Name = std::pair<std::string, std::string>;
+  std::map<Name, double> numbers_;
+};
+
+}  // namespace
+
+std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vector<std::string>& flags,
+                            int64_t expires_s) {
+  const v1::Topology& topology = survey.status.topology();
+  Json json;
+  json["now_ms"] = now_ms;
+  json["status_ms"] = survey.status_ms;
+  json["error"] = survey.error;
+  json["flags"] = flags;
+  json["expires_s"] = expires_s;
+  json["endpoint"] = survey.endpoint;
+  json["answered_by"] = topology.answered_by();
+  json["id"] = ToString(Token{topology.cluster_id()});
+  json["epoch"] = topology.layout_epoch();
+  json["moving"] = topology.active_layouts() > 1;
+  json["converged"] = survey.status.converged();
+  json["layout_blocked"] = survey.status.layout_blocked();
+  json["rebalance_waits_for"] = survey.status.rebalance_waits_for();
+  json["advice"] = AdviceOf(survey.status);
+  json["nodes"] = NodesOf(survey);
+  json["keyspaces"] = KeyspacesOf(survey);
+  json["copies"] = CopiesOf(survey);
+  const v1::StableCut& cut = survey.status.stable_cut();
+  if (cut.has_lag_ms()) json["cut_lag_ms"] = cut.lag_ms();
+  json["cut_blockers"] = Json::object();
+  for (const v1::CutBlocker& blocker : cut.blocked_by()) json["cut_blockers"][blocker.node()] = blocker.why();
+  json["leavers"] = Json::array();
+  for (const v1::Leaver& leaver : survey.status.leavers()) {
+    json["leavers"].emplace_back(NodeOf(leaver.node(), survey.status_ms))["handed_over"] =
+        leaver.handed_over();
+  }
+  return TextOf(json);
+}
+
+// Who owns each of so many evenly spread tokens: a picture has room for no more.
+std::string RingDocument(const Survey& survey) {
+  constexpr int kPlaceBits = 11;
+  Json json;
+  json["owners"] = Json::array();
+  json["arcs"] = survey.ring ? survey.ring->arc_count() : 0;
+  for (uint64_t place = 0; survey.ring && place < 1U << kPlaceBits; ++place) {
+    json["owners"].push_back(survey.ring->Preferences(Token{place << (64 - kPlaceBits)}).front());
+  }
+  return TextOf(json);
+}
+
+std::string KeysDocument(const Survey& survey) {
+  Ranking hot;
+  Ranking large;
+  Ranking hot_partitions;
+  Ranking large_partitions;
+  uint64_t calls = 0;
+  for (const v1::Node& node : survey.status.topology().nodes()) {
+    if (node.state() != v1::Node::UP || !survey.reports.contains(node.id())) continue;
+    const NodeReport& report = survey.reports.at(node.id());
+    calls += report.stats.calls();
+    for (const v1::PartitionStats& partition : report.stats.partitions()) {
+      hot_partitions(partition.keyspace(), partition.name()) += partition.calls_per_second();
+      double& fullness = large_partitions(partition.keyspace(), partition.name());
+      fullness = std::max(fullness, partition.fullness());
+    }
+    for (const v1::HotKey& key : report.stats.hot_keys()) {
+      hot(key.keyspace(), key.key()) += static_cast<double>(key.calls() - key.too_many());
+    }
+    for (const v1::LargeKey& key : report.stats.large_keys()) {
+      double& bytes = large(key.keyspace(), key.key());
+      bytes = std::max(bytes, static_cast<double>(key.bytes()));
+    }
+  }
+  Json json;
+  json["calls"] = calls;
+  json["hot"] = hot.Highest();
+  json["large"] = large.Highest();
+  json["hot_partitions"] = hot_partitions.Highest();
+  json["large_partitions"] = large_partitions.Highest();
+  return TextOf(json);
+}
+
+std::string HistoryDocument(const v1::History& history) {
+  Json json;
+  json["at_ms"] = history.at_ms();
+  json["series"] = Json::object();
+  for (const v1::History::Series& series : history.series()) json["series"][series.name()] = series.values();
+  return TextOf(json);
+}
+
+std::string LocationDocument(const v1::LocateReply& location) {
+  Json json;
+  json["token"] = ToString(Token{location.token()});
+  json["partition_base64"] = absl::Base64Escape(location.partition());
+  json["primaries"] = json["fallbacks"] = Json::array();
+  for (const v1::Node& node : location.primaries()) json["primaries"].push_back(node.id());
+  for (const v1::Node& node : location.fallbacks()) json["fallbacks"].push_back(node.id());
+  return TextOf(json);
+}
+
+}  // namespace gyre

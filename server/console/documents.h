@@ -1,0 +1,19 @@
+// The JSON that the page reads. It comes with the page, and is promised to nobody else.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "server/console/survey.h"
+
+namespace gyre {
+
+// `flags`, `expires_s`: as in Console.
+std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vector<std::string>& flags,
+                            int64_t expires_s);
+std::string RingDocument(const Survey& survey);
+std::string KeysDocument(const Survey& survey);
+std::string HistoryDocument(const v1::History& history);
+std::string LocationDocument(const v1::LocateReply& location);
+
+}  // namespace gyre

@@ -1,0 +1,104 @@
+// From a client's call to an input of a lane, or to a refusal.
+#include "server/entry/entry.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "server/core/base/overloaded.h"
+#include "server/core/coordinator/coordinator_ops.h"
+
+namespace gyre {
+namespace {
+
+constexpr int64_t kDefaultTimeoutMs = 5000;
+
+absl::Status CheckRight(const Rights& rights, Verb verb, const char* name, const std::string& keyspace) {
+  if (rights.May(verb, keyspace)) return absl::OkStatus();
+  return absl::PermissionDeniedError("no permission to " + std::string(name) + " in keyspace " +
+                                     (keyspace.empty() ? "default" : keyspace) +
+                                     ": an operator can give it by security.permissions of the nodes");
+}
+
+absl::Status CheckRights(const Rights& rights, const Call& call) {
+  const auto of_write = [&](Verb verb, const char* name, const std::string& keyspace, bool reads) {
+    absl::Status status = reads ? CheckRight(rights, Verb::kRead, "read", keyspace) : absl::OkStatus();
+    status.Update(CheckRight(rights, verb, name, keyspace));
+    return status;
+  };
+  return std::visit(
+      Overloaded{
+          [&](const PutCall& put) {  // an add tells the sum
+            return of_write(Verb::kWrite, "write", put.keyspace, put.delta || put.tell_value_found);
+          },
+          [&](const GetCall& get) { return CheckRight(rights, Verb::kRead, "read", get.keyspace); },
+          [&](const DeleteCall& del) {
+            return of_write(Verb::kDelete, "delete", del.keyspace, del.tell_value_found);
+          },
+          [&](const ScanCall& scan) { return CheckRight(rights, Verb::kScan, "scan", scan.keyspace); }},
+      call);
+}
+
+}  // namespace
+
+Micros ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
+  const int64_t asked =
+      client_timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(client_timeout_ms, timeout_ms_max);
+  return Micros{std::max<int64_t>(asked * 1000 - std::min<int64_t>(asked * 100, 500'000), 1)};
+}
+
+absl::Status Entry::Check(const Caller& caller, const Call& call) {
+  if (caller.rights != nullptr) {
+    if (absl::Status status = CheckRights(*caller.rights, call); !status.ok()) {
+      counters_.calls_denied.fetch_add(1, std::memory_order_relaxed);
+      return status;
+    }
+  }
+  return stage() >= Stage::kRefusing ? ShutsDown() : absl::OkStatus();
+}
+
+void Entry::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {
+  std::vector<size_t> costs;
+  costs.reserve(requests.size());
+  for (Request& request : requests) {
+    if (request.call.ok()) {
+      if (absl::Status status = Check(caller, *request.call); !status.ok()) request.call = std::move(status);
+    }
+    costs.push_back(request.call.ok() ? admission_.CostOf(*request.call) : 0);
+  }
+  const std::optional<uint32_t> first = expect(costs);
+  if (!first) return;
+
+  const Micros now = clock_.Read().steady;
+  std::vector<Input> calls;
+  calls.reserve(requests.size());
+  std::vector<Outbox::Reply> refusals;
+  uint32_t place = *first;
+  for (Request& request : requests) {
+    const Ticket ticket = Calls::TicketFor(caller.waiter, place++);
+    if (!request.call.ok()) {
+      refusals.push_back({.ticket = ticket, .result = {.status = std::move(request.call).status()}});
+      continue;
+    }
+    counters_.NoteKeys(*request.call, state_, now);
+    calls.push_back(
+        ClientCall{ticket, *std::move(request.call), now + ServerTimeout(request.timeout_ms), now});
+  }
+  if (!refusals.empty()) {
+    std::erase(costs, 0);  // a call that is submitted always costs something
+    calls_.Answer(std::move(refusals));
+  }
+  if (!calls.empty()) admission_.Submit(caller.share, std::move(calls), costs);
+}
+
+void Entry::Tick() {
+  admission_.Tick();
+  if (admission_.tight()) calls_.TellAll(&Waiter::GiveUpStalled);
+}
+
+void Entry::Reach(Stage stage) {
+  stage_ = stage;
+  calls_.TellAll(&Waiter::StageChanged);
+}
+
+}  // namespace gyre

@@ -1,0 +1,99 @@
+"""The documents keep their form: links lead somewhere, pages are short, and what is made of the code is what the code says.
+
+With REWRITE=1 in the environment the parts that are made are written anew.
+"""
+
+import graphlib
+import os
+import re
+import unittest
+
+from cluster import GYRED, run
+from pages import BLOCK, ROOT, GeneratedPages, manual, read
+
+GENERATED = re.compile("<!-- generated -->.*<!-- end -->", re.DOTALL)
+FOLDERS = ["client", "proto", "ring", "server", "storage"]
+PAGES = [*ROOT.glob("*.md"), *(page for folder in [*FOLDERS, "deploy", "docs", "tests"] for page in (ROOT / folder).rglob("*.md"))]
+
+
+def prose(page):
+    return BLOCK.sub("", read(page))
+
+
+def anchors(page):
+    return {re.sub(r"[^\w\- ]", "", title.lower()).replace(" ", "-") for title in re.findall(r"^#+ (.*)", prose(page), re.MULTILINE)}
+
+
+def folder_of(path):
+    return "client/include" if path.startswith(("gyre/", "client/include/")) else os.path.dirname(path)
+
+
+def include_graph():
+    """As Mermaid, without the arrows that follow from others. Raises where one leads upwards: that makes a cycle."""
+    includes = {}
+    for source in (path for folder in FOLDERS for path in (ROOT / folder).rglob("*") if path.suffix in (".h", ".cc")):
+        own = folder_of(str(source.relative_to(ROOT)))
+        named = re.findall(r'^#include (?:"|<(?=gyre/))([^">]+)', read(source), re.MULTILINE)
+        includes.setdefault(own, set()).update(set(map(folder_of, named)) - {own})
+    below = {}
+    for folder in graphlib.TopologicalSorter(includes).static_order():
+        below[folder] = includes[folder].union(*(below[each] for each in includes[folder]))
+    lines = []
+    for folder in sorted(includes, key=lambda folder: (not folder.startswith("server"), -len(below[folder]), folder)):
+        direct = includes[folder].difference(*(below[each] for each in includes[folder]))
+        if direct:
+            lines.append(f"  {folder} --> {' & '.join(sorted(direct))}\n")
+    return "```mermaid\nflowchart TD\n" + "".join(lines) + "```\n"
+
+
+def settings_table():
+    said = run([GYRED, "--help"]).stdout.decode()
+    rows = re.findall(r"^  ([a-z]+\.[a-z_]+)\n +(.*)\n +(.*)\n", said, re.MULTILINE)
+    assert len(rows) == run([GYRED, "--print-config"]).stdout.count(b" = "), said
+    return "| setting | meaning | values |\n|---|---|---|\n" + "".join(
+        f"| `{name}` | {meaning} | {values} |\n" for name, meaning, values in rows)
+
+
+class Manual(GeneratedPages):
+    def test_the_picture_is_the_include_graph(self):
+        self.assert_made("docs/architecture.md", include_graph())
+
+    def test_the_settings_are_those_of_gyred(self):
+        self.assert_made("docs/operating/configuration.md", settings_table())
+
+    def test_no_link_is_dead(self):
+        for page in PAGES:
+            for path, anchor in re.findall(r"\]\((?!https?:)([^)#]*)#?([^)]*)\)", prose(page)):
+                with self.subTest(page=page, link=path, anchor=anchor):
+                    target = page.parent / path if path else page
+                    self.assertTrue(target.exists())
+                    if anchor:
+                        self.assertIn(anchor, anchors(target))
+
+    def test_files_that_are_named_exist(self):
+        for page in PAGES:
+            for path in re.findall(rf"`((?:{'|'.join(FOLDERS)}|deploy|docs|tests)/[a-z0-9_./-]+)[` ]", prose(page)):
+                with self.subTest(page=page, path=path):
+                    self.assertTrue(any((folder / (path + end)).exists() for folder in (ROOT, page.parent) for end in ("", ".h", ".cc")))
+
+    def test_every_alert_leads_to_a_screen_and_a_runbook(self):
+        operations = read("docs/operations.md")
+        screens = re.search(r"SCREENS = { (.*) }", read("server/console/page/app.js"))[1].replace(", ", "|")
+        led = " ".join(re.findall(rf"^\| (.*) \| (?:{screens}) \| \[.*\]\(.*\) \|$", operations, re.MULTILINE))
+        self.assertCountEqual(re.findall(r"\w+", led), re.findall(r"- alert: (\w+)", read("deploy/prometheus/alerts.yaml")))
+        for runbook in re.findall(r'runbook: "(.*?)"', "".join(map(read, ROOT.glob("server/console/page/*.js")))):
+            self.assertIn(f"\n## {runbook}\n", operations)
+
+    def test_pages_are_short(self):
+        self.assertEqual([page for page in PAGES if GENERATED.sub("", read(page)).count("\n") > 350], [])
+        self.assertEqual([page for page in ROOT.glob("docs/**/*.md") if len(GENERATED.sub("", read(page)).split()) > 3000], [])
+        of_folders = [page for page in PAGES if page.name == "README.md" and page.parent != ROOT]
+        self.assertEqual([page for page in of_folders if read(page).count("\n") >= 40], [])
+        self.assertLess(read("README.md").count("\n"), 120)
+
+    def test_the_readme_leads_to_every_page(self):
+        self.assertEqual([page for page in manual()[1:] if f"]({page})" not in read("README.md")], [])
+
+
+if __name__ == "__main__":
+    unittest.main()

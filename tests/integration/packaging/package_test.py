@@ -1,0 +1,152 @@
+"""The SDK as a package: installed, and linked by an application outside the tree, by CMake and by pkg-config."""
+
+import os
+import re
+import shlex
+import subprocess
+import tempfile
+import unittest
+
+from cases import ClusterTest
+from cluster import ENVIRONMENT, GYRED, kv_pb2, run, wait_until
+from pages import blocks, read
+
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
+BUILD = os.path.dirname(os.path.abspath(GYRED))
+APPLICATION = os.path.join(ROOT, "tests", "integration", "programs", "application")
+BUILD_SECONDS = 240
+
+SAID = {
+    "first_steps": "bread,milk\n",
+    "shopping_cart": "bread\neggs\nmilk\n",
+    "leader_election": "".join(f"term {term}, step {step}\n" for term in (1, 2, 3) for step in (1, 2)),
+    "rate_limiter": "admitted, 2 left\nadmitted, 1 left\nadmitted, 0 left\nrefused\n",
+    "prometheus": "# TYPE gyre_client_call_seconds summary\n" + "".join(
+        f'gyre_client_call_seconds_count{{kind="put",code="{code}"}} {count}\n'
+        f'gyre_client_call_seconds_sum{{kind="put",code="{code}"}} SECONDS\n' for code, count in (("INVALID_ARGUMENT", 1), ("OK", 2))),
+    "pipeline": "written 5000, failed 0\n",
+    "session_store": "begun: ada\nunused for a second: nobody\nlogged out: nobody\n",
+}
+AROUND_THE_PIECES = """
+#include <gyre/lock.h>
+#include <gyre/testing/in_memory.h>
+#include <gyre/typed.h>
+#include <iostream>
+#include <set>
+using Cart = std::set<std::string>;
+absl::StatusOr<Cart> Decode(std::string_view);
+std::string Encode(const Cart&);
+void Greet(const std::string&), SayOutOfStock(), Lead(uint64_t);
+extern gyre::Client client;
+"""
+USES = {
+    "members": "3 members, client 0.4.0\n",
+    "deletes": "d/e\n",
+    "refused": "INVALID_ARGUMENT: endpoints is empty: give at least one HOST:PORT\n",
+}
+
+
+class Package(ClusterTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.directory = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="gyre-test-"))
+        cls.prefix = os.path.join(cls.directory, "installed")
+        cls.tool("cmake", "--install", BUILD, "--prefix", cls.prefix)
+        cls.lib = os.path.join(cls.prefix, "lib")
+
+    @staticmethod
+    def tool(*arguments, environment=ENVIRONMENT):
+        result = run(list(arguments), seconds=BUILD_SECONDS, environment=environment)
+        assert result.code == 0, result
+        return result.stdout.decode()
+
+    def says_what_it_should(self, application, environment=ENVIRONMENT):
+        for use, said in USES.items():
+            with self.subTest(use):
+                result = run([application, use, self.nodes[0].address], environment=environment)
+                self.assert_exit(0, result)
+                self.assertEqual(result.stdout.decode(), said)
+
+    def built(self, source):
+        build = tempfile.mkdtemp(dir=self.directory)
+        self.tool("cmake", "-G", "Ninja", "-S", source, "-B", build, f"-DCMAKE_PREFIX_PATH={self.prefix}",
+                  "-DCMAKE_CXX_FLAGS=-Wall -Wextra -Werror -Wno-missing-field-initializers")
+        self.tool("ninja", "-C", build, "-j", "1")
+        return build
+
+    def test_examples(self):
+        source = os.path.join(self.prefix, "share/doc/libgyre-dev/examples")
+        self.assertEqual({name.removesuffix(".cc") for name in os.listdir(source) if name.endswith(".cc")}, set(SAID))
+        build = self.built(source)
+        self.cluster.create_keyspace("exact", n=3, conflict="linearizable")
+        said = {name: self.tool(os.path.join(build, name), self.nodes[0].address) for name in SAID}
+        self.assertEqual({name: re.sub(r"\d+\.\d{6}", "SECONDS", text) for name, text in said.items()}, SAID)
+
+    def test_the_pieces_of_the_guide_compile(self):
+        pieces = blocks(read("docs/using/client.md"), "cpp")[1:]
+        self.assertGreater(len(pieces), 5)
+        source = AROUND_THE_PIECES + "".join(f"absl::Status Piece{i}() {{\n{piece}return {{}};\n}}\n" for i, piece in enumerate(pieces))
+        self.assert_exit(0, run(["g++", "-std=c++20", "-fsyntax-only", f"-I{self.prefix}/include", "-x", "c++", "-"], source.encode(),
+                                BUILD_SECONDS))
+
+    def test_units_and_scripts_follow_the_prefix(self):
+        for unit in ("gyred.service", "gyred@.service"):
+            with open(os.path.join(self.lib, "systemd/system", unit), encoding="utf-8") as file:
+                self.assertIn(f'ExecStart="{self.prefix}/bin/gyred" --config', file.read())
+        for name in ("certs", "rolling-restart"):
+            script = os.path.join(self.prefix, "share/gyre", name)
+            self.assert_exit(2, run([script]), f"usage: {script} ")
+            self.assertTrue(self.tool(script, "--help").startswith(f"usage: {script} "))
+
+    def test_by_cmake(self):
+        build = self.built(APPLICATION)
+        self.says_what_it_should(os.path.join(build, "application"))
+        self.tool(os.path.join(build, "mocked"))
+        # With a node away, all replicas cannot answer. Who has not noticed it yet would try.
+        self.nodes[2].kill()
+        wait_until("the loss is noticed by both others", lambda: all(
+            self.nodes[2].address in {member.address for member in node.topology().nodes if member.state != kv_pb2.Node.UP}
+            for node in self.nodes[:2]))
+        result = run([os.path.join(build, "application"), "too_few", self.nodes[0].address])
+        self.assert_exit(0, result)
+        self.assertEqual(result.stdout, b"0 of 3\n0 of 3\n")
+
+    def test_by_pkg_config(self):
+        environment = {**ENVIRONMENT, "PKG_CONFIG_PATH": os.path.join(self.lib, "pkgconfig"), "LD_LIBRARY_PATH": self.lib}
+        self.assertEqual(self.tool("pkg-config", "--modversion", "gyre", environment=environment), "0.4.0\n")
+        flags = shlex.split(self.tool("pkg-config", "--cflags", "--libs", "gyre", environment=environment))
+        application = os.path.join(self.directory, "application")
+        self.tool("g++", "-std=c++20", os.path.join(APPLICATION, "main.cc"), *flags, "-o", application)
+        self.says_what_it_should(application, environment)
+
+    def test_the_library_shows_its_interface_and_nothing_else(self):
+        library = os.path.join(self.lib, "libgyre.so")
+        self.assertEqual(os.readlink(library), "libgyre.so.0.4")
+        self.assertIn("libgyre.so.0.4", self.tool("objdump", "-p", library).split("SONAME")[1].split("\n")[0])
+        names = self.tool("nm", "--dynamic", "--defined-only", "--demangle", library).splitlines()
+        self.assertTrue(any("gyre::" in name and "Client::Connect" in name for name in names))
+        # Weak symbols are what the compiler makes of templates of others; ours are strong.
+        foreign = [name for name in names if name.split(maxsplit=2)[1] in "TDBR" and "gyre::" not in name]
+        self.assertEqual(foreign, [])
+        for hidden in ("RetryPlan", "Routing", "SessionStream", "::Ring", "PutRequest::"):
+            self.assertEqual([name for name in names if hidden in name], [], hidden)
+
+    def test_headers_drag_nothing_in(self):
+        headers = []
+        for folder, _, files in os.walk(os.path.join(self.prefix, "include")):
+            headers += [os.path.relpath(os.path.join(folder, name), os.path.join(self.prefix, "include")) for name in files]
+        self.assertIn("gyre/client.h", headers)
+        self.assertIn("gyre/mocks/mock_connection.h", headers)
+        # Each alone, and without gRPC, the protocol or anything of this tree.
+        for header in sorted(headers):
+            with self.subTest(header):
+                made = subprocess.run(
+                    ["g++", "-std=c++20", "-fsyntax-only", "-M", f"-I{self.prefix}/include", "-include", header, "-x", "c++", "/dev/null"],
+                    capture_output=True, text=True, check=True, timeout=BUILD_SECONDS).stdout
+                for dragged in ("grpc", "google/protobuf", ".pb.h", f" {ROOT}/"):
+                    self.assertNotIn(dragged, made)
+
+
+if __name__ == "__main__":
+    unittest.main()

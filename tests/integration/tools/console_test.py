@@ -1,0 +1,272 @@
+"""The console names each trouble with its cause and its command, in a real browser; and tells strangers nothing.
+
+CONSOLE_SECONDS: how soon after a fault it must. tests/bench/console says 3; here the machine may be busy.
+"""
+
+import http.client
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import time
+import unittest
+import urllib.parse
+
+import grpc
+
+from browser import SCREENS, Browser, console, large_cluster, running
+from cases import ClusterTest
+from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, kv_pb2, run, wait_until
+from mounts import SmallDisks
+from losing import begin_slow_rebalance, kill_for_good, put_keys
+from moving import add_node, change, id_of
+from secured import SecuredCluster
+
+SECONDS = float(os.environ.get("CONSOLE_SECONDS", 30))
+QUIET = "All 3 nodes are up, and nothing needs you."
+MARKUP = "<b>x</b>"
+
+
+def answers(node):
+    try:
+        return bool(node.health())
+    except grpc.RpcError:
+        return False
+
+
+class InABrowser(unittest.TestCase):
+    maxDiff = None
+
+    @classmethod
+    def setUpClass(cls):
+        cls.browser = cls.enterClassContext(Browser())
+
+    def tearDown(self):
+        self.browser.open("about:blank")
+        self.assertEqual(self.browser.errors(), [])
+
+    def watch(self, cluster, *flags):
+        self.browser.open(self.enterContext(console(cluster.nodes[0].address, *flags)))
+        self.browser.sees(QUIET)
+
+    def names(self, *words):
+        begun = time.monotonic()
+        self.browser.sees(*words, seconds=SECONDS)
+        print(f"{time.monotonic() - begun:.1f} s: {words[0]}")
+
+    def inspect(self, name, screen, *words):
+        self.browser.go(screen)
+        self.browser.sees(*words)
+        self.assertEqual(self.browser.inspect(name), [])
+        self.assertEqual(self.browser.find("b"), [])
+
+    def follow(self, cluster, beginning, *more, without=None):
+        """Runs the command of the page that begins so."""
+        command = next(each for each in self.browser.commands() if each.startswith(beginning))
+        result = run(["env", "-C", cluster.directory, GYRE, *(word for word in shlex.split(command)[1:] if word != without), *more])
+        self.assertEqual(result.code, 0, result)
+        return result.stdout.decode() + result.stderr
+
+    def test_a_quiet_cluster_at_the_port_of_a_node(self):
+        cluster = self.enterContext(Cluster(3, zones=[MARKUP, "b", "c"]))
+        node = cluster.nodes[0]
+        self.assertEqual(cluster.cli("keyspace", "create", MARKUP).code, 2)
+        node.put(MARKUP.encode(), b"v" * 20480)
+        node.session([{"get": kv_pb2.GetRequest(key=b"\xff hot")}] * 2000)
+        self.assertEqual(node.metric('gyre_keyspace_calls_total{keyspace="default",operation="get"}'), 2000)
+        self.browser.open(f"http://127.0.0.1:{node.http_port}/")
+        self.names(QUIET)
+        self.inspect("quiet-keyspaces", "keyspaces", f"{MARKUP} default 20 KiB", "base64:/yBob3Q= default")
+        self.browser.go("ring")
+        self.browser.find("input")[0].send_keys("a+b &c")
+        token = re.search(r"[0-9a-f]{16}", cluster.cli("locate", "a+b &c").stdout.decode())[0]
+        self.inspect("quiet-ring", "ring", token, f"{node.address} holds a copy in zone {MARKUP}")
+        self.inspect("quiet-repair", "repair", "Converged yes")
+        self.inspect("quiet-node", f"nodes/{id_of(node)}", MARKUP, "p99")
+        self.inspect("quiet", "overview", QUIET, "p99", "Errors by code", "Free disk")
+        wait_until("the lane has worked for a tick of the kernel", lambda: node.session([{"get": kv_pb2.GetRequest(key=b"k")}] * 2000)
+                   and node.metric('gyre_thread_busy_seconds_total{thread="lane"}') > 0)
+
+    def test_nodes_that_are_killed_the_asked_one_first(self):
+        cluster = self.enterContext(Cluster(3))
+        first, second, third = cluster.nodes
+        said = [f"Node {first.address} is down; no key can be lost", "100 % of keys have two copies (N = 3)", "s ago",
+                "sudo systemctl restart gyred", f"gyre cluster give-up {id_of(first)}"]
+        self.watch(cluster)
+        first.kill()
+        self.names(*said)
+        for screen in SCREENS:
+            self.browser.go(screen)
+            self.browser.sees(*said, seconds=SECONDS)
+        second.put(b"missed", b"v")
+        self.inspect("killed-hints", "hints", "Hints owed 1")
+        self.inspect("killed-deletes", "deletes", "it is away")
+        self.inspect("killed", "overview", "2 of 3")
+        self.browser.find(".command button")[0].send_keys("\n")
+        self.browser.sees("Copied")
+        second.kill()
+        self.names("2 nodes are down; reads and writes can fail", "writes to 100 % of keys in keyspace default may be only on these nodes")
+        third.kill()
+        self.names("No node answers.")
+        cluster.start()
+        self.browser.sees(QUIET)
+
+    def test_a_lost_majority_by_the_commands_of_the_page(self):
+        cluster = self.enterContext(Cluster(3))
+        kept, *lost = cluster.nodes
+        ids = [id_of(node) for node in lost]
+        self.watch(cluster)
+        cluster.kill_all(lost)
+        self.names("2 nodes are down", "Start each of them", "Members and keyspaces cannot be changed",
+                   f"gyre cluster take-over --keep {id_of(kept)}")
+        self.inspect("majority", "overview")
+        self.follow(cluster, "gyre cluster take-over", "--yes")
+        self.names("2 nodes were given up", *(f"--replace {each}=NEW" for each in ids))
+        self.assertNotIn("cannot be changed", self.browser.text())
+        self.inspect("given-up", "nodes", "given up")
+
+    def test_a_movement_that_waits_for_a_dead_node(self):
+        cluster = self.enterContext(Cluster(3))
+        put_keys(cluster.nodes[0], "k", 600)
+        self.watch(cluster)
+        (dead,) = kill_for_good(cluster, begin_slow_rebalance(cluster))
+        self.names("A movement waits for a node that is down", f"gyre cluster give-up {dead}")
+        self.follow(cluster, "gyre cluster give-up", "--yes")
+        self.inspect("movement-given-up", "movement", "No data moves", "was given up")
+
+    def test_a_keyspace_with_one_acknowledgement_is_promised_nothing(self):
+        cluster = self.enterContext(Cluster(3))
+        cluster.create_keyspace("fast", n=3, w=kv_pb2.Replicas(count=1))
+        self.watch(cluster)
+        cluster.nodes[2].kill()
+        self.names("is down; writes are at risk", "100 % of keys in keyspace fast may be only on")
+
+    def test_the_asked_node_is_wiped_and_then_replaced(self):
+        cluster = self.enterContext(Cluster(3))
+        wiped, old = cluster.nodes[0], id_of(cluster.nodes[0])
+        self.watch(cluster)
+        wiped.kill()
+        shutil.rmtree(wiped.data_dir)
+        wiped.start()
+        wiped.wait_ready()
+        self.browser.sees("is down; no key can be lost", "waits to be added")
+        wait_until("the test's channel is made anew", lambda: answers(wiped))
+        wiped.admin.ControlMoves(admin_pb2.ControlMovesRequest(paused=True), timeout=10)
+        change(cluster, "--replace", f"{old}={id_of(wiped)}", nodes=cluster.nodes[1:], flags=())
+        self.names("it is being replaced", "cannot be told while data moves")
+        self.assertNotIn("can be lost", self.browser.text())
+
+    def test_a_full_partition(self):
+        cluster = self.enterContext(Cluster(3, {"limits": {"partition_rows": 1000}}))
+        cluster.create_keyspace("orders", n=3, partition_until=b":")
+        self.watch(cluster)
+        cluster.nodes[0].session([{"put": kv_pb2.PutRequest(keyspace="orders", key=f"{MARKUP}:{i}".encode())} for i in range(1000)])
+        self.names("a partition that is full", "gyre node stats")
+        self.inspect("partition", "keyspaces", f"{MARKUP}: orders 100 %", "until :")
+
+    def test_damage_that_waits_for_an_operator(self):
+        cluster = self.enterContext(Cluster(3))
+        self.watch(cluster)
+        self.assertEqual(cluster.cli("node", "verify").code, 0)
+        os.truncate(os.path.join(cluster.nodes[0].data_dir, "store/CURRENT"), 3)
+        self.assertEqual(cluster.cli("node", "verify").code, 1)
+        self.names("met damage in its store", "CURRENT is damaged", "not rebuilt yet, because a rebuild cannot")
+        self.inspect("damage", "repair", "Since last scrub", "Rows healed")
+
+    def test_a_disk_that_refuses(self):
+        disks = self.enterContext(SmallDisks(1))
+        cluster = self.enterContext(Cluster(3, {"limits": {"disk_reserve_bytes": "8MiB"}}, data_dirs=[None, disks.paths[0], None]))
+        self.watch(cluster)
+        disks.fill(0, spare=12 << 20)
+        self.names(f"Node {cluster.nodes[1].address} runs out of disk", "12 MiB of 160 MiB are free")
+        disks.fill(0, spare=4 << 20)
+        self.names(f"Node {cluster.nodes[1].address} refuses writes; the others take them", "less than the reserve", "df -h")
+        self.inspect("disk", "nodes")
+        disks.free(0)
+        self.names(QUIET)
+
+    def test_a_movement_by_the_commands_of_the_page(self):
+        cluster = self.enterContext(Cluster(3))
+        cluster.create_keyspace("empty", n=3)
+        cluster.nodes[0].session([{"put": kv_pb2.PutRequest(key=b"%d" % i, value=b"v")} for i in range(20_000)])
+        self.watch(cluster)
+        self.names(f"Node {add_node(cluster).address} waits to be added", "gyre cluster plan --add")
+        self.inspect("movement-before", "movement", "No data moves")
+        cluster.cli("cluster", "moves", "rate", "51200")
+        self.assertNotIn("has not said", self.follow(cluster, "gyre cluster plan"))
+        self.follow(cluster, "gyre cluster apply", without="--wait")
+        self.names("Data moves:", "A plan was applied", "gyre cluster moves pause")
+        self.inspect("movement", "movement", "about 5 min left")  # 15,000 rows, each of which counts as 1 KiB
+        self.follow(cluster, "gyre cluster moves pause")
+        self.names("A movement is paused", "gyre cluster moves resume")
+        cluster.cli("cluster", "moves", "rate", "100000000")
+        self.follow(cluster, "gyre cluster moves resume")
+        self.browser.sees("All 4 nodes are up, and nothing needs you.", "No data moves", seconds=120)
+
+    def test_with_tls_a_certificate_that_ends_tomorrow(self):
+        cluster = self.enterContext(SecuredCluster(3))
+        node = cluster.nodes[1]
+        self.assertEqual([node.http(path)[0] for path in ("/", "/api/cluster", "/api/keys")], [403, 404, 404])
+        self.assertEqual(cluster.cli("console", user=cluster.authority.user("client", "app")).code, 7)
+        self.watch(cluster, *cluster.authority.flags(cluster.admin))
+        cluster.authority.make("node", node.id, "127.0.0.1", "--days", "1")
+        self.names(f"Node {node.address} has a certificate that ends in 24 hours", f"certs node {node.id} 127.0.0.1")
+        self.inspect("certificate", "nodes", "365 days")
+        self.browser.go("deletes")
+        self.assertIn(node.id, self.follow(cluster, "gyre cluster status"))
+        cluster.nodes[2].kill()
+        self.browser.go("overview")
+        self.names(f"Node {cluster.nodes[2].address} is down", "more trouble")
+        self.inspect("certificate-killed", "overview")
+
+    def test_a_thousand_nodes_and_a_console_that_ends(self):
+        _, endpoint, _ = self.enterContext(large_cluster())
+        with console(endpoint) as address:
+            self.browser.open(address)
+            self.inspect("large", "overview", "3 nodes are down; every key can be read", "All are in zone zone-0", "UNAVAILABLE")
+            self.inspect("large-ring", "ring", "128,000 tokens", "25 of 1,000")
+            self.browser.go("keyspaces")
+            self.browser.find("input")[0].send_keys("<B")
+            self.inspect("large-keyspaces", "keyspaces", f"{MARKUP} 3, quorum, quorum siblings – 100,000,000")
+        self.names("The console does not answer.")
+
+
+class FromTheTerminal(ClusterTest):
+    NODES = 1
+
+    def status_of(self, address, path=None, method="GET", **headers):
+        parts = urllib.parse.urlsplit(address)
+        connection = http.client.HTTPConnection(parts.netloc, timeout=10)
+        self.addCleanup(connection.close)
+        connection.request(method, path or parts.path + "api/keys", headers=headers)
+        return connection.getresponse().status
+
+    def test_strangers_get_nothing(self):
+        address = self.enterContext(console(self.nodes[0].address))
+        self.assertRegex(address, r"^http://127\.0\.0\.1:\d+/[0-9a-f]{32}/$")
+        self.assertEqual(self.status_of(address), 200)
+        self.assertEqual(self.status_of(address, "/api/cluster"), 403)
+        self.assertEqual(self.status_of(address, Host="other.example"), 403)
+        self.assertEqual(self.status_of(address, Origin="http://other.example"), 403)
+        self.assertEqual(self.status_of(address, method="POST"), 404)
+
+    def test_a_port_that_is_taken(self):
+        self.assert_exit(1, self.cluster.cli("console", "--port", str(self.nodes[0].http_port)), "choose another --port")
+
+    def test_the_browser_gets_the_token_by_a_private_file(self):
+        folder = pathlib.Path(self.cluster.directory)
+        (folder / "xdg-open").write_text(f'#!/bin/sh\nln -s "$1" {folder}/opened\n')
+        (folder / "xdg-open").chmod(0o755)
+        desktop = {**ENVIRONMENT, "DISPLAY": ":none", "PATH": f"{folder}:{ENVIRONMENT['PATH']}"}
+        _, line = self.enterContext(running(GYRE, "--endpoints", self.nodes[0].address, "console", environment=desktop))
+        address, opened = line.decode().strip(), folder / "opened"
+        wait_until("the browser is started", opened.exists)
+        self.assertEqual(opened.stat().st_mode & 0o777, 0o600)
+        self.assertIn(f'url={address}"', opened.read_text())
+        self.assertEqual(self.status_of(address), 200)
+        wait_until("the file is gone", lambda: not opened.exists())
+
+
+if __name__ == "__main__":
+    unittest.main()

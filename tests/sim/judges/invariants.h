@@ -1,0 +1,67 @@
+// The invariants: what must hold after every turn of every node, seen from inside the cluster.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "storage/format/register_codec.h"
+#include "tests/sim/judges/history.h"
+#include "tests/sim/world/node.h"
+
+namespace gyre::sim {
+
+class Invariants {
+ public:
+  explicit Invariants(World& world) : world_(world) {}
+
+  void RecordSeen(const SimNode& node, const std::string& row_key, const RecordBytes& record);
+  void RowDurable(const SimNode& node, const RowCommit& change);
+  void TurnEnded(const SimNode& node);
+
+  // A write was acknowledged as stored by `w` nodes at this moment: replicas, or others that hold a hint for
+  // one.
+  void Acknowledged(const Event& event, const WriteResult& result, uint32_t keyspace,
+                    const std::string& row_key, int w, const std::vector<SimNode*>& replicas,
+                    const std::vector<SimNode*>& nodes);
+  // Nothing is under way any more: the replicas of a row must be the same bytes.
+  void Converged(const std::string& row_key, const std::vector<SimNode*>& replicas);
+  void SumsAreRight(SimNode& node);
+
+  // The node starts from an older copy of its disk, and may use its actors again without knowing what they
+  // wrote since. A key that it writes so is spoiled: the new write passes for one that has seen those.
+  void SetBack(const SimNode& node);
+  bool IsSpoiled(const std::string& row_key) const { return spoiled_.contains(row_key); }
+  // Too many voters have forgotten what they accepted, so a ballot may be used again.
+  void RegistersForgot() { registers_forgot_ = true; }
+  // The dots that a put was written under.
+  const std::vector<Dot>& DotsOf(const std::string& value) { return dots_of_[value]; }
+
+  // Every write that a register was proposed with, by key and version.
+  const auto& proposed() const { return proposed_; }
+
+ private:
+  void RegisterSeen(const SimNode& node, const std::string& row_key, const RecordBytes& bytes);
+  struct Written {
+    std::string row_key;
+    std::string value;
+    WriteId write_id;
+  };
+  void Fail(const SimNode& node, const std::string& sentence);
+
+  World& world_;
+  std::map<std::pair<std::string, uint64_t>, RememberedWrite> proposed_;
+  std::map<std::pair<std::string, uint64_t>, RecordBytes> ballots_;
+  std::map<Dot, Written> written_;                              // whatever was ever given this dot
+  absl::flat_hash_map<std::string, std::vector<Dot>> dots_of_;  // by value
+  std::map<Actor, uint64_t> highest_;                           // counter minted, at the ends of turns
+  std::vector<std::pair<std::string, RecordBytes>> seen_;       // in this turn
+  std::set<Actor> reused_;                                      // by nodes that were set back
+  std::set<std::string> spoiled_;                               // row keys
+  uint64_t highest_cut_ = 0;                                    // that any node has held
+  bool registers_forgot_ = false;
+};
+
+}  // namespace gyre::sim

@@ -1,0 +1,283 @@
+// Follows each value from its put to its last copy.
+#include "tests/sim/judges/ledger.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/core/base/overloaded.h"
+#include "server/core/coordinator/coordinator_ops.h"
+#include "storage/format/context_codec.h"
+#include "storage/format/row_key.h"
+#include "tests/server/core/describe.h"
+#include "tests/sim/cluster.h"
+
+namespace gyre::sim {
+namespace {
+
+// A node learns within this time that its link to a peer has broken. Only storms pause nodes.
+Micros TimeToNotice(const World& world) { return Seconds(world.recoveries() ? 1 : 4); }
+
+// With the values that clients see.
+Record AsShown(const RecordBytes& bytes, ConflictRule rule) {
+  Record record = bytes ? DecodeRecord(*bytes).value_or(Record{}) : Record{};
+  if (rule != ConflictRule::kLinearizable || record.versions.empty()) return record;
+  const Register state = DecodeRegister(bytes)->value_or(Register{});
+  record.versions.back().value = state.value;
+  if (state.version == 0) record.versions.clear();
+  return record;
+}
+
+bool HasValue(const Record& record, const std::string& text) {
+  return std::ranges::count(record.versions, text, &Version::value) > 0;
+}
+
+RowKeyParts PartsOf(const std::string& row_key) {
+  RowKeyParts parts;
+  ParseRowKey(row_key, parts);
+  return parts;
+}
+
+CausalContext ContextOf(const std::string& encoded, const std::string& row_key) {
+  const RowKeyParts parts = PartsOf(row_key);
+  return DecodeContext(encoded, parts.keyspace, parts.key).value_or(CausalContext{});
+}
+
+}  // namespace
+
+Ledger::Entry* Ledger::EntryOf(const Call& call) {
+  const auto of_key = [&](const auto& one) -> Entry* {
+    const KeyspaceSpec* const keyspace = KeyspaceOfCall(cluster_.view(), one.keyspace);
+    if (keyspace == nullptr || (keyspace->linearizable() && !world_.recoveries())) return nullptr;
+    const std::string row_key = MakeRowKey(keyspace->id, keyspace->partition.TokenOf(one.key).value, one.key);
+    const auto [entry, is_new] = entries_.try_emplace(row_key, Entry{row_key, keyspace->conflict});
+    if (is_new) ++world_.verdicts().keys;
+    return &entry->second;
+  };
+  return std::visit(Overloaded{[](const ScanCall&) -> Entry* { return nullptr; }, of_key}, call);
+}
+
+std::vector<std::string> Ledger::RowKeys() const {
+  std::vector<std::string> row_keys;
+  row_keys.reserve(entries_.size());
+  for (const auto& [row_key, entry] : entries_) row_keys.push_back(row_key);
+  return row_keys;
+}
+
+void Ledger::Asked(const Call& call) {
+  Entry* const entry = std::holds_alternative<GetCall>(call) ? nullptr : EntryOf(call);
+  if (entry == nullptr) return;
+  const auto* const put = std::get_if<PutCall>(&call);
+  const bool adds_sibling =
+      put != nullptr && put->context && ContextOf(*put->context, entry->row_key) == CausalContext{};
+  entry->may_replace = entry->may_replace || !adds_sibling;
+  if (entry->rule == ConflictRule::kLinearizable) {
+    for (auto& [text, value] : entry->values) value.replaced = true;
+  }
+  if (put == nullptr) return;
+  Value& value = entry->values[put->value];
+  value.write_id = put->write_id;
+  value.replaced = value.replaced || put->ttl_ms.has_value();
+}
+
+void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const RecordBytes& bytes) {
+  const auto found = entries_.find(row_key);
+  if (found == entries_.end()) return;
+  Entry& entry = found->second;
+  const Record record = AsShown(bytes, entry.rule);
+  const bool minted = std::ranges::any_of(record.seen.entries(), [&](const VersionVector::Entry& each) {
+    return (each.actor.node == node.id().value || each.actor == kRegisterActor) &&
+           !entry.writes.Covers(Dot{each.actor, each.counter});
+  });
+  for (const Version& version : record.versions) {
+    Value& value = entry.values[version.value];
+    if (std::ranges::count(value.dots, version.dot) == 0) value.dots.push_back(version.dot);
+  }
+  if (!minted) return;
+  entry.writes.Join(record.seen);
+  if (entry.rule != ConflictRule::kLinearizable) Written(entry, record);
+}
+
+// A coordinator has made `record` of a put or a delete. `history` judges whether its client had seen what it
+// replaces.
+void Ledger::Written(Entry& entry, const Record& record) {
+  for (auto& [text, value] : entry.values) {
+    if (value.replaced || value.dots.empty()) continue;
+    if (entry.rule == ConflictRule::kLastWriteWins) {
+      value.replaced = std::ranges::max(value.dots) < entry.writes.Highest();
+      continue;
+    }
+    const auto is_dropped = [&](const Dot& dot) {
+      return record.seen.Covers(dot) && std::ranges::count(record.versions, dot, &Version::dot) == 0;
+    };
+    if (std::ranges::none_of(value.dots, is_dropped) &&
+        std::ranges::count(record.superseded, value.write_id, &SupersededWrite::write_id) == 0)
+      continue;
+    value.replaced = entry.may_replace;
+    if (value.harmed_silently) value.may_vanish = Excuse::kForgetfulWriter;
+  }
+}
+
+void Ledger::Answered(const Call& call, const CallResult& result) {
+  Entry* const entry = result.status.ok() ? EntryOf(call) : nullptr;
+  if (entry == nullptr) return;
+  if (const auto* got = std::get_if<GetResult>(&result.result)) return JudgeGet(*entry, *got);
+  if (const auto* put = std::get_if<PutCall>(&call)) {
+    Value& value = entry->values[put->value];
+    value.acknowledged = true;
+    if (value.must_stay() && value.holders.empty() && !FindHolders(*entry, put->value, value) &&
+        value.harmed_at)
+      value.may_vanish = Excuse::kEveryCopyLost;
+    return;
+  }
+  const CausalContext after = ContextOf(std::get<WriteResult>(result.result).context, entry->row_key);
+  for (auto& [text, value] : entry->values) {
+    if (value.deleted || value.dots.empty()) continue;
+    value.deleted = entry->rule == ConflictRule::kLinearizable ? value.acknowledged && value.replaced
+                                                               : after.seen.Covers(value.dots.front());
+    if (value.deleted && cluster_.ever_lost()) LookForDelete(*entry, text, value);
+  }
+}
+
+void Ledger::JudgeGet(Entry& entry, const GetResult& got) {
+  if (reads_ == Reads::kNothing) return;
+  const bool calm = reads_ == Reads::kBothRules;
+  for (auto& [text, value] : entry.values) {
+    const bool shown = std::ranges::count(got.values, text, &ReadValue::value) > 0;
+    value.settled = value.settled || (calm && shown);
+    const bool broken = shown ? calm && value.deleted : value.must_stay() && (calm || value.settled);
+    if (!broken) continue;
+    std::optional<Excuse> excuse = shown ? value.may_return : value.may_vanish;
+    if (!excuse && shown && value.dots.size() > 1 && entry.rule != ConflictRule::kLinearizable)
+      excuse = Excuse::kRetriedPut;
+    if (!excuse) {
+      return world_.Violated(
+          std::string(shown ? "rule 2: a get shows the deleted " : "rule 1: a get lacks the acknowledged ") +
+          text + " of " + DescribeRowKey(entry.row_key) + (calm ? "" : ", before the calm"));
+    }
+    const auto index = static_cast<size_t>(*excuse);
+    if (std::exchange(entry.excused, true)) continue;
+    ++world_.verdicts().excused[index];
+    world_.Trace("ledger",
+                 [&] { return "excuses " + DescribeRowKey(entry.row_key) + ": " + kExcuseNames[index]; });
+  }
+}
+
+// Its row first, then its hints.
+std::vector<RecordBytes> Ledger::RecordsOn(SimNode& node, const Entry& entry) {
+  std::vector<RecordBytes> records = {node.Durable(entry.row_key)};
+  for (const NodeId target : node.ever_hinted())
+    records.push_back(node.Durable(MakeHintKey(target.value, entry.row_key)));
+  return records;
+}
+
+bool Ledger::Holds(SimNode& node, const Entry& entry, const std::string& text) {
+  return std::ranges::any_of(RecordsOn(node, entry), [&](const RecordBytes& bytes) {
+    return HasValue(AsShown(bytes, entry.rule), text);
+  });
+}
+
+// Whether there is one. Gyre's own erasures were noted already, so a fault has taken any other copy.
+bool Ledger::FindHolders(const Entry& entry, const std::string& text, Value& value, bool silently) {
+  std::set<NodeId> holders;
+  for (SimNode* node : cluster_.Living()) {
+    if (Holds(*node, entry, text)) holders.insert(node->id());
+  }
+  if (!std::ranges::includes(holders, value.holders)) {
+    value.harmed_at = world_.now();
+    value.harmed_silently = value.harmed_silently || silently;
+  }
+  value.holders = std::move(holders);
+  return !value.holders.empty();
+}
+
+void Ledger::Look(bool silently) {
+  for (auto& [row_key, entry] : entries_) {
+    for (auto& [text, value] : entry.values) {
+      if (value.deleted && !value.may_return) LookForDelete(entry, text, value);
+      if (value.replaced || value.holders.empty()) continue;
+      if (!FindHolders(entry, text, value, silently)) value.may_vanish = Excuse::kEveryCopyLost;
+    }
+  }
+}
+
+// Once a tombstone is collected, the delete lives on as the missing row of a full replica.
+void Ledger::LookForDelete(const Entry& entry, const std::string& text, Value& value) {
+  const RowKeyParts parts = PartsOf(entry.row_key);
+  const View& complete = cluster_.CompleteView();
+  const KeyspaceSpec* const keyspace = complete.Keyspace(parts.keyspace);
+  if (keyspace == nullptr) return;
+  const ReplicaSet replicas = ReplicaSet::Of(complete, *keyspace, Token{parts.token});
+  bool on_suspect_store = false;
+  for (SimNode* node : cluster_.Living()) {
+    const bool has_tombstone = std::ranges::any_of(RecordsOn(*node, entry), [&](const RecordBytes& bytes) {
+      const Record record = AsShown(bytes, entry.rule);
+      return record.seen.Covers(value.dots.front()) && !HasValue(record, text);
+    });
+    const bool full = cluster_.IsFull(node->id());
+    if (has_tombstone && full) return;
+    if (value.collected && full && replicas.SlotOf(node->id()) >= 0 && node->CanRead(entry.row_key) &&
+        !Holds(*node, entry, text))
+      return;
+    on_suspect_store = on_suspect_store || has_tombstone;
+  }
+  value.may_return = on_suspect_store ? Excuse::kOnlyOnSuspectStore : Excuse::kEveryDeleteLost;
+}
+
+void Ledger::RowDurable(SimNode& node, const RowCommit& change) {
+  const auto found = entries_.find(HintedRowKey(change.row_key));
+  if (found == entries_.end()) return;
+  Entry& entry = found->second;
+  const Record before = AsShown(change.before, entry.rule);
+  const Record after = AsShown(change.after, entry.rule);
+  for (const Version& version : after.versions) {
+    Value& value = entry.values[version.value];
+    if (cluster_.IsGone(node.id())) value.harmed_at = world_.now();
+    if (!cluster_.IsGone(node.id())) value.holders.insert(node.id());
+  }
+  if (change.cause == RowCause::kCollected) {
+    for (auto& [text, value] : entry.values)
+      value.collected =
+          value.collected || (!value.dots.empty() && before.seen.Covers(value.dots.front()) && after.empty());
+  }
+  for (const Version& version : before.versions) {
+    Value& value = entry.values[version.value];
+    if (value.replaced || HasValue(after, version.value) || cluster_.IsGone(node.id())) continue;
+    if (!Holds(node, entry, version.value)) Erased(node, entry, version.value, value, change.cause);
+  }
+}
+
+void Ledger::Dismissed(SimNode& node) {
+  for (auto& [row_key, entry] : entries_) {
+    for (auto& [text, value] : entry.values) {
+      if (!value.replaced && value.holders.contains(node.id()))
+        Erased(node, entry, text, value, RowCause::kHandedOver);
+    }
+  }
+}
+
+void Ledger::Erased(SimNode& node, const Entry& entry, const std::string& text, Value& value,
+                    RowCause cause) {
+  value.holders.erase(node.id());
+  if (FindHolders(entry, text, value) || value.may_vanish) return;
+  value.may_vanish = ExcuseFor(node, entry, value, cause);
+  if (value.may_vanish || !value.acknowledged) return;
+  world_.Violated("rule 1: " + node.name() + " has erased the last copy of " + text + " of " +
+                  DescribeRowKey(entry.row_key) + ", as " + Describe(cause));
+}
+
+std::optional<Excuse> Ledger::ExcuseFor(SimNode& node, const Entry& entry, const Value& value,
+                                        RowCause cause) {
+  if (!Erases(cause))
+    return cluster_.invariants().IsSpoiled(entry.row_key) ? std::optional(Excuse::kForgetfulWriter)
+                                                          : std::nullopt;
+  if (cause == RowCause::kCollected || !value.harmed_at) return std::nullopt;
+  const bool was_confirmed = cause == RowCause::kHandedOver || cause == RowCause::kDelivered;
+  if (was_confirmed && (value.harmed_silently || world_.now() - *value.harmed_at < TimeToNotice(world_)))
+    return Excuse::kConfirmedThenLost;
+  if (cluster_.WasDamaged(node.id())) return Excuse::kOnlyOnSuspectStore;
+  if (cluster_.CompleteView().ring.IndexOf(node.id()) < 0 && cluster_.WasAway(node.id()))
+    return Excuse::kHandedOverLate;
+  return std::nullopt;
+}
+
+}  // namespace gyre::sim

@@ -1,0 +1,207 @@
+// The world of one simulation: virtual time, chance, what is to happen, the trace and the digest.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <queue>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/core/base/time.h"
+#include "tests/sim/world/excuses.h"
+#include "tests/sim/world/random.h"
+
+namespace gyre::sim {
+
+// What is counted, so that a run in which nothing happened does not pass for a good one.
+enum class Count : uint8_t {
+  kOk,
+  kRefused,
+  kUnknown,
+  kReads,
+  kScans,
+  kRanges,
+  kRetries,
+  kFallbacks,
+  kHints,
+  kLost,
+  kDoubled,
+  kCrashes,
+  kOrderlyStops,
+  kDisksLost,
+  kRot,
+  kPartitions,
+  kPauses,
+  kClockJumps,
+  kCommitsFailed,
+  kReadsFailed,
+  kDiskFull,
+  kLayouts,
+  kMovements,
+  kAborts,
+  kNodesRemoved,
+  kRemovedAway,
+  kCollected,
+  kRegisterCalls,
+  kRetriesTold,
+  kTurns,
+  // Lasting losses, from here on.
+  kDeaths,
+  kStoresLost,
+  kCopies,
+  kCopiesNoticed,
+  kGiveUps,
+  kTakeOvers,
+  kReplaced,
+  kZombies,
+  // Only in recoveries, from here on.
+  kSilentLosses,
+  kRottenBlocks,
+  kOneWayCuts,
+  kChangesOfN,
+  kGivenUpRemoved,
+  kOldVersions,
+  kVetted,
+};
+inline constexpr std::array kCountNames = {"ok",
+                                           "refused",
+                                           "unknown",
+                                           "reads",
+                                           "scans",
+                                           "ranges",
+                                           "retries",
+                                           "writes on fallbacks",
+                                           "hints delivered",
+                                           "lost",
+                                           "doubled",
+                                           "crashes",
+                                           "of them orderly stops",
+                                           "disks lost",
+                                           "disks rotten",
+                                           "partitions",
+                                           "pauses",
+                                           "clock jumps",
+                                           "commits failed",
+                                           "reads failed",
+                                           "disks full",
+                                           "layouts",
+                                           "movements",
+                                           "aborts",
+                                           "nodes removed",
+                                           "of them while away",
+                                           "records collected",
+                                           "linearizable calls",
+                                           "more told by a retry",
+                                           "turns",
+                                           "deaths",
+                                           "stores lost beside others",
+                                           "older copies",
+                                           "of them noticed",
+                                           "give-ups",
+                                           "take-overs",
+                                           "given-up members replaced",
+                                           "given-up nodes back",
+                                           "silent losses",
+                                           "rotten blocks",
+                                           "one-way cuts",
+                                           "changes of N",
+                                           "given-up members removed",
+                                           "older versions",
+                                           "rows vetted"};
+using Counts = std::array<uint64_t, kCountNames.size()>;
+
+// What a seed draws. Those of regressions.txt are played as they were found.
+enum class Edition : uint8_t {
+  kPlain = 1,
+  kPartitions,
+  kRegisters,
+  kLosses,
+  kRecoveries,  // no storm, but recoveries.h
+};
+
+class World {
+ public:
+  World(uint64_t seed, bool tracing, int64_t slower = 1, Edition edition = Edition::kPlain)
+      : random_(seed), tracing_(tracing), slower_(slower), edition_(edition) {}
+
+  Micros now() const { return now_; }
+  Random& random() { return random_; }
+  bool plain() const { return edition_ == Edition::kPlain; }  // no partitions, and no slow reads
+  bool registers() const { return edition_ >= Edition::kRegisters; }
+  bool losses() const { return edition_ >= Edition::kLosses; }
+  bool recoveries() const { return edition_ == Edition::kRecoveries; }
+  int64_t wall_ms() const { return 1'700'000'000'000 + now_.value / 1000; }  // of a clock that is right
+  // What lies so far apart, or lasts so long, where calls and faults come as fast as they can.
+  Micros Slowly(Micros usual) const { return {usual.value * slower_}; }
+
+  // Events of one moment happen in the order in which they were asked for.
+  void At(Micros when, std::function<void()> what) {
+    events_.push({std::max(when, now_), ++sequence_, std::move(what)});
+  }
+  void In(Micros delay, std::function<void()> what) { At(now_ + delay, std::move(what)); }
+  // Runs what is due until `end`, or until something is violated.
+  void RunUntil(Micros end) {
+    while (ok() && !events_.empty() && events_.top().at <= end) {
+      Event event = std::move(const_cast<Event&>(events_.top()));
+      events_.pop();
+      now_ = event.at;
+      event.what();
+    }
+    now_ = std::max(now_, end);
+  }
+
+  // Runs until `met`, which is asked `every` so often. False if it is not within `patience`, or something is
+  // violated.
+  bool Await(const std::function<bool()>& met, Micros patience, Micros every) {
+    for (const Micros end = now_ + patience; ok() && now_ < end; RunUntil(now_ + every)) {
+      if (met()) return true;
+    }
+    return false;
+  }
+
+  // `text` returns a line; it is called only when somebody reads.
+  void Trace(const std::string& who, auto text) {
+    if (tracing_) Print(who, text());
+  }
+  void Violated(const std::string& sentence);
+  bool ok() const { return violations_.empty(); }
+  const std::vector<std::string>& violations() const { return violations_; }
+
+  // Of everything that can be observed from outside the nodes.
+  void Observe(uint64_t fact) {
+    digest_ = (digest_ ^ fact) * 0x9fb21c651e98df25;
+    digest_ ^= digest_ >> 32;
+  }
+  uint64_t digest() const { return digest_; }
+
+  void Add(Count what, uint64_t n = 1) { counts_[static_cast<size_t>(what)] += n; }
+  const Counts& counts() const { return counts_; }
+  Verdicts& verdicts() { return verdicts_; }
+
+ private:
+  struct Event {
+    Micros at;
+    uint64_t sequence = 0;
+    std::function<void()> what;
+    bool operator>(const Event& other) const {
+      return std::pair(at, sequence) > std::pair(other.at, other.sequence);
+    }
+  };
+  void Print(const std::string& who, const std::string& text) const;
+
+  Random random_;
+  bool tracing_;
+  int64_t slower_;
+  Edition edition_;
+  Micros now_;
+  uint64_t sequence_ = 0;
+  std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
+  uint64_t digest_ = 0;
+  Counts counts_ = {};
+  Verdicts verdicts_;
+  std::vector<std::string> violations_;
+};
+
+}  // namespace gyre::sim
