@@ -201,7 +201,6 @@ const std::vector<std::string_view> kWithPlainMutex = {"client/base/callbacks.h"
                                                        "client/dynamodb/api/batches.cc",
                                                        "client/dynamodb/api/turnstile.h",
                                                        "client/dynamodb/front.h",
-                                                       "client/dynamodb/workers.h",
                                                        "client/dynamodb/http/server.cc",
                                                        "client/dynamodb/table/catalog.h",
                                                        "client/dynamodb/table/cluster.cc",

@@ -2,8 +2,10 @@
 #include "client/dynamodb/front.h"
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <cerrno>
 #include <fstream>
+#include <prometheus/text_serializer.h>
 #include <spdlog/spdlog.h>
 #include <system_error>
 #include <utility>
@@ -42,10 +44,13 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
   return text;
 }
 
-std::string Metric(std::string_view name, std::string_view help, uint64_t value) {
-  const std::string full = Join("gyre_dynamodb_", name);
-  return Join("# HELP ", full, " ", help, "\n# TYPE ", full,
-              name.ends_with("_total") ? " counter\n" : " gauge\n", full, " ", value, "\n");
+prometheus::MetricFamily Metric(std::string_view name, std::string help, uint64_t value) {
+  using enum prometheus::MetricType;
+  const auto number = static_cast<double>(value);
+  return {Join("gyre_dynamodb_", name),
+          std::move(help),
+          name.ends_with("_total") ? Counter : Gauge,
+          {{.counter = {number}, .gauge = {number}}}};
 }
 
 }  // namespace
@@ -72,7 +77,7 @@ Front::Front(Flags flags, Cluster cluster)
       workers_(kWorkers),
       api_(
           {cluster_, catalog_, writer_},
-          [this](std::function<void()> task) { workers_.Run(std::move(task)); },
+          [this](std::function<void()> task) { boost::asio::post(workers_, std::move(task)); },
           size_t{flags_.memory_mib} << 19) {
   cluster_.after = [this](std::chrono::microseconds time, std::function<void()> task) {
     server_->After(time, std::move(task));
@@ -209,32 +214,36 @@ HttpResponse Front::Health(const HttpRequest& request) {
 
 std::string Front::Metrics() const {
   const HttpNumbers http = server_->numbers();
-  return Join(
-      api_.Metrics(), Metric("connections", "Connections that are open.", http.connections),
-      Metric("buffer_bytes", "Memory of requests that arrive or wait, and of replies that leave.",
-             http.buffer_bytes),
-      Metric("http_refusals_total",
-             "Connections beyond the limit, and requests that were malformed, too large or found no memory.",
-             http.refused),
-      Metric("http_timeouts_total", "Connections that were closed because their client was too slow.",
-             http.timed_out),
-      Metric("write_conflicts_total", "Writes that began again because another writer had changed the item.",
-             writer_.conflicts()),
-      Metric("tables_pending",
-             "Tables that wait for keyspaces, for an index to fill, or for a change of expiry.",
-             tables_pending_),
-      Metric("healthy", "1 while the front can read its catalog of tables from the cluster.",
-             catalog_is_open_ ? 1 : 0),
-      Metric("files_refused",
-             "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
-             files_refused_ ? 1 : 0),
-      Metric("certificate_expiry_seconds",
-             "When the HTTPS certificate in use expires, since 1970; 0 without HTTPS.",
-             http.certificate_expiry),
-      Metric("log_lines_dropped_total",
-             "Lines of the log that were dropped, because stderr did not take them.",
-             QueuedLog::Get()->dropped()),
-      Metric("job_failures_total", "Steps of background work that failed. The log says why.", job_failures_));
+  std::vector<prometheus::MetricFamily> metrics = api_.Metrics();
+  metrics.insert(
+      metrics.end(),
+      {Metric("connections", "Connections that are open.", http.connections),
+       Metric("buffer_bytes", "Memory of requests that arrive or wait, and of replies that leave.",
+              http.buffer_bytes),
+       Metric("http_refusals_total",
+              "Connections beyond the limit, and requests that were malformed, too large or found no memory.",
+              http.refused),
+       Metric("http_timeouts_total", "Connections that were closed because their client was too slow.",
+              http.timed_out),
+       Metric("write_conflicts_total", "Writes that began again because another writer had changed the item.",
+              writer_.conflicts()),
+       Metric("tables_pending",
+              "Tables that wait for keyspaces, for an index to fill, or for a change of expiry.",
+              tables_pending_),
+       Metric("healthy", "1 while the front can read its catalog of tables from the cluster.",
+              catalog_is_open_ ? 1 : 0),
+       Metric("files_refused",
+              "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
+              files_refused_ ? 1 : 0),
+       Metric("certificate_expiry_seconds",
+              "When the HTTPS certificate in use expires, since 1970; 0 without HTTPS.",
+              http.certificate_expiry),
+       Metric("log_lines_dropped_total",
+              "Lines of the log that were dropped, because stderr did not take them.",
+              QueuedLog::Get()->dropped()),
+       Metric("job_failures_total", "Steps of background work that failed. The log says why.",
+              job_failures_)});
+  return prometheus::TextSerializer().Serialize(metrics);
 }
 
 }  // namespace gyre::dynamodb

@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 #include <atomic>
+#include <boost/asio/thread_pool.hpp>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -12,7 +13,6 @@
 #include "client/dynamodb/http/access_keys.h"
 #include "client/dynamodb/http/server.h"
 #include "client/dynamodb/table/jobs.h"
-#include "client/dynamodb/workers.h"
 
 namespace gyre::dynamodb {
 
@@ -50,7 +50,7 @@ class Front {
   Catalog catalog_{cluster_};
   ItemWriter writer_{cluster_};
   Jobs jobs_{cluster_, catalog_, writer_};
-  Workers workers_;
+  boost::asio::thread_pool workers_;  // for the operations that block; the Api bounds how many wait
   Api api_;
   std::unique_ptr<HttpServer> server_;
 

@@ -6,11 +6,11 @@
 #include "storage/rescue/file_check.h"
 
 #include <absl/functional/function_ref.h>
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <isa-l/crc.h>
 #include <optional>
 #include <string_view>
 
@@ -28,22 +28,11 @@ enum Kind : uint8_t { kWhole = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
 uint8_t At(std::string_view bytes, size_t place) { return static_cast<uint8_t>(bytes[place]); }
 
-constexpr std::array<uint32_t, 256> MakeCrcTable() {
-  std::array<uint32_t, 256> table{};
-  for (uint32_t i = 0; i < 256; ++i) {
-    uint32_t crc = i;
-    for (int bit = 0; bit < 8; ++bit) crc = crc & 1 ? crc >> 1 ^ 0x82f63b78u : crc >> 1;
-    table[i] = crc;
-  }
-  return table;
-}
-
-// CRC-32C, rotated and shifted as RocksDB stores it.
+// CRC-32C, rotated and shifted as RocksDB stores it. REQUIRES: at most a block.
 uint32_t MaskedCrc(std::string_view bytes) {
-  static constexpr std::array<uint32_t, 256> kTable = MakeCrcTable();
-  uint32_t crc = ~0u;
-  for (size_t i = 0; i < bytes.size(); ++i) crc = kTable[(crc ^ At(bytes, i)) & 0xff] ^ crc >> 8;
-  crc = ~crc;
+  // The library only reads, although its type does not say so.
+  auto* const data = reinterpret_cast<unsigned char*>(const_cast<char*>(bytes.data()));
+  const uint32_t crc = ~crc32_iscsi(data, static_cast<int>(bytes.size()), ~0u);
   return (crc >> 15 | crc << 17) + 0xa282ead8u;
 }
 

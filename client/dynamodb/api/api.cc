@@ -133,17 +133,24 @@ Api::Api(Tables tables, std::function<void(std::function<void()>)> run_blocking,
       of_items_(work_bytes / 2),
       of_many_items_(work_bytes / 2),
       of_tables_(kBlockingWorkBytes),
-      counters_(std::size(kServed) + 1) {}
+      requests_(prometheus::BuildCounter()
+                    .Name("gyre_dynamodb_requests_total")
+                    .Help("Requests that were answered, by operation and by OK or the type of the error.")
+                    .Register(metrics_)),
+      seconds_(prometheus::BuildHistogram()
+                   .Name("gyre_dynamodb_request_seconds")
+                   .Help("From the arrival of a whole request to its reply.")
+                   .Register(metrics_)) {}
 
 void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
   const auto arrived = std::chrono::steady_clock::now();
   const Served* const served = std::ranges::find(kServed, request.operation, &Served::name);
-  const auto number = static_cast<size_t>(served - kServed);
+  const std::string_view counted_as = served == std::end(kServed) ? "other" : served->name;
   const bool blocks = served != std::end(kServed) && served->kind == Served::Kind::kBlocking;
   if (served == std::end(kServed) || (blocks && request.body.size() > kBlockingBodyBytesMax)) {
     const Error refusal =
         blocks ? Invalid("a request about a table may have 256 KB") : Unsupported(request.operation);
-    Count(number, refusal, {});
+    Count(counted_as, refusal, {});
     return done(ReplyOf(refusal));
   }
   Turnstile& turnstile = blocks                                ? of_tables_
@@ -153,7 +160,7 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
   auto call = std::make_shared<Call>(
       tables_, served->run, std::move(request),
       [=, this, &turnstile, done = std::move(done)](const Failure& failure, std::string json) {
-        Count(number, failure, std::chrono::steady_clock::now() - arrived);
+        Count(counted_as, failure, std::chrono::steady_clock::now() - arrived);
         done(failure ? ReplyOf(*failure)
                      : ApiReply{.body = std::move(json), .is_of_read = served->kind == Served::Kind::kRead});
         turnstile.Leave(bytes);
@@ -174,57 +181,18 @@ void Api::Tick() {
 }
 
 ApiReply Api::Refuse(const Error& error) {
-  Count(std::size(kServed), error, {});
+  Count("other", error, {});
   return ReplyOf(error);
 }
 
-void Api::Count(size_t operation, const Failure& failure, std::chrono::steady_clock::duration took) {
-  Counters& counters = counters_[operation];
-  // Clients cannot tell these two apart, so they are one series.
-  const auto kind = [&] {
-    return failure->kind() == Error::Kind::kNoKeyspace ? Error::Kind::kUnavailable : failure->kind();
-  };
-  ++(failure ? counters.by_result[static_cast<size_t>(kind())] : counters.by_result.back());
-  ++counters.by_time[static_cast<size_t>(
-      std::ranges::lower_bound(kSecondsBounds, std::chrono::duration<double>(took).count()) -
-      kSecondsBounds.begin())];
-  counters.microseconds += static_cast<uint64_t>(took / std::chrono::microseconds(1));
-}
-
-std::string Api::Metrics() const {
-  std::string requests =
-      "# HELP gyre_dynamodb_requests_total Requests that were answered, by operation and by OK or the type "
-      "of the error.\n"
-      "# TYPE gyre_dynamodb_requests_total counter\n";
-  std::string times =
-      "# HELP gyre_dynamodb_request_seconds From the arrival of a whole request to its reply.\n"
-      "# TYPE gyre_dynamodb_request_seconds histogram\n";
-  for (size_t number = 0; number < counters_.size(); ++number) {
-    const Counters& counters = counters_[number];
-    const std::string labels =
-        Join("{operation=\"", number < std::size(kServed) ? kServed[number].name : "other", "\"");
-    bool any = false;
-    for (size_t result = 0; result < counters.by_result.size(); ++result) {
-      const std::string_view name =
-          result + 1 == counters.by_result.size() ? "OK" : WireErrorOf(static_cast<Error::Kind>(result)).name;
-      if (counters.by_result[result] == 0) continue;
-      requests += Join("gyre_dynamodb_requests_total", labels, ",result=\"", name, "\"} ",
-                       counters.by_result[result].load(), "\n");
-      any = true;
-    }
-    if (!any) continue;
-    uint64_t count = 0;
-    for (size_t bucket = 0; bucket < counters.by_time.size(); ++bucket) {
-      count += counters.by_time[bucket];
-      times +=
-          Join("gyre_dynamodb_request_seconds_bucket", labels, ",le=\"",
-               bucket < kSecondsBounds.size() ? Join(kSecondsBounds[bucket]) : "+Inf", "\"} ", count, "\n");
-    }
-    times += Join("gyre_dynamodb_request_seconds_sum", labels, "} ",
-                  std::to_string(static_cast<double>(counters.microseconds) / 1e6), "\n");
-    times += Join("gyre_dynamodb_request_seconds_count", labels, "} ", count, "\n");
-  }
-  return requests + times;
+void Api::Count(std::string_view operation, const Failure& failure,
+                std::chrono::steady_clock::duration took) {
+  static const prometheus::Histogram::BucketBoundaries kBounds = {0.001, 0.0025, 0.005, 0.01, 0.025,
+                                                                  0.05,  0.1,    0.25,  1,    5};
+  prometheus::Labels labels = {{"operation", std::string(operation)}};
+  seconds_.Add(labels, kBounds).Observe(std::chrono::duration<double>(took).count());
+  labels.emplace("result", failure ? WireErrorOf(failure->kind()).name : "OK");
+  requests_.Add(labels).Increment();
 }
 
 }  // namespace gyre::dynamodb

@@ -3,10 +3,11 @@
 // Threads: any.
 #pragma once
 
-#include <array>
-#include <atomic>
 #include <chrono>
 #include <functional>
+#include <prometheus/counter.h>
+#include <prometheus/histogram.h>
+#include <prometheus/registry.h>
 #include <string>
 #include <vector>
 
@@ -38,20 +39,11 @@ class Api {
   // The reply to a request that did not get as far as Handle. It is counted under the operation "other".
   ApiReply Refuse(const Error& error);
 
-  // Requests and their times by operation, in Prometheus' text format.
-  std::string Metrics() const;
+  // Requests and their times by operation.
+  std::vector<prometheus::MetricFamily> Metrics() const { return metrics_.Collect(); }
 
  private:
-  static constexpr std::array<double, 10> kSecondsBounds = {0.001, 0.0025, 0.005, 0.01, 0.025,
-                                                            0.05,  0.1,    0.25,  1,    5};
-  struct Counters {
-    std::array<std::atomic<uint64_t>, static_cast<size_t>(Error::Kind::kInternal) + 2>
-        by_result;  // success is last
-    std::array<std::atomic<uint64_t>, kSecondsBounds.size() + 1> by_time;
-    std::atomic<uint64_t> microseconds;
-  };
-
-  void Count(size_t operation, const Failure& failure, std::chrono::steady_clock::duration took);
+  void Count(std::string_view operation, const Failure& failure, std::chrono::steady_clock::duration took);
 
   const Tables tables_;
   const std::function<void(std::function<void()>)> run_blocking_;
@@ -59,7 +51,9 @@ class Api {
   Turnstile of_items_;
   Turnstile of_many_items_;
   Turnstile of_tables_;
-  std::vector<Counters> counters_;  // by operation; the last is "other"
+  prometheus::Registry metrics_;
+  prometheus::Family<prometheus::Counter>& requests_;
+  prometheus::Family<prometheus::Histogram>& seconds_;
 };
 
 }  // namespace gyre::dynamodb

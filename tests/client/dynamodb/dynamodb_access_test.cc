@@ -68,6 +68,18 @@ TEST(DynamoDbAccessKeys, AFaultyLineIsNamedAndNotQuoted) {
   }
 }
 
+TEST(DynamoDbFlags, TheLastOfSeveralCountsAndAFaultyOneIsNamed) {
+  const auto parse = [](const std::vector<std::string>& arguments) { return ParseFlags(arguments); };
+  EXPECT_EQ(parse({"--replicas=2", "--replicas", "5"})->replicas, 5u);
+  EXPECT_TRUE(parse({"--allow-insecure", "--allow-insecure"})->allow_insecure);
+  EXPECT_TRUE(parse({"-h"})->help);
+  for (const std::string faulty : {"--replicas=9", "--replicas", "--ca=", "--nosuch", "word"}) {
+    EXPECT_NE(parse({faulty}).status().message().find(faulty.substr(0, faulty.find('='))), std::string::npos)
+        << faulty;
+  }
+  EXPECT_FALSE(parse({"--allow-insecure=no"}).ok());
+}
+
 TEST(DynamoDbFlags, BeyondLoopbackItNeedsKeysAndHttps) {
   const auto is_taken = [](const std::vector<std::string>& arguments) { return ParseFlags(arguments).ok(); };
   EXPECT_EQ(ParseFlags({})->host, "127.0.0.1");
