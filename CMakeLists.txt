@@ -73,6 +73,7 @@ if(GYRE_BUILD_DYNAMODB)
 endif()
 
 gyre_build_fast(gyred gyre gyre_console gyre_http gyre_security gyre_server gyre_backup gyre_cli)
+gyre_without_exceptions(gyre_balance gyre_storage gyre_core gyre_lane gyre_entry)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/packages.cmake)

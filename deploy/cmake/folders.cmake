@@ -75,8 +75,8 @@ function(gyre_protos name)
     list(APPEND sources ${out}/${stem}.pb.cc ${out}/${stem}.grpc.pb.cc)
     set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # all have the same static names
     if(NOT stem MATCHES admin)  # messages of data are made and parsed for every request
-      set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O3>)
-      # g++ 12 crashes at -O3 on a header that was precompiled at -O1.
+      set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
+      # g++ 12 has crashed on a precompiled header where a file is optimised more than its target.
       set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
     endif()
   endforeach()
@@ -103,10 +103,18 @@ endfunction()
 function(gyre_build_fast)
   set(options -O1)
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13 AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-    list(APPEND options -munroll-only-small-loops -mvzeroupper)  # as at -O3, or it refuses gRPC's precompiled header
+    list(APPEND options -munroll-only-small-loops -mvzeroupper)  # as at -O2, or it refuses gRPC's precompiled header
   endif()
   foreach(target ${ARGN})
     target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:${options}>")
+  endforeach()
+endfunction()
+
+# gyre_without_exceptions: for targets that neither throw nor catch. The code that would unwind their frames is a large part of what
+# the compiler optimises. An exception of the standard library ends the process there, as it does where nobody catches it.
+function(gyre_without_exceptions)
+  foreach(target ${ARGN})
+    target_compile_options(${target} PRIVATE -fno-exceptions)
   endforeach()
 endfunction()
 
@@ -190,6 +198,7 @@ function(gyre_use_test_pch name)
   if(arg_NEEDS MATCHES "gyre_(core|lane|sim_world|scripted_cluster)")
     set(pch test_pch_core)
     list(APPEND headers <server/core/node.h>)
+    gyre_without_exceptions(${name})
   endif()
   if(name STREQUAL pch)
     return()  # the carrier itself, which is made here

@@ -4,6 +4,7 @@ list(FILTER sources EXCLUDE REGEX "(main|_test)\\.cc$")
 add_library(gyre_sim_world STATIC ${sources})
 target_include_directories(gyre_sim_world PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(gyre_sim_world PUBLIC gyre_lane gyre_describe gyre_memory_engine)
+gyre_without_exceptions(gyre_sim_world)
 
 add_executable(gyre_sim main.cc)
 target_link_libraries(gyre_sim PRIVATE gyre_sim_world ${GYRE_ALLOCATOR})
