@@ -106,12 +106,6 @@ class Engine {
   // beginning behind them. False: there may be more. What is erased stays so after loss of power. Until all
   // of it is, and after a failure, the range holds an unknown part of what it ever held.
   virtual absl::StatusOr<bool> EraseSome(Table table, KeyRange& range) = 0;
-  // All of it.
-  absl::Status EraseRange(Table table, KeyRange range) {
-    absl::StatusOr<bool> all = false;
-    while (all.ok() && !*all) all = EraseSome(table, range);
-    return all.status();
-  }
 
   // The number of the last batch applied; rises with every one.
   virtual uint64_t LastSequence() const = 0;

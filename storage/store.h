@@ -117,10 +117,8 @@ class Store {
   uint64_t bytes_since_save() const { return bytes_since_save_; }
 
   // The sum of the rows with token in (begin, end] (begin == end: the whole ring). UNAVAILABLE while a leaf
-  // that lies wholly in it is in doubt. Slices cut by the edges are summed from rows.
-  absl::StatusOr<RowHash> SumOfRange(uint32_t keyspace, uint64_t begin, uint64_t end);
-  // The same without reading anything, so that no commit waits. The caller adds the sums of `edges`, which
-  // blocks() tells.
+  // that lies wholly in it is in doubt. It reads nothing, so that no commit waits. The caller adds the sums
+  // of `edges`, which blocks() tells.
   struct RangeSum {
     RowHash inner;
     std::vector<KeyRange> edges;

@@ -230,14 +230,6 @@ void Store::VerifyLeaves(Sums& sums, Verifying& verifying, uint64_t rows_max) {
   }
 }
 
-absl::StatusOr<RowHash> Store::SumOfRange(uint32_t keyspace, uint64_t begin, uint64_t end) {
-  absl::StatusOr<RangeSum> sum = SumWithoutEdges(keyspace, begin, end);
-  if (!sum.ok()) return sum.status();
-  uint64_t budget = UINT64_MAX;
-  if (absl::Status status = AddEdges(*sum, budget); !status.ok()) return status;
-  return sum->inner;
-}
-
 absl::Status Store::AddEdges(RangeSum& sum, uint64_t& budget) {
   while (!sum.edges.empty() && budget > 0) {
     KeyRange& edge = sum.edges.back();

@@ -158,9 +158,7 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
 }
 
 absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::ClusterStatus, v1::ClusterStatusRequest());
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::ClusterStatus, v1::ClusterStatusRequest());
   if (!reply.ok()) return reply.status();
   const v1::Topology& topology = reply->topology();
   ClusterInfo info{
@@ -232,12 +230,10 @@ absl::StatusOr<std::vector<KeyspaceInfo>> AdminClient::Keyspaces() {
 }
 
 absl::StatusOr<Location> AdminClient::Locate(const std::string& keyspace, const std::string& key) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::LocateRequest request;
   request.set_keyspace(keyspace);
   request.set_key(key);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::Locate, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Locate, request);
   if (!reply.ok()) return reply.status();
   Location location{.token = reply->token(),
                     .layout_epoch = reply->layout_epoch(),
@@ -273,35 +269,29 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
 }
 
 absl::StatusOr<KeyspaceResult> AdminClient::SetKeyspace(const KeyspaceChange& change) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::SetKeyspaceRequest request;
   request.set_name(change.name);
   if (change.r) ToWire(*change.r, *request.mutable_r());
   if (change.w) ToWire(*change.w, *request.mutable_w());
   if (change.ttl_ms) request.set_ttl_ms(*change.ttl_ms);
   if (change.strict) request.set_strict(*change.strict);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::SetKeyspace, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::SetKeyspace, request);
   if (!reply.ok()) return reply.status();
   return KeyspaceResult{KeyspaceOf(reply->keyspace()), reply->layout_epoch()};
 }
 
 absl::StatusOr<KeyspaceResult> AdminClient::DropKeyspace(const std::string& name) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::DropKeyspaceRequest request;
   request.set_name(name);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::DropKeyspace, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::DropKeyspace, request);
   if (!reply.ok()) return reply.status();
   return KeyspaceResult{KeyspaceOf(reply->keyspace()), reply->layout_epoch()};
 }
 
 absl::StatusOr<std::vector<RangeDigest>> AdminClient::Digests(const std::string& keyspace) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::DigestsRequest request;
   request.set_keyspace(keyspace);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::Digests, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Digests, request);
   if (!reply.ok()) return reply.status();
   std::vector<RangeDigest> digests;
   for (const v1::Digest& wire : reply->digests()) {
@@ -315,14 +305,10 @@ absl::StatusOr<std::vector<RangeDigest>> AdminClient::Digests(const std::string&
 }
 
 absl::Status AdminClient::AcceptLoss() {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
-  return (*stubs)->Call(&v1::Admin::Stub::AcceptLoss, v1::AcceptLossRequest()).status();
+  return CallReached(Reach(), &v1::Admin::Stub::AcceptLoss, v1::AcceptLossRequest()).status();
 }
 
 absl::StatusOr<RepairTotals> AdminClient::Repair(Repairing what, const std::optional<RepairRange>& range) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::RepairRequest request;
   request.set_start(what != Repairing::kLook);
   request.set_wait(what == Repairing::kStartAndWait);
@@ -330,7 +316,7 @@ absl::StatusOr<RepairTotals> AdminClient::Repair(Repairing what, const std::opti
     request.mutable_range()->set_begin(range->begin);
     request.mutable_range()->set_end(range->end);
   }
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::Repair, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Repair, request);
   if (!reply.ok()) return reply.status();
   return RepairTotals{.node = reply->node(),
                       .unequal_ranges = reply->unequal_ranges(),
@@ -342,11 +328,9 @@ absl::StatusOr<RepairTotals> AdminClient::Repair(Repairing what, const std::opti
 }
 
 absl::StatusOr<HolderHints> AdminClient::Hints(bool wait) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::HintsRequest request;
   request.set_wait(wait);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::Hints, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Hints, request);
   if (!reply.ok()) return reply.status();
   HolderHints held{.counted = reply->counted(), .hints = {}};
   for (const v1::HintsFor& wire : reply->hints()) {
@@ -360,12 +344,10 @@ absl::StatusOr<HolderHints> AdminClient::Hints(bool wait) {
 }
 
 absl::StatusOr<RecordDump> AdminClient::NodeDump(const std::string& keyspace, const std::string& key) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::NodeDumpRequest request;
   request.set_keyspace(keyspace);
   request.set_key(key);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::NodeDump, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::NodeDump, request);
   if (!reply.ok()) return reply.status();
   RecordDump dump{.node = reply->node(),
                   .found = reply->found(),
@@ -383,9 +365,7 @@ absl::StatusOr<RecordDump> AdminClient::NodeDump(const std::string& keyspace, co
 }
 
 absl::StatusOr<Verification> AdminClient::NodeVerify() {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::NodeVerify, v1::NodeVerifyRequest());
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::NodeVerify, v1::NodeVerifyRequest());
   if (!reply.ok()) return reply.status();
   return Verification{.node = reply->node(),
                       .leaves = reply->leaves(),
@@ -394,19 +374,15 @@ absl::StatusOr<Verification> AdminClient::NodeVerify() {
 }
 
 absl::StatusOr<Compaction> AdminClient::NodeCompact(bool start) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::NodeCompactRequest request;
   request.set_start(start);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::NodeCompact, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::NodeCompact, request);
   if (!reply.ok()) return reply.status();
   return Compaction{.node = reply->node(), .ended = reply->ended(), .bytes = reply->bytes()};
 }
 
 absl::StatusOr<NodeCounters> AdminClient::NodeStats() {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::NodeStats, v1::NodeStatsRequest());
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::NodeStats, v1::NodeStatsRequest());
   if (!reply.ok()) return reply.status();
   NodeCounters counters{.node = reply->node(),
                         .counters = {reply->counters().begin(), reply->counters().end()},

@@ -64,11 +64,9 @@ std::string StateName(v1::Move::State state) {
 }  // namespace
 
 absl::StatusOr<ClusterPlan> AdminClient::Plan(const ClusterChanges& changes) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::PlanRequest request;
   ToWire(changes, *request.mutable_changes());
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::Plan, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Plan, request);
   if (!reply.ok()) return reply.status();
   ClusterPlan plan{.base_epoch = reply->base_epoch(),
                    .base_digest = reply->base_digest(),
@@ -91,31 +89,25 @@ absl::StatusOr<ClusterPlan> AdminClient::Plan(const ClusterChanges& changes) {
 }
 
 absl::StatusOr<uint64_t> AdminClient::Apply(const ClusterPlan& plan, bool force) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::ApplyRequest request;
   request.set_base_epoch(plan.base_epoch);
   request.set_base_digest(plan.base_digest);
   request.set_hash(plan.hash);
   ToWire(plan.changes, *request.mutable_changes());
   request.set_force(force);
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::Apply, request);
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Apply, request);
   if (!reply.ok()) return reply.status();
   return reply->layout_epoch();
 }
 
 absl::StatusOr<uint64_t> AdminClient::AbortMove() {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::AbortMove, v1::AbortMoveRequest());
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::AbortMove, v1::AbortMoveRequest());
   if (!reply.ok()) return reply.status();
   return reply->layout_epoch();
 }
 
 absl::StatusOr<NodeMoves> AdminClient::Moves() {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
-  const auto reply = (*stubs)->Call(&v1::Admin::Stub::Moves, v1::MovesRequest());
+  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Moves, v1::MovesRequest());
   if (!reply.ok()) return reply.status();
   NodeMoves moves{.node = reply->node(),
                   .layout_epoch = reply->layout_epoch(),
@@ -143,12 +135,10 @@ absl::StatusOr<NodeMoves> AdminClient::Moves() {
 }
 
 absl::Status AdminClient::ControlMoves(const MovesControl& control) {
-  const auto stubs = Reach();
-  if (!stubs.ok()) return stubs.status();
   v1::ControlMovesRequest request;
   if (control.paused) request.set_paused(*control.paused);
   if (control.bytes_per_second) request.set_bytes_per_second(*control.bytes_per_second);
-  return (*stubs)->Call(&v1::Admin::Stub::ControlMoves, request).status();
+  return CallReached(Reach(), &v1::Admin::Stub::ControlMoves, request).status();
 }
 
 }  // namespace sdk_v1

@@ -46,5 +46,12 @@ struct AdminClient::Stubs {
   }
 };
 
+// One call on the node that AdminClient::Reach has found, or why it has found none.
+auto CallReached(const auto& stubs, auto method, const auto& request)
+    -> decltype((*stubs)->Call(method, request)) {
+  if (!stubs.ok()) return stubs.status();
+  return (*stubs)->Call(method, request);
+}
+
 }  // namespace sdk_v1
 }  // namespace gyre

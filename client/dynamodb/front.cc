@@ -44,15 +44,6 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
   return text;
 }
 
-prometheus::MetricFamily Metric(std::string_view name, std::string help, uint64_t value) {
-  using enum prometheus::MetricType;
-  const auto number = static_cast<double>(value);
-  return {Join("gyre_dynamodb_", name),
-          std::move(help),
-          name.ends_with("_total") ? Counter : Gauge,
-          {{.counter = {number}, .gauge = {number}}}};
-}
-
 }  // namespace
 
 absl::StatusOr<Cluster> ClusterOf(const Flags& flags) {
@@ -215,34 +206,34 @@ HttpResponse Front::Health(const HttpRequest& request) {
 std::string Front::Metrics() const {
   const HttpNumbers http = server_->numbers();
   std::vector<prometheus::MetricFamily> metrics = api_.Metrics();
-  metrics.insert(
-      metrics.end(),
-      {Metric("connections", "Connections that are open.", http.connections),
-       Metric("buffer_bytes", "Memory of requests that arrive or wait, and of replies that leave.",
-              http.buffer_bytes),
-       Metric("http_refusals_total",
-              "Connections beyond the limit, and requests that were malformed, too large or found no memory.",
-              http.refused),
-       Metric("http_timeouts_total", "Connections that were closed because their client was too slow.",
-              http.timed_out),
-       Metric("write_conflicts_total", "Writes that began again because another writer had changed the item.",
-              writer_.conflicts()),
-       Metric("tables_pending",
-              "Tables that wait for keyspaces, for an index to fill, or for a change of expiry.",
-              tables_pending_),
-       Metric("healthy", "1 while the front can read its catalog of tables from the cluster.",
-              catalog_is_open_ ? 1 : 0),
-       Metric("files_refused",
-              "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
-              files_refused_ ? 1 : 0),
-       Metric("certificate_expiry_seconds",
-              "When the HTTPS certificate in use expires, since 1970; 0 without HTTPS.",
-              http.certificate_expiry),
-       Metric("log_lines_dropped_total",
-              "Lines of the log that were dropped, because stderr did not take them.",
-              QueuedLog::Get()->dropped()),
-       Metric("job_failures_total", "Steps of background work that failed. The log says why.",
-              job_failures_)});
+  const auto add = [&](std::string_view name, const char* help, uint64_t value) {
+    const auto type =
+        name.ends_with("_total") ? prometheus::MetricType::Counter : prometheus::MetricType::Gauge;
+    const auto number = static_cast<double>(value);
+    metrics.push_back({Join("gyre_dynamodb_", name), help, type, {{.counter = {number}, .gauge = {number}}}});
+  };
+  add("connections", "Connections that are open.", http.connections);
+  add("buffer_bytes", "Memory of requests that arrive or wait, and of replies that leave.",
+      http.buffer_bytes);
+  add("http_refusals_total",
+      "Connections beyond the limit, and requests that were malformed, too large or found no memory.",
+      http.refused);
+  add("http_timeouts_total", "Connections that were closed because their client was too slow.",
+      http.timed_out);
+  add("write_conflicts_total", "Writes that began again because another writer had changed the item.",
+      writer_.conflicts());
+  add("tables_pending", "Tables that wait for keyspaces, for an index to fill, or for a change of expiry.",
+      tables_pending_);
+  add("healthy", "1 while the front can read its catalog of tables from the cluster.",
+      catalog_is_open_ ? 1 : 0);
+  add("files_refused",
+      "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
+      files_refused_ ? 1 : 0);
+  add("certificate_expiry_seconds", "When the HTTPS certificate in use expires, since 1970; 0 without HTTPS.",
+      http.certificate_expiry);
+  add("log_lines_dropped_total", "Lines of the log that were dropped, because stderr did not take them.",
+      QueuedLog::Get()->dropped());
+  add("job_failures_total", "Steps of background work that failed. The log says why.", job_failures_);
   return prometheus::TextSerializer().Serialize(metrics);
 }
 

@@ -9,8 +9,8 @@
 
 namespace gyre {
 
-size_t TokensOfWeight(uint32_t weight) {
-  return std::min(size_t{weight} * kTokensPerWeight, Ring::kTokensPerMemberMax);
+size_t TokensOfWeight(uint32_t weight, size_t per_weight) {
+  return std::min(size_t{weight} * per_weight, Ring::kTokensPerMemberMax);
 }
 
 std::vector<Token> HashedTokens(NodeId node, size_t count) {

@@ -12,9 +12,9 @@ namespace gyre {
 // So many tokens spread the load to within some 20 % of even; see the table in docs/design/placement.md.
 inline constexpr size_t kTokensPerWeight = 128;
 
-// The number of tokens for a member of this weight: kTokensPerWeight for each unit, at most
+// The number of tokens for a member of this weight: `per_weight` for each unit, at most
 // Ring::kTokensPerMemberMax.
-size_t TokensOfWeight(uint32_t weight);
+size_t TokensOfWeight(uint32_t weight, size_t per_weight = kTokensPerWeight);
 
 // The XXH3-64 of "<id as sixteen hexadecimal digits>#<i>" for each i < count, sorted. A repeated token is
 // kept once, so there may be fewer than `count`. The tokens for a smaller count are among those for a larger

@@ -6,6 +6,7 @@
 #include <numeric>
 #include <optional>
 
+#include "ring/balance/allocator.h"
 #include "ring/balance/balanced_place.h"
 #include "ring/balance/balanced_relocate.h"
 #include "ring/balance/balanced_shift.h"
@@ -15,10 +16,6 @@
 
 namespace gyre {
 namespace {
-
-size_t TokensFor(uint32_t weight, size_t per_weight) {
-  return std::min(size_t{weight} * per_weight, Ring::kTokensPerMemberMax);
-}
 
 // Tokens for a unit of weight, as the ring has them now: a newcomer with far fewer tokens than the others
 // could not reach its share.
@@ -46,7 +43,7 @@ std::vector<size_t> CountsOf(std::span<const Member> before, std::span<const Mem
     const Member* const was = Find(before, member.id);
     const bool as_it_is =
         member.weight > 0 && !member.tokens.empty() && (was == nullptr || was->weight == member.weight);
-    counts.push_back(as_it_is ? member.tokens.size() : TokensFor(member.weight, per_weight));
+    counts.push_back(as_it_is ? member.tokens.size() : TokensOfWeight(member.weight, per_weight));
   }
   return counts;
 }
@@ -159,8 +156,6 @@ class Change {
 };
 
 }  // namespace
-
-size_t BalancedTokensOfWeight(uint32_t weight) { return TokensFor(weight, kBalancedTokensPerWeight); }
 
 std::vector<Member> BalancedTokens(std::span<const Member> before, std::vector<Member> after,
                                    size_t replicas) {

@@ -18,10 +18,6 @@ namespace gyre {
 // docs/design/placement.md.
 inline constexpr size_t kBalancedTokensPerWeight = 16;
 
-// The number of tokens for a member of this weight in a new ring: kBalancedTokensPerWeight for each unit, at
-// most Ring::kTokensPerMemberMax.
-size_t BalancedTokensOfWeight(uint32_t weight);
-
 // The members `after` a change, in their order, with the tokens they shall have. `before` are the members as
 // they are; empty for a new ring. Only this is looked at:
 //

@@ -3,6 +3,7 @@
 
 #include "storage/format/row_key.h"
 #include "tests/cases/scripted_cluster.h"
+#include "tests/storage/at_once.h"
 
 namespace gyre::cases {
 namespace {
@@ -92,7 +93,7 @@ TEST(CasesD, Case36_EqualSiblingsHaveEqualBytesWhateverTheirOrder) {
   for (size_t node = 0; node < 3; ++node) {
     EXPECT_EQ(cluster.OnDisk(node, "k").versions.size(), 4u);
     EXPECT_EQ(*cluster.node(node).Durable(row_key), *cluster.node(0).Durable(row_key));
-    roots.push_back(*cluster.node(node).store().SumOfRange(1, 0, 0));
+    roots.push_back(*SumOfRange(cluster.node(node).store(), 1, 0, 0));
   }
   EXPECT_EQ(roots[1], roots[0]);
   EXPECT_EQ(roots[2], roots[0]);

@@ -7,6 +7,7 @@
 
 #include "storage/format/row_key.h"
 #include "tests/cases/scripted_cluster.h"
+#include "tests/storage/at_once.h"
 
 namespace gyre::cases {
 
@@ -31,7 +32,7 @@ inline void SetRows(ScriptedCluster& cluster, size_t node, int rows,
 }
 
 inline RowHash SumOfNode(ScriptedCluster& cluster, size_t node, uint32_t keyspace = 1) {
-  return cluster.node(node).store().SumOfRange(keyspace, 0, 0).value();
+  return SumOfRange(cluster.node(node).store(), keyspace, 0, 0).value();
 }
 
 inline void SetRoundTrip(ScriptedCluster& cluster, Micros round_trip) {

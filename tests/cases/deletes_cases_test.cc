@@ -2,6 +2,7 @@
 #include <set>
 
 #include "tests/cases/scripted_cluster.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre::cases {
@@ -70,7 +71,7 @@ TEST(CasesA, Case1_ADeleteOutlivesTheLossOfItsHints) {
   cluster.Run(Seconds(3));
   for (size_t node = 0; node < 2; ++node) {
     cluster.Kill(node);
-    ASSERT_TRUE(cluster.node(node).engine().EraseRange(Table::kHints, {}).ok());
+    ASSERT_TRUE(EraseRange(cluster.node(node).engine(), Table::kHints, {}).ok());
     cluster.Start(node);
   }
   cluster.Start(2);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "ring/balance/allocator.h"
 #include "tests/ring/balance.h"
 
 namespace gyre {
@@ -40,7 +41,7 @@ std::string NameOf(const Fleet& fleet) {
 void CheckTokens(const std::vector<Member>& members) {
   std::set<Token> all;
   for (const Member& member : members) {
-    EXPECT_EQ(member.tokens.size(), BalancedTokensOfWeight(member.weight));
+    EXPECT_EQ(member.tokens.size(), TokensOfWeight(member.weight, kBalancedTokensPerWeight));
     EXPECT_TRUE(std::ranges::is_sorted(member.tokens));
     for (const Token token : member.tokens) EXPECT_TRUE(all.insert(token).second) << ToString(token);
   }
@@ -57,11 +58,11 @@ void CheckZones(const std::vector<Member>& members, size_t zones) {
 }
 
 TEST(BalancedTokensOfWeight, IsProportionalUpToTheLimit) {
-  EXPECT_EQ(BalancedTokensOfWeight(0), 0u);
-  EXPECT_EQ(BalancedTokensOfWeight(1), 16u);
-  EXPECT_EQ(BalancedTokensOfWeight(3), 48u);
-  EXPECT_EQ(BalancedTokensOfWeight(256), 4096u);
-  EXPECT_EQ(BalancedTokensOfWeight(UINT32_MAX), Ring::kTokensPerMemberMax);
+  EXPECT_EQ(TokensOfWeight(0, kBalancedTokensPerWeight), 0u);
+  EXPECT_EQ(TokensOfWeight(1, kBalancedTokensPerWeight), 16u);
+  EXPECT_EQ(TokensOfWeight(3, kBalancedTokensPerWeight), 48u);
+  EXPECT_EQ(TokensOfWeight(256, kBalancedTokensPerWeight), 4096u);
+  EXPECT_EQ(TokensOfWeight(UINT32_MAX, kBalancedTokensPerWeight), Ring::kTokensPerMemberMax);
 }
 
 TEST(BalancedNewRing, IsWithinOnePercentOfTheBest) {
@@ -246,7 +247,7 @@ TEST(BalancedWeight, OfAThousandMayBecomeOne) {
   std::vector<Member> light = heavy;
   light[3].weight = 1;
   light = BalancedTokens(heavy, light, kReplicas);
-  EXPECT_EQ(light[3].tokens.size(), BalancedTokensOfWeight(1));
+  EXPECT_EQ(light[3].tokens.size(), TokensOfWeight(1, kBalancedTokensPerWeight));
   EXPECT_LE(EvennessOf(light, kReplicas).to_best, 1.05);
 }
 

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "storage/format/row_key.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 
 namespace gyre {
@@ -61,7 +62,7 @@ TEST_P(EngineContract, ASnapshotIsOfItsMoment) {
   Put(Table::kRows, "a", "2");
   Put(Table::kRows, "c", "2");
   Put(Table::kHints, "h", "2");
-  ASSERT_TRUE(engine().EraseRange(Table::kRows, {"b", "c"}).ok());
+  ASSERT_TRUE(EraseRange(engine(), Table::kRows, {"b", "c"}).ok());
   EXPECT_EQ(*(*snapshot)->Get(Table::kHints, "h"), "1");
   EXPECT_TRUE(absl::IsNotFound((*snapshot)->Get(Table::kRows, "c").status()));
   std::map<std::string, std::string> rows;
@@ -120,15 +121,15 @@ TEST_P(EngineContract, NotesComeBackFromAnySequenceOn) {
 TEST_P(EngineContract, EraseRangeErasesExactlyItsRange) {
   for (const char* key : {"a", "b", "c", "d"}) Put(Table::kRows, key, key);
   Put(Table::kHints, "b", "hint");
-  ASSERT_TRUE(engine().EraseRange(Table::kRows, {.begin = "b", .end = "d"}).ok());
+  ASSERT_TRUE(EraseRange(engine(), Table::kRows, {.begin = "b", .end = "d"}).ok());
   EXPECT_EQ(Contents(engine(), Table::kRows), (std::map<std::string, std::string>{{"a", "a"}, {"d", "d"}}));
   EXPECT_EQ(*engine().Get(Table::kHints, "b"), "hint");
   Put(Table::kRows, "c", "again");
-  ASSERT_TRUE(engine().EraseRange(Table::kRows, {.begin = "c", .end = "b"}).ok());
+  ASSERT_TRUE(EraseRange(engine(), Table::kRows, {.begin = "c", .end = "b"}).ok());
   world_->Reopen();
   EXPECT_EQ(*engine().Get(Table::kRows, "c"), "again");
-  ASSERT_TRUE(engine().EraseRange(Table::kRows, {}).ok());
-  ASSERT_TRUE(engine().EraseRange(Table::kRows, {}).ok());
+  ASSERT_TRUE(EraseRange(engine(), Table::kRows, {}).ok());
+  ASSERT_TRUE(EraseRange(engine(), Table::kRows, {}).ok());
   EXPECT_TRUE(Contents(engine(), Table::kRows).empty());
 }
 
@@ -207,8 +208,8 @@ TEST_P(RocksLikeItsModel, SameOperationsSameAnswers) {
     } else if (choice < 39) {
       const Table which = table();
       const KeyRange range{place(), place()};
-      ASSERT_TRUE(rocks.engine().EraseRange(which, range).ok());
-      ASSERT_TRUE(model.engine().EraseRange(which, range).ok());
+      ASSERT_TRUE(EraseRange(rocks.engine(), which, range).ok());
+      ASSERT_TRUE(EraseRange(model.engine(), which, range).ok());
     } else {
       ASSERT_NO_FATAL_FAILURE(rocks.Reopen());
       model.Reopen();

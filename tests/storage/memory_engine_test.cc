@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/storage/at_once.h"
 #include "tests/storage/worlds.h"
 
 namespace gyre {
@@ -37,7 +38,7 @@ TEST_F(MemoryEngineTest, LossOfPowerForgetsWhatWasNotSynced) {
   EXPECT_EQ(Rows(), (Map{{"a", "2"}, {"b", "1"}}));
   ASSERT_TRUE(Put("c", "1", Durability::kMemory).ok());
   ASSERT_TRUE(
-      engine_.EraseRange(Table::kRows, {.begin = "b", .end = "c"}).ok());  // synced, and all before it
+      EraseRange(engine_, Table::kRows, {.begin = "b", .end = "c"}).ok());  // synced, and all before it
   ASSERT_TRUE(Put("c", "2", Durability::kMemory).ok());
   engine_.Crash(CrashKind::kPower);
   EXPECT_EQ(Rows(), (Map{{"a", "2"}, {"c", "1"}}));
@@ -75,7 +76,7 @@ TEST_F(MemoryEngineTest, AFullDiskRefusesWritesAndServesReads) {
   ASSERT_TRUE(Put("a", "1").ok());
   engine_.SetDiskFull(true);
   EXPECT_TRUE(absl::IsResourceExhausted(Put("a", "2")));
-  EXPECT_TRUE(absl::IsResourceExhausted(engine_.EraseRange(Table::kRows, {})));
+  EXPECT_TRUE(absl::IsResourceExhausted(EraseRange(engine_, Table::kRows, {})));
   EXPECT_TRUE(absl::IsResourceExhausted(engine_.Resume()));
   EXPECT_EQ(*engine_.Get(Table::kRows, "a"), "1");
   engine_.SetDiskFull(false);

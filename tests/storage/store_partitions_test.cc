@@ -7,6 +7,7 @@
 #include "storage/format/row_key.h"
 #include "storage/rescue/damage.h"
 #include "storage/store.h"
+#include "tests/storage/at_once.h"
 #include "tests/storage/memory_engine.h"
 
 namespace gyre {
@@ -80,11 +81,11 @@ class StorePartitions : public testing::Test {
       all += tally;
       if (tally.rows >= kLimits.rows || tally.bytes >= kLimits.bytes)
         full.push_back(RowKeyFloor(kOrders, token));
-      ASSERT_EQ(*store_->SumOfRange(kOrders, token - 1, token), tally.sum) << token;
+      ASSERT_EQ(*SumOfRange(*store_, kOrders, token - 1, token), tally.sum) << token;
     }
     full_ = store_->TakeFullPartitions().value_or(full_);
     ASSERT_EQ(full_, full);
-    ASSERT_EQ(*store_->SumOfRange(kOrders, 0, 0), all.sum);
+    ASSERT_EQ(*SumOfRange(*store_, kOrders, 0, 0), all.sum);
     ASSERT_EQ(store_->totals()[kOrders], (RowTotals{all.rows, all.bytes}));
     ASSERT_TRUE(store_->totals_are_exact());
   }
@@ -189,12 +190,12 @@ TEST(PartitionCensus, DeadRowsFillAPartitionAtAMillion) {
 TEST_F(StorePartitions, AreNeitherReadForACutLeafNorAfterACleanEnd) {
   Fill(7, 200);
   ExpectAsOnDisk();
-  const RowHash sum = *store_->SumOfRange(kOrders, 0, 0);
+  const RowHash sum = *SumOfRange(*store_, kOrders, 0, 0);
   ASSERT_TRUE(store_->SaveSums().ok());
   engine_.Corrupt(Table::kRows, RowAt(7, 100));  // so that reading would show
   Open();
   EXPECT_FALSE(store_->CountsPartitions());
-  EXPECT_EQ(store_->SumOfRange(kOrders, 3, 9).value_or(RowHash{}), sum);
+  EXPECT_EQ(SumOfRange(*store_, kOrders, 3, 9).value_or(RowHash{}), sum);
   EXPECT_EQ(store_->TakeFullPartitions(), std::vector{RowKeyFloor(kOrders, 7)});
   EXPECT_EQ(store_->LargestPartitions().at(0).fullness, 1.25);
   ASSERT_TRUE(store_->DropKeyspace(kOrders).ok());

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/storage/at_once.h"
 #include "tests/storage/worlds.h"
 
 namespace gyre {
@@ -46,7 +47,7 @@ class StoreTest : public testing::Test {
 };
 
 TEST_F(StoreTest, AnEmptyStoreSumsToNothing) {
-  EXPECT_EQ(*store_->SumOfRange(0, 0, 0), RowHash{});
+  EXPECT_EQ(*SumOfRange(*store_, 0, 0, 0), RowHash{});
   EXPECT_EQ(store_->Tree(0), nullptr);
   EXPECT_FALSE(store_->InDoubt(0));
   EXPECT_FALSE(store_->RecountSome(1));
@@ -65,7 +66,7 @@ TEST_F(StoreTest, ChangesOfOneRowInOneCommitTelescope) {
   const RecordBytes one = Bytes("one"), two = Bytes("two");
   const RowWrite writes[] = {{key, nullptr, one}, {key, one, two}, {key, two, nullptr}, {key, nullptr, two}};
   ASSERT_TRUE(store_->Commit(writes, {}, Durability::kDisk).ok());
-  EXPECT_EQ(*store_->SumOfRange(0, 0, 0), HashRow(key, "two"));
+  EXPECT_EQ(*SumOfRange(*store_, 0, 0, 0), HashRow(key, "two"));
   EXPECT_EQ(**store_->ReadRow(key), "two");
 }
 
@@ -136,7 +137,7 @@ TEST_F(StoreTest, AfterAGapInTheLogAllIsInDoubtUntilRecounted) {
   engine_.LoseLog();
   Restart(CrashKind::kProcess);
   EXPECT_EQ(InDoubt(), size_t{kKeyspaces} * kMerkleLeaves);
-  EXPECT_TRUE(absl::IsUnavailable(store_->SumOfRange(0, 0, 0).status()));
+  EXPECT_TRUE(absl::IsUnavailable(SumOfRange(*store_, 0, 0, 0).status()));
 
   // Commits and recounts take turns.
   bool more = true;
@@ -189,7 +190,7 @@ TEST_F(StoreTest, AnUnreadableTableOfSnapshotsOrRowsMeansDoubt) {
   Restart(CrashKind::kProcess);
   for (uint32_t keyspace = 0; keyspace < kKeyspaces; ++keyspace) {
     EXPECT_TRUE(store_->InDoubt(keyspace));
-    EXPECT_TRUE(absl::IsUnavailable(store_->SumOfRange(keyspace, 0, 0).status()));
+    EXPECT_TRUE(absl::IsUnavailable(SumOfRange(*store_, keyspace, 0, 0).status()));
   }
   // Also of a keyspace of which nothing else is known.
   Restart(CrashKind::kProcess);
@@ -201,10 +202,10 @@ TEST_F(StoreTest, AFailedCommitChangesNothingAndPutsItsLeavesInDoubt) {
   engine_.FailNextWrite(kRefused);
   EXPECT_EQ(Put(1, "two"), kRefused);
   EXPECT_EQ(InDoubt(), 1u);
-  EXPECT_TRUE(absl::IsUnavailable(store_->SumOfRange(0, 0, 0).status()));
+  EXPECT_TRUE(absl::IsUnavailable(SumOfRange(*store_, 0, 0, 0).status()));
   RecountAll(*store_);
   EXPECT_EQ(InDoubt(), 0u);
-  EXPECT_EQ(*store_->SumOfRange(0, 0, 0), HashRow(MakeRowKey(0, 1, "k"), "one"));
+  EXPECT_EQ(*SumOfRange(*store_, 0, 0, 0), HashRow(MakeRowKey(0, 1, "k"), "one"));
 }
 
 TEST_F(StoreTest, AFailedCommitThatTurnsUpWithResumeIsDoubtedAgain) {
@@ -286,7 +287,7 @@ TEST_F(StoreTest, VerifyFindsAndCorrectsWhatChangedBehindItsBack) {
   ASSERT_TRUE(verified.ok());
   EXPECT_EQ(verified->differences, 2u);
   EXPECT_EQ(InDoubt(), 0u);
-  EXPECT_EQ(*store_->SumOfRange(77, 0, 0), HashRow(planted[1].key, "x"));
+  EXPECT_EQ(*SumOfRange(*store_, 77, 0, 0), HashRow(planted[1].key, "x"));
   Restart(CrashKind::kPower);
   EXPECT_EQ(InDoubt(), 0u);
   EXPECT_EQ(store_->Verify()->differences, 0u);
@@ -389,7 +390,7 @@ TEST_F(StoreTest, SumOfRangeIsTheSumOfTheRowsInIt) {
       const uint64_t distance = parts.token - begin - 1;
       if (begin == end || distance <= end - begin - 1) naive += HashRow(key, value);
     }
-    EXPECT_EQ(ToString(*store_->SumOfRange(keyspace, begin, end)), ToString(naive)) << begin << " " << end;
+    EXPECT_EQ(ToString(*SumOfRange(*store_, keyspace, begin, end)), ToString(naive)) << begin << " " << end;
   }
 }
 
@@ -398,7 +399,7 @@ TEST_F(StoreTest, ADroppedKeyspaceIsForgotten) {
   ASSERT_TRUE(store_->SaveSums().ok());
   ASSERT_TRUE(store_->DropKeyspace(1).ok());
   EXPECT_EQ(store_->Tree(1), nullptr);
-  EXPECT_EQ(*store_->SumOfRange(1, 0, 0), RowHash{});
+  EXPECT_EQ(*SumOfRange(*store_, 1, 0, 0), RowHash{});
   EXPECT_EQ(InDoubt(), 0u);
   CommitMany(3);
   Restart(CrashKind::kPower);

@@ -139,9 +139,11 @@ def amplification(options):
     for blob_files in [False, True] * options.rounds:
         with cluster_of(blob_files) as cluster:
             begun = time.monotonic()
-            subprocess.run(["dd", "if=/dev/zero", f"of={cluster.directory}/dd", "bs=1MB", "count=1000", "conv=fdatasync", "status=none"], check=True)
+            subprocess.run(["dd", "if=/dev/zero", f"of={cluster.directory}/dd", "bs=1MB", "count=1000", "conv=fdatasync", "status=none"],
+                           check=True)
             disk, before = 1000 / (time.monotonic() - begun), written(cluster)
-            done = run(command(cluster, "put", keys=1_000_000, value_bytes=1_000_000, in_flight=16, seconds=options.seconds), options.seconds)
+            done = run(command(cluster, "put", keys=1_000_000, value_bytes=1_000_000, in_flight=16, seconds=options.seconds),
+                       options.seconds)
             time.sleep(REST_SECONDS)
             times, rate = (written(cluster) - before) / 1e6 / done["operations"], done["ops_per_second"]
         print(f"{blob_files!s:10}  {rate:6.1f}  {times:20.2f}  {disk:8.0f}  {6 * rate / disk:18.2f}", flush=True)

@@ -142,7 +142,8 @@ class Documents(unittest.TestCase):
                 self.assertEqual(self.machine.run(store.more).code, 0)
                 self.assertEqual(self.machine.run(f"gyre delete {shlex.join(rows)}").code, 0)
                 result = self.machine.run(script)
-                self.assertEqual((result.code, result.stdout.decode()), (0, f"imported {len(rows) + 1 + store.more_keys}, failed 0\n"), result)
+                self.assertEqual((result.code, result.stdout.decode()),
+                                 (0, f"imported {len(rows) + 1 + store.more_keys}, failed 0\n"), result)
                 for key, value in rows.items():
                     self.assertEqual(self.machine.run(f"gyre get {shlex.quote(key)}").stdout.decode(), value)
 

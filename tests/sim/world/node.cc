@@ -9,6 +9,7 @@
 #include "storage/format/meta_codec.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"
+#include "tests/storage/at_once.h"
 
 namespace gyre::sim {
 namespace {
@@ -89,7 +90,7 @@ void SimNode::LoseDisk() {
 void SimNode::EraseAll() {
   rotten_.clear();
   for (const Table table : kTables) {
-    const absl::Status erased = engine_.EraseRange(table, {});
+    const absl::Status erased = EraseRange(engine_, table, {});
     assert(erased.ok());
     (void)erased;
   }
@@ -350,6 +351,7 @@ void SimNode::EndCommit() {
 
 absl::Status SimNode::Write(const Batch& batch) {
   std::vector<RowWrite> rows;
+  rows.reserve(batch.rows.size());
   for (const RowCommit& row : batch.rows) rows.push_back({row.row_key, row.before, row.after});
   std::vector<RecordBytes> before;
   std::map<std::string_view, RecordBytes> changed;  // a batch may change a row twice

@@ -3,6 +3,7 @@
 
 #include "storage/format/row_key.h"
 #include "tests/sim/world/node.h"
+#include "tests/storage/at_once.h"
 
 namespace gyre::sim {
 
@@ -66,7 +67,7 @@ void SimNode::LoseRows(bool sums_know) {
 void SimNode::Scrub() {
   needs_scrub_ = false;
   const std::string sums(kMetaSums);
-  engine_.EraseRange(Table::kMeta, {sums, sums + '\xff'}).IgnoreError();
+  EraseRange(engine_, Table::kMeta, {sums, sums + '\xff'}).IgnoreError();
   engine_.LoseLog();
 }
 

@@ -4,6 +4,7 @@
 #include <random>
 #include <thread>
 
+#include "tests/storage/at_once.h"
 #include "tests/storage/rocks/rocks_world.h"
 #include "tests/storage/rot.h"
 
@@ -89,7 +90,7 @@ TEST_F(BlobFiles, OneLiveValueDoesNotKeepAFileOfGarbage) {
 }
 
 TEST_F(BlobFiles, WhatIsErasedLeavesTheDiskWithoutFurtherWrites) {
-  ASSERT_TRUE(engine->EraseRange(Table::kRows, {}).ok());
+  ASSERT_TRUE(EraseRange(*engine, Table::kRows, {}).ok());
   EXPECT_TRUE(BlobsShrinkTo(0));
 }
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <rocksdb/sst_file_reader.h>
 
+#include "tests/storage/at_once.h"
 #include "tests/storage/many_tables.h"
 #include "tests/storage/rot.h"
 
@@ -225,7 +226,7 @@ TEST(RocksRangeDeletions, AreErasedForGoodWhenTheRangeIsErasedAgain) {
   const KeyRange dropped = {.begin = RowKeyFloor(1, 0), .end = RowKeyCeiling(1, UINT64_MAX)};
   EXPECT_EQ(Contents(world.engine(), Table::kRows, dropped).size(), 50u);
   EXPECT_TRUE(world.engine().Get(Table::kRows, RowKeyOf(1)).ok()) << "all reads agree";
-  ASSERT_TRUE(world.engine().EraseRange(Table::kRows, dropped).ok());
+  ASSERT_TRUE(EraseRange(world.engine(), Table::kRows, dropped).ok());
   for (int life = 0; life < 2; ++life) {
     EXPECT_EQ(Contents(world.engine(), Table::kRows).size(), 50u);
     world.Reopen();

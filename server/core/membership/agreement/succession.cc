@@ -28,7 +28,7 @@ absl::Status Succession::LoadLayouts(const Persisted& persisted, bool filling) {
   std::optional<StoredSteps> steps;
   const auto make = [](Layout layout, std::shared_ptr<const View>& made) {
     auto result = MakeView(std::move(layout));
-    if (result.ok()) made = *std::move(result);
+    made = result.value_or(nullptr);
     return result.ok();
   };
   absl::Status status = LoadOne(persisted, "layout", DecodeLayout,
@@ -48,8 +48,9 @@ absl::Status Succession::LoadLayouts(const Persisted& persisted, bool filling) {
   });
   if (!status.ok()) return status;
   status = LoadOne(persisted, "steps", DecodeSteps, [&](StoredSteps stored) {
-    if (stored.epoch == epoch) steps = std::move(stored);
-    return stored.epoch <= epoch;
+    if (stored.epoch != epoch) return stored.epoch < epoch;
+    steps = std::move(stored);
+    return true;
   });
   if (!status.ok()) return status;
   if (!complete || (view->layout.moves() && !steps)) {

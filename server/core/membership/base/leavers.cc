@@ -56,11 +56,6 @@ std::vector<NodeId> Leavers::leaving() const {
   return nodes;
 }
 
-bool Leavers::IsDone(NodeId node) const {
-  const auto found = leavers_.find(node);
-  return found != leavers_.end() && found->second.done;
-}
-
 std::vector<NodeId> Leavers::NextToTell() {
   std::vector<NodeId> told;
   auto next = leavers_.upper_bound(told_);

@@ -51,7 +51,6 @@ class Leavers {
 
   // Sorted by id.
   std::vector<NodeId> leaving() const;
-  bool IsDone(NodeId node) const;
   // Some of those that have handed over, others each time.
   std::vector<NodeId> NextToTell();
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "ring/balance/allocator.h"
 #include "ring/balance/balanced.h"
 #include "server/core/layout/layout_codec.h"
 #include "server/core/layout/layouts.h"
@@ -104,7 +105,7 @@ TEST(FirstLayout, IsAFunctionOfTheNodes) {
   EXPECT_EQ(layout.voters, (std::vector<NodeId>{NodeId{1}, NodeId{2}, NodeId{3}}));
   ASSERT_EQ(layout.members.size(), 3u);
   EXPECT_EQ(layout.members[1].zone, "b");
-  EXPECT_EQ(layout.members[1].tokens.size(), BalancedTokensOfWeight(2));
+  EXPECT_EQ(layout.members[1].tokens.size(), TokensOfWeight(2, kBalancedTokensPerWeight));
   EXPECT_TRUE(MakeView(layout).ok());
   ASSERT_EQ(layout.keyspaces.size(), 1u);
   EXPECT_EQ(layout.keyspaces[0], (KeyspaceSpec{.id = 1, .name = "default", .n = 3, .r = {}, .w = {}}));

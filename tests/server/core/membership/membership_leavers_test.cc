@@ -65,7 +65,7 @@ TEST(Leavers, ARestartForgetsNoneOfThem) {
   after.Remember(before.stored());
   EXPECT_FALSE(after.TakeChanged());
   EXPECT_THAT(after.leaving(), ElementsAre(kLeaverA));
-  EXPECT_TRUE(after.IsDone(kLeaverB));
+  EXPECT_EQ(std::ranges::count(after.stored(), StoredLeaver{kLeaverB, /*done=*/true}), 1);
   after.Tick(kLeftAt + Leavers::kPatience);
   EXPECT_THAT(after.leaving(), ElementsAre(kLeaverA)) << "patience begins anew";
   after.Tick(kLeftAt + Leavers::kPatience + Leavers::kPatience);
