@@ -135,7 +135,7 @@ class DebianPackages(unittest.TestCase):
         for package in self.packages.values():
             output("dpkg", "-x", package, root)
         for page, words in (("man1/gyre.1.gz", "can-restart"), ("man8/gyred.8.gz", "cluster.bootstrap_expect"),
-                            ("man8/gyred.8.gz", "FILES")):
+                            ("man8/gyred.8.gz", "FILES"), ("man8/gyre-dynamodb.8.gz", "several")):
             result = run(["man", "--warnings", "--local-file", os.path.join(root, "usr/share/man", page)],
                          environment={**ENVIRONMENT, "MANWIDTH": "120", "LC_ALL": "C.UTF-8", "MANROFFOPT": ""})
             self.assertEqual((result.code, result.stderr), (0, ""), page)
