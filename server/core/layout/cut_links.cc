@@ -6,15 +6,44 @@
 #include <string>
 #include <utility>
 
+#include "ring/features.h"
 #include "server/core/layout/layout_line.h"
 
 namespace gyre {
+namespace {
+
+bool RunsTooOld(const ClusterStatistics& statistics, NodeId node) {
+  return IsAlive(statistics, node) && Predates(feature::kServing, statistics.at(node).version);
+}
+
+}  // namespace
+
+std::optional<Advice> ToUpgrade(std::vector<NodeId> nodes, const ClusterStatistics& statistics) {
+  std::erase_if(nodes, [&](NodeId node) { return !RunsTooOld(statistics, node); });
+  if (nodes.empty()) return std::nullopt;
+  return Advice{Advice::Kind::kUpgrade, nodes,
+                "There is no link with " + NodeNames(nodes) +
+                    ", because only neighbouring releases serve together. " +
+                    "These nodes run, so do not give them up. Upgrade them to " +
+                    FirstVersionAt(feature::kServing.since) + ".",
+                "gyre cluster status"};
+}
+
+absl::Status CheckNoneIsTooOld(const std::vector<NodeId>& nodes, const ClusterStatistics& statistics) {
+  for (const NodeId node : nodes) {
+    if (RunsTooOld(statistics, node))
+      return absl::FailedPreconditionError(
+          WhyHeldBack(feature::kServing, NodeName(node), statistics.at(node).version));
+  }
+  return absl::OkStatus();
+}
 
 std::optional<Advice> ToRestoreLinks(const ClusterStatistics& statistics) {
   constexpr size_t kNamedMax = 8;
   std::set<std::pair<NodeId, NodeId>> links;
   for (const auto& [node, said] : statistics) {
     for (const NodeId other : said.cut_from) {
+      if (RunsTooOld(statistics, node) || RunsTooOld(statistics, other)) continue;
       if (IsAlive(statistics, node) && IsAlive(statistics, other)) links.emplace(std::minmax(node, other));
     }
   }
@@ -35,6 +64,7 @@ std::optional<Advice> ToRestoreLinks(const ClusterStatistics& statistics) {
 }
 
 absl::Status CheckNoneIsCutOff(const std::vector<NodeId>& nodes, const ClusterStatistics& statistics) {
+  if (absl::Status status = CheckNoneIsTooOld(nodes, statistics); !status.ok()) return status;
   for (const NodeId node : nodes) {
     if (IsUp(statistics, node) || !IsAlive(statistics, node)) continue;
     return absl::FailedPreconditionError(

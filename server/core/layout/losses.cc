@@ -104,20 +104,6 @@ Advice ToReplace(const Nodes& nodes, bool moving) {
           command + " --out plan.json"};
 }
 
-// Such nodes have no link with this one, but no firewall is to blame.
-std::optional<Advice> ToUpgrade(const Nodes& nodes, const ClusterStatistics& statistics) {
-  const Nodes old = Those(nodes, [&](NodeId node) {
-    return IsAlive(statistics, node) && Predates(feature::kServing, statistics.at(node).version);
-  });
-  if (old.empty()) return std::nullopt;
-  return Advice{Advice::Kind::kUpgrade, old,
-                "There is no link with " + NodeNames(old) +
-                    ", because only neighbouring releases serve together. " +
-                    "These nodes run, so do not give them up. Upgrade them to " +
-                    FirstVersionAt(feature::kServing.since) + ", one after the other, and then look again.",
-                "gyre cluster status"};
-}
-
 // Fractions of the ring.
 struct AtRisk {
   double quorum = 0;  // a whole write quorum of its replicas is gone
@@ -284,6 +270,8 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   diagnosis.layout_blocked = taking_over
                                  ? "a take-over was begun, and not all nodes that it keeps have answered"
                                  : WhyBlocked(layout, diagnosis.away, statistics);
+  if (std::optional<Advice> upgrade = ToUpgrade(participants, statistics))
+    diagnosis.advice.push_back(*std::move(upgrade));
   const Nodes up = Those(participants, std::not_fn(is_away));
   Nodes awaited;
   std::ranges::set_union(diagnosis.away, Those(layouts.leaving, is_away), std::back_inserter(awaited));
@@ -298,9 +286,7 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   if (!closed.empty()) diagnosis.advice.push_back(ToAcceptLoss(closed));
   const Nodes to_replace = Those(MembersOf(layout), [&](NodeId node) { return layout.GaveUp(node); });
   if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts.moving()));
-  std::optional<Advice> links = ToUpgrade(participants, statistics);
-  if (!links) links = ToRestoreLinks(statistics);
-  if (links) diagnosis.advice.push_back(*std::move(links));
+  if (std::optional<Advice> links = ToRestoreLinks(statistics)) diagnosis.advice.push_back(*std::move(links));
   return diagnosis;
 }
 
@@ -324,6 +310,7 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
         " is up, and nothing was changed. Take it out by gyre cluster plan --remove, which "
         "loses nothing; or stop it for good, and then give it up");
   }
+  if (absl::Status status = CheckNoneIsTooOld(participants, statistics); !status.ok()) return status;
   if (absl::Status status = CheckNoneIsCutOff(nodes, statistics); !status.ok()) return status;
   const Nodes voters = Those(VotersUp(layout, statistics), [&](NodeId node) { return !IsIn(nodes, node); });
   if (voters.size() < MajorityOf(layout)) {

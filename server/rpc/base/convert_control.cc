@@ -6,42 +6,16 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/base/overloaded.h"
-
 namespace gyre {
 namespace {
 
+// A hello has the first format, so that even a node that is too old to serve (ring/features.h) hears that
+// this one lives. All else has the format of 0.3, which older nodes refuse instead of misreading it.
 constexpr uint32_t kControlFormat = 1;
-// Of a message with such a layout: 0.1 would take it without the rule, and look for keys in the wrong places.
-constexpr uint32_t kControlFormat2 = 2;
-// Of what 0.2 would misread: a layout that gives up nodes, a unanimous round, a take-over.
 constexpr uint32_t kControlFormat3 = 3;
 
 absl::Status RefusedControl(const char* why) {
   return absl::InvalidArgumentError(std::string("membership message: ") + why);
-}
-
-uint32_t ControlFormatOf(const Layout& layout) {
-  return NeedsFormat3(layout) ? kControlFormat3 : NeedsFormat2(layout) ? kControlFormat2 : kControlFormat;
-}
-
-uint32_t ControlFormatOf(const control::Body& body) {
-  return std::visit(Overloaded{
-                        [](const control::LayoutPush& push) { return ControlFormatOf(push.layout); },
-                        [](const control::Prepare& prepare) {
-                          return prepare.unanimous ? kControlFormat3 : kControlFormat;
-                        },
-                        [](const control::Prepared& prepared) {
-                          return prepared.accepted ? ControlFormatOf(*prepared.accepted) : kControlFormat;
-                        },
-                        [](const control::Accept& accept) {
-                          return accept.unanimous ? kControlFormat3 : ControlFormatOf(accept.layout);
-                        },
-                        [](const control::TakeOverProposal&) { return kControlFormat3; },
-                        [](const control::TakeOverPromise&) { return kControlFormat3; },
-                        [](const auto&) { return kControlFormat; },
-                    },
-                    body);
 }
 
 Ballot ToBallot(const v1::Ballot& from) { return {from.round(), NodeId{from.node()}}; }
@@ -339,7 +313,7 @@ void FromControl(const control::Message& from, v1::ControlMessage& to) {
   to.set_cluster_id(from.cluster_id);
   to.set_from(from.from.value);
   to.set_from_address(from.from_address);
-  to.set_format(ControlFormatOf(from.body));
+  to.set_format(std::holds_alternative<control::Hello>(from.body) ? kControlFormat : kControlFormat3);
   std::visit(ToWireControl{to}, from.body);
 }
 

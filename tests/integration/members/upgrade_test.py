@@ -66,7 +66,7 @@ class EarlierReleases(unittest.TestCase):
                     (step["kind"], step["nodes"]) for step in status(cluster, nodes=[new])["advice"]])
                 self.assertIn(f"runs {version} and gets no link", new.log())
                 self.assertIn(f"runs {version}; nothing was changed", cluster.cli("keyspace", "create", "more", nodes=[new]).stderr)
-                self.assertIn("runs, and is not lost", cluster.cli("cluster", "give-up", old_id, "--yes", nodes=[new]).stderr)
+                self.assertIn(f"runs {version}", cluster.cli("cluster", "give-up", old_id, "--yes", nodes=[new]).stderr)
                 wait_until("the two that are left are a quorum", lambda: cluster.cli("put", "meanwhile", "kept", nodes=[new]).code == 0)
 
                 old.stop()

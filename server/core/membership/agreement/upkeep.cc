@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/features.h"
 #include "server/core/layout/layout_line.h"
 
 namespace gyre {
@@ -75,7 +76,8 @@ std::optional<LayoutChange::What> Upkeep::Join(Now now) const {
   const std::vector<NodeId>& removed = known_.view()->layout.removed;
   for (const auto& [id, info] : known_.book.nodes()) {
     if (id == known_.self() || known_.view()->ring.IndexOf(id) >= 0 ||
-        std::ranges::binary_search(removed, id) || known_.layouts().GaveUp(id))
+        std::ranges::binary_search(removed, id) || known_.layouts().GaveUp(id) ||
+        Predates(feature::kServing, info.facts.version))
       continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
     if (!heard || now.steady - *heard >= kHeardLately) continue;

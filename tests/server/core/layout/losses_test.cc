@@ -140,6 +140,10 @@ TEST(PlanGiveUp, RefusesWithWhatToDoInstead) {
   EXPECT_THAT(why({C}, OnlyUp({A, B, C})), HasSubstr("is up"));
   EXPECT_THAT(why({X}, OnlyUp({A, B, C})), HasSubstr("is no member"));
   EXPECT_THAT(why({B, C}, OnlyUp({A})), HasSubstr("gyre cluster take-over --keep 0000000000000001"));
+  ClusterStatistics mixed = OnlyUp({A, B});
+  mixed[B].version = "0.2.0";
+  EXPECT_THAT(why({C}, mixed), HasSubstr("node 0000000000000002 runs 0.2.0; nothing was changed. Upgrade"));
+  EXPECT_EQ(Diagnose(three, mixed, /*taking_over=*/false).advice.at(0).kind, Advice::Kind::kUpgrade);
 }
 
 TEST(PlanTakeOver, KeepsExactlyTheMembersThatAreUp) {

@@ -142,6 +142,22 @@ TEST(Joining, NodesJoinByThemselvesOneAfterTheOther) {
   EXPECT_EQ(cluster[0].view()->layout.epoch, 5u);
 }
 
+TEST(Joining, SkipsANodeThatIsTooOld) {
+  MembershipCluster cluster(1);
+  for (int i = 0; i < 5; ++i) cluster.Add(3, {"a0"});
+  for (int i = 0; i < 3; ++i) cluster.Start(i);
+  cluster.Run(Seconds(4));
+  cluster.Start(3);
+  cluster[3].SetFacts({.version = "0.2.0"});
+  cluster.Start(4);
+  cluster.Run(Seconds(2));  // until its version is known
+  cluster.Crash(0);
+  cluster.node(0).config.auto_join = true;
+  cluster.Start(0);
+  cluster.Run(Seconds(20));
+  EXPECT_EQ(MembersOf(cluster[0].view()->layout), (std::vector{IdOf(0), IdOf(1), IdOf(2), IdOf(4)}));
+}
+
 // Each has its vote back before the next one loses its store.
 TEST(LostStores, OneAfterTheOtherCostNoMajority) {
   Moving cluster(0);
