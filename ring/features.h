@@ -1,4 +1,5 @@
 // What each release has added that older nodes would get wrong. No other file compares versions.
+// What a call needs of the node that it is sent to stands at its option, in gyre/types.h and gyre/admin.h.
 //
 // Features go by a node's version, and not by facts of their own, because an old node hands on by gossip
 // only the facts that it knows. Pure functions.

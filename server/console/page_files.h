@@ -1,4 +1,4 @@
-// The files of client/console/page, which the build embeds (deploy/cmake/embed.cmake).
+// The files of server/console/page, which the build embeds (deploy/cmake/embed.cmake).
 #pragma once
 
 #include <string_view>

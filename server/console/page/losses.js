@@ -21,7 +21,7 @@ function withSpare(word, cluster) {
 export const advisedSteps = (cluster) => cluster.advice.map(({ kind, problem, command }) =>
   [problem, command.split(" ").map((word) => withSpare(word, cluster)), ...(kind === "replace" ? [APPLY] : [])]);
 
-// For `missing` members that will not come back. The cluster gives no advice while it takes them for cut off.
+// For `missing` members that will not come back.
 export function stepsIfGone(missing, cluster) {
   if (cluster.advice.length > 0) return advisedSteps(cluster);
   if (cluster.moving) return [];

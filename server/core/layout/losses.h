@@ -1,6 +1,6 @@
 // Lasting losses: what an operator can do about nodes that never return, and what that may cost.
 //
-// A give-up adds the nodes to Layout::given_up, and changes nothing else in the layout. From then on:
+// A give-up adds the nodes to Layout::given_up (GivenUp, in layout_line.h). From then on:
 // - every member drops their messages and refuses their links, and they end when they hear of it;
 // - the stable cut, refills and rebalances no longer wait for them;
 // - hints for them go to the other replicas;

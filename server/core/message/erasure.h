@@ -1,4 +1,7 @@
-// Why a row changes, and the request by which a part of a node has one erased (Replica::Erase).
+// When a row may be erased, and the request by which a part of a node has it done (Replica::Erase).
+//
+// RowCause lists every cause for a single row. Beside those, a node erases all rows of a keyspace once a
+// chosen layout has dropped it (server/keyspace_chores.h). docs/design/deletes.md has the proofs.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +17,12 @@ enum class RowCause : uint8_t {
   kWritten,   // by a put or delete that this node coordinates
   kMerged,    // with a record that a node sent
   kStreamed,  // the same, from a page of a refill or a rebalance
-  // These erase.
-  kCollected,   // a tombstone or an expired value, below the cut of all
-  kDelivered,   // a hint that its receivers have confirmed
-  kHandedOver,  // a row that has moved, and that all its replicas were offered
-  kCleared,     // a row from an earlier layout, before this node fetches its range
-  kVetted,      // old values of a store that refills, which all full replicas lack
+  // These erase. The header that is named has the whole condition.
+  kCollected,   // a tombstone or an expired value, below a cut that every member holds (holdings.h)
+  kDelivered,   // a hint that its receivers have confirmed (handoff.h)
+  kHandedOver,  // a row that has moved, and that each replica has confirmed or refused as suspect (dropper.h)
+  kCleared,     // a row from an earlier layout, before this node fetches its range (dropper.h)
+  kVetted,      // old values of a store that refills, which all full replicas lack (vetter.h)
 };
 inline bool Erases(RowCause cause) { return cause >= RowCause::kCollected; }
 
