@@ -3,9 +3,9 @@
 import os
 import unittest
 
-from cluster import GYRED, Cluster, kv_pb2, wait_until
+from cluster import GYRED, Cluster, Node, free_ports, kv_pb2, wait_until
 from losing import status
-from moving import add_node, id_of
+from moving import id_of
 
 OLDER = os.environ["GYRED_OLDER"]
 REFUSED = "gyre_peer_messages_refused_total"
@@ -77,10 +77,14 @@ class EarlierReleases(unittest.TestCase):
 
     def test_such_a_node_cannot_be_added(self):
         cluster = self.enterContext(Cluster(3))
-        spare = add_node(cluster, program=os.environ["GYRED_0_2"])
-        spare_id = id_of(spare)
         asked = cluster.nodes[:1]
-        wait_until("its version is known", lambda: "0.2.0" in [node["version"] for node in status(cluster, nodes=asked)["nodes"]])
+        spare = Node(os.path.join(cluster.directory, "spare"), 4, free_ports(3))  # it is sent no layout, so it never gets ready
+        spare.write_config(3, [asked[0].peer_address], {})
+        spare.program = os.environ["GYRED_0_2"]
+        cluster.nodes.append(spare)
+        spare.start()
+        (spare_id,) = wait_until("its version is known", lambda: [
+            node["id"] for node in status(cluster, nodes=asked)["nodes"] if node["version"] == "0.2.0"])
         plan = os.path.join(cluster.directory, "plan.json")
         self.assertEqual(cluster.cli("cluster", "plan", "--add", spare_id, "--out", plan, nodes=asked).code, 0)
         self.assertIn("runs 0.2.0; nothing was changed", cluster.cli("cluster", "apply", plan, nodes=asked).stderr)

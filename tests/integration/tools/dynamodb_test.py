@@ -210,7 +210,7 @@ class OneCluster(unittest.TestCase):
     def test_the_manual_names_every_metric_and_flag(self):
         page = read(ROOT / "docs/using/dynamodb.md")
         names = re.findall(r"^# TYPE (\S+)", self.front.get("/metrics")[1], re.MULTILINE)
-        flags = re.findall(r"^  (--[a-z-]+)", run([PROGRAM, "--help"]).stdout.decode(), re.MULTILINE)
+        flags = re.findall(r"^  (?:-h,)?(--[a-z-]+)", run([PROGRAM, "--help"]).stdout.decode(), re.MULTILINE)
         self.assertEqual((len(names), len(flags)), (13, 16))
         self.assertEqual([name for name in names + flags if name not in page and name not in ("--help", "--version")], [])
 
