@@ -5,6 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "server/core/layout/plan.h"
+
 namespace gyre {
 namespace {
 

@@ -9,6 +9,7 @@
 #include "server/core/layout/layout_line.h"
 #include "server/core/membership/base/codec.h"
 #include "server/core/membership/membership.h"
+#include "tests/server/core/membership/moving_cluster.h"
 #include "tests/server/core/turns.h"
 
 namespace gyre {
