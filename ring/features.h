@@ -1,5 +1,8 @@
 // What each release has added that older nodes would get wrong. No other file compares versions.
-// What a call needs of the node that it is sent to stands at its option, in gyre/types.h and gyre/admin.h.
+//
+// What earlier releases have added needs no check between nodes (kServing), but an SDK may meet them:
+//   0.2  partitions and ranges; linearizable keyspaces, with conditions and adds
+//   0.3  give-ups, take-overs, large partitions, bounds of adds, keep_expiry, not_after_ms, settled pages
 //
 // Features go by a node's version, and not by facts of their own, because an old node hands on by gossip
 // only the facts that it knows. Pure functions.
@@ -24,7 +27,7 @@ struct Feature {
 namespace feature {
 
 // Only neighbouring releases serve together. A node has no link with an older one, and chooses no layout in
-// which an older one takes part. So what 0.2 and 0.3 have added needs no row.
+// which an older one takes part.
 inline constexpr Feature kServing = {kOwnLevel - 1, "a cluster with nodes of this release needs",
                                      "Upgrade all nodes by one release at a time"};
 

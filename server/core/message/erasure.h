@@ -17,7 +17,7 @@ enum class RowCause : uint8_t {
   kWritten,   // by a put or delete that this node coordinates
   kMerged,    // with a record that a node sent
   kStreamed,  // the same, from a page of a refill or a rebalance
-  // These erase. The header that is named has the whole condition.
+  // These erase. The header that is named says how the condition is checked.
   kCollected,   // a tombstone or an expired value, below a cut that every member holds (holdings.h)
   kDelivered,   // a hint that its receivers have confirmed (handoff.h)
   kHandedOver,  // a row that has moved, and that each replica has confirmed or refused as suspect (dropper.h)

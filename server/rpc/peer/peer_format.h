@@ -1,8 +1,8 @@
 // Formats of the links between nodes.
 //
 // A node speaks all formats from kPeerFormatOldest to PeerFormatNewest(), and a link the newest that both of
-// its ends speak. So nodes are upgraded one after the other, in any order; what a format adds is used between
-// two nodes as soon as both know it.
+// its ends speak. So nodes go to the next release one after the other, in any order; what a format adds is
+// used between two nodes as soon as both know it.
 //
 //   1  the first
 //   2  Frame.stored: what was stored is confirmed by a list of numbers
