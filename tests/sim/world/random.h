@@ -4,20 +4,15 @@
 #include <cassert>
 #include <cstdint>
 
+#include "server/core/base/split_mix.h"
 #include "server/core/base/time.h"
 
 namespace gyre::sim {
 
-// Source: Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014 (SplitMix64).
 class Random {
  public:
-  explicit Random(uint64_t seed) : state_(seed) {}
-  uint64_t Next() {
-    uint64_t z = state_ += 0x9e3779b97f4a7c15;
-    z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9;
-    z = (z ^ z >> 27) * 0x94d049bb133111eb;
-    return z ^ z >> 31;
-  }
+  explicit Random(uint64_t seed) : numbers_(seed) {}
+  uint64_t Next() { return numbers_.Next(); }
   // In [0, n). REQUIRES: n > 0.
   uint64_t Below(uint64_t n) {
     assert(n > 0);
@@ -36,7 +31,7 @@ class Random {
   }
 
  private:
-  uint64_t state_;
+  SplitMix numbers_;
 };
 
 }  // namespace gyre::sim

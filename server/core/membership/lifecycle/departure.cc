@@ -54,7 +54,7 @@ bool Departure::Notice(Now now, MembershipOutbox& out) {
         "directory is needed until then.");
   }
   if (!handed_over_) {
-    const bool votes = std::ranges::binary_search(known_.view()->layout.voters, known_.self());
+    const bool votes = known_.IsVoter();
     if (votes || !known_.moves.LaneIsDone(known_.lane)) return false;
     handed_over_ = true;
     ends_at_ = now.steady + kTellAllFor;
