@@ -9,7 +9,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 # Protocol asserts stay on in every build: an assert is our bug, and a wrong answer costs more than a restart.
 string(REPLACE "-DNDEBUG" "" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 string(REPLACE "-DNDEBUG" "" CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELWITHDEBINFO}")
-# -O3 takes longer to compile, and saves a put or a get in tests/bench/lanes at most 7 % of its instructions.
+# The first start waits for the build, and -O3 takes longer to compile.
 string(REPLACE "-O3" "-O2" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 # Nobody replaces our functions at run time, so the compiler may inline them although they are fit for the SDK's shared library.
 add_compile_options(-fno-semantic-interposition -fno-plt)

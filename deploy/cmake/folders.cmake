@@ -76,7 +76,7 @@ function(gyre_protos name)
     set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # all have the same static names
     if(NOT stem MATCHES admin)  # messages of data are made and parsed for every request
       set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
-      # g++ 12 has crashed on a precompiled header where a file is optimised more than its target.
+      # g++ 12 can crash on a precompiled header in a file that is optimised more than its target.
       set_source_files_properties(${out}/${stem}.pb.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
     endif()
   endforeach()

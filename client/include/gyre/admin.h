@@ -283,12 +283,12 @@ class GYRE_EXPORT AdminClient {
   /// Records that `nodes` (ids, or their beginnings) never return. The members refuse them from then on, and
   /// nothing waits for them any more. Needs a majority of the voters. With kApply it blocks for up to 15
   /// seconds, also where the timeout is shorter. To repeat it changes nothing.
-  /// FAILED_PRECONDITION: one of them is up, or no majority would be left.
+  /// FAILED_PRECONDITION: one of them is up, no majority would be left, or a member still runs 0.2 or older.
   /// UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
   absl::StatusOr<GiveUpResult> GiveUp(const std::vector<std::string>& nodes, Deciding deciding);
   /// For a lost majority: the nodes in `keep` go on as the only voters, under a new cluster id, and all other
   /// members are given up. The asked node must be one of `keep`. Blocks as long as GiveUp.
-  /// FAILED_PRECONDITION: a kept node is down, or a member that is up is not kept.
+  /// FAILED_PRECONDITION: a kept node is down, a member that is up is not kept, or one runs 0.2 or older.
   /// UNKNOWN, DEADLINE_EXCEEDED: it may yet take effect.
   absl::StatusOr<GiveUpResult> TakeOver(const std::vector<std::string>& keep, Deciding deciding);
 

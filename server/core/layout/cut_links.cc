@@ -21,12 +21,11 @@ bool RunsTooOld(const ClusterStatistics& statistics, NodeId node) {
 std::optional<Advice> ToUpgrade(std::vector<NodeId> nodes, const ClusterStatistics& statistics) {
   std::erase_if(nodes, [&](NodeId node) { return !RunsTooOld(statistics, node); });
   if (nodes.empty()) return std::nullopt;
-  return Advice{Advice::Kind::kUpgrade, nodes,
-                "There is no link with " + NodeNames(nodes) +
-                    ", because only neighbouring releases serve together. " +
-                    "These nodes run, so do not give them up. Upgrade them to " +
-                    FirstVersionAt(feature::kServing.since) + ".",
-                "gyre cluster status"};
+  return Advice{
+      Advice::Kind::kUpgrade, nodes,
+      "There is no link with " + NodeNames(nodes) + ", because only neighbouring releases serve together. " +
+          "Do not give up a node that runs: upgrade it to " + FirstVersionAt(feature::kServing.since) + ".",
+      "gyre cluster status"};
 }
 
 absl::Status CheckNoneIsTooOld(const std::vector<NodeId>& nodes, const ClusterStatistics& statistics) {

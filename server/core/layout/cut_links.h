@@ -16,7 +16,7 @@ std::optional<Advice> ToRestoreLinks(const ClusterStatistics& statistics);
 // with this node.
 absl::Status CheckNoneIsCutOff(const std::vector<NodeId>& nodes, const ClusterStatistics& statistics);
 
-// The same two for those of `nodes` that run a release too old to get a link (feature::kServing).
+// The advice, and the refusal, for those of `nodes` that run a release too old to get a link.
 std::optional<Advice> ToUpgrade(std::vector<NodeId> nodes, const ClusterStatistics& statistics);
 absl::Status CheckNoneIsTooOld(const std::vector<NodeId>& nodes, const ClusterStatistics& statistics);
 

@@ -83,7 +83,7 @@ absl::Status CheckLayout(const Layout& layout);
 
 // Whether a keyspace of it is linearizable.
 bool HasRegisters(const Layout& layout);
-// That, or has partitions: then it is stored and sent in formats that 0.1 refuses.
+// That, or has partitions: then it is stored in a format that 0.1 refuses.
 bool NeedsFormat2(const Layout& layout);
 // Whether it has given up a node, was taken over, or carries on a movement. 0.2 refuses such a layout.
 bool NeedsFormat3(const Layout& layout);

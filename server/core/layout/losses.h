@@ -59,7 +59,7 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const std::vector<No
                                     const ClusterStatistics& statistics);
 
 // INVALID_ARGUMENT: a kept node is no member. FAILED_PRECONDITION: a kept node is not up or is given up; a
-// member that runs is not kept. REQUIRES: layouts.view; `kept` is sorted.
+// member that runs is not kept, or is too old. REQUIRES: layouts.view; `kept` is sorted.
 absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const std::vector<NodeId>& kept,
                                       const ClusterStatistics& statistics);
 

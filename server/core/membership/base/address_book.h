@@ -26,8 +26,8 @@ class AddressBook {
   // Takes over what an earlier life knew. This node's own generation is raised above that life's, so that the
   // newer life is believed also when the clock was set back between them.
   void Remember(const std::vector<NodeInfoValue>& nodes);
-  // Takes `version` for another node that is in the book without one. An old member that is down must go on
-  // holding back what it would get wrong (ring/features.h).
+  // Takes `version` for another node that is in the book without one. So a member that is too old
+  // (ring/features.h) gets no link after a restart of this node, even before its first hello.
   void RememberVersion(NodeId node, const std::string& version);
 
   // Takes what was said of a node, if it is news. What others say of this node is ignored. With `forming`, a
