@@ -47,8 +47,8 @@ gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_proto gyre_pee
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
-gyre_folder(backup    client/backup         NEEDS gyre_client gyre_format gyre_files)
-gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer PkgConfig::libedit ZLIB::ZLIB
+gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_format gyre_files absl::btree PkgConfig::libcurl PkgConfig::pugixml PkgConfig::sqlite3)
+gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer absl::str_format PkgConfig::libedit ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console)
 target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
 target_precompile_headers(gyre_core PRIVATE <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/status/statusor.h>

@@ -41,6 +41,8 @@ inline constexpr Feature kHandOverAfterAbort = {4, "a newcomer that hands over i
 inline constexpr Feature kGoingBack = {4, "giving up the new replicas of a rebalance needs",
                                        "Upgrade it, or run gyre cluster moves abort instead"};
 
+inline constexpr Feature kBackupHold = {4, "a backup of one moment needs", "Upgrade it"};
+
 // For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
 inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
 

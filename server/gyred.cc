@@ -14,6 +14,7 @@
 #include "server/console/console.h"
 #include "server/core/node.h"
 #include "server/datadir/identity.h"
+#include "server/datadir/last_backup.h"
 #include "server/datadir/machine.h"
 #include "server/datadir/node_store.h"
 #include "server/datadir/occupied_space.h"
@@ -164,6 +165,7 @@ class RunningNode : public Gyred {
                            config_.limits.disk_reserve_bytes}};
   StateLog state_log_;
   HealedRows healed_{damage_};
+  LastBackup last_backup_{identity_.store_dir()};
   Scrubber scrubber_{{identity_.store_dir(), *engine_, disk_, damage_},
                      clock_,
                      {.interval_ms = static_cast<uint64_t>(config_.storage.scrub_interval.count()),
@@ -224,6 +226,7 @@ NodeFactsValue RunningNode::Facts() {
   NodeFactsValue facts = FactsOfNode(lane_stats_.Read(), disk_, *engine_, layouts, occupied_.bytes(), damage_,
                                      scrubber_.completed_ms());
   facts.rebuilds_next = store_watch_.rebuilds_next();
+  facts.last_backup_ms = last_backup_.made_at_ms();
   facts.cut_from = links_.CutFrom(layouts);
   for (std::vector<NodeId>* const nodes : {&facts.cut_from, &facts.awaited_rebuilds})
     nodes->resize(std::min(nodes->size(), NodeFactsValue::kNodesMax));
@@ -328,6 +331,7 @@ absl::Status RunningNode::Serve() {
                                  partitions_.Tell(reply);
                                }});
   backend_->verify = std::bind_front(&Scrubber::Verify, &scrubber_);
+  backend_->note_backup = std::bind_front(&LastBackup::Note, &last_backup_);
   scrubber_.Start();
   auto servers = RpcServers::Start(*backend_, {.client_address = config_.listen.client,
                                                .peer_address = config_.listen.peer,

@@ -174,7 +174,8 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
       .leavers = {},
       .former_cluster_ids = {topology.former_cluster_ids().begin(), topology.former_cluster_ids().end()},
       .layout_blocked = reply->layout_blocked(),
-      .rebalance_waits_for = reply->rebalance_waits_for()};
+      .rebalance_waits_for = reply->rebalance_waits_for(),
+      .last_backup_ms = reply->last_backup_ms()};
   for (const v1::Advice& step : reply->advice()) {
     info.advice.push_back(
         {step.kind(), {step.nodes().begin(), step.nodes().end()}, step.problem(), step.command()});

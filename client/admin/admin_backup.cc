@@ -1,8 +1,6 @@
 // The backup of one node: a stream that it fills.
 #include "client/admin/admin_backup.h"
 
-#include <algorithm>
-#include <map>
 #include <utility>
 
 #include "client/admin/admin_stubs.h"
@@ -10,9 +8,6 @@
 namespace gyre {
 inline namespace sdk_v1 {
 namespace {
-
-constexpr size_t kKnownPerMessage = 16'384;
-constexpr size_t kMarksPerMessage = 8'192;
 
 BackupMark MarkOf(v1::BackupMark& wire) {
   return {.keyspace = wire.keyspace(),
@@ -24,24 +19,31 @@ BackupMark MarkOf(v1::BackupMark& wire) {
 
 class Stream final : public NodeBackup {
  public:
-  explicit Stream(std::unique_ptr<v1::Admin::Stub> stub)
-      : stub_(std::move(stub)), stream_(stub_->Backup(&context_)) {}
+  Stream(std::unique_ptr<v1::Admin::Stub> stub, uint32_t chunk_rows)
+      : stub_(std::move(stub)), stream_(stub_->Backup(&context_)), chunk_rows_(chunk_rows) {}
   ~Stream() override {
     if (ended_) return;
     context_.TryCancel();
     stream_->Finish();
   }
 
-  absl::Status Begin(uint32_t chunk_rows) {
+  // The next read tells why a write has failed.
+  void Begin(bool hold) override {
     v1::BackupRequest request;
-    request.mutable_begin()->set_chunk_rows(chunk_rows);
+    request.mutable_begin()->set_chunk_rows(chunk_rows_);
     request.mutable_begin()->set_takes_mismatches(true);
+    request.mutable_begin()->set_hold(hold);
+    stream_->Write(request);
+  }
+
+  absl::Status AwaitHead() override {
     v1::BackupReply reply;
-    if (!stream_->Write(request) || !stream_->Read(&reply)) return End();
+    if (!stream_->Read(&reply)) return End();
     if (!reply.has_head()) return absl::InternalError("the node began its backup without a head");
     const v1::BackupHead& head = reply.head();
     takes_marks_ = head.takes_marks();
     checks_sums_ = head.checks_sums();
+    holds_ = head.holds();
     head_ = {.node = head.node(),
              .cluster_id = head.cluster_id(),
              .layout_epoch = head.layout_epoch(),
@@ -58,42 +60,41 @@ class Stream final : public NodeBackup {
 
   const BackupHead& head() const override { return head_; }
 
-  absl::Status SkipKnown(std::span<const std::string> sha256) override {
-    while (!sha256.empty()) {
-      const auto some = sha256.first(std::min(sha256.size(), kKnownPerMessage));
-      v1::BackupRequest request;
-      for (const std::string& hash : some) request.mutable_known()->add_sha256(hash);
-      if (!stream_->Write(request)) return End();
-      sha256 = sha256.subspan(some.size());
-    }
-    return absl::OkStatus();
+  void GoOn() override {
+    v1::BackupRequest request;
+    request.mutable_go_on();
+    if (holds_) stream_->Write(request);
   }
 
-  absl::Status SkipUnchanged(std::vector<BackupChunk> earlier) override {
-    if (!takes_marks_) return absl::OkStatus();
-    earlier_ = std::move(earlier);
-    for (size_t begin = 0; begin < earlier_.size(); begin += kMarksPerMessage) {
-      v1::BackupRequest request;
-      for (size_t i = begin; i < std::min(earlier_.size(), begin + kMarksPerMessage); ++i) {
-        const BackupMark mark = earlier_[i].mark.value_or(BackupMark());
-        v1::BackupMark& wire = *request.mutable_marked()->add_marks();
-        wire.set_keyspace(mark.keyspace);
-        wire.set_first(mark.first);
-        if (mark.next) wire.set_next(*mark.next);
-        wire.set_sum(mark.sum);
-      }
-      if (!stream_->Write(request)) return End();
+  bool AwaitHeld() override {
+    v1::BackupReply reply;
+    return holds_ && stream_->Read(&reply) && reply.held();
+  }
+
+  absl::Status SkipKnown(std::span<const std::string> sha256) override {
+    v1::BackupRequest request;
+    request.mutable_known()->mutable_sha256()->Add(sha256.begin(), sha256.end());
+    return stream_->Write(request) ? absl::OkStatus() : End();
+  }
+
+  absl::Status SkipUnchanged(std::span<const BackupMark> marks) override {
+    if (!takes_marks_ || marks.empty()) return absl::OkStatus();
+    marked_ += marks.size();
+    v1::BackupRequest request;
+    for (const BackupMark& mark : marks) {
+      v1::BackupMark& wire = *request.mutable_marked()->add_marks();
+      wire.set_keyspace(mark.keyspace);
+      wire.set_first(mark.first);
+      if (mark.next) wire.set_next(*mark.next);
+      wire.set_sum(mark.sum);
     }
-    return absl::OkStatus();
+    return stream_->Write(request) ? absl::OkStatus() : End();
   }
 
   absl::StatusOr<bool> Next(BackupChunk& chunk) override {
     if (!std::exchange(asked_, true)) stream_->WritesDone();
     if (same_.count() > 0) {
-      chunk = std::move(earlier_[same_.first()]);
-      chunk.known = true;
-      chunk.unread = true;
-      chunk.content.clear();
+      chunk = {.unchanged = same_.first()};
       same_.set_first(same_.first() + 1);
       same_.set_count(same_.count() - 1);
       return true;
@@ -105,8 +106,7 @@ class Stream final : public NodeBackup {
     }
     if (reply.has_same()) {
       same_ = reply.same();
-      if (same_.count() == 0 || same_.first() > earlier_.size() ||
-          same_.count() > earlier_.size() - same_.first()) {
+      if (same_.count() == 0 || same_.first() > marked_ || same_.count() > marked_ - same_.first()) {
         return absl::InternalError("the node says that chunks are as they were that it was not told of");
       }
       return Next(chunk);
@@ -114,11 +114,7 @@ class Stream final : public NodeBackup {
     if (!reply.has_chunk()) return absl::InternalError("the node sent something else than a chunk");
     v1::BackupChunk& wire = *reply.mutable_chunk();
     chunk = {.sha256 = std::move(*wire.mutable_sha256()),
-             .rows = wire.rows(),
-             .bytes = wire.bytes(),
              .hints_for = std::move(*wire.mutable_hints_for()),
-             .known = wire.known(),
-             .unread = false,
              .content = std::move(*wire.mutable_content()),
              .mark = std::nullopt};
     if (wire.has_mark()) chunk.mark = MarkOf(*wire.mutable_mark());
@@ -126,21 +122,14 @@ class Stream final : public NodeBackup {
     return true;
   }
 
-  bool mismatched() const override { return !mismatches_.empty(); }
-
-  bool IsVoid(const BackupMark& mark) const override {
-    const auto keyspace = mismatches_.find(mark.keyspace);
-    if (keyspace == mismatches_.end()) return false;
-    const auto span = keyspace->second.lower_bound(mark.first);
-    return span != keyspace->second.end() && span->second <= mark.next.value_or(UINT64_MAX);
-  }
+  const std::vector<BackupMismatch>& mismatches() const override { return mismatches_; }
 
  private:
   bool ReadPastMismatches(v1::BackupReply& reply) {
     while (stream_->Read(&reply)) {
       if (!reply.has_mismatch()) return true;
       const v1::BackupMismatch& mismatch = reply.mismatch();
-      mismatches_[mismatch.keyspace()].emplace(mismatch.last(), mismatch.first());
+      mismatches_.push_back({mismatch.keyspace(), mismatch.first(), mismatch.last()});
     }
     return false;
   }
@@ -154,12 +143,13 @@ class Stream final : public NodeBackup {
   const std::unique_ptr<v1::Admin::Stub> stub_;
   grpc::ClientContext context_;  // without a deadline: a node that falls silent is noticed by its connection
   const std::unique_ptr<grpc::ClientReaderWriter<v1::BackupRequest, v1::BackupReply>> stream_;
+  const uint32_t chunk_rows_;
   BackupHead head_;
   bool takes_marks_ = false;
   bool checks_sums_ = false;
-  // By keyspace, from the last token of each to its first; at most one for each Merkle leaf.
-  std::map<uint32_t, std::map<uint64_t, uint64_t>> mismatches_;
-  std::vector<BackupChunk> earlier_;
+  bool holds_ = false;
+  std::vector<BackupMismatch> mismatches_;
+  uint64_t marked_ = 0;  // chunks
   v1::BackupSame same_;  // of these, still to be given
   bool asked_ = false;
   bool ended_ = false;
@@ -170,9 +160,13 @@ class Stream final : public NodeBackup {
 absl::StatusOr<std::unique_ptr<NodeBackup>> AdminClient::Backup(uint32_t chunk_rows) {
   const auto stubs = Reach();
   if (!stubs.ok()) return stubs.status();
-  auto stream = std::make_unique<Stream>(std::move((*stubs)->admin));
-  if (absl::Status status = stream->Begin(chunk_rows); !status.ok()) return status;
-  return stream;
+  return std::make_unique<Stream>(std::move((*stubs)->admin), chunk_rows);
+}
+
+absl::Status AdminClient::NoteBackup(std::chrono::milliseconds age) {
+  v1::NoteBackupRequest request;
+  request.set_age_ms(static_cast<uint64_t>(std::max<int64_t>(age.count(), 0)));
+  return CallReached(Reach(), &v1::Admin::Stub::NoteBackup, request).status();
 }
 
 }  // namespace sdk_v1

@@ -45,34 +45,45 @@ struct BackupMark {
   std::string sum;               // 16 bytes; empty: the node does not know it
   bool operator==(const BackupMark&) const = default;
 };
+// The rows between these tokens, both included, do not add up to the node's sums.
+struct BackupMismatch {
+  uint32_t keyspace = 0;
+  uint64_t first = 0;
+  uint64_t last = 0;
+};
 struct BackupChunk {
-  std::string sha256;  // 32 bytes
-  uint64_t rows = 0;
-  uint64_t bytes = 0;              // of the content
+  // Set: it is the chunk of that mark of SkipUnchanged, counted from 0. Nothing else is told of it.
+  std::optional<uint64_t> unchanged;
+  std::string sha256;              // 32 bytes
   std::string hints_for;           // the node for which these rows are hints; empty: the node's own rows
-  bool known = false;              // the content is left out
-  bool unread = false;             // and the node did not even read it: it is as it was
-  std::string content;             // docs/design/backup-format.md; not checked against `sha256`
+  std::string content;             // not checked against `sha256`; empty: it is one of SkipKnown
   std::optional<BackupMark> mark;  // nullopt: of hints, or from a node that gives none
 };
 
-// The moment is that of its making; while it lives the node keeps on disk what that needs.
+// Call the methods in this order. Requests and answers are separate calls, so that one thread can ask all
+// nodes at once. While the object lives, the node keeps on disk what its snapshot needs.
 class NodeBackup {
  public:
   virtual ~NodeBackup() = default;
+  // Asks for the snapshot. With `hold` the node then stores nothing until GoOn, or for a second.
+  virtual void Begin(bool hold) = 0;
+  virtual absl::Status AwaitHead() = 0;
   virtual const BackupHead& head() const = 0;
-  // SHA-256 (32 bytes each) of chunks that the node need not send. May be called again, until Next was.
+  virtual void GoOn() = 0;
+  // Whether the node was still holding at GoOn.
+  virtual bool AwaitHeld() = 0;
+
+  // These two may be called often. SHA-256 (32 bytes each) of chunks that the node need not send.
   virtual absl::Status SkipKnown(std::span<const std::string> sha256) = 0;
-  // Chunks of rows with their marks, as they came from this node or another replica with as many rows a
-  // chunk, in their order. Next gives those that are as they were again, `known` and `unread`; they must be
-  // at hand. Once, before Next. A node that knows no marks reads everything.
-  virtual absl::Status SkipUnchanged(std::vector<BackupChunk> earlier) = 0;
+  // Marks of chunks that it need not read if their rows are the same, in the order of rows. They are from
+  // this node or another replica, with as many rows a chunk. A node that knows no marks reads everything.
+  virtual absl::Status SkipUnchanged(std::span<const BackupMark> marks) = 0;
+  static constexpr size_t kSkippedAtOnceMax = 8192;
+
   // False at the end of the backup, which then is complete.
   virtual absl::StatusOr<bool> Next(BackupChunk& chunk) = 0;
-  // These two after the end. Whether the node read rows that do not add up to its sums.
-  virtual bool mismatched() const = 0;
-  // Whether that concerns this mark. Its chunk may then lack rows of a replica that has the same sum.
-  virtual bool IsVoid(const BackupMark& mark) const = 0;
+  // In the order of rows; at most one for each Merkle leaf.
+  virtual const std::vector<BackupMismatch>& mismatches() const = 0;
 };
 
 }  // namespace sdk_v1

@@ -77,6 +77,7 @@ class Program {
     AddClusterCommands(app_, session);
     AddKeyspaceCommands(app_, session);
     AddNodeCommands(app_, session);
+    AddRepositoryCommands(app_, session);
     AddConsoleCommand(app_, session);
     AddShellCommand(app_, session);
     AddProfileCommands(app_, session, [this] { return globals_.given(); });

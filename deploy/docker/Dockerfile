@@ -13,7 +13,7 @@ RUN ldd /usr/local/bin/gyre* | awk '$2 == "=>" { print $3 }' | sort -u | xargs r
 
 FROM debian:12-slim
 RUN --mount=from=build,source=/runtime-packages,target=/runtime-packages \
-    apt-get update && xargs apt-get install --yes --no-install-recommends </runtime-packages \
+    apt-get update && xargs apt-get install --yes --no-install-recommends ca-certificates </runtime-packages \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/bin/gyred /usr/local/bin/gyre /usr/local/bin/gyre-dynamodb /usr/local/bin/
 RUN gyred --version && gyre version && gyre-dynamodb --version

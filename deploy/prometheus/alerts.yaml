@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not ended a scrub that was due a week ago"
           action: "Rot may go unnoticed. See its log, and whether clients leave it room: gyre_headroom_bytes_per_second."
+      - alert: GyreBackupOverdue
+        expr: time() - max by (job) (gyre_last_backup_timestamp_seconds > 0) > 36 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "the last complete backup is more than 36 hours old"
+          action: "Where backups run, see journalctl -u gyre-backup. Then take one: systemctl start gyre-backup."
       - alert: GyreNodeFilling
         expr: gyre_filling == 1
         for: 1h

@@ -212,3 +212,17 @@ tests:
             exp_annotations:
               summary: "a has not ended a scrub that was due a week ago"
               action: "Rot may go unnoticed. See its log, and whether clients leave it room: gyre_headroom_bytes_per_second."
+  - interval: 5m
+    input_series:
+      - {series: 'gyre_last_backup_timestamp_seconds{job="gyre", instance="a"}', values: "7200x480"}
+      - {series: 'gyre_last_backup_timestamp_seconds{job="gyre", instance="b"}', values: "1x480"}
+      - {series: 'gyre_last_backup_timestamp_seconds{job="never", instance="c"}', values: "0x480"}
+    alert_rule_test:
+      - {eval_time: 37h, alertname: GyreBackupOverdue, exp_alerts: []}
+      - eval_time: 39h
+        alertname: GyreBackupOverdue
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning}
+            exp_annotations:
+              summary: "the last complete backup is more than 36 hours old"
+              action: "Where backups run, see journalctl -u gyre-backup. Then take one: systemctl start gyre-backup."

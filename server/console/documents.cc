@@ -268,6 +268,7 @@ std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vec
   json["copies"] = CopiesOf(survey);
   const v1::StableCut& cut = survey.status.stable_cut();
   if (cut.has_lag_ms()) json["cut_lag_ms"] = cut.lag_ms();
+  if (survey.status.last_backup_ms() > 0) json["last_backup_ms"] = survey.status.last_backup_ms();
   json["cut_blockers"] = Json::object();
   for (const v1::CutBlocker& blocker : cut.blocked_by()) json["cut_blockers"][blocker.node()] = blocker.why();
   json["leavers"] = Json::array();

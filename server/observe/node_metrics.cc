@@ -223,6 +223,9 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&scrubber] { return scrubber.overdue_ms() / 1000; });
   total("gyre_scrub_bytes_total", "Files and rows that scrubs have read; a row counts as 1 KiB at least.",
         [&scrubber] { return scrubber.cost(); });
+  gauge("gyre_last_backup_timestamp_seconds",
+        "When the last complete backup of the cluster was taken; 0 if none was.",
+        [outlook = parts.outlook] { return LastBackupMs(outlook()) / 1000; });
 
   metrics
       .AddGauge("gyre_build_info", "Always 1; its label says which version the node runs.",

@@ -24,6 +24,19 @@ bool SyncFolder(const Replacing& how) {
   return folder >= 0 && CloseAfter(folder, fsync(folder) == 0);
 }
 
+// NFS cannot rename on a condition, but it can link. Some file systems in user space can do neither.
+bool RenamePart(const Replacing& how) {
+  const char* const part = how.part.c_str();
+  const char* const name = how.name.c_str();
+  if (how.only_new) {
+    if (renameat2(how.folder, part, how.folder, name, RENAME_NOREPLACE) == 0) return true;
+    if (errno != EINVAL && errno != ENOSYS) return false;
+    if (linkat(how.folder, part, how.folder, name, 0) == 0) return unlinkat(how.folder, part, 0) == 0;
+    if (errno != EPERM && errno != EOPNOTSUPP && errno != ENOSYS) return false;
+  }
+  return renameat(how.folder, part, how.folder, name) == 0;
+}
+
 bool WriteAll(int file, std::string_view content) {
   while (!content.empty()) {
     const ssize_t written = write(file, content.data(), content.size());
@@ -37,8 +50,7 @@ bool WriteAll(int file, std::string_view content) {
 
 bool PutInPlace(const Replacing& how, int file) {
   const bool sync = how.durable != Durable::kNo;
-  return (!sync || fsync(file) == 0) &&
-         renameat(how.folder, how.part.c_str(), how.folder, how.name.c_str()) == 0 &&
+  return (!sync || fsync(file) == 0) && RenamePart(how) &&
          (!sync || SyncFolder(how) || how.durable == Durable::kIfPossible);
 }
 

@@ -23,6 +23,7 @@ struct Replacing {
   std::string name;
   std::string part;  // where the new content is written first; on the same file system
   Durable durable = Durable::kSurely;
+  bool only_new = false;  // EEXIST if there is a file of that name
 };
 
 // Writes `content` as a file with the permissions `mode`. Only one process may do so for a name at a time.

@@ -48,3 +48,7 @@ if(GYRE_BUILD_DYNAMODB)
   add_executable(dynamodb_load EXCLUDE_FROM_ALL programs/dynamodb_load.cc)
   target_link_libraries(dynamodb_load PRIVATE gyre_dynamodb_http)
 endif()
+
+add_executable(large_backup programs/large_backup.cc)
+target_link_libraries(large_backup PRIVATE gyre_backup)
+gyre_build_fast(large_backup)

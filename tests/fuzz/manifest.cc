@@ -1,14 +1,13 @@
-// Manifests of backups with their marks, and places of restores: what is taken is written and read again as
-// the same, and names no file outside of the backup.
-#include "client/backup/manifest.h"
-
+// Heads and manifests of backups, and places of restores: what is taken is written and read again as the
+// same, and names no file outside of the backup.
 #include <optional>
 
-#include "client/backup/directory.h"
-#include "client/backup/marks.h"
-#include "client/backup/place.h"
+#include "client/backup/format/names.h"
+#include "client/backup/format/old_manifest.h"
+#include "client/backup/format/place.h"
 #include "storage/format/backup_chunk.h"
 #include "storage/format/sha256.h"
+#include "tests/client/backup/memory_store.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace gyre::backup {
@@ -22,24 +21,27 @@ std::string WithHash(std::string_view text, bool of_manifest) {
   return rest + (of_manifest ? "{\"sha256\":\"" + hash + "\"}\n" : hash + "\n");
 }
 
-std::optional<std::string> NormalManifest(const std::string& text) {
-  const absl::StatusOr<Manifest> manifest = DecodeManifest(text);
-  if (!manifest.ok()) return std::nullopt;
-  assert(IsChunkRows(manifest->chunk_rows));
-  for (const Manifest::Node& node : manifest->nodes) {
-    for (const Manifest::Run& run : node.runs) {
-      for (const Manifest::Chunk& chunk : run.chunks) assert(IsChunkName(chunk.name));
-    }
-  }
-  assert(TotalsOf(*manifest).files <= text.size() / 2 / kSha256Bytes);
-  return EncodeManifest(*manifest);
+std::optional<std::string> NormalHead(const std::string& text) {
+  const absl::StatusOr<Generation> head = DecodeGeneration(text);
+  if (!head.ok()) return std::nullopt;
+  assert(IsChunkRows(head->chunk_rows));
+  return EncodeGeneration(*head);
 }
 
-std::optional<std::string> NormalMarks(const std::string& bytes) {
-  const std::optional<Marks> marks = DecodeMarks(bytes);
-  if (!marks) return std::nullopt;
-  assert(marks->nodes.size() <= bytes.size());
-  return EncodeMarks(*marks);
+void ReadAsOld(const std::string& text) {
+  MemoryStore store;
+  store.objects()[kOldManifest] = {text};
+  const auto anything = [](const auto&) { return absl::OkStatus(); };
+  const auto chunk = [](const ChunkRef& listed) {
+    assert(IsOldChunkName(OldChunkName(listed.sha256)));
+    return absl::OkStatus();
+  };
+  ReadOldHead(store).IgnoreError();
+  ReadOldManifest(store, {anything, anything, chunk}).IgnoreError();
+}
+
+void HasOneEncoding(const std::string& bytes, auto decode, auto encode) {
+  if (const auto part = decode(bytes)) assert(encode(*part) == bytes);
 }
 
 std::optional<std::string> NormalPlace(const std::string& text) {
@@ -55,9 +57,12 @@ std::optional<std::string> NormalPlace(const std::string& text) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace gyre::backup;
   const std::string_view text = gyre::fuzz::Text(data, size);
-  DecodeManifest(text).IgnoreError();
-  gyre::fuzz::Stable(WithHash(text, true), NormalManifest);
+  ReadAsOld(WithHash(text, true));
+  gyre::fuzz::Stable(WithHash(text, true), NormalHead);
   gyre::fuzz::Stable(WithHash(text, false), NormalPlace);
-  gyre::fuzz::Stable(gyre::fuzz::Sealed(text), NormalMarks);
+  const std::string sealed = gyre::fuzz::Sealed(text);
+  HasOneEncoding(sealed, DecodePage, EncodePage);
+  HasOneEncoding(sealed, DecodeNodeManifest, EncodeNodeManifest);
+  HasOneEncoding(sealed, DecodePackList, EncodePackList);
   return 0;
 }

@@ -1,6 +1,6 @@
 # Tests of real processes: each *_test.py is one ctest entry of the same name. One runs at a time, for their clusters share the
 # machine's two cores; beside it one of those that wait for most of their time, and look at no clock. They have other ports.
-set(patient accept as_meant backup backup_loss campaign collect counters cut_link documents dynamodb embedded linearizable local lock machines manual moves package packages
+set(patient accept as_meant backup backup_history backup_loss campaign collect counters cut_link documents dynamodb embedded linearizable local lock machines manual moves package packages
     partitions ranges readers references rotten_files scrub sdk second_fault space take_over)
 set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
@@ -45,8 +45,16 @@ gyre_build_fast(sdk_contract lock_holder steady_load)
 add_executable(erase_rows programs/erase_rows.cc)
 target_link_libraries(erase_rows PRIVATE gyre_storage)
 
+# Calls the store of backups in S3, for s3_store_test.py.
+add_executable(s3_contract programs/s3_contract.cc)
+target_link_libraries(s3_contract PRIVATE gyre_backup)
+gyre_build_fast(s3_contract)
+
 # Makes listeners fail, for accept_test.py.
 add_library(failing_accept MODULE programs/failing_accept.cc)
+
+# Kills a command at a chosen step, for backup_faults_test.py.
+add_library(killed_at MODULE programs/killed_at.cc)
 
 file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*_test.py)
 foreach(test ${tests})

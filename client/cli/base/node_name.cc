@@ -27,6 +27,19 @@ absl::StatusOr<std::string> IdOfAddress(const ClusterInfo& info, const std::stri
   return found;
 }
 
+absl::StatusOr<std::string> MemberOf(const ClusterInfo& info, const std::string& name) {
+  const auto beginning = IdOfAddress(info, name);
+  if (!beginning.ok()) return beginning.status();
+  std::vector<std::string> found;
+  for (const NodeStatus& node : info.nodes) {
+    if (node.member && node.id.starts_with(*beginning)) found.push_back(node.id);
+  }
+  if (found.size() == 1) return found.front();
+  return absl::InvalidArgumentError(
+      (found.empty() ? "no member's id begins with \"" : "several members' ids begin with \"") + name +
+      "\": see gyre cluster status");
+}
+
 bool IsGivenUp(const ClusterInfo& info, const std::string& id) {
   const auto is = [&](const NodeStatus& node) { return node.id == id && node.given_up; };
   return std::ranges::any_of(info.nodes, is) || std::ranges::any_of(info.leavers, is, &Leaver::node);

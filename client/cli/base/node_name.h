@@ -11,6 +11,8 @@ namespace gyre::cli {
 // The id of the node of that address, HOST:PORT; any other name is returned as it is, for the server to
 // judge. INVALID_ARGUMENT when the name is not UTF-8, or when no node has the address, or several do.
 absl::StatusOr<std::string> IdOfAddress(const ClusterInfo& info, const std::string& name);
+// The id of the one member of that address, or whose id begins so. INVALID_ARGUMENT unless there is one.
+absl::StatusOr<std::string> MemberOf(const ClusterInfo& info, const std::string& name);
 
 // The members that commands ask and wait for.
 inline bool IsRemainingMember(const NodeStatus& node) { return node.member && !node.given_up; }

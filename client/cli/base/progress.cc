@@ -8,6 +8,8 @@
 #include <unistd.h>
 #include <utility>
 
+#include "client/cli/base/text.h"
+
 namespace gyre::cli {
 namespace {
 
@@ -29,9 +31,10 @@ void ProgressLine::Show(const std::string& doing, uint64_t done, uint64_t total)
   const auto now = std::chrono::steady_clock::now();
   if (!terminal_ || (now < next_at_ && doing == doing_)) return;
   next_at_ = now + kBetween;
-  doing_ = doing;
+  if (std::exchange(doing_, doing) != doing || done < first_.done) first_ = {now, done};
   drawn_ = true;
-  std::fprintf(stderr, "%s%s", kErase, ProgressText(doing, done, total).c_str());
+  const std::string left = TimeLeftText(now - first_.at, done - first_.done, total - std::min(done, total));
+  std::fprintf(stderr, "%s%s%s", kErase, ProgressText(doing, done, total).c_str(), left.c_str());
 }
 
 void ProgressLine::Clear() {
@@ -46,6 +49,11 @@ std::string ProgressText(const std::string& doing, uint64_t done, uint64_t total
   if (full < kBarCharacters) bar += '>';
   bar.resize(kBarCharacters, ' ');
   return "[" + bar + "] " + std::to_string(part * 100 / total) + "%  " + doing;
+}
+
+std::string TimeLeftText(std::chrono::duration<double> spent, uint64_t done, uint64_t left) {
+  if (spent < std::chrono::seconds(1) || done == 0 || left == 0) return "";
+  return ", " + DurationText(spent.count() * static_cast<double>(left) / static_cast<double>(done)) + " left";
 }
 
 }  // namespace gyre::cli

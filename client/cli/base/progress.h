@@ -28,9 +28,15 @@ class ProgressLine {
   bool drawn_ = false;
   std::string doing_;
   std::chrono::steady_clock::time_point next_at_;
+  struct {
+    std::chrono::steady_clock::time_point at;
+    uint64_t done = 0;
+  } first_;  // that was shown of `doing_`
 };
 
 // "[=====>    ] 52%  doing" with `total`, else "doing 1234".
 std::string ProgressText(const std::string& doing, uint64_t done, uint64_t total);
+// ", 3m20s left", at the rate so far. Empty in the first second, and where nothing is done or left.
+std::string TimeLeftText(std::chrono::duration<double> spent, uint64_t done, uint64_t left);
 
 }  // namespace gyre::cli

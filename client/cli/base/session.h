@@ -87,7 +87,9 @@ void AddMovesCommand(CLI::App& cluster, Session& session);
 void AddCanRestartCommand(CLI::App& cluster, Session& session);
 void AddAcceptLossCommand(CLI::App& cluster, Session& session);
 void AddGiveUpCommands(CLI::App& cluster, Session& session);
-void AddBackupCommands(CLI::App& cluster, Session& session);
+void AddBackupCommand(CLI::App& cluster, Session& session);
+void AddRestoreCommand(CLI::App& cluster, Session& session);
+void AddRepositoryCommands(CLI::App& app, Session& session);  // `gyre backups`
 void AddKeyspaceCommands(CLI::App& app, Session& session);
 void AddNodeCommands(CLI::App& app, Session& session);
 void AddConsoleCommand(CLI::App& app, Session& session);

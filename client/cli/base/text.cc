@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <cstdio>
 #include <limits>
 
@@ -70,6 +71,13 @@ std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text) {
   if (unit == "d") scale = 24 * 3600 * 1000;
   if (scale == 0 || count > std::numeric_limits<int64_t>::max() / scale) return std::nullopt;
   return std::chrono::milliseconds(count * scale);
+}
+
+std::string DurationText(double seconds) {
+  const auto whole = static_cast<uint64_t>(std::ceil(seconds));
+  if (whole < 60) return std::to_string(whole) + "s";
+  if (whole < 3600) return std::to_string(whole / 60) + "m" + std::to_string(whole % 60) + "s";
+  return std::to_string(whole / 3600) + "h" + std::to_string(whole / 60 % 60) + "m";
 }
 
 std::vector<std::string> SplitList(std::string_view text) {

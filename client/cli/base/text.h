@@ -20,6 +20,8 @@ std::string ToText(const Replicas& replicas);
 
 // "500ms", "5s", "2m", "1h", "7d".
 std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text);
+// "45s", "3m20s", "26h5m".
+std::string DurationText(double seconds);
 
 // Without empty parts.
 std::vector<std::string> SplitList(std::string_view text);

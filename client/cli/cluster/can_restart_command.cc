@@ -7,25 +7,17 @@
 #include <algorithm>
 #include <memory>
 
+#include "client/admin/cluster_ring.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
-#include "ring/replication.h"
 
 namespace gyre::cli {
 namespace {
 
 constexpr absl::Duration kLookEvery = absl::Milliseconds(500);
-
-// What is unset is a quorum.
-ReplicaCount RuleOf(const std::optional<Replicas>& replicas) {
-  if (!replicas || *replicas == Replicas::Quorum()) return {ReplicaCount::How::kQuorum};
-  if (*replicas == Replicas::One()) return {ReplicaCount::How::kOne};
-  if (*replicas == Replicas::All()) return {ReplicaCount::How::kAll};
-  return {ReplicaCount::How::kCount, replicas->count()};
-}
 
 // Why a member cannot stand in for the one that is restarted; "" when it can.
 std::string Unfit(const NodeStatus& node, const std::string& restarted) {
@@ -42,18 +34,6 @@ std::string Unfit(const NodeStatus& node, const std::string& restarted) {
   if (node.hints_owed > 0)
     return "lacks " + std::to_string(node.hints_owed) + " hints that others hold for it";
   return "";
-}
-
-absl::StatusOr<Ring> RingOf(const ClusterInfo& info) {
-  std::vector<Member> members;
-  for (const NodeStatus& node : info.nodes) {
-    if (!node.member || node.tokens.empty()) continue;
-    Member member{.id = {}, .zone = node.zone, .weight = node.weight, .tokens = {}};
-    if (!ParseNodeId(node.id, member.id)) return absl::InternalError("the id " + node.id + " is none");
-    for (const uint64_t token : node.tokens) member.tokens.push_back(Token{token});
-    members.push_back(std::move(member));
-  }
-  return Ring::Build(std::move(members));
 }
 
 // Nothing when the node may go; else why not, a sentence each.
@@ -78,8 +58,7 @@ absl::StatusOr<std::vector<std::string>> Obstacles(const ClusterInfo& info, cons
   }
   for (const KeyspaceInfo& keyspace : info.keyspaces) {
     using enum Replication::Need;
-    const Replication replication(*ring, std::clamp<size_t>(keyspace.n, 1, Ring::kPreferencesMax),
-                                  RuleOf(keyspace.r), RuleOf(keyspace.w));
+    const Replication replication = ReplicationOf(*ring, keyspace);
     const Replication::Need need =
         replication.QuorumSize(kRead) > replication.QuorumSize(kWrite) ? kRead : kWrite;
     if (replication.WithoutQuorum(need, stays) == 0) continue;
@@ -90,20 +69,6 @@ absl::StatusOr<std::vector<std::string>> Obstacles(const ClusterInfo& info, cons
                   std::to_string(fewest) + others);
   }
   return why;
-}
-
-// The one member of that address, or whose id begins so.
-absl::StatusOr<std::string> MemberOf(const ClusterInfo& info, const std::string& name) {
-  const auto beginning = IdOfAddress(info, name);
-  if (!beginning.ok()) return beginning.status();
-  std::vector<std::string> found;
-  for (const NodeStatus& node : info.nodes) {
-    if (node.member && node.id.starts_with(*beginning)) found.push_back(node.id);
-  }
-  if (found.size() == 1) return found.front();
-  return absl::InvalidArgumentError(
-      (found.empty() ? "no member's id begins with \"" : "several members' ids begin with \"") + name +
-      "\": see gyre cluster status");
 }
 
 // Whether the node could not be restarted even if all members that can return were well.

@@ -231,7 +231,8 @@ void AddClusterCommands(CLI::App& app, Session& session) {
   AddCanRestartCommand(*cluster, session);
   AddAcceptLossCommand(*cluster, session);
   AddGiveUpCommands(*cluster, session);
-  AddBackupCommands(*cluster, session);
+  AddBackupCommand(*cluster, session);
+  AddRestoreCommand(*cluster, session);
 }
 
 }  // namespace gyre::cli

@@ -77,13 +77,6 @@ void AddTo(Link& link, const RangeMove& move) {
   if (move.state == "running" || link.state == "done") link.state = move.state;
 }
 
-std::string DurationText(double seconds) {
-  const auto whole = static_cast<uint64_t>(std::ceil(seconds));
-  if (whole < 60) return std::to_string(whole) + "s";
-  if (whole < 3600) return std::to_string(whole / 60) + "m" + std::to_string(whole % 60) + "s";
-  return std::to_string(whole / 3600) + "h" + std::to_string(whole / 60 % 60) + "m";
-}
-
 std::string RateText(uint64_t bytes_per_second) {
   constexpr uint64_t kNoBound = uint64_t{16} << 30;
   if (bytes_per_second >= kNoBound) return "what clients leave";

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/backup/json.h"
+#include "client/backup/format/json.h"
 #include "client/cli/base/text.h"
 #include "ring/token.h"
 

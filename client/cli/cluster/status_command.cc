@@ -5,6 +5,7 @@
 #include <memory>
 #include <unistd.h>
 
+#include "client/backup/repository/repository.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
@@ -131,7 +132,8 @@ void Status(Session& session) {
                               {"former_clusters", former},
                               {"layout_blocked", info->layout_blocked},
                               {"rebalance_waits_for", info->rebalance_waits_for},
-                              {"advice", AdviceJson(info->advice)}});
+                              {"advice", AdviceJson(info->advice)},
+                              {"last_backup_ms", info->last_backup_ms}});
   }
   session.Print("cluster " + (info->cluster_id == 0 ? "not formed yet" : ToHex(info->cluster_id)) +
                 "  layout " + std::to_string(info->layout_epoch) + "  " +
@@ -162,6 +164,8 @@ void Status(Session& session) {
           " is closed: too many replicas of linearizable keys are lost; see gyre cluster accept-loss");
   }
   for (const Leaver& leaver : info->leavers) session.Print(LeaverText(leaver));
+  session.Print("last complete backup: " +
+                (info->last_backup_ms == 0 ? "none" : backup::TimeText(info->last_backup_ms)));
   PrintStableCut(session, info->stable_cut);
   if (!info->layout_blocked.empty())
     session.Print("members and keyspaces cannot be changed: " + info->layout_blocked);

@@ -6,7 +6,6 @@
 namespace gyre::dynamodb {
 namespace {
 
-constexpr char kTablesPartition[] = "tables/";
 constexpr std::chrono::milliseconds kCachedFor{1000};
 constexpr size_t kCachedMax = 1024;  // tables that others have deleted stay until somebody asks for them
 constexpr int kChangeAttemptsMax = 50;

@@ -17,8 +17,6 @@
 
 namespace gyre::dynamodb {
 
-inline constexpr char kCatalogKeyspace[] = "dynamodb";
-
 Error NoSuchTable(std::string_view name);
 
 class Catalog {

@@ -10,16 +10,6 @@
 #include "client/dynamodb/item/number.h"
 
 namespace gyre::dynamodb {
-namespace {
-
-constexpr size_t kIdDigits = 12;
-
-// The id makes sure that a table which is made again never meets old rows.
-std::string KeyspaceName(std::string_view table, std::string_view id) {
-  return Join("dynamodb.", table.substr(0, 40), ".", id.substr(id.size() - std::min(id.size(), kIdDigits)));
-}
-
-}  // namespace
 
 std::string Table::keyspace() const { return KeyspaceName(name, id); }
 

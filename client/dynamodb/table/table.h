@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/dynamodb/item/keys.h"
+#include "client/dynamodb/table/names.h"
 
 namespace gyre::dynamodb {
 
@@ -18,16 +19,8 @@ namespace gyre::dynamodb {
 // description knows when all writes heed it.
 inline constexpr uint64_t kWriteWindowMs = 10'000;
 
-// The numbers of these enums are stored.
-enum class State : uint8_t {
-  kCreating,  // its keyspace may not exist yet
-  kFilling,   // of an index: writes keep it, but older items may be missing
-  kActive,
-  kDeleting,
-};
-
 struct Index {
-  enum class Projects : uint8_t { kAll, kKeysOnly, kInclude };
+  enum class Projects : uint8_t { kAll, kKeysOnly, kInclude };  // the numbers are stored
 
   std::string name;
   std::string id;  // random; it ends the name of the keyspace

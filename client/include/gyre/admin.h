@@ -122,6 +122,7 @@ struct ClusterInfo {
   std::string layout_blocked = {};       ///< why members and keyspaces cannot be changed now; empty: they can
   std::string rebalance_waits_for = {};  ///< while data moves, a sentence: which nodes, and for which step
   std::vector<Advice> advice = {};       ///< the first step first
+  uint64_t last_backup_ms = 0;  ///< when the last complete backup was taken, since 1970; 0: none is known
 };
 /// Where a key lives.
 struct Location {
@@ -320,9 +321,11 @@ class GYRE_EXPORT AdminClient {
   absl::StatusOr<Compaction> NodeCompact(bool start);
   /// The numbers that /metrics shows.
   absl::StatusOr<NodeCounters> NodeStats();
-  /// All that the node has on disk at this moment, in chunks of so many rows on average (a power of two, 16
+  /// A stream for all that the node has on disk, in chunks of so many rows on average (a power of two, 16
   /// to 16,384). Not bound by the timeout.
   absl::StatusOr<std::unique_ptr<NodeBackup>> Backup(uint32_t chunk_rows);
+  /// Tells the node that a complete backup of this age was stored. UNIMPLEMENTED before 0.4.0.
+  absl::Status NoteBackup(std::chrono::milliseconds age);
 
  private:
   struct Stubs;

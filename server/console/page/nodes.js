@@ -39,6 +39,7 @@ export function Overview({ cluster }) {
       "On disk": bytes(sum(members, (node) => node.bytes)),
       "Least free disk": bytes(Math.min(...members.flatMap((node) => node.disk_free ?? []))),
       "Hints owed": count(sum(members, (node) => node.hints_owed)),
+      "Last backup": cluster.last_backup_ms ? `${duration(Math.max(0, cluster.now_ms - cluster.last_backup_ms))} ago` : "none",
     }} />
     <${Charts} names=${HOUR} cluster=${cluster} />`;
 }

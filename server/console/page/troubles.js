@@ -303,6 +303,16 @@ function deletes(cluster) {
   };
 }
 
+function oldBackup(cluster) {
+  const due = cluster.last_backup_ms + 1.5 * DAY;
+  return cluster.now_ms > due && {
+    level: "warning", title: "The backup is overdue", since: due,
+    cause: `The last complete one was taken ${duration(cluster.now_ms - cluster.last_backup_ms)} ago.`,
+    data: "What was written since cannot be restored.", screens: [], runbook: "Back up and restore",
+    steps: [["Where backups run, see why they fail:", ["sudo", "journalctl", "-u", "gyre-backup", "-n", "50"]]],
+  };
+}
+
 function mixedVersions(cluster) {
   const members = cluster.nodes.filter((node) => node.member && isUp(node) && node.version);
   const versions = [...new Set(members.map((node) => node.version))].sort();
@@ -335,7 +345,7 @@ function blindness(cluster) {
   };
 }
 
-const KINDS = [...OF_NODES.map((kind) => (cluster) => ofNodes(kind, cluster)), blockedLayouts, movement, leavers, deletes, mixedVersions, ownCertificate];
+const KINDS = [...OF_NODES.map((kind) => (cluster) => ofNodes(kind, cluster)), blockedLayouts, movement, leavers, deletes, oldBackup, mixedVersions, ownCertificate];
 
 // The worst first. `noticed` is kept from call to call: when each was first seen here, for those of which no node says it.
 export function troublesOf(cluster, noticed) {

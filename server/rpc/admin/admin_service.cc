@@ -271,6 +271,16 @@ grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply>* AdminService::Backu
   return new BackupSession(backend_, backup_under_way_);  // deletes itself when it is done
 }
 
+grpc::ServerUnaryReactor* AdminService::NoteBackup(grpc::CallbackServerContext* context,
+                                                   const v1::NoteBackupRequest* request,
+                                                   v1::NoteBackupReply*) {
+  const uint64_t now_ms = backend_.clock.Read().wall_ms;
+  const uint64_t made_at_ms = now_ms - std::min(now_ms, request->age_ms());
+  return OnPlanner(context, [this, made_at_ms](grpc::ServerUnaryReactor* reactor) {
+    reactor->Finish(ToGrpc(backend_.note_backup(made_at_ms)));
+  });
+}
+
 grpc::ServerUnaryReactor* AdminService::AcceptLoss(grpc::CallbackServerContext* context,
                                                    const v1::AcceptLossRequest* request,
                                                    v1::AcceptLossReply*) {

@@ -80,6 +80,9 @@ class AdminService : public v1::Admin::CallbackService {
                                       v1::NodeStatsReply* reply) override;
   grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply>* Backup(
       grpc::CallbackServerContext* context) override;
+  grpc::ServerUnaryReactor* NoteBackup(grpc::CallbackServerContext* context,
+                                       const v1::NoteBackupRequest* request,
+                                       v1::NoteBackupReply* reply) override;
 
  private:
   grpc::ServerUnaryReactor* OnPlanner(grpc::CallbackServerContext* context,

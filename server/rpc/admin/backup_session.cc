@@ -52,17 +52,39 @@ absl::Status BackupSession::Take(const v1::BackupRequest& request) {
     for (const v1::BackupMark& mark : request.marked().marks()) marks_.Add(mark);
     return absl::OkStatus();
   }
-  return absl::InvalidArgumentError("a request says neither begin nor known nor marked");
+  if (!request.has_go_on())
+    return absl::InvalidArgumentError("a request says neither begin nor go_on nor known nor marked");
+  const bool held = hold_->Release();
+  absl::MutexLock lock(&mutex_);
+  held_ = held;
+  return absl::OkStatus();
+}
+
+// Does nothing if the requests end without one.
+absl::Status BackupSession::AnswerGoOn() {
+  std::optional<bool> held;
+  {
+    absl::MutexLock lock(&mutex_);
+    mutex_.Await(absl::Condition(
+        +[](BackupSession* self)
+             ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->held_ || self->requests_; },
+        this));
+    held = held_;
+  }
+  if (!held || !WaitToWrite()) return absl::OkStatus();
+  outgoing_.set_held(*held);
+  return Send();
 }
 
 absl::Status BackupSession::AwaitRequests() {
   StartRead(&incoming_);
+  const absl::Status answered = AnswerGoOn();
   absl::MutexLock lock(&mutex_);
   mutex_.Await(absl::Condition(
       +[](BackupSession* self)
            ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->requests_.has_value(); },
       this));
-  return *requests_;
+  return answered.ok() ? *requests_ : answered;
 }
 
 absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
@@ -77,23 +99,26 @@ absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
         "another backup of this node is under way; try again when it is over");
   }
   mine_ = true;
+  if (!begin.hold()) hold_->Release();
   if (absl::Status status = TakeMoment(); !status.ok()) return status;
   chunk_rows_ = begin.chunk_rows();
   takes_mismatches_ = begin.takes_mismatches();
-  view_ = before.view;
+  // The snapshot may lack rows of a keyspace that was dropped meanwhile.
+  const Layouts after = backend_.state.layouts();
+  view_ = after.view;
   v1::BackupHead& head = *outgoing_.mutable_head();
   head.set_node(ToString(backend_.self));
   head.set_cluster_id(view_->layout.cluster_id);
   head.set_layout_epoch(view_->layout.epoch);
   head.set_takes_marks(true);
   head.set_checks_sums(true);
+  head.set_holds(begin.hold());
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) FromKeyspace(keyspace, *head.add_keyspaces());
   // What the cut proves about a row that is not there holds of all that this node has as a replica: not while
   // it fills, nor while it fetches what a layout gives it.
   const absl::StatusOr<std::string> cuts = snapshot_->Get(Table::kMeta, kMetaStableCut);
   const absl::StatusOr<CutMarks> marks = cuts.ok() ? DecodeCutMarks(*cuts) : cuts.status();
   const bool full = absl::IsNotFound(snapshot_->Get(Table::kMeta, kMetaFilling).status());
-  const Layouts after = backend_.state.layouts();
   if (marks.ok() && full && !before.moving() && !after.moving() && after.view == before.view) {
     head.set_stable_cut(marks->cut);
     const absl::StatusOr<std::string> stored = snapshot_->Get(Table::kMeta, kMetaCutOfAll);
@@ -114,14 +139,16 @@ absl::Status BackupSession::TakeMoment() {
     absl::Notification taken;
   };
   const auto moment = std::make_shared<Moment>();
-  const auto take = [moment](Store& store) {
+  const auto take = [moment, hold = hold_](Store& store) {
     moment->snapshot = store.engine().Snapshot();
     moment->sums.emplace(store);
     moment->taken.Notify();
+    hold->Wait();
   };
   const bool has_sums =
       backend_.disk.Start(take) && moment->taken.WaitForNotificationWithTimeout(kSumsWithin);
   if (has_sums) sums_ = std::move(moment->sums);
+  if (!has_sums) hold_->Release();
   absl::StatusOr<std::unique_ptr<EngineSnapshot>> snapshot =
       has_sums ? std::move(moment->snapshot) : backend_.disk.Snapshot();
   if (!snapshot.ok()) return snapshot.status();
@@ -154,6 +181,7 @@ void BackupSession::Run(bool requested) {
   absl::Status status = absl::InvalidArgumentError("begin must come first");
   if (requested && incoming_.has_begin()) status = Begin(incoming_.begin());
   if (status.ok()) status = AwaitRequests();
+  hold_->Release();
   if (status.ok()) status = SendRows();
   if (status.ok()) status = SendHints();
   snapshot_.reset();

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "proto/admin.grpc.pb.h"
+#include "server/rpc/admin/backup_hold.h"
 #include "server/rpc/admin/backup_reader.h"
 #include "server/rpc/base/backend.h"
 #include "storage/moment_sums.h"
@@ -40,6 +41,7 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
 
   void Run(bool requested);
   absl::Status AwaitRequests();
+  absl::Status AnswerGoOn();
   absl::Status SendRows();
   absl::Status SendPart(BackupReader::Part& part);
   absl::Status SendMismatch(const v1::BackupMismatch& mismatch);
@@ -64,12 +66,14 @@ class BackupSession : public grpc::ServerBidiReactor<v1::BackupRequest, v1::Back
   bool logged_mismatch_ = false;
   absl::flat_hash_set<std::string> known_;  // SHA-256
   BackupMarks marks_;
+  const std::shared_ptr<BackupHold> hold_ = std::make_shared<BackupHold>();
   bool begun_ = false;  // the thread runs, or ran
   std::thread thread_;
   Micros next_at_ = {};
 
   absl::Mutex mutex_;
   std::optional<absl::Status> requests_ ABSL_GUARDED_BY(mutex_);  // how they ended
+  std::optional<bool> held_ ABSL_GUARDED_BY(mutex_);              // the answer to go_on
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;  // the caller is gone
 };

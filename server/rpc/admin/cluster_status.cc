@@ -118,6 +118,18 @@ std::string RebalanceWaitsFor(const Outlook& outlook, const Diagnosis& diagnosis
   return progress + "; " + NodeNames(diagnosis.away) + " cannot be reached";
 }
 
+// A time far ahead comes from a wrong clock, and would hide that backups have stopped.
+uint64_t LastBackupMs(const Outlook& outlook) {
+  constexpr uint64_t kAheadMsMax = 3'600'000;
+  const uint64_t latest_ms = outlook.clock.Read().wall_ms + kAheadMsMax;
+  const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
+  uint64_t last_ms = 0;
+  for (const auto& [node, info] : *known) {
+    if (info.facts.last_backup_ms <= latest_ms) last_ms = std::max(last_ms, info.facts.last_backup_ms);
+  }
+  return last_ms;
+}
+
 bool IsConverged(const v1::Topology& topology) {
   if (topology.layout_epoch() == 0 || topology.active_layouts() != 1) return false;
   return std::ranges::all_of(topology.nodes(), [&](const v1::Node& node) {
@@ -135,6 +147,7 @@ void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, b
   const std::shared_ptr<const View> view = outlook.state.view();
   status.set_converged(view != nullptr && IsFinished(view->layout) && IsConverged(status.topology()));
   FillStableCut(outlook, *status.mutable_stable_cut());
+  status.set_last_backup_ms(LastBackupMs(outlook));
   if (view == nullptr) return;
   if (!outlook.state.layouts().turned_back.empty()) status.set_converged(false);
   FillLeavers(outlook, status);

@@ -26,4 +26,7 @@ bool IsConverged(const v1::Topology& topology);
 // `brief`: as in ClusterStatusRequest.
 void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, bool brief = false);
 
+// When the last complete backup that any node knows of was taken, since 1970; 0: there is none.
+uint64_t LastBackupMs(const Outlook& outlook);
+
 }  // namespace gyre

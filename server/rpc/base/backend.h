@@ -52,6 +52,7 @@ struct Backend {
   std::function<void(std::function<void(absl::StatusOr<Store::Verification>)> done,
                      std::function<absl::Status()> go_on)>
       verify = {};
+  std::function<absl::Status(uint64_t made_at_ms)> note_backup = {};  // as LastBackup::Note
 
   Outlook outlook() const { return {self, clock, state, lane_stats, liveness}; }
 };

@@ -78,7 +78,8 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .scrubbed_ms = from.facts().scrubbed_ms(),
                     .cut_from = ToSomeNodes(from.facts().cut_from()),
                     .awaited_rebuilds = ToSomeNodes(from.facts().awaited_rebuilds()),
-                    .rebuilds_next = from.facts().rebuilds_next()}};
+                    .rebuilds_next = from.facts().rebuilds_next(),
+                    .last_backup_ms = from.facts().last_backup_ms()}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -361,6 +362,7 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_damage_met(from.damage_met);
   to.set_rows_healed(from.rows_healed);
   to.set_scrubbed_ms(from.scrubbed_ms);
+  to.set_last_backup_ms(from.last_backup_ms);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }

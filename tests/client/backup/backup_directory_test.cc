@@ -1,6 +1,9 @@
-// The directory of a backup: what it keeps, what it notices, and that nothing leads out of it.
-#include <chrono>
+// The directory of a backup: what it keeps, and that nothing leads out of it.
+#include <fcntl.h>
+#include <filesystem>
 #include <fstream>
+#include <set>
+#include <sys/file.h>
 #include <sys/stat.h>
 
 #include "tests/client/backup/backup_world.h"
@@ -13,158 +16,82 @@ using absl::StatusCode;
 
 class DirectoryTest : public testing::Test {
  protected:
-  std::string Path() const { return (world_.path() / "backup").string(); }
-  Directory Make() const {
-    absl::StatusOr<Directory> directory = Directory::Open(Path(), /*create=*/true);
-    EXPECT_TRUE(directory.ok()) << directory.status();
-    return *std::move(directory);
-  }
-  static std::vector<std::string> NamesIn(Directory& directory) {
-    std::vector<std::string> names;
-    const absl::StatusOr<std::vector<ChunkFile>> files = directory.ListChunks();
-    EXPECT_TRUE(files.ok()) << files.status();
-    if (!files.ok()) return names;
-    for (const ChunkFile& file : *files) names.push_back(file.name);
+  ~DirectoryTest() override { fs::remove_all(world_); }
+  std::set<std::string> Names(const std::string& folder) {
+    std::set<std::string> names;
+    EXPECT_EQ(store_->List(folder, [&](const ObjectInfo& each) { return names.insert(each.name).second; }),
+              absl::OkStatus());
     return names;
   }
-  const TemporaryDirectory world_;
-  const std::string name_ = Sha256Hex("content");
+  const fs::path world_ = mkdtemp((fs::temp_directory_path() / "gyre-backup-XXXXXX").string().data());
+  const fs::path path_ = world_ / "backup";
+  std::unique_ptr<ObjectStore> store_ = OpenRepository(path_, /*create=*/true).value();
 };
 
-TEST_F(DirectoryTest, KeepsFilesAndChunks) {
-  Directory directory = Make();
-  EXPECT_EQ(*directory.ReadFile("manifest.jsonl"), std::nullopt);
-  ASSERT_TRUE(directory.WriteFile("manifest.jsonl", "one").ok());
-  ASSERT_TRUE(directory.WriteFile("manifest.jsonl", "two").ok());
-  EXPECT_EQ(*directory.ReadFile("manifest.jsonl"), "two");
-  ASSERT_TRUE(directory.WriteChunk(name_, "content").ok());
-  EXPECT_EQ(*directory.ReadChunk(name_), "content");
-  EXPECT_EQ(NamesIn(directory), std::vector{name_});
-  ASSERT_TRUE(directory.Sync().ok());
-  ASSERT_TRUE(directory.RemoveChunk(name_).ok());
-  EXPECT_EQ(directory.ReadChunk(name_).status().code(), StatusCode::kNotFound);
+TEST_F(DirectoryTest, KeepsObjects) {
+  EXPECT_EQ(store_->Read("a/b/c", 0, 9).status().code(), StatusCode::kNotFound);
+  ASSERT_TRUE(store_->Create("a/b/c", "content").ok());
+  EXPECT_TRUE(store_->Create("a/b/c", "content").ok());
+  EXPECT_EQ(store_->Create("a/b/c", "conten").code(), StatusCode::kAlreadyExists);
+  EXPECT_EQ(store_->Read("a/b/c", 3, 3).value(), "ten");
+  EXPECT_EQ(store_->Read("a/b/c", 3, UINT64_MAX).value(), "tent");
+  EXPECT_EQ(store_->Read("a/b/c", 99, 1).value(), "");
+  EXPECT_THAT(Names("a/"), testing::ElementsAre("a/b/c"));
+  EXPECT_THAT(Names("b/"), testing::IsEmpty());
+  EXPECT_TRUE(store_->Remove("a/b/c").ok());
+  EXPECT_TRUE(store_->Remove("a/b/c").ok());
+  EXPECT_TRUE(fs::is_empty(path_));
 }
 
-TEST_F(DirectoryTest, NoticesEveryFlippedBitAndNamesTheFile) {
-  Directory directory = Make();
-  for (size_t bit = 0; bit < 7 * 8; ++bit) {
-    std::string content = "content";
-    content[bit / 8] = static_cast<char>(content[bit / 8] ^ (1 << (bit % 8)));
-    ASSERT_TRUE(directory.WriteChunk(name_, content).ok());
-    const absl::Status status = directory.ReadChunk(name_).status();
-    EXPECT_TRUE(absl::IsDataLoss(status));
-    EXPECT_NE(status.message().find(ChunkPath(Path(), name_).string()), absl::string_view::npos) << status;
+TEST_F(DirectoryTest, NothingLeadsOutOfIt) {
+  fs::create_directories(world_ / "outside");
+  std::ofstream(world_ / "outside/file") << "secret";
+  fs::create_directory(path_ / "packs");
+  fs::create_directory_symlink(world_ / "outside", path_ / "link");
+  fs::create_directory_symlink(world_ / "outside", path_ / "packs/link");
+  fs::create_symlink(world_ / "outside/file", path_ / "file");
+  for (const char* const name : {"../outside/file", "link/file", "packs/link/file"}) {
+    EXPECT_EQ(store_->Read(name, 0, 9).status().code(), StatusCode::kFailedPrecondition) << name;
+    EXPECT_EQ(store_->Replace(name, "x").code(), StatusCode::kFailedPrecondition) << name;
+    EXPECT_EQ(store_->Remove(name).code(), StatusCode::kFailedPrecondition) << name;
   }
-}
-
-TEST_F(DirectoryTest, RefusesNamesThatAreNoChunks) {
-  Directory directory = Make();
-  const std::string outside = (world_.path() / "outside").string();
-  std::ofstream(outside) << "secret";
-  for (const std::string& name :
-       {std::string("../outside"), std::string("../../outside"), outside, std::string(64, '.'), std::string(),
-        std::string(63, 'a'), std::string(64, 'A'), "../" + std::string(61, 'a'),
-        std::string(32, 'a') + "/" + std::string(31, 'a'), std::string(64, '\0')}) {
-    EXPECT_EQ(directory.ReadChunk(name).status().code(), StatusCode::kFailedPrecondition) << name;
-    EXPECT_EQ(directory.WriteChunk(name, "x").code(), StatusCode::kFailedPrecondition) << name;
-    EXPECT_EQ(directory.RemoveChunk(name).code(), StatusCode::kFailedPrecondition) << name;
-  }
-  EXPECT_TRUE(fs::exists(outside));
-}
-
-TEST_F(DirectoryTest, FollowsNoSymbolicLinkInIt) {
-  const fs::path outside = world_.path() / "outside";
-  fs::create_directories(outside / name_.substr(0, 2));
-  std::ofstream(outside / name_.substr(0, 2) / name_) << "content";
-  const auto refused = [&](const char* what) {
-    Directory directory = Make();
-    EXPECT_EQ(directory.ReadChunk(name_).status().code(), StatusCode::kFailedPrecondition) << what;
-    EXPECT_TRUE(fs::exists(outside / name_.substr(0, 2) / name_)) << what;
-  };
-  fs::create_directory(Path());
-  fs::create_directory_symlink(outside, fs::path(Path()) / "chunks");
-  refused("the folder of chunks");
-  EXPECT_EQ(Make().WriteChunk(name_, "content").code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Make().ListChunks().status().code(), StatusCode::kFailedPrecondition);
-  fs::remove(fs::path(Path()) / "chunks");
-  fs::create_directory(fs::path(Path()) / "chunks");
-  fs::create_directory_symlink(outside / name_.substr(0, 2),
-                               fs::path(Path()) / "chunks" / name_.substr(0, 2));
-  refused("a folder in it");
-  EXPECT_EQ(Make().WriteChunk(name_, "content").code(), StatusCode::kFailedPrecondition);
-  fs::remove(fs::path(Path()) / "chunks" / name_.substr(0, 2));
-  fs::create_directory(fs::path(Path()) / "chunks" / name_.substr(0, 2));
-  fs::create_symlink(outside / name_.substr(0, 2) / name_, ChunkPath(Path(), name_));
-  refused("a chunk");
-  fs::create_symlink(outside / name_.substr(0, 2) / name_, fs::path(Path()) / "manifest.jsonl");
-  EXPECT_EQ(Make().ReadFile("manifest.jsonl").status().code(), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(store_->Read("file", 0, 9).status().code(), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(store_->List("packs/", [](const ObjectInfo&) { return true; }).code(),
+            StatusCode::kFailedPrecondition);
+  EXPECT_TRUE(store_->Replace("file", "x").ok());
+  EXPECT_EQ(fs::file_size(world_ / "outside/file"), 6U);
 }
 
 TEST_F(DirectoryTest, WhatIsNoRegularFileIsNotWaitedFor) {
-  Directory directory = Make();
-  ASSERT_TRUE(directory.WriteChunk(name_, "content").ok());
-  fs::remove(ChunkPath(Path(), name_));
-  ASSERT_EQ(mkfifo(ChunkPath(Path(), name_).c_str(), 0600), 0);
-  EXPECT_EQ(directory.ReadChunk(name_).status().code(), StatusCode::kFailedPrecondition);
-}
-
-TEST_F(DirectoryTest, SaysOfEachChunkHowLongItIsAndWhenItChanged) {
-  Directory directory = Make();
-  EXPECT_EQ(directory.WrittenAt("manifest.jsonl"), absl::InfinitePast());
-  ASSERT_TRUE(directory.WriteChunk(name_, "content").ok());
-  const auto an_hour = std::chrono::hours(1);
-  const auto when = fs::last_write_time(ChunkPath(Path(), name_)) - an_hour;
-  fs::last_write_time(ChunkPath(Path(), name_), when);
-  ASSERT_TRUE(directory.WriteFile("manifest.jsonl", "one").ok());
-  const std::vector<ChunkFile> files = *directory.ListChunks();
-  ASSERT_EQ(files.size(), 1u);
-  EXPECT_EQ(files[0].bytes, 7u);
-  EXPECT_LT(files[0].written, directory.WrittenAt("manifest.jsonl") - absl::Minutes(59));
-  fs::remove(ChunkPath(Path(), name_));
-  fs::create_symlink("/nowhere", ChunkPath(Path(), name_));
-  EXPECT_EQ(directory.ListChunks()->at(0).written, absl::InfiniteFuture());
-}
-
-TEST_F(DirectoryTest, RemovesWhatAnInterruptedWriteLeft) {
-  Directory directory = Make();
-  ASSERT_TRUE(directory.WriteChunk(name_, "content").ok());
-  const std::string part = ChunkPath(Path(), name_).string() + ".part";
-  std::ofstream(part) << "cont";
-  EXPECT_EQ(NamesIn(directory), std::vector{name_});
-  EXPECT_FALSE(fs::exists(part));
+  ASSERT_EQ(mkfifo((path_ / "pipe").c_str(), 0600), 0);
+  EXPECT_EQ(store_->Read("pipe", 0, 9).status().code(), StatusCode::kFailedPrecondition);
 }
 
 TEST_F(DirectoryTest, ADirectoryOfOtherThingsIsNotTakenForABackup) {
-  fs::create_directory(Path());
-  std::ofstream(fs::path(Path()) / "letter.txt") << "dear";
-  EXPECT_EQ(Directory::Open(Path(), true).status().code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Directory::Open(Path() + "/letter.txt", true).status().code(), StatusCode::kFailedPrecondition);
-  EXPECT_EQ(Directory::Open(Path() + "/missing", false).status().code(), StatusCode::kNotFound);
-  EXPECT_EQ(Directory::Open(Path() + "/missing/deeper", true).status().code(), StatusCode::kNotFound);
+  std::ofstream(path_ / "letter.txt") << "dear";
+  EXPECT_EQ(OpenRepository(path_, true).status().code(), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(OpenRepository(path_ / "letter.txt", true).status().code(), StatusCode::kFailedPrecondition);
+  EXPECT_EQ(OpenRepository(path_ / "missing", false).status().code(), StatusCode::kNotFound);
+  EXPECT_EQ(OpenRepository(path_ / "missing/deeper", true).status().code(), StatusCode::kNotFound);
+  EXPECT_EQ(OpenRepository("gs://bucket", true).status().code(), StatusCode::kInvalidArgument);
+  ASSERT_TRUE(store_->Create(PackName(1), "x").ok());
+  EXPECT_TRUE(OpenRepository(path_, true).ok());
 }
 
-TEST_F(DirectoryTest, IsForOneProgramAtATime) {
-  {
-    const Directory directory = Make();
-    EXPECT_EQ(Directory::Open(Path(), true).status().code(), StatusCode::kFailedPrecondition);
-  }
-  EXPECT_TRUE(Directory::Open(Path(), true).ok());
+TEST_F(DirectoryTest, AnOlderGyreIsKeptOutAndKeepsItOut) {
+  const int older = open(path_.c_str(), O_RDONLY);
+  EXPECT_NE(flock(older, LOCK_EX | LOCK_NB), 0);
+  store_ = nullptr;
+  EXPECT_EQ(flock(older, LOCK_EX | LOCK_NB), 0);
+  EXPECT_EQ(OpenRepository(path_, true).status().code(), StatusCode::kFailedPrecondition);
+  close(older);
 }
 
-// A copy by hard links is a backup of its own: what happens to the one does not show in the other.
 TEST_F(DirectoryTest, ACopyByHardLinksStaysAsItIs) {
-  Directory directory = Make();
-  ASSERT_TRUE(directory.WriteChunk(name_, "content").ok());
-  ASSERT_TRUE(directory.WriteFile("manifest.jsonl", "one").ok());
-  const fs::path copy = world_.path() / "copy";
-  fs::copy(Path(), copy, fs::copy_options::recursive | fs::copy_options::create_hard_links);
-  ASSERT_TRUE(directory.WriteChunk(name_, "content").ok());
-  ASSERT_TRUE(directory.WriteFile("manifest.jsonl", "two").ok());
-  ASSERT_TRUE(directory.RemoveChunk(name_).ok());
-  absl::StatusOr<Directory> other = Directory::Open(copy.string(), false);
-  ASSERT_TRUE(other.ok());
-  EXPECT_EQ(*other->ReadChunk(name_), "content");
-  EXPECT_EQ(*other->ReadFile("manifest.jsonl"), "one");
+  ASSERT_TRUE(store_->Create(PackName(1), "one").ok());
+  fs::copy(path_, world_ / "copy", fs::copy_options::recursive | fs::copy_options::create_hard_links);
+  ASSERT_TRUE(store_->Replace(PackName(1), "two").ok());
+  EXPECT_EQ(OpenRepository(world_ / "copy", false).value()->Read(PackName(1), 0, 9).value(), "one");
 }
 
 }  // namespace

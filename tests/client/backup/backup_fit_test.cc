@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/backup/fit.h"
+#include "client/backup/restore/fit.h"
 
 namespace gyre::backup {
 namespace {
@@ -25,51 +25,59 @@ std::vector<KeyspaceInfo> Many(const std::string& prefix, size_t count) {
   return keyspaces;
 }
 
+std::vector<SavedKeyspace> Saved(const std::vector<KeyspaceInfo>& keyspaces) {
+  std::vector<SavedKeyspace> saved;
+  std::ranges::transform(keyspaces, std::back_inserter(saved),
+                         [](const KeyspaceInfo& each) { return SavedKeyspace{each}; });
+  return saved;
+}
+
 std::string Said(const absl::Status& status) {
   EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
   return std::string(status.message());
 }
 
 TEST(FitTest, KeyspacesOfBothTogetherAreNoMoreThanAClusterHas) {
-  Manifest manifest;
+  Generation saved;
   ClusterInfo cluster;
-  manifest.keyspaces = Many("a", 156);
+  saved.keyspaces = Saved(Many("a", 156));
   cluster.keyspaces = Many("b", 101);
-  EXPECT_TRUE(CheckKeyspaces(manifest, cluster).ok());  // both have the default one
+  EXPECT_TRUE(CheckKeyspaces(saved, cluster).ok());  // both have the default one
   cluster.keyspaces = Many("b", 102);
-  EXPECT_THAT(Said(CheckKeyspaces(manifest, cluster)),
+  EXPECT_THAT(Said(CheckKeyspaces(saved, cluster)),
               HasSubstr("has 102 keyspaces and the backup 155 more, 257 together"));
-  manifest.keyspaces = cluster.keyspaces = Many("a", 256);
-  EXPECT_TRUE(CheckKeyspaces(manifest, cluster).ok());
+  cluster.keyspaces = Many("a", 256);
+  saved.keyspaces = Saved(cluster.keyspaces);
+  EXPECT_TRUE(CheckKeyspaces(saved, cluster).ok());
 }
 
 TEST(FitTest, AllKeyspacesWithAnotherRuleAreNamed) {
-  Manifest manifest;
+  Generation saved;
   ClusterInfo cluster;
-  manifest.keyspaces = {Keyspace("carts"), Keyspace("views", "last-write-wins"), Keyspace("new")};
+  saved.keyspaces = Saved({Keyspace("carts"), Keyspace("views", "last-write-wins"), Keyspace("new")});
   cluster.keyspaces = {Keyspace("carts", "last-write-wins"), Keyspace("views")};
-  const std::string said = Said(CheckKeyspaces(manifest, cluster));
+  const std::string said = Said(CheckKeyspaces(saved, cluster));
   EXPECT_THAT(said, HasSubstr("carts treats conflicts by last-write-wins, and in the backup by siblings"));
   EXPECT_THAT(said, HasSubstr("views treats conflicts by siblings"));
 }
 
 TEST(FitTest, AWriteAsksForNoMoreNodesThanThereAre) {
-  Manifest manifest;
-  manifest.keyspaces = Many("a", 3);
-  manifest.keyspaces[1].w = Replicas::Count(3);
-  manifest.keyspaces[2].w = Replicas::All();
+  Generation saved;
+  saved.keyspaces = Saved(Many("a", 3));
+  saved.keyspaces[1].w = Replicas::Count(3);
+  saved.keyspaces[2].w = Replicas::All();
   const std::set<uint32_t> with_rows = {2, 3};
   ClusterInfo cluster;
   cluster.nodes.resize(3);
   for (NodeStatus& node : cluster.nodes) node.member = true;
-  EXPECT_TRUE(CheckMembers(manifest, with_rows, cluster).ok());
+  EXPECT_TRUE(CheckMembers(saved, with_rows, cluster).ok());
   cluster.nodes[0].member = false;
-  EXPECT_THAT(Said(CheckMembers(manifest, with_rows, cluster)),
+  EXPECT_THAT(Said(CheckMembers(saved, with_rows, cluster)),
               HasSubstr("into keyspace a1 needs 3 nodes (w), and the cluster has 2"));
-  EXPECT_TRUE(CheckMembers(manifest, {3}, cluster).ok());
+  EXPECT_TRUE(CheckMembers(saved, {3}, cluster).ok());
   // What the cluster has already keeps its own.
   cluster.keyspaces = {Keyspace("a1")};
-  EXPECT_TRUE(CheckMembers(manifest, with_rows, cluster).ok());
+  EXPECT_TRUE(CheckMembers(saved, with_rows, cluster).ok());
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 #include <chrono>
 #include <gtest/gtest.h>
 
-#include "client/backup/json.h"
+#include "client/backup/format/json.h"
 
 namespace gyre::backup {
 namespace {

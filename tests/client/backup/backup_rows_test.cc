@@ -1,72 +1,58 @@
 // The rows of a backup: those of all nodes, merged as the nodes would have merged them.
-#include <fstream>
-#include <map>
+#include <random>
 
-#include "client/backup/merged_rows.h"
 #include "tests/client/backup/backup_world.h"
 
 namespace gyre::backup {
 namespace {
 
-using Values = std::vector<std::string>;
-using Merged = std::map<std::string, Values>;  // by key; tombstones have no values
-
 constexpr uint64_t kWholeRing = 0;  // begin == end
 
 class RowsTest : public testing::Test {
  protected:
-  RowsTest() : directory_(*Directory::Open((world_.path() / "backup").string(), true)) {}
-
-  // A record in which actor `node` wrote `value` at `counter`, on top of `before`.
-  static Record Put(uint64_t counter, const std::string& value, uint64_t node = 1, Record before = {}) {
-    ApplyPut(before, {.dot = {{node, 1}, counter}, .value = value}, nullptr);
-    return before;
-  }
   static Record Delete(uint64_t counter, Record before) {
     ApplyDelete(before, {{9, 1}, counter}, {.seen = before.seen});
     return before;
   }
-  using KeyRecords = std::map<std::string, Record>;  // the token of a key is its first byte
-  Manifest::Chunk Chunk(const KeyRecords& records) {
-    Rows rows;
-    for (const auto& [key, record] : records) {
-      rows.emplace_back(MakeRowKey(1, static_cast<uint8_t>(key[0]), key), EncodeRecord(record));
+  // Each chunk is a pack.
+  static uint64_t PackOf(const KeyRecords& records) { return *IdAt(Sha256Hex(ContentOf(records))); }
+  void AddRun(NodeManifest& node, const std::string& hints_for, const std::vector<KeyRecords>& chunks) {
+    RunWriter writer(node, store_, GenerationOf(1).manifest);
+    for (const KeyRecords& records : chunks) {
+      ChunkRef chunk = DescribeChunk(ContentOf(records), std::vector<KeyspaceInfo>{{.id = 1}}, kNow).value();
+      chunk.pack = PackOf(records);
+      EXPECT_TRUE(store_.Create(PackName(chunk.pack), ContentOf(records)).ok());
+      EXPECT_TRUE(writer.Add(hints_for, chunk).ok());
     }
-    return WriteChunkOf(directory_, rows);
+    EXPECT_TRUE(writer.Flush().ok());
   }
-  Manifest::Node Node(const std::string& id, uint64_t cut, const std::vector<KeyRecords>& chunks,
-                      std::vector<BackupRange> complete = {{1, kWholeRing, kWholeRing}}) {
-    Manifest::Node node = {.id = id, .stable_cut = cut, .complete = std::move(complete), .runs = {{}}};
-    for (const KeyRecords& records : chunks) node.runs[0].chunks.push_back(Chunk(records));
+  NodeManifest Node(const std::string& id, uint64_t cut, const std::vector<KeyRecords>& chunks,
+                    std::vector<BackupRange> complete = {{1, kWholeRing, kWholeRing}}) {
+    NodeManifest node = {.id = id, .stable_cut = cut, .complete = std::move(complete)};
+    AddRun(node, "", chunks);
     return node;
   }
-  Merged ReadAll(const Manifest& manifest) {
-    Merged all;
-    MergedRows rows(directory_, manifest);
-    MergedRow row;
-    std::string last;
-    for (;;) {
-      const absl::StatusOr<bool> more = rows.Next(row);
-      EXPECT_TRUE(more.ok()) << more.status();
-      if (!more.ok() || !*more) break;
-      EXPECT_LT(last, row.row_key);
-      last = row.row_key;
-      Values& values = all[row.key];
-      for (const Version& version : row.record.versions) values.push_back(version.value);
-    }
-    EXPECT_EQ(rows.rows_read(), TotalsOf(manifest).rows);
+  Manifest ManifestOf(std::vector<NodeManifest> nodes) {
+    Manifest manifest = Manifest::Begin(store_, GenerationOf(1));
+    manifest.nodes = std::move(nodes);
+    return manifest;
+  }
+  static Merged ReadAll(const Manifest& manifest) {
+    Merged all = ReadRows(manifest).value();
+    const uint64_t keys = std::ranges::count_if(all, [](const auto& row) { return !row.second.empty(); });
+    EXPECT_EQ(CountKeys(manifest, kNow).value()[1], keys);
     return all;
   }
+  void Lose(const KeyRecords& records) { store_.objects().erase(PackName(PackOf(records))); }
 
-  const TemporaryDirectory world_;
-  Directory directory_;
+  MemoryStore store_;
 };
 
 TEST_F(RowsTest, EqualReplicasAreOneKeyAndTheirChunksOneFile) {
   const KeyRecords records = {{"a", Put(1, "1")}, {"b", Put(2, "2")}};
   const Manifest manifest =
       ManifestOf({Node("n1", 0, {records}), Node("n2", 0, {records}), Node("n3", 0, {records})});
-  EXPECT_EQ(TotalsOf(manifest).files, 1u);
+  EXPECT_EQ(TotalsOf(manifest).chunks, 1u);
   EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {"1"}}, {"b", {"2"}}}));
 }
 
@@ -118,52 +104,83 @@ TEST_F(RowsTest, ANodeThatRefillsLosesAValueOnlyIfAllFullReplicasLackIt) {
   manifest.nodes[1].cut_of_all = 10;
   do {
     EXPECT_EQ(ReadAll(manifest), (Merged{{"a", {"milk", "tea"}}, {"b", {}}}));
-  } while (std::ranges::next_permutation(manifest.nodes, {}, &Manifest::Node::id).found);
+  } while (std::ranges::next_permutation(manifest.nodes, {}, &NodeManifest::id).found);
 }
 
 TEST_F(RowsTest, WhatOnlyAHintHoldsIsThere) {
-  Manifest::Node holder = Node("n1", 0, {{{"b", Put(1, "b")}}});
-  holder.runs.push_back({.hints_for = "n2", .chunks = {Chunk({{"a", Put(2, "a")}, {"b", Put(3, "b2", 2)}})}});
+  NodeManifest holder = Node("n1", 0, {{{"b", Put(1, "b")}}});
+  AddRun(holder, "n2", {{{"a", Put(2, "a")}, {"b", Put(3, "b2", 2)}}});
   EXPECT_EQ(ReadAll(ManifestOf({holder})), (Merged{{"a", {"a"}}, {"b", {"b", "b2"}}}));
 }
 
 TEST_F(RowsTest, RowsOfAKeyspaceThatTheManifestLacksAreLeftOut) {
   Manifest manifest = ManifestOf({Node("n1", 0, {{{"a", Put(1, "1")}}})});
-  manifest.keyspaces[0].id = 2;
+  manifest.generation.keyspaces[0].id = 2;
   EXPECT_EQ(ReadAll(manifest), Merged{});
 }
 
 TEST_F(RowsTest, ChunksOutOfOrderOrNotAsTheManifestSaysAreDamage) {
-  const auto error = [&](const Manifest& manifest) {
-    MergedRows rows(directory_, manifest);
-    MergedRow row;
-    for (;;) {
-      const absl::StatusOr<bool> more = rows.Next(row);
-      if (!more.ok()) return more.status();
-      if (!*more) return absl::OkStatus();
+  const KeyRecords low = {{"a1", Put(1, "1")}};
+  const KeyRecords high = {{"a2", Put(2, "2")}};
+  EXPECT_TRUE(absl::IsDataLoss(ReadRows(ManifestOf({Node("n1", 0, {high, low})})).status()));
+  const Manifest good = ManifestOf({Node("n1", 0, {low, high})});
+  EXPECT_EQ(ReadAll(good).size(), 2U);
+  for (uint64_t ChunkRef::*const field : {&ChunkRef::rows, &ChunkRef::bytes, &ChunkRef::pack}) {
+    Manifest bad = good;
+    bad.read_page = [&](const NodeManifest::Page& page) {
+      auto chunks = good.read_page(page);
+      --(chunks->back().*field);
+      return chunks;
+    };
+    EXPECT_TRUE(absl::IsDataLoss(ReadRows(bad).status()));
+  }
+}
+
+TEST_F(RowsTest, ARowThatCannotBeReadIsNotTakenForDeleted) {
+  const KeyRecords newer = {{"a", Put(12, "new")}};
+  const Manifest manifest = ManifestOf({Node("behind", 4, {{{"a", Put(3, "old")}, {"b", Put(5, "deleted")}}}),
+                                        Node("current", 10, {newer, {{"c", Put(6, "c")}}})});
+  Lose(newer);
+  EXPECT_EQ(ReadRows(manifest, IgnoreDamage).value(), (Merged{{"a", {"old"}}, {"b", {}}, {"c", {"c"}}}));
+}
+
+// A chunk that is gone shows that it was not read.
+TEST_F(RowsTest, ACountReadsOnlyWhereNodesDifferOrAValueHasExpired) {
+  KeyRecords expiring = {{"x", Put(7, "x")}, {"y", Put(8, "y")}};
+  expiring["y"].versions[0].expires_ms = kNow + 10;
+  const KeyRecords same = {{"a", Put(1, "a")}, {"b", Put(2, "b")}};
+  const Manifest manifest =
+      ManifestOf({Node("n1", 9, {same, {{"c", Put(3, "c")}}, expiring}),
+                  Node("n2", 9, {same, {{"c", Put(3, "c")}, {"d", Put(4, "d")}}, expiring})});
+  Lose(same);
+  EXPECT_EQ(CountKeys(manifest, kNow + 10).value()[1], 5U);
+  Lose(expiring);
+  EXPECT_EQ(CountKeys(manifest, kNow + 9).value()[1], 6U);
+}
+
+TEST_F(RowsTest, NeitherRowsNorCountsDependOnWhereChunksEnd) {
+  for (uint32_t seed = 1; seed <= 150; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    std::vector<NodeManifest> whole;
+    std::vector<NodeManifest> cut_up;
+    for (int node = 0; node < 4; ++node) {
+      const BackupRange range = {1, 'a' + random() % 20, 'a' + random() % 20};
+      const uint64_t cut = random() % 12;
+      KeyRecords all;
+      std::vector<KeyRecords> chunks;
+      for (uint64_t i = 0; i < 60; ++i) {  // in partitions of three keys
+        if (random() % 16 == 0 || i / 15 == static_cast<uint64_t>(node)) continue;
+        const std::string key = {static_cast<char>('a' + i / 3), static_cast<char>('0' + i % 3)};
+        if (chunks.empty() || i % (1 + seed % 6) == 0) chunks.emplace_back();
+        all[key] = chunks.back()[key] =
+            random() % 30 == 0 ? Delete(20, Put(1 + i % 9, "v")) : Put(1 + i % 9, "v");
+      }
+      whole.push_back(Node("n", cut, {all}, {range}));
+      cut_up.push_back(Node("n", cut, chunks, {range}));
     }
-  };
-  const Manifest good = ManifestOf({Node("n1", 0, {{{"a", Put(1, "1")}}, {{"b", Put(2, "2")}}})});
-  EXPECT_TRUE(error(good).ok());
-  EXPECT_TRUE(VerifyChunks(directory_, good, [](std::string_view) {}).ok());
-  Manifest bad = good;
-  std::swap(bad.nodes[0].runs[0].chunks[0], bad.nodes[0].runs[0].chunks[1]);
-  EXPECT_TRUE(absl::IsDataLoss(error(bad)));
-  bad = good;
-  bad.nodes[0].runs[0].chunks[1].rows = 2;
-  EXPECT_TRUE(absl::IsDataLoss(error(bad)));
-  bad = good;
-  bad.nodes[0].runs[0].chunks[1].bytes += 1;
-  EXPECT_TRUE(absl::IsDataLoss(error(bad)));
-  EXPECT_TRUE(absl::IsDataLoss(VerifyChunks(directory_, bad, [](std::string_view) {})));
-  bad = good;
-  bad.nodes[0].runs[0].chunks[1].name = Sha256Hex("nothing");
-  EXPECT_TRUE(absl::IsDataLoss(error(bad)));
-  const std::string& name = good.nodes[0].runs[0].chunks[1].name;
-  std::ofstream(ChunkPath(directory_.path(), name), std::ios::app) << "x";
-  const absl::Status damaged = VerifyChunks(directory_, good, [](std::string_view) {});
-  EXPECT_TRUE(absl::IsDataLoss(damaged));
-  EXPECT_NE(damaged.message().find(name), absl::string_view::npos) << damaged;
+    ASSERT_EQ(ReadAll(ManifestOf(cut_up)), ReadAll(ManifestOf(whole)));
+  }
 }
 
 }  // namespace

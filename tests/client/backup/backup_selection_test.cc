@@ -1,69 +1,80 @@
-// Which chunks and keyspaces a restore takes of a backup with --only and --as.
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
-
-#include "client/backup/selection.h"
+// Which generations a restore may mean, and which ones a prune keeps.
+#include "client/backup/repository/retention.h"
+#include "client/backup/restore/selection.h"
 #include "tests/client/backup/backup_world.h"
 
 namespace gyre::backup {
 namespace {
 
-// The keyspaces default, carts, empty and users. All but `empty` have five chunks.
+using testing::ElementsAre;
+
+// `carts` was dropped after generation 2.
 class BackupSelection : public testing::Test {
  protected:
-  BackupSelection() {
-    for (const char* name : {"carts", "empty", "users"}) {
-      manifest_.keyspaces.push_back(manifest_.keyspaces.back());
-      manifest_.keyspaces.back().name = name;
-      ++manifest_.keyspaces.back().id;
-    }
-    for (const uint32_t keyspace : {1, 2, 4}) {
-      for (uint64_t token = 0; token < 5; ++token)
-        chunks_.push_back(WriteChunkOf(directory_, {{MakeRowKey(keyspace, token, "k"), "record"}}));
-    }
-    manifest_.nodes[0].runs = {{.hints_for = "", .chunks = chunks_},
-                               {.hints_for = "b", .chunks = {chunks_[7]}}};
+  absl::StatusOr<uint64_t> Chosen(const Selection& selection) const {
+    const auto candidates = Candidates(MemoryStore(), history_, selection);
+    if (!candidates.ok()) return candidates.status();
+    return candidates->front()->number;
   }
-  std::vector<Manifest::Chunk> Chunks(int first, int behind) const {
-    return {chunks_.begin() + first, chunks_.begin() + behind};
-  }
-
-  TemporaryDirectory temporary_;
-  Directory directory_ = *Directory::Open(temporary_.path().string(), /*create=*/true);
-  Manifest manifest_ = ManifestOf({{.id = "a", .stable_cut = 0, .complete = {}, .runs = {}}});
-  std::vector<Manifest::Chunk> chunks_;
+  History history_ = {.generations = {GenerationOf(1, {"apples", "carts"}),
+                                      GenerationOf(2, {"apples", "carts"}), GenerationOf(3), GenerationOf(4),
+                                      GenerationOf(6)}};
+  std::vector<Generation>& all_ = history_.generations;
 };
 
-TEST_F(BackupSelection, OneKeyspaceKeepsItsRowsAndHintsUnderTheNewName) {
-  const Manifest part = Select(directory_, manifest_, {.only = {"carts"}, .as = "old-carts"}).value();
-  ASSERT_EQ(part.keyspaces.size(), 1U);
-  EXPECT_EQ(part.keyspaces[0].id, 2U);
-  EXPECT_EQ(part.keyspaces[0].name, "old-carts");
-  EXPECT_EQ(part.nodes[0].runs[0].chunks, Chunks(5, 10));
-  EXPECT_EQ(part.nodes[0].runs[1].chunks, Chunks(7, 8));
+TEST_F(BackupSelection, ItIsTheNewestThatFits) {
+  EXPECT_EQ(Chosen({}).value(), 6U);
+  EXPECT_EQ(Chosen({.generation = 3}).value(), 3U);
+  EXPECT_EQ(Chosen({.at_ms = kNow + 5}).value(), 4U);
+  EXPECT_EQ(Chosen({.at_ms = kNow + 4}).value(), 4U);
+  EXPECT_EQ(Chosen({.only = {"apples", "carts"}}).value(), 2U);
 }
 
-TEST_F(BackupSelection, SeveralKeyspacesStayInTheOrderOfTheBackup) {
-  const Manifest part =
-      Select(directory_, manifest_, {.only = {"users", "empty", "carts"}, .as = ""}).value();
-  EXPECT_EQ(part.nodes[0].runs[0].chunks, Chunks(5, 15));
-  EXPECT_EQ(TotalsOf(Select(directory_, manifest_, {.only = {"empty"}, .as = ""}).value()).files, 0U);
+TEST_F(BackupSelection, ADamagedHeadIsNotSkippedInSilence) {
+  history_.damaged[5] = "it is damaged";
+  EXPECT_EQ(Chosen({}).value(), 6U);
+  EXPECT_EQ(Chosen({.generation = 2}).value(), 2U);
+  for (const Selection& selection : {Selection{.generation = 5}, {.at_ms = kNow + 5}, {.only = {"carts"}}})
+    EXPECT_TRUE(absl::IsDataLoss(Chosen(selection).status()));
 }
 
 TEST_F(BackupSelection, WhatCannotBeMeantIsRefused) {
-  const absl::Status unknown = Select(directory_, manifest_, {.only = {"cart"}, .as = ""}).status();
-  EXPECT_TRUE(absl::IsInvalidArgument(unknown));
-  EXPECT_THAT(std::string(unknown.message()),
-              testing::EndsWith("has no keyspace cart; it has: default, carts, empty, users"));
-  EXPECT_TRUE(absl::IsInvalidArgument(Select(directory_, manifest_, {.only = {}, .as = "new"}).status()));
-  EXPECT_TRUE(absl::IsInvalidArgument(
-      Select(directory_, manifest_, {.only = {"carts", "users"}, .as = "new"}).status()));
+  EXPECT_EQ(MessageOf(Chosen({.only = {"carts"}, .generation = 3}).status()),
+            "generation 3 of memory has no keyspace carts; it has: apples");
+  for (const Selection& selection : {Selection{.only = {"cart"}},
+                                     {.as = "new"},
+                                     {.only = {"carts", "apples"}, .as = "new"},
+                                     {.generation = 5},
+                                     {.at_ms = kNow}})
+    EXPECT_TRUE(absl::IsInvalidArgument(Chosen(selection).status()));
+}
+
+TEST_F(BackupSelection, OneKeyspaceKeepsItsIdUnderTheNewName) {
+  SelectKeyspaces({.only = {"carts"}, .as = "old-carts"}, all_[0]);
+  ASSERT_EQ(all_[0].keyspaces.size(), 1U);
+  EXPECT_EQ(all_[0].Keyspace(3)->name, "old-carts");
 }
 
 TEST_F(BackupSelection, EachSelectionHasItsOwnId) {
   EXPECT_EQ(IdOfSelection({}), "");
-  EXPECT_EQ(IdOfSelection({.only = {"a", "b"}, .as = ""}), IdOfSelection({.only = {"b", "a"}, .as = ""}));
-  EXPECT_NE(IdOfSelection({.only = {"a", "b"}, .as = ""}), IdOfSelection({.only = {"a"}, .as = "b"}));
+  EXPECT_EQ(IdOfSelection({.only = {"a", "b"}}), IdOfSelection({.only = {"b", "a"}}));
+  EXPECT_NE(IdOfSelection({.only = {"a", "b"}}), IdOfSelection({.only = {"a"}, .as = "b"}));
+  EXPECT_NE(IdOfSelection({.only = {"a"}}), IdOfSelection({.table = "a"}));
+}
+
+TEST_F(BackupSelection, AGenerationStaysByCountOrByAgeOrAsALastCopy) {
+  EXPECT_THAT(Expired(all_, {.count = 0, .age_ms = 0}, kNow + 10), ElementsAre(1, 3, 4));
+  EXPECT_THAT(Expired(all_, {.count = 2, .age_ms = 0}, kNow + 10), ElementsAre(1, 3));
+  EXPECT_THAT(Expired(all_, {.count = 1, .age_ms = 8}, kNow + 10), ElementsAre(1));
+  EXPECT_THAT(Expired(all_, {.count = 1, .age_ms = 8}, /*now_ms=*/0), ElementsAre());
+  EXPECT_THAT(Expired(all_, {}, UINT64_MAX), ElementsAre());
+}
+
+TEST_F(BackupSelection, NeitherANamesakeNorAPartReplacesALastCopy) {
+  all_[4].keyspaces.push_back({{.id = 9, .name = "carts"}});
+  all_[4].keyspaces[0].whole = all_[3].keyspaces[0].whole = all_[1].keyspaces[1].whole = false;
+  const std::map<uint64_t, std::vector<std::string>> last = {{1, {"carts"}}, {2, {"carts"}}, {3, {"apples"}}};
+  EXPECT_EQ(LastCopies(all_), last);
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // How a restore writes a key: by what the cluster has, once, and never over what is newer.
-#include "client/backup/restore_writer.h"
+#include "client/backup/restore/restore_writer.h"
 
 #include <gtest/gtest.h>
 

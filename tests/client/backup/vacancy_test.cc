@@ -1,5 +1,5 @@
 // One page of a scan stands for many gets, but only as far and as long as it shows that there is nothing.
-#include "client/backup/vacancy.h"
+#include "client/backup/restore/vacancy.h"
 
 #include <gtest/gtest.h>
 

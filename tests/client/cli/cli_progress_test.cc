@@ -14,5 +14,11 @@ TEST(Progress, IsABarWhereTheEndIsKnown) {
   EXPECT_EQ(ProgressText("writing", 11, 0), "writing 11");
 }
 
+TEST(TimeLeft, GoesByTheRateSoFar) {
+  EXPECT_EQ(TimeLeftText(std::chrono::seconds(10), 5, 100), ", 3m20s left");
+  EXPECT_EQ(TimeLeftText(std::chrono::milliseconds(900), 5, 100), "");
+  EXPECT_EQ(TimeLeftText(std::chrono::seconds(10), 0, 100), "");
+}
+
 }  // namespace
 }  // namespace gyre::cli

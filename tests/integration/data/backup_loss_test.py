@@ -2,9 +2,9 @@
 
 import json
 import os
-import pathlib
 import unittest
 
+from backing_up import saved_nodes
 from cluster import GYRE, GYRED, Cluster, run, wait_until
 from losing import keys_of, put_keys, said
 from moving import id_of
@@ -49,8 +49,7 @@ class SilentLoss(unittest.TestCase):
         def has_cuts_of_all():
             said(self.cluster, "cluster", "repair", "--wait")  # which hurries the cut
             self.assertEqual(self.backup()["keys"], KEPT + LOST)
-            lines = map(json.loads, pathlib.Path(self.path, "manifest.jsonl").read_text().splitlines())
-            return all(0 < int(line.get("cut_of_all", "0"), 16) <= int(line["stable_cut"], 16) for line in lines if "node" in line)
+            return all(0 < node.cut_of_all <= node.stable_cut for node in saved_nodes(self.path))
 
         wait_until("the manifest has each node's cut of all", has_cuts_of_all, 90)
         self.assert_restores()
@@ -62,8 +61,7 @@ class SilentLoss(unittest.TestCase):
         self.assertLess(self.backup(old)["keys"], KEPT + LOST)
         self.backup()
         # Rows, and not keys: those depend on which node of 0.3 has the highest cut.
-        lines = map(json.loads, pathlib.Path(self.path, "manifest.jsonl").read_text().splitlines())
-        rows = [sum(int(chunk.split()[1]) for chunk in line["chunks"]) for line in lines if line.get("hints_for") == ""]
+        rows = [sum(chunk.rows for chunk in node.runs[""]) for node in saved_nodes(self.path)]
         self.assertEqual(rows, [KEPT, KEPT + LOST, KEPT + LOST])
         self.sick.stop()
         self.sick.program = GYRED

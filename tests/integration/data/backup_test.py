@@ -1,59 +1,29 @@
 """A backup of three nodes, restored into five: all keys, siblings, bytes and times of expiry; interrupted, damaged, again."""
 
+import collections
 import json
 import os
+import pathlib
 import shutil
-import signal
 import subprocess
 import tempfile
 import unittest
 
+from backing_up import ALL, LONG_SECONDS, contents, flip_a_bit, load, saved_chunks, saved_nodes
 from cases import ClusterTest
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, Cluster, kv_pb2, wait_until
 from moving import add_node, change, wait_converged
 
-QUORUM = kv_pb2.Replicas(name=kv_pb2.Replicas.QUORUM)
-ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
 KEYS = 2000
 MANY = 60_000
 EXPIRING = 3 * 20 + 2 * 20  # rows, on all nodes
-LONG_SECONDS = 120.0
 HOUR_MS = 3600 * 1000
-
-
-def contents(node, keyspace):
-    """Every key of a keyspace, with its values and their times of expiry."""
-    return {row.key: sorted((value.value, value.expires_at_ms) for value in row.values)
-            for row in node.scan(keyspace=keyspace, r=QUORUM, timeout=LONG_SECONDS)}
-
-
-def load(node, prefix, number, value=b"v"):
-    replies = node.session([{"put": kv_pb2.PutRequest(key=b"%s-%d" % (prefix, i), value=b"%s-%d" % (value, i))}
-                            for i in range(number)])
-    assert all(reply.code == 0 for reply in replies), [reply for reply in replies if reply.code != 0][:3]
 
 
 def chunks_of(path):
     """What each node has in a backup: the chunks of its own rows, and those of hints for others."""
-    with open(os.path.join(path, "manifest.jsonl"), encoding="utf-8") as file:
-        lines = [json.loads(line) for line in file][1:-1]
-    runs = {}
-    for line in lines:
-        if "node" in line:
-            node = line["node"]
-        else:
-            runs[node, line["hints_for"]] = line["chunks"]
-    return runs
-
-
-def flip_a_bit(path, in_silence):
-    about = os.stat(path)
-    with open(path, "r+b") as file:
-        content = file.read()
-        file.seek(len(content) // 2)
-        file.write(bytes([content[len(content) // 2] ^ 4]))
-    if in_silence:
-        os.utime(path, ns=(about.st_atime_ns, about.st_mtime_ns))
+    return {(node.id, hints_for): [chunk.sha256 for chunk in chunks]
+            for node in saved_nodes(path) for hints_for, chunks in node.runs.items()}
 
 
 def collectible(cluster):
@@ -120,15 +90,8 @@ class BackupTest(ClusterTest):
             process.communicate()
         return killed
 
-    def chunks(self, path=None):
-        found = {}
-        for folder, _, names in os.walk(os.path.join(path or self.path, "chunks")):
-            for name in names:
-                if name.endswith(".part"):
-                    continue  # under way: it has its name when it is whole
-                about = os.stat(os.path.join(folder, name))
-                found[name] = (about.st_ino, about.st_size)
-        return found
+    def files(self, pattern):
+        return sorted(pathlib.Path(self.path).glob(pattern))
 
     # --- what must be right
 
@@ -138,12 +101,13 @@ class BackupTest(ClusterTest):
         self.assertEqual(taken["nodes"], 3)
         self.assertEqual(taken["keys"], keys)
         self.assertEqual(taken["reused"], 0)
-        self.assertEqual(taken["files"], len(self.chunks()))
-        self.assertEqual(taken["bytes"], sum(size for _, size in self.chunks().values()))
+        self.assertEqual(taken["files"], len(saved_chunks(self.path)))
+        self.assertEqual(taken["bytes"], sum(pack.stat().st_size for pack in self.files("packs/*/*")))
         with Cluster(5) as target:
             restored = self.restore(target)
             self.assertEqual(restored, {"nodes": 3, "keys": keys, "written": keys, "kept": 0,
-                                        "bytes": taken["bytes"], "files": taken["files"], "resumed": False})
+                                        "bytes": taken["bytes"], "files": taken["files"], "resumed": False,
+                                        "generation": 1, "held": False, "warnings": [], "skipped": []})
             self.assert_same(target)
             made = {k.name: k for k in target.nodes[0].topology().keyspaces}["wins"]
             self.assertEqual((made.n, made.conflict, made.ttl_ms, made.strict), (2, "last-write-wins", HOUR_MS, True))
@@ -201,21 +165,18 @@ class BackupTest(ClusterTest):
 
     def test_again_sends_only_what_changed(self):
         first = self.backup()
-        before = self.chunks()
+        before = saved_chunks(self.path)
         copy = self.path + "-copy"
         subprocess.run(["cp", "-al", self.path, copy], check=True)
         changed = 5
         for i in range(changed):
             self.nodes[0].put(b"key-%d" % (i * 100), b"changed")
         self.cluster.cli("cluster", "repair", "--wait")
-        second = self.backup()
-        after = self.chunks()
+        second = self.backup("--keep", "1", "--keep-for", "0s")
         self.assertLessEqual(second["files"] - second["reused"], 3 * changed)
         self.assertGreaterEqual(second["reused"], first["files"] - 3 * changed)
-        self.assertEqual(second["files"], len(after), "what no manifest names is removed")
-        for name in before.keys() & after.keys():
-            self.assertEqual(before[name], after[name], "a file that is used again is the same file")
-        self.assertEqual(self.chunks(copy), before, "a copy by hard links is a backup of its own")
+        self.assertEqual(second["added_bytes"], sum(chunk.bytes for chunk in saved_chunks(self.path) - before))
+        self.assertEqual(second["pruned"]["removed"], [1])
         with Cluster(1) as target:
             self.restore(target, path=copy)
             self.assertEqual(target.nodes[0].values(b"key-100"), [b"v-100"])
@@ -230,7 +191,7 @@ class BackupTest(ClusterTest):
         """Once more, and then into a directory that knows only how many rows a chunk has: both hold the same."""
         again = self.backup(cluster=cluster)
         with tempfile.TemporaryDirectory(prefix="gyre-backup-test-") as whole:
-            shutil.copy(os.path.join(self.path, "manifest.jsonl"), whole)
+            shutil.copytree(os.path.join(self.path, "generations"), os.path.join(whole, "generations"))
             fresh = self.backup(path=whole, cluster=cluster)
             self.assertEqual(chunks_of(self.path), chunks_of(whole))
         self.assertEqual((again["nodes"], again["keys"], again["bytes"]), (fresh["nodes"], fresh["keys"], fresh["bytes"]))
@@ -277,47 +238,35 @@ class BackupTest(ClusterTest):
             self.assertEqual((again["nodes"], again["keys"]), (4, KEYS))
 
     def test_a_file_that_changed_is_read_and_with_verify_all_are(self):
+        def pack():
+            """The one with the most chunks, and their number."""
+            return collections.Counter(chunk.pack for chunk in saved_chunks(self.path)).most_common(1)[0]
+
         self.backup()
-        names = sorted(self.chunks())
-        paths = [os.path.join(self.path, "chunks", name[:2], name) for name in names]
-        flip_a_bit(paths[3], in_silence=False)
-        os.truncate(paths[5], 10)
-        os.unlink(paths[7])
-        taken = self.backup()
-        self.assertEqual((taken["damaged"], taken["files"] - taken["reused"]), (2, 3))
-        flip_a_bit(paths[3], in_silence=True)
+        for harm in (lambda path: flip_a_bit(path, in_silence=False), lambda path: os.truncate(path, 10), os.unlink):
+            path, chunks = pack()
+            harm(path)
+            taken = self.backup()
+            self.assertEqual((taken["damaged"], taken["files"] - taken["reused"]), (chunks, chunks))
+        path, chunks = pack()
+        flip_a_bit(path, 0)
         self.assertEqual(self.backup()["damaged"], 0)
         taken = self.backup("--verify")
-        self.assertEqual((taken["damaged"], taken["unread"]), (1, 0))
-        # Damage that is met on the way is mended, and all other with it.
-        for path in paths:
-            flip_a_bit(path, in_silence=True)
-        os.unlink(os.path.join(self.path, "manifest.marks"))
-        self.assertEqual(self.backup()["damaged"], len(paths))
+        self.assertEqual((taken["damaged"], taken["unread"]), (chunks, 0))
+        # Damage that is met on the way is mended, and all other with it. The nodes hold different parts of "wins".
+        for chunk in saved_chunks(self.path):
+            flip_a_bit(chunk.pack, chunk.offset)
+        self.assertEqual(self.backup()["damaged"], taken["files"])
         with Cluster(1) as target:
             self.restore(target)
             self.assert_same(target)
 
     def test_interrupted_anywhere_it_goes_on(self):
         load(self.nodes[0], b"many", MANY)
-        self.assertTrue(self.run_and_kill(self.cluster, lambda: len(self.chunks()) > 200, "backup", self.path))
-        self.assertFalse(os.path.exists(os.path.join(self.path, "manifest.jsonl")))
+        # As if it was killed before its last step; backup_faults_test.py kills it anywhere.
+        there = self.backup()["files"]
+        self.files("generations/*")[0].unlink()
         self.assert_exit(1, self.cluster.cli("cluster", "restore", self.path), "has no complete backup")
-        # A node that dies is no other than the command that does.
-        killed = self.nodes[2]
-        process = subprocess.Popen([*DIE_WITH_PARENT, GYRE, "--endpoints", self.nodes[0].address, "cluster", "backup",
-                                    self.path], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, env=ENVIRONMENT)
-        there = len(self.chunks())
-        wait_until("it fetches", lambda: len(self.chunks()) > there + 100 or process.poll() is not None, LONG_SECONDS)
-        process.send_signal(signal.SIGSTOP)  # or it may be done before the node is gone
-        killed.kill()
-        process.send_signal(signal.SIGCONT)
-        errors = process.communicate(timeout=LONG_SECONDS)[1].decode()
-        self.assertEqual(process.returncode, 5, errors)
-        self.assertIn("node ", errors)
-        there = len(self.chunks())
-        killed.start()
-        self.cluster.wait_connected()
         taken = self.backup()
         self.assertGreaterEqual(taken["reused"], there - 10)
         with Cluster(5) as target:
@@ -349,22 +298,15 @@ class BackupTest(ClusterTest):
 
     def test_a_flipped_bit_is_found_and_named_before_anything_is_written(self):
         self.backup()
-        names = sorted(self.chunks())
-        damaged = os.path.join(self.path, "chunks", names[-1][:2], names[-1])
         with Cluster(1) as target:
-            for path in (damaged, os.path.join(self.path, "manifest.jsonl")):
-                with open(path, "r+b") as file:
-                    content = file.read()
-                    middle = len(content) // 2  # a chunk can be of one short row
-                    file.seek(middle)
-                    file.write(bytes([content[middle] ^ 4]))
+            for pattern in ("packs/*/*", "manifests/*/*.page", "manifests/*/*.node", "generations/*"):
+                path = self.files(pattern)[-1]
+                flip_a_bit(path)
                 result = target.cli("-o", "json", "cluster", "restore", self.path)
                 self.assert_json_error(1, result, os.path.basename(path))
                 self.assertEqual(target.nodes[0].scan(), [])
-            os.unlink(os.path.join(self.path, "chunks", names[0][:2], names[0]))
-            # The next backup finds all that, and fetches it again.
             taken = self.backup()
-            self.assertEqual((taken["damaged"], taken["files"] - taken["reused"]), (2, 2))
+            self.assertEqual((taken["generation"], taken["reused"]), (2, 0))
             self.restore(target)
             self.assert_same(target)
 
@@ -372,8 +314,8 @@ class BackupTest(ClusterTest):
         self.backup()
         outside = os.path.join(self.directory, "outside")
         os.makedirs(outside, exist_ok=True)
-        name = sorted(self.chunks())[0]
-        folder = os.path.join(self.path, "chunks", name[:2])
+        name = self.files("packs/*/*")[0].name
+        folder = os.path.join(self.path, "packs", name[:2])
         shutil.move(folder, os.path.join(outside, name[:2]))
         os.symlink(os.path.join(outside, name[:2]), folder)
         with Cluster(1) as target:
@@ -407,7 +349,7 @@ class BackupTest(ClusterTest):
         member = next(n.id for n in self.nodes[0].topology().nodes if n.address == away.address)
         away.kill()
         up = [self.nodes[0], self.nodes[2]]
-        result = self.cluster.cli("cluster", "backup", self.path, nodes=up)
+        result = self.cluster.cli("cluster", "backup", self.path, "--wait", "0s", nodes=up)
         self.assert_exit(5, result, "--without " + member)
         result = self.cluster.cli("-o", "json", "cluster", "backup", self.path, "--without", member, nodes=up)
         self.assert_exit(0, result)

@@ -43,7 +43,7 @@ class Units(unittest.TestCase):
         need("systemd-analyze")
         if "--offline" not in output("systemd-analyze", "--help"):
             raise unittest.SkipTest("skipped: this systemd-analyze cannot judge a unit that is not installed")
-        for unit in ("gyred.service", "gyred@.service", "gyre-dynamodb.service"):
+        for unit in ("gyred.service", "gyred@.service", "gyre-dynamodb.service", "gyre-backup.service"):
             said = output("systemd-analyze", "security", "--offline=true", os.path.join(DEPLOY, "systemd", unit))
             exposure = float(re.search(r"Overall exposure level for \S+: ([0-9.]+)", said).group(1))
             self.assertLess(exposure, EXPOSURE_MAX, said)

@@ -120,8 +120,8 @@ class Documents(unittest.TestCase):
         self.assertCountEqual(re.findall(r"\]\((.*)\)", table), played)
 
     def test_all_other_pages(self):
-        """On one cluster. The runbook of three machines is machines_test.py's."""
-        own = ["README", "install", "security", "other-languages", "operations", "recovery", "import", "three-machines"]
+        """On one cluster. The runbook of three machines is machines_test.py's, and that of backups backup_history_test.py's."""
+        own = ["README", "install", "security", "other-languages", "operations", "recovery", "backups", "import", "three-machines"]
         others = [page for page in manual() if os.path.basename(page).removesuffix(".md") not in own]
         self.play("".join(map(read, others)))
 

@@ -214,13 +214,52 @@ class OneCluster(unittest.TestCase):
         self.assertEqual((len(names), len(flags)), (13, 16))
         self.assertEqual([name for name in names + flags if name not in page and name not in ("--help", "--version")], [])
 
+    def test_one_table_is_restored_while_the_front_runs(self):
+        def restore(*flags):
+            return self.cluster.cli("cluster", "restore", backup, "--table", name, *flags)
+
+        def assert_has(table_name, want):
+            self.assertCountEqual(self.client.scan(TableName=table_name)["Items"], want)
+            self.assertCountEqual(self.client.scan(TableName=table_name, IndexName="by-state")["Items"], want)
+
+        def index_status(table_name):
+            return self.client.describe_table(TableName=table_name)["Table"]["GlobalSecondaryIndexes"][0]["IndexStatus"]
+
+        name, backup = "alone" * 8, os.path.join(self.cluster.directory, "generations")
+        self.client.create_table(**{**ORDERS, "TableName": name})
+        items = [order(f"c{n % 7}", n) for n in range(50)]
+        for item in items:
+            self.client.put_item(TableName=name, Item=item)
+        self.assertEqual(self.cluster.cli("cluster", "backup", backup).code, 0)
+        self.assertIn("the cluster has a table", restore().stderr)
+        self.assertIn("would share its indexes", restore("--as", name + "-2").stderr)
+        self.assertEqual(restore("--as", "beside").code, 0)
+        self.assertEqual(index_status("beside"), "ACTIVE")
+        self.client.put_item(TableName="beside", Item=order("c0", 0, "paid"))
+        assert_has("beside", [order("c0", 0, "paid"), *items[1:]])
+        assert_has(name, items)
+
+        # Without the hold, a generation may lack the entry of an item.
+        node = self.cluster.nodes[0]
+        index = max((each for each in node.topology().keyspaces if name in each.name), key=lambda each: each.id).name
+        node.delete(node.scan(keyspace=index)[0].key, keyspace=index)
+        self.assertEqual(self.cluster.cli("cluster", "backup", backup, "--no-hold").code, 0)
+        self.client.delete_table(TableName=name)
+        self.assertEqual(self.cluster.cli("cluster", "backup", backup).code, 0)
+        self.assertIn("has no table", restore("--generation", "3").stderr)
+        self.assertIn(b"generation 2", restore().stdout)
+        wait_until("a front has walked over it", lambda: index_status(name) == "ACTIVE", 90)
+        assert_has(name, items)
+        for each in (name, "beside"):
+            self.client.delete_table(TableName=each)
+
     def test_tables_survive_a_restore_into_a_cluster_with_certificates(self):
         """There the front has only a client's certificate, and serves HTTPS."""
         self.client.create_table(**{**ORDERS, "TableName": "kept", "Tags": [{"Key": "team", "Value": "shop"}]})
         items = [order(f"c{n % 7}", n) for n in range(50)]
         for item in items:
             self.client.put_item(TableName="kept", Item=item)
-        # A backup is not of one moment, so it may lack an entry whose item it has.
+        # A backup without the hold may lack an entry whose item it has.
         index = max((each for each in self.cluster.nodes[0].topology().keyspaces if ".kept." in each.name), key=lambda each: each.id).name
         self.cluster.nodes[0].delete(self.cluster.nodes[0].scan(keyspace=index)[0].key, keyspace=index)
         backup = os.path.join(self.cluster.directory, "backup")

@@ -49,6 +49,7 @@ struct NodeFactsValue {
   std::vector<NodeId> cut_from = {};          // members that it hears, but has no link with
   std::vector<NodeId> awaited_rebuilds = {};  // as Node says
   bool rebuilds_next = false;                 // it is about to rebuild its damaged store (layout/rebuild.h)
+  uint64_t last_backup_ms = 0;                // of the last complete one that it was told of, since 1970
   bool operator==(const NodeFactsValue&) const = default;
 };
 

@@ -1,0 +1,18 @@
+// The ring and the quorums of a cluster, from what its status says.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include "gyre/admin.h"
+#include "ring/replication.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+
+// Of the newest layout.
+absl::StatusOr<Ring> RingOf(const ClusterInfo& info);
+// `ring` outlives the result.
+Replication ReplicationOf(const Ring& ring, const KeyspaceInfo& keyspace);
+
+}  // namespace sdk_v1
+}  // namespace gyre

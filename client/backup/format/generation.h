@@ -1,0 +1,59 @@
+// The head of a generation: the small object that makes a backup count. It is all that a listing reads.
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "gyre/admin.h"
+
+namespace gyre::backup {
+
+// A generation stays while either holds.
+struct Retention {
+  uint64_t count = 7;                                // it is among so many newest ones
+  uint64_t age_ms = uint64_t{7} * 24 * 3600 * 1000;  // it is younger
+  bool operator==(const Retention&) const = default;
+};
+
+struct SavedKeyspace : KeyspaceInfo {
+  uint64_t keys = 0;
+  // False: it may lack acknowledged writes. Too many of its replicas were not read, or it was created or
+  // dropped between two snapshots.
+  bool whole = true;
+
+  bool linearizable() const { return conflict == "linearizable"; }
+};
+
+struct Generation {
+  // From 1 on. 0 is the backup of a release before 0.4, which knows no `keys`, `nodes` and sizes.
+  uint64_t number = 0;
+  uint64_t manifest = 0;  // its id; 0 before 0.4
+  uint64_t cluster_id = 0;
+  uint64_t made_at_ms = 0;  // of its first snapshot, since 1970
+  uint32_t chunk_rows = 0;
+  bool held = false;                     // all snapshots are of one moment
+  std::vector<SavedKeyspace> keyspaces;  // ascending by id
+  std::vector<std::string> nodes;        // ids
+  std::vector<std::string> left_out;     // members that were not read
+  uint64_t bytes = 0;                    // of its chunks, each counted once
+  uint64_t added_bytes = 0;              // of those that its run has stored
+  Retention retention;                   // for the repository, until a later generation has another
+
+  bool is_old() const { return manifest == 0; }
+  uint64_t keys() const;
+  // nullptr: it has none.
+  const SavedKeyspace* Keyspace(uint32_t id) const;
+  const SavedKeyspace* Keyspace(std::string_view name) const;
+};
+
+std::string EncodeGeneration(const Generation& generation);
+// DATA_LOSS when it is damaged, UNIMPLEMENTED for the format of a later release. The message continues a
+// sentence that begins with the object's name.
+absl::StatusOr<Generation> DecodeGeneration(std::string_view text);
+// The same for the first line of a manifest from before 0.4.
+absl::StatusOr<Generation> DecodeOldHead(std::string_view line);
+
+}  // namespace gyre::backup

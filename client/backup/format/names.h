@@ -1,0 +1,45 @@
+// The names of a repository's objects (docs/design/backup-format.md).
+//
+// Each is made of numbers alone. So a manifest cannot name anything outside of the repository.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace gyre::backup {
+
+inline constexpr char kGenerations[] = "generations/";
+inline constexpr char kManifests[] = "manifests/";
+inline constexpr char kPacks[] = "packs/";
+inline constexpr char kLeases[] = "leases/";
+inline constexpr char kPageSuffix[] = ".page";
+// Of releases before 0.4.
+inline constexpr char kOldManifest[] = "manifest.jsonl";
+inline constexpr char kOldMarks[] = "manifest.marks";
+inline constexpr char kOldChunks[] = "chunks/";
+
+// For a manifest, a page, a pack or a lease; never 0. Ids are not derived from content, so that a prune that
+// is late with a removal cannot hit a new object.
+uint64_t RandomId();
+// 16 hexadecimal digits, and the id with which `text` begins.
+std::string HexOf(uint64_t id);
+std::optional<uint64_t> IdAt(std::string_view text);
+
+std::string GenerationName(uint64_t number);
+std::string NodeManifestName(uint64_t manifest, size_t node);
+std::string PageName(uint64_t manifest, uint64_t page);
+std::string PackListName(uint64_t manifest);
+std::string PackName(uint64_t pack);
+std::string OldChunkName(std::string_view sha256);
+
+// What an object belongs to; nullopt if it is none of that kind.
+std::optional<uint64_t> GenerationOfName(std::string_view name);
+// These also take the remains of an interrupted write for a part of it.
+std::optional<uint64_t> ManifestOfName(std::string_view name);
+std::optional<uint64_t> PackOfName(std::string_view name);
+std::optional<uint64_t> ManifestOfLease(std::string_view name);
+bool IsOldChunkName(std::string_view name);
+
+}  // namespace gyre::backup

@@ -1,0 +1,104 @@
+// Walks each generation, and reads the chunks that no earlier one has shown to be sound.
+#include "client/backup/repository/check.h"
+
+#include "client/backup/format/names.h"
+#include "client/backup/repository/chunks.h"
+#include "client/backup/repository/manifest.h"
+#include "client/backup/store/scratch.h"
+
+namespace gyre::backup {
+namespace {
+
+class Checker {
+ public:
+  Checker(ObjectStore& store, const StoredPacks& packs, const CheckOptions& options, CheckResult& result)
+      : store_(store), packs_(packs), options_(options), result_(result) {}
+
+  absl::Status CheckGeneration(const Generation& generation) {
+    std::vector<DamagedRange>& ranges = result_.generations[generation.number];
+    const OnDamage note = [&](const absl::Status& why, const Stretch& rows) {
+      NoteDamage(generation, why, rows, ranges);
+      return absl::OkStatus();
+    };
+    const absl::StatusOr<Manifest> manifest = Manifest::Open(store_, generation, note, options_.progress);
+    if (!manifest.ok()) return Passing(note, manifest.status(), {});
+    if (absl::Status status = CheckChunks(*manifest, note); !status.ok() || generation.is_old())
+      return status;
+    absl::Status listed = ReadPart(store_, PackListName(generation.manifest), DecodePackList).status();
+    if (!absl::IsDataLoss(listed)) return listed;
+    ranges.push_back({.why = std::string(listed.message())});
+    return absl::OkStatus();
+  }
+
+ private:
+  static std::string KeyOf(const ChunkRef& chunk) {
+    return HexOf(chunk.pack) + HexOf(chunk.offset) + chunk.sha256;
+  }
+
+  absl::Status CheckChunks(const Manifest& manifest, const OnDamage& note) {
+    ChunkVerifier verifier(store_, [&](const ChunkRef& chunk, const absl::Status& found) {
+      result_.read_bytes += chunk.bytes;
+      return found.ok() ? sound_.Put(KeyOf(chunk), "") : note(found, chunk.stretch());
+    });
+    const std::string doing = "checking generation " + std::to_string(manifest.generation.number);
+    uint64_t bytes = 0;
+    const absl::StatusOr<ChunkTotals> totals = WalkChunks(manifest, note, [&](const ChunkRef& chunk) {
+      options_.progress(doing.c_str(), bytes += chunk.bytes, manifest.generation.bytes);
+      if (manifest.generation.is_old()) {  // it was read when the manifest was opened
+        result_.read_bytes += chunk.bytes;
+        return absl::OkStatus();
+      }
+      if (const absl::Status there = CheckIsStored(store_, packs_, chunk); !there.ok() || options_.quick)
+        return Passing(note, there, chunk.stretch());
+      const absl::StatusOr<std::optional<std::string>> known = sound_.Get(KeyOf(chunk));
+      return !known.ok() || *known ? known.status() : verifier.Add(chunk);
+    });
+    if (!totals.ok()) return totals.status();
+    result_.chunks += totals->chunks;
+    return verifier.Flush();
+  }
+
+  ObjectStore& store_;
+  const StoredPacks& packs_;
+  const CheckOptions& options_;
+  CheckResult& result_;
+  ScratchMap sound_;
+};
+
+}  // namespace
+
+absl::StatusOr<CheckResult> Check(ObjectStore& store, const CheckOptions& options) {
+  absl::StatusOr<History> history = ReadHistory(store);
+  if (!history.ok()) return history.status();
+  if (options.generation && !history->Has(*options.generation))
+    return NoSuchGeneration(store, *options.generation);
+  const auto is_wanted = [&](uint64_t number) { return options.generation.value_or(number) == number; };
+  CheckResult result;
+  for (const auto& [number, why] : history->damaged) {
+    if (is_wanted(number)) result.generations[number] = {{.keyspace = "*", .last = UINT64_MAX, .why = why}};
+  }
+  const absl::StatusOr<StoredPacks> packs = ListPacks(store);
+  if (!packs.ok()) return packs.status();
+  Checker checker(store, *packs, options, result);
+  absl::Status status;
+  for (const Generation& generation : history->generations) {
+    if (status.ok() && is_wanted(generation.number)) status = checker.CheckGeneration(generation);
+  }
+  if (!status.ok()) return status;
+  history = ReadHistory(store);
+  if (!history.ok()) return history.status();
+  std::erase_if(result.generations, [&](const auto& each) { return !history->Has(each.first); });
+  if (result.generations.empty()) return NoGenerationYet(store);
+  return result;
+}
+
+absl::Status CheckHasAllFiles(ObjectStore& store, uint64_t generation) {
+  const absl::StatusOr<CheckResult> checked = Check(store, {.generation = generation, .quick = true});
+  if (!checked.ok()) return checked.status();
+  for (const DamagedRange& range : checked->generations.at(generation)) {
+    if (!range.keyspace.empty()) return absl::DataLossError(range.why);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace gyre::backup

@@ -1,0 +1,32 @@
+// Removes generations, and then the objects that no generation uses.
+//
+// It writes nothing, so it works on a full disk. It may be killed at any moment, and may run beside backups,
+// restores and other prunes. docs/design/backups.md says why that is safe.
+#pragma once
+
+#include <optional>
+#include <set>
+
+#include "client/backup/repository/repository.h"
+
+namespace gyre::backup {
+
+struct PruneOptions {
+  std::optional<Retention> retention;  // unset: the repository's
+  std::set<uint64_t> forget;           // if any: these generations go, whatever they hold, and no others
+  bool dry_run = false;                // only `removed` and `in_use` are told
+  absl::Time now;
+};
+
+struct PruneResult {
+  std::vector<uint64_t> removed;  // numbers of generations
+  std::vector<uint64_t> in_use;   // that stay, because a restore reads them
+  uint64_t freed_bytes = 0;
+  std::string postponed;  // why unused objects stay until a later prune; empty: none does
+};
+
+// INVALID_ARGUMENT: there is no such generation to forget.
+// DATA_LOSS: the newest generation or a last copy lacks files, so the older ones stay.
+absl::StatusOr<PruneResult> Prune(ObjectStore& store, const PruneOptions& options);
+
+}  // namespace gyre::backup

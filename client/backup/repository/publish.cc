@@ -1,0 +1,84 @@
+// The head comes last, under the next free number.
+#include "client/backup/repository/publish.h"
+
+#include <algorithm>
+
+#include "client/backup/format/names.h"
+#include "client/backup/repository/check.h"
+#include "client/backup/repository/chunks.h"
+#include "client/backup/repository/merged_rows.h"
+
+namespace gyre::backup {
+namespace {
+
+absl::StatusOr<Manifest> WriteNodesAndReopen(Manifest manifest) {
+  Generation& generation = manifest.generation;
+  generation.nodes.clear();
+  for (const NodeManifest& node : std::exchange(manifest.nodes, {})) {
+    const std::string name = NodeManifestName(generation.manifest, generation.nodes.size());
+    if (absl::Status status = WritePart(*manifest.store, name, EncodeNodeManifest(node)); !status.ok())
+      return status;
+    generation.nodes.push_back(node.id);
+  }
+  return Manifest::Open(*manifest.store, generation, StopAtDamage);
+}
+
+absl::StatusOr<Generation> SumUp(const Manifest& manifest, const Progress& progress,
+                                 absl::FunctionRef<void(const ChunkRef&)> visit) {
+  ObjectStore& store = *manifest.store;
+  const absl::StatusOr<StoredPacks> stored = ListPacks(store);
+  if (!stored.ok()) return stored.status();
+  PackList used;
+  const absl::StatusOr<ChunkTotals> totals = WalkChunks(manifest, StopAtDamage, [&](const ChunkRef& chunk) {
+    visit(chunk);
+    used[chunk.pack] += chunk.bytes;
+    return CheckIsStored(store, *stored, chunk);
+  });
+  if (!totals.ok()) return totals.status();
+  absl::StatusOr<std::map<uint32_t, uint64_t>> keys = CountKeys(manifest, NowMs(), totals->rows, progress);
+  if (!keys.ok()) return keys.status();
+  Generation generation = manifest.generation;
+  generation.bytes = totals->bytes;
+  for (SavedKeyspace& keyspace : generation.keyspaces) keyspace.keys = (*keys)[keyspace.id];
+  absl::Status status = WritePart(store, PackListName(generation.manifest), EncodePackList(used));
+  if (!status.ok()) return status;
+  return generation;
+}
+
+// It tries again if another backup has taken the number just now.
+absl::Status WriteHead(ObjectStore& store, Generation& generation) {
+  constexpr int kTries = 5;
+  absl::Status status = store.List(kGenerations, [&](const ObjectInfo& object) {
+    generation.number = std::max(generation.number, GenerationOfName(object.name).value_or(0));
+    return true;
+  });
+  if (!status.ok()) return status;
+  for (int tries = 1;; ++tries) {
+    ++generation.number;
+    status = WritePart(store, GenerationName(generation.number), EncodeGeneration(generation));
+    if (!absl::IsAlreadyExists(status) || tries == kTries) return status;
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<Generation> Publish(Manifest manifest, const Lease& lease, const Progress& progress,
+                                   absl::FunctionRef<void(const ChunkRef&)> visit) {
+  ObjectStore& store = *manifest.store;
+  const absl::StatusOr<Manifest> written = WriteNodesAndReopen(std::move(manifest));
+  absl::StatusOr<Generation> generation = written.ok() ? SumUp(*written, progress, visit) : written.status();
+  absl::Status status = lease.Check();
+  status.Update(generation.status());
+  if (status.ok()) status = WriteHead(store, *generation);
+  if (!status.ok()) return status;
+  // This process may have been paused since the last look. A prune that ends the lease after this one sees
+  // the head.
+  status = lease.Check();
+  if (status.ok()) return generation;
+  // One that has all its files stays, because a prune may have removed older ones in its favour.
+  const uint64_t number = generation->number;
+  if (absl::IsDataLoss(CheckHasAllFiles(store, number))) store.Remove(GenerationName(number)).IgnoreError();
+  return status;
+}
+
+}  // namespace gyre::backup

@@ -1,0 +1,17 @@
+// Makes a generation of a manifest whose packs and pages are stored.
+#pragma once
+
+#include "client/backup/repository/lease.h"
+#include "client/backup/repository/manifest.h"
+
+namespace gyre::backup {
+
+// Writes the parts of the nodes and the list of packs, reads all back as a restore would, and writes the
+// head. Returns the generation with its number, nodes, keys and bytes. `visit` is shown each chunk once.
+// `lease` was taken before anything was read from the repository.
+//
+// DATA_LOSS: something that it needs is damaged or gone. ABORTED: the lease was lost.
+absl::StatusOr<Generation> Publish(Manifest manifest, const Lease& lease, const Progress& progress,
+                                   absl::FunctionRef<void(const ChunkRef&)> visit);
+
+}  // namespace gyre::backup

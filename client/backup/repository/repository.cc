@@ -1,0 +1,134 @@
+// Opens a repository, and reads the heads of its generations.
+#include "client/backup/repository/repository.h"
+
+#include <absl/time/clock.h>
+#include <algorithm>
+
+#include "client/backup/format/names.h"
+#include "client/backup/format/old_manifest.h"
+#include "client/backup/s3/s3_store.h"
+#include "client/backup/store/directory_store.h"
+#include "client/backup/store/side_by_side.h"
+
+namespace gyre::backup {
+namespace {
+
+constexpr uint64_t kPartBytesMax = uint64_t{1} << 30;  // the list of the packs of a petabyte fits
+
+bool IsOfBackup(const std::string& name) {
+  return GenerationOfName(name) || ManifestOfName(name) || PackOfName(name) || ManifestOfLease(name) ||
+         IsOldChunkName(name) || name == kOldManifest || name == kOldMarks || name.starts_with("restore-");
+}
+
+// A mistyped location must not be filled with packs, nor be pruned.
+absl::Status CheckIsRepository(ObjectStore& store) {
+  constexpr int kLooksMax = 100;
+  std::string stranger;
+  for (const char* const folder : {kGenerations, kPacks, kOldChunks, ""}) {
+    bool ours = false;
+    int looks = 0;
+    absl::Status status = store.List(folder, [&](const ObjectInfo& object) {
+      ours = IsOfBackup(object.name);
+      if (!object.name.empty() && !object.name.ends_with('/')) stranger = object.name;
+      return !ours && ++looks < kLooksMax;
+    });
+    if (!status.ok() || ours) return status;
+  }
+  if (stranger.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(store.location() + " holds other things than a backup (" + stranger +
+                                       "); name a place that has backups, or is empty or new");
+}
+
+absl::StatusOr<Generation> ReadHead(ObjectStore& store, uint64_t number) {
+  if (number == 0) return ReadOldHead(store);
+  const std::string name = GenerationName(number);
+  const absl::StatusOr<std::string> text = store.Read(name, 0, kPartBytesMax);
+  if (!text.ok()) return text.status();
+  absl::StatusOr<Generation> head = DecodeGeneration(*text);
+  if (head.ok()) return head->number == number ? head : DamageOf(store, name, "is of another generation");
+  return absl::Status(head.status().code(),
+                      store.location() + "/" + name + " " + std::string(head.status().message()));
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create) {
+  const bool is_url = location.find("://") < location.find('/');
+  absl::StatusOr<std::unique_ptr<ObjectStore>> store =
+      is_url ? OpenS3(location) : OpenDirectory(location, create);
+  if (!store.ok()) return store;
+  if (absl::Status status = CheckIsRepository(**store); !status.ok()) return status;
+  return store;
+}
+
+const Generation* History::Find(uint64_t number) const {
+  const auto found = std::ranges::find(generations, number, &Generation::number);
+  return found == generations.end() ? nullptr : &*found;
+}
+
+const Generation* History::Latest() const {
+  const auto found = std::ranges::max_element(generations, {}, &Generation::number);
+  return found == generations.end() || found->is_old() ? nullptr : &*found;
+}
+
+absl::StatusOr<History> ReadHistory(ObjectStore& store) {
+  History history;
+  absl::Status status = store.List(kGenerations, [&](const ObjectInfo& object) {
+    if (const auto number = GenerationOfName(object.name)) history.written[*number] = object.written;
+    return true;
+  });
+  if (!status.ok()) return status;
+  std::vector<uint64_t> numbers = {0};
+  for (const auto& [number, time] : history.written) numbers.push_back(number);
+  std::vector<absl::StatusOr<Generation>> heads(numbers.size());
+  status = SideBySide(numbers.size(), [&](size_t i) {
+    const absl::Status& read = (heads[i] = ReadHead(store, numbers[i])).status();
+    return absl::IsNotFound(read) || absl::IsDataLoss(read) ? absl::OkStatus() : read;
+  });
+  if (!status.ok()) return status;
+  std::vector<Generation>& all = history.generations;
+  for (size_t i = 0; i < heads.size(); ++i) {
+    if (absl::IsDataLoss(heads[i].status()))
+      history.damaged[numbers[i]] = std::string(heads[i].status().message());
+    if (heads[i].ok()) all.push_back(*std::move(heads[i]));
+  }
+  // After a downgrade, 0.3 may have replaced its backup by a newer one.
+  for (size_t i = 1; i < all.size() && all[i - 1].is_old() && all[i - 1].made_at_ms > all[i].made_at_ms; ++i)
+    std::swap(all[i - 1], all[i]);
+  return history;
+}
+
+absl::Status NoSuchGeneration(const ObjectStore& store, uint64_t number) {
+  return absl::InvalidArgumentError(store.location() + " has no generation " + std::to_string(number) +
+                                    "; gyre backups list shows those that it has");
+}
+
+absl::Status NoGenerationYet(const ObjectStore& store) {
+  return absl::FailedPreconditionError(
+      store.location() + " has no complete backup; let gyre cluster backup end, or name another place");
+}
+
+absl::StatusOr<std::string> ReadPart(ObjectStore& store, const std::string& name) {
+  absl::StatusOr<std::string> bytes = store.Read(name, 0, kPartBytesMax);
+  if (absl::IsNotFound(bytes.status())) return DamageOf(store, name, "is missing");
+  return bytes;
+}
+
+absl::Status WritePart(ObjectStore& store, const std::string& name, std::string_view content) {
+  if (content.size() <= kPartBytesMax) return store.Create(name, content);
+  return absl::ResourceExhaustedError("the backup is too large for its format: " + name +
+                                      " would exceed 1 GiB. No generation was added");
+}
+
+absl::Status DamageOf(const ObjectStore& store, const std::string& name, const std::string& what) {
+  return absl::DataLossError(store.location() + "/" + name + " " + what);
+}
+
+uint64_t NowMs() { return static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())); }
+
+std::string TimeText(uint64_t ms) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(static_cast<int64_t>(ms)),
+                          absl::UTCTimeZone());
+}
+
+}  // namespace gyre::backup

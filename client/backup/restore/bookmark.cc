@@ -1,0 +1,54 @@
+// A place on this machine is the newer one, because a restore never goes back to the repository.
+#include "client/backup/restore/bookmark.h"
+
+#include <cstdlib>
+#include <filesystem>
+
+#include "client/backup/store/directory_store.h"
+
+namespace gyre::backup {
+namespace {
+
+constexpr uint64_t kPlaceBytesMax = 64 << 10;
+
+std::unique_ptr<ObjectStore> OpenStateFolder(bool create) {
+  std::string path;
+  if (const char* const home = std::getenv("HOME")) path = std::string(home) + "/.local/state";
+  if (const char* const state = std::getenv("XDG_STATE_HOME"); state != nullptr && *state == '/')
+    path = state;
+  if (path.empty()) return nullptr;
+  std::error_code ignored;
+  if (create) std::filesystem::create_directories(path, ignored);
+  return OpenDirectory(path + "/gyre", create).value_or(nullptr);
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<Place>> Bookmark::Load() {
+  if (std::unique_ptr<ObjectStore> here = OpenStateFolder(/*create=*/false)) {
+    if (std::optional<Place> place = DecodePlace(here->Read(name_, 0, kPlaceBytesMax).value_or(""))) {
+      here_ = std::move(here);
+      return place;
+    }
+  }
+  const absl::StatusOr<std::string> text = repository_.Read(name_, 0, kPlaceBytesMax);
+  if (absl::IsUnavailable(text.status())) return text.status();
+  return DecodePlace(text.value_or(""));
+}
+
+bool Bookmark::Save(const Place& place) {
+  const std::string text = EncodePlace(place);
+  if (here_ == nullptr && !repository_refuses_) {
+    if (repository_.Replace(name_, text).ok()) return true;
+    repository_refuses_ = true;
+    here_ = OpenStateFolder(/*create=*/true);
+  }
+  return here_ != nullptr && here_->Replace(name_, text).ok();
+}
+
+void Bookmark::Remove() {
+  repository_.Remove(name_).IgnoreError();
+  if (here_ != nullptr) here_->Remove(name_).IgnoreError();
+}
+
+}  // namespace gyre::backup

@@ -1,0 +1,14 @@
+// Creates the keyspaces of a backup that a cluster lacks.
+#pragma once
+
+#include <span>
+
+#include "client/backup/cluster_access.h"
+#include "client/backup/format/generation.h"
+
+namespace gyre::backup {
+
+// Returns when all members that are up know them.
+absl::Status MakeKeyspaces(const ClusterAccess& access, std::span<const SavedKeyspace> keyspaces);
+
+}  // namespace gyre::backup

@@ -1,0 +1,45 @@
+// Restores one DynamoDB table while fronts run.
+//
+// Its items and index entries go into keyspaces that no description names yet, so no front touches them. The
+// description is put last, and the table appears at once.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "client/backup/format/json.h"
+#include "client/backup/repository/manifest.h"
+#include "gyre/client.h"
+
+namespace gyre::backup {
+
+class SavedTable {
+ public:
+  // Whether the names of the generation's keyspaces allow that it has the table.
+  static bool MayBeIn(const Generation& generation, const std::string& name);
+  // nullopt: the generation does not have it. `as` is its new name.
+  // INVALID_ARGUMENT: no table can have that name. UNIMPLEMENTED: a later front has described it.
+  static absl::StatusOr<std::optional<SavedTable>> Find(const Manifest& manifest, const std::string& name,
+                                                        const std::string& as, const OnDamage& on_damage);
+
+  // Leaves only the keyspaces of the table and its indexes, under their new names.
+  void SelectKeyspaces(Generation& generation) const;
+  // The keyspace of the descriptions, which a new cluster lacks.
+  const SavedKeyspace& catalog() const { return catalog_; }
+
+  // FAILED_PRECONDITION: a table of the cluster has the new name, or uses one of the new keyspaces.
+  absl::Status CheckIsFree(Client& client) const;
+  // `entries_are_whole`: each item has its entries. Otherwise the indexes are CREATING until a front has
+  // walked over the table.
+  absl::Status Publish(Client& client, bool entries_are_whole) const;
+
+ private:
+  SavedTable() = default;
+  bool Adopt(const Manifest& manifest, const std::string& as);
+
+  Json description_;  // as it will be
+  SavedKeyspace catalog_;
+  std::map<std::string, std::string> keyspaces_;  // from the names in the backup to the new ones
+};
+
+}  // namespace gyre::backup

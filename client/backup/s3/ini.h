@@ -1,0 +1,21 @@
+// The format of ~/.aws/config and ~/.aws/credentials.
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <map>
+#include <string>
+
+namespace gyre::backup::s3 {
+
+// Names are in lower case. An `endpoint_url` that is indented below "s3 =" is named "s3.endpoint_url".
+using IniSection = std::map<std::string, std::string>;
+using Ini = std::map<std::string, IniSection>;
+
+// Accepts byte order marks, any line ends, comments and quotes. An error has the number of the line and never
+// its text, which may be a key.
+absl::StatusOr<Ini> ParseIni(std::string text);
+
+// A file that is absent counts as empty.
+absl::StatusOr<Ini> ReadIni(const std::string& path);
+
+}  // namespace gyre::backup::s3

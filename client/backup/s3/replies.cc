@@ -1,0 +1,63 @@
+// Parses listings and checks ranges, strictly: a part that is taken for the whole would be a silent loss.
+#include "client/backup/s3/replies.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/numbers.h>
+#include <absl/strings/str_cat.h>
+#include <algorithm>
+#include <pugixml.hpp>
+
+namespace gyre::backup::s3 {
+namespace {
+
+// S3 encodes listed keys as forms are encoded, so '+' is a space.
+std::string DecodeListedKey(absl::string_view text) {
+  std::string key;
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
+        absl::ascii_isxdigit(text[i + 2])) {
+      key += static_cast<char>(std::stoi(std::string(text.substr(i + 1, 2)), nullptr, 16));
+      i += 2;
+    } else {
+      key += text[i] == '+' ? ' ' : text[i];
+    }
+  }
+  return key;
+}
+
+}  // namespace
+
+std::optional<ListPage> ParseListPage(const std::string& xml) {
+  pugi::xml_document document;
+  if (!document.load_buffer(xml.data(), xml.size(), pugi::parse_default | pugi::parse_ws_pcdata_single))
+    return std::nullopt;
+  const pugi::xml_node root = document.child("ListBucketResult");
+  if (!root) return std::nullopt;
+
+  ListPage page;
+  if (root.child("IsTruncated").text().as_bool()) {
+    page.next_token = root.child_value("NextContinuationToken");
+    if (page.next_token.empty()) return std::nullopt;
+  }
+  // Not every service encodes when it is asked to.
+  const bool encoded = std::string_view(root.child_value("EncodingType")) == "url";
+  for (const pugi::xml_node entry : root.children("Contents")) {
+    ObjectInfo& object = page.objects.emplace_back();
+    object.name = encoded ? DecodeListedKey(entry.child_value("Key")) : entry.child_value("Key");
+    if (object.name.empty() || !absl::SimpleAtoi(entry.child_value("Size"), &object.bytes) ||
+        !absl::ParseTime(absl::RFC3339_full, entry.child_value("LastModified"), &object.written, nullptr)) {
+      return std::nullopt;
+    }
+  }
+  return page;
+}
+
+bool HoldsRange(const Reply& reply, uint64_t offset, uint64_t bytes_max) {
+  const std::string& range = reply.content_range;  // "bytes FIRST-LAST/TOTAL"
+  uint64_t total = 0;
+  return range.starts_with(absl::StrCat("bytes ", offset, "-")) &&
+         absl::SimpleAtoi(range.substr(range.find('/') + 1), &total) && offset <= total &&
+         reply.body.size() == std::min(bytes_max, total - offset);
+}
+
+}  // namespace gyre::backup::s3

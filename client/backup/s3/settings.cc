@@ -1,0 +1,155 @@
+// Finds and checks the settings. Errors do not repeat a wrong value, which may be a misplaced key.
+#include "client/backup/s3/settings.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/numbers.h>
+#include <algorithm>
+#include <cstdlib>
+
+#include "client/backup/s3/address.h"
+#include "client/backup/s3/ini.h"
+
+namespace gyre::backup::s3 {
+namespace {
+
+struct Profile {
+  std::string name;
+  IniSection values;  // of both files
+  Keys keys;          // all from one file
+};
+
+std::string FirstGiven(std::initializer_list<std::string> values) {
+  for (const std::string& value : values) {
+    if (!value.empty()) return value;
+  }
+  return "";
+}
+
+std::string ExpandHome(const std::string& path, const Environment& environment) {
+  return path.starts_with("~/") ? environment("HOME") + path.substr(1) : path;
+}
+
+Keys KeysIn(IniSection section, const std::string& file) {
+  return {.id = section["aws_access_key_id"],
+          .secret = section["aws_secret_access_key"],
+          .token = section["aws_session_token"],
+          .file = file};
+}
+
+absl::StatusOr<Profile> LoadProfile(const Environment& environment) {
+  const std::string credentials_path =
+      ExpandHome(FirstGiven({environment("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials"}), environment);
+  const std::string config_path =
+      ExpandHome(FirstGiven({environment("AWS_CONFIG_FILE"), "~/.aws/config"}), environment);
+  auto credentials = ReadIni(credentials_path);
+  if (!credentials.ok()) return credentials.status();
+  auto config = ReadIni(config_path);
+  if (!config.ok()) return config.status();
+
+  const std::string name = FirstGiven({environment("AWS_PROFILE"), "default"});
+  const std::string heading = config->contains("profile " + name) ? "profile " + name : name;
+  if (name != "default" && !credentials->contains(name) && !config->contains(heading)) {
+    return absl::FailedPreconditionError("the profile " + name + " is neither in " + credentials_path +
+                                         " nor in " + config_path + "; add it, or correct AWS_PROFILE");
+  }
+  IniSection values = (*credentials)[name];
+  Keys keys = KeysIn(values, credentials_path);
+  if (const Keys others = KeysIn((*config)[heading], config_path); keys.id.empty() && !others.id.empty())
+    keys = others;
+  values.merge((*config)[heading]);
+  values["endpoint_url"] = FirstGiven({(*config)["services " + values["services"]]["s3.endpoint_url"],
+                                       values["s3.endpoint_url"], values["endpoint_url"]});
+  return Profile{.name = name, .values = values, .keys = keys};
+}
+
+absl::StatusOr<Keys> FindKeys(const Environment& environment, const Profile& profile) {
+  Keys keys = {.id = environment("AWS_ACCESS_KEY_ID"),
+               .secret = environment("AWS_SECRET_ACCESS_KEY"),
+               .token = environment("AWS_SESSION_TOKEN"),
+               .file = ""};
+  if (keys.id.empty() != keys.secret.empty()) {
+    return absl::PermissionDeniedError(
+        "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY is set; set both");
+  }
+  if (!keys.id.empty()) return keys;
+  if (!profile.keys.id.empty() && !profile.keys.secret.empty()) return profile.keys;
+  for (const char* source : {"role_arn", "sso_session", "sso_start_url", "credential_process"}) {
+    if (!profile.values.contains(source)) continue;
+    return absl::PermissionDeniedError("the profile " + profile.name + " gets its keys by " + source +
+                                       ", which is not supported; set the variables that `aws configure "
+                                       "export-credentials --format env` prints");
+  }
+  return absl::PermissionDeniedError(
+      "there are no keys; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put both below [" +
+      profile.name + "] in " + profile.keys.file);
+}
+
+bool IsEndpoint(const std::string& url) {
+  return (url.starts_with("http://") || url.starts_with("https://")) &&
+         url.find_first_of("@?#") == url.npos && std::ranges::all_of(url, absl::ascii_isgraph);
+}
+
+absl::Status CheckSettings(const Settings& settings) {
+  if (std::ranges::any_of(settings.keys.id + settings.keys.secret + settings.keys.token,
+                          absl::ascii_iscntrl)) {
+    return absl::PermissionDeniedError(
+        "a key or the session token holds a line break or another control character; copy it again");
+  }
+  if (!IsRegion(settings.region)) {
+    return absl::FailedPreconditionError("the region is malformed; set AWS_REGION to a name like eu-west-1");
+  }
+  if (!settings.endpoint.empty() && !IsEndpoint(settings.endpoint)) {
+    return absl::FailedPreconditionError(
+        "the endpoint is malformed; write AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or endpoint_url as "
+        "https://HOST[:PORT], without keys or a query");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::string ProcessEnvironment(const char* name) {
+  const char* const value = std::getenv(name);
+  // A value that was taken from a file often has that file's line end.
+  return value == nullptr ? "" : std::string(absl::StripAsciiWhitespace(value));
+}
+
+absl::StatusOr<Settings> LoadSettings(const Environment& environment) {
+  auto profile = LoadProfile(environment);
+  if (!profile.ok()) return profile.status();
+  const auto keys = FindKeys(environment, *profile);
+  if (!keys.ok()) return keys.status();
+  IniSection& values = profile->values;
+
+  Settings settings;
+  settings.keys = *keys;
+  settings.region = FirstGiven(
+      {environment("AWS_REGION"), environment("AWS_DEFAULT_REGION"), values["region"], "us-east-1"});
+  settings.endpoint = FirstGiven(
+      {environment("AWS_ENDPOINT_URL_S3"), environment("AWS_ENDPOINT_URL"), values["endpoint_url"]});
+  // A lone "/" must not become the empty endpoint, which is Amazon's.
+  while (settings.endpoint.size() > 1 && settings.endpoint.ends_with('/')) settings.endpoint.pop_back();
+  settings.ca_bundle =
+      ExpandHome(FirstGiven({environment("AWS_CA_BUNDLE"), values["ca_bundle"]}), environment);
+
+  if (const std::string text = FirstGiven({environment("AWS_MAX_ATTEMPTS"), values["max_attempts"]});
+      !text.empty()) {
+    if (!absl::SimpleAtoi(text, &settings.attempts_max.emplace()) || settings.attempts_max < 1) {
+      return absl::FailedPreconditionError(
+          "AWS_MAX_ATTEMPTS or max_attempts must be a whole number, at least 1");
+    }
+  }
+  // Its name does not begin with GYRE_, because gyred refuses to start with such a variable that it does not
+  // know.
+  if (const std::string text = environment("S3_STALL_SECONDS"); !text.empty()) {
+    int seconds = 0;
+    if (!absl::SimpleAtoi(text, &seconds) || seconds < 1 || seconds > 3600) {
+      return absl::FailedPreconditionError("S3_STALL_SECONDS must be a whole number from 1 to 3600");
+    }
+    settings.stall = absl::Seconds(seconds);
+  }
+  if (auto status = CheckSettings(settings); !status.ok()) return status;
+  return settings;
+}
+
+}  // namespace gyre::backup::s3

@@ -1,0 +1,38 @@
+// Keys, region and endpoint, from the variables and files that the AWS command line reads.
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <absl/time/time.h>
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace gyre::backup::s3 {
+
+struct Keys {
+  std::string id;
+  std::string secret;
+  std::string token;  // empty unless the keys are temporary
+  std::string file;   // where they are from; empty for the environment
+
+  bool operator==(const Keys&) const = default;
+};
+
+struct Settings {
+  Keys keys;
+  std::string region;
+  std::string endpoint;   // without '/' at its end; empty for Amazon's
+  std::string ca_bundle;  // empty for the system's authorities
+  std::optional<int> attempts_max;
+  std::optional<absl::Duration> stall;
+};
+
+// The value of a variable, which is empty if it is not set.
+using Environment = std::function<std::string(const char* name)>;
+std::string ProcessEnvironment(const char* name);
+
+// A variable is stronger than the credentials file, which is stronger than the config file.
+// PERMISSION_DENIED if there are no usable keys, FAILED_PRECONDITION if anything else is wrong.
+absl::StatusOr<Settings> LoadSettings(const Environment& environment);
+
+}  // namespace gyre::backup::s3

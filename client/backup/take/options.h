@@ -1,0 +1,27 @@
+// What an operator can say about a backup.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "client/backup/cluster_access.h"
+#include "client/backup/repository/repository.h"
+
+namespace gyre::backup {
+
+struct TakeOptions {
+  ClusterAccess cluster;
+  bool verify = false;            // all rows of the nodes are read, and all chunks that are used again
+  std::set<std::string> without;  // members, by id, that are not read, whatever that misses
+  bool skip_down = false;         // so are those that stay away, if that misses no acknowledged write
+  // For a member that is away. Unset: the timeout of a call at the start, and five minutes later on.
+  std::optional<std::chrono::milliseconds> wait;
+  std::optional<bool> hold;  // unset: if the cluster has a linearizable keyspace
+  // Of the repository's retention. Unset: as it is.
+  std::optional<uint64_t> keep;
+  std::optional<uint64_t> keep_for_ms;
+  Progress progress = ShowNothing;
+};
+
+}  // namespace gyre::backup

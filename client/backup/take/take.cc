@@ -1,0 +1,178 @@
+// The steps of a backup, in their order.
+#include "client/backup/take/take.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "client/backup/format/names.h"
+#include "client/backup/repository/publish.h"
+#include "client/backup/store/side_by_side.h"
+#include "client/backup/take/coverage.h"
+#include "client/backup/take/earlier.h"
+#include "client/backup/take/fetch_all.h"
+#include "storage/format/backup_chunk.h"
+
+namespace gyre::backup {
+namespace {
+
+// That of the generation before, so that its chunks can be used again, unless there are many more or fewer
+// rows now.
+uint32_t ChunkRows(const ClusterInfo& cluster, const Generation* latest) {
+  constexpr uint64_t kChunksOfANode = 8192;  // about so many, until chunks have their largest size
+  uint64_t rows = 0;
+  for (const NodeStatus& node : cluster.nodes) rows = std::max(rows, node.keys);
+  const uint64_t wanted = std::bit_ceil(std::max<uint64_t>(rows / kChunksOfANode, 1));
+  const auto fits = static_cast<uint32_t>(std::clamp<uint64_t>(wanted, kChunkRowsMin, kChunkRowsMax));
+  const uint32_t before = latest != nullptr ? latest->chunk_rows : fits;
+  return before <= 8 * fits && fits <= 8 * before ? before : fits;
+}
+
+absl::Status CheckSameCluster(const ObjectStore& store, const History& history, const ClusterInfo& cluster) {
+  const uint64_t id =
+      history.generations.empty() ? cluster.cluster_id : history.generations.back().cluster_id;
+  if (id == cluster.cluster_id) return absl::OkStatus();
+  if (std::ranges::count(cluster.former_cluster_ids, id) > 0) {
+    return absl::FailedPreconditionError(
+        store.location() +
+        " has a backup from before a take-over, which changed the cluster id. It can still be restored, and "
+        "may hold keys that the cluster has lost: keep it, and name a new directory");
+  }
+  return absl::FailedPreconditionError(store.location() +
+                                       " has a backup of another cluster; name another directory");
+}
+
+std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>& nodes,
+                                       const std::vector<std::string>& missing_writes) {
+  std::map<uint32_t, std::vector<const KeyspaceInfo*>> told;
+  for (const auto& [id, node] : nodes) {
+    for (const KeyspaceInfo& keyspace : node.keyspaces) told[keyspace.id].push_back(&keyspace);
+  }
+  std::vector<SavedKeyspace> keyspaces;
+  for (const auto& [id, by_nodes] : told) {
+    SavedKeyspace& keyspace = keyspaces.emplace_back(SavedKeyspace{*by_nodes.front()});
+    keyspace.whole =
+        by_nodes.size() == nodes.size() && std::ranges::count(missing_writes, keyspace.name) == 0;
+  }
+  return keyspaces;
+}
+
+// A member that misses this hears it from the others.
+void TellMembers(const ClusterAccess& access, const Moment& moment) {
+  const auto tell = [&](size_t i) {
+    const NodeStatus& node = moment.cluster.nodes[i];
+    const std::chrono::milliseconds age(NowMs() - moment.made_at_ms);
+    if (moment.nodes.contains(node.id)) access.AdminOf(node).NoteBackup(age).IgnoreError();
+    return absl::OkStatus();
+  };
+  SideBySide(moment.cluster.nodes.size(), tell).IgnoreError();
+}
+
+class Taking {
+ public:
+  Taking(ObjectStore& store, const TakeOptions& options)
+      : store_(store), options_(options), manifest_(Manifest::Begin(store, {.manifest = RandomId()})) {}
+
+  absl::StatusOr<TakeResult> Run(const ClusterInfo& cluster);
+  // A chunk that was used again turned out to be damaged.
+  bool met_damage() const { return met_damage_; }
+
+ private:
+  absl::Status Prepare(const ClusterInfo& cluster);
+  absl::Status Fetch(Snapshots& snapshots);
+  absl::Status Finish(const Moment& moment, const Lease& lease);
+
+  ObjectStore& store_;
+  const TakeOptions& options_;
+  Manifest manifest_;
+  ChunkIndex index_;
+  std::map<std::string, FetchedNode> nodes_;  // by id
+  PackList written_;
+  bool met_damage_ = false;
+  TakeResult result_;
+};
+
+absl::StatusOr<TakeResult> Taking::Run(const ClusterInfo& cluster) {
+  const absl::StatusOr<std::unique_ptr<Lease>> lease = Lease::Take(store_, manifest_.generation.manifest);
+  if (!lease.ok()) return lease.status();
+  if (absl::Status status = Prepare(cluster); !status.ok()) return status;
+  Snapshots snapshots(options_, cluster, manifest_.generation.chunk_rows);
+  if (absl::Status status = Fetch(snapshots); !status.ok()) return status;
+  if (absl::Status status = Finish(snapshots.moment(), **lease); !status.ok()) return status;
+  return result_;
+}
+
+absl::Status Taking::Prepare(const ClusterInfo& cluster) {
+  const absl::StatusOr<History> history = ReadHistory(store_);
+  if (!history.ok()) return history.status();
+  if (absl::Status status = CheckSameCluster(store_, *history, cluster); !status.ok()) return status;
+  Generation& generation = manifest_.generation;
+  generation.cluster_id = cluster.cluster_id;
+  generation.chunk_rows = ChunkRows(cluster, history->Latest());
+  generation.retention = {options_.keep.value_or(history->retention().count),
+                          options_.keep_for_ms.value_or(history->retention().age_ms)};
+  const absl::StatusOr<uint64_t> damaged =
+      AddEarlierChunks(store_, *history, {generation.chunk_rows, options_.verify, options_.progress}, index_);
+  result_.damaged = damaged.value_or(0);
+  return damaged.status();
+}
+
+absl::Status Taking::Fetch(Snapshots& snapshots) {
+  for (absl::StatusOr<NodeStreams> streams = snapshots.Take();;) {
+    if (!streams.ok()) return streams.status();
+    std::erase_if(nodes_, [&](const auto& node) { return !snapshots.moment().nodes.contains(node.first); });
+    absl::StatusOr<std::vector<FetchedNode>> fetched =
+        FetchAll(*std::move(streams), snapshots.moment().cluster, manifest_, index_, options_);
+    if (!fetched.ok()) return fetched.status();
+    std::set<std::string> broken;
+    for (FetchedNode& node : *fetched) {
+      const std::string id = node.manifest.id;
+      written_.merge(node.written);
+      if (node.broken) broken.insert(id);
+      nodes_[id] = std::move(node);
+    }
+    if (broken.empty()) return absl::OkStatus();
+    streams = snapshots.Renew(broken);
+  }
+}
+
+absl::Status Taking::Finish(const Moment& moment, const Lease& lease) {
+  const std::vector<std::string> missing_writes = Coverage(moment.cluster).MayMissWrites(moment.left_out);
+  Generation& generation = manifest_.generation;
+  generation.made_at_ms = moment.made_at_ms;
+  generation.held = moment.held;
+  generation.keyspaces = KeyspacesOf(nodes_, missing_writes);
+  generation.left_out = {moment.left_out.begin(), moment.left_out.end()};
+  for (const auto& [pack, bytes] : written_) generation.added_bytes += bytes;
+  for (auto& [id, node] : nodes_) {
+    for (const auto& [pack, chunks] : node.unread) result_.unread += written_.contains(pack) ? 0 : chunks;
+    if (!node.manifest.mismatches.empty()) result_.mismatched.push_back(id);
+    manifest_.nodes.push_back(std::move(node.manifest));
+  }
+  absl::StatusOr<Generation> published =
+      Publish(std::move(manifest_), lease, options_.progress, [&](const ChunkRef& chunk) {
+        ++result_.chunks;
+        if (!written_.contains(chunk.pack)) ++result_.reused;
+      });
+  met_damage_ = absl::IsDataLoss(published.status());
+  if (!published.ok()) return published.status();
+  result_.generation = *std::move(published);
+  result_.wanted_hold = moment.wants_hold;
+  for (const NodeStatus& node : moment.cluster.nodes) {
+    if (node.member && node.given_up && !options_.without.contains(node.id))
+      result_.given_up.push_back(node.id);
+  }
+  if (missing_writes.empty()) TellMembers(options_.cluster, moment);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<TakeResult> Take(ObjectStore& store, const ClusterInfo& cluster, TakeOptions options) {
+  for (;;) {
+    Taking taking(store, options);
+    absl::StatusOr<TakeResult> taken = taking.Run(cluster);
+    if (!taking.met_damage() || std::exchange(options.verify, true)) return taken;
+  }
+}
+
+}  // namespace gyre::backup

@@ -1,0 +1,142 @@
+// cluster backup: adds a generation, and prunes.
+#include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
+#include <absl/time/clock.h>
+#include <memory>
+
+#include "client/backup/take/snapshots.h"
+#include "client/backup/take/take.h"
+#include "client/cli/backup/common.h"
+#include "client/cli/base/options.h"
+
+namespace gyre::cli {
+namespace {
+
+struct BackupFlags {
+  std::string location;
+  backup::TakeOptions options;
+  std::vector<std::string> without;
+  std::optional<uint64_t> wait_ms;
+  bool no_prune = false;
+};
+
+absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::ObjectStore& store,
+                                              const BackupFlags& flags) {
+  ProgressLine line;
+  backup::TakeOptions options = flags.options;
+  options.cluster = AccessOf(session);
+  options.progress = ShowOn(line);
+  if (flags.wait_ms) options.wait = std::chrono::milliseconds(*flags.wait_ms);
+  const absl::StatusOr<ClusterInfo> cluster = backup::AwaitCluster(options);
+  if (!cluster.ok()) return cluster.status();
+  for (const std::string& name : flags.without) {
+    const absl::StatusOr<std::string> id = MemberOf(*cluster, name);
+    if (!id.ok()) return id.status();
+    options.without.insert(*id);
+  }
+  return backup::Take(store, *cluster, options);
+}
+
+std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
+  std::vector<std::string> warnings;
+  for (const std::string& node : taken.generation.left_out) {
+    const bool given_up = std::ranges::count(taken.given_up, node) > 0;
+    warnings.push_back("node " + node + (given_up ? " was given up, and" : "") +
+                       " is left out: what only it had is not in this backup");
+  }
+  for (const backup::SavedKeyspace& keyspace : taken.generation.keyspaces) {
+    if (keyspace.whole) continue;
+    warnings.push_back(
+        "keyspace " + keyspace.name +
+        " may lack acknowledged writes, so no prune removes the last generation that has it whole");
+  }
+  for (const std::string& node : taken.mismatched) {
+    warnings.push_back("node " + node +
+                       " may have lost rows, which are in this backup only if another replica has them: run "
+                       "gyre node verify");
+  }
+  if (taken.wanted_hold && !taken.generation.held)
+    warnings.emplace_back("this backup is not of one moment: a member was slow, was restarted, or runs 0.3");
+  if (taken.damaged > 0) {
+    warnings.emplace_back(
+        "the generation before is damaged, and those rows were fetched again: run gyre backups check, and "
+        "check the disk");
+  }
+  return warnings;
+}
+
+// A prune that fails is only a warning, because the backup is complete.
+void Backup(Session& session, const BackupFlags& flags) {
+  const std::unique_ptr<backup::ObjectStore> store = OpenOrFail(session, flags.location, /*create=*/true);
+  if (store == nullptr) return;
+  const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags);
+  if (!taken.ok()) return session.Fail(taken.status(), Effect::kRead);
+  const backup::Generation& generation = taken->generation;
+  std::vector<std::string> warnings = WarningsOf(*taken);
+  absl::StatusOr<backup::PruneResult> pruned = backup::PruneResult();
+  if (!flags.no_prune) pruned = backup::Prune(*store, {.now = absl::Now()});
+  if (!pruned.ok()) {
+    warnings.push_back("the backup is complete, but its prune has failed: " +
+                       std::string(pruned.status().message()));
+    pruned = backup::PruneResult();
+  }
+  if (session.json) {
+    return session.Print(Json{{"generation", generation.number},
+                              {"nodes", generation.nodes.size()},
+                              {"keys", generation.keys()},
+                              {"bytes", generation.bytes},
+                              {"added_bytes", generation.added_bytes},
+                              {"files", taken->chunks},
+                              {"reused", taken->reused},
+                              {"damaged", taken->damaged},
+                              {"unread", taken->unread},
+                              {"held", generation.held},
+                              {"left_out", generation.left_out},
+                              {"given_up", taken->given_up},
+                              {"mismatched", taken->mismatched},
+                              {"warnings", warnings},
+                              {"pruned", PruneJson(*pruned)}});
+  }
+  session.Print(absl::StrCat("backup of ", generation.nodes.size(), " nodes in ", flags.location, ": ",
+                             generation.keys(), " keys, ", generation.bytes, " bytes, of which ",
+                             generation.added_bytes, " are new; it is generation ", generation.number));
+  for (const std::string& warning : warnings) session.Print(warning);
+  PrintPruned(session, *pruned, /*dry_run=*/false);
+}
+
+}  // namespace
+
+void AddBackupCommand(CLI::App& cluster, Session& session) {
+  const auto flags = std::make_shared<BackupFlags>();
+  backup::TakeOptions& options = flags->options;
+  CLI::App& command = *cluster.add_subcommand("backup",
+                                              "add a generation with all rows to a repository; only what "
+                                              "changed is fetched. Goes on after an interruption");
+  AddLocation(command, flags->location);
+  command
+      .add_option("--without", flags->without,
+                  "leave this member out, whatever that misses: its id, or HOST:PORT")
+      ->type_name("ID")
+      ->transform(NodeName());
+  command.add_flag("--skip-down", options.skip_down,
+                   "leave out members that stay away, if no acknowledged write can be missed");
+  AddDuration(command, "--wait", flags->wait_ms,
+              "for a member that is away; by default --timeout at the start, and 5m later on");
+  command.add_flag(
+      "--verify", options.verify,
+      "read again what did not change, too: the chunks that it shares, and all rows of the nodes");
+  CLI::Option* const hold = command.add_flag_callback(
+      "--hold", [&options] { options.hold = true; },
+      "pause writes for up to a second, for snapshots of one moment; the default with a linearizable "
+      "keyspace");
+  command
+      .add_flag_callback(
+          "--no-hold", [&options] { options.hold = false; }, "never pause writes")
+      ->excludes(hold);
+  AddRetention(command, options.keep, options.keep_for_ms, "the repository remembers it");
+  command.add_flag("--no-prune", flags->no_prune,
+                   "remove no generations; otherwise by default 7 stay, and all of 7 days");
+  command.callback([&session, flags] { Backup(session, *flags); });
+}
+
+}  // namespace gyre::cli

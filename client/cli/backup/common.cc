@@ -1,0 +1,116 @@
+// Options and texts of the commands for backups.
+#include "client/cli/backup/common.h"
+
+#include <absl/strings/str_format.h>
+#include <absl/strings/str_join.h>
+
+#include "client/cli/base/options.h"
+
+namespace gyre::cli {
+
+backup::ClusterAccess AccessOf(const Session& session) {
+  return {session.endpoints, session.timeout, session.tls};
+}
+
+backup::Progress ShowOn(ProgressLine& line) {
+  return [&line](const char* doing, uint64_t done, uint64_t total) { line.Show(doing, done, total); };
+}
+
+std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::string& location, bool create) {
+  absl::StatusOr<std::unique_ptr<backup::ObjectStore>> store = backup::OpenRepository(location, create);
+  if (!store.ok()) session.Fail(store.status(), Effect::kRead);
+  return std::move(store).value_or(nullptr);
+}
+
+void AddLocation(CLI::App& command, std::string& location) {
+  command.add_option("DIR", location, "the repository: a directory, or s3://BUCKET/PREFIX")
+      ->required()
+      ->check(NotEmpty());
+}
+
+void AddDuration(CLI::App& command, const std::string& flag, std::optional<uint64_t>& ms,
+                 const std::string& help) {
+  const auto take = [flag, &ms](const std::string& text) {
+    const auto duration = ParseDuration(text);
+    if (!duration) throw CLI::ValidationError(flag, "must be like 30s, 5m, 1h or 7d");
+    ms = duration->count();
+  };
+  command.add_option_function<std::string>(flag, take, help)->type_name("TIME");
+}
+
+void AddRetention(CLI::App& command, std::optional<uint64_t>& keep, std::optional<uint64_t>& keep_for_ms,
+                  const std::string& for_how_long) {
+  command.add_option("--keep", keep, "keep so many newest generations; " + for_how_long)
+      ->type_name("COUNT")
+      ->transform(WholeNumber(1, 1'000'000));
+  AddDuration(command, "--keep-for", keep_for_ms, "also keep all younger than this, as 30d; " + for_how_long);
+}
+
+std::optional<uint64_t> ParseMoment(std::string text) {
+  constexpr size_t kDayLength = 10;
+  if (text.size() > kDayLength && text[kDayLength] == ' ') text[kDayLength] = 'T';
+  const std::pair<const char*, absl::Duration> forms[] = {{"", absl::Hours(24)},
+                                                          {"T%H:%M", absl::Minutes(1)},
+                                                          {"T%H:%M:%S", absl::Seconds(1)},
+                                                          {"T%H:%M:%E*S", absl::Milliseconds(1)}};
+  for (const auto& [form, length] : forms) {
+    for (const char* const zone : {"", " %Ez"}) {
+      absl::Time time;
+      if (absl::ParseTime(absl::StrCat("%E4Y-%m-%d", form, zone), text, &time, nullptr) &&
+          time >= absl::UnixEpoch() && time != absl::InfiniteFuture()) {
+        return absl::ToUnixMillis(time + length) - 1;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+Json DamageJson(const std::vector<backup::DamagedRange>& ranges) {
+  Json all = Json::array();
+  for (const backup::DamagedRange& range : ranges) {
+    all.push_back({{"keyspace", range.keyspace},
+                   {"first", ToHex(range.first)},
+                   {"last", ToHex(range.last)},
+                   {"why", range.why}});
+  }
+  return all;
+}
+
+std::vector<std::string> DamageSentences(const std::vector<backup::DamagedRange>& ranges) {
+  std::vector<std::string> sentences;
+  for (const backup::DamagedRange& range : ranges) {
+    const std::string rows =
+        "keyspace " + range.keyspace + ", tokens " + ToHex(range.first) + " to " + ToHex(range.last);
+    sentences.push_back((range.keyspace.empty() ? "no keys" : rows) + ": " + range.why);
+  }
+  return sentences;
+}
+
+Json PruneJson(const backup::PruneResult& result) {
+  return {{"removed", result.removed},
+          {"in_use", result.in_use},
+          {"freed_bytes", result.freed_bytes},
+          {"postponed", result.postponed}};
+}
+
+void PrintPruned(const Session& session, const backup::PruneResult& result, bool dry_run) {
+  if (!result.removed.empty())
+    session.Print((dry_run ? "would remove " : "removed ") + GenerationsText(result.removed));
+  if (result.freed_bytes > 0) session.Print("freed " + SizeText(result.freed_bytes));
+  if (!result.in_use.empty()) session.Print("kept for a running restore: " + GenerationsText(result.in_use));
+  if (!result.postponed.empty()) session.Print("unused files stay until a later prune: " + result.postponed);
+}
+
+std::string GenerationsText(const std::vector<uint64_t>& numbers) {
+  return (numbers.size() == 1 ? "generation " : "generations ") + absl::StrJoin(numbers, ", ");
+}
+
+std::string SizeText(uint64_t bytes) {
+  if (bytes < 1000) return std::to_string(bytes) + " B";
+  const char* unit = "kMGTPE";
+  double size = static_cast<double>(bytes) / 1000;
+  for (; size >= 999.95; ++unit) size /= 1000;
+  return absl::StrFormat("%.1f %cB", size, *unit);
+}
+
+}  // namespace gyre::cli

@@ -1,0 +1,275 @@
+// Backups, prunes and checks of one repository: side by side in every order, killed anywhere, and with
+// damage.
+#include <absl/synchronization/notification.h>
+#include <future>
+
+#include "client/backup/repository/check.h"
+#include "client/backup/repository/prune.h"
+#include "client/backup/repository/publish.h"
+#include "client/backup/take/earlier.h"
+#include "client/backup/take/node_fetch.h"
+#include "tests/client/backup/backup_world.h"
+
+namespace gyre::backup {
+namespace {
+
+using testing::ElementsAre;
+
+// Has a chunk for each letter of `keys`.
+class LetterNode final : public NodeBackup {
+ public:
+  explicit LetterNode(std::string_view keys) : keys_(keys) {}
+  void Begin(bool /*hold*/) override {}
+  absl::Status AwaitHead() override { return {}; }
+  const BackupHead& head() const override { return head_; }
+  void GoOn() override {}
+  bool AwaitHeld() override { return false; }
+  absl::Status SkipKnown(std::span<const std::string> /*sha256*/) override { return {}; }
+  absl::Status SkipUnchanged(std::span<const BackupMark> /*marks*/) override { return {}; }
+  absl::StatusOr<bool> Next(BackupChunk& chunk) override {
+    if (keys_.empty()) return false;
+    const std::string content = ContentOf({{{keys_.front()}, Put(1, "v")}});
+    chunk = {.sha256 = Sha256(content), .content = content};
+    keys_.remove_prefix(1);
+    return true;
+  }
+  const std::vector<BackupMismatch>& mismatches() const override { return mismatches_; }
+
+ private:
+  std::string_view keys_;
+  const BackupHead head_ = {.node = "n1", .keyspaces = {{.id = 1}}};
+  const std::vector<BackupMismatch> mismatches_;
+};
+
+enum class BackupKind : uint8_t { kUsual, kVerifying, kInterrupted };
+
+absl::Status BackUp(ObjectStore& store, std::string_view keys, BackupKind kind = BackupKind::kUsual) {
+  Generation generation = GenerationOf(0);
+  generation.manifest = RandomId();
+  const auto lease = Lease::Take(store, generation.manifest);
+  const absl::StatusOr<History> history = lease.ok() ? ReadHistory(store) : lease.status();
+  if (!history.ok()) return history.status();
+  ChunkIndex index;
+  const auto earlier = AddEarlierChunks(store, *history, {.verify = kind == BackupKind::kVerifying}, index);
+  if (!earlier.ok()) return earlier.status();
+  Manifest manifest = Manifest::Begin(store, generation);
+  LetterNode node(keys);
+  const auto fetched = FetchNode({manifest, index, true, [](uint64_t) { return true; }}, node, {});
+  if (!fetched.ok() || kind == BackupKind::kInterrupted) return fetched.status();
+  manifest.nodes = {fetched->manifest};
+  return Publish(manifest, **lease, ShowNothing, [](const ChunkRef&) {}).status();
+}
+
+// The keys of each generation, or why it cannot be read.
+std::vector<std::string> Letters(ObjectStore& store) {
+  std::vector<std::string> all;
+  const History history = ReadHistory(store).value();
+  for (const Generation& generation : history.generations) {
+    const absl::StatusOr<Manifest> manifest = Manifest::Open(store, generation, StopAtDamage);
+    const absl::StatusOr<Merged> rows = manifest.ok() ? ReadRows(*manifest) : manifest.status();
+    all.push_back(MessageOf(rows.status()));
+    for (const auto& [key, values] : rows.value_or(Merged())) all.back() += key;
+  }
+  return all;
+}
+
+size_t ChunksStored(MemoryStore& store) {
+  size_t bytes = 0;
+  for (const auto& [name, object] : store.objects()) bytes += PackOfName(name) ? object.content.size() : 0;
+  return bytes / ContentOf({{"a", Put(1, "v")}}).size();
+}
+
+absl::StatusOr<PruneResult> KeepOne(ObjectStore& store, absl::Duration ahead = {}) {
+  return Prune(store, {.retention = Retention{1, 0}, .now = absl::Now() + ahead});
+}
+
+MemoryStore TwoGenerationsAndARemnant() {
+  static const auto objects = [] {
+    MemoryStore first;
+    EXPECT_EQ(BackUp(first, "ab"), absl::OkStatus());
+    EXPECT_EQ(BackUp(first, "cd"), absl::OkStatus());
+    EXPECT_EQ(BackUp(first, "cde", BackupKind::kInterrupted), absl::OkStatus());
+    return first.objects();
+  }();
+  MemoryStore store;
+  store.objects() = objects;
+  return store;
+}
+
+// A process that stands still after so many requests, until End.
+class PausedProcess {
+ public:
+  PausedProcess(const MemoryStore& store, int requests, const std::function<absl::Status(ObjectStore&)>& work,
+                bool counts_reads = false)
+      : store_(store), left_(requests) {
+    store_.before_reads = counts_reads;
+    store_.before = [this] {
+      if (left_-- != 0) return absl::OkStatus();
+      still_.Notify();
+      go_on_.WaitForNotification();
+      return absl::OkStatus();
+    };
+    result_ = std::async(std::launch::async, [this, work] {
+      absl::Status status = work(store_);
+      if (!paused()) still_.Notify();
+      return status;
+    });
+    still_.WaitForNotification();
+  }
+  bool paused() const { return left_ < 0; }
+  absl::Status End() {
+    go_on_.Notify();
+    return result_.get();
+  }
+
+ private:
+  MemoryStore store_;
+  int left_;
+  absl::Notification still_;
+  absl::Notification go_on_;
+  std::future<absl::Status> result_;
+};
+
+TEST(BackupRepository, GenerationsShareChunksUntilAPackIsMostlyUnused) {
+  MemoryStore store = TwoGenerationsAndARemnant();
+  ASSERT_TRUE(BackUp(store, "cdefghi").ok());
+  EXPECT_EQ(ChunksStored(store), 9U);
+  ASSERT_TRUE(BackUp(store, "f").ok());
+  EXPECT_THAT(KeepOne(store).value().removed, ElementsAre(1, 2, 3));
+  EXPECT_EQ(ChunksStored(store), 4U);
+  ASSERT_TRUE(BackUp(store, "f").ok());
+  ASSERT_TRUE(KeepOne(store).ok());
+  EXPECT_EQ(ChunksStored(store), 1U);
+  EXPECT_EQ(store.objects().size(), 5U);
+  EXPECT_THAT(Letters(store), ElementsAre("f"));
+}
+
+// The first process stops after each number of requests, and so does the second. Then they end in each order.
+TEST(BackupRepository, APruneIsSafeBesideABackup) {
+  const std::function<absl::Status(ObjectStore&)> work[] = {
+      [](ObjectStore& store) { return BackUp(store, "acdef"); },
+      [](ObjectStore& store) { return KeepOne(store).status(); }};
+  for (const int order : {0, 1, 2, 3}) {
+    for (int i = 0, j = 0;;) {
+      SCOPED_TRACE(testing::Message() << "order " << order << ", after " << i << " and " << j << " requests");
+      MemoryStore store = TwoGenerationsAndARemnant();
+      PausedProcess both[] = {{store, i, work[order % 2]}, {store, j, work[1 - order % 2]}};
+      EXPECT_EQ(both[order / 2].End(), absl::OkStatus());
+      EXPECT_EQ(both[1 - order / 2].End(), absl::OkStatus());
+      ASSERT_THAT(Letters(store), testing::AnyOf(ElementsAre("cd", "acdef"), ElementsAre("acdef")));
+      if (!both[0].paused()) break;
+      std::tie(i, j) = both[1].paused() ? std::pair(i, j + 1) : std::pair(i + 1, 0);
+    }
+  }
+}
+
+TEST(BackupRepository, APruneSparesWhatAnInterruptedBackupHasJustTakenOver) {
+  for (int i = 0, j = 0;;) {
+    MemoryStore store = TwoGenerationsAndARemnant();
+    MemoryStore pruning(store);
+    pruning.before_reads = false;
+    std::optional<PausedProcess> dying;
+    int requests = 0;
+    pruning.before = [&] {
+      if (requests == i)
+        dying.emplace(store, 4, [](ObjectStore& own) { return BackUp(own, "e", BackupKind::kInterrupted); });
+      if (requests == i + j) dying->End().IgnoreError();
+      ++requests;
+      return absl::OkStatus();
+    };
+    ASSERT_TRUE(KeepOne(pruning).ok());
+    if (!dying) break;
+    if (requests <= i + j) dying->End().IgnoreError();
+    for (const auto& [name, object] : store.objects()) {
+      for (const ChunkRef& chunk : DecodePage(object.content).value_or(std::vector<ChunkRef>()))
+        ASSERT_TRUE(store.objects().contains(PackName(chunk.pack))) << i << " " << j;
+    }
+    std::tie(i, j) = requests > i + j ? std::pair(i, j + 1) : std::pair(i + 1, 0);
+  }
+}
+
+TEST(BackupRepository, ABackupThatWasTakenForDeadLeavesNoBrokenGeneration) {
+  int failed = 0;
+  for (int requests = 0;; ++requests) {
+    MemoryStore store = TwoGenerationsAndARemnant();
+    PausedProcess backup(
+        store, requests, [](ObjectStore& own) { return BackUp(own, "acdef"); }, /*counts_reads=*/true);
+    EXPECT_TRUE(KeepOne(store, absl::Hours(2)).ok());
+    const absl::Status status = backup.End();
+    failed += status.ok() ? 0 : 1;
+    ASSERT_THAT(Letters(store),
+                testing::AnyOf(ElementsAre("cd"), ElementsAre("acdef"), ElementsAre("cd", "acdef")))
+        << requests;
+    ASSERT_TRUE(!status.ok() || Letters(store).back() == "acdef") << requests;
+    if (!backup.paused()) break;
+  }
+  EXPECT_GT(failed, 10);
+}
+
+TEST(BackupRepository, KilledAtAnyRequestTheNextRunGoesOn) {
+  for (int requests = 0, left = -1; left < 0; ++requests) {
+    MemoryStore store = TwoGenerationsAndARemnant();
+    MemoryStore dying(store);
+    left = requests;
+    dying.before = [&] { return --left < 0 ? absl::UnavailableError("killed") : absl::OkStatus(); };
+    if (BackUp(dying, "cdef").ok()) KeepOne(dying).IgnoreError();
+    ASSERT_THAT(Letters(store), testing::Each(testing::AnyOf("ab", "cd", "cdef"))) << requests;
+    ASSERT_TRUE(BackUp(store, "cdef").ok());
+    ASSERT_TRUE(KeepOne(store, absl::Hours(2)).ok());
+    ASSERT_THAT(Letters(store), ElementsAre("cdef")) << requests;
+    ASSERT_EQ(ChunksStored(store), 4U) << requests;
+  }
+}
+
+TEST(BackupRepository, ARestoreThatHasItsLeaseAndSeesItsHeadKeepsItsRows) {
+  for (int requests = 0;; ++requests) {
+    MemoryStore store = TwoGenerationsAndARemnant();
+    const Generation first = ReadHistory(store)->generations.front();
+    PausedProcess prune(store, requests, [](ObjectStore& own) { return KeepOne(own).status(); });
+    const auto lease = Lease::Take(store, first.manifest);
+    const bool is_listed = ReadHistory(store)->Has(1);
+    EXPECT_TRUE(prune.End().ok());
+    if (!is_listed) break;
+    EXPECT_EQ(ReadRows(Manifest::Open(store, first, StopAtDamage).value()).value().size(), 2U);
+  }
+}
+
+TEST(BackupRepository, ACheckFindsDamageInEveryObjectAndAPruneMakesItNoWorse) {
+  MemoryStore store;
+  ASSERT_TRUE(BackUp(store, "ab").ok());
+  ASSERT_TRUE(BackUp(store, "abc").ok());
+  const auto sound = store.objects();
+  for (const auto& [name, object] : sound) {
+    store.objects()[name].content[0] ^= 1;
+    const CheckResult checked = Check(store, {}).value();
+    std::vector<std::string> causes;
+    for (const auto& [number, ranges] : checked.generations)
+      std::ranges::transform(ranges, std::back_inserter(causes), &DamagedRange::why);
+    EXPECT_THAT(causes, testing::Contains(testing::StartsWith("memory/" + name + " is damaged")));
+    EXPECT_EQ(Prune(store, {.now = absl::Now()}).value().freed_bytes, 0U) << name;
+    store.objects() = sound;
+  }
+}
+
+TEST(BackupRepository, NothingExpiresInFavourOfAGenerationThatLacksAPack) {
+  MemoryStore store = TwoGenerationsAndARemnant();
+  store.objects().erase(PackName(PacksOf(store, *ReadHistory(store)->Latest())->begin()->first));
+  EXPECT_TRUE(absl::IsDataLoss(KeepOne(store).status()));
+  ASSERT_TRUE(Prune(store, {.forget = {2}, .now = absl::Now()}).ok());
+  EXPECT_THAT(Letters(store), ElementsAre("ab"));
+}
+
+TEST(BackupRepository, RotIsHandedOnUntilABackupVerifies) {
+  MemoryStore store;
+  ASSERT_TRUE(BackUp(store, "abc").ok());
+  auto& [pack, object] = *store.objects().lower_bound(kPacks);
+  object.content[object.content.size() / 2] ^= 1;
+  ASSERT_TRUE(BackUp(store, "abc").ok());
+  ASSERT_TRUE(BackUp(store, "abc", BackupKind::kVerifying).ok());
+  const DamagedRange b = {"apples", 'b', 'b', "memory/" + pack + " is damaged"};
+  const std::map<uint64_t, std::vector<DamagedRange>> found = {{1, {b}}, {2, {b}}, {3, {}}};
+  EXPECT_EQ(Check(store, {}).value().generations, found);
+}
+
+}  // namespace
+}  // namespace gyre::backup

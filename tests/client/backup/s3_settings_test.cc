@@ -1,0 +1,106 @@
+// The settings of S3 are found where the AWS command line finds them, in files as people save them.
+#include <filesystem>
+#include <fstream>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include "client/backup/s3/ini.h"
+#include "client/backup/s3/settings.h"
+
+namespace gyre::backup::s3 {
+namespace {
+
+TEST(S3Ini, ReadsFilesAsPeopleSaveThem) {
+  const std::string plain = "[profile p]\nkey=a#b=\n";
+  std::string utf16 = "\xFF\xFE";
+  for (const char c : plain) utf16 += {c, '\0'};
+  const std::string texts[] = {plain, utf16, "\xEF\xBB\xBF[profile p]\r\nkey = a#b=\r\n",
+                               "[profile p]\rkey: a#b=",
+                               "# one\n\n[ profile  \"p\" ] ; two\n; three\n\tKEY\xC2\xA0= 'a#b='  # four\n"};
+  for (const std::string& text : texts) {
+    EXPECT_EQ(ParseIni(text).value(), (Ini{{"profile p", {{"key", "a#b="}}}})) << text;
+  }
+}
+
+TEST(S3Ini, KeepsNestedValuesApart) {
+  EXPECT_EQ(ParseIni("[p]\ns3 =\n  region = a\nregion = b").value()["p"],
+            (IniSection{{"s3", ""}, {"s3.region", "a"}, {"region", "b"}}));
+}
+
+class S3Settings : public testing::Test {
+ protected:
+  using Variables = std::map<std::string, std::string>;
+
+  void SetUp() override {
+    std::filesystem::create_directories(home_ + "/.aws");
+    Save(".aws/credentials",
+         "[default]\naws_access_key_id=id\naws_secret_access_key=hush\naws_session_token=token");
+  }
+  void TearDown() override { std::filesystem::remove_all(home_); }
+
+  void Save(const std::string& name, const std::string& text) { std::ofstream(home_ + "/" + name) << text; }
+
+  absl::StatusOr<Settings> Load(Variables variables) {
+    variables["HOME"] = home_;
+    return LoadSettings([&](const char* name) { return variables[name]; });
+  }
+
+  void ExpectRefused(const Variables& variables, const std::string& words) {
+    EXPECT_THAT(Load(variables).status().ToString(),
+                testing::AllOf(testing::HasSubstr(words), testing::Not(testing::HasSubstr("hush"))));
+  }
+
+  const std::string home_ = testing::TempDir() + "gyre-s3-settings-" + std::to_string(getpid());
+};
+
+TEST_F(S3Settings, KeysComeFromOnePlace) {
+  EXPECT_EQ(Load({})->keys, (Keys{"id", "hush", "token", home_ + "/.aws/credentials"}));
+  EXPECT_EQ(Load({{"AWS_ACCESS_KEY_ID", "a"}, {"AWS_SECRET_ACCESS_KEY", "b"}})->keys,
+            (Keys{"a", "b", "", ""}));
+  Save("other", "[profile p]\naws_access_key_id=c\naws_secret_access_key=d");
+  EXPECT_EQ(Load({{"AWS_PROFILE", "p"}, {"AWS_CONFIG_FILE", "~/other"}})->keys,
+            (Keys{"c", "d", "", home_ + "/other"}));
+}
+
+TEST_F(S3Settings, TheMoreSpecificRegionWins) {
+  EXPECT_EQ(Load({})->region, "us-east-1");
+  Save(".aws/config", "[default]\nregion=a");
+  EXPECT_EQ(Load({})->region, "a");
+  EXPECT_EQ(Load({{"AWS_DEFAULT_REGION", "b"}})->region, "b");
+  EXPECT_EQ(Load({{"AWS_DEFAULT_REGION", "b"}, {"AWS_REGION", "c"}})->region, "c");
+}
+
+TEST_F(S3Settings, TheMoreSpecificEndpointWins) {
+  EXPECT_EQ(Load({})->endpoint, "");
+  Save(".aws/config", "[default]\nendpoint_url=http://a/");
+  EXPECT_EQ(Load({})->endpoint, "http://a");
+  Save(".aws/config",
+       "[default]\nendpoint_url=http://a\nservices=s\n[services s]\ns3=\n endpoint_url=http://b");
+  EXPECT_EQ(Load({})->endpoint, "http://b");
+  EXPECT_EQ(Load({{"AWS_ENDPOINT_URL", "http://c"}})->endpoint, "http://c");
+  EXPECT_EQ(Load({{"AWS_ENDPOINT_URL", "http://c"}, {"AWS_ENDPOINT_URL_S3", "http://d"}})->endpoint,
+            "http://d");
+}
+
+TEST_F(S3Settings, AnErrorNamesItsCauseAndNoKey) {
+  ExpectRefused({{"AWS_SECRET_ACCESS_KEY", "hush"}}, "set both");
+  ExpectRefused({{"AWS_ACCESS_KEY_ID", "hush\nx"}, {"AWS_SECRET_ACCESS_KEY", "hush"}}, "line break");
+  ExpectRefused({{"AWS_SHARED_CREDENTIALS_FILE", "~/absent"}}, "no keys");
+  ExpectRefused({{"AWS_CONFIG_FILE", "~/.aws"}}, "cannot read");
+  ExpectRefused({{"AWS_PROFILE", "p"}}, "correct AWS_PROFILE");
+  ExpectRefused({{"AWS_REGION", "hush/"}}, "AWS_REGION");
+  ExpectRefused({{"AWS_MAX_ATTEMPTS", "0"}}, "AWS_MAX_ATTEMPTS");
+  ExpectRefused({{"S3_STALL_SECONDS", "1s"}}, "S3_STALL_SECONDS");
+  for (const char* endpoint :
+       {"/", "host:9000", "http://", "https://id:hush@host", "https://host?key=hush"}) {
+    ExpectRefused({{"AWS_ENDPOINT_URL", endpoint}}, "endpoint is malformed");
+  }
+  Save(".aws/config", "[profile p]\nsso_session=s");
+  ExpectRefused({{"AWS_PROFILE", "p"}}, "export-credentials");
+  Save(".aws/credentials", "[default]\r\nhush\r\n");
+  ExpectRefused({}, "credentials: line 2");
+}
+
+}  // namespace
+}  // namespace gyre::backup::s3
