@@ -51,6 +51,7 @@ class Stream final : public NodeBackup {
              .keyspaces = {},
              .complete = {}};
     if (head.has_cut_of_all()) head_.cut_of_all = head.cut_of_all();
+    head_.filling = head.filling();
     for (const v1::Keyspace& keyspace : head.keyspaces()) head_.keyspaces.push_back(KeyspaceOf(keyspace));
     for (const v1::BackupRange& range : head.complete()) {
       head_.complete.push_back({.keyspace = range.keyspace(), .begin = range.begin(), .end = range.end()});
@@ -123,6 +124,7 @@ class Stream final : public NodeBackup {
   }
 
   const std::vector<BackupMismatch>& mismatches() const override { return mismatches_; }
+  void Cancel() override { context_.TryCancel(); }
 
  private:
   bool ReadPastMismatches(v1::BackupReply& reply) {

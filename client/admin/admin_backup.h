@@ -34,6 +34,7 @@ struct BackupHead {
   std::vector<KeyspaceInfo> keyspaces;
   std::vector<BackupRange> complete;        // what it has all rows of, as far as its stable cut reaches
   std::optional<uint64_t> cut_of_all = {};  // that it knew all members to have held; nullopt before 0.4
+  bool filling = false;                     // it has lost its store; not told before 0.4
 };
 // Where a chunk of a node's own rows lies, and by what the node knows the next time that they are as they
 // were.
@@ -84,6 +85,9 @@ class NodeBackup {
   virtual absl::StatusOr<bool> Next(BackupChunk& chunk) = 0;
   // In the order of rows; at most one for each Merkle leaf.
   virtual const std::vector<BackupMismatch>& mismatches() const = 0;
+
+  // From any thread: a call that waits ends with CANCELLED.
+  virtual void Cancel() = 0;
 };
 
 }  // namespace sdk_v1

@@ -132,6 +132,12 @@ const SavedKeyspace* Generation::Keyspace(std::string_view name) const {
   return found == keyspaces.end() ? nullptr : &*found;
 }
 
+void Generation::KeepOnly(const std::vector<std::string>& names) {
+  if (names.empty()) return;
+  std::erase_if(keyspaces,
+                [&](const KeyspaceInfo& each) { return std::ranges::count(names, each.name) == 0; });
+}
+
 std::string EncodeGeneration(const Generation& generation) {
   Json keyspaces = Json::array();
   for (const SavedKeyspace& keyspace : generation.keyspaces) keyspaces.push_back(KeyspaceJson(keyspace));

@@ -32,7 +32,7 @@ struct Generation {
   uint64_t number = 0;
   uint64_t manifest = 0;  // its id; 0 before 0.4
   uint64_t cluster_id = 0;
-  uint64_t made_at_ms = 0;  // of its first snapshot, since 1970
+  uint64_t made_at_ms = 0;  // of its last snapshot, since 1970
   uint32_t chunk_rows = 0;
   bool held = false;                     // all snapshots are of one moment
   std::vector<SavedKeyspace> keyspaces;  // ascending by id
@@ -47,6 +47,8 @@ struct Generation {
   // nullptr: it has none.
   const SavedKeyspace* Keyspace(uint32_t id) const;
   const SavedKeyspace* Keyspace(std::string_view name) const;
+  // Takes all other keyspaces out, unless `names` is empty.
+  void KeepOnly(const std::vector<std::string>& names);
 };
 
 std::string EncodeGeneration(const Generation& generation);

@@ -30,7 +30,8 @@ std::string HexOf(uint64_t id) { return absl::StrCat(absl::Hex(id, absl::kZeroPa
 
 std::optional<uint64_t> IdAt(std::string_view text) {
   uint64_t id = 0;
-  std::from_chars(text.data(), text.data() + std::min(text.size(), kIdDigits), id, 16);
+  text = text.substr(0, kIdDigits);
+  std::from_chars(text.data(), text.data() + text.size(), id, 16);
   return text.starts_with(HexOf(id)) ? std::optional(id) : std::nullopt;
 }
 

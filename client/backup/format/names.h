@@ -14,6 +14,7 @@ inline constexpr char kGenerations[] = "generations/";
 inline constexpr char kManifests[] = "manifests/";
 inline constexpr char kPacks[] = "packs/";
 inline constexpr char kLeases[] = "leases/";
+inline constexpr char kRestores[] = "restores/";
 inline constexpr char kPageSuffix[] = ".page";
 // Of releases before 0.4.
 inline constexpr char kOldManifest[] = "manifest.jsonl";

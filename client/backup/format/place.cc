@@ -4,9 +4,16 @@
 #include <cstdio>
 
 #include "client/backup/format/json.h"
+#include "client/backup/format/names.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::backup {
+
+uint64_t Place::manifest_id() const {
+  const uint64_t id = IdAt(manifest).value_or(0);
+  return manifest == HexOf(id) ? id : 0;
+}
+
 std::string PlaceName(uint64_t cluster_id, const std::string& selection) {
   char name[40];
   std::snprintf(name, sizeof name, "restore-%016lx", static_cast<unsigned long>(cluster_id));

@@ -9,6 +9,8 @@
 
 namespace gyre::backup {
 
+inline constexpr uint64_t kPlaceBytesMax = 64 << 10;
+
 struct Place {
   std::string manifest;  // Manifest::identity
   bool overwrite = false;
@@ -19,6 +21,9 @@ struct Place {
   uint64_t kept = 0;
   uint64_t ahead = 4096;  // so many keys behind the place may have been begun; 0.2 does not say it
   bool operator==(const Place&) const = default;
+
+  // As Generation::manifest.
+  uint64_t manifest_id() const;
 };
 
 // The name of the file. `selection`: IdOfSelection.

@@ -14,7 +14,8 @@ class Checker {
   Checker(ObjectStore& store, const StoredPacks& packs, const CheckOptions& options, CheckResult& result)
       : store_(store), packs_(packs), options_(options), result_(result) {}
 
-  absl::Status CheckGeneration(const Generation& generation) {
+  absl::Status CheckGeneration(Generation generation) {
+    generation.KeepOnly(options_.keyspaces);
     std::vector<DamagedRange>& ranges = result_.generations[generation.number];
     const OnDamage note = [&](const absl::Status& why, const Stretch& rows) {
       NoteDamage(generation, why, rows, ranges);
@@ -92,10 +93,10 @@ absl::StatusOr<CheckResult> Check(ObjectStore& store, const CheckOptions& option
   return result;
 }
 
-absl::Status CheckHasAllFiles(ObjectStore& store, uint64_t generation) {
-  const absl::StatusOr<CheckResult> checked = Check(store, {.generation = generation, .quick = true});
+absl::Status CheckOne(ObjectStore& store, const CheckOptions& options) {
+  const absl::StatusOr<CheckResult> checked = Check(store, options);
   if (!checked.ok()) return checked.status();
-  for (const DamagedRange& range : checked->generations.at(generation)) {
+  for (const DamagedRange& range : checked->generations.at(*options.generation)) {
     if (!range.keyspace.empty()) return absl::DataLossError(range.why);
   }
   return absl::OkStatus();

@@ -11,6 +11,7 @@ namespace gyre::backup {
 
 struct CheckOptions {
   std::optional<uint64_t> generation;  // unset: all
+  std::vector<std::string> keyspaces;  // empty: all
   bool quick = false;                  // packs are not read: they only have to exist, and be long enough
   Progress progress = ShowNothing;
 };
@@ -24,7 +25,10 @@ struct CheckResult {
 // Damage is a result, and no error. A generation that a prune removes meanwhile is left out.
 absl::StatusOr<CheckResult> Check(ObjectStore& store, const CheckOptions& options);
 
-// The quick check of one generation. DATA_LOSS names the first damage.
-absl::Status CheckHasAllFiles(ObjectStore& store, uint64_t generation);
+// DATA_LOSS names the first damage that touches keys. REQUIRES: `options` names a generation.
+absl::Status CheckOne(ObjectStore& store, const CheckOptions& options);
+inline absl::Status CheckHasAllFiles(ObjectStore& store, uint64_t generation) {
+  return CheckOne(store, {.generation = generation, .quick = true});
+}
 
 }  // namespace gyre::backup

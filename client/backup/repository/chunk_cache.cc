@@ -10,7 +10,7 @@ namespace {
 
 ChunkCache::Loaded Unpack(const ChunkRef& chunk, absl::StatusOr<std::string> content) {
   if (!content.ok()) return content.status();
-  const auto loaded = std::make_shared<LoadedChunk>();
+  auto loaded = std::make_shared<LoadedChunk>();
   loaded->content = *std::move(content);
   absl::StatusOr<std::vector<ChunkRow>> rows = DecodeChunk(loaded->content);
   if (!rows.ok()) return rows.status();

@@ -81,7 +81,10 @@ absl::Status MergedRows::NextChunk(Source& source) {
 }
 
 absl::Status MergedRows::Load(Source& source) {
-  ChunkCache::Loaded loaded = cache_.Load(takes_whole_ ? source.run.ahead().first(1) : source.run.ahead());
+  // Where most chunks are taken whole, reading ahead would be a waste.
+  std::span<const ChunkRef> ahead = source.run.ahead();
+  if (takes_whole_) ahead = ahead.first(std::min(ahead.size(), 1 + source.loaded_in_a_row++ / 2));
+  ChunkCache::Loaded loaded = cache_.Load(ahead);
   if (loaded.ok() && (*loaded)->rows.front().row_key <= last_)
     loaded = absl::DataLossError("the rows of node " + manifest_.nodes[source.node].id + " are not in order");
   if (!loaded.ok()) {
@@ -102,6 +105,7 @@ absl::Status MergedRows::BeginChunks() {
                      last <= current_.good_until() && NoCutApplies() && takes_whole_(chunk);
   if (taken) rows_read_ += chunk.rows * lowest_.size();
   for (Source* const source : lowest_) {
+    if (taken) source->loaded_in_a_row = 0;
     if (absl::Status status = taken ? NextChunk(*source) : Load(*source); !status.ok()) return status;
   }
   return absl::OkStatus();

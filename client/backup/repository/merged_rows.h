@@ -44,6 +44,7 @@ class MergedRows {
     std::string floor;                          // a row key before all of the chunk
     std::shared_ptr<const LoadedChunk> loaded;  // nullptr: not yet
     size_t at = 0;
+    size_t loaded_in_a_row = 0;  // chunks
 
     const ChunkRef& chunk() const { return run.ahead().front(); }
     std::string_view row_key() const { return loaded ? loaded->rows[at].row_key : floor; }

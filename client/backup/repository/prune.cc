@@ -5,6 +5,7 @@
 #include <atomic>
 
 #include "client/backup/format/names.h"
+#include "client/backup/format/place.h"
 #include "client/backup/repository/check.h"
 #include "client/backup/repository/lease.h"
 #include "client/backup/repository/manifest.h"
@@ -14,7 +15,8 @@
 namespace gyre::backup {
 namespace {
 
-// Older generations may go only if those that take their place have all their files.
+// Older generations may go only if those that take their place have all their files. A last copy is
+// also read, because no later backup can fetch its rows again.
 absl::Status CheckSuccessors(ObjectStore& store, const History& history, const std::set<uint64_t>& expired) {
   const auto last_copies = LastCopies(history.generations);
   bool follows_expired = false;
@@ -22,7 +24,10 @@ absl::Status CheckSuccessors(ObjectStore& store, const History& history, const s
     follows_expired |= expired.contains(each.number);
     if (!follows_expired || (&each != &history.generations.back() && !last_copies.contains(each.number)))
       continue;
-    absl::Status status = CheckHasAllFiles(store, each.number);
+    absl::Status status =
+        &each == &history.generations.back()
+            ? CheckHasAllFiles(store, each.number)
+            : CheckOne(store, {.generation = each.number, .keyspaces = last_copies.at(each.number)});
     if (status.ok()) continue;
     if (!absl::IsDataLoss(status)) return status;
     return absl::DataLossError(std::string(status.message()) +
@@ -31,6 +36,23 @@ absl::Status CheckSuccessors(ObjectStore& store, const History& history, const s
                                ". Put that file back, or remove the generation with gyre backups forget");
   }
   return absl::OkStatus();
+}
+
+// Adds the manifests of restores that were interrupted lately.
+absl::Status AddInterrupted(ObjectStore& store, absl::Time now, std::set<uint64_t>& manifests) {
+  constexpr absl::Duration kGoesOnWithin = absl::Hours(7 * 24);
+  std::vector<std::string> names;
+  absl::Status status = store.List(kRestores, [&](const ObjectInfo& object) {
+    if (object.name.ends_with(".json") && now - object.written < kGoesOnWithin) names.push_back(object.name);
+    return true;
+  });
+  for (const std::string& name : names) {
+    const absl::StatusOr<std::string> text = store.Read(name, 0, kPlaceBytesMax);
+    if (!absl::IsNotFound(text.status())) status.Update(text.status());
+    if (const std::optional<Place> place = DecodePlace(text.value_or("")))
+      manifests.insert(place->manifest_id());
+  }
+  return status;
 }
 
 absl::Status RemoveHeads(ObjectStore& store, const PruneOptions& options, PruneResult& result) {
@@ -46,8 +68,11 @@ absl::Status RemoveHeads(ObjectStore& store, const PruneOptions& options, PruneR
                      static_cast<uint64_t>(absl::ToUnixMillis(options.now)));
     if (absl::Status status = CheckSuccessors(store, *history, doomed); !status.ok()) return status;
   }
-  const absl::StatusOr<std::set<uint64_t>> leased = LeasedManifests(store, options.now, DeadLeases::kIgnore);
+  absl::StatusOr<std::set<uint64_t>> leased = LeasedManifests(store, options.now, DeadLeases::kIgnore);
   if (!leased.ok()) return leased.status();
+  if (options.forget.empty()) {
+    if (absl::Status status = AddInterrupted(store, options.now, *leased); !status.ok()) return status;
+  }
   for (const uint64_t number : doomed) {
     const Generation* const generation = history->Find(number);
     const bool in_use = generation != nullptr && leased->contains(generation->manifest);
@@ -166,7 +191,7 @@ absl::StatusOr<PruneResult> Prune(ObjectStore& store, const PruneOptions& option
   if (absl::Status status = RemoveHeads(store, options, result); !status.ok()) return status;
   if (options.dry_run) return result;
   Sweep sweep(store, options.now);
-  const absl::Status status = sweep.Run();
+  absl::Status status = sweep.Run();
   if (!status.ok() && !absl::IsAborted(status)) return status;
   result.postponed = std::string(status.message());
   result.freed_bytes = sweep.freed_bytes();

@@ -20,13 +20,13 @@ struct PruneOptions {
 
 struct PruneResult {
   std::vector<uint64_t> removed;  // numbers of generations
-  std::vector<uint64_t> in_use;   // that stay, because a restore reads them
+  std::vector<uint64_t> in_use;   // that stay, because a restore reads them, or was interrupted
   uint64_t freed_bytes = 0;
   std::string postponed;  // why unused objects stay until a later prune; empty: none does
 };
 
 // INVALID_ARGUMENT: there is no such generation to forget.
-// DATA_LOSS: the newest generation or a last copy lacks files, so the older ones stay.
+// DATA_LOSS: the newest generation lacks files, or a last copy is damaged, so the older ones stay.
 absl::StatusOr<PruneResult> Prune(ObjectStore& store, const PruneOptions& options);
 
 }  // namespace gyre::backup

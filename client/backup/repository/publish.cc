@@ -35,7 +35,8 @@ absl::StatusOr<Generation> SumUp(const Manifest& manifest, const Progress& progr
     return CheckIsStored(store, *stored, chunk);
   });
   if (!totals.ok()) return totals.status();
-  absl::StatusOr<std::map<uint32_t, uint64_t>> keys = CountKeys(manifest, NowMs(), totals->rows, progress);
+  absl::StatusOr<std::map<uint32_t, uint64_t>> keys =
+      CountKeys(manifest, manifest.generation.made_at_ms, totals->rows, progress);
   if (!keys.ok()) return keys.status();
   Generation generation = manifest.generation;
   generation.bytes = totals->bytes;

@@ -17,7 +17,8 @@ constexpr uint64_t kPartBytesMax = uint64_t{1} << 30;  // the list of the packs 
 
 bool IsOfBackup(const std::string& name) {
   return GenerationOfName(name) || ManifestOfName(name) || PackOfName(name) || ManifestOfLease(name) ||
-         IsOldChunkName(name) || name == kOldManifest || name == kOldMarks || name.starts_with("restore-");
+         IsOldChunkName(name) || name == kOldManifest || name == kOldMarks ||
+         name.starts_with(std::string(kRestores) + "restore-");
 }
 
 // A mistyped location must not be filled with packs, nor be pruned.

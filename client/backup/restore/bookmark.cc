@@ -4,12 +4,11 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "client/backup/format/names.h"
 #include "client/backup/store/directory_store.h"
 
 namespace gyre::backup {
 namespace {
-
-constexpr uint64_t kPlaceBytesMax = 64 << 10;
 
 std::unique_ptr<ObjectStore> OpenStateFolder(bool create) {
   std::string path;
@@ -31,7 +30,9 @@ absl::StatusOr<std::optional<Place>> Bookmark::Load() {
       return place;
     }
   }
-  const absl::StatusOr<std::string> text = repository_.Read(name_, 0, kPlaceBytesMax);
+  absl::StatusOr<std::string> text = repository_.Read(kRestores + name_, 0, kPlaceBytesMax);
+  if (absl::IsNotFound(text.status()))
+    text = repository_.Read(name_, 0, kPlaceBytesMax);  // where 0.3 keeps it
   if (absl::IsUnavailable(text.status())) return text.status();
   return DecodePlace(text.value_or(""));
 }
@@ -39,7 +40,7 @@ absl::StatusOr<std::optional<Place>> Bookmark::Load() {
 bool Bookmark::Save(const Place& place) {
   const std::string text = EncodePlace(place);
   if (here_ == nullptr && !repository_refuses_) {
-    if (repository_.Replace(name_, text).ok()) return true;
+    if (repository_.Replace(kRestores + name_, text).ok()) return true;
     repository_refuses_ = true;
     here_ = OpenStateFolder(/*create=*/true);
   }
@@ -48,6 +49,7 @@ bool Bookmark::Save(const Place& place) {
 
 void Bookmark::Remove() {
   repository_.Remove(name_).IgnoreError();
+  repository_.Remove(kRestores + name_).IgnoreError();
   if (here_ != nullptr) here_->Remove(name_).IgnoreError();
 }
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <set>
 
-#include "client/backup/format/names.h"
 #include "client/backup/repository/chunks.h"
 #include "client/backup/repository/lease.h"
 #include "client/backup/restore/fit.h"
@@ -129,9 +128,7 @@ absl::Status Restoring::CheckIsNoBackupOfItself(const ClusterInfo& cluster, cons
   if (options_.selection.generation || options_.selection.at_ms || chosen.cluster_id != cluster.cluster_id)
     return absl::OkStatus();
   for (const Generation& begun : history_.generations) {
-    const bool is_it = begun.is_old() ? interrupted.manifest.size() > HexOf(0).size()
-                                      : interrupted.manifest == HexOf(begun.manifest);
-    if (!is_it || begun.made_at_ms >= chosen.made_at_ms) continue;
+    if (begun.manifest != interrupted.manifest_id() || begun.made_at_ms >= chosen.made_at_ms) continue;
     return absl::FailedPreconditionError("a restore of " + NameOf(begun) + " was interrupted, and " +
                                          NameOf(chosen) + " may hold its unfinished work. Go on with --" +
                                          NameOf(begun) + ", or begin again with --" + NameOf(chosen));
@@ -161,6 +158,10 @@ absl::Status Restoring::Verify(const ClusterInfo& cluster) {
 
 void Restoring::Warn() const {
   const Generation& generation = manifest_.generation;
+  const Selection& selection = options_.selection;
+  if (!selection.generation && !selection.at_ms && generation.number != history_.generations.back().number)
+    options_.warn("the last to have that is " + NameOf(generation) + ", of " +
+                  TimeText(generation.made_at_ms));
   if (!generation.held && std::ranges::any_of(generation.keyspaces, &SavedKeyspace::linearizable))
     options_.warn(NameOf(generation) +
                   " is not of one moment: it may have a write, and lack an earlier one to another key");

@@ -35,6 +35,7 @@ absl::StatusOr<std::vector<const Generation*>> Candidates(const ObjectStore& sto
     if (is_named(each->number) && each->made_at_ms <= selection.at_ms.value_or(UINT64_MAX))
       left.push_back(&*each);
   }
+  const std::vector<const Generation*> in_time = left;
   absl::Status status;
   for (const std::string& name : only) {
     if (!left.empty()) status = KeepThoseWith(store, name, left);
@@ -44,6 +45,14 @@ absl::StatusOr<std::vector<const Generation*>> Candidates(const ObjectStore& sto
       return absl::DataLossError(why + "; choose another generation with --generation");
   }
   if (!status.ok()) return status;
+  for (size_t i = 0; !left.empty() && in_time[i] != left.front(); ++i) {
+    if (std::ranges::none_of(only, [&](const std::string& name) { return in_time[i]->Keyspace(name); }))
+      continue;
+    return absl::InvalidArgumentError(
+        "generation " + std::to_string(in_time[i]->number) +
+        " has only some of these keyspaces; restore them one by one, or all with --generation " +
+        std::to_string(left.front()->number));
+  }
   if (!left.empty()) return left;
   if (history.generations.empty()) return NoGenerationYet(store);
   if (selection.generation) return NoSuchGeneration(store, *selection.generation);
@@ -53,8 +62,7 @@ absl::StatusOr<std::vector<const Generation*>> Candidates(const ObjectStore& sto
 
 void SelectKeyspaces(const Selection& selection, Generation& generation) {
   if (selection.only.empty()) return;
-  std::erase_if(generation.keyspaces,
-                [&](const KeyspaceInfo& each) { return std::ranges::count(selection.only, each.name) == 0; });
+  generation.KeepOnly(selection.only);
   if (!selection.as.empty()) generation.keyspaces.front().name = selection.as;
 }
 

@@ -36,11 +36,16 @@ std::vector<std::string> Coverage::MayMissWrites(const std::set<std::string>& un
       silent.insert(IdOfNode(node.id));
   }
   std::vector<std::string> names;
-  if (silent.empty()) return names;
+  // No backup reads a node that has left, and it may have confirmed any key.
+  const size_t leavers = std::ranges::count_if(cluster_.leavers, [](const Leaver& each) {
+    return !each.handed_over && !each.node.member && !each.node.given_up;
+  });
+  if (silent.empty() && leavers == 0) return names;
   for (const KeyspaceInfo& keyspace : cluster_.keyspaces) {
     using enum Replication::Need;
     const Replication::Need need = keyspace.conflict == "linearizable" ? kMajority : kWrite;
-    if (!ring_.ok() || MostOnOneKey(keyspace, silent) >= ReplicationOf(*ring_, keyspace).QuorumSize(need))
+    if (!ring_.ok() ||
+        MostOnOneKey(keyspace, silent) + leavers >= ReplicationOf(*ring_, keyspace).QuorumSize(need))
       names.push_back(keyspace.name);
   }
   return names;

@@ -6,6 +6,7 @@
 #include "client/backup/format/chunk_content.h"
 #include "client/backup/take/earlier.h"
 #include "client/backup/take/pack_writer.h"
+#include "client/backup/take/silence_watch.h"
 #include "client/backup/take/snapshots.h"
 
 namespace gyre::backup {
@@ -19,9 +20,9 @@ class NodeFetch {
     absl::Status status = Offer(rows);
     if (status.ok()) status = Receive();
     // Also of a broken stream, because other nodes may have been told of its chunks.
-    if (status.ok() || result_.broken) status = packs_.Finish();
+    if (status.ok() || !result_.broken.ok()) status = packs_.Finish();
     if (status.ok()) status = pages_.Flush();
-    if (status.ok() && !result_.broken) status = ShareSums();
+    if (status.ok() && result_.broken.ok()) status = ShareSums();
     if (!status.ok()) return status;
     result_.written = packs_.written();
     return std::move(result_);
@@ -29,7 +30,7 @@ class NodeFetch {
 
  private:
   absl::Status OfStream(const absl::Status& status) {
-    result_.broken = MeansAway(status);
+    if (MeansAway(status) || absl::IsDataLoss(status)) result_.broken = AboutNode(head_.node, status);
     return AboutNode(head_.node, status);
   }
 
@@ -57,7 +58,8 @@ class NodeFetch {
   }
 
   absl::Status Receive() {
-    for (BackupChunk sent;;) {
+    SilenceWatch watch(into_.silence_max, [this] { stream_.Cancel(); });
+    for (BackupChunk sent;; watch.Heard()) {
       const absl::StatusOr<bool> more = stream_.Next(sent);
       if (!more.ok() || !*more) return OfStream(more.status());
       absl::StatusOr<ChunkRef> chunk =
@@ -76,7 +78,8 @@ class NodeFetch {
 
   absl::StatusOr<ChunkRef> Store(const BackupChunk& sent) {
     if (sent.content.empty()) return into_.index.Find(sent.sha256);
-    absl::StatusOr<ChunkRef> chunk = DescribeChunk(sent.content, head_.keyspaces, NowMs());
+    absl::StatusOr<ChunkRef> chunk =
+        DescribeChunk(sent.content, head_.keyspaces, into_.manifest.generation.made_at_ms);
     if (chunk.ok() && chunk->sha256 != sent.sha256)
       chunk = absl::DataLossError("a chunk changed on its way; take the backup again");
     if (!chunk.ok()) return AboutNode(head_.node, chunk.status());
@@ -101,7 +104,8 @@ class NodeFetch {
   const FetchInto& into_;
   NodeBackup& stream_;
   const BackupHead& head_;
-  FetchedNode result_ = {.manifest = {.id = head_.node,
+  FetchedNode result_ = {.filling = head_.filling,
+                         .manifest = {.id = head_.node,
                                       .stable_cut = head_.stable_cut,
                                       .cut_of_all = head_.cut_of_all.value_or(UINT64_MAX),
                                       .complete = head_.complete},

@@ -11,14 +11,17 @@ namespace gyre::backup {
 
 // The same for all nodes, which may be fetched on several threads.
 struct FetchInto {
-  const Manifest& manifest;  // its store, and its id
+  const Manifest& manifest;  // its store, its id and its time
   ChunkIndex& index;
   bool shares_sums;                             // other replicas may skip what this node has read
   std::function<bool(uint64_t rows)> on_chunk;  // false: the backup has failed elsewhere
+  absl::Duration silence_max = absl::Minutes(10);
 };
 
 struct FetchedNode {
-  bool broken = false;  // the node went away. Its chunks so far are stored, and only `written` is of use
+  // Why its stream broke: the node went away, hangs, or cannot read its rows. Only `written` is of use then.
+  absl::Status broken;
+  bool filling = false;
   NodeManifest manifest;
   std::vector<KeyspaceInfo> keyspaces;
   PackList written;

@@ -15,6 +15,7 @@ namespace {
 constexpr std::chrono::minutes kRestartWithin{5};
 constexpr absl::Duration kBetweenTries = absl::Milliseconds(200);
 constexpr int kHoldTries = 3;
+constexpr uint64_t kHoldAgainWithinMs = 3'600'000;  // later, too much would have to be fetched again
 constexpr int kRenewalsMax = 10;
 
 // Returns whether all nodes were still holding after the last snapshot.
@@ -94,6 +95,12 @@ absl::StatusOr<NodeStreams> Snapshots::Take() {
   return Repeat({}, options_.wait.value_or(options_.cluster.timeout));
 }
 
+bool Snapshots::LeaveOut(const std::set<std::string>& broken) {
+  if (!options_.skip_down || broken.size() >= moment_.nodes.size() || !CanDoWithout(broken)) return false;
+  for (const std::string& id : broken) moment_.left_out.insert(moment_.nodes.extract(id));
+  return true;
+}
+
 absl::StatusOr<NodeStreams> Snapshots::Renew(const std::set<std::string>& broken) {
   if (++renewals_ <= kRenewalsMax) return Repeat(broken, options_.wait.value_or(kRestartWithin));
   return absl::UnavailableError("members keep going away while they are read, last node " + *broken.begin() +
@@ -111,9 +118,12 @@ absl::StatusOr<NodeStreams> Snapshots::Repeat(const std::set<std::string>& broke
       const bool is_new_moment = later_.empty() && !streams->empty();
       if (moment_.held || !is_new_moment || !CanHold(moment_) || holds++ == kHoldTries) return streams;
       moment_.nodes.clear();  // their snapshots end with `streams`
+      busy_until = absl::InfiniteFuture();
     } else if (absl::IsResourceExhausted(streams.status())) {
-      // A stream that was given up just now may not have ended on the node.
-      busy_until = std::min(busy_until, absl::Now() + absl::FromChrono(options_.cluster.timeout));
+      // A stream that was given up may not have ended on the node. After a cut link that takes a while.
+      const absl::Duration ends_within =
+          broken.empty() ? absl::FromChrono(options_.cluster.timeout) : absl::Minutes(1);
+      busy_until = std::min(busy_until, absl::Now() + ends_within);
       if (absl::Now() > busy_until) return streams;
     } else if (!MeansAway(streams.status()) || is_late) {
       return streams;
@@ -132,10 +142,10 @@ absl::StatusOr<NodeStreams> Snapshots::Try(const std::set<std::string>& broken, 
   if (!next.ok()) return next.status();
   absl::StatusOr<NodeStreams> streams = Connect(*now, alone ? broken : next->nodes, may_skip, *next);
   if (!streams.ok()) return streams;
-  if (!alone) next->made_at_ms = NowMs();
+  if (!alone) next->first_ms = NowMs();
   const absl::StatusOr<bool> held = BeginAll(*streams, now->cluster_id, !alone && CanHold(*next));
   if (!held.ok()) return held.status();
-  if (!streams->empty()) next->held = *held;
+  if (!streams->empty()) std::tie(next->held, next->last_ms) = std::pair(*held, NowMs());
   moment_ = *std::move(next);
   if (alone) later_.insert(broken.begin(), broken.end());
   if (!alone) later_.clear();
@@ -146,16 +156,22 @@ absl::StatusOr<NodeStreams> Snapshots::Try(const std::set<std::string>& broken, 
 // and then get new snapshots. A's is older, so no snapshot has `cart`.
 bool Snapshots::MayRenewAlone(const ClusterInfo& now, const std::set<std::string>& broken) const {
   const ClusterInfo& then = moment_.cluster;
-  if (broken.size() >= moment_.nodes.size() || (moment_.held && renewals_ < kHoldTries)) return false;
+  const bool holds_again =
+      moment_.held && renewals_ < kHoldTries && NowMs() < moment_.first_ms + kHoldAgainWithinMs;
+  if (broken.size() >= moment_.nodes.size() || holds_again) return false;
   const bool is_calm = now.layout_epoch == then.layout_epoch && then.active_layouts == 1 &&
                        std::ranges::none_of(now.nodes, &NodeStatus::filling) &&
                        std::ranges::all_of(then.nodes, [](const NodeStatus& node) {
                          return !node.member || (node.state == "up" && node.hints_held == 0);
                        });
-  std::set<std::string> not_then = moment_.left_out;
-  not_then.insert(later_.begin(), later_.end());
-  not_then.insert(broken.begin(), broken.end());
-  return is_calm || Coverage(then).MayMissWrites(not_then).empty();
+  return is_calm || CanDoWithout(broken);
+}
+
+// Whether the snapshots that are left of the moment have every acknowledged write.
+bool Snapshots::CanDoWithout(std::set<std::string> nodes) const {
+  nodes.insert(moment_.left_out.begin(), moment_.left_out.end());
+  nodes.insert(later_.begin(), later_.end());
+  return Coverage(moment_.cluster).MayMissWrites(nodes).empty();
 }
 
 absl::StatusOr<NodeStreams> Snapshots::Connect(const ClusterInfo& now, const std::set<std::string>& ids,

@@ -25,8 +25,9 @@ absl::StatusOr<ClusterInfo> AwaitCluster(const TakeOptions& options);
 
 // What the snapshots are of.
 struct Moment {
-  ClusterInfo cluster;  // just before them
-  uint64_t made_at_ms = 0;
+  ClusterInfo cluster;             // just before them
+  uint64_t first_ms = 0;           // before the first snapshot, since 1970
+  uint64_t last_ms = 0;            // after the last one
   std::set<std::string> nodes;     // that have one
   std::set<std::string> left_out;  // the other members
   bool wants_hold = false;
@@ -39,8 +40,11 @@ class Snapshots {
   Snapshots(const TakeOptions& options, const ClusterInfo& cluster, uint32_t chunk_rows);
 
   absl::StatusOr<NodeStreams> Take();
-  // New snapshots of the nodes whose streams have broken. It takes new ones of all members where that is
-  // needed to miss no write, and at first also to keep the one moment.
+  // With `skip_down` it goes on without the nodes whose streams have broken. False if that could miss a
+  // write.
+  bool LeaveOut(const std::set<std::string>& broken);
+  // New snapshots of those nodes. It takes new ones of all members where that is needed to miss no write. In
+  // the first hour it also does so to keep the one moment.
   absl::StatusOr<NodeStreams> Renew(const std::set<std::string>& broken);
 
   const Moment& moment() const { return moment_; }
@@ -49,6 +53,7 @@ class Snapshots {
   absl::StatusOr<NodeStreams> Repeat(const std::set<std::string>& broken, std::chrono::milliseconds patience);
   absl::StatusOr<NodeStreams> Try(const std::set<std::string>& broken, bool may_skip);
   bool MayRenewAlone(const ClusterInfo& now, const std::set<std::string>& broken) const;
+  bool CanDoWithout(std::set<std::string> nodes) const;
   absl::StatusOr<NodeStreams> Connect(const ClusterInfo& now, const std::set<std::string>& ids, bool may_skip,
                                       Moment& next) const;
 

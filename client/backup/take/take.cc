@@ -49,6 +49,8 @@ std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>&
   }
   std::vector<SavedKeyspace> keyspaces;
   for (const auto& [id, by_nodes] : told) {
+    // It was dropped and created again between two snapshots. The next backup has the new one.
+    if (std::ranges::count(keyspaces, by_nodes.front()->name, &KeyspaceInfo::name) > 0) continue;
     SavedKeyspace& keyspace = keyspaces.emplace_back(SavedKeyspace{*by_nodes.front()});
     keyspace.whole =
         by_nodes.size() == nodes.size() && std::ranges::count(missing_writes, keyspace.name) == 0;
@@ -60,7 +62,7 @@ std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>&
 void TellMembers(const ClusterAccess& access, const Moment& moment) {
   const auto tell = [&](size_t i) {
     const NodeStatus& node = moment.cluster.nodes[i];
-    const std::chrono::milliseconds age(NowMs() - moment.made_at_ms);
+    const std::chrono::milliseconds age(NowMs() - moment.first_ms);
     if (moment.nodes.contains(node.id)) access.AdminOf(node).NoteBackup(age).IgnoreError();
     return absl::OkStatus();
   };
@@ -120,25 +122,39 @@ absl::Status Taking::Fetch(Snapshots& snapshots) {
   for (absl::StatusOr<NodeStreams> streams = snapshots.Take();;) {
     if (!streams.ok()) return streams.status();
     std::erase_if(nodes_, [&](const auto& node) { return !snapshots.moment().nodes.contains(node.first); });
+    manifest_.generation.made_at_ms = snapshots.moment().last_ms;
     absl::StatusOr<std::vector<FetchedNode>> fetched =
         FetchAll(*std::move(streams), snapshots.moment().cluster, manifest_, index_, options_);
     if (!fetched.ok()) return fetched.status();
     std::set<std::string> broken;
+    absl::Status damage;
     for (FetchedNode& node : *fetched) {
       const std::string id = node.manifest.id;
       written_.merge(node.written);
-      if (node.broken) broken.insert(id);
-      nodes_[id] = std::move(node);
+      if (absl::IsDataLoss(node.broken)) {
+        damage =
+            absl::DataLossError(std::string(node.broken.message()) +
+                                "; wait until it has rebuilt its store, or take the backup --without " + id);
+      }
+      if (node.broken.ok()) {
+        nodes_[id] = std::move(node);
+      } else {
+        nodes_.erase(*broken.insert(id).first);
+      }
     }
-    if (broken.empty()) return absl::OkStatus();
+    if (broken.empty() || snapshots.LeaveOut(broken)) return absl::OkStatus();
+    if (!damage.ok()) return damage;
     streams = snapshots.Renew(broken);
   }
 }
 
 absl::Status Taking::Finish(const Moment& moment, const Lease& lease) {
-  const std::vector<std::string> missing_writes = Coverage(moment.cluster).MayMissWrites(moment.left_out);
+  std::set<std::string> doubtful = moment.left_out;
+  for (const auto& [id, node] : nodes_) {
+    if (node.filling || !node.manifest.mismatches.empty()) doubtful.insert(id);
+  }
+  const std::vector<std::string> missing_writes = Coverage(moment.cluster).MayMissWrites(doubtful);
   Generation& generation = manifest_.generation;
-  generation.made_at_ms = moment.made_at_ms;
   generation.held = moment.held;
   generation.keyspaces = KeyspacesOf(nodes_, missing_writes);
   generation.left_out = {moment.left_out.begin(), moment.left_out.end()};

@@ -97,7 +97,8 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
   if (!result.removed.empty())
     session.Print((dry_run ? "would remove " : "removed ") + GenerationsText(result.removed));
   if (result.freed_bytes > 0) session.Print("freed " + SizeText(result.freed_bytes));
-  if (!result.in_use.empty()) session.Print("kept for a running restore: " + GenerationsText(result.in_use));
+  if (!result.in_use.empty())
+    session.Print("kept for a restore that runs, or was interrupted: " + GenerationsText(result.in_use));
   if (!result.postponed.empty()) session.Print("unused files stay until a later prune: " + result.postponed);
 }
 

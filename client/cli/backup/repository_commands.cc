@@ -143,6 +143,19 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
   PrintLastCopies(session, repository);
 }
 
+// The newest generation says how long all stay, and so does the next backup after it.
+absl::Status CheckRetentionLasts(const backup::History& history, const std::vector<uint64_t>& forgotten) {
+  backup::History after = history;
+  std::erase_if(after.generations, [&](const backup::Generation& each) {
+    return std::ranges::count(forgotten, each.number) > 0;
+  });
+  if (after.generations.empty() || (after.retention().count >= history.retention().count &&
+                                    after.retention().age_ms >= history.retention().age_ms))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError("no other generation records that " +
+                                       RetentionText(history.retention()) + "; take a backup first");
+}
+
 void ForgetGenerations(Session& session, OpenedRepository repository, const RepositoryFlags& flags) {
   std::string question;
   for (const uint64_t number : flags.forget) {
@@ -152,6 +165,11 @@ void ForgetGenerations(Session& session, OpenedRepository repository, const Repo
       absl::StrAppend(&question, "Generation ", number, " is the last copy of ", absl::StrJoin(names, ", "),
                       ". ");
   }
+  if (const absl::Status status = CheckRetentionLasts(repository.history, flags.forget); !status.ok())
+    return session.FailHere(status);
+  const std::vector<backup::Generation>& all = repository.history.generations;
+  if (!all.empty() && std::ranges::count(flags.forget, all.back().number) > 0)
+    absl::StrAppend(&question, "Generation ", all.back().number, " is the newest. ");
   question += "Remove " + GenerationsText(flags.forget) + " for good?";
   if (!flags.sure && !SomebodyCanBeAsked()) return session.FailUsage(question + " Then add --yes");
   if (!flags.sure && !Agrees(Escaped(question, /*keeps_layout=*/false)))

@@ -119,6 +119,7 @@ absl::Status BackupSession::Begin(const v1::BackupRequest::Begin& begin) {
   const absl::StatusOr<std::string> cuts = snapshot_->Get(Table::kMeta, kMetaStableCut);
   const absl::StatusOr<CutMarks> marks = cuts.ok() ? DecodeCutMarks(*cuts) : cuts.status();
   const bool full = absl::IsNotFound(snapshot_->Get(Table::kMeta, kMetaFilling).status());
+  head.set_filling(!full);
   if (marks.ok() && full && !before.moving() && !after.moving() && after.view == before.view) {
     head.set_stable_cut(marks->cut);
     const absl::StatusOr<std::string> stored = snapshot_->Get(Table::kMeta, kMetaCutOfAll);
@@ -235,7 +236,7 @@ absl::Status BackupSession::SendHints() {
     ChunkWriter writer(chunk_rows_);
     std::optional<uint64_t> target;
     more = false;
-    const absl::Status status =
+    absl::Status status =
         snapshot_->Scan(Table::kHints, rest, [&](std::string_view key, std::string_view record) {
           uint64_t node = 0;
           std::string_view row_key;
@@ -254,7 +255,7 @@ absl::Status BackupSession::SendHints() {
     if (!status.ok()) return status;
     if (writer.empty()) break;
     const uint64_t rows = writer.rows();
-    const absl::Status sent = SendChunk(writer.Finish(), rows, ToString(NodeId{*target}), nullptr);
+    absl::Status sent = SendChunk(writer.Finish(), rows, ToString(NodeId{*target}), nullptr);
     if (!sent.ok()) return sent;
   }
   return absl::OkStatus();

@@ -38,6 +38,14 @@ TEST(BackupCoverage, LostCopiesAndRebalancesCountToo) {
   }
 }
 
+TEST(BackupCoverage, ANodeThatHasLeftCountsUntilItHasHandedOver) {
+  ClusterInfo cluster = RingOfNodes(3);
+  cluster.leavers.emplace_back();
+  EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(1)}), ElementsAre("sloppy", "locks"));
+  cluster.leavers[0].handed_over = true;
+  EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(1)}), ElementsAre());
+}
+
 TEST(BackupCoverage, ANodeWaitsWhileMostOfItsRowsAreReadElsewhere) {
   const Coverage coverage(RingOfNodes(12));
   const Coverage::Sample first = coverage.SampleOf(HexOf(1));

@@ -3,6 +3,7 @@
 #include <absl/synchronization/notification.h>
 #include <future>
 
+#include "client/backup/format/place.h"
 #include "client/backup/repository/check.h"
 #include "client/backup/repository/prune.h"
 #include "client/backup/repository/publish.h"
@@ -15,7 +16,7 @@ namespace {
 
 using testing::ElementsAre;
 
-// Has a chunk for each letter of `keys`.
+// Has a chunk for each letter of `keys`, and hangs at a '!'.
 class LetterNode final : public NodeBackup {
  public:
   explicit LetterNode(std::string_view keys) : keys_(keys) {}
@@ -28,15 +29,21 @@ class LetterNode final : public NodeBackup {
   absl::Status SkipUnchanged(std::span<const BackupMark> /*marks*/) override { return {}; }
   absl::StatusOr<bool> Next(BackupChunk& chunk) override {
     if (keys_.empty()) return false;
+    if (keys_.front() == '!') {
+      cancelled_.WaitForNotification();
+      return absl::CancelledError();
+    }
     const std::string content = ContentOf({{{keys_.front()}, Put(1, "v")}});
     chunk = {.sha256 = Sha256(content), .content = content};
     keys_.remove_prefix(1);
     return true;
   }
   const std::vector<BackupMismatch>& mismatches() const override { return mismatches_; }
+  void Cancel() override { cancelled_.Notify(); }
 
  private:
   std::string_view keys_;
+  absl::Notification cancelled_;
   const BackupHead head_ = {.node = "n1", .keyspaces = {{.id = 1}}};
   const std::vector<BackupMismatch> mismatches_;
 };
@@ -257,6 +264,33 @@ TEST(BackupRepository, NothingExpiresInFavourOfAGenerationThatLacksAPack) {
   EXPECT_TRUE(absl::IsDataLoss(KeepOne(store).status()));
   ASSERT_TRUE(Prune(store, {.forget = {2}, .now = absl::Now()}).ok());
   EXPECT_THAT(Letters(store), ElementsAre("ab"));
+}
+
+TEST(BackupRepository, NothingExpiresInFavourOfARottenLastCopy) {
+  MemoryStore store = TwoGenerationsAndARemnant();
+  store.objects()[PackName(PacksOf(store, *ReadHistory(store)->Latest())->begin()->first)].content[0] ^= 1;
+  const Manifest after_drop = Manifest::Begin(store, GenerationOf(0, {"berries"}));
+  ASSERT_TRUE(Publish(after_drop, *Lease::Take(store, 0).value(), ShowNothing, [](const ChunkRef&) {}).ok());
+  EXPECT_TRUE(absl::IsDataLoss(KeepOne(store).status()));
+  EXPECT_EQ(Letters(store).front(), "ab");
+}
+
+TEST(BackupRepository, AnInterruptedRestoreKeepsItsGenerationForAWeek) {
+  MemoryStore store = TwoGenerationsAndARemnant();
+  store.objects()[kRestores + PlaceName(7)] = {
+      EncodePlace({.manifest = HexOf(ReadHistory(store)->Find(1)->manifest)})};
+  EXPECT_THAT(KeepOne(store, absl::Hours(6 * 24)).value().in_use, ElementsAre(1));
+  EXPECT_THAT(KeepOne(store, absl::Hours(8 * 24)).value().removed, ElementsAre(1));
+}
+
+TEST(BackupRepository, ANodeThatHangsCountsAsAwayAndItsChunksAreKept) {
+  MemoryStore store;
+  ChunkIndex index;
+  LetterNode node("ab!");
+  const Manifest manifest = Manifest::Begin(store, GenerationOf(1));
+  const FetchInto into = {manifest, index, true, [](uint64_t) { return true; }, absl::Milliseconds(1)};
+  EXPECT_TRUE(absl::IsCancelled(FetchNode(into, node, {}).value().broken));
+  EXPECT_EQ(ChunksStored(store), 2U);
 }
 
 TEST(BackupRepository, RotIsHandedOnUntilABackupVerifies) {

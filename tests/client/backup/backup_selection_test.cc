@@ -27,7 +27,7 @@ TEST_F(BackupSelection, ItIsTheNewestThatFits) {
   EXPECT_EQ(Chosen({.generation = 3}).value(), 3U);
   EXPECT_EQ(Chosen({.at_ms = kNow + 5}).value(), 4U);
   EXPECT_EQ(Chosen({.at_ms = kNow + 4}).value(), 4U);
-  EXPECT_EQ(Chosen({.only = {"apples", "carts"}}).value(), 2U);
+  EXPECT_EQ(Chosen({.only = {"carts"}}).value(), 2U);
 }
 
 TEST_F(BackupSelection, ADamagedHeadIsNotSkippedInSilence) {
@@ -43,6 +43,7 @@ TEST_F(BackupSelection, WhatCannotBeMeantIsRefused) {
             "generation 3 of memory has no keyspace carts; it has: apples");
   for (const Selection& selection : {Selection{.only = {"cart"}},
                                      {.as = "new"},
+                                     {.only = {"apples", "carts"}},
                                      {.only = {"carts", "apples"}, .as = "new"},
                                      {.generation = 5},
                                      {.at_ms = kNow}})

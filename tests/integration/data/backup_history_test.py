@@ -69,6 +69,10 @@ class History(ClusterTest):
         self.assert_exit(2, repository.run("forget", 1), "last copy of orders")
         self.assertEqual(repository.must("forget", 1, "--yes")["removed"], [1])
         self.assertEqual(repository.numbers(), [5])
+        repository.backup(self.cluster, "--keep-for", "90d")
+        self.assert_exit(1, repository.run("forget", 6, "--yes"), "take a backup first")
+        repository.backup(self.cluster)
+        self.assertEqual(repository.must("forget", 6, "--yes")["removed"], [6])
 
     def test_a_check_changes_nothing_and_a_restore_can_go_past_damage(self):
         self.repository.backup(self.cluster)

@@ -270,7 +270,7 @@ class BackupTest(ClusterTest):
         taken = self.backup()
         self.assertGreaterEqual(taken["reused"], there - 10)
         with Cluster(5) as target:
-            place = os.path.join(self.path, "restore-%016x.json" % target.nodes[0].topology().cluster_id)
+            place = os.path.join(self.path, "restores/restore-%016x.json" % target.nodes[0].topology().cluster_id)
 
             def written():
                 try:

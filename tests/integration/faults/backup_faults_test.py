@@ -11,6 +11,7 @@ import random
 import signal
 import tempfile
 import threading
+import time
 import unittest
 
 from backing_up import ALL, LONG_SECONDS, Repository, contents, load
@@ -136,8 +137,10 @@ class Faults(ClusterTest):
             with self.stopped_at(("PUT", "/packs/"), "backup", flag) as repository:
                 getattr(node, end)()
                 node.start()
+                restarted_ms = time.time() * 1000
             self.cluster.start()
             self.assertEqual((self.result["nodes"], self.result["held"]), (3, flag == "--hold"))
+            self.assertGreater(repository.must("list")["generations"][-1]["made_at_ms"], restarted_ms)
             self.assert_restores(repository, self.result["generation"], state)
 
     def test_a_backup_goes_on_without_a_member_that_dies(self):
