@@ -1,6 +1,8 @@
 // SHA-256 by OpenSSL, and hexadecimal digits.
 #include "storage/format/sha256.h"
 
+#include <cassert>
+#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 namespace gyre {
@@ -9,8 +11,11 @@ static_assert(kSha256Bytes == SHA256_DIGEST_LENGTH);
 
 std::string Sha256(std::string_view bytes) {
   std::string hash(kSha256Bytes, '\0');
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
-         reinterpret_cast<unsigned char*>(hash.data()));
+  // SHA256() would look the algorithm up for each call, which costs more than hashing a short text.
+  static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  [[maybe_unused]] const int done = EVP_Digest(
+      bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(hash.data()), nullptr, algorithm, nullptr);
+  assert(done == 1);
   return hash;
 }
 
