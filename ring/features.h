@@ -43,6 +43,9 @@ inline constexpr Feature kGoingBack = {4, "giving up the new replicas of a rebal
 
 inline constexpr Feature kBackupHold = {4, "a backup of one moment needs", "Upgrade it"};
 
+// An older replica would drop the page, and get its rows only as hints.
+inline constexpr Feature kPutPages = {4, "a page of puts needs", "Put the keys one by one"};
+
 // For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
 inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
 

@@ -308,6 +308,11 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
     case PageRequest::Use::kStream:
       for (Streams* const streams : {&moved_, &refilled_}) streams->OwnRowsRead(turn, request.op, read.reply);
       return;
+    case PageRequest::Use::kProbe: {
+      const bool empty = replica_.probes().EndsEmpty(request.op, read.reply);
+      if (KindOf(request.op) == OpKind::kCall) return coordinator_.Probed(turn, request.op, empty);
+      return intake_.Probed(turn, request.op, empty);
+    }
     case PageRequest::Use::kCollect:
       return collector_.PageRead(turn, request.op, read.reply);
   }

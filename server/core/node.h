@@ -27,6 +27,7 @@
 #include "server/core/repair/handoff.h"
 #include "server/core/repair/stable_cut.h"
 #include "server/core/repair/vetter.h"
+#include "server/core/replica/page_intake.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
@@ -134,6 +135,7 @@ class Node {
   Laggards laggards_;
   Headroom headroom_;
   Replica replica_;
+  PageIntake intake_{replica_};
   AgreedClock clock_;
   RegisterAcceptor acceptor_;
   Restarts restarts_;

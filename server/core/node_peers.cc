@@ -67,6 +67,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                      replica_.StoreRow(turn, std::move(input));
                    }
                  },
+                 [&](peer::StorePage&) { intake_.Begin(turn, std::move(input)); },
                  [&](peer::StoreReply& reply) { StepStoreReply(turn, from, input.layout.fence, op, reply); },
                  [&](peer::FetchRow&) { replica_.FetchRow(turn, std::move(input)); },
                  [&](peer::FetchReply& reply) {
@@ -193,7 +194,7 @@ void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op
     case OpKind::kCall:
       if (coordinator_.proposer().Owns(op))
         return coordinator_.proposer().Answered(turn, from, fence, op, {.code = reply.code});
-      return coordinator_.StoreReply(turn, from, fence, op, reply.code);
+      return coordinator_.StoreReply(turn, from, fence, op, reply);
     case OpKind::kExchange:
       return exchange_.StoreReply(turn, from, op, reply);
     case OpKind::kHandoff:
@@ -201,7 +202,7 @@ void Node::StepStoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op
     case OpKind::kMovement:
       if (from != turn.self) return;
       for (Streams* const streams : {&moved_, &refilled_}) streams->RowsStored(op, reply.code, reply.rows);
-      return;
+      return intake_.RowsStored(turn, op, reply);
   }
 }
 
@@ -212,8 +213,9 @@ bool Node::WorksByOther(const Turn& turn, FromPeer& input) {
   const auto& body = input.message.body;
   const bool fetch = std::holds_alternative<peer::FetchRow>(body);
   const auto* const page = std::get_if<peer::FetchPage>(&body);
-  const bool store =
-      std::holds_alternative<peer::StoreRow>(body) || std::holds_alternative<peer::Propose>(body);
+  const bool store = std::holds_alternative<peer::StoreRow>(body) ||
+                     std::holds_alternative<peer::StorePage>(body) ||
+                     std::holds_alternative<peer::Propose>(body);
   if (!fetch && page == nullptr && !store) return false;
   const LayoutMark ours = mark();
   const LayoutMark& theirs = input.layout;

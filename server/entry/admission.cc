@@ -28,6 +28,7 @@ size_t PayloadOf(const Call& call) {
           [](const PutCall& put) {
             return put.key.size() + put.value.size() + (put.context ? put.context->size() : 0);
           },
+          [](const PutPageCall& page) { return page.bytes(); },
           [](const DeleteCall& del) { return del.key.size() + (del.context ? del.context->size() : 0); },
           [&](const GetCall& get) {
             return std::accumulate(get.contexts.begin(), get.contexts.end(), get.key.size(), add);
@@ -59,6 +60,9 @@ size_t Admission::CostOf(const Call& call) const {
   };
   return kCallBytes +
          std::visit(Overloaded{[&](const PutCall& put) { return of_write(put); },
+                               [&](const PutPageCall& page) {
+                                 return kCopiesOfWrite * payload + kCallBytes * page.puts.size();
+                               },
                                [&](const DeleteCall& del) { return of_write(del); },
                                [&](const GetCall&) { return payload + kCopiesOfRead * row; }, of_scan},
                     call);

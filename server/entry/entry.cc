@@ -31,6 +31,9 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
           [&](const PutCall& put) {  // an add tells the sum
             return of_write(Verb::kWrite, "write", put.keyspace, put.delta || put.tell_value_found);
           },
+          [&](const PutPageCall& page) {  // a refusal tells that keys exist
+            return of_write(Verb::kWrite, "write", page.keyspace, /*reads=*/true);
+          },
           [&](const GetCall& get) { return CheckRight(rights, Verb::kRead, "read", get.keyspace); },
           [&](const DeleteCall& del) {
             return of_write(Verb::kDelete, "delete", del.keyspace, del.tell_value_found);

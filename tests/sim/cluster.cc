@@ -118,7 +118,12 @@ void Cluster::Ask(Question question) {
   world_.In(world_.random().Between({50}, {500}), [this, ticket, timeout] {
     Waiting& asked = waiting_.at(ticket);
     if (asked.node->life() != asked.life || !asked.node->alive()) return Finish(ticket, nullptr);
-    asked.node->Push(ClientCall{{ticket}, asked.question.call, asked.node->Steady() + timeout});
+    Call call = asked.question.call;
+    if (asked.question.as_page) {
+      const auto& put = std::get<PutCall>(asked.question.call);
+      call = PutPageCall{put.keyspace, {{.key = put.key, .value = put.value, .write_id = put.write_id}}};
+    }
+    asked.node->Push(ClientCall{{ticket}, std::move(call), asked.node->Steady() + timeout});
   });
   world_.In(timeout + kAnswerSlack, [this, ticket] { CheckAnswered(ticket); });
 }

@@ -33,6 +33,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
     std::function<void(const CallResult&)>
         answered;  // at the moment the node answers: what is durable now counts
     std::function<void(const CallResult*)> done;  // once, later: nullptr when the client will never know
+    bool as_page = false;  // the node gets this put as a page of one row; the judges see the put
   };
   void Ask(Question question);
 

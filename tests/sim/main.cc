@@ -54,6 +54,9 @@ int main(int argc, char** argv) {
   app.add_flag_callback(
       "--recoveries", [&] { options.edition = gyre::sim::Edition::kRecoveries; },
       "keys rest, and faults and commands meet each other's recovery");
+  app.add_flag_callback(
+      "--put-pages", [&] { options.edition = gyre::sim::Edition::kPutPages; },
+      "as --recoveries, and most puts are first tried as pages");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   app.add_option_function<int>(
          "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },

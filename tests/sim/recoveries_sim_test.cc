@@ -16,5 +16,12 @@ TEST(RecoveriesSim, TheFirstSeeds) {
   EXPECT_EQ(batch.Emptiness(), "");
 }
 
+TEST(RecoveriesSim, WithPagesOfPuts) {
+  Batch batch;
+  for (uint64_t seed = 1; seed <= 30; ++seed)
+    batch.Run({.seed = seed, .edition = Edition::kPutPages}, seed == 30);
+  EXPECT_EQ(batch.failed, std::vector<uint64_t>());
+}
+
 }  // namespace
 }  // namespace gyre::sim

@@ -40,7 +40,7 @@ void Shorten(Options& options) {
 }  // namespace
 
 Options Reduced(Options failing) {
-  if (failing.edition == Edition::kRecoveries) return failing;  // its troubles are few already
+  if (failing.edition >= Edition::kRecoveries) return failing;  // its troubles are few already
   DropKinds(failing);
   Shorten(failing);
   while (DropKinds(failing)) {
@@ -53,6 +53,7 @@ std::string CommandOf(const Options& options) {
   if (options.nodes != 0) command += " --nodes " + std::to_string(options.nodes);
   if (options.losses) command += " --losses";
   if (options.edition == Edition::kRecoveries) command += " --recoveries";
+  if (options.edition == Edition::kPutPages) command += " --put-pages";
   if (options.edition < Options().edition)
     command += " --edition " + std::to_string(static_cast<int>(options.edition));
   for (size_t i = 0; i < options.without.size(); ++i)

@@ -52,15 +52,17 @@ void RestingKeys::Put(size_t index) {
                  .write_id = {2, written_},
                  .stamp_ms = static_cast<uint64_t>(world_.wall_ms())};
   if (keyspace.conflict == ConflictRule::kSiblings) put.context = EncodeContext({}, keyspace.id, key.name);
-  Write(index, std::move(put));
+  Write(index, put, world_.put_pages() && !keyspace.linearizable() && world_.random().Chance(0.8));
 }
 
 // A write of unknown outcome may take effect at any later time, so its key stays busy.
-void RestingKeys::Write(size_t index, Call call) {
+void RestingKeys::Write(size_t index, const Call& call, bool as_page) {
   if (std::exchange(keys_[index].busy, true)) return;
-  Ask(std::move(call), [this, index](const CallResult* result) {
+  const auto done = [this, index, call, as_page](const CallResult* result) {
     keys_[index].busy = result == nullptr || absl::IsUnknown(result->status);
-  });
+    if (as_page && result != nullptr && absl::IsFailedPrecondition(result->status)) Write(index, call);
+  };
+  Ask(call, done, as_page);
 }
 
 GetCall RestingKeys::GetOf(size_t index) const {
@@ -85,7 +87,7 @@ void RestingKeys::GetAll() {
   world_.RunUntil(world_.now() + kRestingTimeout + Seconds(1));
 }
 
-void RestingKeys::Ask(Call call, std::function<void(const CallResult*)> done) {
+void RestingKeys::Ask(Call call, std::function<void(const CallResult*)> done, bool as_page) {
   const SimNode* const node = cluster_.AnyRunningMember();
   const auto count = [this](const CallResult& result) {
     world_.Add(result.status.ok() ? Count::kOk : Count::kRefused);
@@ -94,7 +96,8 @@ void RestingKeys::Ask(Call call, std::function<void(const CallResult*)> done) {
                 .call = std::move(call),
                 .timeout = kRestingTimeout,
                 .answered = count,
-                .done = std::move(done)});
+                .done = std::move(done),
+                .as_page = as_page});
 }
 
 }  // namespace gyre::sim

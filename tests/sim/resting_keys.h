@@ -31,9 +31,9 @@ class RestingKeys {
   };
 
   void Put(size_t index);
-  void Write(size_t index, Call call);
+  void Write(size_t index, const Call& call, bool as_page = false);
   GetCall GetOf(size_t index) const;
-  void Ask(Call call, std::function<void(const CallResult*)> done);
+  void Ask(Call call, std::function<void(const CallResult*)> done, bool as_page = false);
 
   World& world_;
   Cluster& cluster_;

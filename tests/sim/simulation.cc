@@ -279,7 +279,7 @@ Micros Play(World& world, const Options& options) {
 }  // namespace
 
 Report Simulate(const Options& options) {
-  const bool storm = options.edition != Edition::kRecoveries;
+  const bool storm = options.edition < Edition::kRecoveries;
   World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? kSlower : 1, options.edition);
   const Micros faults = storm ? Play(world, options) : Micros{};
   if (!storm) PlayRecoveries(world, options);
@@ -292,7 +292,7 @@ void Batch::Run(const Options& options, bool twice) {
     report.violations.push_back("played twice, it was not the same");
   }
   ++seeds;
-  recoveries = options.edition == Edition::kRecoveries;
+  recoveries = options.edition >= Edition::kRecoveries;
   verdicts.Add(report.verdicts);
   simulated = simulated + report.simulated;
   for (size_t i = 0; i < counts.size(); ++i) counts[i] += report.counts[i];

@@ -14,6 +14,7 @@ namespace {
 Operation OperationOf(const Call& call) {
   return std::visit(
       Overloaded{[](const PutCall& put) { return put.delta ? Operation::kAdd : Operation::kPut; },
+                 [](const PutPageCall&) { return Operation::kPut; },
                  [](const GetCall&) { return Operation::kGet; },
                  [](const DeleteCall&) { return Operation::kDelete; },
                  [](const ScanCall& scan) { return scan.range ? Operation::kRange : Operation::kScan; }},
@@ -23,7 +24,8 @@ Operation OperationOf(const Call& call) {
 std::optional<ReplicaCount::How> QuorumOf(const Call& call) {
   const std::optional<ReplicaCount> count = std::visit(
       Overloaded{[](const PutCall& put) { return put.w; }, [](const GetCall& get) { return get.r; },
-                 [](const DeleteCall& del) { return del.w; }, [](const ScanCall& scan) { return scan.r; }},
+                 [](const DeleteCall& del) { return del.w; }, [](const ScanCall& scan) { return scan.r; },
+                 [](const PutPageCall&) { return std::optional<ReplicaCount>(); }},
       call);
   return count ? std::optional(count->how) : std::nullopt;
 }
@@ -58,6 +60,7 @@ void Coordinator::Begin(const Turn& turn, Origin origin, Call&& call, Micros dea
   }
   std::visit(Overloaded{[&](PutCall& put) { BeginWrite(turn, origin, std::move(put), deadline); },
                         [&](DeleteCall& del) { BeginWrite(turn, origin, std::move(del), deadline); },
+                        [&](PutPageCall& page) { BeginPage(turn, origin, std::move(page), deadline); },
                         [&](GetCall& get) { BeginRead(turn, origin, std::move(get), deadline); },
                         [&](ScanCall& scan) { BeginScan(turn, origin, std::move(scan), deadline); }},
              call);
@@ -86,7 +89,7 @@ void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::Fetch
         read.gather.Answer(turn, id, from, std::move(reply));
         SettleRead(turn, id, read);
       },
-      [](ScanOp&) {}, [](ForwardOp&) {}, [](RegisterOp&) {});
+      [](ScanOp&) {}, [](ForwardOp&) {}, [](RegisterOp&) {}, [](PutPageOp&) {});
 }
 
 void Coordinator::FetchPageReply(const Turn& turn, NodeId from, OpId id, peer::FetchPageReply reply) {
@@ -104,6 +107,7 @@ void Coordinator::Forward(const Turn& turn, Origin origin, NodeId to, Call call,
   const OpId id = origin.op = next_op_++;
   ForwardOp op = {origin, to, {}, {}};
   std::visit(Overloaded{[&](const ScanCall& scan) { op.keyspace = scan.keyspace; },
+                        [](const PutPageCall&) { assert(false); },  // a node that is no replica refuses it
                         [&](const auto& one) {
                           op.keyspace = one.keyspace;
                           op.key = one.key;
@@ -150,7 +154,7 @@ void Coordinator::PeerLost(const Turn& turn, NodeId node) {
             reading->gather->Lost(turn, id, node);
             SettleGather(turn, id, write);
           } else if (write.sent() != nullptr) {
-            StoreReply(turn, node, /*fence=*/0, id, absl::StatusCode::kUnavailable);
+            StoreReply(turn, node, /*fence=*/0, id, {absl::StatusCode::kUnavailable});
           }
         },
         [&](ReadOp& read) {
@@ -166,6 +170,7 @@ void Coordinator::PeerLost(const Turn& turn, NodeId node) {
         [&](ForwardOp& forward) {
           if (forward.to == node) OnTimer(turn, id, forward);
         },
+        [&](PutPageOp& page) { PageStored(turn, node, id, page, {absl::StatusCode::kUnavailable}); },
         [](RegisterOp&) {});  // the proposer was told
   }
 }
@@ -265,7 +270,7 @@ void Coordinator::EndOldest(const Turn& turn) {
       id, [&](WriteOp&) { EndWrite(turn, id); },
       [&](ReadOp& read) { EndRead(turn, id, read.gather.Merged(read.keyspace->conflict)); },
       [&](ScanOp&) { never_lingers(); }, [&](ForwardOp&) { never_lingers(); },
-      [&](RegisterOp&) { never_lingers(); });
+      [&](RegisterOp&) { never_lingers(); }, [&](PutPageOp&) { never_lingers(); });
 }
 
 void Coordinator::Forget(size_t bytes) {
@@ -303,6 +308,7 @@ void Coordinator::NoteSlow(const Turn& turn, const Origin& origin, absl::StatusC
                           },
                           [&](const ReadOp& read) { say(read.call.keyspace, read.call.key); },
                           [&](const ScanOp& scan) { say(scan.call.keyspace, scan.call.beginning()); },
+                          [&](const PutPageOp& page) { say(page.call.keyspace, page.call.puts.front().key); },
                           [&](const RegisterOp& call) { say(call.keyspace, call.key); },
                           [&](const ForwardOp& forward) {
                             say(forward.keyspace, forward.key);

@@ -50,8 +50,9 @@ class Coordinator {
   }
   void Resume(const Turn& turn, OpId op);  // the row of a write is in hand
   void RowUnreadable(const Turn& turn, OpId op, const absl::Status& status);
+  void Probed(const Turn& turn, OpId op, bool empty);  // for a page, as SpanProbes::EndsEmpty says
   // `fence`: of the layout that `from` works by. It matters only with kWrongLayout.
-  void StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, absl::StatusCode code);
+  void StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::StoreReply& reply);
   void FetchReply(const Turn& turn, NodeId from, OpId op, peer::FetchReply reply);
   void FetchPageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageReply reply);
   void ForwardReply(const Turn& turn, NodeId from, OpId op, CallResult result);
@@ -127,7 +128,17 @@ class Coordinator {
     int majority = 0;
     bool tells_value_found = false;
   };
-  using Op = std::variant<WriteOp, ReadOp, ScanOp, ForwardOp, RegisterOp>;
+  struct PutPageOp {
+    Origin origin;
+    PutPageCall call;
+    ConflictRule rule = ConflictRule::kSiblings;
+    ReplicaSet replicas;
+    Quorum quorum;
+    std::vector<Row> rows;  // one for each put; without records until they are minted
+    bool sent = false;      // from then on it may take effect
+    size_t own_rows_stored = 0;
+  };
+  using Op = std::variant<WriteOp, ReadOp, ScanOp, ForwardOp, RegisterOp, PutPageOp>;
 
   // coordinator_write.cc
   template <typename Write>
@@ -155,6 +166,16 @@ class Coordinator {
   bool EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, const RecordBytes& base,
                    Record& record);
   CausalContext ContextOfRetry(const Turn& turn, const PutCall& put, const Record& record) const;
+  // coordinator_put_page.cc
+  void BeginPage(const Turn& turn, Origin origin, PutPageCall call, Micros deadline);
+  absl::Status PreparePage(const Turn& turn, PutPageOp& op) const;
+  void ProbePage(const Turn& turn, OpId id, PutPageOp& op);
+  absl::Status MayMintPage(const Turn& turn, const PutPageOp& op) const;
+  std::vector<Dot> MintDots(const Turn& turn, size_t count);
+  void StorePage(const Turn& turn, OpId id, PutPageOp& op, std::span<RowTable::Entry* const> own);
+  void PageStored(const Turn& turn, NodeId from, OpId id, PutPageOp& op, const peer::StoreReply& reply);
+  void EndPage(const Turn& turn, OpId id, PutPageOp& op);
+  void RefusePage(const Turn& turn, OpId id, PutPageOp& op, absl::Status status);
   // coordinator_read.cc
   void BeginRead(const Turn& turn, Origin origin, GetCall call, Micros deadline);
   void SettleRead(const Turn& turn, OpId id, ReadOp& op);
@@ -190,6 +211,7 @@ class Coordinator {
   void OnTimer(const Turn& turn, OpId id, ScanOp& op);
   void OnTimer(const Turn& turn, OpId id, ForwardOp& op);
   void OnTimer(const Turn& turn, OpId id, RegisterOp& op);
+  void OnTimer(const Turn& turn, OpId id, PutPageOp& op) { EndPage(turn, id, op); }
   // What was replied to is no call any more, and is kept, with `bytes`, for late answers. Beyond the limits
   // the oldest ends, which may be this very one.
   void Linger(const Turn& turn, OpId id, size_t bytes);

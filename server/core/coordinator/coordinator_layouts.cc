@@ -11,15 +11,21 @@ namespace gyre {
 
 // Writes that were sent reach out to whoever else holds the key now, and need a quorum by each layout. Those
 // that were not begin anew. Reads go on: replicas that read by another layout refuse them.
+// A page of puts ends with the confirmations that it has, and its client goes on with single puts.
 void Coordinator::LayoutsChanged(const Turn& turn) {
   proposer_.StartOver(turn);
   std::vector<OpId> ids;
   for (const auto& [id, op] : ops_) {
     auto* const write = std::get_if<WriteOp>(op.get());
     if (write != nullptr && !write->In<WriteOp::Lingering>()) ids.push_back(id);
+    if (std::holds_alternative<PutPageOp>(*op)) ids.push_back(id);
   }
   std::sort(ids.begin(), ids.end());  // the map's order is no one's business
   for (const OpId id : ids) {
+    if (auto* const page = Find<PutPageOp>(id)) {
+      EndPage(turn, id, *page);
+      continue;
+    }
     WriteOp& op = *Find<WriteOp>(id);
     if (op.sent() == nullptr) {
       BeginAnew(turn, id);
@@ -56,6 +62,7 @@ void Coordinator::BeginAnew(const Turn& turn, OpId id) {
                  },
                  [&](ReadOp& read) { BeginRead(turn, read.origin, std::move(read.call), read.deadline); },
                  [&](ScanOp& scan) { BeginScan(turn, scan.origin, std::move(scan.call), scan.deadline); },
+                 [](PutPageOp&) { assert(false); },    // it ends instead
                  [](ForwardOp&) { assert(false); },    // the node that has the call begins it anew
                  [](RegisterOp&) { assert(false); }},  // the proposer starts over
       *op);

@@ -40,8 +40,12 @@ void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
                            .hint_for = op.replicas.hint_for(slot)});
 }
 
-void Coordinator::StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId id, absl::StatusCode code) {
-  WriteOp* op = Find<WriteOp>(id);
+void Coordinator::StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId id,
+                             const peer::StoreReply& reply) {
+  Op* const any = FindAny(id);
+  if (auto* const page = std::get_if<PutPageOp>(any)) return PageStored(turn, from, id, *page, reply);
+  const absl::StatusCode code = reply.code;
+  WriteOp* op = std::get_if<WriteOp>(any);
   if (op == nullptr || op->sent() == nullptr) return;
   const int slot = op->replicas.SlotOf(from);
   if (slot < 0) return;
@@ -121,7 +125,13 @@ void Coordinator::FailWrite(const Turn& turn, OpId id, absl::Status status) {
 }
 
 void Coordinator::ClockAdvanced(const Turn& turn) {
-  for (const OpId id : std::exchange(waiting_for_clock_, {})) Resume(turn, id);
+  for (const OpId id : std::exchange(waiting_for_clock_, {})) {
+    if (auto* const page = Find<PutPageOp>(id)) {
+      ProbePage(turn, id, *page);
+    } else {
+      Resume(turn, id);
+    }
+  }
 }
 
 }  // namespace gyre

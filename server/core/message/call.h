@@ -92,7 +92,25 @@ struct ScanCall {
   // What names its partition, if anything does.
   const std::string& beginning() const { return prefix.empty() && range ? range->from : prefix; }
 };
-using Call = std::variant<PutCall, GetCall, DeleteCall, ScanCall>;
+struct PutPageCall {
+  static constexpr size_t kRowsMax = 1000;
+  static constexpr size_t kBytesMax = 1 << 20;
+  struct Put {
+    std::string key;
+    std::string value;
+    uint64_t expires_ms = 0;
+    WriteId write_id;
+  };
+  std::string keyspace;
+  std::vector<Put> puts;
+
+  size_t bytes() const {
+    size_t sum = 0;
+    for (const Put& put : puts) sum += put.key.size() + put.value.size();
+    return sum;
+  }
+};
+using Call = std::variant<PutCall, GetCall, DeleteCall, ScanCall, PutPageCall>;
 
 struct WriteResult {
   std::string context;  // encoded

@@ -16,7 +16,7 @@ enum class RowCause : uint8_t {
   // These drop a value only if a later write supersedes it, or if it has expired.
   kWritten,   // by a put or delete that this node coordinates
   kMerged,    // with a record that a node sent
-  kStreamed,  // the same, from a page of a refill or a rebalance
+  kStreamed,  // the same, from a page of a refill, a rebalance or a restore
   // These erase. The header that is named says how the condition is checked.
   kCollected,   // a tombstone or an expired value, below a cut that every member holds (holdings.h)
   kDelivered,   // a hint that its receivers have confirmed (handoff.h)

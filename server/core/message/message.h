@@ -65,6 +65,10 @@ struct StoreRow {
   bool repair = false;       // nobody waits for the answer
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
 };
+struct StorePage {
+  std::vector<Row> rows;  // at least one, ascending
+  uint64_t cut = 0;
+};
 struct StoreReply {
   // OUT_OF_RANGE: it was read below the receiver's cut of all, and may hold a deleted value (Holdings::Take).
   absl::StatusCode code = absl::StatusCode::kOk;
@@ -210,7 +214,7 @@ struct Message {
   std::variant<peer::Forward, peer::ForwardReply, peer::StoreRow, peer::StoreReply, peer::FetchRow,
                peer::FetchReply, peer::FetchPage, peer::FetchPageReply, peer::CompareSums,
                peer::CompareSumsReply, peer::CompareRows, peer::CompareRowsReply, peer::CutState,
-               peer::Propose, peer::Vote, peer::Reach>
+               peer::Propose, peer::Vote, peer::Reach, peer::StorePage>
       body;
 };
 
@@ -262,7 +266,7 @@ struct RowRead {
 };
 // A page of rows to be read, and for what.
 struct PageRequest {
-  enum class Use : uint8_t { kFetch, kExchange, kCompare, kHandoff, kCollect, kDrop, kStream };
+  enum class Use : uint8_t { kFetch, kExchange, kCompare, kHandoff, kCollect, kDrop, kStream, kProbe };
   NodeId asked_by;
   OpId op = 0;
   Use use = Use::kFetch;

@@ -20,9 +20,10 @@ uint64_t BytesOfHint(const std::string& hint_key, const RecordBytes& record) {
   return record ? HintedRowKey(hint_key).size() + record->size() : 0;
 }
 
-// Rows of one streamed page share an answer, which saves the lane a message for each row.
+// Rows of one page share an answer, which saves the lane a message for each row.
 bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
-  return a.op == b.op && a.cause == RowCause::kStreamed && a.asked_by == turn.self && b.asked_by == turn.self;
+  const bool comes_in_pages = a.cause == RowCause::kStreamed || a.cause == RowCause::kWritten;
+  return a.op == b.op && comes_in_pages && a.asked_by == turn.self && b.asked_by == turn.self;
 }
 
 }  // namespace
@@ -346,6 +347,7 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
   constexpr size_t kPieceRows = 64;
   const std::span<const RowCommit> rows = batch.rows;
   commits_ended_ += rows.size();
+  probes_.Committed(rows);
   for (size_t i = 0; i < rows.size(); i += kPieceRows)
     RowsCommitted(turn, rows.subspan(i, std::min(kPieceRows, rows.size() - i)), batch.status.code());
   const bool ok = batch.status.ok();

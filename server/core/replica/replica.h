@@ -18,6 +18,7 @@
 #include "server/core/replica/holdings.h"
 #include "server/core/replica/recent_writes.h"
 #include "server/core/replica/row_table.h"
+#include "server/core/replica/span_probes.h"
 #include "storage/causal/actor_clock.h"
 
 namespace gyre {
@@ -148,6 +149,7 @@ class Replica {
   }
   RowTable& rows() { return rows_; }
   const RowTable& rows() const { return rows_; }
+  SpanProbes& probes() { return probes_; }
   ActorClock& clock() { return clock_; }
   const ActorClock& clock() const { return clock_; }
 
@@ -189,6 +191,7 @@ class Replica {
   uint64_t commits_begun_ = 0;
   uint64_t commits_ended_ = 0;
   RowTable rows_;
+  SpanProbes probes_;
   RecentWrites recent_;
   ActorClock clock_;
   bool clock_on_its_way_ = false;

@@ -175,6 +175,20 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
   return call;
 }
 
+absl::StatusOr<Call> ToCall(v1::PutPageRequest&& request) {
+  const auto rows = static_cast<size_t>(request.rows_size());
+  if (rows > PutPageCall::kRowsMax) return absl::InvalidArgumentError("rows must be at most 1,000");
+  PutPageCall call = {.keyspace = std::move(*request.mutable_keyspace())};
+  call.puts.reserve(rows);
+  for (v1::PutPageRequest::Row& row : *request.mutable_rows()) {
+    const absl::StatusOr<WriteId> write_id = ToWriteId(row.write_id());
+    if (!write_id.ok()) return write_id.status();
+    call.puts.push_back(
+        {std::move(*row.mutable_key()), std::move(*row.mutable_value()), row.expires_at_ms(), *write_id});
+  }
+  return call;
+}
+
 absl::StatusOr<Call> ToCall(v1::GetRequest&& request) {
   auto r = ToReplicaCount("r", request.has_r(), request.r());
   if (!r.ok()) return r.status();

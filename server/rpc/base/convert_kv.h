@@ -12,6 +12,7 @@ namespace gyre {
 
 // These take the bytes out of `request`. INVALID_ARGUMENT names the field that no call can have.
 absl::StatusOr<Call> ToCall(v1::PutRequest&& request);
+absl::StatusOr<Call> ToCall(v1::PutPageRequest&& request);
 absl::StatusOr<Call> ToCall(v1::GetRequest&& request);
 absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request);
 absl::StatusOr<Call> ToCall(v1::AddRequest&& request);

@@ -13,7 +13,8 @@ namespace gyre {
 using KvMethods = v1::Kv::WithRawCallbackMethod_Put<
     v1::Kv::WithRawCallbackMethod_Get<v1::Kv::WithRawCallbackMethod_Delete<v1::Kv::WithRawCallbackMethod_Scan<
         v1::Kv::WithRawCallbackMethod_Topology<v1::Kv::WithRawCallbackMethod_Session<
-            v1::Kv::WithRawCallbackMethod_Range<v1::Kv::WithRawCallbackMethod_Add<v1::Kv::Service>>>>>>>>;
+            v1::Kv::WithRawCallbackMethod_Range<v1::Kv::WithRawCallbackMethod_Add<
+                v1::Kv::WithRawCallbackMethod_PutPage<v1::Kv::Service>>>>>>>>>;
 
 class KvService : public KvMethods {
  public:
@@ -26,6 +27,8 @@ class KvService : public KvMethods {
 
   grpc::ServerUnaryReactor* Put(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
                                 grpc::ByteBuffer* reply) override;
+  grpc::ServerUnaryReactor* PutPage(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
+                                    grpc::ByteBuffer* reply) override;
   grpc::ServerUnaryReactor* Get(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
                                 grpc::ByteBuffer* reply) override;
   grpc::ServerUnaryReactor* Delete(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,

@@ -136,6 +136,15 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     store.return_more()};
       return message;
     }
+    case v1::PeerMessage::kStorePage: {
+      auto& rows = *from.mutable_store_page()->mutable_rows();
+      if (rows.empty() || static_cast<size_t>(rows.size()) > PutPageCall::kRowsMax)
+        return Refused("a page to store has no rows, or too many");
+      peer::StorePage page = {.cut = from.store_page().cut()};
+      if (absl::Status status = ToRows(rows, page.rows); !status.ok()) return status;
+      message.body = std::move(page);
+      return message;
+    }
     case v1::PeerMessage::kStoreReply:
       message.body = peer::StoreReply{static_cast<absl::StatusCode>(from.store_reply().code()),
                                       from.store_reply().more()};

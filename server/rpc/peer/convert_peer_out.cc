@@ -124,7 +124,8 @@ struct ToWire {
                           },
                           [&](GetCall& get) { FromCall(std::move(get), *call.mutable_get()); },
                           [&](DeleteCall& del) { FromCall(std::move(del), *call.mutable_delete_()); },
-                          [](ScanCall&) { assert(false); }},  // any node coordinates a scan
+                          [](PutPageCall&) { assert(false); },  // a node that is no replica refuses it
+                          [](ScanCall&) { assert(false); }},    // any node coordinates a scan
                from.call);
   }
   void operator()(peer::ForwardReply& from) const {
@@ -138,6 +139,10 @@ struct ToWire {
     store.set_hint_for(from.hint_for.value);
     store.set_repair(from.repair);
     store.set_return_more(from.return_more);
+  }
+  void operator()(peer::StorePage& from) const {
+    FromRows(from.rows, *to.mutable_store_page()->mutable_rows());
+    to.mutable_store_page()->set_cut(from.cut);
   }
   void operator()(peer::StoreReply& from) const {
     to.mutable_store_reply()->set_code(static_cast<uint32_t>(from.code));
@@ -220,6 +225,7 @@ size_t WireBytes(const Message& message) {
     return bytes;
   };
   if (const auto* page = std::get_if<peer::FetchPageReply>(&message.body)) return rows_bytes(page->rows);
+  if (const auto* page = std::get_if<peer::StorePage>(&message.body)) return rows_bytes(page->rows);
   if (const auto* compared = std::get_if<peer::CompareRowsReply>(&message.body)) {
     size_t bytes = rows_bytes(compared->rows) + kRowKeyBytesMax;
     for (const std::string& row_key : compared->wanted) bytes += kSmall + row_key.size();

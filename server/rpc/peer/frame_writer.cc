@@ -27,8 +27,9 @@ uint8_t* BeginNested(int field, size_t bytes, uint8_t* at) {
 
 // All of a v1::PeerMessage that comes before the bytes of its body.
 uint8_t* BeginMessage(OpId op, int body_field, size_t body_bytes, uint8_t* at) {
-  at =
-      BeginNested(v1::Frame::kMessagesFieldNumber, 1 + Coded::VarintSize64(op) + NestedBytes(body_bytes), at);
+  const size_t field_bytes =
+      Wire::TagSize(body_field, Wire::TYPE_MESSAGE) + Wire::LengthDelimitedSize(body_bytes);
+  at = BeginNested(v1::Frame::kMessagesFieldNumber, 1 + Coded::VarintSize64(op) + field_bytes, at);
   at = Wire::WriteUInt64ToArray(v1::PeerMessage::kOpFieldNumber, op, at);
   return BeginNested(body_field, body_bytes, at);
 }
@@ -48,11 +49,22 @@ size_t RowBytes(const Row& row) {
   return NestedBytes(row.row_key.size()) + NestedBytes(row.record->size());
 }
 
+void AppendRows(int field, const std::vector<Row>& rows, std::string& bytes) {
+  uint8_t heads[kFieldHeadsBytesMax];
+  for (const Row& row : rows) {
+    AppendHeads(heads, BeginNested(field, RowBytes(row), heads), bytes);
+    AppendField(v1::Row::kRowKeyFieldNumber, row.row_key, bytes);
+    AppendField(v1::Row::kRecordFieldNumber, *row.record, bytes);
+  }
+}
+
 }  // namespace
 
 void FrameWriter::Add(Message&& message) {
   if (auto* const page = std::get_if<peer::FetchPageReply>(&message.body))
     return AddPage(message.op, std::move(*page));
+  if (const auto* const page = std::get_if<peer::StorePage>(&message.body))
+    return AddStorePage(message.op, *page);
   const auto* const store = std::get_if<peer::StoreRow>(&message.body);
   if (store == nullptr || store->record == nullptr || store->hint_for || store->repair ||
       store->return_more) {
@@ -83,6 +95,16 @@ void FrameWriter::AddStore(OpId op, const peer::StoreRow& store) {
   AppendField(v1::StoreRow::kRecordFieldNumber, *store.record, bytes_);
 }
 
+void FrameWriter::AddStorePage(OpId op, const peer::StorePage& page) {
+  WriteEarlierMessages();
+  size_t page_bytes = 1 + sizeof page.cut;
+  for (const Row& row : page.rows) page_bytes += NestedBytes(RowBytes(row));
+  uint8_t heads[kFieldHeadsBytesMax];
+  uint8_t* const at = BeginMessage(op, v1::PeerMessage::kStorePageFieldNumber, page_bytes, heads);
+  AppendHeads(heads, Wire::WriteFixed64ToArray(v1::StorePage::kCutFieldNumber, page.cut, at), bytes_);
+  AppendRows(v1::StorePage::kRowsFieldNumber, page.rows, bytes_);
+}
+
 // Only the rows are written by hand. Protobuf writes the page's other fields in front of them.
 void FrameWriter::AddPage(OpId op, peer::FetchPageReply&& page) {
   WriteEarlierMessages();
@@ -97,11 +119,7 @@ void FrameWriter::AddPage(OpId op, peer::FetchPageReply&& page) {
   AppendHeads(heads, BeginMessage(op, v1::PeerMessage::kFetchPageReplyFieldNumber, page_bytes, heads),
               bytes_);
   without_rows.fetch_page_reply().AppendToString(&bytes_);
-  for (const Row& row : rows) {
-    AppendHeads(heads, BeginNested(v1::FetchPageReply::kRowsFieldNumber, RowBytes(row), heads), bytes_);
-    AppendField(v1::Row::kRowKeyFieldNumber, row.row_key, bytes_);
-    AppendField(v1::Row::kRecordFieldNumber, *row.record, bytes_);
-  }
+  AppendRows(v1::FetchPageReply::kRowsFieldNumber, rows, bytes_);
 }
 
 grpc::ByteBuffer FrameWriter::Finish() {

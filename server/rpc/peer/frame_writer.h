@@ -26,6 +26,7 @@ class FrameWriter {
  private:
   void WriteEarlierMessages();
   void AddStore(OpId op, const peer::StoreRow& store);
+  void AddStorePage(OpId op, const peer::StorePage& page);
   void AddPage(OpId op, peer::FetchPageReply&& page);
 
   ArenaMessage<v1::Frame> head_;  // and the messages since the last store or page

@@ -17,6 +17,7 @@ std::optional<Message> RefusalOf(const Message& message) {
   constexpr absl::StatusCode kFull = absl::StatusCode::kResourceExhausted;
   if (message.op == 0) return std::nullopt;
   if (std::holds_alternative<peer::StoreRow>(message.body) ||
+      std::holds_alternative<peer::StorePage>(message.body) ||
       std::holds_alternative<peer::Propose>(message.body))
     return Message{message.op, peer::StoreReply{kFull}};
   if (!std::holds_alternative<peer::Forward>(message.body)) return std::nullopt;

@@ -72,6 +72,9 @@ std::string Describe(const Call& call) {
                                  (put.delta ? " plus " + std::to_string(*put.delta) : "") +
                                  (put.retry ? " again" : "");
                         },
+                        [](const PutPageCall& page) {
+                          return "put a page of " + std::to_string(page.puts.size()) + " keys";
+                        },
                         [](const GetCall& get) {
                           return "get " + KeyOf(get.keyspace, get.key) + DescribeCount("r", get.r);
                         },
@@ -116,6 +119,10 @@ std::string Describe(const Message& message) {
                           (store.cut > 0 ? " at cut " + std::to_string(store.cut) : "") +
                           (store.hint_for ? " for " + ToString(store.hint_for) : "") + " " +
                           DescribeRecord(store.record);
+                 },
+                 [](const peer::StorePage& page) {
+                   return "store " + std::to_string(page.rows.size()) + " rows from " +
+                          DescribeRowKey(page.rows.front().row_key);
                  },
                  [](const peer::StoreReply& reply) { return "stored: " + DescribeCode(reply.code); },
                  [](const peer::FetchRow& fetch) {

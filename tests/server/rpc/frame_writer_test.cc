@@ -32,7 +32,8 @@ TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
       page.rows.resize(any(5));
       for (auto& row : page.rows)
         row = {std::string(any(12), 'k'), std::make_shared<const std::string>(any(16), 'v')};
-      message.body = std::move(page);
+      message.body = page;
+      if (i % 9 == 0) message.body = peer::StorePage{page.rows, page.cut};
     }
     FromMessage(Message(message), *expected.add_messages());
     writer.Add(std::move(message));

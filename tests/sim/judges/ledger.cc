@@ -53,7 +53,9 @@ Ledger::Entry* Ledger::EntryOf(const Call& call) {
     if (is_new) ++world_.verdicts().keys;
     return &entry->second;
   };
-  return std::visit(Overloaded{[](const ScanCall&) -> Entry* { return nullptr; }, of_key}, call);
+  return std::visit(Overloaded{[](const ScanCall&) -> Entry* { return nullptr; },
+                               [](const PutPageCall&) -> Entry* { return nullptr; }, of_key},
+                    call);
 }
 
 std::vector<std::string> Ledger::RowKeys() const {

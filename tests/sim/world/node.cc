@@ -254,6 +254,9 @@ void SimNode::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {
     if (const auto* asked = std::get_if<peer::Propose>(&message.body); asked != nullptr && asked->record) {
       host_.RecordSeen(*this, asked->row_key, asked->record);
     }
+    if (const auto* page = std::get_if<peer::StorePage>(&message.body)) {
+      for (const Row& row : page->rows) host_.RecordSeen(*this, row.row_key, row.record);
+    }
     if (const auto* store = std::get_if<peer::StoreRow>(&message.body)) {
       host_.RecordSeen(*this, store->row_key, store->record);
     }

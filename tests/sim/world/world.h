@@ -119,6 +119,7 @@ enum class Edition : uint8_t {
   kRegisters,
   kLosses,
   kRecoveries,  // no storm, but recoveries.h
+  kPutPages,    // the same, and most puts are first tried as pages
 };
 
 class World {
@@ -131,7 +132,8 @@ class World {
   bool plain() const { return edition_ == Edition::kPlain; }  // no partitions, and no slow reads
   bool registers() const { return edition_ >= Edition::kRegisters; }
   bool losses() const { return edition_ >= Edition::kLosses; }
-  bool recoveries() const { return edition_ == Edition::kRecoveries; }
+  bool recoveries() const { return edition_ >= Edition::kRecoveries; }
+  bool put_pages() const { return edition_ == Edition::kPutPages; }
   int64_t wall_ms() const { return 1'700'000'000'000 + now_.value / 1000; }  // of a clock that is right
   // What lies so far apart, or lasts so long, where calls and faults come as fast as they can.
   Micros Slowly(Micros usual) const { return {usual.value * slower_}; }

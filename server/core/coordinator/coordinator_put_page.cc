@@ -1,0 +1,200 @@
+// A page of puts: many new keys as one operation (docs/design/put-pages.md).
+//
+// It covers only the plain case. Where a put would be forwarded, read a quorum or build on a row, the page is
+// refused, and the client puts its keys one by one.
+#include <algorithm>
+#include <utility>
+
+#include "server/core/coordinator/coordinator.h"
+#include "server/core/coordinator/coordinator_ops.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+namespace {
+
+absl::Status TakesNoPage(const std::string& why) {
+  return absl::FailedPreconditionError("this node cannot take the page, because " + why +
+                                       "; nothing was changed. Put the keys one by one");
+}
+
+absl::Status CheckPutPage(const PutPageCall& call, const NodeLimits& limits, uint64_t now_ms) {
+  if (call.puts.empty() || call.puts.size() > PutPageCall::kRowsMax || call.bytes() > PutPageCall::kBytesMax)
+    return absl::InvalidArgumentError("rows must be 1 to 1,000, with at most 1 MiB of keys and values");
+  for (const PutPageCall::Put& put : call.puts) {
+    const rules::Put checked = {put.key, put.value.size(), std::nullopt, put.expires_ms, 0};
+    if (absl::Status status = rules::CheckPut(checked, limits.value_bytes, now_ms); !status.ok())
+      return status;
+    if (put.write_id.empty())
+      return absl::InvalidArgumentError("write_id is empty; each row of a page needs one");
+  }
+  return absl::OkStatus();
+}
+
+// The entries of `rows`, or none if one of them exists or is being read.
+// REQUIRES: a probe has just found their span empty.
+std::vector<RowTable::Entry*> AbsentEntries(RowTable& table, std::span<const Row> rows) {
+  std::vector<RowTable::Entry*> entries;
+  entries.reserve(rows.size());
+  for (const Row& row : rows) {
+    table.Preload(row.row_key, nullptr);
+    RowTable::Entry* const entry = table.Find(row.row_key);
+    if (entry == nullptr || entry->latest != nullptr) return {};
+    entries.push_back(entry);
+  }
+  return entries;
+}
+
+// Takes the value out of `put`.
+RecordBytes FirstRecordOf(PutPageCall::Put& put, const Dot& dot, ConflictRule rule) {
+  Record record;
+  ApplyPut(
+      record,
+      {.dot = dot, .write_id = put.write_id, .expires_ms = put.expires_ms, .value = std::move(put.value)},
+      nullptr, rule);
+  return std::make_shared<const std::string>(EncodeRecord(record));
+}
+
+}  // namespace
+
+void Coordinator::BeginPage(const Turn& turn, Origin origin, PutPageCall call, Micros deadline) {
+  PutPageOp op = {.origin = origin, .call = std::move(call)};
+  if (absl::Status status = PreparePage(turn, op); !status.ok())
+    return Fail(turn, op.origin, std::move(status));
+  const OpId id = op.origin.op = next_op_++;
+  ProbePage(turn, id, Add(id, std::move(op), deadline));
+}
+
+// Checks the call, and finds its row keys, its replicas and its quorum.
+absl::Status Coordinator::PreparePage(const Turn& turn, PutPageOp& op) const {
+  const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), op.call.keyspace);
+  if (!found.ok()) return found.status();
+  const KeyspaceSpec& keyspace = **found;
+  op.origin.keyspace = keyspace.id;
+  op.rule = keyspace.conflict;
+  if (absl::Status status = CheckPutPage(op.call, limits_, clock_.StartOfTtlMs(turn.now)); !status.ok())
+    return status;
+  if (keyspace.linearizable()) return TakesNoPage("its keyspace is linearizable");
+  if (turn.layouts.moving()) return TakesNoPage("a rebalance is under way");
+
+  const Replication replication = turn.view()->ReplicationOf(keyspace);
+  const auto holders = replication.HoldersOf(keyspace.partition.TokenOf(op.call.puts.front().key));
+  op.rows.reserve(op.call.puts.size());
+  for (const PutPageCall::Put& put : op.call.puts) {
+    const Token token = keyspace.partition.TokenOf(put.key);
+    std::string row_key = MakeRowKey(keyspace.id, token.value, put.key);
+    if (!op.rows.empty() && row_key <= op.rows.back().row_key)
+      return absl::InvalidArgumentError("rows must be in the order of a scan, with each key once");
+    if (!std::ranges::is_permutation(holders, replication.HoldersOf(token)))
+      return TakesNoPage("its keys have different replicas");
+    op.rows.push_back({std::move(row_key), nullptr});
+  }
+  op.replicas = ReplicaSet::OfMembers(*turn.view(), holders);
+  if (op.replicas.SlotOf(turn.self) < 0) return TakesNoPage("it is no replica of the keys");
+  const int need = CountOf(keyspace.w, op.replicas.size());
+  const auto up = std::ranges::count_if(op.replicas.ids(), [&](NodeId node) { return turn.Up(node); });
+  if (need == 0 || up < need) return TakesNoPage("too few replicas are up");
+  op.quorum = Quorum(op.replicas.size(), need);
+  return absl::OkStatus();
+}
+
+void Coordinator::ProbePage(const Turn& turn, OpId id, PutPageOp& op) {
+  if (replica_.probes().full())
+    return RefusePage(turn, id, op, TakesNoPage("too many pages wait for its disk"));
+  replica_.ReadPage(turn, replica_.probes().Begin(turn.self, id, op.rows));
+}
+
+// A dot covers all earlier ones of its actor. So a node may mint on an absent row only if it has lost none.
+absl::Status Coordinator::MayMintPage(const Turn& turn, const PutPageOp& op) const {
+  const Holdings& holdings = replica_.holdings();
+  if (holdings.filling(op.rows.front().row_key, op.rows.back().row_key + '\0'))
+    return TakesNoPage("it is still fetching its rows");
+  if (!holdings.room().ok()) return TakesNoPage("its disk refuses writes");
+  if (clock_is_off_ || holdings.mint_floor() >= kCounterMax) return TakesNoPage("its clock is off");
+  if (turn.view()->Keyspace(op.origin.keyspace) == nullptr) return TakesNoPage("its keyspace was dropped");
+  return absl::OkStatus();
+}
+
+// None if the clock has to be waited for.
+std::vector<Dot> Coordinator::MintDots(const Turn& turn, size_t count) {
+  if (!replica_.cuts().known) return {};
+  const uint64_t floor = replica_.holdings().mint_floor();
+  std::vector<Dot> dots;
+  dots.reserve(count);
+  while (dots.size() < count) {
+    bool forced = false;
+    const std::optional<Dot> dot = replica_.clock().Mint(turn.now.wall_ms, floor, limits_.drift_ms, &forced);
+    replica_.PersistClock(turn, dot ? 0 : floor);
+    if (!dot) return {};
+    dots.push_back(*dot);
+  }
+  return dots;
+}
+
+void Coordinator::Probed(const Turn& turn, OpId id, bool empty) {
+  auto* const op = Find<PutPageOp>(id);
+  if (op == nullptr) return;
+  if (absl::Status status = MayMintPage(turn, *op); !status.ok())
+    return RefusePage(turn, id, *op, std::move(status));
+  std::vector<RowTable::Entry*> own;
+  if (empty) own = AbsentEntries(replica_.rows(), op->rows);
+  if (own.empty()) return RefusePage(turn, id, *op, TakesNoPage("it may have rows among these keys"));
+  const std::vector<Dot> dots = MintDots(turn, own.size());
+  if (dots.empty()) return waiting_for_clock_.push_back(id);
+  for (size_t i = 0; i < dots.size(); ++i) {
+    const RecordBytes& record = op->rows[i].record = FirstRecordOf(op->call.puts[i], dots[i], op->rule);
+    if (record->size() > limits_.record_bytes)
+      return RefusePage(turn, id, *op, rules::RecordTooLarge(record->size()));
+  }
+  StorePage(turn, id, *op, own);
+}
+
+void Coordinator::StorePage(const Turn& turn, OpId id, PutPageOp& op, std::span<RowTable::Entry* const> own) {
+  op.sent = true;
+  for (size_t i = 0; i < own.size(); ++i)
+    replica_.Write(turn, id, op.rows[i].row_key, *own[i], op.rows[i].record);
+  for (int slot = 0; slot < op.replicas.size(); ++slot) {
+    const NodeId node = op.replicas[slot];
+    if (node == turn.self) continue;
+    if (turn.Up(node) || restarts_.WaitsFor(node, id)) {
+      turn.Send(node, id, peer::StorePage{op.rows, replica_.cuts().held});
+    } else {
+      op.quorum.No(slot);
+    }
+  }
+}
+
+// It waits for more than W answers. Otherwise a restore would outrun the slowest replica, which would then
+// get most of its rows as hints.
+void Coordinator::PageStored(const Turn& turn, NodeId from, OpId id, PutPageOp& op,
+                             const peer::StoreReply& reply) {
+  const int slot = op.replicas.SlotOf(from);
+  if (!op.sent || slot < 0) return;
+  if (from == turn.self) op.own_rows_stored += reply.rows;  // they may be in several batches
+  if (reply.code != absl::StatusCode::kOk) {
+    op.quorum.No(slot);
+  } else if (from != turn.self || op.own_rows_stored == op.rows.size()) {
+    op.quorum.Yes(slot);
+  }
+  if (op.quorum.all_answered()) EndPage(turn, id, op);
+}
+
+void Coordinator::EndPage(const Turn& turn, OpId id, PutPageOp& op) {
+  if (!op.sent) return RefusePage(turn, id, op, TakesNoPage("its time is over, or the layout has changed"));
+  if (op.quorum.verdict() == Verdict::kMet) {
+    Reply(turn, op.origin, {.result = WriteResult{.acks = op.quorum.acks()}});
+  } else {
+    Fail(turn, op.origin, op.quorum.all_answered() ? WriteLost(op.quorum) : WriteTimedOut(op.quorum));
+  }
+  for (int slot = 0; slot < op.replicas.size(); ++slot) {
+    if (op.quorum.SaidYes(slot) || op.replicas[slot] == turn.self) continue;
+    for (const Row& row : op.rows) replica_.Owe(turn, op.replicas[slot], row.row_key, EmptyRecord());
+  }
+  ops_.erase(id);
+}
+
+void Coordinator::RefusePage(const Turn& turn, OpId id, PutPageOp& op, absl::Status status) {
+  Fail(turn, op.origin, std::move(status));
+  ops_.erase(id);
+}
+
+}  // namespace gyre
