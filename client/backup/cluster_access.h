@@ -18,9 +18,7 @@ struct ClusterAccess {
 
   AdminClient Admin() const { return {endpoints, timeout, tls}; }
   AdminClient AdminOf(const NodeStatus& node) const { return {{node.address}, timeout, tls}; }
-  absl::StatusOr<Client> Connect() const {
-    return Client::Connect({.endpoints = endpoints, .timeout = timeout, .tls = tls});
-  }
+  Options OfClient() const { return {.endpoints = endpoints, .timeout = timeout, .tls = tls}; }
   absl::StatusOr<ClusterInfo> Status() const {
     absl::StatusOr<ClusterInfo> cluster = Admin().ClusterStatus();
     if (cluster.ok() && cluster->cluster_id == 0)

@@ -56,7 +56,7 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
   if (absl::Status status = Choose(); !status.ok()) return Explained(status);
   const absl::StatusOr<ClusterInfo> cluster = options_.cluster.Status();
   if (!cluster.ok()) return cluster.status();
-  absl::StatusOr<Client> client = options_.cluster.Connect();
+  absl::StatusOr<Client> client = Client::Connect(options_.cluster.OfClient());
   absl::Status status = client.ok() ? CheckFits(*cluster, *client) : client.status();
   if (status.ok()) status = Write(*cluster, *client);
   if (!status.ok()) return Explained(status);

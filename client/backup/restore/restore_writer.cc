@@ -54,13 +54,24 @@ struct RestoreWriter::Job {
 };
 
 bool RestoreWriter::Write(Key key) {
+  if (const absl::MutexLock lock(&mutex_); !failure_.ok()) return false;
+  if (const std::optional<size_t> range = RangeForPage(key)) {
+    AddToPage(std::move(key), *range);
+  } else {
+    ClosePage();  // a node refuses a page that has another row among its keys
+    WriteSingly(std::move(key));
+  }
+  return true;
+}
+
+void RestoreWriter::WriteSingly(Key key) {
   {
     absl::MutexLock lock(&mutex_);
     mutex_.Await(absl::Condition(
         +[](RestoreWriter* self)
              ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->in_flight_ < kInFlightMax; },
         this));
-    if (!failure_.ok()) return false;
+    if (!failure_.ok()) return;
     in_flight_ += WeightOf(key);
   }
   auto job = std::make_shared<Job>();
@@ -70,7 +81,6 @@ bool RestoreWriter::Write(Key key) {
   } else {
     Get(job);
   }
-  return true;
 }
 
 void RestoreWriter::Get(const std::shared_ptr<Job>& job) {
@@ -156,6 +166,8 @@ void RestoreWriter::Done(const Job& job, const absl::Status& status, bool writte
 }
 
 absl::Status RestoreWriter::Drain() {
+  ClosePage();
+  EndPages(0);
   absl::MutexLock lock(&mutex_);
   mutex_.Await(absl::Condition(
       +[](RestoreWriter* self) ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->in_flight_ == 0; },

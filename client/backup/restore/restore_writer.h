@@ -1,5 +1,8 @@
 // Writes keys of a backup into a cluster, many at a time.
 //
+// New keys with one value go in pages (docs/design/put-pages.md). All other keys go as single puts, and so do
+// those of a page that has failed.
+//
 // Threads: one thread at a time.
 #pragma once
 
@@ -7,11 +10,14 @@
 #include <absl/status/status.h>
 #include <absl/synchronization/mutex.h>
 #include <cstdint>
+#include <deque>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/transport/page_sender.h"
 #include "gyre/client.h"
 
 namespace gyre::backup {
@@ -39,10 +45,13 @@ class RestoreWriter {
     uint64_t kept = 0;
   };
 
-  RestoreWriter(Client client, bool overwrite) : client_(std::move(client)), overwrite_(overwrite) {}
+  // Without a `sender` it makes no pages.
+  RestoreWriter(Client client, bool overwrite, std::unique_ptr<PageSender> sender = nullptr)
+      : client_(std::move(client)), overwrite_(overwrite), sender_(std::move(sender)) {}
   ~RestoreWriter() { Drain().IgnoreError(); }
 
   // Starts to write one. Waits while many are under way. False once one has failed.
+  // REQUIRES: within a keyspace, each key comes after the one before in the order of a scan.
   bool Write(Key key);
   // Waits until all are written. The first failure, which names its key.
   absl::Status Drain();
@@ -52,8 +61,29 @@ class RestoreWriter {
  private:
   // The more puts are under way, the more of them share a message and a sync. Beyond this nothing is gained.
   static constexpr int kInFlightMax = 4096;
+  static constexpr size_t kPagesMax = 16;          // under way
+  static constexpr size_t kPageKeysMin = 32;       // fewer are cheaper as single puts
+  static constexpr size_t kPageBytes = 256 << 10;  // a page ends with the key that reaches this
+  // After a page has failed, so many keys go as single puts. The number doubles until a page succeeds.
+  static constexpr uint64_t kPauseKeysMin = 4096;
+  static constexpr uint64_t kPauseKeysMax = 1 << 20;
   struct Job;
+  struct Page {
+    std::vector<Key> keys;
+    size_t range = 0;
+    size_t bytes = 0;
+    std::future<absl::Status> outcome;  // once it is sent
+  };
 
+  // restore_writer_pages.cc
+  std::optional<size_t> RangeForPage(const Key& key);
+  void AddToPage(Key key, size_t range);
+  void ClosePage();
+  void EndPages(size_t left_max);
+  void EndPage(Page page);
+  void PausePages();
+  // restore_writer.cc
+  void WriteSingly(Key key);
   void Get(const std::shared_ptr<Job>& job);
   void BeginAnew(const Job& failed);
   void Read(const std::shared_ptr<Job>& job, const GetResult& found);
@@ -63,6 +93,12 @@ class RestoreWriter {
 
   Client client_;
   const bool overwrite_;
+  const std::unique_ptr<PageSender> sender_;
+  Page open_;
+  std::deque<Page> sent_;  // the oldest first
+  bool must_refresh_ = true;
+  uint64_t pause_keys_left_ = 0;
+  uint64_t next_pause_keys_ = kPauseKeysMin;
   mutable absl::Mutex mutex_;
   int in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);

@@ -126,5 +126,69 @@ TEST(RestoreWriter, AFailureNamesItsKeyAndEndsIt) {
   EXPECT_EQ(failure.message(), "key \"cart\" of keyspace k: value has too many bytes");
 }
 
+// The first letter of a key is its range.
+struct ScriptedSender final : PageSender {
+  void Refresh() override { ++refreshes; }
+  std::optional<size_t> RangeOf(const std::string&, std::string_view key) const override {
+    return static_cast<size_t>(key.front());
+  }
+  std::future<absl::Status> Send(const std::string&, std::vector<Put> puts) override {
+    pages.push_back(puts.size());
+    return std::async(std::launch::deferred, [status = answer] { return status; });
+  }
+
+  absl::Status answer;
+  std::vector<size_t> pages;  // their sizes
+  int refreshes = 0;
+};
+
+struct RestorePagesTest : testing::Test {
+  RestorePagesTest() { mock->when_unscripted = {.fate = Fate::kAnswered, .reply = PutResult{}}; }
+  void Write(int count, RestoreWriter::Key key = {.key = "a", .versions = {kMilk}}) {
+    key.absent = "context";
+    for (int i = 0; i < count; ++i) ASSERT_TRUE(writer.Write(key));
+  }
+
+  std::shared_ptr<MockConnection> mock = std::make_shared<MockConnection>(1);
+  ScriptedSender* sender = new ScriptedSender;
+  RestoreWriter writer{Client(mock, {}), false, std::unique_ptr<PageSender>(sender)};
+};
+
+TEST_F(RestorePagesTest, APageHasOnlyPlainKeysOfOneRange) {
+  Write(1040);
+  Write(1, {.key = "a", .versions = {kMilk, kBread}});
+  Write(50);
+  Write(60, {.key = "b", .versions = {kMilk}});
+  Write(40, {.key = "b", .versions = {kMilk}, .begun = true});
+  Write(64 + 3, {.key = "b", .versions = {{std::string(4096, 'v'), 0, kMilk.write_id}}});
+  ASSERT_TRUE(writer.Drain().ok());
+  EXPECT_EQ(sender->pages, (std::vector<size_t>{1000, 40, 50, 60, 64}));
+  EXPECT_EQ(mock->sent.size(), 2U + 40 + 3);
+  EXPECT_EQ(writer.counts().written, 1258U);
+}
+
+TEST_F(RestorePagesTest, TheKeysOfARefusedPageAreReadFirst) {
+  sender->answer = absl::FailedPreconditionError("it may have rows");
+  mock->when_unscripted.reply = GetResult{.values = {kFoundOther}};
+  Write(40);
+  ASSERT_TRUE(writer.Drain().ok());
+  EXPECT_EQ(writer.counts().kept, 40U);
+}
+
+TEST_F(RestorePagesTest, ALostPageIsRetriedKeyByKeyAndPagesPause) {
+  sender->answer = absl::UnavailableError("the connection broke");
+  Write(40);
+  ASSERT_TRUE(writer.Drain().ok());
+  ASSERT_EQ(mock->sent.size(), 40U);
+  EXPECT_TRUE(std::get<PutRequest>(mock->sent[0].request).retry);
+  EXPECT_EQ(std::get<PutRequest>(mock->sent[0].request).write_id, kMilk.write_id);
+  sender->answer = absl::OkStatus();
+  Write(4096 + 50);
+  ASSERT_TRUE(writer.Drain().ok());
+  EXPECT_EQ(sender->pages, (std::vector<size_t>{40, 50}));
+  EXPECT_EQ(sender->refreshes, 2);
+  EXPECT_EQ(writer.counts().written, 40U + 4096 + 50);
+}
+
 }  // namespace
 }  // namespace gyre::backup
