@@ -159,8 +159,8 @@ groups:
           summary: "{{ $value }} ranges of {{ $labels.instance }} have differed from a peer's for an hour"
           action: "Damage on one side cannot be compared: gyre node verify, and the nodes' logs."
       - alert: GyreDeletesNotCollected
-        expr: gyre_stable_cut_blockers > 0
-        for: 1d
+        expr: time() - gyre_stable_cut_seconds > 3600  # also while it is not known, as after a start
+        for: 23h
         labels: {severity: warning}
         annotations:
           summary: "deleted data has not left the disks for a day"

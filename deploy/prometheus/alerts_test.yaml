@@ -226,3 +226,17 @@ tests:
             exp_annotations:
               summary: "the last complete backup is more than 36 hours old"
               action: "Where backups run, see journalctl -u gyre-backup. Then take one: systemctl start gyre-backup."
+  - interval: 5m
+    input_series:
+      - {series: 'gyre_stable_cut_blockers{job="gyre", instance="healthy"}', values: "1x320"}
+      - {series: 'gyre_stable_cut_seconds{job="gyre", instance="healthy"}', values: "0+300x320"}
+      - {series: 'gyre_stable_cut_seconds{job="gyre", instance="stuck"}', values: "1x320"}
+    alert_rule_test:
+      - {eval_time: 23h, alertname: GyreDeletesNotCollected, exp_alerts: []}
+      - eval_time: 25h
+        alertname: GyreDeletesNotCollected
+        exp_alerts:
+          - exp_labels: {job: gyre, instance: stuck, severity: warning}
+            exp_annotations:
+              summary: "deleted data has not left the disks for a day"
+              action: "gyre cluster status names who holds it back: bring it back, or give it up."

@@ -295,7 +295,8 @@ function ofNodes(kind, cluster) {
 }
 
 function deletes(cluster) {
-  return lasts(asked(cluster), "cut_blocked", cluster, 60 * MINUTE) && {
+  const advances = cluster.cut_lag_ms < 60 * MINUTE; // some member is always a step behind
+  return !advances && lasts(asked(cluster), "cut_blocked", cluster, 60 * MINUTE) && {
     level: "warning", title: "Deletes are not collected", since: asked(cluster).since.cut_blocked,
     cause: some(Object.entries(cluster.cut_blockers).map(([id, why]) => `${id}: ${why}`)),
     data: "Deleted keys stay deleted; their tombstones take space.", screens: ["deletes"], runbook: "Replace a dead node",
