@@ -85,7 +85,7 @@ absl::Status RemoveHeads(ObjectStore& store, const PruneOptions& options, PruneR
   return absl::OkStatus();
 }
 
-// Removes what no generation uses. ABORTED: it cannot know that now.
+// Removes what no generation uses. ABORTED or DATA_LOSS: it cannot know that now.
 class Sweep {
  public:
   Sweep(ObjectStore& store, absl::Time now) : store_(store), now_(now) {}
@@ -112,8 +112,9 @@ class Sweep {
         "a backup or a restore is running, or has died on another machine within the hour");
   }
   static absl::Status Blind(uint64_t number, const std::string& why) {
-    return absl::AbortedError(why + ", so it is not known what generation " + std::to_string(number) +
-                              " uses. Put that file back, or remove the generation with gyre backups forget");
+    return absl::DataLossError(
+        why + ", so it is not known what generation " + std::to_string(number) +
+        " uses. Put that file back, or remove the generation with gyre backups forget");
   }
   bool IsUnusedManifest(const std::string& name) const {
     return ManifestOfName(name) && !manifests_.contains(*ManifestOfName(name));
@@ -192,7 +193,8 @@ absl::StatusOr<PruneResult> Prune(ObjectStore& store, const PruneOptions& option
   if (options.dry_run) return result;
   Sweep sweep(store, options.now);
   absl::Status status = sweep.Run();
-  if (!status.ok() && !absl::IsAborted(status)) return status;
+  result.blocked = absl::IsDataLoss(status);
+  if (!status.ok() && !absl::IsAborted(status) && !result.blocked) return status;
   result.postponed = std::string(status.message());
   result.freed_bytes = sweep.freed_bytes();
   return result;

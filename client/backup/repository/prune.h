@@ -23,6 +23,7 @@ struct PruneResult {
   std::vector<uint64_t> in_use;   // that stay, because a restore reads them, or was interrupted
   uint64_t freed_bytes = 0;
   std::string postponed;  // why unused objects stay until a later prune; empty: none does
+  bool blocked = false;   // that reason is damage, and does not pass
 };
 
 // INVALID_ARGUMENT: there is no such generation to forget.

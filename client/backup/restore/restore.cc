@@ -6,6 +6,7 @@
 
 #include "client/backup/repository/chunks.h"
 #include "client/backup/repository/lease.h"
+#include "client/backup/repository/retention.h"
 #include "client/backup/restore/fit.h"
 #include "client/backup/restore/new_keyspaces.h"
 #include "client/backup/restore/table.h"
@@ -34,6 +35,7 @@ class Restoring {
   absl::Status Verify(const ClusterInfo& cluster);
   absl::Status Write(const ClusterInfo& cluster, Client& client);
   absl::Status Explained(const absl::Status& status) const;
+  bool HasAllEntries() const;
   void Warn() const;
   Generation with_catalog() const;
 
@@ -77,7 +79,10 @@ absl::Status Restoring::Choose() {
   const absl::StatusOr<std::vector<const Generation*>> candidates = Candidates(store_, history_, selection);
   if (!candidates.ok()) return candidates.status();
   for (const Generation* const generation : *candidates) {
-    if (!selection.table.empty() && !SavedTable::MayBeIn(*generation, selection.table)) continue;
+    const auto is_of_table = [&](const KeyspaceInfo& each) {
+      return SavedTable::MayUse(selection.table, each.name);
+    };
+    if (!selection.table.empty() && std::ranges::none_of(generation->keyspaces, is_of_table)) continue;
     const absl::StatusOr<bool> has_it = Open(*generation);
     if (!has_it.ok() || *has_it) return has_it.status();
   }
@@ -156,12 +161,31 @@ absl::Status Restoring::Verify(const ClusterInfo& cluster) {
   return totals.ok() ? verifier.Flush() : totals.status();
 }
 
+bool Restoring::HasAllEntries() const {
+  const Generation& generation = manifest_.generation;
+  return generation.held && result_.skipped.empty() &&
+         std::ranges::all_of(generation.keyspaces, &SavedKeyspace::whole);
+}
+
 void Restoring::Warn() const {
   const Generation& generation = manifest_.generation;
   const Selection& selection = options_.selection;
   if (!selection.generation && !selection.at_ms && generation.number != history_.generations.back().number)
     options_.warn("the last to have that is " + NameOf(generation) + ", of " +
                   TimeText(generation.made_at_ms));
+  // A keyspace or a table that was dropped has often been created again, and is empty in the newest
+  // generation.
+  const auto is_selected = [&](const std::string& name) {
+    return table_ ? SavedTable::MayUse(selection.table, name) : std::ranges::count(selection.only, name) > 0;
+  };
+  for (const auto& [number, names] : LastCopies(history_.generations)) {
+    if (selection.generation || number >= generation.number || std::ranges::none_of(names, is_selected))
+      continue;
+    options_.warn("this is " + NameOf(generation) +
+                  ". What was dropped or lost under that name is in --generation " + std::to_string(number));
+  }
+  if (table_ && !HasAllEntries())
+    options_.warn("the table's indexes refuse queries until a front has compared them with the items");
   if (!generation.held && std::ranges::any_of(generation.keyspaces, &SavedKeyspace::linearizable))
     options_.warn(NameOf(generation) +
                   " is not of one moment: it may have a write, and lack an earlier one to another key");
@@ -192,11 +216,7 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
   const auto show = [&] { options_.progress("writing", rows.rows_read(), totals_.rows); };
   status = WriteRows({options_.cluster, client, bookmark, result_.resumed, show}, rows,
                      place_.emplace(std::move(place)));
-  const Generation& generation = manifest_.generation;
-  if (status.ok() && table_) {
-    status = table_->Publish(client, generation.held && result_.skipped.empty() &&
-                                         std::ranges::all_of(generation.keyspaces, &SavedKeyspace::whole));
-  }
+  if (status.ok() && table_) status = table_->Publish(client, HasAllEntries());
   if (status.ok()) bookmark.Remove();
   return status;
 }

@@ -47,10 +47,8 @@ absl::StatusOr<std::string> ReadDescription(Manifest catalog, const std::string&
 
 }  // namespace
 
-bool SavedTable::MayBeIn(const Generation& generation, const std::string& name) {
-  return std::ranges::any_of(generation.keyspaces, [&](const KeyspaceInfo& each) {
-    return each.name == KeyspaceName(name, each.name);
-  });
+bool SavedTable::MayUse(const std::string& table, const std::string& keyspace) {
+  return keyspace == KeyspaceName(table, /*id=*/keyspace);  // which takes the end of the id
 }
 
 absl::StatusOr<std::optional<SavedTable>> SavedTable::Find(const Manifest& manifest, const std::string& name,

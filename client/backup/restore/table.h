@@ -15,8 +15,8 @@ namespace gyre::backup {
 
 class SavedTable {
  public:
-  // Whether the names of the generation's keyspaces allow that it has the table.
-  static bool MayBeIn(const Generation& generation, const std::string& name);
+  // Whether a table of that name could have a keyspace of that name.
+  static bool MayUse(const std::string& table, const std::string& keyspace);
   // nullopt: the generation does not have it. `as` is its new name.
   // INVALID_ARGUMENT: no table can have that name. UNIMPLEMENTED: a later front has described it.
   static absl::StatusOr<std::optional<SavedTable>> Find(const Manifest& manifest, const std::string& name,

@@ -58,7 +58,7 @@ absl::StatusOr<Moment> NewMoment(const ClusterInfo& cluster, const TakeOptions& 
 absl::Status StaysAway(const std::string& node, const absl::Status& why,
                        const std::vector<std::string>& missed) {
   const std::string otherwise =
-      missed.empty() ? ". That misses no acknowledged write, so --skip-down would do it by itself"
+      missed.empty() ? " or with --skip-down; neither misses an acknowledged write"
                      : ", which may miss acknowledged writes in " + absl::StrJoin(missed, ", ");
   return absl::UnavailableError(std::string(AboutNode(node, why).message()) +
                                 "; start it, or take the backup --without " + node + otherwise);
@@ -128,7 +128,7 @@ absl::StatusOr<NodeStreams> Snapshots::Repeat(const std::set<std::string>& broke
     } else if (!MeansAway(streams.status()) || is_late) {
       return streams;
     }
-    options_.progress("seconds of waiting for members:", absl::ToInt64Seconds(absl::Now() - begun), 0);
+    options_.progress("waiting for a member; seconds so far:", absl::ToInt64Seconds(absl::Now() - begun), 0);
   }
 }
 

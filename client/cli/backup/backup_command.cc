@@ -41,8 +41,9 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
   std::vector<std::string> warnings;
   for (const std::string& node : taken.generation.left_out) {
     const bool given_up = std::ranges::count(taken.given_up, node) > 0;
-    warnings.push_back("node " + node + (given_up ? " was given up, and" : "") +
-                       " is left out: what only it had is not in this backup");
+    warnings.push_back("node " + node +
+                       (given_up ? " was given up, and is left out: what only it had is not in this backup"
+                                 : " is left out; its keys were read from their other replicas"));
   }
   for (const backup::SavedKeyspace& keyspace : taken.generation.keyspaces) {
     if (keyspace.whole) continue;

@@ -61,6 +61,7 @@ void AddRowsOf(const backup::Generation& generation, bool each_keyspace, Table& 
     if (each_keyspace)
       rows.push_back({"", "", known(std::to_string(keyspace.keys)), "", "", "", names.back()});
   }
+  std::ranges::stable_partition(names, [](const std::string& name) { return name.ends_with(" (in part)"); });
   if (names.size() > kNamesShown + 1) {
     names[kNamesShown] = absl::StrCat("and ", names.size() - kNamesShown, " more");
     names.resize(kNamesShown + 1);
@@ -71,7 +72,7 @@ void AddRowsOf(const backup::Generation& generation, bool each_keyspace, Table& 
 void PrintLastCopies(const Session& session, const OpenedRepository& repository) {
   for (const auto& [number, names] : repository.last_copies) {
     session.Print(absl::StrCat("generation ", number, " is the last copy of ", absl::StrJoin(names, ", "),
-                               "; only gyre backups forget removes it"));
+                               " as it was then; only gyre backups forget removes it"));
   }
 }
 
@@ -94,7 +95,7 @@ void ListGenerations(Session& session, OpenedRepository repository, const Reposi
                        {"keep", history.retention().count},
                        {"keep_for_ms", history.retention().age_ms}});
   } else {
-    Table rows = {{"GENERATION", "TIME", "KEYS", "SIZE", "ADDED", "HELD", "KEYSPACES"}};
+    Table rows = {{"GENERATION", "TIME", "KEYS", "SIZE", "ADDED", "ONE MOMENT", "KEYSPACES"}};
     for (const backup::Generation& each : history.generations) AddRowsOf(each, flags.keyspaces, rows);
     session.Print(rows);
     PrintLastCopies(session, repository);
@@ -137,6 +138,7 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
   const absl::StatusOr<backup::PruneResult> pruned =
       backup::Prune(repository.store, {.retention = retention, .dry_run = flags.dry_run, .now = absl::Now()});
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
+  if (pruned->blocked) return session.FailHere(absl::DataLossError(pruned->postponed));
   if (session.json) return session.Print(PruneJson(*pruned));
   if (pruned->removed.empty()) session.Print("no generation goes: " + RetentionText(retention));
   PrintPruned(session, *pruned, flags.dry_run);
