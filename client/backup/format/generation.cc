@@ -94,6 +94,8 @@ Generation TakeHead(const Json& json, bool old) {
   if (head.is_old()) throw Wrong{"it has no manifest"};
   head.held = Take<bool>(json, "held");
   head.nodes = Take<std::vector<std::string>>(json, "nodes");
+  head.parts = Take<std::vector<std::string>>(json, "parts");
+  if (head.parts.size() != head.nodes.size() + 1) throw Wrong{"its parts are not those of its nodes"};
   head.left_out = Take<std::vector<std::string>>(json, "left_out");
   head.bytes = Take<uint64_t>(json, "bytes");
   head.added_bytes = Take<uint64_t>(json, "added_bytes");
@@ -150,6 +152,7 @@ std::string EncodeGeneration(const Generation& generation) {
                      {"held", generation.held},
                      {"keyspaces", keyspaces},
                      {"nodes", generation.nodes},
+                     {"parts", generation.parts},
                      {"left_out", generation.left_out},
                      {"bytes", generation.bytes},
                      {"added_bytes", generation.added_bytes},

@@ -37,6 +37,7 @@ struct Generation {
   bool held = false;                     // all snapshots are of one moment
   std::vector<SavedKeyspace> keyspaces;  // ascending by id
   std::vector<std::string> nodes;        // ids
+  std::vector<std::string> parts;        // the SHA-256 of each node's part, and then of the list of packs
   std::vector<std::string> left_out;     // members that were not read
   uint64_t bytes = 0;                    // of its chunks, each counted once
   uint64_t added_bytes = 0;              // of those that its run has stored

@@ -35,8 +35,8 @@ std::optional<uint64_t> IdAt(std::string_view text) {
   return text.starts_with(HexOf(id)) ? std::optional(id) : std::nullopt;
 }
 
-std::string GenerationName(uint64_t number) {
-  return absl::StrCat(kGenerations, absl::Dec(number, absl::kZeroPad8), ".jsonl");
+std::string GenerationName(uint64_t number, const char* folder) {
+  return absl::StrCat(folder, absl::Dec(number, absl::kZeroPad8), ".jsonl");
 }
 
 std::string NodeManifestName(uint64_t manifest, size_t node) {
@@ -59,7 +59,9 @@ std::optional<uint64_t> GenerationOfName(std::string_view name) {
   const std::string_view digits = LastPart(name);
   uint32_t number = 0;
   std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return number != 0 && name == GenerationName(number) ? std::optional<uint64_t>(number) : std::nullopt;
+  return number != 0 && (name == GenerationName(number) || name == GenerationName(number, kSpares))
+             ? std::optional<uint64_t>(number)
+             : std::nullopt;
 }
 
 std::optional<uint64_t> ManifestOfName(std::string_view name) {

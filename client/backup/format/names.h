@@ -11,6 +11,7 @@
 namespace gyre::backup {
 
 inline constexpr char kGenerations[] = "generations/";
+inline constexpr char kSpares[] = "spares/";  // a second copy of each head
 inline constexpr char kManifests[] = "manifests/";
 inline constexpr char kPacks[] = "packs/";
 inline constexpr char kLeases[] = "leases/";
@@ -28,7 +29,7 @@ uint64_t RandomId();
 std::string HexOf(uint64_t id);
 std::optional<uint64_t> IdAt(std::string_view text);
 
-std::string GenerationName(uint64_t number);
+std::string GenerationName(uint64_t number, const char* folder = kGenerations);
 std::string NodeManifestName(uint64_t manifest, size_t node);
 std::string PageName(uint64_t manifest, uint64_t page);
 std::string PackListName(uint64_t manifest);

@@ -25,9 +25,16 @@ class Checker {
     if (!manifest.ok()) return Passing(note, manifest.status(), {});
     if (absl::Status status = CheckChunks(*manifest, note); !status.ok() || generation.is_old())
       return status;
-    absl::Status listed = ReadPart(store_, PackListName(generation.manifest), DecodePackList).status();
-    if (!absl::IsDataLoss(listed)) return listed;
-    ranges.push_back({.why = std::string(listed.message())});
+    // No key depends on one of these alone. A command that was killed may have left only one head.
+    for (const absl::Status& status :
+         {ReadPart(store_, PackListName(generation.manifest), DecodePackList, generation.parts.back())
+              .status(),
+          ReadHead(store_, generation.number, kGenerations).status(),
+          ReadHead(store_, generation.number, kSpares).status()}) {
+      if (status.ok() || absl::IsNotFound(status)) continue;
+      if (!absl::IsDataLoss(status)) return status;
+      ranges.push_back({.why = std::string(status.message())});
+    }
     return absl::OkStatus();
   }
 

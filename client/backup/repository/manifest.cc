@@ -41,8 +41,7 @@ absl::StatusOr<Manifest> Manifest::Open(ObjectStore& store, const Generation& ge
   Manifest manifest = Begin(store, generation);
   for (size_t i = 0; i < generation.nodes.size(); ++i) {
     const std::string name = NodeManifestName(generation.manifest, i);
-    absl::StatusOr<NodeManifest> node = ReadPart(store, name, DecodeNodeManifest);
-    if (node.ok() && node->id != generation.nodes[i]) node = DamageOf(store, name, "is of another node");
+    absl::StatusOr<NodeManifest> node = ReadPart(store, name, DecodeNodeManifest, generation.parts[i]);
     if (absl::Status status = Passing(on_damage, node.status(), {}); !status.ok()) return status;
     if (node.ok()) manifest.nodes.push_back(*std::move(node));
   }
@@ -124,7 +123,8 @@ absl::StatusOr<ChunkTotals> WalkChunks(const Manifest& manifest, const OnDamage&
 }
 
 absl::StatusOr<PackList> PacksOf(ObjectStore& store, const Generation& generation) {
-  absl::StatusOr<PackList> listed = ReadPart(store, PackListName(generation.manifest), DecodePackList);
+  absl::StatusOr<PackList> listed =
+      ReadPart(store, PackListName(generation.manifest), DecodePackList, generation.parts.back());
   if (!absl::IsDataLoss(listed.status())) return listed;
   const absl::StatusOr<Manifest> manifest = Manifest::Open(store, generation, StopAtDamage);
   if (!manifest.ok()) return manifest.status();

@@ -58,6 +58,8 @@ absl::Status AddInterrupted(ObjectStore& store, absl::Time now, std::set<uint64_
 absl::Status RemoveHeads(ObjectStore& store, const PruneOptions& options, PruneResult& result) {
   const absl::StatusOr<History> history = ReadHistory(store);
   if (!history.ok()) return history.status();
+  // It may be a copy that is not complete yet.
+  if (history->generations.empty() && history->damaged.empty()) return NoGenerationYet(store);
   for (const uint64_t number : options.forget) {
     if (!history->Has(number)) return NoSuchGeneration(store, number);
   }
@@ -78,7 +80,7 @@ absl::Status RemoveHeads(ObjectStore& store, const PruneOptions& options, PruneR
     const bool in_use = generation != nullptr && leased->contains(generation->manifest);
     (in_use ? result.in_use : result.removed).push_back(number);
     if (in_use || options.dry_run) continue;
-    absl::Status status = number == 0 ? store.Remove(kOldMarks) : absl::OkStatus();
+    absl::Status status = store.Remove(number == 0 ? kOldMarks : GenerationName(number, kSpares));
     if (status.ok()) status = store.Remove(number == 0 ? kOldManifest : GenerationName(number));
     if (!status.ok()) return status;
   }

@@ -27,6 +27,7 @@ struct PruneResult {
 };
 
 // INVALID_ARGUMENT: there is no such generation to forget.
+// FAILED_PRECONDITION: there is no generation at all.
 // DATA_LOSS: the newest generation lacks files, or a last copy is damaged, so the older ones stay.
 absl::StatusOr<PruneResult> Prune(ObjectStore& store, const PruneOptions& options);
 

@@ -11,12 +11,19 @@
 namespace gyre::backup {
 namespace {
 
+absl::Status AddPart(ObjectStore& store, Generation& generation, const std::string& name,
+                     std::string_view bytes) {
+  generation.parts.push_back(Sha256Hex(bytes));
+  return WritePart(store, name, bytes);
+}
+
 absl::StatusOr<Manifest> WriteNodesAndReopen(Manifest manifest) {
   Generation& generation = manifest.generation;
   generation.nodes.clear();
   for (const NodeManifest& node : std::exchange(manifest.nodes, {})) {
     const std::string name = NodeManifestName(generation.manifest, generation.nodes.size());
-    if (absl::Status status = WritePart(*manifest.store, name, EncodeNodeManifest(node)); !status.ok())
+    if (absl::Status status = AddPart(*manifest.store, generation, name, EncodeNodeManifest(node));
+        !status.ok())
       return status;
     generation.nodes.push_back(node.id);
   }
@@ -41,7 +48,7 @@ absl::StatusOr<Generation> SumUp(const Manifest& manifest, const Progress& progr
   Generation generation = manifest.generation;
   generation.bytes = totals->bytes;
   for (SavedKeyspace& keyspace : generation.keyspaces) keyspace.keys = (*keys)[keyspace.id];
-  absl::Status status = WritePart(store, PackListName(generation.manifest), EncodePackList(used));
+  absl::Status status = AddPart(store, generation, PackListName(generation.manifest), EncodePackList(used));
   if (!status.ok()) return status;
   return generation;
 }
@@ -49,14 +56,17 @@ absl::StatusOr<Generation> SumUp(const Manifest& manifest, const Progress& progr
 // It tries again if another backup has taken the number just now.
 absl::Status WriteHead(ObjectStore& store, Generation& generation) {
   constexpr int kTries = 5;
-  absl::Status status = store.List(kGenerations, [&](const ObjectInfo& object) {
-    generation.number = std::max(generation.number, GenerationOfName(object.name).value_or(0));
-    return true;
-  });
-  if (!status.ok()) return status;
+  const uint64_t highest_before = generation.number;
   for (int tries = 1;; ++tries) {
-    ++generation.number;
-    status = WritePart(store, GenerationName(generation.number), EncodeGeneration(generation));
+    const absl::StatusOr<History> history = ReadHistory(store);
+    if (!history.ok()) return history.status();
+    const Generation* const latest = history->Latest();
+    if (latest != nullptr && latest->number > highest_before && latest->made_at_ms > generation.made_at_ms) {
+      return absl::AbortedError("another backup has added generation " + std::to_string(latest->number) +
+                                " meanwhile, which is newer. So this one is not added");
+    }
+    generation.number = history->highest_number() + 1;
+    absl::Status status = WritePart(store, GenerationName(generation.number), EncodeGeneration(generation));
     if (!absl::IsAlreadyExists(status) || tries == kTries) return status;
   }
 }
@@ -75,7 +85,10 @@ absl::StatusOr<Generation> Publish(Manifest manifest, const Lease& lease, const 
   // This process may have been paused since the last look. A prune that ends the lease after this one sees
   // the head.
   status = lease.Check();
-  if (status.ok()) return generation;
+  if (status.ok()) {
+    store.Replace(GenerationName(generation->number, kSpares), EncodeGeneration(*generation)).IgnoreError();
+    return generation;
+  }
   // One that has all its files stays, because a prune may have removed older ones in its favour.
   const uint64_t number = generation->number;
   if (absl::IsDataLoss(CheckHasAllFiles(store, number))) store.Remove(GenerationName(number)).IgnoreError();

@@ -40,21 +40,18 @@ absl::Status CheckIsRepository(ObjectStore& store) {
                                        "); name a place that has backups, or is empty or new");
 }
 
-absl::StatusOr<Generation> ReadHead(ObjectStore& store, uint64_t number) {
+absl::StatusOr<Generation> ReadHeadOrSpare(ObjectStore& store, uint64_t number) {
   if (number == 0) return ReadOldHead(store);
-  const std::string name = GenerationName(number);
-  const absl::StatusOr<std::string> text = store.Read(name, 0, kPartBytesMax);
-  if (!text.ok()) return text.status();
-  absl::StatusOr<Generation> head = DecodeGeneration(*text);
-  if (head.ok()) return head->number == number ? head : DamageOf(store, name, "is of another generation");
-  return absl::Status(head.status().code(),
-                      store.location() + "/" + name + " " + std::string(head.status().message()));
+  absl::StatusOr<Generation> head = ReadHead(store, number, kGenerations);
+  if (!absl::IsNotFound(head.status()) && !absl::IsDataLoss(head.status())) return head;
+  absl::StatusOr<Generation> spare = ReadHead(store, number, kSpares);
+  return absl::IsNotFound(spare.status()) ? head : spare;
 }
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create) {
-  const bool is_url = location.find("://") < location.find('/');
+  const bool is_url = location.starts_with("s3:") || location.find("://") < location.find('/');
   absl::StatusOr<std::unique_ptr<ObjectStore>> store =
       is_url ? OpenS3(location) : OpenDirectory(location, create);
   if (!store.ok()) return store;
@@ -72,18 +69,30 @@ const Generation* History::Latest() const {
   return found == generations.end() || found->is_old() ? nullptr : &*found;
 }
 
+absl::StatusOr<Generation> ReadHead(ObjectStore& store, uint64_t number, const char* folder) {
+  const std::string name = GenerationName(number, folder);
+  const absl::StatusOr<std::string> text = store.Read(name, 0, kPartBytesMax);
+  if (!text.ok()) return text.status();
+  absl::StatusOr<Generation> head = DecodeGeneration(*text);
+  if (head.ok()) return head->number == number ? head : DamageOf(store, name, "is of another generation");
+  return absl::Status(head.status().code(),
+                      store.location() + "/" + name + " " + std::string(head.status().message()));
+}
+
 absl::StatusOr<History> ReadHistory(ObjectStore& store) {
   History history;
-  absl::Status status = store.List(kGenerations, [&](const ObjectInfo& object) {
-    if (const auto number = GenerationOfName(object.name)) history.written[*number] = object.written;
+  const auto note = [&](const ObjectInfo& object) {
+    if (const auto number = GenerationOfName(object.name)) history.written.emplace(*number, object.written);
     return true;
-  });
+  };
+  absl::Status status = store.List(kGenerations, note);
+  if (status.ok()) status = store.List(kSpares, note);
   if (!status.ok()) return status;
   std::vector<uint64_t> numbers = {0};
   for (const auto& [number, time] : history.written) numbers.push_back(number);
   std::vector<absl::StatusOr<Generation>> heads(numbers.size());
   status = SideBySide(numbers.size(), [&](size_t i) {
-    const absl::Status& read = (heads[i] = ReadHead(store, numbers[i])).status();
+    const absl::Status& read = (heads[i] = ReadHeadOrSpare(store, numbers[i])).status();
     return absl::IsNotFound(read) || absl::IsDataLoss(read) ? absl::OkStatus() : read;
   });
   if (!status.ok()) return status;

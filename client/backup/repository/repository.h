@@ -10,6 +10,7 @@
 
 #include "client/backup/format/generation.h"
 #include "client/backup/store/object_store.h"
+#include "storage/format/sha256.h"
 
 namespace gyre::backup {
 
@@ -31,9 +32,12 @@ struct History {
   bool Has(uint64_t number) const { return Find(number) != nullptr || damaged.contains(number); }
   // The newest that is not from before 0.4; nullptr: there is none.
   const Generation* Latest() const;
+  uint64_t highest_number() const { return written.empty() ? 0 : written.rbegin()->first; }
   Retention retention() const { return Latest() != nullptr ? Latest()->retention : Retention(); }
 };
 absl::StatusOr<History> ReadHistory(ObjectStore& store);
+// One of the two copies. A generation is there as long as either is.
+absl::StatusOr<Generation> ReadHead(ObjectStore& store, uint64_t number, const char* folder);
 absl::Status NoSuchGeneration(const ObjectStore& store, uint64_t number);
 absl::Status NoGenerationYet(const ObjectStore& store);
 
@@ -45,12 +49,15 @@ absl::Status WritePart(ObjectStore& store, const std::string& name, std::string_
 // "LOCATION/NAME what".
 absl::Status DamageOf(const ObjectStore& store, const std::string& name, const std::string& what);
 
+// `sha256`: in hexadecimal digits, where the head has it.
 template <typename Part>
 absl::StatusOr<Part> ReadPart(ObjectStore& store, const std::string& name,
-                              std::optional<Part> (*decode)(std::string_view)) {
+                              std::optional<Part> (*decode)(std::string_view),
+                              const std::string& sha256 = "") {
   const absl::StatusOr<std::string> bytes = ReadPart(store, name);
   if (!bytes.ok()) return bytes.status();
-  if (std::optional<Part> part = decode(*bytes)) return *std::move(part);
+  std::optional<Part> part = decode(*bytes);
+  if (part && (sha256.empty() || sha256 == Sha256Hex(*bytes))) return *std::move(part);
   return DamageOf(store, name, "is damaged");
 }
 

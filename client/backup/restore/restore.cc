@@ -64,7 +64,7 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
   if (!status.ok()) return Explained(status);
   result_.generation = manifest_.generation;
   result_.keys = place_->keys;
-  result_.written = place_->written;
+  result_.written = std::min(place_->written, place_->keys - place_->kept);  // some were written twice
   result_.kept = place_->kept;
   result_.chunks = totals_.chunks;
   result_.bytes = totals_.bytes;
@@ -207,6 +207,11 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
   Warn();
   result_.resumed = interrupted && interrupted->manifest == manifest_.identity &&
                     interrupted->overwrite == options_.overwrite;
+  if (result_.resumed && options_.overwrite) {
+    options_.warn(
+        "this goes on after an interruption, and overwrites no key a second time. If such keys have changed "
+        "since, run it once more");
+  }
   Place place = result_.resumed ? *interrupted : NewPlace(manifest_.identity, options_.overwrite);
   if (!bookmark.Save(place))
     options_.warn(

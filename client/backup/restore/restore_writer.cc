@@ -47,7 +47,8 @@ int WeightOf(const RestoreWriter::Key& key) {
 // One key under way.
 struct RestoreWriter::Job {
   Key key;
-  bool anew = false;  // its write ids have been changed
+  bool anew = false;                   // its write ids have been changed
+  std::atomic<bool> replaced = false;  // a put was a retry of one whose value is gone since
   std::atomic<size_t> puts_left = 0;
   absl::Mutex mutex;
   absl::Status failure ABSL_GUARDED_BY(mutex);
@@ -92,8 +93,8 @@ void RestoreWriter::Get(const std::shared_ptr<Job>& job) {
   });
 }
 
-// An interrupted restore wrote the key, and then somebody dropped its keyspace. The replicas still remember
-// the write ids, and would answer every retry with "outcome unknown". So the key gets other ids.
+// An interrupted restore wrote the key, and then somebody deleted it, or dropped its keyspace. The replicas
+// still remember the write ids, so no retry would write it again. It gets other ids.
 void RestoreWriter::BeginAnew(const Job& failed) {
   auto job = std::make_shared<Job>();
   job->key = failed.key;
@@ -147,8 +148,9 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
       if (!put.ok()) job->failure.Update(put.status());
       failure = job->failure;
     }
+    if (put.ok() && !put->expires_at_ms) job->replaced = true;
     if (--job->puts_left != 0) return;
-    if (absl::IsUnknown(failure) && job->key.begun && !job->anew) return BeginAnew(*job);
+    if ((absl::IsUnknown(failure) || job->replaced) && job->key.begun && !job->anew) return BeginAnew(*job);
     Done(*job, failure, true);
   });
 }

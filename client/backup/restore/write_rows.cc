@@ -14,7 +14,7 @@ namespace {
 
 // The place is saved after so many keys as it says (Place::ahead). A save waits for all puts in flight, so
 // that number doubles each time, up to this.
-constexpr uint64_t kKeysPerSaveMax = 65536;
+constexpr uint64_t kKeysPerSaveMax = 1 << 18;
 constexpr uint64_t kShowAfterKeys = 1024;
 constexpr size_t kIdBytes = 16;
 

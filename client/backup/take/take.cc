@@ -109,6 +109,7 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   if (absl::Status status = CheckSameCluster(store_, *history, cluster); !status.ok()) return status;
   Generation& generation = manifest_.generation;
   generation.cluster_id = cluster.cluster_id;
+  generation.number = history->highest_number();
   generation.chunk_rows = ChunkRows(cluster, history->Latest());
   generation.retention = {options_.keep.value_or(history->retention().count),
                           options_.keep_for_ms.value_or(history->retention().age_ms)};

@@ -20,6 +20,7 @@ struct FormatSample {
     head.held = true;
     head.keyspaces[0].keys = 1;
     head.bytes = head.added_bytes = packs[0xc3] = content.size();
+    head.parts = {Sha256Hex(EncodeNodeManifest(node)), Sha256Hex(EncodePackList(packs))};
   }
   std::string content;
   std::vector<ChunkRef> page;

@@ -147,7 +147,7 @@ TEST(BackupRepository, GenerationsShareChunksUntilAPackIsMostlyUnused) {
   ASSERT_TRUE(BackUp(store, "f").ok());
   ASSERT_TRUE(KeepOne(store).ok());
   EXPECT_EQ(ChunksStored(store), 1U);
-  EXPECT_EQ(store.objects().size(), 5U);
+  EXPECT_EQ(store.objects().size(), 6U);
   EXPECT_THAT(Letters(store), ElementsAre("f"));
 }
 
@@ -179,7 +179,7 @@ TEST(BackupRepository, APruneSparesWhatAnInterruptedBackupHasJustTakenOver) {
     int requests = 0;
     pruning.before = [&] {
       if (requests == i)
-        dying.emplace(store, 4, [](ObjectStore& own) { return BackUp(own, "e", BackupKind::kInterrupted); });
+        dying.emplace(store, 5, [](ObjectStore& own) { return BackUp(own, "e", BackupKind::kInterrupted); });
       if (requests == i + j) dying->End().IgnoreError();
       ++requests;
       return absl::OkStatus();
@@ -291,6 +291,33 @@ TEST(BackupRepository, ANodeThatHangsCountsAsAwayAndItsChunksAreKept) {
   const FetchInto into = {manifest, index, true, [](uint64_t) { return true; }, absl::Milliseconds(1)};
   EXPECT_TRUE(absl::IsCancelled(FetchNode(into, node, {}).value().broken));
   EXPECT_EQ(ChunksStored(store), 2U);
+}
+
+TEST(BackupRepository, NeitherALostHeadNorAForeignListMakesAPruneRemovePacks) {
+  MemoryStore store = TwoGenerationsAndARemnant();
+  const History history = ReadHistory(store).value();
+  store.objects()[PackListName(history.Find(2)->manifest)] =
+      store.objects()[PackListName(history.Find(1)->manifest)];
+  store.objects().erase(GenerationName(1));
+  ASSERT_TRUE(Prune(store, {.now = absl::Now()}).ok());
+  EXPECT_THAT(Letters(store), ElementsAre("ab", "cd"));
+  store.objects()[GenerationName(1, kSpares)] = {};
+  EXPECT_TRUE(KeepOne(store).value().blocked);
+  std::erase_if(store.objects(), [](const auto& each) { return GenerationOfName(each.first).has_value(); });
+  EXPECT_TRUE(absl::IsFailedPrecondition(KeepOne(store).status()));
+  EXPECT_EQ(ChunksStored(store), 4U);
+}
+
+TEST(BackupRepository, ABackupThatWasOvertakenIsNotAdded) {
+  MemoryStore store = TwoGenerationsAndARemnant();
+  const auto publish_older = [&](uint64_t highest_at_start) {
+    Generation older = GenerationOf(highest_at_start);
+    older.made_at_ms = 1;
+    return Publish(Manifest::Begin(store, older), *Lease::Take(store, 0).value(), ShowNothing,
+                   [](const ChunkRef&) {});
+  };
+  EXPECT_TRUE(absl::IsAborted(publish_older(1).status()));
+  EXPECT_EQ(publish_older(2).value().number, 3U) << "a clock that was set back is no reason";
 }
 
 TEST(BackupRepository, RotIsHandedOnUntilABackupVerifies) {

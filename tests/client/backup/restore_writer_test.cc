@@ -72,7 +72,8 @@ TEST(RestoreWriter, WritesByWhatItFinds) {
     connection->script.push_back(
         {.fate = Fate::kAnswered, .status = {}, .reply = GetResult{.values = c.found, .context = "context"}});
     for (size_t i = 0; i < c.puts.size(); ++i) {
-      connection->script.push_back({.fate = Fate::kAnswered, .status = {}, .reply = PutResult{}});
+      connection->script.push_back(
+          {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{.expires_at_ms = 0}});
     }
     RestoreWriter writer(Client(connection, {}), c.overwrite);
     ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = c.versions, .begun = c.begun}));
@@ -100,7 +101,7 @@ TEST(RestoreWriter, AResumedPutThatTheClusterWillNotRepeatGetsAnotherId) {
       {.fate = Fate::kAnswered, .status = {}, .reply = GetResult{}},
       {.fate = Fate::kAnswered, .status = absl::UnknownError("outcome unknown"), .reply = {}},
       {.fate = Fate::kAnswered, .status = {}, .reply = GetResult{}},
-      {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{}}};
+      {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{.expires_at_ms = 0}}};
   RestoreWriter writer(Client(connection, {}), false);
   ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = {kMilk}, .begun = true}));
   ASSERT_EQ(writer.Drain(), absl::OkStatus());
@@ -143,7 +144,9 @@ struct ScriptedSender final : PageSender {
 };
 
 struct RestorePagesTest : testing::Test {
-  RestorePagesTest() { mock->when_unscripted = {.fate = Fate::kAnswered, .reply = PutResult{}}; }
+  RestorePagesTest() {
+    mock->when_unscripted = {.fate = Fate::kAnswered, .reply = PutResult{.expires_at_ms = 0}};
+  }
   void Write(int count, RestoreWriter::Key key = {.key = "a", .versions = {kMilk}}) {
     key.absent = "context";
     for (int i = 0; i < count; ++i) ASSERT_TRUE(writer.Write(key));

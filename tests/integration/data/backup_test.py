@@ -265,7 +265,8 @@ class BackupTest(ClusterTest):
         load(self.nodes[0], b"many", MANY)
         # As if it was killed before its last step; backup_faults_test.py kills it anywhere.
         there = self.backup()["files"]
-        self.files("generations/*")[0].unlink()
+        for head in self.files("*/*.jsonl"):
+            head.unlink()
         self.assert_exit(1, self.cluster.cli("cluster", "restore", self.path), "has no complete backup")
         taken = self.backup()
         self.assertGreaterEqual(taken["reused"], there - 10)
@@ -298,6 +299,7 @@ class BackupTest(ClusterTest):
 
     def test_a_flipped_bit_is_found_and_named_before_anything_is_written(self):
         self.backup()
+        self.files("spares/*")[0].unlink()
         with Cluster(1) as target:
             for pattern in ("packs/*/*", "manifests/*/*.page", "manifests/*/*.node", "generations/*"):
                 path = self.files(pattern)[-1]

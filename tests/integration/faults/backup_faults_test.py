@@ -152,15 +152,27 @@ class Faults(ClusterTest):
         self.assert_restores(repository, 1, state)
 
     def test_a_prune_spares_a_running_backup_and_a_running_restore(self):
+        Repository(self.bucket, self.minio.environment).backup(self.cluster)
         state = self.change()
         with self.stopped_at(("PUT", "/generations/"), "backup") as repository:
             self.assertIn("is running", repository.must("prune")["postponed"])
         with self.stopped_at(("GET", "/packs/"), "restore", *AS_COPY):
             self.change()
-            self.assertEqual(repository.backup(self.cluster, *KEEP_ONE)["pruned"]["in_use"], [1])
-            self.assert_exit(1, repository.run("forget", 1, "--yes"), "a restore reads generation 1")
+            self.assertEqual(repository.backup(self.cluster, *KEEP_ONE)["pruned"]["in_use"], [2])
+            self.assert_exit(1, repository.run("forget", 2, "--yes"), "a restore reads generation 2")
         self.assertTrue(contents(self.nodes[0], "copy") == state)
         self.cluster.drop_keyspace("copy")
+
+    def test_a_resumed_restore_writes_again_what_was_deleted_behind_its_place(self):
+        repository = Repository(self.bucket, self.minio.environment)
+        repository.backup(self.cluster)
+        with self.stopped_at(("DELETE", "/restores/"), "restore", *AS_COPY):
+            place, = self.minio.s3.list_objects_v2(Bucket="backups", Prefix=self.id() + "/restores/")["Contents"]
+            saved = self.minio.s3.get_object(Bucket="backups", Key=place["Key"])["Body"].read()
+        self.minio.s3.put_object(Bucket="backups", Key=place["Key"], Body=saved)  # as if it had been killed there
+        for key in list(contents(self.nodes[0], "copy"))[::50]:
+            self.nodes[0].delete(key, keyspace="copy", w=ALL)
+        self.assert_restores(repository, 1, contents(self.nodes[0]))
 
     def test_a_restore_does_not_go_on_with_a_backup_of_its_own_unfinished_work(self):
         repository = Repository(self.bucket, self.minio.environment)
