@@ -140,6 +140,7 @@ const std::string_view kRooms[] = {"server/core/base/",
                                    "client/transport/",
                                    "client/calls/",
                                    "client/admin/",
+                                   "client/dynamodb/table/names.h",  // shared with the restore of a table
                                    "client/backup/store/",
                                    "client/backup/s3/",
                                    "client/backup/format/",
