@@ -1,6 +1,7 @@
 // Finds nodes by address.
 #include "client/cli/base/node_name.h"
 
+#include <absl/strings/str_cat.h>
 #include <algorithm>
 
 #include "client/cli/base/text.h"
@@ -17,8 +18,8 @@ absl::StatusOr<std::string> IdOfAddress(const ClusterInfo& info, const std::stri
   for (const NodeStatus& node : info.nodes) {
     if (node.address != name) continue;
     if (!found.empty()) {
-      return absl::InvalidArgumentError("several nodes have been at " + name + ", among them " + found +
-                                        " and " + node.id + ": name the node by its id");
+      return absl::InvalidArgumentError(absl::StrCat("several nodes have been at ", name, ", among them ",
+                                                     found, " and ", node.id, ": name the node by its id"));
     }
     found = node.id;
   }
