@@ -96,7 +96,9 @@ class NodeFetch {
     for (const BackupMismatch& each : stream_.mismatches())
       result_.manifest.mismatches.push_back({{each.keyspace, each.first}, {each.keyspace, each.last}});
     if (!into_.shares_sums) return absl::OkStatus();
-    return ForChunksOf(into_.manifest, result_.manifest, StopAtDamage, [&](const ChunkRef& chunk) {
+    Manifest so_far = into_.manifest;  // it has no keyspaces yet, so a reader would skip all pages
+    for (const KeyspaceInfo& keyspace : head_.keyspaces) so_far.generation.keyspaces.push_back({keyspace});
+    return ForChunksOf(so_far, result_.manifest, StopAtDamage, [&](const ChunkRef& chunk) {
       return into_.index.Add(chunk, head_.node, ChunkIndex::From::kThisBackup);
     });
   }

@@ -34,7 +34,9 @@ class LetterNode final : public NodeBackup {
       return absl::CancelledError();
     }
     const std::string content = ContentOf({{{keys_.front()}, Put(1, "v")}});
-    chunk = {.sha256 = Sha256(content), .content = content};
+    chunk = {.sha256 = Sha256(content),
+             .content = content,
+             .mark = {{.keyspace = 1, .first = static_cast<uint8_t>(keys_.front()), .sum = "sum"}}};
     keys_.remove_prefix(1);
     return true;
   }
@@ -318,6 +320,15 @@ TEST(BackupRepository, ABackupThatWasOvertakenIsNotAdded) {
   };
   EXPECT_TRUE(absl::IsAborted(publish_older(1).status()));
   EXPECT_EQ(publish_older(2).value().number, 3U) << "a clock that was set back is no reason";
+}
+
+TEST(BackupRepository, TheNextReplicaIsOfferedTheMarksOfOneThatWasJustRead) {
+  MemoryStore store;
+  ChunkIndex index;
+  LetterNode node("abc");
+  const Manifest manifest = Manifest::Begin(store, {.manifest = 1});
+  ASSERT_TRUE(FetchNode({manifest, index, true, [](uint64_t) { return true; }}, node, {}).ok());
+  EXPECT_EQ(index.OfferFor("n2", std::vector{Stretch()}).value().marked.size(), 3U);
 }
 
 TEST(BackupRepository, RotIsHandedOnUntilABackupVerifies) {
