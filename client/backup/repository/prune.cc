@@ -33,7 +33,8 @@ absl::Status CheckSuccessors(ObjectStore& store, const History& history, const s
     return absl::DataLossError(std::string(status.message()) +
                                ", so nothing is removed in favour of generation " +
                                std::to_string(each.number) +
-                               ". Put that file back, or remove the generation with gyre backups forget");
+                               ". Put that file back, or restore what you need of it with --skip-damaged and "
+                               "then remove it with gyre backups forget");
   }
   return absl::OkStatus();
 }
