@@ -6,6 +6,7 @@ that ends.
 
 import http.client
 import os
+import re
 import shutil
 import signal
 import socket
@@ -260,6 +261,12 @@ class Node:
     def log(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as file:
             return file.read()
+
+    def wait_logged(self, said: str | re.Pattern[str]) -> str:
+        """The log, once it has that text. Another thread writes it, so a line may come after the reply that it is about."""
+        pattern = re.compile(re.escape(said)) if isinstance(said, str) else said
+        wait_until(f"node {self.index} has logged {said!r}", lambda: pattern.search(self.log()))
+        return self.log()
 
     def log_tail(self, lines=15):
         return "\n".join(self.log().splitlines()[-lines:])

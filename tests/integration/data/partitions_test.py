@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import unittest
 
 import grpc
@@ -47,7 +48,7 @@ class Partitions(ClusterTest):
         self.assert_status(grpc.StatusCode.RESOURCE_EXHAUSTED, "limits.partition_rows", node.put, new, b"v", keyspace="orders")
         self.gyre("put", FIRST + "000000000", "again")
         self.assertEqual([(each["partition"], each["rows"]) for each in self.gyre("node", "stats")["partitions"]], [(FIRST, ROWS)])
-        self.assertRegex(node.log(), f'a partition is full.* partition="{FIRST}"')
+        node.wait_logged(re.compile(f'a partition is full.* partition="{FIRST}"'))
         self.assertIn(f'gyre_partition_fullness{{keyspace="orders",partition="{FIRST}"', node.http("/metrics")[1])
         node.kill()
         self.cluster.start()
@@ -62,7 +63,7 @@ class Partitions(ClusterTest):
         gets = [{"get": kv_pb2.GetRequest(keyspace="orders", key=b"hot/%d" % i)} for i in range(5000)]
         wait_until("it is noticed", lambda: node.session(gets) and node.metric("gyre_partition_calls_per_second_max") > 0, 60)
         self.assertEqual([each["partition"] for each in self.gyre("node", "stats")["partitions"]], ["hot/"])
-        self.assertRegex(node.log(), 'a partition is hot.* partition="hot/"')
+        node.wait_logged(re.compile('a partition is hot.* partition="hot/"'))
 
     def test_leaving_damage_backup_and_restore(self):
         self.fill(3)

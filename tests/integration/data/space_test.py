@@ -72,7 +72,7 @@ class Space(unittest.TestCase):
 
     def test_more_memory_than_the_machine_has_is_warned_of(self):
         self.begin({"storage": {"memory": "1024GiB"}})
-        self.assertIn("storage.memory is more than the", self.node.log())
+        self.node.wait_logged("storage.memory is more than the")
 
     def fill_small_disk(self, **fields):
         disks = self.enterContext(SmallDisks(1))

@@ -55,9 +55,9 @@ class FailingAccept(unittest.TestCase):
         self.enterContext(self.cluster)
         for port in (self.node.client_port, self.node.peer_port):
             self.assert_survives([*ACCEPT_FAULTS, "poll"], answers_grpc, port, HTTP2_SETTINGS)
-            self.assert_said_once(self.node.log(), port)
+            self.assert_said_once(self.node.wait_logged(f":{port} cannot be accepted"), port)
         self.assert_survives(ACCEPT_FAULTS, answers_http, self.node.http_port, 200)
-        self.assert_said_once(self.node.log(), self.node.http_port)
+        self.assert_said_once(self.node.wait_logged(f":{self.node.http_port} cannot be accepted"), self.node.http_port)
         self.node.stop()
 
     def test_the_port_of_the_console(self):

@@ -78,7 +78,7 @@ class Damage(RottingTest):
         reader.start()
         sick.start()
         sick.wait_serving()
-        self.assertIn("was rebuilt", sick.log())
+        sick.wait_logged("was rebuilt")
         self.assertGreaterEqual(sick.metric("gyre_store_damage_total"), 1)
         self.wait_full(sick)
         reader.end.set()
@@ -148,7 +148,7 @@ class Damage(RottingTest):
         flip(largest(self.nodes[2], ".sst"), 0.5)
         self.start_all()
         for node in self.nodes[:2]:
-            self.assertIn("was rebuilt", node.log())
+            node.wait_logged("was rebuilt")
         self.wait_full(*self.nodes[:2])
         # The third one's damage is met when somebody looks.
         self.status(self.nodes[2].admin.NodeVerify, admin_pb2.NodeVerifyRequest(), timeout=60)
@@ -181,7 +181,7 @@ class Damage(RottingTest):
         sick.start()
         self.assertEqual(sick.process.wait(30), 1)
         sick.process = None
-        self.assertIn("move that directory away and start again", sick.log())
+        sick.wait_logged("move that directory away and start again")
         shutil.move(store(sick), os.path.join(sick.directory, "away"))
         sick.start()
         self.wait_full(sick)

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import resource
 import tempfile
 import time
@@ -29,9 +30,9 @@ class ReadOnly(unittest.TestCase):
         self.assertEqual(node.metric("gyre_writes_refused"), 0)
         disk.fail()
         wait_until("it says so", lambda: node.metric("gyre_writes_refused") == 1, 5)
-        self.assertIn("the file system is read-only", node.log())
+        node.wait_logged("the file system is read-only")
         node.stop()
-        self.assertRegex(node.log(), "(?i)could not be saved.*read-only")
+        node.wait_logged(re.compile("(?i)could not be saved.*read-only"))
         self.assertNotIn("full", node.log())
 
 
@@ -127,6 +128,7 @@ class DiskFull(ClusterTest):
         self.assertIn("disk", self.refusals()[full.address])
         self.assertRegex(self.cluster.cli("cluster", "status").stdout.decode(), r" up, .*refuses writes ")
         self.assertEqual(full.metric("gyre_writes_refused"), 1)
+        full.wait_logged("this node refuses writes")
         self.assertEqual(full.log().count("this node refuses writes"), 1)
         self.assertEqual(full.http("/readyz"), (200, "ok\n"))  # it answers reads
         code, message = self.put_next(w=ALL)
@@ -161,6 +163,7 @@ class DiskFull(ClusterTest):
                 wait_until("the full node goes on by itself", self.resumed, 20)
                 self.check_acknowledged(2, r=ALL)
                 self.assertEqual(self.nodes[2].metric("gyre_writes_refused"), 0)
+                self.nodes[2].wait_logged("this node takes writes again")
                 self.assertEqual(self.nodes[2].log().count("this node takes writes again"), 1)
                 wait_until("the others hear that it takes writes", lambda: self.refusals() == {})
 

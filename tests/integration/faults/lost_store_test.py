@@ -78,7 +78,7 @@ class LostStore(RottingTest):
         sick.resume()
         self.assertEqual(sick.process.wait(20), 1)
         sick.process = None
-        self.assertIn("and with it the node's identity", sick.log())
+        sick.wait_logged("and with it the node's identity")
         self.assertFalse(os.path.exists(sick.data_dir))
 
     def test_what_was_dropped_meanwhile_is_erased(self):

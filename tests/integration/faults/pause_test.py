@@ -51,7 +51,7 @@ class PauseTest(ClusterTest):
             self.assertEqual(self.state(node, paused), DOWN)
             self.assertEqual(node.metric('gyre_peers{state="down"}'), 1)
             self.assertEqual(node.metric('gyre_peers{state="up"}'), 1)
-            self.assertIn("is down", node.log())
+            node.wait_logged("is down")
         status = {node["address"]: node for node in self.cluster_status([first])["nodes"]}
         self.assertEqual(status[paused.address]["state"], "down")
         self.assertGreater(status[paused.address]["state_ms"], 1000 * (PAUSE_SECONDS - BOUND_SECONDS))
@@ -64,7 +64,7 @@ class PauseTest(ClusterTest):
         for i in range(written):  # with R=1 it asks itself alone
             self.assertEqual(paused.values(b"paused-%d" % i, r=ONE), [b"value"])
         wait_until("the status is converged", lambda: self.cluster_status([paused])["converged"])
-        self.assertIn("This node did not run for 1", paused.log())
+        paused.wait_logged("This node did not run for 1")
         self.assertNotIn("is down", paused.log())
         self.assertNotIn("is not heard of", paused.log())
         self.assertEqual(paused.metric("gyre_hints_held"), 0)

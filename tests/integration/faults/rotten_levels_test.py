@@ -37,7 +37,8 @@ class RottenLevels(RottingTest):
             wait_until(f"node {node.index} has rebuilt its store", lambda node=node: "was rebuilt" in node.log(), FULL_SECONDS)
             kept_until_full.append(os.path.exists(store(node, "store.damaged")) or self.filling(node) is False)
         self.assertEqual(kept_until_full, [True] * 3)
-        self.assertEqual(["whole SST files were kept" in node.log() for node in self.nodes], [True] * 3)
+        for node in self.nodes:
+            node.wait_logged("whole SST files were kept")
         self.wait_full(*self.nodes)
         self.check_all_equal(self.KEYS)
 

@@ -26,7 +26,7 @@ class SecondFault(RottingTest):
     def check_recovery(self, commands):
         operator = Operator(self.cluster, self.healthy)
         operator.recover()
-        self.assertIn("was rebuilt", self.sick.log())
+        self.sick.wait_logged("was rebuilt")
         self.assertEqual((operator.done, operator.told), (commands, []))
         self.assertEqual(keys_of(self.healthy, "exact"), self.exact)
         self.assertEqual({row.key for row in self.healthy.scan()}, set(map(key_of, range(KEYS))))

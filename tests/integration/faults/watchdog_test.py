@@ -5,6 +5,7 @@ import ctypes
 import os
 import pathlib
 import platform
+import re
 import socket
 import subprocess
 import tempfile
@@ -112,7 +113,7 @@ class Watchdog(unittest.TestCase):
                         self.assertEqual(status, 503)
                         self.assertRegex(said, rf"\Athe {name} thread has made no progress for \d+ s\n\Z")
                     self.assertEqual(self.by_thread("gyre_thread_hangs"), {each: int(each == name) for each in THREADS})
-                    self.assertRegex(self.node.log(), rf"error +the {name} thread has made no progress for \d+ s, and the disk is not")
+                    self.node.wait_logged(re.compile(rf"error +the {name} thread has made no progress for \d+ s, and the disk is not"))
                 self.wait_for("it goes on", lambda: f"the {name} thread makes progress again" in self.node.log())
                 self.assertEqual(self.node.http("/livez"), (200, "ok\n"))
         self.assertEqual(self.node.log().count("it hangs"), len(THREADS))
@@ -140,6 +141,7 @@ class Watchdog(unittest.TestCase):
             self.wait_for("the stall has lasted twice the limit",
                           lambda: self.by_thread("gyre_thread_stalled_seconds")["commit"] >= 2 * LIMIT_SECONDS)
             self.assertEqual(self.node.http("/livez"), (200, "ok\n"))
+            self.node.wait_logged("A restart would not help")
             self.assertEqual(self.node.log().count("A restart would not help"), 1)
             self.wait_for_keep_alives(2)
         self.wait_for("it goes on", lambda: put.done() and "the commit thread makes progress again" in self.node.log())

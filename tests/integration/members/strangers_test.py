@@ -16,6 +16,7 @@ class Strangers(unittest.TestCase):
             for node, stranger in ((caller, called), (called, caller)):
                 warning = re.compile(rf" warning .* at {stranger.peer_address}.* cluster [0-9a-f]{{16}}.*; check the seeds of both")
                 wait_until("it warns", lambda node=node, warning=warning: warning.search(node.log()))
+                node.wait_logged(" warning This node has formed a cluster of its own")
                 self.assertEqual(node.log().count(" warning This node has formed a cluster of its own"), 1)
 
 

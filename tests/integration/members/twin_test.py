@@ -59,7 +59,7 @@ class Twin(ClusterTest):
         clone.start()
         clone.wait_ready()
         wait_until("the original keeps away from clients", lambda: original.http("/readyz")[0] == 503)
-        self.assertIn("stop one of them", original.log())
+        original.wait_logged("stop one of them")
         self.put_all(b"meanwhile")
         clone.stop()
 

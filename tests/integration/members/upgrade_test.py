@@ -64,7 +64,7 @@ class EarlierReleases(unittest.TestCase):
                 new.wait_ready()
                 wait_until("the status advises the upgrade", lambda: [("upgrade", [old_id])] == [
                     (step["kind"], step["nodes"]) for step in status(cluster, nodes=[new])["advice"]])
-                self.assertIn(f"runs {version} and gets no link", new.log())
+                new.wait_logged(f"runs {version} and gets no link")
                 self.assertIn(f"runs {version}; nothing was changed", cluster.cli("keyspace", "create", "more", nodes=[new]).stderr)
                 self.assertIn(f"runs {version}", cluster.cli("cluster", "give-up", old_id, "--yes", nodes=[new]).stderr)
                 wait_until("the two that are left are a quorum", lambda: cluster.cli("put", "meanwhile", "kept", nodes=[new]).code == 0)

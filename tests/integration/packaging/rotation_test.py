@@ -88,7 +88,7 @@ class Rotation(unittest.TestCase):
                     for port, old in zip(ports, before):
                         wait_until("the whole is used", lambda node=node, port=port, old=old: shows(node, port) != old)
                     self.assertEqual(node.metric(FAILURES), 1)
-                    self.assertIn("does not belong to the certificate", node.log())
+                    node.wait_logged("does not belong to the certificate")
                 calls = sum(thread.calls for thread in load)
                 wait_until("work went on", lambda: sum(thread.calls for thread in load) > calls + 50)
             finally:

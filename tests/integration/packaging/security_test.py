@@ -2,6 +2,7 @@
 
 import glob
 import os
+import re
 import shutil
 import tempfile
 import unittest
@@ -139,11 +140,11 @@ class EveryCall(SecureTest):
 
     def test_calls_of_operators_are_logged(self):
         self.node.admin.ClusterStatus(admin_pb2.ClusterStatusRequest(), timeout=CALL_SECONDS)
-        self.assertIn("admin root calls /gyre.v1.Admin/ClusterStatus", self.node.log())
+        self.node.wait_logged("admin root calls /gyre.v1.Admin/ClusterStatus")
         self.assert_status(grpc.StatusCode.NOT_FOUND, "", self.node.admin.DropKeyspace,
                            admin_pb2.DropKeyspaceRequest(name="not-there"), timeout=CALL_SECONDS)
-        self.assertIn("admin root calls /gyre.v1.Admin/DropKeyspace", self.node.log())
-        self.assertRegex(self.node.log(), r'admin root at ipv4:127\.0\.0\.1:\d+: DropKeyspaceRequest name: "not-there"')
+        self.node.wait_logged("admin root calls /gyre.v1.Admin/DropKeyspace")
+        self.node.wait_logged(re.compile(r'admin root at ipv4:127\.0\.0\.1:\d+: DropKeyspaceRequest name: "not-there"'))
 
 
 class BelowARoot(unittest.TestCase):
@@ -154,7 +155,7 @@ class BelowARoot(unittest.TestCase):
                 result = cluster.cli(*arguments)
                 self.assertEqual((result.code, result.stdout), (0, printed), result)
             for node in cluster.nodes:
-                self.assertIn(f"the authority in {authority.path('ca.pem')} expires in ", node.log())
+                node.wait_logged(f"the authority in {authority.path('ca.pem')} expires in ")
 
 
 class WhoMayWhat(SecureTest):
@@ -163,7 +164,7 @@ class WhoMayWhat(SecureTest):
             node.put(b"key-%d" % i, b"value", w=kv_pb2.Replicas(count=3))
         for node in self.nodes:
             self.assertEqual(len(node.scan()), 3)
-            self.assertIn("with TLS", node.log())
+            node.wait_logged("with TLS")
             self.assertGreater(node.metric("gyre_certificate_expiry_seconds"), 1.7e9)
             self.assertEqual(node.metric("gyre_certificate_reload_failures_total"), 0)
 

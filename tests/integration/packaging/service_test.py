@@ -28,10 +28,10 @@ class Service(unittest.TestCase):
     def test_a_reload_changes_what_it_can_and_a_faulty_file_nothing(self):
         node = self.enterContext(Cluster(1, {"limits": {"value_bytes": 2048, "connections": 2048}})).nodes[0]
         reload(node, "= 2048", "= 1024")
-        self.assertIn("need a restart: limits.connections\n", node.log())
-        self.assertIn("changed: limits.value_bytes\n", node.log())
+        node.wait_logged("need a restart: limits.connections\n")
+        node.wait_logged("changed: limits.value_bytes\n")
         reload(node, "value_bytes = 1024", "value_bytes = 4096\nsibblings = 3")
-        self.assertRegex(node.log(), "not reloaded.*did you mean limits.siblings")
+        node.wait_logged(re.compile("not reloaded.*did you mean limits.siblings"))
         with self.assertRaisesRegex(grpc.RpcError, "the limit is 1024"):
             node.put(b"key", bytes(2000))
         reload(node, "sibblings = 3", "")
@@ -89,7 +89,7 @@ class Service(unittest.TestCase):
         sizes = wait_until("the sizes are logged", lambda: re.search("the store has .*", node.log()))[0]
         quarter = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 22
         self.assertAlmostEqual(sum(map(int, re.findall(r"(\d+) MiB", sizes))), quarter, delta=3)
-        self.assertIn("cannot learn the limits of its control group", node.log())
+        node.wait_logged("cannot learn the limits of its control group")
 
     def test_the_front_keeps_its_certificate_when_an_expired_one_comes(self):
         authority = Authority()
