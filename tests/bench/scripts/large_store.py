@@ -16,7 +16,7 @@ import statistics
 
 from large_stores import IN_FLIGHT, Before, Gyre, Kvrocks
 from peers import VALUE_BYTES
-from scale import by_size
+from sizes import by_size
 
 SLOW_MICROSECONDS = 500
 BESIDE_RATE = 5000
