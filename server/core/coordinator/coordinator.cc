@@ -92,17 +92,6 @@ void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::Fetch
       [](ScanOp&) {}, [](ForwardOp&) {}, [](RegisterOp&) {}, [](PutPageOp&) {});
 }
 
-void Coordinator::FetchPageReply(const Turn& turn, NodeId from, OpId id, peer::FetchPageReply reply) {
-  if (auto* scan = Find<ScanOp>(id)) {
-    if (reply.code == kWrongLayout || scan->behind) return BeginAnewSoon(turn, id, *scan);
-    size_t bytes = 0;
-    for (const Row& row : reply.rows) bytes += row.row_key.size() + row.record->size();
-    if (!Hold(turn, id, *scan, bytes)) return;
-    scan->merge.Answer(turn, id, from, std::move(reply));
-    SettleScan(turn, id, *scan);
-  }
-}
-
 void Coordinator::Forward(const Turn& turn, Origin origin, NodeId to, Call call, Micros deadline) {
   const OpId id = origin.op = next_op_++;
   ForwardOp op = {origin, to, {}, {}};
@@ -164,7 +153,7 @@ void Coordinator::PeerLost(const Turn& turn, NodeId node) {
         },
         [&](ScanOp& scan) {
           if (scan.behind) return;
-          scan.merge.Lost(turn, id, node);
+          for (ScanOp::Range& range : scan.ranges) range.merge.Lost(turn, range.op, node);
           SettleScan(turn, id, scan);
         },
         [&](ForwardOp& forward) {
@@ -232,12 +221,6 @@ void Coordinator::OnTimer(const Turn& turn, OpId id, ReadOp& op) {
   const Fanout& fanout = op.gather.fanout();
   const bool behind = fanout.verdict() == Verdict::kMet;
   Fail(turn, op.origin, behind ? NotSeenYet() : ReadTimedOut(fanout.quorum()));
-  ops_.erase(id);
-}
-
-void Coordinator::OnTimer(const Turn& turn, OpId id, ScanOp& op) {
-  if (turn.now.steady < op.deadline) return op.behind ? BeginAnew(turn, id) : op.merge.AskNext(turn, id);
-  Fail(turn, op.origin, ReadTimedOut(op.merge.fanout().quorum()));
   ops_.erase(id);
 }
 

@@ -23,7 +23,7 @@
 #include "server/core/coordinator/latency.h"
 #include "server/core/coordinator/origin.h"
 #include "server/core/coordinator/restarts.h"
-#include "server/core/coordinator/scan_merge.h"
+#include "server/core/coordinator/scan_page.h"
 #include "server/core/coordinator/write_op.h"
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
@@ -103,16 +103,21 @@ class Coordinator {
     std::optional<size_t> kept;     // bytes, while it is
   };
   struct ScanOp {
+    struct Range {
+      OpId op = 0;
+      ScanMerge merge;
+      std::string next_range;  // as of its ScanPlan
+    };
     Origin origin;
     std::shared_ptr<const View> view;
     const KeyspaceSpec* keyspace = nullptr;
     ScanCall call;
     Micros deadline;
-    bool behind = false;     // as of a read
-    std::string next_range;  // as of its ScanPlan
-    ScanMerge merge;
-    HeldBytes held;          // pages
-    uint64_t known_cut = 0;  // Cuts::highest at its start
+    bool behind = false;  // as of a read
+    ScanPage page;
+    std::vector<Range> ranges;  // that are being read, in the order of the ring
+    HeldBytes held;             // pages
+    uint64_t known_cut = 0;     // Cuts::highest at its start
   };
   struct ForwardOp {
     Origin origin;
@@ -187,7 +192,10 @@ class Coordinator {
   void Repair(const Turn& turn, const ReadOp& op, const absl::StatusOr<CutRecord>& merged) const;
   // coordinator_scan.cc. `wide`: replicas are asked for a full page, however few rows the call wants.
   void BeginScan(const Turn& turn, Origin origin, ScanCall call, Micros deadline, bool wide = false);
+  void ReadRanges(const Turn& turn, ScanOp next, bool wide);
   void SettleScan(const Turn& turn, OpId id, ScanOp& op);
+  absl::Status TakeRange(const Turn& turn, ScanOp& op);
+  void EndScan(const Turn& turn, OpId id, ScanOp& op, absl::Status failure = absl::OkStatus());
   // coordinator_register.cc
   template <typename KeyCall>
   void BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, KeyCall call,
