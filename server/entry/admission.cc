@@ -152,11 +152,13 @@ void Admission::Pump() {
   if (!calls.empty()) lanes_.ToKeys(std::move(calls));
 }
 
-// Of two at a time one may be lost.
+// The first replies replace the guess. While that holds, a session gets only 21 gets at a time, and the
+// others wait until they are refused. Of two notes at a time one may be lost.
 void Admission::NoteGets(size_t bytes, size_t replies) {
   if (replies == 0) return;
   const size_t last = get_bytes_.load(std::memory_order_relaxed);
-  get_bytes_.store(last - last / 16 + bytes / replies / 16, std::memory_order_relaxed);
+  const size_t notes = std::min<size_t>(++get_notes_, 16);
+  get_bytes_.store(last - last / notes + bytes / replies / notes, std::memory_order_relaxed);
 }
 
 // Leaves the share in the line.

@@ -97,6 +97,7 @@ class Admission {
   std::atomic<size_t> used_ = 0;             // may be above the limit: what is there is counted
   std::atomic<size_t> reply_bytes_ = 0;      // of used_
   std::atomic<size_t> get_bytes_ = 1 << 20;  // the mean reply lately; until it is known, a large one
+  std::atomic<size_t> get_notes_ = 0;
   std::atomic<bool> ended_ = false;
   std::atomic<size_t> waiting_ = 0;
   std::atomic<uint64_t> refused_ = 0;

@@ -127,6 +127,13 @@ TEST_F(AdmissionTest, AtTheEndNobodyWaits) {
   EXPECT_EQ(Begun(), (Places{1, 2, 3}));
 }
 
+TEST_F(AdmissionTest, TheFirstReplyEndsTheGuessThatValuesAreLarge) {
+  const Call get = GetCall{.key = "k"};
+  EXPECT_GT(admission_.CostOf(get), 3'000'000u);
+  admission_.NoteGets(100, 1);
+  EXPECT_LT(admission_.CostOf(get), 8u << 10);
+}
+
 TEST_F(AdmissionTest, GetsAreChargedForWhatTheLastOnesBrought) {
   const Call get = GetCall{.key = "k"};
   for (int i = 0; i < 200; ++i) admission_.NoteGets(100'000, 1000);
