@@ -43,6 +43,13 @@ inline constexpr Feature kGoingBack = {4, "giving up the new replicas of a rebal
 
 inline constexpr Feature kBackupHold = {4, "a backup of one moment needs", "Upgrade it"};
 
+// An older new replica begins rounds before the old replicas know its layout (movement/catch_up.h).
+inline constexpr Feature kVotesByRange = {4, "a vote without an answer from every member needs",
+                                          "Upgrade it"};
+
+// An older node would miss its heartbeats, and forget the row counts that it leaves out.
+inline constexpr Feature kBriefGossip = {4, "brief gossip needs", "Upgrade it"};
+
 // An older replica would drop the page, and get its rows only as hints.
 inline constexpr Feature kPutPages = {4, "a page of puts needs", "Put the keys one by one"};
 

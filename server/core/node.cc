@@ -177,7 +177,8 @@ LaneSteps Node::steps() const {
           .unchecked = unchecked_,
           .older_copy = older_copy_,
           .holds_data = holds_data_,
-          .hands_over = mark().fence != 0 && !dropper_.done() && !dropper_.stuck()};
+          .hands_over = mark().fence != 0 && !dropper_.done() && !dropper_.stuck(),
+          .forgot = acceptor_.forgot()};
 }
 
 std::vector<NodeId> Node::awaited_rebuilds() const {
@@ -204,7 +205,10 @@ void Node::NoticeStrays() {
 }
 
 void Node::NoticeFull(const Turn& turn) {
-  if (!replica_.filling() || exchange_.filling()) return;
+  if (!replica_.filling()) return;
+  if (std::optional<KeySpans> full = exchange_.TakeFullRanges())
+    replica_.holdings().SetFullRanges(*std::move(full));
+  if (exchange_.filling()) return;
   replica_.holdings().Filled();
   acceptor_.Filled(turn);
   stable_cut_.Filled(turn);

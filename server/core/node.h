@@ -81,6 +81,7 @@ class Node {
   const Headroom& headroom() const { return headroom_; }
   const Dropper& dropper() const { return dropper_; }
   const CatchUp& catch_up() const { return catch_up_; }
+  const RegisterAcceptor& acceptor() const { return acceptor_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
   const AgreedClock& clock() const { return clock_; }
   const Layouts& layouts() const { return layouts_; }

@@ -57,6 +57,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
                  },
                  [&](peer::StoreRow& store) {
+                   if (exchange_.TakeReturned(turn, from, store)) return;
                    RowKeyParts parts;
                    const bool unknown = ParseRowKey(store.row_key, parts) &&
                                         layouts_.view->Keyspace(parts.keyspace) == nullptr;

@@ -38,6 +38,14 @@ ControlThread::ControlThread(std::unique_ptr<Membership> membership, Clock& cloc
   thread_ = std::thread([this] { Loop(); });
 }
 
+// Waking this thread costs more than a hello does, and what that says is passed on in the next round anyway.
+void ControlThread::Receive(control::Message message) {
+  const auto* const hello = std::get_if<control::Hello>(&message.body);
+  const bool routine = hello != nullptr && hello->brief && !hello->answer_wanted && !hello->beats.empty() &&
+                       hello->steps.empty();
+  routine ? inbox_.PushQuietly(std::move(message)) : inbox_.Push(std::move(message));
+}
+
 void ControlThread::Change(LayoutChange::What what, Micros timeout, Done done) {
   LayoutChange change;
   change.until_known = std::holds_alternative<LayoutChange::Create>(what) ||

@@ -48,9 +48,7 @@ class ControlThread {
   ~ControlThread() { Stop(); }
 
   // Both are dropped while many wait, as they do when the disk stalls. Peers say everything again.
-  void Receive(control::Message message) {
-    if (inbox_.size() < kWaitingMax) inbox_.Push(std::move(message));
-  }
+  void Receive(control::Message message);
   // This peer knows more of the layouts: it is asked at once.
   void WantLayout(NodeId from) {
     if (inbox_.size() < kWaitingMax) inbox_.Push(LayoutWantedFrom{from});

@@ -18,6 +18,13 @@ class Inbox {
     items_.push_back(std::move(item));
   }
 
+  // Wakes nobody: it is taken with the next item, or at the deadline.
+  void PushQuietly(T item) {
+    const absl::MutexLock lock(&mutex_);
+    items_.push_back(std::move(item));
+    ++quiet_;
+  }
+
   void PushAll(std::vector<T> items) {
     absl::MutexLock lock(&mutex_);
     if (items_.empty()) {
@@ -43,7 +50,9 @@ class Inbox {
   // closed.
   bool Drain(absl::Time deadline, std::vector<T>& out) {
     absl::MutexLock lock(&mutex_);
-    const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return closed_ || !items_.empty(); };
+    const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return closed_ || items_.size() > quiet_;
+    };
     mutex_.AwaitWithDeadline(absl::Condition(&ready), deadline);
     Take(out);
     return !closed_;
@@ -59,6 +68,7 @@ class Inbox {
 
  private:
   void Take(std::vector<T>& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    quiet_ = 0;
     if (out.empty()) {
       out.swap(items_);
     } else {
@@ -69,6 +79,7 @@ class Inbox {
 
   mutable absl::Mutex mutex_;
   std::vector<T> items_ ABSL_GUARDED_BY(mutex_);
+  size_t quiet_ ABSL_GUARDED_BY(mutex_) = 0;  // of items_
   bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

@@ -89,7 +89,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&lanes = parts.lanes] { return lanes.inputs_waiting(); });
   gauge("gyre_peer_waiting_bytes", "Bytes of messages to peers that wait for their links.",
         [&links = parts.links] { return links.WaitingBytes(); });
-  gauge("gyre_filling", "1 while this node fills a store that was lost, and answers no reads.",
+  gauge("gyre_filling", "1 while this node fills a store that was lost.",
         [&lane] { return lane.Read().filling ? 1 : 0; });
   gauge("gyre_consensus_abstains", "1 while this node has no vote in linearizable keyspaces.",
         [&lane] { return lane.Read().abstains ? 1 : 0; });

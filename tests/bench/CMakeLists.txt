@@ -52,3 +52,7 @@ endif()
 add_executable(large_backup programs/large_backup.cc)
 target_link_libraries(large_backup PRIVATE gyre_backup)
 gyre_build_fast(large_backup)
+
+add_executable(scale_sim programs/scale_sim.cc)
+target_link_libraries(scale_sim PRIVATE gyre_sim_world gyre_rpc ${GYRE_ALLOCATOR})
+gyre_build_fast(scale_sim)

@@ -5,6 +5,7 @@
 #include <cassert>
 #include <utility>
 
+#include "ring/balance/allocator.h"
 #include "tests/server/core/describe.h"
 
 namespace gyre::sim {
@@ -80,6 +81,10 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
     : world_(world), weather_(Weather::Draw(world.random())), invariants_(world) {
   Layout layout = world_.recoveries() ? DrawForRecoveries(nodes) : DrawForStorm(nodes, losses);
   first_members_ = layout.members.size();
+  if (first_members_ >= kSparseFrom) {
+    for (Member& member : layout.members)
+      member.tokens = HashedTokens(NodeId{world_.random().Next()}, world_.random().Chance(0.3) ? 2 : 1);
+  }
   const int first = static_cast<int>(first_members_);
   nodes = std::max(nodes, first);
   for (const FaultKind& kind : kFaultKinds) {
@@ -247,7 +252,7 @@ void Cluster::NoticeLink(size_t a, size_t b) {
 // ---- faults
 
 void Cluster::Start(size_t node) {
-  if (gone_[node]) return;
+  if (gone_[node] || (node == absent_ && !healed_)) return;
   std::vector<std::string> seeds;
   for (SimNode* each : dead_.empty() ? Nodes() : Living()) seeds.push_back(SimControl::AddressOf(*each));
   if (!controls_[node]->Start(seeds)) gone_[node] = true;
@@ -376,6 +381,7 @@ void Cluster::Repeat(Micros mean, Micros end, const std::function<void()>& what)
 
 void Cluster::BeginFaults(Micros end) {
   Random& random = world_.random();
+  world_.In(Seconds(1), [this] { MaybeKeepOneAway(); });  // by then all know its version
   if (loses()) BeginLosses(end);
   Repeat(weather_.crash, end, [this] { Crash(AnyNode()); });
   Repeat(world_.losses() ? weather_.crash : Micros{}, end, [this, &random] {

@@ -101,6 +101,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // Recoveries: cluster_recoveries.cc. Troubles last until Heal, and count until EndTroubles.
   void BeginTroubles();
   void EndTroubles();
+  bool keeps_one_away() const { return absent_.has_value(); }
   std::string DrawZone();
   SimNode* AnyRunningMember();      // nullptr: there is none
   std::vector<SimNode*> Victims();  // the members in a random order, but for one that is intact
@@ -140,6 +141,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
 
  private:
   static constexpr size_t kNodesMax = 64;
+  // With so many first members, each has one or two tokens, so that some are no neighbours.
+  static constexpr size_t kSparseFrom = 7;
 
   struct Waiting {
     SimNode* node = nullptr;
@@ -181,6 +184,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Deliver(SimNode& from, size_t to, LayoutMark layout, const std::vector<Message>& batch);
   void CheckAnswered(uint64_t ticket);
   void Finish(uint64_t ticket, const CallResult* result);
+  void MaybeKeepOneAway();
   void Start(size_t node);
   enum class Store : uint8_t { kStays, kIsLost, kIsRebuilt };
   void Crash(size_t index, Store store = Store::kStays);
@@ -234,7 +238,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::vector<std::unique_ptr<SimControl>> controls_;
   std::vector<bool> gone_;  // removed, for good
   std::set<size_t> leaving_;
-  std::set<size_t> stop_asked_;  // whether it is stopped when it may be is decided
+  std::set<size_t> stop_asked_;   // whether it is stopped when it may be is decided
+  std::optional<size_t> absent_;  // this member is down for as long as the faults last
   bool store_to_lose_ = false;
   int stores_lost_ = 0;  // or rebuilt, or given up
   int registers_n_min_ = 0;

@@ -68,6 +68,16 @@ void Cluster::BeginTroubles() {
   registers_n_min_ = KeyspaceSpec::kReplicasMax;
   NoteRegisterReplicas(view().layout);
   for (SimNode* node : Living()) node->Afflict();
+  MaybeKeepOneAway();
+}
+
+void Cluster::MaybeKeepOneAway() {
+  absent_.reset();
+  if (first_members_ < kSparseFrom || healed_ || world_.random().Chance(0.3)) return;
+  const std::vector<size_t> victims = DrawVictims();
+  if (victims.empty()) return;
+  absent_ = victims.front();
+  Halt(*nodes_[victims.front()]);
 }
 
 // What went wrong before excuses nothing any more.

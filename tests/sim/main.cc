@@ -48,7 +48,10 @@ int main(int argc, char** argv) {
   app.add_option("--minutes", minutes, "of a campaign (default 60)")
       ->needs(long_one)
       ->check(CLI::Range(1, 10'000));
-  app.add_option("--nodes", options.nodes, "how many nodes; 0: the seed decides")->check(CLI::Range(0, 16));
+  app.add_option(
+         "--nodes", options.nodes,
+         "how many nodes; 0: the seed decides. From 7 on some are no neighbours, and mostly one stays away")
+      ->check(CLI::Range(0, 16));
   app.add_flag("--losses", options.losses,
                "nodes or stores are lost for good in every seed, and not in every second");
   app.add_flag_callback(

@@ -53,6 +53,7 @@ class Recoveries {
     cluster_.BeginTroubles();
     if (random.Chance(0.05)) cluster_.RunOldVersion(*cluster_.Members().front());
     cluster_.ledger().Expect(Ledger::Reads::kOldValues);
+    if (cluster_.keeps_one_away()) ReadsMayMiss();  // as in StopMember
     veterans_ = cluster_.Members();
     lost_silently_ = false;
     fence_ = cluster_.view().layout.fence;

@@ -23,5 +23,12 @@ TEST(RecoveriesSim, WithPagesOfPuts) {
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
 }
 
+TEST(RecoveriesSim, AmongMembersThatAreNoNeighbours) {
+  Batch batch;
+  for (uint64_t seed = 1; seed <= 6; ++seed)
+    batch.Run({.seed = seed, .nodes = 9, .edition = Edition::kRecoveries}, false);
+  EXPECT_EQ(batch.failed, std::vector<uint64_t>());
+}
+
 }  // namespace
 }  // namespace gyre::sim

@@ -28,12 +28,18 @@ absl::StatusCode RegisterAcceptor::Check(const Turn& turn, const peer::Propose& 
   if (keyspace == nullptr) return kWrongLayout;
   if (!keyspace->linearizable()) return absl::StatusCode::kInvalidArgument;
   if (replica_.holdings().clears(asked.row_key) || !replica_.cuts().known) return kWrongLayout;
-  if (asked.record == nullptr && !votes()) return peer::Vote::kAbstains;
+  if (asked.record == nullptr && !VotesOn(asked.row_key)) return peer::Vote::kAbstains;
   return absl::StatusCode::kOk;
 }
 
+bool RegisterAcceptor::VotesOn(std::string_view row_key) const {
+  if (!replica_.cuts().known) return false;
+  if (replica_.filling() && !replica_.holdings().full_ranges().Contain(row_key)) return false;
+  return (!forgot() && !durable_.forgot) || caught_up_.Contain(row_key);
+}
+
 bool RegisterAcceptor::Shows(const Turn& turn, const peer::FetchPage& page) const {
-  if (!forgot()) return true;
+  if (!forgot() || caught_up_.Cover(page.after, page.end)) return true;
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(ByteReader(page.after).Fixed32());
   return keyspace == nullptr || !keyspace->linearizable();
 }
@@ -85,9 +91,10 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
   const uint64_t ballot = BallotOf(asked.record);
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
   const bool below_cut = ballot <= replica_.holdings().mint_floor();
-  if (!votes() || ballot < bar || below_cut) {
+  const bool has_vote = VotesOn(asked.row_key);
+  if (!has_vote || ballot < bar || below_cut) {
     turn.Send(input.from, input.message.op,
-              peer::Vote{.code = votes() ? peer::Vote::kOutbid : peer::Vote::kAbstains, .ballot = bar});
+              peer::Vote{.code = has_vote ? peer::Vote::kOutbid : peer::Vote::kAbstains, .ballot = bar});
     if (below_cut) return;
     input.message.op = 0;  // it may be decided by others: a copy saves its repair
   }
@@ -134,7 +141,7 @@ std::vector<uint32_t> RegisterAcceptor::Contested(const PageRequest& request,
   for (uint32_t place = 0; place < rows.size(); ++place) {
     const Row& row = rows[place];
     const Micros ended = promise_ended_[std::hash<std::string>()(row.row_key) % promise_ended_.size()];
-    if (!votes() || ended >= request.arrived ||
+    if (!VotesOn(row.row_key) || ended >= request.arrived ||
         Promised(row.row_key) > std::max(BallotOf(row.record), request.cut))
       places.push_back(place);
   }
@@ -184,6 +191,11 @@ void RegisterAcceptor::CaughtUp(const Turn& turn, uint64_t floor) {
   } else {
     Persist(turn);
   }
+}
+
+void RegisterAcceptor::CaughtUpIn(KeySpans ranges, uint64_t floor) {
+  caught_up_ = std::move(ranges);
+  floor_ = std::max(floor_, floor);
 }
 
 void RegisterAcceptor::Filled(const Turn& turn) {

@@ -33,6 +33,8 @@ class RegisterAcceptor {
   uint64_t Bar(const std::string& row_key) const;
 
   bool votes() const { return !forgot() && !durable_.forgot && !replica_.filling() && replica_.cuts().known; }
+  // That, or it has a vote in the range of this row.
+  bool VotesOn(std::string_view row_key) const;
   // Whether a scan may count on this node: not for registers, while it has forgotten.
   bool Shows(const Turn& turn, const peer::FetchPage& page) const;
   // The places of those of `rows` that might not have counted for a get, because a higher ballot was
@@ -47,6 +49,9 @@ class RegisterAcceptor {
   // No promise that this node has forgotten, or that it inherits with a range, is above `floor`, and it has
   // the rows.
   void CaughtUp(const Turn& turn, uint64_t floor);
+  // The same for some ranges only, in place of earlier ones. The disk still says that it has forgotten, so a
+  // restart ends this vote.
+  void CaughtUpIn(KeySpans ranges, uint64_t floor);
   // The mark of filling is about to go, which stood for `forgot` on disk.
   void Filled(const Turn& turn);
 
@@ -69,6 +74,7 @@ class RegisterAcceptor {
   VoterState durable_;
   bool on_its_way_ = false;
   uint64_t floor_;
+  KeySpans caught_up_;  // while it has forgotten
   // A reach between these two was never this store's.
   uint64_t reach_at_start_;
   std::optional<uint64_t> first_raised_to_;

@@ -32,6 +32,21 @@ Quorum MajoritiesOf(const ReplicaSet& voters) {
   return {voters.size(), majority(voters.first()), majority(voters.second())};
 }
 
+// D is a new replica, and B an old one. Suppose that B promises D a ballot, and loses its store. B then asks
+// only the replicas that it knows to start over. If one of those knows D's layout, B learns of D first.
+bool AwaitsOldReplicas(const Turn& turn, const ReplicaSet& voters) {
+  const auto is_old = [&](int slot) { return (voters.second() >> slot & 1) != 0; };
+  if (voters.second() == 0 || is_old(voters.SlotOf(turn.self))) return false;
+  int acked = 0;
+  int up = 0;
+  for (int slot = 0; slot < voters.size(); ++slot) {
+    acked += is_old(slot) && turn.layouts.HasAcked(voters[slot]) ? 1 : 0;
+    up += is_old(slot) && turn.Up(voters[slot]) ? 1 : 0;
+  }
+  const int majority = Majority(std::popcount(voters.second()));
+  return acked < majority && up >= majority;  // with fewer up, the round fails before it sends anything
+}
+
 bool MayPass(absl::StatusCode refusal) { return refusal == peer::Vote::kOutbid || refusal == kWrongLayout; }
 
 const char* WhyNoVote(const Turn& turn, NodeId node, absl::StatusCode code) {
@@ -91,7 +106,7 @@ bool RegisterProposer::Withdraw(OpId id, const std::string& row_key) {
 
 void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
   round.replicas = VotersOf(turn.layouts, round.row_key);
-  // Who has forgotten makes all members of the newest layout start over, and nobody else.
+  // Who has forgotten makes the replicas of the newest layout start over, and perhaps nobody else.
   if (const int own = round.replicas.SlotOf(turn.self); own < 0 || !round.replicas.InFirst(own)) {
     return GiveUp(round,
                   absl::UnavailableError("the key has moved to other nodes, or its keyspace was dropped"));
@@ -106,6 +121,7 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
   }
   if (may_read) return Ask(turn, round, Stage::kReading, {.row_key = round.row_key, .known = known});
 
+  if (AwaitsOldReplicas(turn, round.replicas)) return Enter(turn, round, Stage::kPausing, kStragglers);
   // A ballot from a clock that is fast would stay for as long. A peer's clock is its first word on a link.
   const auto can_tell = [&](NodeId node) { return node != turn.self && turn.Up(node); };
   if (!clock_.checked() && !clock_.slowest_other && std::ranges::any_of(round.replicas.ids(), can_tell))

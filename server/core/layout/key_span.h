@@ -57,6 +57,12 @@ class KeySpans {
                                                [](const KeySpan& s) { return std::string_view(s.begin); });
     return next != spans_.begin() && row_key < std::prev(next)->end;
   }
+  // One of them has all row keys from `begin` on that are below `end`.
+  bool Cover(std::string_view begin, std::string_view end) const {
+    const auto next = std::ranges::upper_bound(spans_, begin, {},
+                                               [](const KeySpan& s) { return std::string_view(s.begin); });
+    return next != spans_.begin() && end <= std::prev(next)->end;
+  }
   // Any row key from `begin` on that is below `end`.
   bool Meet(std::string_view begin, std::string_view end) const {
     return std::ranges::any_of(spans_, [&](const KeySpan& s) { return s.begin < end && begin < s.end; });

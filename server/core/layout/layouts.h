@@ -28,6 +28,14 @@ struct LayoutMark {
   bool operator==(const LayoutMark&) const = default;
 };
 
+// Whom a node that has lost its votes in linearizable keyspaces must ask (movement/catch_up.h). All members
+// are always enough.
+enum class Witnesses : uint8_t {
+  kAllMembers,
+  kReplicas,    // those of a range give it a vote there, for one layout
+  kNeighbours,  // that, and all its neighbours together give it a vote for good
+};
+
 struct Layouts {
   std::shared_ptr<const View> view;   // the newest; nullptr before the cluster has formed
   std::shared_ptr<const View> other;  // set while data moves: writes must reach a quorum there, too
@@ -43,6 +51,7 @@ struct Layouts {
   uint64_t stamp = 0;  // counts what membership handed to the lane in this life
   // Sorted; the newcomers of an aborted rebalance that run, and still hand over rows or hints.
   std::vector<NodeId> turned_back = {};
+  Witnesses witnesses = Witnesses::kAllMembers;
 
   const std::shared_ptr<const View>& reads() const { return reads_other ? other : view; }
   bool moving() const { return other != nullptr; }
@@ -91,6 +100,7 @@ struct LaneSteps {
   bool older_copy = false;  // the members' stable cut shows that its store was set back (stable_cut.h)
   bool holds_data = false;  // it is a member, or has yet to hand over the rows and hints that it got as one
   bool hands_over = false;  // it may have rows that have moved, and is not stuck with them
+  bool forgot = false;      // it has lost its votes in linearizable keyspaces
 };
 
 }  // namespace gyre

@@ -24,7 +24,8 @@ class RebuildRules {
   std::string Obstacle(bool hands_over) const {
     for (const NodeId node : RemainingOf(layouts_.view->layout)) {
       if (node == self_ || Of(node).up) continue;
-      return "a member is away, without which this node could not become full again: " + NodeName(node);
+      if (partners_.contains(node) || !OthersVouch())
+        return "a member is away, without which this node could not become full again: " + NodeName(node);
     }
     if (Of(self_).filling) return "";  // nobody counts on it
     for (const NodeId node : partners_) {
@@ -41,6 +42,16 @@ class RebuildRules {
   // What a node last said before it went away counts for nothing.
   const NodeStatistics& Of(NodeId node) const {
     return IsUp(statistics_, node) ? statistics_.at(node) : down_;
+  }
+  // This node would get its votes back without the members that are away, if none of them is a neighbour.
+  bool OthersVouch() const {
+    const auto is_old = [](const auto& each) {
+      return Predates(feature::kVotesByRange, each.second.version);
+    };
+    const auto has_vote = [&](NodeId node) { return node != self_ && Of(node).up && !Of(node).vote_lost; };
+    const std::vector<NodeId>& voters = layouts_.view->layout.voters;
+    return !layouts_.cut_rests() && std::ranges::none_of(statistics_, is_old) &&
+           std::cmp_greater(std::ranges::count_if(voters, has_vote), voters.size() / 2);
   }
   bool WaitsForThisRebuild(NodeId node) const {
     return std::ranges::count(Of(node).awaited_rebuilds, self_) > 0;

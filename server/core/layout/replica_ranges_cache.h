@@ -1,6 +1,8 @@
 // The ranges that the same replicas hold, computed once per layout and number of replicas.
 #pragma once
 
+#include <algorithm>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <vector>
@@ -17,15 +19,29 @@ class ReplicaRangesCache {
     if (view_ != view) {
       view_ = view;
       ranges_.clear();
+      own_.clear();
     }
     std::vector<ReplicaRange>& ranges = ranges_[keyspace.n];
     if (ranges.empty()) ranges = view->ReplicationOf(keyspace).Ranges();
     return ranges;
   }
 
+  // Those that `self` holds, which must be the same node in each call.
+  const std::vector<ReplicaRange>& OwnOf(const std::shared_ptr<const View>& view,
+                                         const KeyspaceSpec& keyspace, NodeId self) {
+    const std::vector<ReplicaRange>& all = Of(view, keyspace);
+    const auto [own, is_new] = own_.try_emplace(keyspace.n);
+    const auto holds = [index = view->ring.IndexOf(self)](const ReplicaRange& range) {
+      return std::ranges::count(range.members, index) > 0;
+    };
+    if (is_new) std::ranges::copy_if(all, std::back_inserter(own->second), holds);
+    return own->second;
+  }
+
  private:
   std::shared_ptr<const View> view_;
   std::map<int, std::vector<ReplicaRange>> ranges_;  // by number of replicas
+  std::map<int, std::vector<ReplicaRange>> own_;
 };
 
 }  // namespace gyre

@@ -68,6 +68,7 @@ void Membership::Tick(Now now, MembershipOutbox& out) {
     if (!view()) succession_.TellPromise(out);
     gossip_.GreetSeeds(now, out);
     upkeep_.Round(now, out);
+    layout_check_.Round();
     take_over_.Round(now, out);
     store_.WarnOfIgnoredSettings(out);
   }
@@ -118,12 +119,13 @@ void Membership::ReceiveHello(Now now, control::Peer from, const control::Hello&
   votes_.HeardOfEpoch(from.id, hello.layout_epoch, out);
   spreading_.HeardOfEpoch(from.id, hello.layout_epoch);
   belonging_.HeardWhatItKnows(now, from.id, hello);
+  layout_check_.Heard(from.id, hello);
   if (view()) {
     departure_.Heard(hello);
     leavers_.Heard(now, hello);
   }
   if (gossip_.CompareLayouts(now, from, hello, out)) succession_.LearnSteps(hello.steps);
-  if (hello.answer_wanted) gossip_.Answer(from, out);
+  if (hello.answer_wanted) gossip_.Answer(from, hello, out);
 }
 
 void Membership::ReceiveLayouts(Now now, control::Peer from, const control::LayoutPush& push,
@@ -172,6 +174,7 @@ bool Membership::Install(Now now, control::Peer from, const control::LayoutPush&
   departure_.BeforeLayout(push.layout);
   succession_.Activate(*std::move(checked), push.steps, out);
   belonging_.LayoutChanged();
+  layout_check_.LayoutChanged();
   leavers_.LayoutsChanged(now);
   votes_.LayoutChanged(taken_over, out);
   succession_.PersistLayout(out);

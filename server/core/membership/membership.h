@@ -22,6 +22,7 @@
 #include "server/core/membership/gossip/gossip.h"
 #include "server/core/membership/gossip/message_filter.h"
 #include "server/core/membership/lifecycle/belonging.h"
+#include "server/core/membership/lifecycle/layout_check.h"
 
 namespace gyre {
 
@@ -108,6 +109,7 @@ class Membership {
 
   StoreCheck store_;
   Belonging belonging_{known_};
+  LayoutCheck layout_check_{known_};
   Departure departure_{known_};
   LeaverWatch leavers_{known_};
 

@@ -64,6 +64,7 @@ struct StoreRow {
   NodeId hint_for;           // set: the receiver is a fallback
   bool repair = false;       // nobody waits for the answer
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
+  OpId returned_for = 0;     // set: it is sent back for that operation of the receiver; 0.3 does not say
 };
 struct StorePage {
   std::vector<Row> rows;  // at least one, ascending

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "ring/replication.h"
+#include "server/core/layout/neighbours.h"
 
 namespace gyre {
 
@@ -19,6 +20,8 @@ void CatchUp::Plan(const Turn& turn) {
   moving_ = turn.layouts.moving();
   registers_ = HasRegisters(view.layout);
   duties_.clear();
+  parts_.acceptor.CaughtUpIn({}, 0);
+  if (registers_) neighbours_ = NeighboursOf(view, turn.self);
   errand_.reset();
   question_ = 0;
   closed_ = false;
@@ -38,7 +41,7 @@ void CatchUp::Plan(const Turn& turn) {
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
     if (!keyspace.linearizable()) continue;
     const Replication replication = view.ReplicationOf(keyspace);
-    for (const ReplicaRange& range : replication.RangesOf(turn.self)) {
+    for (const ReplicaRange& range : ranges_.OwnOf(turn.view(), keyspace, turn.self)) {
       std::vector<NodeId> others = replication.NodesOf(range.members);
       std::erase(others, turn.self);
       duties_.push_back(
@@ -59,9 +62,7 @@ void CatchUp::Tick(const Turn& turn) {
   if (turn.now.steady < tell_at_ && !leapt) return;
   parts_.acceptor.Tidy(turn);
   tell_at_ = turn.now.steady + kEvery;
-  const bool news =
-      std::exchange(was_asked_, false) || question_ != 0 || parts_.acceptor.durable().reach != reach_told_;
-  if (news) TellAll(turn);
+  TellSome(turn);
 }
 
 // For the rest the ticks of the stable cut will do.
@@ -72,10 +73,13 @@ std::optional<Micros> CatchUp::next_deadline() const {
 void CatchUp::Advance(const Turn& turn) {
   advance_at_ = turn.now.steady + kRetryAfter;
   if (stage_ == Stage::kWaiting) {  // the bulk of the rows comes faster that way
-    if (moving_ ? parts_.movement.synced() : !parts_.replica.filling()) Ask(turn, Stage::kAsking);
+    if (moving_ ? parts_.movement.synced() : !parts_.replica.filling() || GoesByRange(turn))
+      Ask(turn, Stage::kAsking);
     return;
   }
-  if (errand_ || !AllAnswered(turn)) return;
+  if (errand_) return;
+  by_range_ = !AllAnswered(turn) || (!moving_ && parts_.replica.filling());
+  if (by_range_) return AdvanceByRange(turn);
   closed_ = std::ranges::any_of(duties_, [&](const Duty& duty) { return IsHopeless(turn, duty); });
   if (!std::ranges::all_of(duties_, [&](const Duty& duty) { return IsMet(duty); })) {
     stage_ = Stage::kComparing;
@@ -83,28 +87,76 @@ void CatchUp::Advance(const Turn& turn) {
     return;
   }
   if (stage_ != Stage::kChecking) return Ask(turn, Stage::kChecking);
-  for (const auto& [node, peer] : peers_) {
-    if (peer.answer) floor_ = std::max({floor_, peer.answer->reach, peer.answer->of_you});
-  }
+  RaiseFloor();
   parts_.acceptor.CaughtUp(turn, floor_);
   stage_ = Stage::kDone;
   question_ = 0;
+}
+
+void CatchUp::AdvanceByRange(const Turn& turn) {
+  if (!GoesByRange(turn)) return;
+  if (CompareNext(turn)) {
+    stage_ = Stage::kComparing;
+    return;
+  }
+  const auto is_due = [&](const Duty& duty) { return CanGoAhead(turn, duty) && IsMet(duty); };
+  if (std::ranges::none_of(duties_, is_due)) return;
+  if (stage_ != Stage::kChecking) return Ask(turn, Stage::kChecking);
+  std::vector<KeySpan> spans;
+  for (Duty& duty : duties_) {
+    duty.votes = duty.votes || is_due(duty);
+    if (duty.votes) std::ranges::move(SpansOf(duty.keyspace, duty.range), std::back_inserter(spans));
+  }
+  RaiseFloor();
+  parts_.acceptor.CaughtUpIn(KeySpans(std::move(spans)), floor_);
+}
+
+bool CatchUp::GoesByRange(const Turn& turn) const {
+  if (WitnessesOf(turn) == Witnesses::kAllMembers) return false;
+  if (parts_.replica.filling() && parts_.replica.holdings().full_ranges().empty()) return false;
+  return std::ranges::any_of(turn.view()->layout.members, [&](const Member& member) {
+    return IsWitness(turn, member.id) && !turn.Up(member.id);
+  });
+}
+
+// Each replica may have a round under way that counts on the lost store, so a majority of them is not enough.
+bool CatchUp::CanGoAhead(const Turn& turn, const Duty& duty) {
+  const auto has_answered = [&](NodeId node) { return peers_[node].answer || turn.layouts.GaveUp(node); };
+  if (duty.votes || !std::ranges::all_of(duty.others, has_answered) || IsHopeless(turn, duty)) return false;
+  return !parts_.replica.filling() ||
+         parts_.replica.holdings().full_ranges().Contain(RowKeyFloor(duty.keyspace, duty.range.end.value));
+}
+
+void CatchUp::RaiseFloor() {
+  for (const auto& [node, peer] : peers_) {
+    if (peer.answer) floor_ = std::max({floor_, peer.answer->reach, peer.answer->of_you});
+  }
 }
 
 void CatchUp::Ask(const Turn& turn, Stage stage) {
   stage_ = stage;
   question_ = parts_.dropper.NewOp();
   for (auto& [node, peer] : peers_) peer.answer.reset();
-  TellAll(turn);
+  TellSome(turn);
 }
 
-// Any member may have a round under way that counts on the lost store. A new replica needs only its sources.
+// Until the last rebalance is over, the newest layout does not show who may be a replica.
+Witnesses CatchUp::WitnessesOf(const Turn& turn) {
+  return turn.layouts.cut_rests() ? Witnesses::kAllMembers : turn.layouts.witnesses;
+}
+
+// Whether that member may have a round under way that counts on the lost store.
+bool CatchUp::IsWitness(const Turn& turn, NodeId node) const {
+  if (node == turn.self || turn.layouts.GaveUp(node)) return false;
+  return WitnessesOf(turn) != Witnesses::kNeighbours || neighbours_.contains(node);
+}
+
+// A new replica needs only its sources.
 bool CatchUp::AllAnswered(const Turn& turn) {
-  return std::ranges::all_of((moving_ ? turn.layouts.other : turn.view())->layout.members,
-                             [&](const Member& member) {
-                               return member.id == turn.self || peers_[member.id].answer ||
-                                      turn.layouts.GaveUp(member.id) || (moving_ && !turn.Up(member.id));
-                             });
+  return std::ranges::all_of(
+      (moving_ ? turn.layouts.other : turn.view())->layout.members, [&](const Member& member) {
+        return !IsWitness(turn, member.id) || peers_[member.id].answer || (moving_ && !turn.Up(member.id));
+      });
 }
 
 bool CatchUp::IsSource(const Duty& duty, NodeId node) {
@@ -138,7 +190,7 @@ void CatchUp::AcceptLoss(const Turn& turn) {
 bool CatchUp::CompareNext(const Turn& turn) {
   for (errand_duty_ = 0; errand_duty_ < duties_.size(); ++errand_duty_) {
     const Duty& duty = duties_[errand_duty_];
-    if (IsMet(duty)) continue;
+    if (IsMet(duty) || (by_range_ && !CanGoAhead(turn, duty))) continue;
     for (const NodeId node : duty.others) {
       if (!IsSource(duty, node) || IsAmong(duty.compared, node)) continue;
       errand_ = {parts_.dropper.NewOp(), node, duty.keyspace, duty.range};
@@ -178,7 +230,7 @@ void CatchUp::Receive(const Turn& turn, NodeId from, uint64_t epoch, const peer:
     peer.answer = said;
     Distrust(from);
   }
-  was_asked_ = was_asked_ || said.asks != 0;  // its answer may be lost, or change
+  peer.waits = peer.waits || said.asks != 0;  // its answer may be lost, or change
   if (said.asks == 0 || std::exchange(peer.asks, said.asks) == said.asks) return;
   if (!said.votes) parts_.proposer.StartOver(turn);
   Tell(turn, from);
@@ -190,7 +242,8 @@ void CatchUp::NoticeNothingForgotten(const Turn& turn) {
   const auto agrees = [&](const Member& member) {
     return member.id == turn.self || peers_[member.id].epoch == epoch_ || turn.layouts.GaveUp(member.id);
   };
-  if (std::ranges::all_of(turn.view()->layout.members, agrees)) parts_.acceptor.CaughtUp(turn, 0);
+  if (WitnessesOf(turn) == Witnesses::kNeighbours || std::ranges::all_of(turn.view()->layout.members, agrees))
+    parts_.acceptor.CaughtUp(turn, 0);
 }
 
 // Before any proposal, so that an older copy of a disk is noticed before it votes.
@@ -222,12 +275,18 @@ void CatchUp::Tell(const Turn& turn, NodeId node) {
                         .answers = peers_[node].asks});
 }
 
-void CatchUp::TellAll(const Turn& turn) {
-  reach_told_ = parts_.acceptor.durable().reach;
+// Each receiver writes a new reach to its disk, and under load there is one every second.
+void CatchUp::TellSome(const Turn& turn) {
+  const uint64_t reach = parts_.acceptor.durable().reach;
+  const bool to_neighbours = std::exchange(reach_told_, reach) != reach;
+  const bool to_all = turn.now.steady >= strangers_at_ && std::exchange(strangers_told_, reach) != reach;
+  if (to_all && IsLarge(turn.view()->layout)) strangers_at_ = turn.now.steady + kStrangersEvery;
   std::vector<NodeId> nodes(turn.up.begin(), turn.up.end());
   std::ranges::sort(nodes);  // the set's order is no one's business
   for (const NodeId node : nodes) {
-    if (node != turn.self && turn.layouts.HasMember(node)) Tell(turn, node);
+    if (node == turn.self || !turn.layouts.HasMember(node)) continue;
+    const bool asked = std::exchange(peers_[node].waits, false);
+    if (asked || question_ != 0 || to_all || (to_neighbours && neighbours_.contains(node))) Tell(turn, node);
   }
 }
 

@@ -6,6 +6,11 @@
 //   Comparing   it takes the rows of the voters, by errands of anti-entropy
 //   Checking    they say again that they vote, and their reach, of which the highest becomes its floor
 //
+// A node that forgot needs an answer from everybody who may count on its lost store: from all members, or
+// from its neighbours (Witnesses). While one of them is away, it goes through the same stages for the ranges
+// whose replicas all answer. That vote ends with the layout, because the lost store may have voted by the
+// next one.
+//
 // Where too few voters are left, decided values may be gone. It then waits for an operator to accept that.
 // A voter that cannot read some rows of a range may have lost a decided value, too, and does not count there.
 #pragma once
@@ -59,6 +64,7 @@ class CatchUp {
 
  private:
   static constexpr Micros kEvery = Seconds(1);
+  static constexpr Micros kStrangersEvery = Seconds(10);  // members of a large cluster that are no neighbours
   static constexpr Micros kRetryAfter = Millis(200);
 
   enum class Stage : uint8_t { kDone, kWaiting, kAsking, kComparing, kChecking };
@@ -70,19 +76,27 @@ class CatchUp {
     std::vector<NodeId> compared;
     bool loss_accepted = false;
     std::set<NodeId> unreadable = {};  // voters that cannot read all of it
+    bool votes = false;                // in this range, ahead of the others
   };
   struct Peer {
     std::optional<uint64_t> epoch;
     OpId asks = 0;                      // its last question
     std::optional<peer::Reach> answer;  // to this node's
+    bool waits = false;                 // it has asked since the last regular message
   };
 
   void Plan(const Turn& turn);
   void Advance(const Turn& turn);
   void Ask(const Turn& turn, Stage stage);
   void Tell(const Turn& turn, NodeId node);
-  void TellAll(const Turn& turn);
+  void TellSome(const Turn& turn);
+  static Witnesses WitnessesOf(const Turn& turn);
+  bool IsWitness(const Turn& turn, NodeId node) const;
   bool AllAnswered(const Turn& turn);
+  bool GoesByRange(const Turn& turn) const;
+  bool CanGoAhead(const Turn& turn, const Duty& duty);
+  void AdvanceByRange(const Turn& turn);
+  void RaiseFloor();
   bool IsSource(const Duty& duty, NodeId node);
   bool IsMet(const Duty& duty);
   bool IsHopeless(const Turn& turn, const Duty& duty);
@@ -91,6 +105,7 @@ class CatchUp {
   void NoticeNothingForgotten(const Turn& turn);
 
   const Parts parts_;
+  ReplicaRangesCache ranges_;
   bool registers_ = false;  // the layout has a linearizable keyspace, so all members know peer::Reach
   uint64_t epoch_ = 0;      // by which the duties were planned
   bool moving_ = false;
@@ -102,8 +117,11 @@ class CatchUp {
   size_t errand_duty_ = 0;
   uint64_t floor_ = 0;
   bool closed_ = false;
-  bool was_asked_ = false;
+  bool by_range_ = false;  // the comparisons under way are only for ranges that can go ahead
+  std::set<NodeId> neighbours_;
   uint64_t reach_told_ = 0;
+  uint64_t strangers_told_ = 0;
+  Micros strangers_at_;
   Micros tell_at_;
   Micros advance_at_;
 };

@@ -1,20 +1,16 @@
-// Anti-entropy between two replicas: rounds, ranges and their sums. Blocks: exchange_blocks.cc; rows:
-// exchange_rows.cc; who asked for it: exchange_asked.cc.
+// Anti-entropy between two replicas: one range and its sums. Rounds: exchange_rounds.cc; blocks:
+// exchange_blocks.cc; rows: exchange_rows.cc; who asked for it: exchange_asked.cc.
 #include "server/core/repair/exchange.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "server/core/repair/slices.h"
+
 namespace gyre {
 namespace {
 
 constexpr size_t kSumBytes = 8 + 8 + 16;  // a slice and its sum
-
-// The tokens of (begin, end] as a count, the whole ring as its largest value.
-uint64_t WidthOf(const peer::Slice& slice) {
-  const uint64_t width = slice.end.value - slice.begin.value;
-  return width == 0 ? UINT64_MAX : width;
-}
 
 bool IsPartitioned(const Turn& turn, uint32_t id) {
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(id);
@@ -25,20 +21,6 @@ bool IsPartitioned(const Turn& turn, uint32_t id) {
 bool HasBusyLeaves(const Turn& turn, uint32_t id) {
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(id);
   return keyspace != nullptr && (keyspace->partition || keyspace->linearizable());
-}
-
-// Cuts at the edges of the tree's nodes, so that sums of whole nodes are compared wherever possible.
-void Split(const peer::Slice& slice, int bits, std::deque<peer::Slice>& out) {
-  const uint64_t step = uint64_t{1} << bits;
-  uint64_t begin = slice.begin.value;
-  uint64_t left = WidthOf(slice);
-  while (left > 0) {
-    const uint64_t to_edge = step - ((begin + 1) & (step - 1));  // tokens up to the node's last one
-    const uint64_t take = std::min(left, to_edge == 0 ? step : to_edge);
-    out.push_back({slice.keyspace, Token{begin}, Token{begin + take}});
-    begin += take;
-    left -= take;
-  }
 }
 
 }  // namespace
@@ -56,6 +38,8 @@ void Exchange::LayoutsChanged(const Turn& turn) {
   proves_ = exchanged_ = 0;
   work_.reset();
   tasks_.clear();
+  survey_.reset();
+  full_ranges_.reset();
   errands_.clear();
   unread_ = {};
   awaited_rebuilds_.clear();
@@ -75,6 +59,8 @@ void Exchange::SetStreamedTo(const Turn& turn, bool streamed_to) {
 
 void Exchange::Tick(const Turn& turn) {
   EndWaits(turn);
+  if (survey_) survey_->Tick(turn);
+  NoticeSurveyDone(turn);
   if (work_ && work_->look_at && turn.now.steady >= *work_->look_at) {
     LookAgain(turn);
   } else if (work_ && work_->rows_at && turn.now.steady >= *work_->rows_at) {
@@ -89,75 +75,25 @@ void Exchange::Tick(const Turn& turn) {
 }
 
 std::optional<Micros> Exchange::next_deadline() const {
-  if (work_) return work_->look_at ? *work_->look_at : work_->rows_at ? *work_->rows_at : work_->patience;
-  if (round_) return std::nullopt;
+  const std::optional<Micros> of_survey = survey_ ? survey_->next_deadline() : std::nullopt;
+  if (work_) return Earlier(of_survey, work_->look_at.value_or(work_->rows_at.value_or(work_->patience)));
+  if (round_) return of_survey;
   return round_at_;
-}
-
-// What this node compares, range by range: all that it shares with members above it.
-std::vector<Exchange::Task> Exchange::Shared(const Turn& turn) {
-  std::vector<Task> tasks;
-  const std::shared_ptr<const View>& view = turn.reads();
-  const int self = view->ring.IndexOf(turn.self);
-  for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
-    for (const ReplicaRange& range : ranges_.Of(view, keyspace)) {
-      if (std::find(range.members.begin(), range.members.end(), self) == range.members.end()) continue;
-      for (const MemberIndex member : range.members) {
-        const Task task = {view->ring.members()[member].id, keyspace.id, range};
-        if (task.peer == turn.self || (task.peer < turn.self && !filling_)) continue;
-        if (turn.layouts.GaveUp(task.peer)) continue;
-        tasks.push_back(task);
-      }
-    }
-  }
-  // After rows from one peer, those of another must wait (ComparesRowsWithAnother).
-  if (filling_) std::ranges::stable_sort(tasks, {}, &Task::peer);
-  return tasks;
-}
-
-void Exchange::BeginRound(const Turn& turn) {
-  round_ = true;
-  proves_ = filling_ || turn.layouts.cut_rests() ? 0 : confirmed_;
-  soon_ = false;
-  for (Waiting& w : waiting_) ++w.rounds;
-  shared_.clear();
-  const std::vector<Task> tasks = Shared(turn);
-  tasks_.assign(tasks.begin(), tasks.end());
-  for (const Task& task : tasks) shared_.insert(task.Key());
-  // What is shared no longer is nobody's concern; what was never compared is not known to be equal.
-  const auto gone = [&](const TaskKey& key) { return !shared_.contains(key); };
-  std::erase_if(unequal_, gone);
-  std::erase_if(compared_, gone);
-  for (const TaskKey& key : shared_) {
-    if (!compared_.contains(key)) unequal_.insert(key);
-  }
-  if (!work_) NextTask(turn);  // else the errand under way does
-}
-
-void Exchange::NextTask(const Turn& turn) {
-  while (!errands_.empty()) {
-    const Task task = errands_.front();
-    errands_.pop_front();
-    if (turn.Up(task.peer)) return Begin(turn, task);
-    errand_ends_.push_back({task.errand, false});
-  }
-  const bool part_first = !std::exchange(part_was_last_, false);
-  if (part_first && BeginPart(turn)) return;
-  if (round_) {
-    while (!tasks_.empty()) {
-      const Task task = tasks_.front();
-      tasks_.pop_front();
-      if (turn.Up(task.peer) && !streamed_to_) return Begin(turn, task);
-      proves_ = 0;  // it stays as the last comparison found it
-    }
-    EndRound(turn);
-  }
-  if (!part_first) BeginPart(turn);
 }
 
 void Exchange::Begin(const Turn& turn, const Task& task) {
   work_.emplace(Work{.task = task, .unequal = UnequalLeaves(task.range)});
   work_->frontier.push_back({task.keyspace, task.range.begin, task.range.end});
+  NextQuestion(turn);
+}
+
+void Exchange::BeginRest(const Turn& turn, const RangeSurvey::Range& range) {
+  const Task task = TaskOf(range);
+  work_.emplace(Work{.task = task,
+                     .frontier = {range.unequal.begin(), range.unequal.end()},
+                     .looks = range.looked_twice ? 1 : 0,
+                     .unequal = UnequalLeaves(task.range),
+                     .succeeded = !range.peer_fills});
   NextQuestion(turn);
 }
 
@@ -169,31 +105,6 @@ void Exchange::Ask(const Turn& turn, Errand errand) {
 
 void Exchange::CancelErrands(bool give_only) {
   std::erase_if(errands_, [&](const Task& task) { return task.give_only == give_only; });
-}
-
-void Exchange::EndRound(const Turn& turn) {
-  round_ = false;
-  exchanged_ = std::max(exchanged_, proves_);
-  ++counters_.rounds;
-  // Who joins shares nothing yet by the layout that reads go by: it fills until it does.
-  const bool joins = turn.reads()->ring.IndexOf(turn.self) < 0 && turn.view()->ring.IndexOf(turn.self) >= 0;
-  // One that shares nothing by the layout on its disk first gives the others time to tell it of a later one.
-  if (!first_round_at_) first_round_at_ = turn.now.steady;
-  const bool alone = turn.view()->ring.IndexOf(turn.self) >= 0 && turn.view()->layout.members.size() == 1;
-  const bool early = shared_.empty() && !alone && turn.now.steady - *first_round_at_ < kLayoutArrives;
-  if (filling_ && !joins) FillPastDamage();
-  if (filling_ && !joins && !early && std::ranges::includes(filled_, shared_)) {
-    filling_ = false;
-    unread_ = {};
-    turn.out.filled = true;
-  }
-  std::erase_if(waiting_, [&](const Waiting& w) {
-    if (w.rounds == 0 || (!unequal_.empty() && w.rounds < kRoundsMax)) return false;
-    turn.out.replies.push_back({w.ticket, {}});
-    return true;
-  });
-  if (!waiting_.empty()) soon_ = true;
-  round_at_ = turn.now.steady + (soon_ ? kSoon : filling_ ? kFillEvery : kRoundEvery);
 }
 
 void Exchange::NextQuestion(const Turn& turn) {
@@ -299,6 +210,12 @@ void Exchange::AskSums(const Turn& turn) {
 
 void Exchange::SumsRead(const Turn& turn, gyre::SumsRead read) {
   const OpId op = read.request.op;
+  if (survey_ && survey_->Owns(op)) {
+    const size_t sums = survey_->SumsRead(turn, read);
+    counters_.ranges_compared += sums;
+    counters_.hash_bytes += sums * kSumBytes;
+    return NoticeSurveyDone(turn);
+  }
   Question* const question = Answered(turn, op, Question::Awaits::kDisk);
   if (question == nullptr) return;
   if (question->about == Question::About::kBlocks) return BlocksRead(turn, *question, std::move(read));
@@ -340,6 +257,10 @@ void Exchange::AnswerSums(const Turn& turn, const gyre::SumsRead& read) const {
 }
 
 void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply) {
+  if (survey_ && survey_->Owns(op)) {
+    survey_->SumsReply(turn, from, op, reply);
+    return NoticeSurveyDone(turn);
+  }
   const Question* const question = AnsweredBy(turn, from, op, /*about_rows=*/false);
   if (question == nullptr) return;
   // It may be an older copy, whose deleted values a node that gains ranges has no cut to tell from live ones.
@@ -358,16 +279,8 @@ void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::Com
 
 // Into a slice that is not equal, or not known to be: its parts are compared, or if it is a leaf, its rows.
 void Exchange::Descend(const peer::Slice& slice) {
-  const uint64_t width = WidthOf(slice);
-  // Rows lie in the order of tokens, so that those on both sides of the last token are no leaf together.
-  const bool wraps = slice.end < slice.begin && slice.begin != kLastToken;
-  if (width <= uint64_t{1} << kLeafBits && !wraps) {
-    work_->suspects.push_back(slice);
-    return;
-  }
-  int bits = kLeafBits;
-  while (bits + kFanoutBits < 64 && width > uint64_t{1} << (bits + kFanoutBits)) bits += kFanoutBits;
-  Split(slice, bits, work_->frontier);
+  if (IsLeaf(slice)) return work_->suspects.push_back(slice);
+  std::ranges::copy(PartsOf(slice), std::back_inserter(work_->frontier));
 }
 
 // `equal` as found before any row was moved: the next round tells whether the move made them so.
@@ -382,16 +295,15 @@ void Exchange::EndTask(const Turn& turn, bool equal) {
     unread_.Note(RangeOfTask(key), work_->task.peer, std::move(work_->unread));
   const bool first = compared_.insert(key).second;
   if (equal) {
-    unequal_.erase(key);
-    if (filling_) filled_.insert(key);
+    NoteEqual(key);
   } else {
     const bool again = !unequal_.insert(key).second && !first;
     // A leaf that is written without a pause would be read without one.
     const bool restless = again && work_->succeeded && HasBusyLeaves(turn, work_->task.keyspace);
     if (!work_->skipped && !restless) soon_ = true;  // what cannot be read will not be readable soon
-    // Nor would it ever be equal. All that the peer had when this began is here, and later writes come by
-    // themselves.
-    if (filling_ && restless && !work_->skipped) filled_.insert(key);
+    // A range with hot keys is never equal. All that the peer had when this began is here, and later writes
+    // come by themselves.
+    if (filling_ && again && work_->succeeded && !work_->skipped) filled_.insert(key);
   }
   work_.reset();
   NextTask(turn);
@@ -411,8 +323,7 @@ void Exchange::EndErrand(const Turn& turn, bool ok, bool unreadable) {
 // Without a result: the next round compares again.
 void Exchange::Abandon(const Turn& turn) {
   if (work_->task.errand != 0) return EndErrand(turn, false);
-  proves_ = 0;
-  unequal_.insert(work_->task.Key());
+  NoteFailed(work_->task.Key());
   work_.reset();
   NextTask(turn);
 }
@@ -421,6 +332,8 @@ void Exchange::PeerLost(const Turn& turn, NodeId node) {
   unread_.Forget(node);
   awaited_rebuilds_.erase(node);
   if (work_ && work_->task.peer == node) Abandon(turn);
+  if (survey_) survey_->PeerLost(turn, node);
+  NoticeSurveyDone(turn);
 }
 
 }  // namespace gyre

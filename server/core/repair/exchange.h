@@ -17,6 +17,8 @@
 // A row that cannot be read, here or there, costs its leaf and no other: the rest is compared, and the range
 // stays unequal. A recovery may do without that leaf (exchange_damage.cc).
 //
+// A round begins with a survey of all ranges (survey.h), and compares only those that are left.
+//
 // A value driven by its node, like everything in core. One comparison is under way at a time: that is the
 // budget. It keeps many questions in flight, or a distant peer would cost a round trip for each leaf. It
 // waits while the disk of either side is behind, so that what is on its way stays bounded. And a node
@@ -38,6 +40,7 @@
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
+#include "server/core/repair/survey.h"
 #include "server/core/repair/unequal_leaves.h"
 #include "server/core/repair/unread_spans.h"
 #include "server/core/replica/replica.h"
@@ -75,6 +78,8 @@ class Exchange {
   void SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply);
   void RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply);
   void StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply);
+  // A peer sends back what it holds beyond a row that it was sent. False: no comparison waits for that.
+  bool TakeReturned(const Turn& turn, NodeId from, const peer::StoreRow& row);
   void PeerLost(const Turn& turn, NodeId node);
 
   // Other replicas share what is shared from here on. What was exchanged with the ones before proves nothing,
@@ -123,6 +128,8 @@ class Exchange {
   // Pairs of range and peer that the last comparison did not find equal, or that were never compared.
   size_t unequal() const { return unequal_.size(); }
   bool filling() const { return filling_; }
+  // While it fills, once after each round: the ranges that it has compared with all their other replicas.
+  std::optional<KeySpans> TakeFullRanges() { return std::exchange(full_ranges_, std::nullopt); }
   // The nodes, perhaps this one, whose damage holds up a recovery of this node until they have rebuilt.
   const std::set<NodeId>& awaited_rebuilds() const { return awaited_rebuilds_; }
   // True while a round is under way or about to begin.
@@ -133,13 +140,13 @@ class Exchange {
   static constexpr Micros kFillEvery = Seconds(1);
   static constexpr Micros kLayoutArrives = Seconds(3);
   static constexpr Micros kSoon = Millis(200);
-  static constexpr Micros kSecondLook = Millis(500);
+  static constexpr Micros kSecondLook = RangeSurvey::kSecondLook;
   // A leaf with a partition is dear to compare by rows, and differs whenever a write to it is in flight. So
   // its sums are glanced at until they are equal once, or so many glances in a row have cleared no leaf.
   static constexpr Micros kGlance = Millis(10);
   static constexpr int kVainGlancesMax = 32;
   static constexpr int kGlancesMax = 256;
-  static constexpr Micros kPatience = Seconds(5);
+  static constexpr Micros kPatience = RangeSurvey::kPatience;
   static constexpr Micros kDiskPause = Millis(50);
   static constexpr Micros kRowsArrive = Millis(500);  // from the last question about rows on
   static constexpr int kLooksMax = 10;                // while the rows of either are compared with another
@@ -149,7 +156,6 @@ class Exchange {
   // still recounts.
   static constexpr int kDoubtfulMax = 32;
   static constexpr int kLeafBits = peer::Slice::kLeafBits;
-  static constexpr int kFanoutBits = 4;
   // Questions in flight. Those about blocks may each read 32 MiB, so they are few.
   static constexpr size_t kSumQuestionsMax = 16;
   static constexpr int kBlockQuestionsMax = 3;
@@ -222,8 +228,9 @@ class Exchange {
     size_t question_bytes = 0;             // about the most of the last ones
     // Rows that were sent: by the store's operation, its question and its receiver.
     absl::flat_hash_map<OpId, std::pair<OpId, NodeId>> unconfirmed;
-    std::set<OpId> lacked;  // those of them that this node gains, and had no row for
-    bool succeeded = true;  // all that was found is confirmed
+    std::set<OpId> lacked;    // those of them that this node must not refuse
+    std::set<OpId> returned;  // those for which the peer has sent back more
+    bool succeeded = true;    // all that was found is confirmed
   };
 
   // Someone waits for the end of a round.
@@ -246,9 +253,15 @@ class Exchange {
   bool BeginPart(const Turn& turn);
   void PartEnded(OpId id, bool ok);
   void BeginRound(const Turn& turn);
+  void NoticeSurveyDone(const Turn& turn);
+  KeySpans FullRanges(const Turn& turn);
   void EndRound(const Turn& turn);
   void NextTask(const Turn& turn);
+  static Task TaskOf(const RangeSurvey::Range& range) {
+    return {range.peer, range.whole.keyspace, {range.whole.begin, range.whole.end}};
+  }
   void Begin(const Turn& turn, const Task& task);
+  void BeginRest(const Turn& turn, const RangeSurvey::Range& range);
   void EndErrand(const Turn& turn, bool ok, bool unreadable = false);
   void NextQuestion(const Turn& turn);
   void AskSums(const Turn& turn);
@@ -268,6 +281,8 @@ class Exchange {
     return {std::get<1>(key), std::get<2>(key), std::get<3>(key)};
   }
   void EndTask(const Turn& turn, bool equal);
+  void NoteEqual(const TaskKey& key);
+  void NoteFailed(const TaskKey& key);
   void Abandon(const Turn& turn);
   bool GlanceLater(const Turn& turn);
   void LookLater(const Turn& turn);
@@ -294,7 +309,8 @@ class Exchange {
   bool soon_ = true;
   Micros round_at_;                       // when the next round begins
   std::optional<Micros> first_round_at_;  // when it ended
-  std::deque<Task> tasks_;                // of the round
+  std::optional<RangeSurvey> survey_;
+  std::deque<RangeSurvey::Range> tasks_;  // of the round: what its survey has left
   std::deque<Task> errands_;
   std::vector<ErrandEnd> errand_ends_;
   std::optional<Work> work_;
@@ -306,7 +322,8 @@ class Exchange {
   bool filling_;
   bool streamed_to_ = false;
   std::set<TaskKey> shared_;  // in the last round
-  std::set<TaskKey> filled_;  // while filling: found equal since it began; of partitions, or wholly exchanged
+  std::set<TaskKey> filled_;  // while filling: found equal since it began, or wholly exchanged
+  std::optional<KeySpans> full_ranges_;
   std::set<TaskKey> compared_;
   std::set<TaskKey> unequal_;
   UnreadSpans unread_;

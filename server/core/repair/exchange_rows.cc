@@ -212,6 +212,19 @@ void Exchange::TakeRow(const Turn& turn, OpId question, const CutRecord& own, co
   SendRow(turn, question, row.row_key, {merged->row ? merged->row : EmptyRecord(), checked ? cut : own.cut});
 }
 
+// With a hot key, the peer has a newer row by the time that it gets this node's. Both have had each other's
+// once that is stored here.
+bool Exchange::TakeReturned(const Turn& turn, NodeId from, const peer::StoreRow& row) {
+  if (!work_ || row.returned_for == 0 || IsEmptyRecord(row.record)) return false;
+  const auto sent = work_->unconfirmed.find(row.returned_for);
+  if (sent == work_->unconfirmed.end() || sent->second.second != from) return false;
+  work_->returned.insert(row.returned_for);
+  work_->lacked.insert(next_op_);
+  Store(turn, sent->second.first, turn.self,
+        {.row_key = row.row_key, .record = row.record, .cut = row.cut, .repair = true});
+  return true;
+}
+
 void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {
   if (!work_) return;
   const auto sent = work_->unconfirmed.find(op);
@@ -227,7 +240,8 @@ void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::St
   const bool lacked = work_->lacked.erase(op) > 0;
   const bool no_news =
       !lacked && work_->task.errand != 0 && from == turn.self && reply.code == absl::StatusCode::kOutOfRange;
-  if (!given && !no_news && (reply.code != absl::StatusCode::kOk || reply.more)) work_->succeeded = false;
+  const bool more_is_lost = work_->returned.erase(op) == 0 && reply.more;
+  if (!given && !no_news && (reply.code != absl::StatusCode::kOk || more_is_lost)) work_->succeeded = false;
   assert(work_->questions.at(question).unconfirmed > 0);
   if (--work_->questions.at(question).unconfirmed == 0) EndPage(turn, question);
 }

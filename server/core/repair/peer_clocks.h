@@ -1,8 +1,8 @@
 // What this node knows of the other members' clocks.
 //
-// Each member tells its clock about once a second (stable_cut.h). A message may be old when it is read: it
-// waits in a socket while this node is paused. So it only proves that the sender's clock is *at least* what
-// it says. To bound its age, it carries an echo of this node's steady clock, as NTP does.
+// Each member tells its clock every few seconds at least (stable_cut.h). A message may be old when it is
+// read: it waits in a socket while this node is paused. So it only proves that the sender's clock is *at
+// least* what it says. To bound its age, it carries an echo of this node's steady clock, as NTP does.
 //
 // A value driven by its node.
 #pragma once

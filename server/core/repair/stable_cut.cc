@@ -7,6 +7,8 @@
 #include <set>
 #include <utility>
 
+#include "server/core/layout/neighbours.h"
+
 namespace gyre {
 namespace {
 
@@ -64,8 +66,10 @@ void StableCut::Tick(const Turn& turn) {
   self_.kept_cut = filling && !parts_.replica.filling() ? marks_.cut : 0;
   self_.exchanged = filling || hands_over_ ? 0 : parts_.exchange.exchanged();
   self_.all = parts_.replica.cuts().all;
-  if (turn.now.steady >= publish_at_) {
-    self_.ready = std::max(self_.ready, Ready(turn.now.wall_ms, drift_ms_));
+  if (turn.now.steady >= publish_at_) self_.ready = std::max(self_.ready, Ready(turn.now.wall_ms, drift_ms_));
+  // Where messages are rare, a promise is made a little before the next one, which then tells of it.
+  const Micros lead = IsLarge(turn.view()->layout) ? kEvery : Micros{};
+  if (turn.now.steady + lead >= publish_at_) {
     if (turn.layouts.cut_rests() || hands_over_) {
       candidate_ = 0;
     } else {
@@ -89,11 +93,13 @@ void StableCut::Tick(const Turn& turn) {
   }
   HearCuts(turn);
   self_.all = parts_.replica.cuts().all;
-  if (turn.now.steady >= publish_at_ || !SameNews(self_, published_)) Publish(turn);
+  const bool urgent =
+      IsLarge(turn.view()->layout) ? filling != published_.filling : !SameNews(self_, published_);
+  if (turn.now.steady >= publish_at_ || urgent) Publish(turn);
   blockers_ = FindBlockers(turn);
   clock_offset_ms_ = clocks_.OffsetMs(turn.now, MembersOf(turn));
   AgreeOnTime(turn);
-  next_at_ = publish_at_;
+  next_at_ = std::min(publish_at_, turn.now.steady + kEvery);
 }
 
 void StableCut::AgreeOnTime(const Turn& turn) {
@@ -144,10 +150,16 @@ void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, 
   member = {op, fence, state};
   parts_.replica.holdings().PeerHolds(from, state.filling ? state.kept_cut : state.cut);
   if (clocks_.Heard(turn.now, from, state) && turn.Up(from)) PeerUp(turn, from);
-  AgreeOnTime(turn);
-  HearCuts(turn);
+  // To look at all members for each message would cost the square of their number. The next tick does that.
+  if (IsLarge(turn.view()->layout) && parts_.clock.checked()) {
+    HearCutsOf(turn, state);
+    NoteCuts(turn);
+  } else {
+    AgreeOnTime(turn);
+    HearCuts(turn);
+    next_at_ = std::min(next_at_, turn.now.steady + kSoon);
+  }
   if (IsOldMember(turn)) joins_ = false;
-  next_at_ = std::min(next_at_, turn.now.steady + kSoon);
 }
 
 bool StableCut::IsExcused() const {
@@ -167,17 +179,23 @@ void StableCut::PeerUp(const Turn& turn, NodeId node) {
 }
 
 void StableCut::HearCuts(const Turn& turn) {
+  parts_.replica.holdings().AllHold(Least(turn, &peer::CutState::cut));
+  for (const auto& [node, member] : members_) HearCutsOf(turn, member.state);
+  NoteCuts(turn);
+}
+
+void StableCut::HearCutsOf(const Turn& turn, const peer::CutState& state) {
   Replica& replica = parts_.replica;
-  replica.holdings().AllHold(Least(turn, &peer::CutState::cut));
   // No cut was ever ahead of any member's clock: nothing is collected by one that is.
   const uint64_t present = CounterOfMillis(turn.now.wall_ms + drift_ms_);
-  for (const auto& [node, member] : members_) {
-    const peer::CutState& state = member.state;
-    if (state.all <= present) replica.holdings().AllHold(state.all);
-    replica.holdings().SomeMemberCollects(state.all);
-    // This node's clock may have gone back: it mints above whatever it is told.
-    replica.holdings().MintAbove(std::max({state.confirmed, state.cut, state.all}));
-  }
+  if (state.all <= present) replica.holdings().AllHold(state.all);
+  replica.holdings().SomeMemberCollects(state.all);
+  // This node's clock may have gone back: it mints above whatever it is told.
+  replica.holdings().MintAbove(std::max({state.confirmed, state.cut, state.all}));
+}
+
+void StableCut::NoteCuts(const Turn& turn) {
+  Replica& replica = parts_.replica;
   if (replica.filling() || replica.holdings().gaining()) replica.holdings().FullReplicasHold(CutOfFull(turn));
   // In the batch of the first rows that are collected by it, or before.
   const CutMarks before = sent_;
@@ -282,7 +300,6 @@ uint64_t StableCut::CutOfFull(const Turn& turn) {
   // Who leaves is in the layout before only.
   const bool stays = turn.view()->ring.IndexOf(turn.self) >= 0;
   const std::shared_ptr<const View>& view = stays ? turn.view() : turn.reads();
-  const int self = view->ring.IndexOf(turn.self);
   std::vector<uint64_t> cuts(view->ring.members().size());
   for (const auto& [node, member] : members_) {
     const int index = view->ring.IndexOf(node);
@@ -292,8 +309,7 @@ uint64_t StableCut::CutOfFull(const Turn& turn) {
   std::optional<uint64_t> least;
   for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
     if (!replica_counts.insert(keyspace.n).second) continue;
-    for (const ReplicaRange& range : ranges_.Of(view, keyspace)) {
-      if (std::ranges::find(range.members, self) == range.members.end()) continue;
+    for (const ReplicaRange& range : ranges_.OwnOf(view, keyspace, turn.self)) {
       uint64_t cut = 0;
       for (const MemberIndex index : range.members) cut = std::max(cut, cuts[index]);
       least = std::min(least.value_or(cut), cut);
@@ -320,7 +336,7 @@ uint64_t StableCut::Least(const Turn& turn, uint64_t peer::CutState::*number) co
 void StableCut::Publish(const Turn& turn) {
   self_.wall_ms = turn.now.wall_ms;
   published_ = self_;
-  publish_at_ = turn.now.steady + kEvery;
+  publish_at_ = turn.now.steady + (IsLarge(turn.view()->layout) ? kLargeEvery : kEvery);
   for (const NodeId node : MembersOf(turn)) {
     if (node != turn.self && turn.Up(node)) Tell(turn, node, next_op_);
   }

@@ -114,6 +114,8 @@ class StableCut {
 
  private:
   static constexpr Micros kEvery = Seconds(1);
+  // In a large cluster the four numbers wait for the regular message. PeerClocks forgets a clock after two.
+  static constexpr Micros kLargeEvery = Millis(4500);
   static constexpr Micros kSoon = Millis(50);
 
   struct Member {
@@ -135,6 +137,8 @@ class StableCut {
   void Publish(const Turn& turn);
   void Tell(const Turn& turn, NodeId node, OpId op) const;
   void HearCuts(const Turn& turn);
+  void HearCutsOf(const Turn& turn, const peer::CutState& state);
+  void NoteCuts(const Turn& turn);
   uint64_t CutOfFull(const Turn& turn);
   uint64_t CutOfSources(const Turn& turn);
   uint64_t HighestOfThisLayout(const Turn& turn) const;

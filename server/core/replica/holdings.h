@@ -56,7 +56,10 @@ class Holdings {
   // `filling`: the store was lost, and with it what this node had confirmed and promised.
   explicit Holdings(bool filling) : filling_(filling), cuts_{.known = !filling} {}
 
-  void LayoutsChanged() { ++changes_; }
+  void LayoutsChanged() {
+    ++changes_;
+    full_ranges_ = {};
+  }
   // Erasures that still wait for their rows must not happen.
   void ProofLost() { ++changes_; }
   uint64_t changes() const { return changes_; }
@@ -66,6 +69,7 @@ class Holdings {
   bool filling() const { return filling_; }
   void Filled() {
     filling_ = false;
+    full_ranges_ = {};
     ++changes_;
   }
   // So is one of what a layout gives it until it has fetched that (movement.h). Before `ready` it takes no
@@ -83,6 +87,13 @@ class Holdings {
   bool filling(std::string_view begin, std::string_view end) const {
     return filling_ || (gaining() && gaining_.Meet(begin, end));
   }
+  // A member that is away keeps this node filling. Meanwhile it answers clients in the ranges that it has
+  // compared with all their replicas, under the cut of those. For all else these ranges still count as
+  // filling.
+  void SetFullRanges(KeySpans spans) { full_ranges_ = std::move(spans); }
+  const KeySpans& full_ranges() const { return full_ranges_; }
+  uint64_t cut_of_full_ranges() const { return std::max(cuts_.full, cuts_.all); }
+
   void SetOrphans(Orphans orphans) { orphans_ = std::move(orphans); }
   // nullptr: there are none any more.
   const Orphans* orphans() const {
@@ -169,6 +180,7 @@ class Holdings {
   uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
 
   bool filling_;
+  KeySpans full_ranges_;
   Orphans orphans_;
   KeySpans gaining_;
   bool gaining_ready_ = true;

@@ -132,7 +132,8 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
               peer::StoreRow{.row_key = store.row_key,
                              .record = merged ? merged : EmptyRecord(),
                              .cut = holdings_.read_cut(store.row_key),
-                             .repair = true});
+                             .repair = true,
+                             .returned_for = input.message.op});
   }
   if (below) return answer(absl::StatusCode::kOutOfRange);
   // Also what changes nothing must be durable before it is confirmed.
@@ -218,7 +219,9 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
              reply.code);
     turn.Send(input.from, input.message.op, std::move(reply));
   };
-  if (filling() || (!fetch.hint_for && holdings_.filling(fetch.row_key))) {
+  const bool in_full_range = filling() && !fetch.hint_for && KindOf(input.message.op) == OpKind::kCall &&
+                             holdings_.full_ranges().Contain(fetch.row_key);
+  if (!in_full_range && (filling() || (!fetch.hint_for && holdings_.filling(fetch.row_key)))) {
     return answer({.code = absl::StatusCode::kUnavailable});
   }
   const std::string hint_key =
@@ -234,6 +237,7 @@ void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
     return answer({.code = absl::StatusCode::kNotFound});
   }
   peer::FetchReply reply = {.record = row->committed, .cut = fetch.hint_for ? 0 : holdings_.read_cut(key)};
+  if (in_full_range) reply.cut = holdings_.cut_of_full_ranges();
   if (!fetch.write_id.empty()) Recall(turn, fetch, reply);
   answer(std::move(reply));
 }
@@ -260,7 +264,8 @@ void Replica::Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchR
 
 void Replica::FetchPage(const Turn& turn, FromPeer input) const {
   auto& page = std::get<peer::FetchPage>(input.message.body);
-  if (holdings_.filling(page.after, page.end)) {
+  const bool in_full_range = !page.move && holdings_.full_ranges().Cover(page.after, page.end);
+  if (!in_full_range && holdings_.filling(page.after, page.end)) {
     return turn.Send(input.from, input.message.op,
                      peer::FetchPageReply{.code = absl::StatusCode::kUnavailable});
   }
@@ -276,6 +281,7 @@ void Replica::FetchPage(const Turn& turn, FromPeer input) const {
 void Replica::ReadPage(const Turn& turn, PageRequest request) const {
   request.layout = turn.layouts.mark();
   request.cut = holdings_.read_cut(request.page.after, request.page.end);
+  if (filling() && request.for_a_client()) request.cut = holdings_.cut_of_full_ranges();
   request.holdings = holdings_.changes();
   turn.out.page_reads.push_back(std::move(request));
 }

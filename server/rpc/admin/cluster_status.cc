@@ -143,7 +143,8 @@ bool IsConverged(const v1::Topology& topology) {
 }
 
 void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, bool brief) {
-  FillTopology(outlook, *status.mutable_topology(), brief);
+  FillTopology(outlook, *status.mutable_topology(),
+               brief ? TopologyDetail::kWithoutTokens : TopologyDetail::kAll);
   const std::shared_ptr<const View> view = outlook.state.view();
   status.set_converged(view != nullptr && IsFinished(view->layout) && IsConverged(status.topology()));
   FillStableCut(outlook, *status.mutable_stable_cut());

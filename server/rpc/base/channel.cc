@@ -6,12 +6,13 @@
 namespace gyre {
 
 std::shared_ptr<grpc::Channel> OpenChannel(const std::string& address,
-                                           const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
+                                           const std::shared_ptr<grpc::ChannelCredentials>& credentials,
+                                           int keepalive_ms) {
   return ChannelTo(address, credentials,
                    {.receive_bytes_max = kMessageBytesMax,
                     .send_bytes_max = kMessageBytesMax,
                     .window_bytes = kWindowBytes,
-                    .keepalive_ms = kKeepaliveMs,
+                    .keepalive_ms = keepalive_ms,
                     .keepalive_timeout_ms = kKeepaliveTimeoutMs,
                     .connect_ms = kConnectMs,
                     .reconnect_first_ms = 100,

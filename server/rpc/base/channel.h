@@ -14,6 +14,9 @@ constexpr int kMessageBytesMax = 32 << 20;
 // A link whose peer does not answer pings for this long is broken: a peer that is stopped, or cut off.
 constexpr int kKeepaliveMs = 1000;
 constexpr int kKeepaliveTimeoutMs = 2000;
+// For the links of a large cluster. A link that carries messages needs no ping: gRPC has the kernel break a
+// connection whose bytes are not acknowledged within kKeepaliveTimeoutMs.
+constexpr int kRareKeepaliveMs = 30'000;
 // How long one attempt to connect may take, a TLS handshake on a busy machine included. One that is refused
 // is over at once.
 constexpr int kConnectMs = 2000;
@@ -25,6 +28,7 @@ constexpr int kWindowBytes = 1 << 20;
 
 // Never shared with another channel to the same address, so that each link has its own connection.
 std::shared_ptr<grpc::Channel> OpenChannel(const std::string& address,
-                                           const std::shared_ptr<grpc::ChannelCredentials>& credentials);
+                                           const std::shared_ptr<grpc::ChannelCredentials>& credentials,
+                                           int keepalive_ms = kKeepaliveMs);
 
 }  // namespace gyre

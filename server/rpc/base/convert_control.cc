@@ -166,6 +166,12 @@ control::Hello ToHello(const v1::Hello& from) {
   for (const v1::Beat& beat : from.beats()) {
     hello.beats.push_back({NodeId{beat.node()}, beat.generation(), beat.heartbeat(), beat.suspect()});
   }
+  const v1::BriefBeats& brief = from.brief_beats();
+  for (int i = 0; i < std::min({brief.nodes_size(), brief.generations_size(), brief.heartbeats_size()}); ++i)
+    hello.beats.push_back({NodeId{brief.nodes(i)}, brief.generations(i), brief.heartbeats(i) / 2,
+                           brief.heartbeats(i) % 2 == 1});
+  hello.brief = from.has_brief_beats();
+  hello.accepted_nothing = from.accepted_nothing();
   return hello;
 }
 
@@ -236,6 +242,14 @@ absl::StatusOr<control::Body> ToBody(const v1::ControlMessage& from) {
   return RefusedControl("it is of a kind that this version does not know");
 }
 
+void FromBeats(const std::vector<control::Beat>& from, v1::BriefBeats& to) {
+  for (const control::Beat& beat : from) {
+    to.add_nodes(beat.node.value);
+    to.add_generations(beat.generation);
+    to.add_heartbeats(2 * beat.heartbeat + (beat.suspect ? 1 : 0));
+  }
+}
+
 struct ToWireControl {
   v1::ControlMessage& to;
 
@@ -248,6 +262,8 @@ struct ToWireControl {
     FromSteps(from.steps, *hello.mutable_steps());
     for (const NodeId node : from.handed_over) hello.add_handed_over(node.value);
     for (const NodeInfoValue& info : from.known) FromInfo(info, *hello.add_known());
+    hello.set_accepted_nothing(from.accepted_nothing);
+    if (from.brief) return FromBeats(from.beats, *hello.mutable_brief_beats());
     for (const control::Beat& beat : from.beats) {
       v1::Beat& out = *hello.add_beats();
       out.set_node(beat.node.value);

@@ -59,7 +59,7 @@ void FillNode(const Outlook& outlook, NodeId id, const NodeInfoValue* info, v1::
   node.set_weight(info->weight);
 }
 
-void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
+void FillTopology(const Outlook& outlook, v1::Topology& topology, TopologyDetail detail) {
   const Layouts layouts = outlook.state.layouts();
   const std::shared_ptr<const View>& view = layouts.view;
   const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
@@ -69,7 +69,8 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
     const NodeInfoValue* info = Find(*known, id);
     v1::Node& node = *topology.add_nodes();
     FillNode(outlook, id, info, node);
-    if (info != nullptr) FromFacts(info->facts, *node.mutable_facts(), /*with_rows=*/!brief);
+    if (info != nullptr)
+      FromFacts(info->facts, *node.mutable_facts(), /*with_rows=*/detail == TopologyDetail::kAll);
     if (std::string stall = LivenessOf(outlook, id).disk_stall; !stall.empty())
       node.mutable_facts()->set_refuses_writes(std::move(stall));
     return node;
@@ -93,7 +94,7 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief) {
     topology.set_active_layouts(layouts.moving() ? 2 : 1);
     for (const Member& member : view->layout.members) {
       v1::Node& node = add_member(member);
-      if (brief) continue;
+      if (detail == TopologyDetail::kWithoutTokens) continue;
       for (const Token token : member.tokens) node.add_tokens(token.value);
     }
     if (layouts.moving()) {

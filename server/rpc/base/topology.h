@@ -6,10 +6,13 @@
 
 namespace gyre {
 
+// Each leaves out more than the one before.
+enum class TopologyDetail : uint8_t { kAll, kWithoutCounts, kWithoutTokens };
+
 // Members in the order of the ring's, then those that leave while data moves, then announced nodes that are
 // no members. Before the cluster has formed: all nodes known, and layout_epoch 0.
-// `brief`: as in ClusterStatusRequest.
-void FillTopology(const Outlook& outlook, v1::Topology& topology, bool brief = false);
+void FillTopology(const Outlook& outlook, v1::Topology& topology,
+                  TopologyDetail detail = TopologyDetail::kAll);
 // Shows these nodes as SUSPECT, so that clients prefer others.
 void MarkStopping(const std::vector<NodeId>& stopping, v1::Topology& topology);
 // Leaves what a client needs for its calls, and the sizes of the keyspaces in which it has a permission.

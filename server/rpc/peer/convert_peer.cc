@@ -133,7 +133,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     store.cut(),
                                     NodeId{store.hint_for()},
                                     store.repair(),
-                                    store.return_more()};
+                                    store.return_more(),
+                                    store.returned_for()};
       return message;
     }
     case v1::PeerMessage::kStorePage: {

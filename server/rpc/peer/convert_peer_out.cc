@@ -139,6 +139,7 @@ struct ToWire {
     store.set_hint_for(from.hint_for.value);
     store.set_repair(from.repair);
     store.set_return_more(from.return_more);
+    store.set_returned_for(from.returned_for);
   }
   void operator()(peer::StorePage& from) const {
     FromRows(from.rows, *to.mutable_store_page()->mutable_rows());

@@ -49,11 +49,13 @@ bool LeaveOutRows(Message& message) {
 std::shared_ptr<PeerLink> PeerLink::Open(Ends ends, std::function<void()> changed, const World& world) {
   std::shared_ptr<PeerLink> link(new PeerLink(std::move(ends), std::move(changed), world));
   static const auto* const method = new std::string("/gyre.v1.Peer/Link");
-  link->stub_.emplace(OpenChannel(link->ends_.address, world.credentials.ForChannels()));
+  link->stub_.emplace(OpenChannel(link->ends_.address, world.credentials.ForChannels(),
+                                  link->ends_.rare_beats ? kRareKeepaliveMs : kKeepaliveMs));
   link->stub_->PrepareBidiStreamingCall(&link->context_, *method, {}, link.get());
   link->AddHold();  // writes start outside of reactions
   absl::MutexLock lock(&link->mutex_);
   link->AddFrame({});
+  link->outgoing_.back().frame.head().set_rare_beats(link->ends_.rare_beats);
   link->WriteNext();
   link->StartRead(&link->welcome_);
   link->StartCall();

@@ -31,7 +31,8 @@ class PeerLink : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::LinkWelcom
     uint64_t cluster_id = 0;
     NodeId self;
     NodeId peer;
-    std::string address;  // the peer's
+    std::string address;      // the peer's
+    bool rare_beats = false;  // as in Frame
   };
   // What all links share; it outlives them.
   struct World {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "ring/features.h"
+#include "server/core/layout/neighbours.h"
 
 namespace gyre {
 namespace {
@@ -35,6 +36,7 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
   absl::MutexLock lock(&mutex_);
   if (stopped_) return log;
   cluster_id_ = layouts.view->layout.cluster_id;
+  large_ = IsLarge(layouts.view->layout);
   outsider_ = !layouts.MayLink(self_);
   std::erase_if(ending_, [](const auto& link) { return link->ended(); });
   for (const auto& [id, info] : known) {
@@ -82,7 +84,7 @@ PeerLinks::Peer& PeerLinks::PeerOf(NodeId node) {
 
 void PeerLinks::OpenLink(NodeId node, Peer& peer) {
   peer.link = PeerLink::Open(
-      {cluster_id_, self_, node, peer.address}, [this, node] { Settle(node); }, world_);
+      {cluster_id_, self_, node, peer.address, large_}, [this, node] { Settle(node); }, world_);
 }
 
 void PeerLinks::Incoming(NodeId from, bool open) {

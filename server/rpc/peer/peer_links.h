@@ -82,6 +82,7 @@ class PeerLinks {
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   // This node is no member yet, so members refuse its links. It judges them by their heartbeats alone.
   bool outsider_ ABSL_GUARDED_BY(mutex_) = false;
+  bool large_ ABSL_GUARDED_BY(mutex_) = false;  // the cluster
   uint64_t cluster_id_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::flat_hash_map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<PeerLink>> ending_ ABSL_GUARDED_BY(mutex_);  // cancelled; kept until they ended

@@ -6,6 +6,7 @@
 
 #include "proto/arena_message.h"
 #include "ring/features.h"
+#include "server/rpc/base/channel.h"
 #include "server/rpc/base/convert_control.h"
 #include "server/rpc/base/status.h"
 #include "server/rpc/peer/convert_peer.h"
@@ -82,8 +83,12 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
   }
   void Beat() override {
     const absl::MutexLock lock(&mutex_);
-    if (ended_ || std::exchange(writing_, true)) return;
-    welcome_.set_disk_stall(backend_.liveness(backend_.self).disk_stall);
+    if (ended_ || writing_) return;
+    std::string stall = backend_.liveness(backend_.self).disk_stall;
+    if (--beats_left_ > 0 && stall == welcome_.disk_stall()) return;
+    beats_left_ = beats_apart_;
+    writing_ = true;
+    welcome_.set_disk_stall(std::move(stall));
     StartWrite(&welcome_);
   }
   void End(const absl::Status& status) {
@@ -137,6 +142,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
       return absl::FailedPreconditionError("node " + ToString(from) + " is no other member of this cluster");
     }
     from_ = from;
+    if (frame_->rare_beats()) beats_apart_ = kRareKeepaliveMs / kKeepaliveMs;
     cluster_id_ = frame_->cluster_id();
     welcome_.set_node(backend_.self.value);
     welcome_.set_format(PeerFormatNewest());
@@ -170,9 +176,11 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
   const std::shared_ptr<const grpc::AuthContext> caller_;
   NodeId from_;  // zero until it is introduced
   uint64_t cluster_id_ = 0;
+  int beats_apart_ = 1;  // one of so many is sent, and each that has news
   ArenaMessage<v1::Frame> frame_;
   v1::LinkWelcome welcome_;
   absl::Mutex mutex_;
+  int beats_left_ ABSL_GUARDED_BY(mutex_) = 0;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;  // nothing may be written any more
 };

@@ -9,8 +9,12 @@ from moving import id_of
 
 
 class CutLink(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.hosts = network.Network(9)
+
     def test_a_node_that_others_reach_is_not_given_up(self):
-        hosts = network.Network(3)
+        hosts = self.hosts
         cluster = self.enterContext(Cluster(3, {"security": {"allow_insecure": True}}, network=hosts))
         asked, third, far = cluster.nodes
         hosts.block(asked.index, far.index, far.peer_port)
@@ -33,6 +37,15 @@ class CutLink(unittest.TestCase):
         far.kill()
         wait_status(cluster, "the link has ended", lambda now: any(node["state"] != "up" for node in now["nodes"]))
         said(cluster, "cluster", "give-up", far.address, "--yes")  # at once: it waits until the heartbeats have stopped
+
+    def test_a_large_cluster_notices_a_cut_link_without_pings(self):
+        """Its links are pinged only after 30 seconds. The kernel breaks one whose bytes are not acknowledged."""
+        cluster = self.enterContext(Cluster(9, {"security": {"allow_insecure": True}}, network=self.hosts))
+        near, far = cluster.nodes[:2]
+        self.hosts.cut([near.index], [far.index])
+        wait_until("the link breaks", lambda: near.metric("gyre_peer_links_broken_total") > 0, 20)
+        self.hosts.heal()
+        cluster.wait_connected()
 
 
 if __name__ == "__main__":

@@ -106,6 +106,7 @@ NodeFactsValue SimControl::Facts() const {
                           .abstains = core.catch_up().abstains(),
                           .closed = core.catch_up().closed(),
                           .version = kVersions[old_version_ ? 1 : 0]};
+  if (node_.Steady() >= membership_->next_deadline()) facts.rows = rows_;  // only a round tells them
   facts.rebuilds_next = rebuilds_next_;
   facts.awaited_rebuilds = core.awaited_rebuilds();
   return facts;

@@ -50,6 +50,8 @@ class SimControl {
 
   // It says that it runs the release before, so the gates of ring/features.h close. Its code stays today's.
   void SetOldVersion(bool old) { old_version_ = old; }
+  // What it says of its rows, whatever its store holds.
+  void SetRowCounts(std::map<uint32_t, RowTotals> rows) { rows_ = std::move(rows); }
   bool running() const { return membership_.has_value(); }
   // REQUIRES: running.
   const Membership& membership() const { return *membership_; }
@@ -74,6 +76,7 @@ class SimControl {
   uint64_t next_ticket_ = 1;
   uint64_t life_ = 0;
   bool old_version_ = false;
+  std::map<uint32_t, RowTotals> rows_;
   RebuildNotice notice_;
   bool rebuilds_next_ = false;
   Micros watch_at_;

@@ -20,6 +20,7 @@ void Spreading::Hold(const LayoutChange& asked, Micros since, absl::Status statu
     if (node != known_.self()) change.unaware.insert(node);
   }
   ask_at_ = since;  // in the past, so at once
+  pause_ = kAskEpochAgain;
 }
 
 void Spreading::HeardOfEpoch(NodeId from, uint64_t epoch) {
@@ -42,8 +43,13 @@ std::set<NodeId> Spreading::Tick(Now now, MembershipOutbox& out) {
     return true;
   });
   if (to_ask.empty() || now.steady < ask_at_) return {};
-  ask_at_ = now.steady + kAskEpochAgain;
+  ask_at_ = now.steady + std::exchange(pause_, pause_ + pause_);
   return to_ask;
+}
+
+Micros Spreading::next_deadline(Micros at_most) const {
+  for (const Held& change : held_) at_most = std::min({at_most, ask_at_, change.until.value_or(ask_at_)});
+  return at_most;
 }
 
 }  // namespace gyre

@@ -27,7 +27,7 @@ class Spreading {
   void HeardOfEpoch(NodeId from, uint64_t epoch);
   // Answers what has waited enough. Returns the members that are to be asked for their epoch now.
   [[nodiscard]] std::set<NodeId> Tick(Now now, MembershipOutbox& out);
-  Micros next_deadline(Micros at_most) const { return held_.empty() ? at_most : std::min(at_most, ask_at_); }
+  Micros next_deadline(Micros at_most) const;
 
  private:
   struct Held {
@@ -42,6 +42,7 @@ class Spreading {
   const Knowledge& known_;
   std::deque<Held> held_;
   Micros ask_at_;
+  Micros pause_;  // after the next question
 };
 
 }  // namespace gyre

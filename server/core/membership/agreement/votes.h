@@ -45,6 +45,11 @@ class Votes {
   const std::optional<Layout>& accepted() const { return acceptor_.accepted; }
   // It has lost its store, and with it what it voted for: it does not vote before the next layout.
   bool Abstains() const;
+  // It is a voter, and sure that it has accepted no successor of the newest layout.
+  bool AcceptedNothing() const {
+    return known_.view() && known_.IsVoter() && !accepted() && !Abstains() && !store_.unchecked() &&
+           !take_over_.under_way();
+  }
   // It abstains, and knows that the next layout gives it its vote back.
   bool AwaitsNextLayout() const { return Abstains() && abstention_->known; }
   // The next three require that the cluster has formed.

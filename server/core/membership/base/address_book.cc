@@ -18,6 +18,26 @@ bool IsNewer(const NodeInfoValue& a, const NodeInfoValue& b) {
   return std::tie(a.generation, a.heartbeat) > std::tie(b.generation, b.heartbeat);
 }
 
+// Each node passes news on to 15 others. Then about one in a million has to wait for the regular turn.
+constexpr int kNewsRounds = 5;
+constexpr Micros kSilentAfter = Seconds(10);
+
+// All of a node's facts but the numbers that change with every write.
+auto StateOf(const NodeInfoValue& info) {
+  const NodeFactsValue& f = info.facts;
+  return std::tuple_cat(std::tuple(f.hints_for.empty(), f.unequal_ranges == 0),
+                        std::tie(info.generation, f.filling, f.dropping, f.refuses_writes,
+                                 f.compactions_stopped, f.abstains, f.closed, f.layout_epoch, f.version,
+                                 f.layout_vote_lost, f.damaged, f.damage, f.rebuild_obstacle, f.scrubbed_ms,
+                                 f.cut_from, f.awaited_rebuilds, f.rebuilds_next, f.last_backup_ms));
+}
+
+// A node that has missed such news might rebuild its own store at the wrong time.
+bool Recovers(const NodeFactsValue& facts) {
+  return facts.filling || facts.abstains || facts.layout_vote_lost || facts.rebuilds_next ||
+         !facts.awaited_rebuilds.empty();
+}
+
 }  // namespace
 
 bool IsUsable(const NodeInfoValue& info) {
@@ -62,11 +82,12 @@ bool AddressBook::ClearAddress(const NodeInfoValue& info) {
   const auto claim = [](const NodeInfoValue& node) { return std::tie(node.generation, node.id); };
   if (other->first == self_ || claim(other->second) > claim(info)) return false;
   heard_.erase(other->first);
+  news_.erase(other->first);
   nodes_.erase(other);
   return true;
 }
 
-void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming) {
+void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, bool stale_counts) {
   if (!IsUsable(info) || info.id == self_) return;
   RememberVersion(info.id, info.facts.version);
   const auto known = nodes_.find(info.id);
@@ -77,7 +98,12 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming) {
   // After a restart, a node of 0.3 tells of the others without their versions.
   std::string version = info.facts.version.empty() ? entry->second.facts.version : info.facts.version;
   changed_ |= version != entry->second.facts.version;
-  entry->second = info;
+  if (StateOf(entry->second) != StateOf(info)) news_[info.id] = kNewsRounds;
+  NodeFactsValue before = std::exchange(entry->second, info).facts;
+  if (stale_counts && !before.rows.empty()) {
+    entry->second.facts.rows = std::move(before.rows);
+    entry->second.facts.partitions = std::move(before.partitions);
+  }
   entry->second.facts.version = std::move(version);
   heard_[info.id] = now;
 }
@@ -86,6 +112,7 @@ void AddressBook::Forget(NodeId node) {
   assert(node != self_);
   changed_ |= nodes_.erase(node) > 0;
   heard_.erase(node);
+  news_.erase(node);
 }
 
 void AddressBook::Beat(Micros now, const NodeFactsValue& facts) {
@@ -112,6 +139,24 @@ std::vector<NodeInfoValue> AddressBook::NextToTell(size_t count) {
     if (next == nodes_.end()) next = nodes_.begin();
     told_ = next->first;
     if (told_ != self_) told.push_back(next->second);
+  }
+  return told;
+}
+
+std::vector<NodeInfoValue> AddressBook::NextNews(Micros now, const Ring& members, size_t count) {
+  std::vector<NodeInfoValue> told;
+  auto next = nodes_.upper_bound(news_told_);
+  for (size_t looked_at = 0; looked_at < nodes_.size() && told.size() < count; ++looked_at, ++next) {
+    if (next == nodes_.end()) next = nodes_.begin();
+    const auto& [id, info] = *next;
+    news_told_ = id;
+    if (const auto news = news_.find(id); news != news_.end()) {
+      if (--news->second == 0) news_.erase(news);
+      told.push_back(info);
+    } else if (id != self_ && (Recovers(info.facts) || members.IndexOf(id) < 0)) {
+      const std::optional<Micros> heard = last_heard(id);
+      if (heard && now - *heard < kSilentAfter) told.push_back(info);
+    }
   }
   return told;
 }

@@ -33,7 +33,8 @@ class AddressBook {
   // Takes what was said of a node, if it is news. What others say of this node is ignored. With `forming`, a
   // peer address belongs to one node only, to the one started last: else a node that was given a new data
   // directory would count twice. (Later that must not be: addresses may be swapped while a member is away.)
-  void Merge(Micros now, const NodeInfoValue& info, bool forming);
+  // With `stale_counts`, the row counts and partitions that the book has stay.
+  void Merge(Micros now, const NodeInfoValue& info, bool forming, bool stale_counts = false);
 
   // As if it had never been heard of. REQUIRES: not this node.
   void Forget(NodeId node);
@@ -49,6 +50,9 @@ class AddressBook {
 
   // This node first, then others; when there are more than `count`, a window that moves on from call to call.
   std::vector<NodeInfoValue> NextToTell(size_t count);
+  // Up to `count` others of which all nodes should hear soon: their state has just changed, they recover, or
+  // they are not in `members`. To be called once for each round.
+  std::vector<NodeInfoValue> NextNews(Micros now, const Ring& members, size_t count);
 
   // True once after something that a restarted node should remember has changed.
   bool TakeChanged();
@@ -61,7 +65,9 @@ class AddressBook {
   NodeId self_;
   std::map<NodeId, NodeInfoValue> nodes_;
   std::map<NodeId, Micros> heard_;
-  NodeId told_;  // the last one that NextToTell gave
+  NodeId told_;                 // the last one that NextToTell gave
+  NodeId news_told_;            // the same for NextNews
+  std::map<NodeId, int> news_;  // in so many more rounds
   bool changed_ = true;
 };
 

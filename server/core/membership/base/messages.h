@@ -104,6 +104,9 @@ struct Hello {
   bool answer_wanted = false;
   std::vector<MemberStep> steps;    // with the layout of layout_epoch, if that moves data
   std::vector<NodeId> handed_over;  // some of those that left, and hold nothing any more that others lack
+  // Only the sender's own row counts and partitions are current. Those of the others are mostly left out.
+  bool brief = false;
+  bool accepted_nothing = false;  // as Votes::AcceptedNothing says
 };
 struct FormationPromise {
   int bootstrap_expect = 0;

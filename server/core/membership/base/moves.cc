@@ -127,6 +127,10 @@ void Moves::SetConfirmed(bool confirmed) {
   if (std::exchange(layouts_.confirmed, confirmed) != confirmed) ++layouts_.stamp;
 }
 
+void Moves::SetWitnesses(Witnesses witnesses) {
+  if (std::exchange(layouts_.witnesses, witnesses) != witnesses) ++layouts_.stamp;
+}
+
 Moves::News Moves::Advance(const LaneSteps& lane, bool bound) {
   News news;
   if (view() == nullptr || !view()->layout.moves()) return news;

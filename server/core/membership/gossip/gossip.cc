@@ -4,15 +4,27 @@
 #include <algorithm>
 #include <map>
 
+#include "server/core/layout/neighbours.h"
+
 namespace gyre {
 namespace {
 
 constexpr Micros kGreetEvery = Seconds(1);  // seeds, and all that are known while the cluster forms
 constexpr Micros kWantAgain = Millis(20);   // a peer that seems to know more
 constexpr size_t kKnownInRound = 64;        // what more nodes say of themselves is told in later rounds
+constexpr size_t kKnownBesideNews = 4;      // in a large cluster, with this node
+constexpr size_t kCountsInRound = 64;       // with more members times keyspaces, hellos are brief
+constexpr Micros kCountsEvery = Seconds(10);
 constexpr size_t kTellStepsAtOnce = 8;
 
 std::string InSeconds(Micros time) { return std::to_string(time.value / 1'000'000) + " s"; }
+
+void LeaveOutCounts(std::span<NodeInfoValue> nodes) {
+  for (NodeInfoValue& info : nodes) {
+    info.facts.rows.clear();
+    info.facts.partitions.clear();
+  }
+}
 
 }  // namespace
 
@@ -31,17 +43,46 @@ absl::Status Gossip::Load(const Persisted& persisted) {
 }
 
 control::Hello Gossip::MakeHello(bool answer_wanted) {
+  std::vector<NodeInfoValue> known =
+      known_.book.NextToTell(known_.view() ? kKnownInRound : control::Hello::kKnownMax);
+  if (brief_) LeaveOutCounts(std::span(known).subspan(1));
+  return HelloWith(std::move(known), answer_wanted);
+}
+
+// A node hears the counts of the others from themselves. Relayed ones matter only for members that are down.
+control::Hello Gossip::HelloWithNews(Now now, bool answer_wanted) {
+  const bool large = IsLarge(known_.view()->layout);
+  std::vector<NodeInfoValue> known = known_.book.NextToTell(large ? kKnownBesideNews : kKnownInRound);
+  const size_t with_counts = now.steady >= counts_at_ ? known.size() : 1;
+  if (with_counts > 1) counts_at_ = now.steady + kCountsEvery;
+  if (large)
+    std::ranges::move(known_.book.NextNews(now.steady, known_.view()->ring, kKnownInRound),
+                      std::back_inserter(known));
+  LeaveOutCounts(std::span(known).subspan(with_counts));
+  return HelloWith(std::move(known), answer_wanted);
+}
+
+// Enough to tell the epoch.
+control::Hello Gossip::SmallHello(bool answer_wanted) {
+  control::Hello hello = HelloWith({known_.book.self()}, answer_wanted);
+  hello.beats.clear();
+  return hello;
+}
+
+control::Hello Gossip::HelloWith(std::vector<NodeInfoValue> known, bool answer_wanted) {
   std::vector<NodeId> handed_over = leavers_.NextToTell();
   if (departure_.handed_over()) handed_over.insert(handed_over.begin(), known_.self());
   return {.bootstrap_expect = bootstrap_expect_,
-          .known = known_.book.NextToTell(known_.view() ? kKnownInRound : control::Hello::kKnownMax),
+          .known = std::move(known),
           .beats = known_.detector.beats(),
           .layout_epoch = known_.epoch(),
           .layout_digest = known_.view() ? known_.view()->digest : 0,
           .answer_wanted = answer_wanted,
           .steps = known_.view() && known_.view()->layout.moves() ? known_.moves.steps()
                                                                   : std::vector<control::MemberStep>(),
-          .handed_over = std::move(handed_over)};
+          .handed_over = std::move(handed_over),
+          .brief = brief_,
+          .accepted_nothing = votes_.AcceptedNothing()};
 }
 
 void Gossip::Round(Now now, bool answer_wanted, MembershipOutbox& out) {
@@ -100,8 +141,15 @@ void Gossip::TellSome(Now now, bool answer_wanted, MembershipOutbox& out) {
     if (id != known_.self() && !known_.layouts().HasMember(id)) others.push_back(id);
   }
   if (!others.empty()) round.tell.push_back(others[random_.Below(others.size())]);
-  const control::Hello hello = MakeHello(answer_wanted);
-  for (const NodeId id : round.tell) post_.Send(id, hello, out);
+  const Layout& layout = known_.view()->layout;
+  brief_ = (IsLarge(layout) || layout.members.size() * layout.keyspaces.size() > kCountsInRound) &&
+           known_.AllHave(feature::kBriefGossip);
+  const control::Hello hello = brief_ ? HelloWithNews(now, answer_wanted) : MakeHello(answer_wanted);
+  for (const NodeId id : round.tell) {
+    // A node that has just started has missed the earlier news.
+    const bool has_missed = brief_ && !known_.detector.IsSettled(id) && !known_.detector.Suspects(id);
+    post_.Send(id, has_missed ? MakeHello(answer_wanted) : hello, out);
+  }
 }
 
 void Gossip::GreetSeeds(Now now, MembershipOutbox& out) {
@@ -141,7 +189,8 @@ void Gossip::Merge(Now now, const control::Hello& hello, MembershipOutbox& out) 
   const size_t told = std::min(hello.known.size(), control::Hello::kKnownMax);
   for (size_t i = 0; i < told; ++i) {
     if (i > 0 && known_.HasLeft(hello.known[i].id)) continue;
-    known_.book.Merge(now.steady, hello.known[i], /*forming=*/!known_.view());
+    known_.book.Merge(now.steady, hello.known[i], /*forming=*/!known_.view(),
+                      /*stale_counts=*/hello.brief && i > 0);
   }
   known_.detector.Heard(now.steady,
                         {.node = sender.id, .generation = sender.generation, .heartbeat = sender.heartbeat});
@@ -171,8 +220,10 @@ bool Gossip::CompareLayouts(Now now, control::Peer from, const control::Hello& h
   return false;
 }
 
-void Gossip::Answer(control::Peer from, MembershipOutbox& out) {
-  post_.Send(from, MakeHello(/*answer_wanted=*/false), out);
+void Gossip::Answer(control::Peer from, const control::Hello& asked, MembershipOutbox& out) {
+  const bool small =
+      known_.view() && asked.layout_epoch != 0 && asked.known.size() == 1 && asked.beats.empty();
+  post_.Send(from, small ? SmallHello(/*answer_wanted=*/false) : MakeHello(/*answer_wanted=*/false), out);
 }
 
 void Gossip::WantLayout(Now now, NodeId peer, MembershipOutbox& out) {
@@ -186,7 +237,7 @@ void Gossip::WantLayout(Now now, NodeId peer, MembershipOutbox& out) {
 
 void Gossip::AskForEpoch(const std::set<NodeId>& nodes, MembershipOutbox& out) {
   if (nodes.empty()) return;
-  const control::Hello hello = MakeHello(/*answer_wanted=*/true);
+  const control::Hello hello = SmallHello(/*answer_wanted=*/true);
   for (const NodeId node : nodes) post_.Send(node, hello, out);
 }
 

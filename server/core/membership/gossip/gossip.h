@@ -52,7 +52,7 @@ class Gossip {
   // Sends this node's layouts to a sender that is behind, or asks for those of one that is ahead. True: both
   // have the same.
   bool CompareLayouts(Now now, control::Peer from, const control::Hello& hello, MembershipOutbox& out);
-  void Answer(control::Peer from, MembershipOutbox& out);
+  void Answer(control::Peer from, const control::Hello& asked, MembershipOutbox& out);
 
   // Between rounds, for news that should not wait.
   void WantLayout(Now now, NodeId peer, MembershipOutbox& out);
@@ -62,6 +62,9 @@ class Gossip {
 
  private:
   control::Hello MakeHello(bool answer_wanted);
+  control::Hello HelloWith(std::vector<NodeInfoValue> known, bool answer_wanted);
+  control::Hello SmallHello(bool answer_wanted);
+  control::Hello HelloWithNews(Now now, bool answer_wanted);
   void PersistBook(MembershipOutbox& out) const;
   void Watch(Now now);
   void TellSome(Now now, bool answer_wanted, MembershipOutbox& out);
@@ -76,6 +79,8 @@ class Gossip {
   int bootstrap_expect_;
   NodeFactsValue facts_;
   std::pair<uint64_t, bool> watched_;  // the epoch whose members are watched, and whether data moved then
+  bool brief_ = false;                 // as in Hello
+  Micros counts_at_;                   // when a brief hello next carries the counts of others
   Micros round_at_;
   Micros greet_at_;
   Micros wanted_at_;  // not before this a layout is asked for again

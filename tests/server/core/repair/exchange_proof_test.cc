@@ -37,7 +37,7 @@ struct ExchangeProof : ComparingNodeTest {
     return cut_said.exchanged;
   }
   // B lacks the row, and answers so when it is sent it.
-  uint64_t ProvedWhenBAnswers(const peer::StoreReply& stored) {
+  uint64_t ProvedWhenBAnswers(const peer::StoreReply& stored, const RecordBytes& returned = nullptr) {
     bool sent = false;
     BeginRound();
     for (int look = 0; look < 2; ++look) {
@@ -53,6 +53,10 @@ struct ExchangeProof : ComparingNodeTest {
           Answer(send.to, op, peer::CompareRowsReply{.covered_to = rows->end, .wanted = {RowKeyOf("k")}});
         } else if (std::holds_alternative<peer::StoreRow>(send.message.body)) {
           sent = true;
+          if (returned)
+            Answer(kB, 0,
+                   peer::StoreRow{
+                       .row_key = RowKeyOf("k"), .record = returned, .repair = true, .returned_for = op});
           Answer(send.to, op, stored);
         }
       });
@@ -102,6 +106,16 @@ TEST_F(ExchangeProof, NotWhenARowIsBelowTheCutOfThePeer) {
 
 TEST_F(ExchangeProof, NotWhenThePeerHoldsMore) { EXPECT_EQ(ProvedWhenBAnswers({.more = true}), 0u); }
 
+TEST_F(ExchangeProof, WhenWhatThePeerHoldsMoreIsStored) {
+  EXPECT_EQ(ProvedWhenBAnswers({.more = true}, Encoded(RecordOf("newer", kB, kNow))), kNow);
+  EXPECT_EQ(OnDisk("k").versions.at(0).value, "newer");
+}
+
+TEST_F(ExchangeProof, NotWhenWhatThePeerHoldsMoreIsRefused) {
+  Step(StoreHealth{absl::ResourceExhaustedError("the disk is full")});
+  EXPECT_EQ(ProvedWhenBAnswers({.more = true}, Encoded(RecordOf("newer", kB, kNow))), 0u);
+}
+
 TEST_F(ExchangeProof, NotWhenAPeerIsAway) {
   Step(PeerDown{kC});
   BeginRound();
@@ -116,7 +130,9 @@ TEST_F(ExchangeProof, NotWhenAPeerGoesAway) {
 
 TEST_F(ExchangeProof, NotWhenAPeerDoesNotAnswer) {
   BeginRound();
-  TickAfter(Seconds(6));
+  Compare([&](const Outbox::Send& send) {
+    if (send.to == kB) Answer(kB, send.message.op, peer::CompareSumsReply{});
+  });
   EXPECT_EQ(Proved(), 0u);
 }
 

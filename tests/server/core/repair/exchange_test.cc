@@ -46,6 +46,7 @@ class Replicas {
   void Put(NodeId id, int key, const Record& record, uint32_t keyspace = 1) {
     sides_[id].rows[KeyOf(key, keyspace)] = Encoded(record);
   }
+  Micros now() const { return now_; }
   const Rows& rows(NodeId id) { return sides_[id].rows; }
   const Exchange& exchange(NodeId id) { return sides_[id].node->exchange(); }
   uint64_t sent() {
@@ -55,8 +56,8 @@ class Replicas {
   }
   void DoubtSums(NodeId id, bool doubt) { sides_[id].in_doubt = doubt; }
   // As where a write is always in flight: the sums of `id` have a row that no page shows.
-  void KeepInFlight(NodeId id, int key) {
-    sides_[id].in_flight[KeyOf(key, 1)] = Encoded(RecordOf("v", id, 1));
+  void KeepInFlight(NodeId id, int key, uint32_t keyspace = 1) {
+    sides_[id].in_flight[KeyOf(key, keyspace)] = Encoded(RecordOf("v", id, 1));
   }
 
   // Until node A, which compares with all others, ended `rounds` rounds more.
@@ -284,6 +285,26 @@ TEST(Exchange, APartitionThatIsNeverEqualDoesNotKeepAReplicaFilling) {
   all.Rounds(3);
   EXPECT_EQ(all.rows(kA).size(), 1u);
   EXPECT_FALSE(all.exchange(kA).filling());
+}
+
+TEST(Exchange, AHotKeyDoesNotKeepAReplicaFilling) {
+  Replicas all({kA, kB, kC}, kA);
+  all.Put(kB, 1, RecordOf("value", kB, 100));
+  all.KeepInFlight(kA, 1);
+  all.Rounds(3);
+  EXPECT_EQ(all.rows(kA).size(), 1u);
+  EXPECT_FALSE(all.exchange(kA).filling());
+}
+
+TEST(Exchange, AllRangesWaitForTheirSecondLookTogether) {
+  std::vector<KeyspaceSpec> keyspaces(20);
+  for (size_t i = 0; i < keyspaces.size(); ++i) keyspaces[i].name = std::to_string(i);
+  Replicas pair({kA, kB}, {}, ThreeNodes(keyspaces));
+  for (uint32_t keyspace = 1; keyspace <= 21; ++keyspace) pair.KeepInFlight(kA, 1, keyspace);
+  const Micros begun = pair.now();
+  pair.Rounds(1);
+  EXPECT_EQ(pair.exchange(kA).unequal(), 2 * 21u);
+  EXPECT_EQ(pair.now() - begun, RangeSurvey::kSecondLook);
 }
 
 // Each of the others must be told, once, whatever it hears from the third.

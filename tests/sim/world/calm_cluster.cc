@@ -1,0 +1,101 @@
+// The network of a calm cluster.
+#include "tests/sim/world/calm_cluster.h"
+
+namespace gyre::sim {
+namespace {
+
+constexpr Micros kCalmDelay = {500};
+
+}  // namespace
+
+CalmCluster::CalmCluster(const Layout& first) {
+  for (size_t i = 0; i < first.members.size(); ++i) {
+    MakeNode();
+    SimControl::Form(node(i), first);
+  }
+  // Spread over a second, or all would send their regular messages at the same moment.
+  for (size_t i = 0; i < size(); ++i) {
+    Start(i);
+    Run({Seconds(1).value / static_cast<int64_t>(size())});
+  }
+}
+
+void CalmCluster::MakeNode() {
+  SimNode::Host& host = *this;
+  SimControl::Host& control_host = *this;
+  const size_t index = size();
+  nodes_.push_back(
+      std::make_unique<SimNode>(world_, host, calm_, NodeId{index + 1}, static_cast<int>(index) + 1));
+  node(index).SetLimits({});
+  node(index).Heal();
+  controls_.push_back(std::make_unique<SimControl>(world_, control_host, node(index)));
+  by_address_[SimControl::AddressOf(node(index))] = index;
+}
+
+size_t CalmCluster::AddNode() {
+  MakeNode();
+  Start(size() - 1);
+  return size() - 1;
+}
+
+void CalmCluster::Start(size_t index) {
+  std::vector<std::string> seeds;
+  for (size_t i = 0; i < std::min<size_t>(size(), 3); ++i) seeds.push_back(SimControl::AddressOf(node(i)));
+  if (control(index).Start(seeds)) Link(index, node(index).life());
+}
+
+// As soon as it knows that it is a member.
+void CalmCluster::Link(size_t index, uint64_t life) {
+  if (!node(index).alive() || node(index).life() != life) return;
+  const Layouts& layouts = control(index).layouts();
+  if (layouts.view == nullptr || !layouts.HasMember(node(index).id()))
+    return world_.In(Millis(50), [this, index, life] { Link(index, life); });
+  for (const size_t other : linked_) {
+    node(index).Push(PeerUp{node(other).id()});
+    node(other).Push(PeerUp{node(index).id()});
+  }
+  linked_.insert(index);
+}
+
+void CalmCluster::Kill(size_t index) {
+  control(index).Stop();
+  node(index).Crash();
+  linked_.erase(index);
+  for (const size_t other : linked_) node(other).Push(PeerDown{node(index).id()});
+}
+
+void CalmCluster::ReplaceDisk(size_t index) {
+  Kill(index);
+  node(index).LoseDisk();
+  Start(index);
+}
+
+CallResult CalmCluster::Ask(size_t index, Call call) {
+  reply_.reset();
+  node(index).Push(ClientCall{{1}, std::move(call), node(index).Steady() + Seconds(2)});
+  world_.Await([this] { return reply_.has_value(); }, Seconds(3), Millis(1));
+  return reply_.value_or(CallResult{.status = absl::InternalError("the node did not answer")});
+}
+
+absl::Status CalmCluster::Change(size_t index, LayoutChange::What what) {
+  const auto answer = std::make_shared<std::optional<absl::Status>>();
+  control(index).Change(std::move(what), Seconds(5),
+                        [answer](const absl::Status& status) { *answer = status; });
+  world_.Await([&] { return answer->has_value(); }, Seconds(6), Millis(1));
+  return answer->value_or(absl::InternalError("the node did not answer"));
+}
+
+void CalmCluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) {
+  if (on_frame && !on_frame(from.id().value - 1, to.value - 1, batch)) return;
+  world_.In(kCalmDelay, [this, sender = from.id(), to, layout, sent = std::move(batch)]() mutable {
+    for (Message& message : sent) node(to.value - 1).Push(FromPeer{sender, layout, std::move(message)});
+  });
+}
+
+void CalmCluster::Told(SimNode& from, const std::string& to_address, const control::Message& message) {
+  const size_t to = by_address_.at(to_address);
+  if (on_control && !on_control(from.id().value - 1, to, message)) return;
+  world_.In(kCalmDelay, [this, to, sent = message]() mutable { control(to).Receive(std::move(sent)); });
+}
+
+}  // namespace gyre::sim
