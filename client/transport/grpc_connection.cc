@@ -165,6 +165,11 @@ class GrpcConnection final : public Connection,
   }
 
   bool OnTopology(PeerId peer, const v1::Topology& topology) override;
+  std::string LayoutDigest() override {
+    const std::lock_guard lock(mutex_);
+    return layout_digest_;
+  }
+
   void OnEpoch(PeerId peer, uint64_t layout_epoch) override {
     // Without a topology there is nothing to be older; 0 means that the reply did not say.
     const uint64_t known = epoch_.load(std::memory_order_relaxed);
@@ -221,6 +226,7 @@ class GrpcConnection final : public Connection,
                                                               .running = running_,
                                                               .in_flight = in_flight_,
                                                               .pace = pace_,
+                                                              .congestion = congestion_,
                                                               .connect_timeout = options_.connect_timeout,
                                                               .credentials = options_.credentials}));
     avoid_until_.push_back(TimePoint());
@@ -245,6 +251,7 @@ class GrpcConnection final : public Connection,
   const std::shared_ptr<Running> running_;
   const Outstanding::Count in_flight_ = std::make_shared<std::atomic<size_t>>(0);
   const std::shared_ptr<Pace> pace_ = std::make_shared<Pace>();
+  const std::shared_ptr<Congestion> congestion_ = std::make_shared<Congestion>();
   std::atomic<uint64_t> epoch_{0};            // of routing_; 0: none
   std::atomic<uint64_t> stamp_offset_ms_{0};  // modulo 2^64
 
@@ -258,6 +265,7 @@ class GrpcConnection final : public Connection,
   std::vector<PeerId> endpoints_;
   Lineage lineage_;
   std::optional<Routing> routing_;
+  std::string layout_digest_;          // of routing_
   std::optional<Routing> serving_;     // as in ClusterMap
   std::set<std::string> read_by_one_;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable_;
@@ -287,7 +295,8 @@ bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
     if (lineage_.Disowns(origin)) return false;
     drift_ = std::max(drift_, milliseconds(topology.clock_drift_ms()));
     if (topology.now_ms() != 0) node_epoch_ = Clock::now() - milliseconds(topology.now_ms());
-    if (origin.cluster == 0) return true;  // not formed: there is nothing to place keys by
+    if (topology.nodes().empty()) return true;  // this client has that layout already
+    if (origin.cluster == 0) return true;       // not formed: there is nothing to place keys by
     const bool behind = routing_ && topology.layout_epoch() < routing_->epoch();
     if (behind && !lineage_.IsSucceededBy(origin)) return true;
     Follow(topology);
@@ -316,6 +325,10 @@ void GrpcConnection::Follow(const v1::Topology& topology) {
   read_by_one_ = std::move(map.read_by_one);
   linearizable_ = std::move(map.linearizable);
   members_ = std::move(map.members);
+  // The first one is asked for the next topology. All clients together would overload a single member.
+  std::ranges::shuffle(members_, std::minstd_rand(static_cast<uint32_t>(Random())));
+  congestion_->SetMembers(members_.size());
+  layout_digest_ = topology.layout_digest();
   absent_ = std::move(map.absent);
   all_up_ = map.all_up;
   for (const PeerId endpoint : endpoints_) {  // nodes that have restarted know no address of an absent member

@@ -90,6 +90,7 @@ void Peer::Send(std::shared_ptr<Exchange> exchange, Connection::SendOptions opti
   absl::Status refusal;
   bool probe = false;
   bool sweep = false;
+  std::optional<TimePoint> flush_at;
   {
     const std::lock_guard lock(mutex_);
     refusal = Admit(bytes);
@@ -104,6 +105,12 @@ void Peer::Send(std::shared_ptr<Exchange> exchange, Connection::SendOptions opti
                                                    .stream = 0,
                                                    .sent_at = {},
                                                    .bytes = bytes});
+      const TimePoint due = now + environment_.congestion->HoldFor(
+                                      exchange->request(), *environment_.in_flight, options.time_allowed);
+      if (queue_.empty() || due < held_until_) {
+        if (due > now) flush_at = due;
+        held_until_ = flush_at.value_or(TimePoint());
+      }
       queue_.Add(id);
       probe = state_ == State::kIdle;
       if (probe) state_ = State::kProbing;
@@ -113,6 +120,7 @@ void Peer::Send(std::shared_ptr<Exchange> exchange, Connection::SendOptions opti
   }
   if (!refusal.ok())
     return exchange->Done({.fate = Fate::kNotSent, .status = std::move(refusal), .reply = {}});
+  if (flush_at) FlushAt(*flush_at);
   if (sweep) SweepAt(options.deadline);
   if (probe) return Probe();
   if (!Cork::Defer(shared_from_this())) Flush();
@@ -123,17 +131,26 @@ void Peer::Flush() {
   std::vector<SessionStream::Item> batch;
   {
     const std::lock_guard lock(mutex_);
-    if (state_ != State::kOpen || !queue_.Ready() || !stream_->BeginWrite()) return;
-    stream = stream_;
     const TimePoint now = Clock::now();
+    if (state_ != State::kOpen || now < held_until_ || !queue_.Ready() || !stream_->BeginWrite()) return;
+    stream = stream_;
     for (const Outstanding::Id id : queue_.Take(now)) {
       Outstanding::Entry& entry = *outstanding_.Find(id);
       outstanding_.NoteSent(entry, stream->number(), now);
       // Rounded up, so that the node is never told 0, which means something else.
       batch.push_back({id, entry.exchange, std::chrono::ceil<milliseconds>(entry.last - now)});
     }
+    // The node was not silent: it had nothing to answer.
+    if (held_until_ != TimePoint() && batch.size() == outstanding_.size()) heard_at_ = now;
   }
   stream->Write(batch);
+}
+
+void Peer::FlushAt(TimePoint time) {
+  environment_.timer->RunAt(time, [weak = weak_from_this()](Wake wake) {
+    if (wake == Wake::kStopped) return;
+    if (const std::shared_ptr<Peer> self = weak.lock()) self->Flush();
+  });
 }
 
 void Peer::OnReplies(v1::SessionReplies& replies) {
@@ -157,6 +174,7 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
       Outstanding::Entry entry = outstanding_.Take(reply.id());
       if (entry.exchange == nullptr) continue;
       patience_.NoteAnswered(entry);
+      environment_.congestion->NoteAnswered(entry.exchange->request(), now - entry.sent_at);
       answered.emplace_back(std::move(entry.exchange), &reply);
     }
     shed = queue_.Shed(now);  // the node answers, so it is busy: another would be no better
@@ -221,9 +239,12 @@ void Peer::OnEnded(uint64_t stream, const grpc::Status& why) {
                               (why.error_message().empty() ? "" : ": " + why.error_message())));
 }
 
-void Peer::AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done) {
+void Peer::AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
+                       std::string known_digest) {
   RenewChannel();
   auto ask = std::make_shared<Ask>();
+  ask->request.set_brief(true);
+  ask->request.set_known_digest(std::move(known_digest));
   ask->context.set_deadline(std::chrono::system_clock::now() + environment_.connect_timeout);
   environment_.running->Enter();
   v1::Kv::Stub* stub = nullptr;
@@ -272,8 +293,10 @@ void Peer::RenewChannel() {
 }
 
 void Peer::Probe() {
+  const std::shared_ptr<PeerHost> host = environment_.host.lock();
   AskTopology(
-      [this](const grpc::Status& status, const v1::Topology& topology) { OnProbed(status, topology); });
+      [this](const grpc::Status& status, const v1::Topology& topology) { OnProbed(status, topology); },
+      host == nullptr ? "" : host->LayoutDigest());
 }
 
 void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology) {

@@ -13,6 +13,7 @@
 #include "client/base/credentials.h"
 #include "client/base/running.h"
 #include "client/base/timer.h"
+#include "client/transport/congestion.h"
 #include "client/transport/cork.h"
 #include "client/transport/outstanding.h"
 #include "client/transport/pace.h"
@@ -31,6 +32,7 @@ class PeerHost {
   virtual ~PeerHost() = default;
   // False when the node is no longer of the cluster: it must get no calls.
   virtual bool OnTopology(PeerId peer, const v1::Topology& topology) = 0;
+  virtual std::string LayoutDigest() = 0;  // of the topology that it routes by; empty: none
   virtual void OnEpoch(PeerId peer, uint64_t layout_epoch) = 0;
   virtual void OnWell(PeerId peer) = 0;
   virtual void OnTrouble(PeerId peer, int failures) = 0;  // `failures` in a row, 1 or more
@@ -49,8 +51,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
     std::weak_ptr<PeerHost> host;
     std::shared_ptr<Timer> timer;
     std::shared_ptr<Running> running;
-    Outstanding::Count in_flight;  // calls of all nodes
-    std::shared_ptr<Pace> pace;    // of all nodes
+    Outstanding::Count in_flight;            // calls of all nodes
+    std::shared_ptr<Pace> pace;              // of all nodes
+    std::shared_ptr<Congestion> congestion;  // the same
     std::chrono::milliseconds connect_timeout;
     Credentials credentials;
   };
@@ -66,8 +69,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   }
   // As Connection::Send.
   void Send(std::shared_ptr<Exchange> exchange, Connection::SendOptions options);
-  // Asks the node for its topology, within the connect timeout.
-  void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done);
+  // Asks the node for its topology, within the connect timeout. `known_digest`: as in TopologyRequest.
+  void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
+                   std::string known_digest = {});
   // Writes what is queued if the stream is ready for it.
   void Flush();
   // Breaks the session, if there is one, so that the node is probed again before its next call.
@@ -91,6 +95,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void RenewChannel();
   void OnProbed(const grpc::Status& status, const v1::Topology& topology);
   void Open();
+  void FlushAt(TimePoint time);
   void SweepAt(TimePoint time);
   void Sweep();
   v1::Kv::Stub& Stub();  // REQUIRES: mutex_ is held
@@ -112,6 +117,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   Outstanding outstanding_;
   SendQueue queue_{outstanding_};
   Patience patience_;
+  TimePoint held_until_{};  // the queue waits for more calls
   TimePoint sweep_at_ = TimePoint::max();
   TimePoint probe_after_{};
   int failures_ = 0;  // probes in a row

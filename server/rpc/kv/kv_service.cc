@@ -10,6 +10,7 @@
 #include "ring/features.h"
 #include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/coordinator/reason.h"
+#include "server/core/layout/neighbours.h"
 #include "server/entry/unary_calls.h"
 #include "server/rpc/base/convert_kv.h"
 #include "server/rpc/base/parse.h"
@@ -146,18 +147,30 @@ grpc::ServerUnaryReactor* KvService::Range(grpc::CallbackServerContext* context,
   return Push<ScanResult, v1::RangeRequest, v1::ScanReply>(context, *request, reply);
 }
 
-grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context, const grpc::ByteBuffer*,
-                                              grpc::ByteBuffer* reply) {
+grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context,
+                                              const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
   // An SDK asks this before it opens a session. After a refusal it knows that its calls were not sent.
   const Entry::Stage stage = backend_.entry.stage();
   if (stage >= Entry::Stage::kRefusing) return Finished(context, ShutsDown());
+  v1::TopologyRequest asked;
+  if (absl::Status status = Parse(*request, asked); !status.ok()) return Finished(context, status);
   v1::TopologyReply wire;
   v1::Topology& topology = *wire.mutable_topology();
-  FillTopology(backend_.outlook(), topology);
+  FillTopology(backend_.outlook(), topology,
+               asked.brief() ? TopologyDetail::kWithoutCounts : TopologyDetail::kAll);
   FillServingRing(backend_.state.layouts(), topology);
   MarkStopping(backend_.lane_stats.Read().stopping_peers, topology);
   if (stage == Entry::Stage::kStopping) MarkStopping({backend_.self}, topology);
   if (const auto rights = backend_.access.RightsOf(*context)) KeepWhatIsPermitted(*rights, topology);
+  // An SDK asks each node that it connects to. In a small cluster the states of the nodes are worth their
+  // bytes.
+  const std::shared_ptr<const View> view = backend_.state.view();
+  if (view != nullptr && IsLarge(view->layout) && stage != Entry::Stage::kStopping &&
+      asked.known_digest() == topology.layout_digest()) {
+    topology.clear_nodes();
+    topology.clear_keyspaces();
+    topology.clear_serving_ring();
+  }
   topology.set_clock_drift_ms(backend_.clock_drift_ms);
   topology.set_now_ms(backend_.clock.Read().wall_ms);
   *reply = Serialize(wire);
