@@ -35,7 +35,8 @@ class Vacancy {
   // A look that has saved fewer gets is not repeated before its time is over.
   static constexpr uint64_t kWorthKeys = 64;
 
-  void Look(const std::string& keyspace, uint32_t keyspace_id, const std::string& row_key);
+  uint64_t LastTokenOfLook(uint64_t token) const;
+  void Look(const std::string& keyspace, uint32_t keyspace_id, uint64_t token, const std::string& row_key);
 
   Client client_;
   const std::function<TimePoint()> now_;
@@ -43,7 +44,9 @@ class Vacancy {
   std::string last_;  // row keys, as the cluster has them
   std::string vacant_to_;
   TimePoint good_until_;
-  uint64_t saved_ = 0;  // by the last look
+  uint64_t saved_ = 0;                   // by the last look
+  std::optional<uint64_t> looked_from_;  // its token
+  bool all_vacant_ = false;              // as far as it went
 };
 
 }  // namespace gyre::backup

@@ -27,6 +27,17 @@ TEST_F(VacancyTest, AnEmptyKeyspaceIsLookedAtTenTimesASecond) {
   EXPECT_EQ(std::get<ScanRequest>(mock->sent[1].request).cursor, MakeRowKey(5, 1000, "key"));
 }
 
+TEST_F(VacancyTest, ALookGoesOnlyALittleAheadOfTheRestore) {
+  mock->script = {{.reply = ScanPage{}}, {.reply = ScanPage{}}, {.reply = ScanPage{}}};
+  EXPECT_TRUE(IsAbsent(100));
+  now += std::chrono::milliseconds(100);
+  EXPECT_TRUE(IsAbsent(110) && IsAbsent(150));
+  ASSERT_EQ(mock->sent.size(), 2U);
+  EXPECT_EQ(std::get<ScanRequest>(mock->sent[1].request).last_token, 150U);
+  EXPECT_TRUE(IsAbsent(151));
+  EXPECT_EQ(mock->sent.size(), 3U);
+}
+
 TEST_F(VacancyTest, ItEndsAtATombstone) {
   mock->script = {{.reply = ScanPage{.next_cursor = MakeRowKey(5, 3, "key")}}};
   EXPECT_TRUE(IsAbsent(1) && IsAbsent(2));
