@@ -3,7 +3,7 @@
 // Among many nodes, the calls that one answer sets free go to many different ones. So most messages carry
 // one call, however many are in flight. A message costs several times as much as a call, and under full load
 // these small messages queue up. A call had better spend a part of that time in the client, where others
-// join it. While the nodes keep up, no call waits.
+// join it. While round trips stay near the fastest one, no call waits.
 #pragma once
 
 #include <algorithm>

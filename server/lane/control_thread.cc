@@ -40,6 +40,7 @@ ControlThread::ControlThread(std::unique_ptr<Membership> membership, Clock& cloc
 
 // Waking this thread costs more than a hello does, and what that says is passed on in the next round anyway.
 void ControlThread::Receive(control::Message message) {
+  if (inbox_.size() >= kWaitingMax) return;
   const auto* const hello = std::get_if<control::Hello>(&message.body);
   const bool routine = hello != nullptr && hello->brief && !hello->answer_wanted && !hello->beats.empty() &&
                        hello->steps.empty();

@@ -27,7 +27,7 @@ class RebuildRules {
       if (partners_.contains(node) || !OthersVouch())
         return "a member is away, without which this node could not become full again: " + NodeName(node);
     }
-    if (Of(self_).filling) return "";  // nobody counts on it
+    if (Of(self_).filling) return "";  // with all neighbours up, nobody needs it
     for (const NodeId node : partners_) {
       if (node < self_ && Of(node).rebuilds_next) return NodeName(node) + " rebuilds its store first";
     }

@@ -166,6 +166,7 @@ bool CatchUp::IsSource(const Duty& duty, NodeId node) {
 
 // Where a loss is accepted, nothing more is lost than has to be.
 bool CatchUp::IsMet(const Duty& duty) {
+  if (duty.votes) return true;  // also if a source has lost its own store since
   if (!duty.loss_accepted) return duty.compared.size() >= duty.need;
   return std::ranges::all_of(
       duty.others, [&](NodeId node) { return !IsSource(duty, node) || IsAmong(duty.compared, node); });
@@ -178,7 +179,8 @@ bool CatchUp::IsHopeless(const Turn& turn, const Duty& duty) {
     return peers_[node].answer ? IsSource(duty, node)
                                : turn.view()->ring.IndexOf(node) >= 0 && !turn.layouts.GaveUp(node);
   };
-  return !duty.loss_accepted && std::cmp_less(std::ranges::count_if(duty.others, may_vote), duty.need);
+  return !duty.votes && !duty.loss_accepted &&
+         std::cmp_less(std::ranges::count_if(duty.others, may_vote), duty.need);
 }
 
 void CatchUp::AcceptLoss(const Turn& turn) {

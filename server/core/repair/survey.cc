@@ -16,7 +16,9 @@ RangeSurvey::RangeSurvey(const Turn& turn, std::vector<Range> ranges, OpId& next
 
 void RangeSurvey::Ask(const Turn& turn) {
   for (auto& [node, parts] : waiting_) {
-    if (questions_.size() == kPeersAtOnce) break;
+    const auto is_read = [](const auto& each) { return !each.second.sent; };
+    if (questions_.size() == kPeersAtOnce || std::ranges::count_if(questions_, is_read) == kReadsAtOnce)
+      break;
     const auto peer_of = [](const auto& each) { return each.second.peer; };
     if (parts.empty() || std::ranges::count(questions_, node, peer_of) > 0) continue;
     Question question = {.peer = node, .patience = turn.now.steady + kPatience};
@@ -58,6 +60,7 @@ size_t RangeSurvey::SumsRead(const Turn& turn, const gyre::SumsRead& read) {
   question.sent = true;
   question.patience = turn.now.steady + kPatience;
   turn.Send(question.peer, op, std::move(asked));
+  Ask(turn);
   return question.parts.size();
 }
 

@@ -52,6 +52,8 @@ class RangeSurvey {
 
  private:
   static constexpr size_t kPeersAtOnce = 16;  // with one question each
+  // Of own sums. On a cold store one read can take seconds, and those behind it would run out of patience.
+  static constexpr int kReadsAtOnce = 2;
   // A range with more unequal sums needs a comparison of its own. This bounds the memory for each range.
   static constexpr int kDifferencesMax = 64;
 

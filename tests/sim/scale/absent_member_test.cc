@@ -96,6 +96,16 @@ TEST_F(AbsentMember, ANeighbourHoldsUpOnlyItsOwnRanges) {
   EXPECT_EQ(Get("locks", 2), "new");
 }
 
+TEST_F(AbsentMember, ASecondNewDiskClosesNothingThatWasCaughtUp) {
+  ReplaceDiskWithout(kNeighbour);
+  cluster.ReplaceDisk(2);
+  cluster.Run(Seconds(20));
+  cluster.Start(kNeighbour);
+  EXPECT_TRUE(cluster.RunUntil(
+      [&] { return core().acceptor().votes() && cluster.core(2).acceptor().votes(); }, Seconds(30)));
+  EXPECT_EQ(Get("locks", 2), "old");
+}
+
 // Three voters of five would bring all decided values. But the fifth may still count a promise of the lost
 // store.
 TEST_F(AbsentMember, EachReplicaOfARangeMustAnswer) {

@@ -117,6 +117,19 @@ TEST(LargeRing, BriefGossipBringsNewsAtOnceAndCountsLater) {
   EXPECT_TRUE(all_know([&](const auto& facts) { return facts.layout_epoch == 2 && facts.rows == counts; }));
 }
 
+TEST(LargeRing, ANodeThatStartsLearnsTheCountsOfAMemberThatIsDown) {
+  CalmCluster cluster(EvenRing(12));
+  const std::map<uint32_t, RowTotals> counts = {{1, {7, 700}}};
+  cluster.control(0).SetRowCounts(counts);
+  cluster.Run(Seconds(10));
+  cluster.Kill(0);
+  cluster.Kill(5);
+  cluster.Run(Seconds(5));
+  cluster.Start(5);
+  cluster.Run(Seconds(2));
+  EXPECT_EQ(cluster.control(5).membership().known().at(NodeId{1}).facts.rows, counts);
+}
+
 TEST(LargeRing, GossipIsNotBriefBesideTheLastRelease) {
   CalmCluster cluster(EvenRing(12));
   cluster.control(3).SetOldVersion(true);

@@ -91,6 +91,12 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
   if (!IsUsable(info) || info.id == self_) return;
   RememberVersion(info.id, info.facts.version);
   const auto known = nodes_.find(info.id);
+  // The last word of a member that is down may come first without its counts, and then with them.
+  if (known != nodes_.end() && known->second.generation == info.generation &&
+      known->second.facts.rows.empty() && !info.facts.rows.empty()) {
+    known->second.facts.rows = info.facts.rows;
+    known->second.facts.partitions = info.facts.partitions;
+  }
   if (known == nodes_.end() ? full() : !IsNewer(info, known->second)) return;
   if (forming && !ClearAddress(info)) return;
   const auto [entry, added] = nodes_.try_emplace(info.id);

@@ -62,10 +62,10 @@ bool FailureDetector::Suspects(NodeId node) const {
   return watched != nullptr && watched->beat.suspect;
 }
 
-bool FailureDetector::IsSettled(NodeId node) const {
+bool FailureDetector::HasJustStarted(NodeId node) const {
   constexpr uint64_t kRounds = 25;
   const Watched* const watched = Find(node);
-  return watched != nullptr && !watched->beat.suspect && watched->beat.heartbeat >= kRounds;
+  return watched != nullptr && !watched->beat.suspect && watched->beat.heartbeat < kRounds;
 }
 
 std::vector<NodeId> FailureDetector::suspects() const {

@@ -51,8 +51,8 @@ class FailureDetector {
 
   // False also for who is not watched.
   bool Suspects(NodeId node) const;
-  // It is watched and trusted, and has run for some seconds.
-  bool IsSettled(NodeId node) const;
+  // It is watched and trusted, and has run for less than five seconds.
+  bool HasJustStarted(NodeId node) const;
   // Sorted by id.
   std::vector<NodeId> suspects() const;
   // The newest beat of each watched member, to be gossiped.

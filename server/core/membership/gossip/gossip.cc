@@ -140,16 +140,21 @@ void Gossip::TellSome(Now now, bool answer_wanted, MembershipOutbox& out) {
   for (const auto& [id, info] : known_.book.nodes()) {
     if (id != known_.self() && !known_.layouts().HasMember(id)) others.push_back(id);
   }
-  if (!others.empty()) round.tell.push_back(others[random_.Below(others.size())]);
+
   const Layout& layout = known_.view()->layout;
   brief_ = (IsLarge(layout) || layout.members.size() * layout.keyspaces.size() > kCountsInRound) &&
            known_.AllHave(feature::kBriefGossip);
   const control::Hello hello = brief_ ? HelloWithNews(now, answer_wanted) : MakeHello(answer_wanted);
   for (const NodeId id : round.tell) {
-    // A node that has just started has missed the earlier news.
-    const bool has_missed = brief_ && !known_.detector.IsSettled(id) && !known_.detector.Suspects(id);
-    post_.Send(id, has_missed ? MakeHello(answer_wanted) : hello, out);
+    // A node that has just started has missed the earlier news, and has no counts.
+    const bool has_missed = brief_ && known_.detector.HasJustStarted(id);
+    post_.Send(id, has_missed ? HelloWith(known_.book.NextToTell(kKnownInRound), answer_wanted) : hello, out);
   }
+  if (others.empty()) return;
+  const NodeId other = others[random_.Below(others.size())];
+  // All members tell the few nodes that are none. In a large cluster that would flood them.
+  if (IsLarge(layout) && random_.Below(layout.members.size()) >= 8 * others.size()) return;
+  post_.Send(other, brief_ ? MakeHello(answer_wanted) : hello, out);
 }
 
 void Gossip::GreetSeeds(Now now, MembershipOutbox& out) {
