@@ -1,6 +1,8 @@
 // cluster ring, digests, hints, repair.
 #include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
 #include <algorithm>
+#include <map>
 #include <memory>
 
 #include "client/cli/base/node_name.h"
@@ -42,15 +44,48 @@ void RingOf(Session& session) {
   session.Print(rows);
 }
 
+// The members that a command has to do without. In a large cluster there is often one.
+class MembersLeftOut {
+ public:
+  explicit MembersLeftOut(const ClusterInfo& info) {
+    for (const NodeStatus& node : info.nodes) {
+      if (IsRemainingMember(node) && node.state == "down")
+        why_.emplace(node.id,
+                     absl::UnavailableError(absl::StrCat(
+                         "node ", node.id, " is down and was left out: run this again when it is back")));
+    }
+  }
+  bool any() const { return !why_.empty(); }
+  bool MayAsk(const NodeStatus& node) const { return IsRemainingMember(node) && !why_.contains(node.id); }
+  void Add(const NodeStatus& node, const absl::Status& why) {
+    why_.emplace(node.id, LongWorkFailed(node, why));
+  }
+
+  // The command fails if there are any, so that no script takes a part for the whole.
+  void Report(Session& session) const {
+    if (why_.empty()) return;
+    std::string what;
+    for (const auto& [id, why] : why_) absl::StrAppend(&what, what.empty() ? "" : "; ", why.message());
+    session.Fail({why_.begin()->second.code(), what}, Effect::kRead);
+  }
+
+ private:
+  std::map<std::string, absl::Status> why_;
+};
+
 void Digests(Session& session) {
   const auto info = session.Admin().ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   Json all = Json::array();
   Table rows = {{"NODE", "KEYSPACE", "RANGE", "SUM"}};
+  MembersLeftOut left_out(*info);
   for (const NodeStatus& node : info->nodes) {
-    if (!IsRemainingMember(node)) continue;
+    if (!left_out.MayAsk(node)) continue;
     const auto digests = AdminForLongWork(session, node).Digests("");
-    if (!digests.ok()) return session.Fail(LongWorkFailed(node, digests.status()), Effect::kRead);
+    if (!digests.ok()) {
+      left_out.Add(node, digests.status());
+      continue;
+    }
     for (const RangeDigest& digest : *digests) {
       const std::string range = ToHex(digest.begin) + ":" + ToHex(digest.end);
       all.push_back(
@@ -59,32 +94,46 @@ void Digests(Session& session) {
           {digest.node, digest.keyspace, range, digest.sum.empty() ? "(being recounted)" : digest.sum});
     }
   }
-  if (session.json) return session.Print(all);
-  session.Print(rows);
+  session.json ? session.Print(all) : session.Print(rows);
+  left_out.Report(session);
 }
 
-// The sums over all members. Each compares with those above it, so that all of them must be asked.
-absl::StatusOr<RepairTotals> RepairAll(Session& session, const ClusterInfo& info, AdminClient::Repairing what,
-                                       const std::optional<RepairRange>& range = std::nullopt) {
-  RepairTotals all;
+using TotalsByNode = std::map<std::string, RepairTotals>;
+
+// Each member compares with those above it, so all of `members` must be asked.
+TotalsByNode RepairAll(Session& session, const std::vector<NodeStatus>& members, MembersLeftOut& left_out,
+                       AdminClient::Repairing what, const std::optional<RepairRange>& range = std::nullopt) {
+  TotalsByNode all;
   ProgressLine progress;
-  const auto members = static_cast<uint64_t>(std::ranges::count_if(info.nodes, IsRemainingMember));
   uint64_t asked = 0;
-  for (const NodeStatus& node : info.nodes) {
-    if (!IsRemainingMember(node)) continue;
+  for (const NodeStatus& node : members) {
     const bool waits = what == AdminClient::Repairing::kStartAndWait;
-    if (waits) progress.Show("repairing node " + node.id, asked++, members);
+    if (waits) progress.Show("repairing node " + node.id, asked++, members.size());
     AdminClient admin = waits ? AdminForLongWork(session, node) : session.AdminOf(node.address);
-    const auto totals = admin.Repair(what, range);
-    if (!totals.ok()) return LongWorkFailed(node, totals.status());
-    all.unequal_ranges += totals->unequal_ranges;
-    all.ranges += totals->ranges;
-    all.records_compared += totals->records_compared;
-    all.records_sent += totals->records_sent;
-    all.bytes_sent += totals->bytes_sent;
-    all.hash_bytes += totals->hash_bytes;
+    if (const auto totals = admin.Repair(what, range); totals.ok()) {
+      all[node.id] = *totals;
+    } else {
+      left_out.Add(node, totals.status());
+    }
   }
   return all;
+}
+
+// A node that has restarted in between counts from zero.
+Json RepairedBetween(const TotalsByNode& before, const TotalsByNode& after) {
+  const auto growth = [&](uint64_t RepairTotals::*counter) {
+    uint64_t sum = 0;
+    for (const auto& [id, totals] : after) {
+      const uint64_t was = before.at(id).*counter;
+      sum += totals.*counter - (was <= totals.*counter ? was : 0);
+    }
+    return sum;
+  };
+  return {{"ranges", growth(&RepairTotals::ranges)},
+          {"records_compared", growth(&RepairTotals::records_compared)},
+          {"records_sent", growth(&RepairTotals::records_sent)},
+          {"bytes_sent", growth(&RepairTotals::bytes_sent)},
+          {"hash_bytes", growth(&RepairTotals::hash_bytes)}};
 }
 
 // "A:B", as `cluster digests` shows ranges.
@@ -106,28 +155,31 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
   using Repairing = AdminClient::Repairing;
   const auto info = session.Admin().ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  const auto before = RepairAll(session, *info, Repairing::kLook);
-  if (!before.ok()) return session.Fail(before.status(), Effect::kRead);
-  const auto begun = RepairAll(session, *info, wait ? Repairing::kStartAndWait : Repairing::kStart, range);
-  if (!begun.ok()) return session.Fail(begun.status(), Effect::kRead);
-  const auto after = RepairAll(session, *info, Repairing::kLook);
-  if (!after.ok()) return session.Fail(after.status(), Effect::kRead);
-  const Json done = {{"ranges", after->ranges - before->ranges},
-                     {"records_compared", after->records_compared - before->records_compared},
-                     {"records_sent", after->records_sent - before->records_sent},
-                     {"bytes_sent", after->bytes_sent - before->bytes_sent},
-                     {"hash_bytes", after->hash_bytes - before->hash_bytes}};
+  MembersLeftOut left_out(*info);
+  const auto is_left_out = [&](const NodeStatus& node) { return !left_out.MayAsk(node); };
+  std::vector<NodeStatus> members = info->nodes;
+  std::erase_if(members, is_left_out);
+  const TotalsByNode before = RepairAll(session, members, left_out, Repairing::kLook);
+  std::erase_if(members, is_left_out);
+  if (members.empty() && left_out.any()) return left_out.Report(session);
+  RepairAll(session, members, left_out, wait ? Repairing::kStartAndWait : Repairing::kStart, range);
+  const Json done = RepairedBetween(before, RepairAll(session, members, left_out, Repairing::kLook));
   for (const NodeStatus& node : info->nodes) {
     if (IsRemainingMember(node) && node.filling)
       session.Note(
           "node " + node.id +
           " was still refilling its store, so it may lack rows after this repair: see gyre cluster moves");
   }
-  if (session.json) return session.Print(done);
-  if (!wait) return session.Print(std::string("repair has begun; --wait shows what it did"));
-  Table rows;
-  for (const auto& [name, value] : done.items()) rows.push_back({name, value.dump()});
-  session.Print(rows);
+  if (session.json) {
+    session.Print(done);
+  } else if (!wait) {
+    session.Print(std::string("repair has begun; --wait shows what it did"));
+  } else {
+    Table rows;
+    for (const auto& [name, value] : done.items()) rows.push_back({name, value.dump()});
+    session.Print(rows);
+  }
+  left_out.Report(session);
 }
 
 // What each member that can be reached holds for others. What one that is away holds is not known. With

@@ -41,6 +41,23 @@ class Operators(ClusterTest):
         for wrong in ("1:2", min(ranges).replace(":", "-"), min(ranges)[:-1]):
             self.assert_exit(2, self.cluster.cli("cluster", "repair", "--range", wrong), "16 hexadecimal digits")
 
+    def test_repair_and_digests_do_without_a_member_that_is_down(self):
+        ids = self.ids()
+        dead = min(self.nodes, key=lambda node: ids[node.address])  # it is asked first
+        dead.kill()
+        self.addCleanup(self.cluster.start)
+
+        def partial(*command):
+            result = self.cluster.cli("-o", "json", "cluster", *command)
+            self.assertEqual(result.code, 5, result)
+            self.assertIn(f"node {ids[dead.address]}", json.loads(result.stderr)["error"]["message"])
+            return json.loads(result.stdout)
+
+        digests = partial("digests")
+        self.assertEqual({digest["node"] for digest in digests}, set(ids.values()) - {ids[dead.address]})
+        self.assertGreater(partial("repair", "--wait", "--range", digests[0]["range"])["ranges"], 0)
+        self.assertGreater(partial("repair", "--wait")["ranges"], 0)
+
     def test_console(self):
         status, page = self.nodes[0].http("/api/cluster")
         self.assertEqual(status, 200)
