@@ -199,6 +199,8 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
     }
   }
   for (const v1::Keyspace& keyspace : topology.keyspaces()) info.keyspaces.push_back(KeyspaceOf(keyspace));
+  for (const v1::Node& node : reply->other_ring()) info.other_ring.push_back(NodeOf(node));
+  for (const auto& [keyspace, n] : reply->other_n()) info.other_n[keyspace] = n;
   return info;
 }
 

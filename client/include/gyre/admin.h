@@ -123,6 +123,10 @@ struct ClusterInfo {
   std::string rebalance_waits_for = {};  ///< while data moves, a sentence: which nodes, and for which step
   std::vector<Advice> advice = {};       ///< the first step first
   uint64_t last_backup_ms = 0;  ///< when the last complete backup was taken, since 1970; 0: none is known
+  /// While data moves, the members of the layout that it moves from: their ids, zones, weights and tokens. A
+  /// node before 0.4.0 does not tell them.
+  std::vector<NodeStatus> other_ring = {};
+  std::map<std::string, uint32_t> other_n = {};  ///< N in that layout, by the name of the keyspace
 };
 /// Where a key lives.
 struct Location {

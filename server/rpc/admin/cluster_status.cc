@@ -14,6 +14,19 @@
 namespace gyre {
 namespace {
 
+void FillOtherPlacement(const Layout& other, v1::ClusterStatusReply& status) {
+  for (const Member& member : other.members) {
+    v1::Node& node = *status.add_other_ring();
+    node.set_id(ToString(member.id));
+    node.set_zone(member.zone);
+    node.set_weight(member.weight);
+    node.set_member(true);
+    for (const Token token : member.tokens) node.add_tokens(token.value);
+  }
+  for (const KeyspaceSpec& keyspace : other.keyspaces)
+    (*status.mutable_other_n())[keyspace.name] = static_cast<uint32_t>(keyspace.n);
+}
+
 void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
   const uint64_t now_ms = outlook.clock.Read().wall_ms;
   const NodeNumbers numbers = outlook.lane_stats.Read();
@@ -154,6 +167,8 @@ void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, b
   FillLeavers(outlook, status);
   FillDiagnosis(outlook, status);
   if (brief) return;
+  if (const Layouts layouts = outlook.state.layouts(); layouts.moving())
+    FillOtherPlacement(layouts.other->layout, status);
   const KeyspaceSpec* keyspace = view->Keyspace("default");
   for (const Share& share : keyspace ? view->ReplicationOf(*keyspace).Shares() : SharesOf(view->ring, 1)) {
     v1::Share& to = *status.add_shares();

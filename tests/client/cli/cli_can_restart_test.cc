@@ -143,7 +143,42 @@ TEST_F(CanRestartTest, BesideANodeThatWasGivenUpAnotherIsStillWaitedFor) {
   EXPECT_EQ(looks, 2);
 }
 
-TEST_F(CanRestartTest, NotWhileDataMoves) {
+TEST_F(CanRestartTest, SeveralNodesOrAZone) {
+  *topology.add_nodes() = topology.nodes(0);
+  topology.mutable_nodes(3)->set_id("0000000000000004");
+  topology.mutable_nodes(3)->clear_tokens();
+  topology.mutable_nodes(3)->add_tokens(4);
+  for (int i = 0; i < 4; ++i) topology.mutable_nodes(i)->set_zone(std::to_string(i % 3));
+  ASSERT_EQ(CanRestart("0000000000000001"), kDone) << err;
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "--zone", "0", "-o", "json"}), kDone) << err;
+  EXPECT_EQ(Json::parse(out)["nodes"], Json::array({"0000000000000001", "0000000000000004"}));
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "0000000000000001", "0000000000000002", "--wait"}),
+            kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("restart fewer at once"));
+  EXPECT_EQ(Gyre({"cluster", "can-restart", "--zone", "7"}), kUsage);
+  EXPECT_EQ(Gyre({"cluster", "can-restart"}), kUsage);
+}
+
+// Node 4 replaces node 3.
+TEST_F(CanRestartTest, InARebalanceBothLayoutsKeepTheirQuorums) {
+  topology.set_active_layouts(2);
+  *node.status.mutable_other_ring() = topology.nodes();
+  *topology.add_nodes() = topology.nodes(2);
+  topology.mutable_nodes(3)->set_id("0000000000000004");
+  topology.mutable_nodes(2)->clear_tokens();
+  EXPECT_EQ(CanRestart("0000000000000001"), kDone) << err;
+  for (const int away : {2, 3}) {
+    topology.mutable_nodes(away)->set_state(v1::Node::DOWN);
+    EXPECT_EQ(CanRestart("0000000000000001"), kOtherFailure);
+    EXPECT_THAT(err, HasSubstr(away == 2 ? "of its 3 old replicas" : "of its 3 new replicas"));
+    topology.mutable_nodes(away)->set_state(v1::Node::UP);
+  }
+  (*node.status.mutable_other_n())["default"] = 2;
+  EXPECT_EQ(CanRestart("0000000000000001"), kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("of its 2 old replicas"));
+}
+
+TEST_F(CanRestartTest, NotWhileDataMovesFromAnUnknownLayout) {
   topology.set_active_layouts(2);
   EXPECT_EQ(CanRestart("0000000000000002"), kOtherFailure);
   EXPECT_THAT(err, HasSubstr("data moves"));
