@@ -53,6 +53,10 @@ inline constexpr Feature kBriefGossip = {4, "brief gossip needs", "Upgrade it"};
 // An older replica would drop the page, and get its rows only as hints.
 inline constexpr Feature kPutPages = {4, "a page of puts needs", "Put the keys one by one"};
 
+// An older node would write a new keyspace to its new replicas only, and lose it in an abort.
+inline constexpr Feature kKeyspacesInRebalance = {4, "a change of keyspaces during a rebalance needs",
+                                                  "Upgrade it, or wait until the rebalance has ended"};
+
 // For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
 inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
 

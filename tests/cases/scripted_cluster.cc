@@ -140,6 +140,16 @@ void ScriptedCluster::BeginMove(Layout next) {
   TellLayouts();
 }
 
+void ScriptedCluster::ChangeKeyspaces(const Layout& changed) {
+  ASSERT_TRUE(moving());
+  layouts_.view = view_ = *MakeView(CarriedOnWithKeyspaces(view_->layout, changed));
+  layouts_.other = *MakeView(OldPlacementOf(view_->layout, layouts_.other->layout));
+  ++layouts_.stamp;
+  for (const auto& node : nodes_) {
+    if (node->alive()) node->Push(NewLayouts{layouts_});
+  }
+}
+
 void ScriptedCluster::AbortMove() {
   ASSERT_TRUE(moving());
   Layout back = layouts_.other->layout;

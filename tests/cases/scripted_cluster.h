@@ -58,6 +58,8 @@ class ScriptedCluster final : private sim::SimNode::Host {
   // Another layout becomes active beside the one of now: nobody knows it before the cluster runs. The members
   // take their steps as fast as their lanes do; those that are down are not waited for.
   void BeginMove(Layout next);
+  // In mid-movement, the keyspaces become those of `changed`.
+  void ChangeKeyspaces(const Layout& changed);
   // Goes back, in mid-movement.
   void AbortMove();
   // The node is given up, whether it runs or not. Only `told` hear of it, or all others.

@@ -141,6 +141,45 @@ void AnyCommand::CreateOrDropKeyspace() {
   if (Run(*at, std::move(what), "keyspace")) world_.Add(Count::kLayouts);
 }
 
+std::optional<std::string> AnyCommand::CreateKeyspace() {
+  constexpr ConflictRule kRules[] = {ConflictRule::kSiblings, ConflictRule::kLastWriteWins,
+                                     ConflictRule::kLinearizable};
+  Random& random = world_.random();
+  // A store with the only replica of some keys is never rebuilt.
+  const uint64_t lowest_n = cluster_.AnyRotten() ? 2 : 1;
+  const KeyspaceSpec keyspace = {.name = "new-" + std::to_string(++created_),
+                                 .n = static_cast<int>(lowest_n + random.Below(5 - lowest_n)),
+                                 .conflict = kRules[random.Below(std::size(kRules))],
+                                 .partition = DrawPartitionRule(world_)};
+  cluster_.NoteRegisterReplicas({.keyspaces = {keyspace}});
+  if (!ChangeKeyspace(LayoutChange::Create{keyspace}, "keyspace create")) return std::nullopt;
+  return keyspace.name;
+}
+
+void AnyCommand::SetKeyspace() {
+  Random& random = world_.random();
+  const std::vector<KeyspaceSpec>& keyspaces = cluster_.view().layout.keyspaces;
+  const KeyspaceSpec& keyspace = keyspaces[random.Below(keyspaces.size())];
+  const auto count = [&] {
+    return ReplicaCount{ReplicaCount::How::kCount,
+                        1 + static_cast<int64_t>(random.Below(static_cast<uint64_t>(keyspace.n)))};
+  };
+  ChangeKeyspace(
+      LayoutChange::Set{.name = keyspace.name, .r = count(), .w = count(), .strict = random.Chance(0.5)},
+      "keyspace set");
+}
+
+void AnyCommand::DropKeyspace(const std::string& name) {
+  ChangeKeyspace(LayoutChange::Drop{name}, "keyspace drop");
+}
+
+bool AnyCommand::ChangeKeyspace(LayoutChange::What what, const char* name) {
+  SimNode* const at = cluster_.AnyRunningMember();
+  if (at == nullptr || !Run(*at, std::move(what), name)) return false;
+  world_.Add(cluster_.view().layout.keyspaces_changed ? Count::kKeyspacesInMoves : Count::kLayouts);
+  return true;
+}
+
 void AnyCommand::PauseMoves(bool paused) {
   paused_ = paused;
   for (SimNode* node : cluster_.Living()) {

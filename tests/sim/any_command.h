@@ -31,16 +31,22 @@ class AnyCommand {
   // Also while a majority lives. Only when the others are dead, as the command demands.
   void TakeOver();
   void CreateOrDropKeyspace();
+  // With any N and rule. Its name, unless it was refused.
+  std::optional<std::string> CreateKeyspace();
+  void SetKeyspace();
+  void DropKeyspace(const std::string& name);
   void PauseMoves(bool paused);
   bool paused() const { return paused_; }
 
  private:
   MemberChanges Draw(Change change, const Layout& layout);
   MemberChanges::Newcomer Newcomer(std::vector<NodeId>& spare);
+  bool ChangeKeyspace(LayoutChange::What what, const char* name);
   bool Run(SimNode& at, LayoutChange::What what, const char* name);
 
   World& world_;
   Cluster& cluster_;
+  int created_ = 0;
   bool paused_ = false;
 };
 

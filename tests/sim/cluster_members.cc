@@ -40,7 +40,9 @@ const View& Cluster::view() {
     const Layouts& layouts = controls_[i]->layouts();
     if (layouts.view->layout.epoch > view_->layout.epoch) view_ = layouts.view;
     const auto& complete = layouts.moving() && !layouts.view->layout.abort ? layouts.other : layouts.view;
-    if (complete->layout.epoch > complete_->layout.epoch) complete_ = complete;
+    // The old placement keeps its epoch when it gets a new keyspace.
+    const auto age = [](const View& of) { return std::pair(of.layout.epoch, of.layout.keyspace_ids_used); };
+    if (age(*complete) > age(*complete_)) complete_ = complete;
   }
   if (view_->layout.given_up.size() != given_up) NoticeGivenUp();
   ever_moved_ = ever_moved_ || view_->layout.fence > 0;
@@ -126,6 +128,7 @@ void Cluster::AddKeyspace(KeyspaceSpec keyspace, std::function<void()> done) {
     if (there) {
       view();
       world_.Add(Count::kLayouts);
+      if (view().layout.keyspaces_changed) world_.Add(Count::kKeyspacesInMoves);
       return done();
     }
     world_.In(Seconds(1), [this, keyspace, done] { AddKeyspace(keyspace, done); });

@@ -18,8 +18,8 @@ class Recoveries {
       : world_(world), cluster_(world, options.nodes, options.without) {}
 
   // The death of newcomers does harm only if they were all replicas of a range. That is rare, so it may get
-  // a further round.
-  void Play(bool newcomers_die_last) {
+  // a further round. So may changes of keyspaces during a rebalance.
+  void Play(bool newcomers_die_last, bool keyspaces_change_last) {
     constexpr int kRounds = 3;
     cluster_.Heal();
     Wait(Seconds(2));
@@ -30,6 +30,7 @@ class Recoveries {
     Judge();
     for (int round = 0; round < kRounds; ++round) Round(DrawTroubles);
     if (newcomers_die_last) Round(DrawDeathOfNewcomers);
+    if (keyspaces_change_last) Round(DrawKeyspacesInRebalance);
   }
 
  private:
@@ -126,6 +127,15 @@ class Recoveries {
         return keys_.GetSome(100);
       case Trouble::kDeleteAndRest:
         return DeleteAndRest();
+      case Trouble::kCreateKeyspace:
+        if (const std::optional<std::string> name = command_.CreateKeyspace()) keys_.Use(*name);
+        return;
+      case Trouble::kSetKeyspace:
+        return command_.SetKeyspace();
+      case Trouble::kDropKeyspace:
+        return command_.DropKeyspace(keys_.Abandon());
+      case Trouble::kResumeMoves:
+        return command_.PauseMoves(false);
     }
   }
 
@@ -266,6 +276,8 @@ class Recoveries {
     for (const std::string& row_key : cluster_.ledger().RowKeys()) {
       RowKeyParts parts;
       ParseRowKey(row_key, parts);
+      if (cluster_.view().Keyspace(parts.keyspace) == nullptr)
+        continue;  // GetAll knows whether it may be gone
       cluster_.invariants().Converged(
           row_key,
           cluster_.ReplicasOf(cluster_.view().Keyspace(parts.keyspace)->name, std::string(parts.key)));
@@ -291,7 +303,8 @@ class Recoveries {
 }  // namespace
 
 void PlayRecoveries(World& world, const Options& options) {
-  Recoveries(world, options).Play(/*newcomers_die_last=*/options.seed % 3 == 0);
+  Recoveries(world, options)
+      .Play(/*newcomers_die_last=*/options.seed % 3 == 0, /*keyspaces_change_last=*/options.seed % 3 != 0);
 }
 
 }  // namespace gyre::sim

@@ -14,11 +14,26 @@ constexpr Micros kRestingTimeout = Seconds(2);
 
 }  // namespace
 
+std::string RestingKeys::Abandon() {
+  Random& random = world_.random();
+  return *abandoned_
+              .insert(later_.empty() || random.Chance(0.7) ? "lww" : later_[random.Below(later_.size())])
+              .first;
+}
+
+// nullptr if it is abandoned, or has vanished.
+const KeyspaceSpec* RestingKeys::KeyspaceOf(size_t index) const {
+  const std::string& name = keys_[index].keyspace;
+  return abandoned_.contains(name) ? nullptr : cluster_.view().Keyspace(name);
+}
+
 void RestingKeys::PutNew(size_t count) {
   const char* const keyspaces[] = {"default", "default", "lww", kRegisters};
   for (size_t i = 0; i < count; ++i) {
-    const char* const keyspace =
-        keyspaces[world_.random().Below(HasRegisters(cluster_.view().layout) ? 4 : 3)];
+    std::string keyspace =
+        keyspaces[world_.random().Below(cluster_.view().Keyspace(kRegisters) != nullptr ? 4 : 3)];
+    if (!later_.empty() && world_.random().Chance(0.7))
+      keyspace = later_[world_.random().Below(later_.size())];
     keys_.push_back({keyspace, std::to_string(10 + keys_.size() % 90) + "/" + std::to_string(keys_.size())});
     Put(keys_.size() - 1);
   }
@@ -44,7 +59,8 @@ void RestingKeys::PutAgain(size_t count) {
 
 void RestingKeys::Put(size_t index) {
   const Resting& key = keys_[index];
-  const KeyspaceSpec& keyspace = *cluster_.view().Keyspace(key.keyspace);
+  if (KeyspaceOf(index) == nullptr) return;
+  const KeyspaceSpec& keyspace = *KeyspaceOf(index);
   ++written_;
   PutCall put = {.keyspace = key.keyspace,
                  .key = key.name,
@@ -67,7 +83,8 @@ void RestingKeys::Write(size_t index, const Call& call, bool as_page) {
 
 GetCall RestingKeys::GetOf(size_t index) const {
   GetCall get = {.keyspace = keys_[index].keyspace, .key = keys_[index].name, .strict = true};
-  if (get.keyspace != kRegisters) get.r = ReplicaCount{ReplicaCount::How::kAll, 0};
+  const KeyspaceSpec* const keyspace = KeyspaceOf(index);
+  if (keyspace != nullptr && !keyspace->linearizable()) get.r = ReplicaCount{ReplicaCount::How::kAll, 0};
   return get;
 }
 
@@ -78,6 +95,7 @@ void RestingKeys::GetSome(size_t count) {
 
 void RestingKeys::GetAll() {
   for (size_t index = 0; index < keys_.size(); ++index) {
+    if (abandoned_.contains(keys_[index].keyspace)) continue;
     Ask(GetOf(index), [this, index](const CallResult* result) {
       if (result != nullptr && result->status.ok()) return;
       world_.Violated("after the calm " + keys_[index].keyspace + "/" + keys_[index].name + " says " +

@@ -2,6 +2,7 @@
 // would hide a loss, because the next write mends it.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -13,6 +14,11 @@ namespace gyre::sim {
 class RestingKeys {
  public:
   RestingKeys(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
+
+  // From now on most new keys are in such keyspaces.
+  void Use(const std::string& keyspace) { later_.push_back(keyspace); }
+  // A keyspace with rows that may be dropped, because it is no longer written or judged.
+  std::string Abandon();
 
   void PutNew(size_t count);
   // Mostly of the newest keys.
@@ -30,6 +36,7 @@ class RestingKeys {
     bool busy = false;  // the order of two writes at once would be unknown
   };
 
+  const KeyspaceSpec* KeyspaceOf(size_t index) const;
   void Put(size_t index);
   void Write(size_t index, const Call& call, bool as_page = false);
   GetCall GetOf(size_t index) const;
@@ -38,6 +45,8 @@ class RestingKeys {
   World& world_;
   Cluster& cluster_;
   std::vector<Resting> keys_;
+  std::vector<std::string> later_;
+  std::set<std::string> abandoned_;
   std::vector<size_t> deleted_;
   uint64_t written_ = 0;
 };

@@ -39,6 +39,11 @@ enum class Trouble : uint8_t {
   kPuts,
   kGets,
   kDeleteAndRest,
+  // Only by DrawKeyspacesInRebalance.
+  kCreateKeyspace,
+  kSetKeyspace,
+  kDropKeyspace,
+  kResumeMoves,
 };
 inline constexpr std::array kTroubleNames = {"stop a member",
                                              "stop the newcomers",
@@ -65,10 +70,18 @@ inline constexpr std::array kTroubleNames = {"stop a member",
                                              "follow the advice",
                                              "puts",
                                              "gets",
-                                             "delete and rest"};
+                                             "delete and rest",
+                                             "create a keyspace",
+                                             "change a keyspace",
+                                             "drop a keyspace",
+                                             "resume moves"};
 
 inline Trouble DrawOneOf(Random& random, const std::vector<Trouble>& some) {
   return some[random.Below(some.size())];
+}
+
+inline Trouble DrawAny(Random& random) {
+  return static_cast<Trouble>(random.Below(static_cast<uint64_t>(Trouble::kCreateKeyspace)));
 }
 
 inline Trouble DrawJoin(Random& random) {
@@ -89,11 +102,32 @@ inline std::vector<Trouble> DrawDeathOfNewcomers(Random& random) {
           kGets};
 }
 
+// Keyspaces with rows come and go during a rebalance, which then ends in any of its ways.
+inline std::vector<Trouble> DrawKeyspacesInRebalance(Random& random) {
+  using enum Trouble;
+  const auto change = [&] { return DrawOneOf(random, {kCreateKeyspace, kSetKeyspace, kDropKeyspace}); };
+  const auto loss = [&] { return DrawOneOf(random, {kLoseDisk, kOlderCopy, kRot, kStopMember}); };
+  const std::vector<Trouble> ends[] = {
+      {kAbort, change()},
+      {loss(), change(), kAbort},
+      {kStopNewcomers, kAbort, change(), kDeleteAndRest},
+      {kKillNewcomers, kGiveUp, change(), kFinishMoves},
+      {kKillMember, kGiveUp, change(), kTakeOver, kPuts, kFinishMoves},
+      {loss(), change(), kPuts, kFinishMoves},
+      {kStopNewcomers, kResumeMoves, change(), kPuts, kStartAll, change()},
+      {kResumeMoves, change(), DrawAny(random), change(), DrawAny(random)},
+  };
+  std::vector<Trouble> troubles = {kPauseMoves, random.Chance(0.6) ? DrawJoin(random) : kAnyRebalance,
+                                   kCreateKeyspace, kPuts, change()};
+  for (const Trouble trouble : ends[random.Below(std::size(ends))]) troubles.push_back(trouble);
+  return troubles;
+}
+
 // Pure chance would seldom get six steps in the right order. So most rounds follow a plot, which chance then
 // cuts and adds to.
 inline std::vector<Trouble> DrawTroubles(Random& random) {
   using enum Trouble;
-  const auto any = [&] { return static_cast<Trouble>(random.Below(kTroubleNames.size())); };
+  const auto any = [&] { return DrawAny(random); };
   const auto one_of = [&](const std::vector<Trouble>& some) { return DrawOneOf(random, some); };
   const auto loss = [&] { return one_of({kKillMember, kLoseDisk, kOlderCopy, kSilentLoss, kRot}); };
   const auto join = [&] { return DrawJoin(random); };

@@ -12,7 +12,7 @@ namespace {
 
 constexpr int64_t kListedTablesMax = 100;
 
-// The change is stored by now. If its keyspaces cannot be made or dropped yet, as during a rebalance, a job
+// The change is stored by now. If its keyspaces cannot be made or dropped yet, as without a majority, a job
 // does that later.
 Table AfterKeyspaceWork(const Call& call, const Table& table) {
   std::optional<Table> after;

@@ -90,7 +90,7 @@ void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, size_t more) {
   std::set<std::string> names;
   for (const KeyspaceInfo& keyspace : OrThrow(cluster.keyspaces())) names.insert(keyspace.name);
   for (const Table& table : catalog.Glance())
-    names.merge(KeyspacesWanted(table));  // some may wait for a rebalance
+    names.merge(KeyspacesWanted(table));  // some may not be made yet
   const size_t keyspaces = names.size() + OrThrow(cluster.hidden_keyspaces());
   if (keyspaces + more <= kKeyspacesMax) return;
   throw Error(Error::Kind::kLimitExceeded,

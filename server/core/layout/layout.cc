@@ -91,7 +91,8 @@ absl::Status CheckLosses(const Layout& layout) {
     return Invalid("layout: its former cluster ids are too many, or one of them cannot be one");
   }
   const bool carries_on = layout.move_digest != 0;
-  if (carries_on ? layout.fence == 0 || layout.begins_move() : layout.move_base_digest != 0) {
+  if (carries_on ? layout.fence == 0 || layout.begins_move()
+                 : layout.move_base_digest != 0 || layout.keyspaces_changed) {
     return Invalid("layout: it carries on a movement that no earlier layout began");
   }
   return absl::OkStatus();
@@ -209,6 +210,7 @@ Layout SuccessorOf(const Layout& base) {
   next.abort = false;
   next.lost.clear();
   next.move_digest = next.move_base_digest = 0;
+  next.keyspaces_changed = false;
   return next;
 }
 

@@ -64,6 +64,8 @@ struct Layout {
   // the digests of the layout that began the movement, and of that one's base.
   uint64_t move_digest = 0;
   uint64_t move_base_digest = 0;
+  // A keyspace was created, changed or dropped since that movement began. 0.3 refuses such a layout.
+  bool keyspaces_changed = false;
   bool operator==(const Layout&) const = default;
 
   // Rows change hands: the layout before the movement stays active beside this one until they have.

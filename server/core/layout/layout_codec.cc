@@ -113,14 +113,17 @@ void WriteLosses(ByteWriter& out, const Layout& layout) {
   for (const uint64_t id : layout.former_ids) out.Fixed64(id);
   out.Fixed64(layout.move_digest);
   out.Fixed64(layout.move_base_digest);
+  if (layout.keyspaces_changed) out.Byte(1);
 }
 
-// Only layouts of format 3 go on with this.
+// Only layouts of formats 3 and 4 go on with this.
 void ReadLosses(ByteReader& in, Layout& layout) {
   layout.given_up = ReadNodeIds(in);
   for (size_t left = in.Count(8); left > 0 && in.ok(); --left) layout.former_ids.push_back(in.Fixed64());
   layout.move_digest = in.Fixed64();
   layout.move_base_digest = in.Fixed64();
+  layout.keyspaces_changed = in.ok() && in.left() > 0;
+  if (layout.keyspaces_changed && in.Byte() != 1) in.Fail();
   if (!NeedsFormat3(layout)) in.Fail();
 }
 

@@ -21,6 +21,14 @@ void AddSorted(std::vector<NodeId>& nodes, const std::vector<NodeId>& more) {
   nodes.erase(std::ranges::unique(nodes).begin(), nodes.end());
 }
 
+// Each keyspace of `next` is new, or has the N that it has in `base`.
+bool KeepsPlacements(const Layout& base, const Layout& next) {
+  return std::ranges::all_of(next.keyspaces, [&](const KeyspaceSpec& keyspace) {
+    const auto was = std::ranges::find(base.keyspaces, keyspace.id, &KeyspaceSpec::id);
+    return was == base.keyspaces.end() ? keyspace.id > base.keyspace_ids_used : was->n == keyspace.n;
+  });
+}
+
 absl::Status CheckMoving(const Layout& base, const Layout& next) {
   if (next.voters != base.voters) return InvalidLine("it moves data and has other voters than its base");
   if (next.abort) {
@@ -57,8 +65,11 @@ absl::Status CheckSuccessor(const Layout& base, const Layout& next) {
   if (next.keyspace_ids_used < base.keyspace_ids_used) return InvalidLine("it forgets which ids were used");
   if (next.begins_move()) return CheckMoving(base, next);
   if (next.moves()) {
-    return next == GivenUp(base, next.given_up) ? absl::OkStatus()
-                                                : InvalidLine("it changes the movement that it carries on");
+    const bool changes_keyspaces =
+        base.moves() && next == CarriedOnWithKeyspaces(base, next) && KeepsPlacements(base, next);
+    return changes_keyspaces || next == GivenUp(base, next.given_up)
+               ? absl::OkStatus()
+               : InvalidLine("it changes the movement that it carries on");
   }
   if (next.fence != base.fence) return InvalidLine("it forgets which layout moved data");
   if (next.voters != base.voters && next.voters != RemainingOf(next))
@@ -70,7 +81,7 @@ absl::Status CheckSuccessor(const Layout& base, const Layout& next) {
 Layout AbortOf(const Layout& aborted, const Layout& before, std::vector<NodeId> lost) {
   assert(aborted.moves());
   assert(!aborted.abort);
-  Layout next = before;
+  Layout next = OldPlacementOf(aborted, before);
   next.epoch = aborted.epoch + 1;
   next.base_digest = DigestOf(aborted);
   next.fence = next.epoch;
@@ -81,6 +92,7 @@ Layout AbortOf(const Layout& aborted, const Layout& before, std::vector<NodeId> 
   next.former_ids = aborted.former_ids;
   next.given_up = aborted.given_up;
   next.move_digest = next.move_base_digest = 0;
+  next.keyspaces_changed = false;
   return next;
 }
 
@@ -102,7 +114,28 @@ Layout GivenUp(const Layout& base, const std::vector<NodeId>& nodes) {
   next.lost = base.lost;
   next.move_digest = base.begins_move() ? next.base_digest : base.move_digest;
   next.move_base_digest = base.moves_from();
+  next.keyspaces_changed = base.keyspaces_changed;
   return next;
+}
+
+Layout CarriedOnWithKeyspaces(const Layout& base, const Layout& changed) {
+  assert(base.moves());
+  Layout next = GivenUp(base, {});
+  next.keyspaces = changed.keyspaces;
+  next.keyspace_ids_used = changed.keyspace_ids_used;
+  next.keyspaces_changed = true;
+  return next;
+}
+
+Layout OldPlacementOf(const Layout& newest, const Layout& before) {
+  Layout old = before;
+  old.keyspaces = newest.keyspaces;
+  old.keyspace_ids_used = newest.keyspace_ids_used;
+  for (KeyspaceSpec& keyspace : old.keyspaces) {
+    const auto was = std::ranges::find(before.keyspaces, keyspace.id, &KeyspaceSpec::id);
+    if (was != before.keyspaces.end()) keyspace.n = was->n;
+  }
+  return old;
 }
 
 absl::StatusOr<Layout> TakenOver(const Layout& base, const Layout* other, const std::vector<NodeId>& kept,

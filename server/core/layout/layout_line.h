@@ -22,8 +22,9 @@ std::vector<NodeId> RemainingOf(const Layout& layout);
 // newcomers that die at once must not block the way back.
 absl::Status CheckSuccessor(const Layout& base, const Layout& next);
 
-// Goes back from `aborted`, whose movement is not over, to the placement of `before`, its base. `lost`:
-// newcomers of `aborted` that are not waited for. REQUIRES: aborted.moves() and not aborted.abort.
+// Goes back from `aborted`, whose movement is not over, to the placement of `before`, its base. The keyspaces
+// stay. `lost`: newcomers of `aborted` that are not waited for. REQUIRES: aborted.moves() and not
+// aborted.abort.
 Layout AbortOf(const Layout& aborted, const Layout& before, std::vector<NodeId> lost);
 bool IsAbortOf(const Layout& aborted, const Layout& before, const Layout& next);
 
@@ -33,6 +34,13 @@ bool HasMajorityLeft(const Layout& layout);
 // `base` with these nodes given up, too. Ring and voters stay, so no quorum gets smaller. If `base` moves
 // data, the result carries that movement on. Without nodes it only renews the votes.
 Layout GivenUp(const Layout& base, const std::vector<NodeId>& nodes);
+
+// Carries the movement of `base` on, with the keyspaces of `changed`. REQUIRES: base.moves().
+Layout CarriedOnWithKeyspaces(const Layout& base, const Layout& changed);
+
+// The old placement of the keyspaces of `newest`: `before`, which the rows move from, with those keyspaces in
+// the place of its own. A keyspace that both have keeps its old N.
+Layout OldPlacementOf(const Layout& newest, const Layout& before);
 
 // The first layout of a cluster that goes on from `base` under a new id. The members and voters of `base`,
 // and of `other` (the layout that is active beside it, or nullptr), are its voters if they are among `kept`.

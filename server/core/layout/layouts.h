@@ -37,11 +37,13 @@ enum class Witnesses : uint8_t {
 };
 
 struct Layouts {
-  std::shared_ptr<const View> view;   // the newest; nullptr before the cluster has formed
-  std::shared_ptr<const View> other;  // set while data moves: writes must reach a quorum there, too
-  bool reads_other = false;           // reads go by `other`, which is complete; REQUIRES: other
-  std::vector<NodeId> acked;          // sorted; members (of both) known to have acked `view`
-  bool all_acked = false;             // enough of them, so that what moves may be fetched
+  std::shared_ptr<const View> view;  // the newest; nullptr before the cluster has formed
+  // Set while data moves: writes must reach a quorum there, too. It has the keyspaces of `view`
+  // (OldPlacementOf).
+  std::shared_ptr<const View> other;
+  bool reads_other = false;   // reads go by `other`, which is complete; REQUIRES: other
+  std::vector<NodeId> acked;  // sorted; members (of both) known to have acked `view`
+  bool all_acked = false;     // enough of them, so that what moves may be fetched
   // Sorted; no members any more, but they may still hold what nobody else has (leavers.h).
   std::vector<NodeId> leaving;
   // After a start: somebody who knows has said that this node still belongs to the cluster, or nobody could

@@ -28,34 +28,71 @@ void Movement::LayoutsChanged(const Turn& turn) {
     return;
   }
   const bool carried_on = std::exchange(epoch_, view.layout.epoch) != view.layout.epoch;
+  const bool gave_up = std::exchange(given_up_, view.layout.given_up.size()) != view.layout.given_up.size();
   if (state_.fence == view.layout.fence && !tasks_.empty()) {  // it goes on
-    if (carried_on) DoWithoutGivenUp(turn);
+    if (carried_on && view.layout.keyspaces_changed) FollowKeyspaces(turn);
+    if (gave_up) DoWithoutGivenUp(turn);
     return;
   }
   const uint64_t digest = view.layout.begins_move() ? view.digest : view.layout.move_digest;
-  tasks_ = MoveTasksOf(layouts, turn.self);
+  if (state_.fence != view.layout.fence || state_.digest != digest)
+    state_ = {.fence = view.layout.fence, .digest = digest, .control = state_.control};
   StartOver();
-  const bool known =
-      state_.fence == view.layout.fence && state_.digest == digest && state_.progress.size() == tasks_.size();
-  ready_ = known && state_.ready;
-  synced_ = synced_on_its_way_ = ready_on_its_way_ = false;
-  if (!known) {
-    state_.fence = view.layout.fence;
-    state_.digest = digest;
-    state_.ready = false;
-    state_.progress.assign(tasks_.size(), {});
+  PlanTasks(turn);
+  ready_ = state_.ready;
+  synced_ = ready_ && !tasks_.empty() && AllDone();
+  synced_on_its_way_ = ready_on_its_way_ = clearing_ = false;
+  Gain();
+  BeginRuns();
+  Settle(turn);
+}
+
+// With the progress of `state_`. That is in the order of the tasks, until the keyspaces change.
+void Movement::PlanTasks(const Turn& turn) {
+  tasks_ = MoveTasksOf(turn.layouts, turn.self);
+  const bool changed = turn.view()->layout.keyspaces_changed;
+  if (!changed && state_.progress.size() == tasks_.size()) {
+    for (size_t i = 0; i < tasks_.size(); ++i) tasks_[i].progress = state_.progress[i];
+  } else {
+    RestoreByPlace(state_.progress, changed ? ProgressOfNewTasks() : MoveProgress{}, tasks_);
   }
   std::vector<KeySpan> orphans;
-  for (size_t i = 0; i < tasks_.size(); ++i) {
-    tasks_[i].progress = state_.progress[i];
-    if (tasks_[i].orphan) orphans.push_back(tasks_[i].span);
+  for (MoveTask& task : tasks_) {
+    if (task.orphan) orphans.push_back(task.span);
     // Who stays has rows of its own: it compares.
-    if (tasks_[i].stays) tasks_[i].progress.fetched = tasks_[i].progress.mixed = true;
+    if (task.stays) task.progress.fetched = task.progress.mixed = true;
   }
   orphans_ = KeySpans(std::move(orphans));
   orphans_until_.reset();
-  synced_ = ready_ && !tasks_.empty() && AllDone();
-  clearing_ = false;
+  if (changed && state_.ready && !tasks_.empty()) Persist(turn);
+}
+
+// Every write to a keyspace that is created during the rebalance has a quorum of its new replicas. So a node
+// that had all its rows still has, and need not take its sync back. But a lost store may have been in such a
+// quorum.
+MoveProgress Movement::ProgressOfNewTasks() const {
+  const bool had_all = state_.ready && std::ranges::all_of(state_.progress, &MoveProgress::done);
+  if (had_all && !replica_.filling()) return {.fetched = true, .done = true};
+  // A store that refills has to compare all its ranges, and has forgotten their places (FactsToFillAnew).
+  return {.mixed = std::ranges::count(state_.progress, MoveProgress{.mixed = true}) > 0};
+}
+
+// Streams and comparisons go on, unless their keyspace was dropped.
+void Movement::FollowKeyspaces(const Turn& turn) {
+  NoteProgress(turn);
+  const std::vector<MoveTask> before = std::exchange(tasks_, {});
+  PlanTasks(turn);
+  for (auto& [index, run] : std::exchange(runs_, {})) {
+    const auto same =
+        std::ranges::find(tasks_, before[index].span.begin,
+                          [](const MoveTask& task) -> const std::string& { return task.span.begin; });
+    if (same == tasks_.end()) {
+      streams_.End(run.stream);
+    } else {
+      runs_[static_cast<size_t>(same - tasks_.begin())] = std::move(run);
+    }
+  }
+  if (!AllDone()) synced_ = synced_on_its_way_ = false;
   Gain();
   BeginRuns();
   Settle(turn);
@@ -117,8 +154,27 @@ bool Movement::advances() const {
   return can_fetch_ && (runs_.empty() || !std::ranges::all_of(runs_, waits));
 }
 
+// Once the keyspaces have changed, progress needs a place by which it finds its task again.
+void Movement::NoteProgress(const Turn& turn) {
+  if (tasks_.empty()) return;
+  state_.progress.resize(tasks_.size());
+  for (size_t i = 0; i < tasks_.size(); ++i) {
+    MoveProgress& noted = state_.progress[i] = tasks_[i].progress;
+    if (turn.view()->layout.keyspaces_changed && noted.after.empty() && noted != MoveProgress{})
+      noted.after = tasks_[i].span.begin;
+  }
+}
+
+// All tasks are written each time, so the more there are, the less often.
+void Movement::PersistSoon(const Turn& turn) {
+  unsaved_ = true;
+  if (turn.now.steady >= persist_at_) Persist(turn);
+}
+
 void Movement::Persist(const Turn& turn) {
-  for (size_t i = 0; i < tasks_.size(); ++i) state_.progress[i] = tasks_[i].progress;
+  unsaved_ = false;
+  persist_at_ = turn.now.steady + Micros{kSavePausePerTask.value * static_cast<int64_t>(tasks_.size())};
+  NoteProgress(turn);
   turn.out.moves = EncodeMoveState(state_);
   if (const Orphans* const orphans = replica_.holdings().orphans())
     turn.out.orphans = EncodeOrphans(*orphans);
@@ -173,7 +229,7 @@ void Movement::BeginRuns() {
 void Movement::EndRuns(const Turn& turn) {
   if (std::erase_if(runs_, [&](const auto& each) { return tasks_[each.first].progress.done; }) == 0) return;
   BeginRuns();
-  Persist(turn);
+  PersistSoon(turn);
   Settle(turn);
 }
 
@@ -186,6 +242,7 @@ void Movement::StartOver() {
 void Movement::Tick(const Turn& turn) {
   if (turn.view() == nullptr || !turn.layouts.moving()) return;
   Settle(turn);
+  if (unsaved_) PersistSoon(turn);
   if (!MayFetch()) return;
   for (auto& [task, run] : runs_) Advance(turn, tasks_[task], run);
   EndRuns(turn);
@@ -284,7 +341,7 @@ void Movement::StreamMoved(const Turn& turn, const Streams::News& news) {
   if (news.kind == Kind::kDurable) progress.after = news.after;
   progress.fetched = news.kind == Kind::kComplete;
   progress.done = progress.fetched && !progress.mixed;
-  Persist(turn);
+  PersistSoon(turn);
   EndRuns(turn);
 }
 
@@ -324,7 +381,7 @@ void Movement::ErrandEnded(const Turn& turn, OpId id, bool ok) {
     MoveTask& task = tasks_[index];
     if (ok) {
       task.progress.compared.push_back(errand.mapped());
-      Persist(turn);
+      PersistSoon(turn);
     }
     if (!ok && errand.mapped() == task.leaver) run.bad_giver = task.leaver;
     if (run.errands.empty()) run.next_at = ok ? Micros{} : turn.now.steady + kRetryAfter;

@@ -11,6 +11,9 @@
 // The rows come by streams (streams.h). The place up to which they are durable is durable, too, and a later
 // life goes on from there.
 //
+// A keyspace that is created meanwhile adds tasks, and one that is dropped takes its own away. The others go
+// on.
+//
 // A value driven by its node. A few ranges are under way at a time, mostly from different replicas.
 #pragma once
 
@@ -57,6 +60,7 @@ class Movement {
  private:
   static constexpr Micros kSourcePatience = Seconds(30);  // for a replica that is away: it may come back
   static constexpr Micros kRetryAfter = Millis(500);
+  static constexpr Micros kSavePausePerTask = {50};
 
   // A task under way.
   struct Run {
@@ -70,6 +74,9 @@ class Movement {
 
   bool AllDone() const;
   bool MayFetch() const { return ready_ && can_fetch_ && !state_.control.paused; }
+  void PlanTasks(const Turn& turn);
+  MoveProgress ProgressOfNewTasks() const;
+  void FollowKeyspaces(const Turn& turn);
   void DoWithoutGivenUp(const Turn& turn);
   std::vector<KeySpan> SpansGained() const;
   void ClearStrays(const Turn& turn);
@@ -83,7 +90,9 @@ class Movement {
   static std::vector<NodeId> ToCompare(const Turn& turn, const MoveTask& task, const Run& run);
   void StartOver();
   void EndRuns(const Turn& turn);
+  void NoteProgress(const Turn& turn);
   void Persist(const Turn& turn);
+  void PersistSoon(const Turn& turn);
   void Gain();
   void Settle(const Turn& turn);
 
@@ -97,6 +106,9 @@ class Movement {
   std::optional<uint64_t> orphans_until_;  // Orphans::until_cut, once they are adopted
   std::map<size_t, Run> runs_;             // by task: the first ones that are not done
   uint64_t epoch_ = 0;                     // of the newest layout that the tasks go by
+  size_t given_up_ = 0;                    // how many nodes that one has given up
+  Micros persist_at_;                      // progress is not saved before
+  bool unsaved_ = false;
   bool ready_ = false;
   bool clearing_ = false;  // the dropper was told what has to go before that
   bool ready_on_its_way_ = false;

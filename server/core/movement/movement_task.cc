@@ -4,6 +4,7 @@
 #include <absl/status/status.h>
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <utility>
 
 #include "ring/ring_diff.h"
@@ -53,13 +54,15 @@ void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace,
 
 std::vector<MoveTask> MoveTasksOf(const Layouts& layouts, NodeId self) {
   std::vector<MoveTask> tasks;
-  if (layouts.view->layout.abort) return tasks;  // what it goes back to is complete
+  if (layouts.view->layout.abort) return tasks;                    // what it goes back to is complete
+  std::map<std::pair<int, int>, std::vector<RingChange>> changes;  // by N before and after
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     const KeyspaceSpec* const before = layouts.other->Keyspace(keyspace.id);
     if (before == nullptr) continue;
-    const std::vector<RingChange> changes =
-        DiffRings(layouts.other->ReplicationOf(*before), layouts.view->ReplicationOf(keyspace));
-    for (const RingChange& change : changes) {
+    const auto [of_n, is_new] = changes.try_emplace({before->n, keyspace.n});
+    if (is_new)
+      of_n->second = DiffRings(layouts.other->ReplicationOf(*before), layouts.view->ReplicationOf(keyspace));
+    for (const RingChange& change : of_n->second) {
       if (!IsAmong(change.after, self)) continue;
       // Where the number of replicas is another, a quorum of now may meet none of before, unless those that
       // stay have what all had.
@@ -69,6 +72,17 @@ std::vector<MoveTask> MoveTasksOf(const Layouts& layouts, NodeId self) {
   }
   std::ranges::sort(tasks, {}, [](const MoveTask& task) { return task.span.begin; });
   return tasks;
+}
+
+void RestoreByPlace(const std::vector<MoveProgress>& saved, const MoveProgress& otherwise,
+                    std::vector<MoveTask>& tasks) {
+  const auto begin_of = [](const MoveTask& task) -> const std::string& { return task.span.begin; };
+  for (MoveTask& task : tasks) task.progress = otherwise;
+  for (const MoveProgress& each : saved) {
+    const auto behind = std::ranges::upper_bound(tasks, each.after, {}, begin_of);
+    if (behind != tasks.begin() && each.after < std::prev(behind)->span.end)
+      std::prev(behind)->progress = each;
+  }
 }
 
 double MoveTask::FractionDone() const {

@@ -50,6 +50,11 @@ struct MoveTask {
 // REQUIRES: layouts.moving().
 std::vector<MoveTask> MoveTasksOf(const Layouts& layouts, NodeId self);
 
+// Gives each of `saved` to the task in whose span its `after` lies. The other tasks get `otherwise`.
+// REQUIRES: `tasks` are sorted by their spans.
+void RestoreByPlace(const std::vector<MoveProgress>& saved, const MoveProgress& otherwise,
+                    std::vector<MoveTask>& tasks);
+
 // What a node remembers of a movement.
 struct MoveState {
   uint64_t fence = 0;   // of the layout that moves; 0: none yet

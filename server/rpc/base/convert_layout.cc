@@ -26,6 +26,10 @@ absl::StatusOr<Layout> ToLayout(const v1::Layout& from) {
                    .former_ids = {from.former_ids().begin(), from.former_ids().end()},
                    .move_digest = from.move_digest(),
                    .move_base_digest = from.move_base_digest()};
+  if (from.changed_move_digest() != 0) {
+    layout.move_digest = from.changed_move_digest();
+    layout.keyspaces_changed = true;
+  }
   for (const v1::LayoutMember& member : from.members()) {
     Member to = {.id = NodeId{member.id()}, .zone = member.zone(), .weight = member.weight()};
     to.tokens.reserve(static_cast<size_t>(member.tokens_size()));
@@ -64,7 +68,8 @@ void FromLayout(const Layout& from, v1::Layout& to) {
   for (const NodeId node : from.removed) to.add_removed(node.value);
   for (const NodeId node : from.given_up) to.add_given_up(node.value);
   for (const uint64_t id : from.former_ids) to.add_former_ids(id);
-  to.set_move_digest(from.move_digest);
+  to.set_move_digest(from.keyspaces_changed ? 0 : from.move_digest);
+  to.set_changed_move_digest(from.keyspaces_changed ? from.move_digest : 0);
   to.set_move_base_digest(from.move_base_digest);
 }
 

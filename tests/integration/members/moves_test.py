@@ -105,6 +105,9 @@ class Moves(ClusterTest):
                     ended = time.monotonic()
                 self.assertLess(reads, 1_000_000, "the movement does not end")
         wait_until("it holds nothing", lambda: all(holders([spare], key) == 0 for key in keys[::50]), 60)
+        for key in keys[:20]:
+            self.assertEqual(self.nodes[1].values(key, keyspace="more"), [key])
+        self.cluster.drop_keyspace("more")
         for key in keys[::10]:
             self.assertEqual(spare.values(key, r=ONE), [b"v" * 100])
         spare.stop()
@@ -203,14 +206,17 @@ class Moves(ClusterTest):
         self.assertTrue(all(reply.HasField("put") for reply in replies))
         spare = add_node(self.cluster)
         _, path = plan(self.cluster, "--add", id_of(spare))
+        _, other = plan(self.cluster, "--weight", f"{id_of(self.nodes[0])}=2")
         self.assert_exit(0, self.cluster.cli("cluster", "moves", "pause"))
         self.assert_exit(0, self.cluster.cli("cluster", "apply", path))
         moves = json.loads(self.cluster.cli("-o", "json", "cluster", "moves").stdout)
         self.assertTrue(moves)
         self.assertEqual({move["to"] for move in moves}, {id_of(spare)})
-        # Another change is refused meanwhile, and says how far this one is.
-        other = self.cluster.cli("keyspace", "create", "more")
-        self.assert_exit(1, other, "data moves")
+        # Another plan is refused meanwhile, and says how far this one is. A new keyspace outlives the abort.
+        self.assert_exit(1, self.cluster.cli("cluster", "apply", other), "data still moves")
+        self.cluster.create_keyspace("more", n=3)
+        for key in keys[:20]:
+            self.nodes[0].put(key, key, keyspace="more")
         self.assert_exit(0, self.cluster.cli("cluster", "moves", "abort"))
         wait_until("the way back is done", lambda: json.loads(
             self.cluster.cli("-o", "json", "cluster", "status").stdout)["active_layouts"] == 1, 60)

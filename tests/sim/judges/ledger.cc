@@ -261,6 +261,7 @@ void Ledger::Erased(SimNode& node, const Entry& entry, const std::string& text, 
                     RowCause cause) {
   value.holders.erase(node.id());
   if (FindHolders(entry, text, value) || value.may_vanish) return;
+  if (cluster_.view().Keyspace(PartsOf(entry.row_key).keyspace) == nullptr) return;  // it was dropped
   value.may_vanish = ExcuseFor(node, entry, value, cause);
   if (value.may_vanish || !value.acknowledged) return;
   world_.Violated("rule 1: " + node.name() + " has erased the last copy of " + text + " of " +

@@ -63,6 +63,7 @@ enum class Count : uint8_t {
   kChangesOfN,
   kGivenUpRemoved,
   kOldVersions,
+  kKeyspacesInMoves,
   kVetted,
 };
 inline constexpr std::array kCountNames = {"ok",
@@ -109,6 +110,7 @@ inline constexpr std::array kCountNames = {"ok",
                                            "changes of N",
                                            "given-up members removed",
                                            "older versions",
+                                           "changes of keyspaces in rebalances",
                                            "rows vetted"};
 using Counts = std::array<uint64_t, kCountNames.size()>;
 

@@ -21,7 +21,30 @@ std::string LayoutNameOf(uint64_t epoch, uint64_t digest) {
   return (epoch == 0 ? "" : "epoch " + std::to_string(epoch) + ", ") + "digest " + ToString(Token{digest});
 }
 
-// REQUIRES: no data moves, or the change is an abort or a give-up.
+// The keyspaces of `changed` lie in both placements until the rebalance ends, and an abort may leave them in
+// the old one. So they must fit both.
+absl::StatusOr<Layout> DuringRebalance(const ChangeBase& base, const Layout& changed) {
+  const Layout& newest = base.newest.layout;
+  Layout next = CarriedOnWithKeyspaces(newest, changed);
+  const Layout old = OldPlacementOf(next, base.other->layout);
+  absl::Status fits = CheckLayout(old);
+  fits.Update(CheckMajorities(old));
+  if (!fits.ok()) {
+    return absl::FailedPreconditionError(
+        "a rebalance is under way, and this does not fit the replicas from before it (" +
+        std::string(fits.message()) +
+        "); nothing was changed. Try again when gyre cluster moves shows that it has ended");
+  }
+  if (!newest.abort && !newest.given_up.empty() && !Strands(*base.other, base.newest, newest.given_up) &&
+      Strands(**MakeView(old), **MakeView(next), newest.given_up)) {
+    return absl::FailedPreconditionError(
+        "the rebalance under way would move keys of this keyspace to nodes that are given up, and would be "
+        "aborted for that; nothing was changed. Give the keyspace more replicas, or create it when those "
+        "nodes are replaced");
+  }
+  return next;
+}
+
 struct Applier {
   const ChangeBase& base;
   const Layout& newest = base.newest.layout;
@@ -106,6 +129,11 @@ struct Shower {
 
 }  // namespace
 
+bool IsAboutKeyspace(const LayoutChange::What& what) {
+  return std::holds_alternative<LayoutChange::Create>(what) ||
+         std::holds_alternative<LayoutChange::Set>(what) || std::holds_alternative<LayoutChange::Drop>(what);
+}
+
 absl::StatusOr<Layout> Apply(const ChangeBase& base, const LayoutChange::What& what) {
   const auto* const members = std::get_if<LayoutChange::Members>(&what);
   if (members != nullptr && members->base_digest != base.newest.digest) {
@@ -114,14 +142,15 @@ absl::StatusOr<Layout> Apply(const ChangeBase& base, const LayoutChange::What& w
                                          LayoutNameOf(base.newest.layout.epoch, base.newest.digest) +
                                          "): plan again");
   }
-  if (base.other != nullptr && !std::holds_alternative<LayoutChange::Abort>(what) &&
-      !std::holds_alternative<LayoutChange::GiveUp>(what)) {
+  if (base.other != nullptr && (members != nullptr || std::holds_alternative<LayoutChange::Finish>(what))) {
     return absl::FailedPreconditionError(
-        base.progress + "; until that is over nothing can be changed, but " +
+        base.progress + "; until that is over no plan can be applied, but " +
         "gyre cluster moves abort goes back, and gyre cluster give-up ends the wait "
         "for a node that never returns");
   }
-  return std::visit(Applier{base}, what);
+  absl::StatusOr<Layout> next = std::visit(Applier{base}, what);
+  if (next.ok() && base.other != nullptr && IsAboutKeyspace(what)) return DuringRebalance(base, *next);
+  return next;
 }
 
 bool Shows(const View& view, const LayoutChange::What& what) { return std::visit(Shower{view}, what); }

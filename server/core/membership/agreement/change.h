@@ -67,6 +67,9 @@ struct LayoutChange {
   bool until_known = false;
 };
 
+// It creates, changes or drops one.
+bool IsAboutKeyspace(const LayoutChange::What& what);
+
 // What a change is made of.
 struct ChangeBase {
   const View& newest;
@@ -75,7 +78,7 @@ struct ChangeBase {
 };
 
 // The successor of the newest layout with that change, or why there is none. While data moves that is
-// FAILED_PRECONDITION for everything but an abort and a give-up. REQUIRES: it is no take-over.
+// FAILED_PRECONDITION for a plan. REQUIRES: it is no take-over.
 absl::StatusOr<Layout> Apply(const ChangeBase& base, const LayoutChange::What& what);
 
 // Whether a layout shows what the change asked for, whoever made it so.

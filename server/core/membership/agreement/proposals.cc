@@ -30,6 +30,19 @@ absl::Status CheckVersions(const Knowledge& known, const Layout& next) {
   return absl::OkStatus();
 }
 
+// A node that is away counts, too: it would refuse the layout, and hold the rebalance up.
+absl::Status CheckAllFollowKeyspaces(const Knowledge& known, const Layout& next) {
+  for (const NodeId node : ParticipantsOf(next, known.other())) {
+    const auto info = known.book.nodes().find(node);
+    if (info == known.book.nodes().end()) continue;
+    if (const std::string& version = info->second.facts.version;
+        Predates(feature::kKeyspacesInRebalance, version))
+      return absl::FailedPreconditionError(
+          WhyHeldBack(feature::kKeyspacesInRebalance, NodeName(node), version));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void Proposals::Ask(Now now, LayoutChange change, MembershipOutbox& out) {
@@ -104,7 +117,8 @@ absl::StatusOr<Layout> Proposals::Wanted(const LayoutChange::What& what) const {
     const Layout given_up = GivenUp(known_.view()->layout, wanted->lost);
     if (HasMajorityLeft(given_up)) wanted->given_up = given_up.given_up;
   }
-  const absl::Status status = CheckVersions(known_, *wanted);
+  absl::Status status = CheckVersions(known_, *wanted);
+  if (wanted->moves() && IsAboutKeyspace(what)) status.Update(CheckAllFollowKeyspaces(known_, *wanted));
   return status.ok() ? std::move(wanted) : status;
 }
 
@@ -206,7 +220,7 @@ std::optional<control::LayoutPush> Proposals::Heed(Now now, Proposer::Verdict ve
       const Layout& chosen = proposer_->value();
       control::LayoutPush push = {.layout = chosen};
       if (chosen.begins_move()) push.other = known_.view()->layout;
-      if (chosen.move_digest != 0 && known_.moves.moving()) push.other = known_.moves.other()->layout;
+      if (chosen.move_digest != 0 && known_.moves.moving()) push.other = known_.moves.origin()->layout;
       return push;
     }
   }

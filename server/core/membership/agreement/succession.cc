@@ -184,7 +184,7 @@ void Succession::LearnSteps(const std::vector<control::MemberStep>& steps) {
 
 void Succession::PersistOther(MembershipOutbox& out) const {
   StoredOther stored = {.epoch = known_.view()->layout.fence, .other = std::nullopt};
-  if (known_.moves.moving()) stored.other = known_.moves.other()->layout;
+  if (known_.moves.moving()) stored.other = known_.moves.origin()->layout;
   out.persists.push_back({MembershipKey("other"), EncodeOther(stored)});
 }
 

@@ -18,6 +18,7 @@ namespace {
 constexpr uint8_t kMembershipFormat = 1;
 constexpr uint8_t kMembershipFormat2 = 2;  // of what holds such a layout, and of nothing else
 constexpr uint8_t kMembershipFormat3 = 3;  // the same
+constexpr uint8_t kMembershipFormat4 = 4;  // the same
 enum class Kind : uint8_t {
   kLayout = 1,
   kPromise,
@@ -36,6 +37,7 @@ constexpr size_t kLeaverBytes = 8 + 1;                   // node, done
 constexpr size_t kNodeBytesMin = 8 + 1 + 1 + 1 + 1 + 1;  // id, three texts, weight, generation
 
 uint8_t FormatOf(const Layout& layout) {
+  if (layout.keyspaces_changed) return kMembershipFormat4;
   if (NeedsFormat3(layout)) return kMembershipFormat3;
   return NeedsFormat2(layout) ? kMembershipFormat2 : kMembershipFormat;
 }
@@ -62,7 +64,7 @@ absl::StatusOr<Value> Decode(Kind kind, const std::string& what, std::string_vie
   if (!CheckAndStrip(bytes)) return absl::DataLossError(what + " fails its checksum; restore the store");
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
-  if (in.ok() && format > kMembershipFormat3) {
+  if (in.ok() && format > kMembershipFormat4) {
     return absl::UnimplementedError(what + " has format " + std::to_string(format) +
                                     ", which is of a later version; run that version");
   }

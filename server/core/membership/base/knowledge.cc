@@ -7,7 +7,7 @@ namespace gyre {
 
 control::LayoutPush Knowledge::Push() const {
   control::LayoutPush push = {.layout = view()->layout};
-  if (moves.moving()) push.other = moves.other()->layout;
+  if (moves.moving()) push.other = moves.origin()->layout;
   if (view()->layout.moves()) push.steps = moves.steps();
   return push;
 }

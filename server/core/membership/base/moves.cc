@@ -37,6 +37,7 @@ void Moves::Begin(std::shared_ptr<const View> view, std::shared_ptr<const View> 
   all_acked_stamp_ = 0;
   layouts_.view = std::move(view);
   layouts_.other = std::move(other);
+  FollowKeyspaces();
   LookForStranded();
   layouts_.acked.clear();
   layouts_.all_acked = false;
@@ -52,8 +53,19 @@ void Moves::CarryOn(std::shared_ptr<const View> view) {
   assert(view->layout.fence == this->view()->layout.fence);
   layouts_.view = std::move(view);
   ++layouts_.stamp;
+  FollowKeyspaces();
   LookForStranded();
   Publish();
+}
+
+void Moves::FollowKeyspaces() {
+  current_sets_ = ReplicaSets(nullptr);
+  if (!moving() || !view()->layout.keyspaces_changed) return;
+  // It keeps the digest under which it was chosen.
+  layouts_.other = std::make_shared<const View>(View{OldPlacementOf(view()->layout, origin()->layout),
+                                                     origin()->digest, origin()->ring, view()->by_name});
+  current_sets_ = ReplicaSets(other());
+  gainers_.reset();
 }
 
 void Moves::LookForStranded() {
@@ -106,7 +118,7 @@ void Moves::Retire() {
   if (!moving()) return;
   layouts_.other = nullptr;
   ++layouts_.stamp;
-  sets_ = ReplicaSets(nullptr);
+  sets_ = current_sets_ = ReplicaSets(nullptr);
   Publish();
   retired_stamp_ = layouts_.stamp;
 }
@@ -294,6 +306,10 @@ bool Moves::EnoughOfOther(MoveStep step, ReplicaSets::Need need) {
     if (layouts_.GaveUp(member.id)) given_up.push_back(member.id);
     if (!IsLost(member.id)) missing.push_back(member.id);
   }
+  // A member that knows the changed keyspaces writes to both placements, so they need no ack. But it may
+  // still read them by the old one.
+  if (step == MoveStep::kSyncAck && current_sets_.view() && !current_sets_.Enough(missing, given_up, need))
+    return false;
   return sets_.Enough(missing, given_up, need);
 }
 

@@ -74,6 +74,8 @@ class Moves {
   const Layouts& layouts() const { return layouts_; }
   const std::shared_ptr<const View>& view() const { return layouts_.view; }
   const std::shared_ptr<const View>& other() const { return layouts_.other; }
+  // other() as it was chosen, with the keyspaces of then. This is what nodes store, and tell each other.
+  const std::shared_ptr<const View>& origin() const { return sets_.view(); }
   bool moving() const { return layouts_.other != nullptr; }
   MoveStep StepOf(NodeId node) const;
   MoveStep own() const { return StepOf(self_); }
@@ -117,13 +119,15 @@ class Moves {
   bool MayRetire();
   MoveStep AwaitedStep() const;
   MoveStep NextStep(const LaneSteps& lane, bool bound);
+  void FollowKeyspaces();
   void LookForStranded();
   void Publish();
 
   NodeId self_;
   uint64_t store_;
-  std::map<NodeId, Taken> steps_;  // of the newest layout
-  ReplicaSets sets_;               // of `other`
+  std::map<NodeId, Taken> steps_;      // of the newest layout
+  ReplicaSets sets_;                   // of origin()
+  ReplicaSets current_sets_{nullptr};  // of other(), once the keyspaces have changed
   std::vector<NodeId> away_;
   mutable std::optional<std::vector<NodeId>> gainers_;  // computed when somebody is away
   Layouts layouts_;

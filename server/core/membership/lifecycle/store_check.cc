@@ -28,7 +28,8 @@ void StoreCheck::Check() {
   // Writes reach the layout before until it retires, and an abort may lead back to it.
   const std::shared_ptr<const View>& other = known_.layouts().other;
   const bool forward = other != nullptr && !known_.view()->layout.abort;
-  const bool had_other = !filling_ && (held_.empty() || std::ranges::find(held_, other) != held_.end());
+  const bool had_other =
+      forward && !filling_ && (held_.empty() || std::ranges::count(held_, other->digest, &View::digest) > 0);
   held_.assign({reads});
   if (forward && known_.layouts().reads_other && known_.moves.fetched()) held_.push_back(known_.view());
   if (forward && !known_.layouts().reads_other && had_other) held_.push_back(other);

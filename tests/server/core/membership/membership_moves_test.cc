@@ -75,20 +75,18 @@ TEST(Moves, ASmallClusterNeedsNoRoundsOfGossip) {
   EXPECT_LT((cluster.now() - begin).value, Millis(1000).value);
 }
 
-TEST(Moves, UnderWayEverythingElseIsRefused) {
+TEST(Moves, UnderWayAnotherPlanIsRefused) {
   Moving cluster(2);
   cluster.Allow(MoveStep::kAck);
   cluster.node(3).lane_up_to = MoveStep::kNone;
   ASSERT_TRUE(cluster.Apply(0, Moving::Adding(3)).ok());
   cluster.Run(Seconds(3));
-  const absl::Status create = cluster.Apply(1, LayoutChange::Create{{.name = "carts", .r = {}, .w = {}}});
-  EXPECT_EQ(create.code(), Code::kFailedPrecondition);
-  EXPECT_EQ(create.message(),
+  const absl::Status second = cluster.Apply(1, Moving::Adding(4));
+  EXPECT_EQ(second.code(), Code::kFailedPrecondition);
+  EXPECT_EQ(second.message(),
             "data moves from the layout of epoch 1 to that of epoch 2; waiting for the ack of node "
-            "0000000000000004; until that is over nothing can be changed, but gyre cluster moves abort goes "
+            "0000000000000004; until that is over no plan can be applied, but gyre cluster moves abort goes "
             "back, and gyre cluster give-up ends the wait for a node that never returns");
-  EXPECT_EQ(cluster.Apply(1, LayoutChange::Drop{"default"}).code(), Code::kFailedPrecondition);
-  EXPECT_EQ(cluster.Apply(1, Moving::Adding(4)).code(), Code::kFailedPrecondition);
   EXPECT_EQ(cluster.layout().epoch, 2u);
   EXPECT_EQ(cluster.Apply(1, LayoutChange::Abort{}).code(), Code::kOk);
 }
@@ -115,7 +113,7 @@ TEST(Moves, ADeadMemberWithWritesOfOneHoldsItUpUntilItIsGivenUp) {
     ASSERT_TRUE(cluster.Apply(0, changes).ok());
     EXPECT_EQ(cluster.RunUntil(Seconds(20), [&] { return cluster.Finished(); }), given_up);
     if (given_up) continue;
-    const absl::Status refused = cluster.Apply(0, LayoutChange::Drop{"one"});
+    const absl::Status refused = cluster.Apply(0, Moving::Removing(1));
     EXPECT_NE(refused.message().find("the ack of node 0000000000000003"), std::string::npos) << refused;
     cluster.Start(2);
     EXPECT_TRUE(cluster.RunUntil(Seconds(5), [&] { return cluster.Finished(); })) << "it came back";
