@@ -42,19 +42,23 @@ uint32_t LeafSet::FirstOf(LeafRange range) const {
   return std::min(range.last, word * 64 + static_cast<uint32_t>(std::countr_zero(bits)));
 }
 
-MerkleTree::MerkleTree() : nodes_(kLevelBegin[kLevels - 1] + kMerkleLeaves) {}
+MerkleTree::MerkleTree() : inner_(kLevelBegin[kLevels - 1]), pages_(kMerkleLeaves / kPageLeaves) {}
 
 void MerkleTree::Add(uint32_t leaf, const RowHash& delta) {
   assert(leaf < kMerkleLeaves);
-  uint32_t index = leaf;
-  for (int level = kLevels - 1; level >= 0; --level, index /= kFanOut)
-    nodes_[kLevelBegin[level] + index] += delta;
+  if (delta == RowHash{}) return;  // a recount settles the empty leaves, too
+  std::unique_ptr<Page>& page = pages_[leaf / kPageLeaves];
+  if (!page) page = std::make_unique<Page>();
+  (*page)[leaf % kPageLeaves] += delta;
+  uint32_t index = leaf / kFanOut;
+  for (int level = kLevels - 2; level >= 0; --level, index /= kFanOut)
+    inner_[kLevelBegin[level] + index] += delta;
 }
 
 void MerkleTree::Settle(uint32_t leaf, const RowHash& exact) {
   assert(leaf < kMerkleLeaves);
   RowHash delta = exact;
-  delta -= nodes_[kLevelBegin[kLevels - 1] + leaf];
+  delta -= LeafAt(leaf);
   Add(leaf, delta);
   in_doubt_.Erase(leaf);
 }
@@ -70,11 +74,16 @@ std::optional<RowHash> MerkleTree::SumOfLeaves(LeafRange leaves) const {
   uint32_t last = leaves.last;
   for (int level = kLevels - 1; first < last; --level, first /= kFanOut, last /= kFanOut) {
     assert(level >= 0);
-    const RowHash* nodes = &nodes_[kLevelBegin[level]];
-    while (first < last && first % kFanOut != 0) sum += nodes[first++];
-    while (first < last && last % kFanOut != 0) sum += nodes[--last];
+    while (first < last && first % kFanOut != 0) sum += NodeAt(level, first++);
+    while (first < last && last % kFanOut != 0) sum += NodeAt(level, --last);
   }
   return sum;
+}
+
+size_t MerkleTree::MemoryBytes() const {
+  size_t bytes = inner_.size() * sizeof(RowHash);
+  for (const auto& page : pages_) bytes += sizeof page + (page ? sizeof(Page) : 0);
+  return bytes;
 }
 
 }  // namespace gyre

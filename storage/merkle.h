@@ -4,11 +4,14 @@
 // other node is the sum of its 16 children. So the tree depends on the rows alone: not on the order of their
 // changes, the ring or the members. A leaf that may be wrong is in doubt, and no sum over it is given out.
 //
-// Threads: one at a time. Memory: about 1.1 MiB a tree, whatever it sums.
+// Threads: one at a time. Memory: 85 KiB, and 1 KiB for each page of 64 leaves that has had a row. That makes
+// 1.1 MiB from a few thousand tokens on.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -62,7 +65,10 @@ class MerkleTree {
   // so.
   void Add(uint32_t leaf, const RowHash& delta);
   // Changes nothing but how long that will take.
-  void Expect(uint32_t leaf) const { Prefetch(&nodes_[kLevelBegin[kLevels - 1] + leaf], sizeof(RowHash)); }
+  void Expect(uint32_t leaf) const {
+    if (const auto& page = pages_[leaf / kPageLeaves])
+      Prefetch(&(*page)[leaf % kPageLeaves], sizeof(RowHash));
+  }
 
   // Declares the exact sum of a leaf, which ends its doubt.
   void Settle(uint32_t leaf, const RowHash& exact);
@@ -75,12 +81,27 @@ class MerkleTree {
   // nullopt when it is in doubt. Here, not in merkle.cc: who counts rows asks for all 65,536.
   std::optional<RowHash> SumOfLeaf(uint32_t leaf) const {
     if (in_doubt_.Contains(leaf)) return std::nullopt;
-    return nodes_[kLevelBegin[kLevels - 1] + leaf];
+    return LeafAt(leaf);
   }
+
+  // Bytes that its sums take.
+  size_t MemoryBytes() const;
 
  private:
   static constexpr size_t kLevelBegin[kLevels] = {0, 1, 17, 273, 4369};  // (16^n - 1) / 15
-  std::vector<RowHash> nodes_;                                           // level by level, the root first
+  static constexpr uint32_t kPageLeaves = 64;
+  using Page = std::array<RowHash, kPageLeaves>;
+
+  RowHash LeafAt(uint32_t leaf) const {
+    const auto& page = pages_[leaf / kPageLeaves];
+    return page ? (*page)[leaf % kPageLeaves] : RowHash{};
+  }
+  RowHash NodeAt(int level, uint32_t index) const {
+    return level == kLevels - 1 ? LeafAt(index) : inner_[kLevelBegin[level] + index];
+  }
+
+  std::vector<RowHash> inner_;                // level by level, the root first
+  std::vector<std::unique_ptr<Page>> pages_;  // null: all its leaves are 0
   LeafSet in_doubt_;
 };
 

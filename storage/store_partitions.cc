@@ -80,6 +80,7 @@ std::vector<LargePartition> Store::LargestPartitions() const {
 
 // Within one leaf. The sums of large partitions are known, also after a start, so those need not be read.
 void Store::AddEdge(uint32_t keyspace, TokenSpan span, RangeSum& sum) const {
+  if (Tree(keyspace)->SumOfLeaf(MerkleTree::LeafOf(span.first)) == RowHash{}) return;  // it has no rows
   std::string begin = RowKeyFloor(keyspace, span.first);
   const PartitionCensus* const census = sums_.at(keyspace)->partitions.get();
   if (census != nullptr && !census->stale().Contains(MerkleTree::LeafOf(span.first))) {

@@ -97,6 +97,22 @@ TEST(MerkleTree, GivesOutNoSumOverALeafInDoubt) {
   EXPECT_EQ(tree.SumOfLeaf(300), HashOf(7));
 }
 
+TEST(MerkleTree, TakesMemoryOnlyForLeavesNearRows) {
+  MerkleTree tree;
+  tree.Add(300, HashOf(1));
+  const size_t of_one_row = tree.MemoryBytes();
+  EXPECT_LT(of_one_row, 80u << 10);
+
+  tree.DoubtAll();
+  for (uint32_t leaf = 0; leaf < kMerkleLeaves; ++leaf)
+    tree.Settle(leaf, leaf == 300 ? HashOf(2) : RowHash{});
+  EXPECT_EQ(tree.SumOfLeaves({.first = 1, .last = kMerkleLeaves - 1}), HashOf(2));
+  EXPECT_EQ(tree.MemoryBytes(), of_one_row);
+
+  for (uint32_t leaf = 0; leaf < kMerkleLeaves; ++leaf) tree.Add(leaf, HashOf(leaf));
+  EXPECT_GT(tree.MemoryBytes(), kMerkleLeaves * sizeof(RowHash));
+}
+
 TEST(MerkleTree, LeavesAreEqualSlicesOfTokens) {
   EXPECT_EQ(MerkleTree::LeafOf(0), 0u);
   EXPECT_EQ(MerkleTree::LeafOf((uint64_t{1} << 48) - 1), 0u);

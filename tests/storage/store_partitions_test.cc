@@ -231,6 +231,11 @@ TEST_F(StorePartitions, AfterAnAbandonedVerificationTheNextOneReadsAllRows) {
   EXPECT_EQ(store_->Verify().value().rows, 5000U);
 }
 
+TEST_F(StorePartitions, AnEmptyLeafAtTheEdgeOfARangeIsNotRead) {
+  Fill(7, 1);
+  EXPECT_EQ(store_->SumWithoutEdges(kOrders, 3, MerkleTree::FloorOf(5) + 3).value().edges.size(), 1U);
+}
+
 TEST_F(StorePartitions, ALargeLeafAtTheEdgeOfARangeIsSummedInSteps) {
   Fill(7, 4500);
   Store::RangeSum sum = store_->SumWithoutEdges(kOrders, 3, 9).value();
