@@ -17,13 +17,14 @@ class OccupiedSpace {
  public:
   explicit OccupiedSpace(std::string data_dir) : data_dir_(std::move(data_dir)) { Look(); }
 
-  // To be called often. A terabyte has 16,000 files, so it lists them for a hundredth of the time at most.
+  // To be called often. It lists the files every two seconds. A terabyte has 16,000, so it rests longer if
+  // that would take over a hundredth of the time.
   void Look() {
     const absl::Time begun = absl::Now();
     if (begun < rest_until_ && begun >= looked_at_) return;
     bytes_ = BytesBelow(data_dir_);
     looked_at_ = absl::Now();
-    rest_until_ = looked_at_ + std::min(100 * (looked_at_ - begun), absl::Minutes(1));
+    rest_until_ = looked_at_ + std::clamp(100 * (looked_at_ - begun), absl::Seconds(2), absl::Minutes(1));
   }
   uint64_t bytes() const { return bytes_; }
 

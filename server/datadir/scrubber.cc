@@ -12,7 +12,6 @@
 namespace gyre {
 namespace {
 
-constexpr absl::Duration kScrubberLooksEvery = absl::Milliseconds(250);
 constexpr Micros kScrubSavedEvery = Seconds(10);
 constexpr Micros kScrubRetriedAfter = Seconds(60);
 constexpr Micros kRestAfterHealed = Seconds(3600);
@@ -71,7 +70,7 @@ void Scrubber::Loop() {
     Request request;
     {
       const absl::MutexLock lock(&mutex_);
-      mutex_.AwaitWithTimeout(absl::Condition(&woken), kScrubberLooksEvery);
+      mutex_.AwaitWithTimeout(absl::Condition(&woken), options_.looks_every);
       if (stopping_) break;
       if (!waiting_.empty()) {
         request = std::move(waiting_.front());

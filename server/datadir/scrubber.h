@@ -21,6 +21,7 @@ class Scrubber {
     uint64_t spread = 0;       // as ScrubState::DueMs takes it
     // Is told the cost of bulk work that is done, and returns the rate that clients leave, as in Headroom.
     std::function<uint64_t(uint64_t cost)> spend;
+    absl::Duration looks_every = absl::Seconds(1);  // whether there is a reason to scrub
   };
   using Done = std::function<void(absl::StatusOr<Store::Verification>)>;
   static constexpr size_t kWaitingMax = 64;

@@ -187,8 +187,8 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_disk_is_low",
         "1 while less than a tenth of it is free, and less than the store's size or 1 GiB.",
         [&disk, &engine] {
-          const uint64_t enough = std::max<uint64_t>(engine.EstimateSize().bytes, 1 << 30);
-          return disk.free_bytes() < std::min(disk.size_bytes() / 10, enough) ? 1 : 0;
+          if (disk.free_bytes() >= disk.size_bytes() / 10) return 0;
+          return disk.free_bytes() < std::max<uint64_t>(engine.EstimateSize().bytes, 1 << 30) ? 1 : 0;
         });
   gauge("gyre_store_keys", "Rows on disk, an estimate, tombstones included.",
         [&engine] { return engine.EstimateSize().keys; });
@@ -240,7 +240,11 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_moving", "1 while the newest layout moves data.",
         [&state] { return state.layouts().moving() ? 1 : 0; });
   gauge("gyre_rebalance_blocked", "1 while a rebalance waits for a node that this node cannot reach.",
-        [outlook = parts.outlook] { return RebalanceIsBlocked(outlook(), DiagnosisOf(outlook())) ? 1 : 0; });
+        [&state, outlook = parts.outlook] {
+          // The recorder asks twice a second, and a diagnosis visits every member.
+          if (state.standing().awaited.empty()) return 0;
+          return RebalanceIsBlocked(outlook(), DiagnosisOf(outlook())) ? 1 : 0;
+        });
   gauge("gyre_layout_changes_blocked", "1 while too few voters can vote to change members or keyspaces.",
         [outlook = parts.outlook] { return DiagnosisOf(outlook()).layout_blocked.empty() ? 0 : 1; });
   gauge("gyre_members_given_up", "Members that are given up, and have yet to be replaced or removed.",

@@ -38,7 +38,9 @@ class Scrubs : public testing::Test, public Clock {
       step();
       return rate_;
     };
-    scrubber_.emplace(Parts(), *this, Scrubber::Options{.interval_ms = kWeekMs, .spend = spend});
+    scrubber_.emplace(
+        Parts(), *this,
+        Scrubber::Options{.interval_ms = kWeekMs, .spend = spend, .looks_every = absl::Milliseconds(250)});
     scrubber_->Start();
   }
   absl::StatusOr<Store::Verification> Verify() {
