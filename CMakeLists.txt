@@ -38,7 +38,7 @@ gyre_folder(core      server/core DEEP      NEEDS gyre_balance gyre_format absl:
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
 gyre_protos(peer      proto/peer.proto proto/health.proto)
 target_link_libraries(gyre_peer PUBLIC gyre_proto)
-gyre_folder(http      proto/http            NEEDS absl::statusor PkgConfig::httplib Threads::Threads)
+gyre_folder(http      proto/http            NEEDS absl::statusor absl::synchronization PkgConfig::httplib Threads::Threads)
 gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto)
 gyre_embed(gyre_console server/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)

@@ -1,15 +1,20 @@
 // cpp-httplib with a bounded pool of threads, and one request a connection.
 #include "proto/http/listener.h"
 
+#include <absl/synchronization/mutex.h>
 #include <atomic>
 #include <chrono>
 #include <cstring>
+#include <functional>
 #include <httplib.h>
-#include <semaphore>
+#include <optional>
+#include <pthread.h>
 #include <sys/socket.h>
+#include <system_error>
 #include <thread>
 #include <unistd.h>
 #include <utility>
+#include <vector>
 
 #include "proto/accept_failures.h"
 #include "proto/http/http_stream.h"
@@ -19,7 +24,7 @@ namespace gyre {
 namespace {
 
 // One thread each, so that who is slow keeps nobody else waiting; more wait in the kernel.
-constexpr ptrdiff_t kConnectionsMax = 64;
+constexpr size_t kConnectionsMax = 64;
 constexpr std::chrono::seconds kPatience{2};  // with a request, and again with its answer
 constexpr size_t kRequestBytesMax = 16 * 1024;
 
@@ -28,6 +33,63 @@ void SetSocketOptions(socket_t socket) {
   const int on = 1;
   setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
 }
+
+// Threads that are started when all others are busy, and then stay. For one caller.
+class ConnectionThreads {
+ public:
+  explicit ConnectionThreads(std::function<void(int socket)> serve) : serve_(std::move(serve)) {}
+  // Waits until all connections are served.
+  ~ConnectionThreads() {
+    {
+      const absl::MutexLock lock(&mutex_);
+      stopping_ = true;
+    }
+    for (std::thread& thread : threads_) thread.join();
+  }
+
+  // Returns when a thread has taken it.
+  void Serve(int socket) {
+    StartOneIfAllAreBusy();
+    if (threads_.empty()) return serve_(socket);
+    const auto taken = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return !offered_; };
+    const absl::MutexLock lock(&mutex_);
+    offered_ = socket;
+    mutex_.Await(absl::Condition(&taken));
+  }
+
+ private:
+  void StartOneIfAllAreBusy() {
+    if (busy_ < threads_.size() || threads_.size() == kConnectionsMax) return;
+    try {
+      threads_.emplace_back([this] { Loop(); });
+    } catch (const std::system_error&) {
+      return;  // the system allows no more, so the others do the work
+    }
+  }
+
+  void Loop() {
+    const auto woken = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) { return stopping_ || offered_; };
+    const absl::MutexLock lock(&mutex_);
+    for (;;) {
+      mutex_.Await(absl::Condition(&woken));
+      if (!offered_) return;
+      const int socket = *offered_;
+      offered_.reset();
+      ++busy_;
+      mutex_.Unlock();
+      serve_(socket);
+      --busy_;
+      mutex_.Lock();
+    }
+  }
+
+  const std::function<void(int socket)> serve_;
+  std::vector<std::thread> threads_;
+  std::atomic<size_t> busy_ = 0;
+  absl::Mutex mutex_;
+  std::optional<int> offered_ ABSL_GUARDED_BY(mutex_);
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+};
 
 // One request a connection.
 class BoundedServer : public StreamServer {
@@ -48,21 +110,16 @@ class BoundedServer : public StreamServer {
   // Takes connections until Stop, and returns when their requests are answered. httplib has such a loop too,
   // but that one closes the port at the first accept that fails.
   void Serve(AcceptFailures failures) {
-    std::counting_semaphore<kConnectionsMax> room(kConnectionsMax);
-    httplib::ThreadPool pool(kConnectionsMax);
+    pthread_setname_np(pthread_self(), "http");  // the threads that it starts inherit the name
+    ConnectionThreads threads([this](int socket) { process_and_close_socket(socket); });
     while (!stopping_) {
       const int socket = accept4(svr_sock_, nullptr, nullptr, SOCK_CLOEXEC);
       if (socket < 0) {
         if (!stopping_) failures.Note(errno);
         continue;
       }
-      room.acquire();
-      pool.enqueue([this, socket, &room] {
-        process_and_close_socket(socket);
-        room.release();
-      });
+      threads.Serve(socket);
     }
-    pool.shutdown();
   }
 
   void Stop() {
