@@ -55,6 +55,7 @@ TEST_F(KeyspacesMove, NothingIsFetchedTwiceAndNothingIsLeftOut) {
   ASSERT_TRUE(Syncs());
   EXPECT_EQ(pages[kCarts], 0);
   EXPECT_EQ(pages[kUsers], before.at(kCarts));
+  EXPECT_GT(pages[cluster.view().Keyspace("orders")->id], 0);
 }
 
 TEST_F(KeyspacesMove, ANodeThatHasAllItsRowsStaysSynced) {
@@ -72,11 +73,30 @@ TEST_F(KeyspacesMove, ANodeThatLosesItsStoreFetchesTheNewKeyspaceToo) {
   for (int i = 0; i < kKeys; ++i) cluster.Put(2, {.keyspace = "orders", .key = KeyOf(i), .value = "milk"});
   cluster.Run(Seconds(1));
   const size_t rows = cluster.RowsOnDisk(0);
+  ASSERT_GT(rows, 0u);
   cluster.Kill(0);
   cluster.node(0).LoseDisk();
   cluster.Start(0);
   ASSERT_TRUE(Syncs());
   EXPECT_EQ(cluster.RowsOnDisk(0), rows);
+}
+
+// Its writer has not heard of the retirement, and still writes to the old replicas.
+TEST_F(KeyspacesMove, OneThatComesJustAfterTheRetirementIsHandedOverToo) {
+  cluster.node(1).Push(ControlMoves{.paused = false});
+  ASSERT_TRUE(cluster.RunUntil([&] { return !cluster.moving() && !cluster.core(4).layouts().moving(); }));
+  Layouts later = cluster.core(4).layouts();
+  later.view = *MakeView(*WithKeyspace(later.view->layout, {.name = "orders"}));
+  for (size_t node = 0; node < cluster.size(); ++node) cluster.node(node).Push(NewLayouts{later});
+  const std::string row_key = MakeRowKey(later.view->Keyspace("orders")->id, TokenOf("k").value, "k");
+  cluster.Put(0, {.key = "k", .value = "milk", .w = kAll});
+  const RecordBytes record = cluster.node(cluster.ReplicasOf("k")[0]).Durable(cluster.RowKeyOf("k"));
+  cluster.node(4).Push(FromPeer{cluster.node(0).id(), later.mark(), {0, peer::StoreRow{row_key, record}}});
+  cluster.Run(Millis(100));
+  ASSERT_NE(cluster.node(4).Durable(row_key), nullptr);
+  cluster.Run(Seconds(10));
+  EXPECT_EQ(cluster.node(4).Durable(row_key), nullptr);
+  EXPECT_NE(cluster.node(cluster.ReplicasOf("k")[0]).Durable(row_key), nullptr);
 }
 
 TEST(MoveProgressOnDisk, IsSavedTheLessOftenTheMoreRangesThereAre) {

@@ -162,7 +162,9 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
   const TotalsByNode before = RepairAll(session, members, left_out, Repairing::kLook);
   std::erase_if(members, is_left_out);
   if (members.empty() && left_out.any()) return left_out.Report(session);
-  RepairAll(session, members, left_out, wait ? Repairing::kStartAndWait : Repairing::kStart, range);
+  const TotalsByNode begun =
+      RepairAll(session, members, left_out, wait ? Repairing::kStartAndWait : Repairing::kStart, range);
+  if (begun.empty() && left_out.any()) return left_out.Report(session);
   const Json done = RepairedBetween(before, RepairAll(session, members, left_out, Repairing::kLook));
   for (const NodeStatus& node : info->nodes) {
     if (IsRemainingMember(node) && node.filling)

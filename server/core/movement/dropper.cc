@@ -24,6 +24,12 @@ const ReplicaRange& RangeOf(const std::vector<ReplicaRange>& ranges, uint64_t to
   return found == ranges.end() ? ranges.front() : *found;
 }
 
+std::vector<uint32_t> KeyspaceIdsOf(const Layout& layout) {
+  std::vector<uint32_t> ids(layout.keyspaces.size());
+  std::ranges::transform(layout.keyspaces, ids.begin(), &KeyspaceSpec::id);
+  return ids;
+}
+
 }  // namespace
 
 void Dropper::LayoutsChanged(const Turn& turn) {
@@ -41,7 +47,7 @@ void Dropper::LayoutsChanged(const Turn& turn) {
   replica_.holdings().SetDropping(false);
   done_ = turn.layouts.moving();
   if (done_) return;
-  for (const KeyspaceSpec& keyspace : turn.view()->layout.keyspaces) keyspaces_.push_back(keyspace.id);
+  keyspaces_ = KeyspaceIdsOf(turn.view()->layout);
   Later(turn, kGrace);
 }
 
@@ -67,6 +73,9 @@ void Dropper::Tick(const Turn& turn) {
   if (ranges_moved && !replica_.holdings().dropping()) {
     replica_.holdings().SetDropping(true);
     commits_before_ = replica_.commits_begun();
+    // A member that had not retired the old placement yet may have created a keyspace, and written to it
+    // here.
+    keyspaces_ = KeyspaceIdsOf(turn.view()->layout);
   }
   if (replica_.commits_ended() < commits_before_) return Later(turn, kDiskPause);
   while (!keyspaces_.empty()) {

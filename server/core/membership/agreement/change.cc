@@ -21,6 +21,15 @@ std::string LayoutNameOf(uint64_t epoch, uint64_t digest) {
   return (epoch == 0 ? "" : "epoch " + std::to_string(epoch) + ", ") + "digest " + ToString(Token{digest});
 }
 
+// Whether `next` has a new keyspace of which some keys have no majority left among their old replicas.
+bool LacksOldReplicas(const ChangeBase& base, const Layout& next) {
+  if (next.abort || next.keyspace_ids_used == base.newest.layout.keyspace_ids_used) return false;
+  std::vector<bool> remains;
+  for (const Member& member : base.other->ring.members()) remains.push_back(!next.GaveUp(member.id));
+  return base.other->ReplicationOf(next.keyspaces.back())
+             .WithoutQuorum(Replication::Need::kMajority, remains) > 0;
+}
+
 // The keyspaces of `changed` lie in both placements until the rebalance ends, and an abort may leave them in
 // the old one. So they must fit both.
 absl::StatusOr<Layout> DuringRebalance(const ChangeBase& base, const Layout& changed) {
@@ -41,6 +50,12 @@ absl::StatusOr<Layout> DuringRebalance(const ChangeBase& base, const Layout& cha
         "the rebalance under way would move keys of this keyspace to nodes that are given up, and would be "
         "aborted for that; nothing was changed. Give the keyspace more replicas, or create it when those "
         "nodes are replaced");
+  }
+  if (LacksOldReplicas(base, next)) {
+    return absl::FailedPreconditionError(
+        "until the rebalance ends, some keys of this keyspace would lie on nodes that are given up, and "
+        "could hold it "
+        "up; nothing was changed. Give the keyspace more replicas, or create it after the rebalance");
   }
   return next;
 }

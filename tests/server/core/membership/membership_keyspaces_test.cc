@@ -86,6 +86,17 @@ TEST(KeyspacesInRebalance, DoNotSendItBack) {
   EXPECT_TRUE(c.Create({.name = "cache"}).ok());
 }
 
+TEST(KeyspacesInRebalance, NeedAMajorityOfTheirOldReplicas) {
+  MemberChanges changes = Moving::Adding(3);
+  changes.remove = {NodeId{3}};
+  HeldRebalance c(changes);
+  c.Die({2});
+  ASSERT_TRUE(c.GiveUp(0, {2}).ok());
+  c.ExpectRefused(c.Create({.name = "locks", .n = 1, .conflict = ConflictRule::kLinearizable}),
+                  "could hold it");
+  EXPECT_TRUE(c.Create({.name = "locks", .conflict = ConflictRule::kLinearizable}).ok());
+}
+
 TEST(KeyspacesInRebalance, WaitForTheUpgradeAlsoOfANodeThatIsDown) {
   HeldRebalance c;
   c.Runs(2, "0.3.0");
