@@ -56,7 +56,7 @@ const Floor kFloors[] = {
     {"proto/typed/", {"proto/typed/"}, {"absl/status/"}},
     {"proto/http/",
      {"proto/http/", "proto/accept_failures.h"},
-     {"absl/status/", "httplib.h", "poll.h", "sys/", "unistd.h"}},
+     {"absl/status/", "absl/synchronization/", "httplib.h", "poll.h", "sys/", "unistd.h"}},
     {"server/security/",
      {"server/security/", "proto/tls/", "ring/"},
      {"absl/status/", "absl/synchronization/", "absl/time/", "spdlog/"}},

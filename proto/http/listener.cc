@@ -8,7 +8,7 @@
 #include <functional>
 #include <httplib.h>
 #include <optional>
-#include <pthread.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <system_error>
 #include <thread>
@@ -110,7 +110,7 @@ class BoundedServer : public StreamServer {
   // Takes connections until Stop, and returns when their requests are answered. httplib has such a loop too,
   // but that one closes the port at the first accept that fails.
   void Serve(AcceptFailures failures) {
-    pthread_setname_np(pthread_self(), "http");  // the threads that it starts inherit the name
+    prctl(PR_SET_NAME, "http");  // the threads that it starts inherit the name
     ConnectionThreads threads([this](int socket) { process_and_close_socket(socket); });
     while (!stopping_) {
       const int socket = accept4(svr_sock_, nullptr, nullptr, SOCK_CLOEXEC);
