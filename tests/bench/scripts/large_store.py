@@ -33,6 +33,9 @@ def one_round(store, op, seconds, runs):
     if op == "get" and store.name != Kvrocks.name:
         runs["p99", store.name].append({"alone": store.cached_p99(seconds / 2), "beside": store.cached_p99(seconds / 2, BESIDE_RATE)})
     store.delay_reads(0)
+    if op == "get":
+        store.forget_some()
+        runs["95 % get", store.name].append(store.measure(op, seconds))
 
 
 def median(runs, field):
@@ -40,11 +43,12 @@ def median(runs, field):
 
 
 def report(runs):
-    print("calls     system     a second  bytes read a call  of them from the disk  gyre to it (spread)")
+    print("calls     system     a second  cpu us  bytes read a call  of them from the disk  gyre to it (spread)")
     for (op, name), own in sorted(runs.items(), key=lambda item: item[0][0]):
         if op == "p99":
             continue
-        line = f"{op:9} {name:9} {median(own, 'rate'):9.0f}  {median(own, 'read'):17.0f}  {median(own, 'from_disk'):21.0f}"
+        line = f"{op:9} {name:9} {median(own, 'rate'):9.0f}  {median(own, 'cpu_us'):6.1f}"
+        line += f"  {median(own, 'read'):17.0f}  {median(own, 'from_disk'):21.0f}"
         ratios = [ours["rate"] / theirs["rate"] for ours, theirs in zip(runs[op, Gyre.name], own)]
         print(line + ("" if name == Gyre.name else f"  {statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})"))
     for name in (Gyre.name, Before.name):
@@ -70,7 +74,7 @@ def main():
     stores = [gyre, Before(directory, options.rows, gyre), Kvrocks(directory, options.rows)]
     load = [store.loaded() for store in stores][0]
     print(f"{options.rows:,} rows, values of {VALUE_BYTES} bytes, {IN_FLIGHT} calls in flight;"
-          f" slow: a read takes {SLOW_MICROSECONDS} us more")
+          f" slow: a read takes {SLOW_MICROSECONDS} us more; 95 %: so much of the files is in the page cache at first")
     print("SST files: " + ", ".join(f"{store.name} {sum(map(os.path.getsize, store.tables())) / 1e9:.1f} GB" for store in stores))
     print(f"the load of gyre: {load['ops_per_second']:.0f} puts a second, the slowest {load['latency_us_max'] / 1000:.0f} ms, at most"
           f" {load['peak_mib']} MiB resident; its last fifth wrote {load['amplification']:.1f} bytes"

@@ -70,6 +70,16 @@ class Store:
                 while file.readinto(room):
                     pass
 
+    def forget_some(self):
+        """Drops a twentieth of the files from the page cache, in pieces that are as large as its largest pages."""
+        piece = 2 << 20
+        dice = random.Random(1)
+        for path in self.tables():
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                for begin in range(0, os.path.getsize(path), piece):
+                    if dice.random() < 1 / 20:
+                        os.posix_fadvise(file.fileno(), begin, piece, os.POSIX_FADV_DONTNEED)
+
     def settle(self, seconds=1):
         """Until its compactions and recounts have ended, and none has begun for so long."""
         def idle():
@@ -83,10 +93,11 @@ class Store:
             return next(int(line.split()[1]) for line in lines if line.startswith(name + ":"))
 
     def measure(self, op, seconds):
-        """Calls a second, and for each the bytes that came from files and those that came from the disk itself."""
-        asked, fetched = self.io("rchar"), self.io("read_bytes")
+        """Calls a second, and for each the server's processor time, the bytes from files, and those from the disk itself."""
+        asked, fetched, busy = self.io("rchar"), self.io("read_bytes"), processor_seconds([self.process.pid])
         calls, rate = self.calls(op, seconds)
-        return {"rate": rate, "read": (self.io("rchar") - asked) / calls, "from_disk": (self.io("read_bytes") - fetched) / calls}
+        return {"rate": rate, "read": (self.io("rchar") - asked) / calls, "from_disk": (self.io("read_bytes") - fetched) / calls,
+                "cpu_us": (processor_seconds([self.process.pid]) - busy) * 1e6 / calls}
 
 
 class Gyre(Store):
@@ -143,21 +154,18 @@ class Gyre(Store):
 
 
 class Before(Gyre):
-    """The gyred that GYRED_BEFORE names. Its own load would take hours, so it gets our rows in the SST files of 0.2.0."""
+    """The gyred that GYRED_BEFORE names. It gets our SST files, so that both read the same levels."""
 
     name = "before"
 
     def __init__(self, directory, rows, ours):
         super().__init__(directory, rows)
         self.ours = ours
-        self.settings = {}
         self.node.program = os.environ["GYRED_BEFORE"]
 
     def load(self):
         shutil.copytree(self.ours.node.data_dir, self.node.data_dir,
                         copy_function=lambda of, to: (os.link if of.endswith(".sst") else shutil.copy)(of, to))
-        checked(["ldb", f"--db={self.node.data_dir}/store", "--column_family=rows", "--try_load_options=false", "compact",
-                 "--bloom_bits=10", "--block_size=8192", "--compression_type=lz4"], HOUR)
         return {}
 
 
