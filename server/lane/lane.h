@@ -26,7 +26,7 @@ class Lane {
   // is answered, and lets go of its memory.
   static constexpr size_t kReadBytesMax = 16 << 20;
   // A look into the caches of a large store costs half as much as a read, which has to repeat it. So while
-  // reads do not wait, a turn looks for only so many rows, and the readers share the rest among all cores.
+  // reads seldom wait, a turn looks for only so many rows, and the readers share the rest among all cores.
   static constexpr size_t kLooksMax = 8;
   // So many pages are read for clients at a time, and so many for repair and rebalancing.
   static constexpr size_t kClientsPagesMax = kReadBytesMax / peer::FetchPage::kBytesMax;

@@ -24,10 +24,16 @@ class ReadPace {
     if (waits_per_read_ * kBatchRowsMax <= 1) return kBatchRowsMax;
     return std::max<size_t>(1, static_cast<size_t>(1 / waits_per_read_));
   }
+  // Whether a row that is in a cache would lose much time with the readers. If not, the lane need not look
+  // for it first.
+  bool DelaysCachedRows(size_t queued_rows, size_t free_threads) const {
+    return waits_per_read_ > kFrequentWaits || (reads_wait() && queued_rows > free_threads * batch_rows());
+  }
 
  private:
   static constexpr double kReadsOfAverage = 256;
   static constexpr double kWaitsThatMatter = 1.0 / 32;
+  static constexpr double kFrequentWaits = 1.0 / 4;
 
   double waits_per_read_ = 1;  // a moving average
 };

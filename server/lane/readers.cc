@@ -24,16 +24,18 @@ int64_t SleepsOfThisThread() {
 }  // namespace
 
 Readers::Readers(Store& store, Clock& clock, Inbox<Input>& lane, size_t cores)
-    : store_(store), clock_(clock), lane_(lane), cores_(std::max<size_t>(2, cores)) {
-  for (size_t i = 0; i < kRowThreads; ++i) threads_.emplace_back([this] { RowLoop(); });
-  for (size_t i = 0; i < kPageThreads; ++i) threads_.emplace_back([this] { PageLoop(); });
-}
+    : store_(store), clock_(clock), lane_(lane), cores_(std::max<size_t>(2, cores)) {}
 
 void Readers::ReadRows(std::vector<std::string> row_keys) {
   const Micros now = clock_.Read().steady;
   const absl::MutexLock lock(&mutex_);
   RefuseOverdue(now);
   for (std::string& row_key : row_keys) rows_.push_back({std::move(row_key), now});
+  PublishPace();
+}
+
+void Readers::PublishPace() {
+  reads_wait_.store(pace_.DelaysCachedRows(rows_.size(), kRowThreads - reading_), std::memory_order_relaxed);
 }
 
 void Readers::RowsTaken(size_t bytes) {
@@ -60,7 +62,8 @@ void Readers::Stop() {
     const absl::MutexLock lock(&pages_mutex_);
     pages_stopping_ = true;
   }
-  for (std::thread& thread : std::exchange(threads_, {})) thread.join();
+  row_threads_.Join();
+  page_threads_.Join();
 }
 
 // Only when more is asked for: a queue that does not grow is worked off, also after a pause of the process.
@@ -73,10 +76,13 @@ void Readers::RefuseOverdue(Micros now) {
   }
 }
 
+// Threads that hardly wait would only take the processors from the lane, and from each other.
+size_t Readers::RowThreadsMax() const {
+  return pace_.reads_wait() ? kRowThreads : std::min(cores_, kRowThreads);
+}
+
 bool Readers::HasRowsToRead() const {
-  // Threads that hardly wait would only take the processors from the lane, and from each other.
-  const size_t threads = ReadsWait() ? kRowThreads : cores_;
-  return stopping_ || (!rows_.empty() && reading_ < threads && untaken_bytes_ < kUntakenBytesMax);
+  return stopping_ || (!rows_.empty() && reading_ < RowThreadsMax() && untaken_bytes_ < kUntakenBytesMax);
 }
 
 void Readers::RowLoop() {
@@ -89,7 +95,7 @@ void Readers::RowLoop() {
     const auto end = rows_.begin() + static_cast<ptrdiff_t>(std::min(rows_.size(), pace_.batch_rows()));
     batch.assign(std::make_move_iterator(rows_.begin()), std::make_move_iterator(end));
     rows_.erase(rows_.begin(), end);
-    ++reading_;
+    row_threads_.KeepOneFree(++reading_, RowThreadsMax());
     mutex_.Unlock();
 
     std::vector<Input> answers;
@@ -103,8 +109,8 @@ void Readers::RowLoop() {
     --reading_;
     untaken_bytes_ += static_cast<int64_t>(read.bytes);
     pace_.Count(read.file_reads, waits);
-    reads_wait_.store(pace_.reads_wait(), std::memory_order_relaxed);
     rows_.insert(rows_.begin(), std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()));
+    PublishPace();
   }
 }
 
@@ -114,7 +120,7 @@ Readers::Tally Readers::ReadSome(std::deque<Wanted>& batch, std::vector<Input>& 
   Tally tally;
   Micros now = clock_.Read().steady;
   for (; !batch.empty() && tally.bytes < kBatchBytesMax; batch.pop_front()) {
-    const auto blocks = answers.empty() || ReadsWait() ? Engine::Blocks::kKeep : Engine::Blocks::kForget;
+    const auto blocks = answers.empty() ? Engine::Blocks::kKeep : Engine::Blocks::kForget;
     Store::FetchedRow row = store_.FetchRow(batch.front().row_key, blocks);
     const Micros begun = std::exchange(now, clock_.Read().steady);
     tally.bytes += BytesRead(row.record);
@@ -137,6 +143,7 @@ void Readers::PageLoop() {
   for (;;) {
     pages_mutex_.Await(absl::Condition(&woken));
     if (pages_stopping_) return;
+    page_threads_.KeepOneFree(++paging_, kPageThreads);
     if (may_sum()) {
       BegunSums begun = std::move(sums_.front());
       sums_.pop_front();
@@ -153,6 +160,7 @@ void Readers::PageLoop() {
       lane_.Push(PageRead{std::move(request), std::move(page)});
       pages_mutex_.Lock();
     }
+    --paging_;
   }
 }
 

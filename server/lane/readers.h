@@ -8,6 +8,9 @@
 // To put a block into the cache costs about as much as to read it again from the page cache. So of rows that
 // are read together, only the first leaves its blocks there. Blocks that are often wanted still get in soon.
 //
+// Most nodes never need all these threads. So there is one of each kind at first, and the last free one
+// starts another when it takes work. They stay until Stop.
+//
 // Threads: any.
 #pragma once
 
@@ -17,10 +20,10 @@
 #include <cstdint>
 #include <deque>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "server/lane/answers.h"
+#include "server/lane/growing_threads.h"
 #include "server/lane/inbox.h"
 #include "server/lane/read_pace.h"
 #include "server/lane/runtime.h"
@@ -71,6 +74,8 @@ class Readers {
 
   void RowLoop();
   void PageLoop();
+  size_t RowThreadsMax() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
+  void PublishPace() ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   bool HasRowsToRead() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
   void RefuseOverdue(Micros now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Tally ReadSome(std::deque<Wanted>& batch, std::vector<Input>& answers);
@@ -80,7 +85,7 @@ class Readers {
   Inbox<Input>& lane_;
   const size_t cores_;
   std::atomic<uint64_t> refused_ = 0;
-  std::atomic<bool> reads_wait_ = true;  // as `pace_` has it, for the lane
+  std::atomic<bool> reads_wait_ = true;  // ReadPace::DelaysCachedRows, for the lane
 
   absl::Mutex mutex_;
   std::deque<Wanted> rows_ ABSL_GUARDED_BY(mutex_);
@@ -92,10 +97,13 @@ class Readers {
   absl::Mutex pages_mutex_;
   std::deque<PageRequest> pages_ ABSL_GUARDED_BY(pages_mutex_);
   std::deque<BegunSums> sums_ ABSL_GUARDED_BY(pages_mutex_);
-  size_t summing_ ABSL_GUARDED_BY(pages_mutex_) = 0;  // threads
+  size_t paging_ ABSL_GUARDED_BY(pages_mutex_) = 0;   // threads at work
+  size_t summing_ ABSL_GUARDED_BY(pages_mutex_) = 0;  // of those
   bool pages_stopping_ ABSL_GUARDED_BY(pages_mutex_) = false;
 
-  std::vector<std::thread> threads_;
+  // Each grows under its mutex, and only until it is told to stop.
+  GrowingThreads row_threads_{[this] { RowLoop(); }};
+  GrowingThreads page_threads_{[this] { PageLoop(); }};
 };
 
 }  // namespace gyre

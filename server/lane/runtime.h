@@ -40,7 +40,7 @@ class Disk {
   virtual ~Disk() = default;
   // A row as committed, nullptr for one that is not there. nullopt: it is in no cache.
   virtual std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string& row_key) = 0;
-  // Whether ReadRows has lately waited for a device. If not, it serves cached rows without delay, too.
+  // Whether ReadRows often waits for a device. If not, it serves cached rows with little delay, too.
   virtual bool ReadsWait() const { return true; }
   // Each is answered by a RowRead input of the lane, late and in any order.
   virtual void ReadRows(std::vector<std::string> row_keys) = 0;

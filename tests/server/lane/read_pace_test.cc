@@ -27,5 +27,16 @@ TEST(ReadPace, NoticesASlowDiskAmongManyCachedRows) {
   EXPECT_TRUE(pace.reads_wait());
 }
 
+TEST(ReadPace, RareWaitsDelayCachedRowsOnlyWhenTheThreadsRunOut) {
+  ReadPace pace;
+  EXPECT_TRUE(pace.DelaysCachedRows(0, 32));
+  for (int batch = 0; batch < 1000; ++batch) pace.Count(21, 2);
+  ASSERT_EQ(pace.batch_rows(), 10u);
+  EXPECT_FALSE(pace.DelaysCachedRows(30, 3));
+  EXPECT_TRUE(pace.DelaysCachedRows(31, 3));
+  for (int batch = 0; batch < 1000; ++batch) pace.Count(16, 0);
+  EXPECT_FALSE(pace.DelaysCachedRows(10'000, 0));
+}
+
 }  // namespace
 }  // namespace gyre

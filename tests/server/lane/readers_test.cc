@@ -87,6 +87,13 @@ TEST_F(ReadersTest, AllThreadsWaitForTheDiskAtOnce) {
   for (const auto& [key, code] : answers_) EXPECT_EQ(code, absl::StatusCode::kDataLoss);
 }
 
+TEST_F(ReadersTest, AllPageThreadsWaitForTheDiskAtOnce) {
+  Block(1);
+  for (OpId op = 1; op <= 2 * Readers::kPageThreads; ++op)
+    readers_.ReadPage({.op = op, .page = {RowKeyFloor(1, 0), RowKeyFloor(2, 0), 10, 1000}});
+  AwaitBlocked(Readers::kPageThreads);
+}
+
 TEST_F(ReadersTest, APageDoesNotWaitForRows) {
   Block(100);
   readers_.ReadRows(Keys(0, 100));
