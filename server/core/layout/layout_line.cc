@@ -81,7 +81,7 @@ absl::Status CheckSuccessor(const Layout& base, const Layout& next) {
 Layout AbortOf(const Layout& aborted, const Layout& before, std::vector<NodeId> lost) {
   assert(aborted.moves());
   assert(!aborted.abort);
-  Layout next = OldPlacementOf(aborted, before);
+  Layout next = before;
   next.epoch = aborted.epoch + 1;
   next.base_digest = DigestOf(aborted);
   next.fence = next.epoch;

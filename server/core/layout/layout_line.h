@@ -22,9 +22,8 @@ std::vector<NodeId> RemainingOf(const Layout& layout);
 // newcomers that die at once must not block the way back.
 absl::Status CheckSuccessor(const Layout& base, const Layout& next);
 
-// Goes back from `aborted`, whose movement is not over, to the placement of `before`, its base. The keyspaces
-// stay. `lost`: newcomers of `aborted` that are not waited for. REQUIRES: aborted.moves() and not
-// aborted.abort.
+// Goes back from `aborted`, whose movement is not over, to `before`, its old placement (OldPlacementOf).
+// `lost`: newcomers of `aborted` that are not waited for. REQUIRES: aborted.moves() and not aborted.abort.
 Layout AbortOf(const Layout& aborted, const Layout& before, std::vector<NodeId> lost);
 bool IsAbortOf(const Layout& aborted, const Layout& before, const Layout& next);
 
