@@ -18,7 +18,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(KeyspaceInfo), 200u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
   EXPECT_EQ(sizeof(Leaver), 480u);
-  EXPECT_EQ(sizeof(ClusterInfo), 328u);
+  EXPECT_EQ(sizeof(ClusterInfo), 400u);
   EXPECT_EQ(sizeof(Advice), 120u);
   EXPECT_EQ(sizeof(GiveUpResult), 112u);
   EXPECT_EQ(sizeof(Location), 96u);

@@ -23,12 +23,18 @@ std::shared_ptr<const View> FiveNodes() {
 absl::StatusOr<std::string> Next(Node& node, const std::string& cursor) {
   Outbox out;
   node.Step(kNow, ClientCall{{1}, ScanCall{.cursor = cursor}, kNow.steady + Seconds(1)}, out);
-  const std::vector<Outbox::Send> asked = std::exchange(out.sends, {});
-  for (const Outbox::Send& send : asked) {
-    const auto& page = std::get<peer::FetchPage>(send.message.body);
-    assert(page.after < page.end);
-    assert(page.after == (cursor.empty() ? RowKeyFloor(kDefault, 0) : cursor));
-    node.Step(kNow, FromPeer{send.to, {1}, {send.message.op, peer::FetchPageReply{.complete = true}}}, out);
+  // Each range begins where the one before it has ended.
+  std::string begin;
+  std::string end = cursor.empty() ? RowKeyFloor(kDefault, 0) : cursor;
+  while (!out.sends.empty()) {
+    for (const Outbox::Send& send : std::exchange(out.sends, {})) {
+      const auto& page = std::get<peer::FetchPage>(send.message.body);
+      assert(page.after < page.end);
+      assert(page.after == end || (page.after == begin && page.end == end));
+      begin = page.after;
+      end = page.end;
+      node.Step(kNow, FromPeer{send.to, {1}, {send.message.op, peer::FetchPageReply{.complete = true}}}, out);
+    }
   }
   assert(out.replies.size() == 1);
   const CallResult& reply = out.replies[0].result;

@@ -20,7 +20,13 @@ void CatchUp::Plan(const Turn& turn) {
   moving_ = turn.layouts.moving();
   registers_ = HasRegisters(view.layout);
   duties_.clear();
-  parts_.acceptor.CaughtUpIn({}, 0);
+  // Each node that loses its store asks for a layout that changes nothing. That must not cost this one its
+  // votes.
+  const std::shared_ptr<const View> last = std::exchange(planned_by_, turn.view());
+  const bool renewed = last != nullptr && last != turn.view() && last->layout.fence == view.layout.fence &&
+                       last->layout.members == view.layout.members &&
+                       last->layout.keyspaces == view.layout.keyspaces;
+  if (!renewed) parts_.acceptor.CaughtUpIn({}, 0);
   if (registers_) neighbours_ = NeighboursOf(view, turn.self);
   errand_.reset();
   question_ = 0;
@@ -46,6 +52,7 @@ void CatchUp::Plan(const Turn& turn) {
       std::erase(others, turn.self);
       duties_.push_back(
           {keyspace.id, range, std::move(others), replication.MeetingEvery(Replication::Need::kMajority)});
+      duties_.back().votes = parts_.acceptor.VotesOn(RowKeyFloor(keyspace.id, range.end.value));
     }
   }
 }

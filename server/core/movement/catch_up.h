@@ -106,6 +106,7 @@ class CatchUp {
 
   const Parts parts_;
   ReplicaRangesCache ranges_;
+  std::shared_ptr<const View> planned_by_;
   bool registers_ = false;  // the layout has a linearizable keyspace, so all members know peer::Reach
   uint64_t epoch_ = 0;      // by which the duties were planned
   bool moving_ = false;

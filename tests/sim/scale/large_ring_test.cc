@@ -92,7 +92,7 @@ TEST(LargeRing, BriefGossipBringsNewsAtOnceAndCountsLater) {
   constexpr size_t kSize = 60;
   CalmCluster cluster(EvenRing(kSize));
   const std::map<uint32_t, RowTotals> counts = {{1, {7, 700}}};
-  cluster.Run(Seconds(2));
+  cluster.Run(Seconds(7));  // until none has just started
   cluster.control(0).SetRowCounts(counts);
   const auto all_know = [&](auto holds) {
     for (size_t i = 0; i < kSize; ++i) {
