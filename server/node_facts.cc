@@ -65,7 +65,8 @@ absl::Status ReadinessOf(const NodeNumbers& lane) {
   // Whoever restarts nodes one after the other goes on with the next when this one is ready.
   if (lane.filling) {
     return absl::UnavailableError(
-        "this node fills its store, and answers no reads until it has what the other replicas have");
+        "this node fills its store, and answers no reads in a range until it has what the other replicas "
+        "have");
   }
   if (lane.closed)
     return absl::UnavailableError(

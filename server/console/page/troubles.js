@@ -69,7 +69,7 @@ const OF_NODES = [
     says: ["fills a lost store", "fill lost stores"],
     tell: (node, cluster) => ({
       ...ofMissingCopies(cluster),
-      cause: "Its store was lost or rebuilt. It answers no reads until it has compared all with the other replicas.",
+      cause: "Its store was lost or rebuilt. It answers no reads in a range until it has compared that with the other replicas.",
       steps: [["Keep all members up, and restart no other until it is done:", ["gyre", "cluster", "status", "--watch"]],
         ["How far it is, and the time left:", ["gyre", "cluster", "moves"]]],
       screens: ["nodes", "repair"],

@@ -204,7 +204,8 @@ std::string DescribeMissing(const Turn& turn, const ReplicaSet& replicas, Quorum
   if (reachable >= need) {
     return std::to_string(need) + " of " + size +
            " replicas are needed, and too few of those that can be reached could answer: a node that fills a "
-           "lost store answers no reads, nor does one whose disk fails" +
+           "lost store answers no reads until all replicas of the key were up, nor does one whose disk "
+           "fails" +
            (missing.empty() ? std::string() : " (down: " + missing + ")");
   }
   return std::to_string(need) + " of " + size + " replicas are needed but only " + std::to_string(reachable) +

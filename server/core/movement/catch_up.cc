@@ -58,6 +58,8 @@ void CatchUp::Plan(const Turn& turn) {
 }
 
 bool CatchUp::synced() const {
+  if (parts_.acceptor.forgot())
+    return true;  // the floor of its votes in single ranges never reaches the disk
   return !moving_ || (stage_ == Stage::kDone && parts_.acceptor.durable().reach >= floor_);
 }
 

@@ -147,9 +147,11 @@ void StableCut::Committed(const CutMarks& marks, bool ok) {
 void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, const peer::CutState& state) {
   Member& member = members_[from];
   if (op <= member.op) return;
+  // A newcomer forgets what it has heard before, and neither writes nor votes until it is told again.
+  const bool has_joined = member.fence != fence && IsLarge(turn.view()->layout) && turn.layouts.Joins(from);
   member = {op, fence, state};
   parts_.replica.holdings().PeerHolds(from, state.filling ? state.kept_cut : state.cut);
-  if (clocks_.Heard(turn.now, from, state) && turn.Up(from)) PeerUp(turn, from);
+  if ((clocks_.Heard(turn.now, from, state) || has_joined) && turn.Up(from)) PeerUp(turn, from);
   // To look at all members for each message would cost the square of their number. The next tick does that.
   if (IsLarge(turn.view()->layout) && parts_.clock.checked()) {
     HearCutsOf(turn, state);

@@ -13,6 +13,15 @@ bool HaveSameValues(const RecordBytes& a, const RecordBytes& b) {
   return a == b || PutsOf(a ? *a : *EmptyRecord()) == PutsOf(b ? *b : *EmptyRecord());
 }
 
+// The newcomer of an aborted rebalance still gets writes for a moment, and never had the old rows.
+bool IsReplicaOf(const Turn& turn, std::string_view row_key) {
+  RowKeyParts parts;
+  ParseRowKey(row_key, parts);
+  const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
+  return keyspace != nullptr &&
+         ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token}).SlotOf(turn.self) >= 0;
+}
+
 }  // namespace
 
 // The highest cut of the row's replicas that do not fill. This node gets from that replica whatever lies
@@ -60,7 +69,8 @@ absl::StatusOr<Intake> Holdings::Take(const Turn& turn, std::string_view row_key
     if (!HaveSameValues(*merged, *vetted)) return Intake{Intake::kDisputed, own};
     return Intake{Intake::kTaken, *std::move(vetted)};
   }
-  const bool healed = *merged != own && !filling(row_key) && LacksOldValue(own, *merged, cuts_.held);
+  const bool healed = *merged != own && !filling(row_key) && LacksOldValue(own, *merged, cuts_.held) &&
+                      IsReplicaOf(turn, row_key);
   return Intake{healed ? Intake::kHealed : Intake::kTaken, *std::move(merged)};
 }
 

@@ -61,7 +61,8 @@ void Teller::Tell(const std::string& address, const control::Message& message) {
     if (stubs_.size() >= kStubsMax || credentials != used_) stubs_.clear();
     used_ = credentials;
     std::shared_ptr<v1::Peer::Stub>& stub = stubs_[address];
-    if (stub == nullptr) stub = v1::Peer::NewStub(OpenChannel(address, credentials));
+    // Each call has a deadline. A timer for pings would wake a thread each second, for every member.
+    if (stub == nullptr) stub = v1::Peer::NewStub(OpenChannel(address, credentials, kRareKeepaliveMs));
     telling->stub = stub;
     ++under_way_;
   }

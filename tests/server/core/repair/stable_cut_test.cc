@@ -152,6 +152,7 @@ TEST_F(StableCutTest, WhatAllHaveExchangedItHoldsOnceThatIsDurable) {
   Run(Seconds(2));
   ASSERT_EQ(Held().promised, kNow);
   EXPECT_EQ(Held().held, 0u);  // this node has not compared since
+  EXPECT_EQ(Held().all, 0u);
   EXPECT_EQ(cut_said.exchanged, 0u);
 }
 
