@@ -121,7 +121,11 @@ void Admission::Submit(Share& share, std::vector<Input> calls, std::span<const s
 void Admission::Answered(Share& share, size_t cost, size_t reply_bytes) {
   reply_bytes_ += reply_bytes;
   Charge(share, reply_bytes);
-  GiveBack(share, cost);
+  size_t uncharged = share.uncharged_;
+  while (uncharged != 0 &&
+         !share.uncharged_.compare_exchange_weak(uncharged, uncharged - std::min(uncharged, cost))) {
+  }
+  GiveBack(share, cost - std::min(uncharged, cost));
 }
 
 void Admission::Left(Share& share, size_t reply_bytes) {
@@ -137,10 +141,13 @@ void Admission::Pump() {
     Share& share = *line_.front();
     Waiting& next = share.waiting_.front();
     const bool allowed = ended_ || Allows(share);
-    if (allowed && !ended_ && used_ != 0 && used_ + next.cost > limits_.bytes) break;
+    // A get may have been priced before any reply had shown how small the values are.
+    const size_t cost = std::min(next.cost, CostOf(std::get<ClientCall>(next.call).call));
+    if (allowed && !ended_ && used_ != 0 && used_ + cost > limits_.bytes) break;
     line_.pop_front();
     if (allowed) {
-      Charge(share, next.cost);
+      Charge(share, cost);
+      share.uncharged_ += next.cost - cost;
       queue_bytes_ -= next.bytes;
       calls.push_back(std::move(next.call));
       share.waiting_.pop_front();

@@ -24,7 +24,9 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
   // A put with ten seconds.
   void Put(size_t value_bytes) { Put(value_bytes, share_); }
   void Put(size_t value_bytes, Admission::Share& share) {
-    Call call = PutCall{.key = "k", .value = std::string(value_bytes, 'v')};
+    Submit(PutCall{.key = "k", .value = std::string(value_bytes, 'v')}, share);
+  }
+  void Submit(Call call, Admission::Share& share) {
     costs_.push_back(admission_.CostOf(call));
     std::vector<Input> calls;
     calls.push_back(ClientCall{Calls::TicketFor(number_, static_cast<uint32_t>(costs_.size() - 1)),
@@ -130,8 +132,14 @@ TEST_F(AdmissionTest, AtTheEndNobodyWaits) {
 TEST_F(AdmissionTest, TheFirstReplyEndsTheGuessThatValuesAreLarge) {
   const Call get = GetCall{.key = "k"};
   EXPECT_GT(admission_.CostOf(get), 3'000'000u);
+  for (int i = 0; i < 4; ++i) Submit(get, share_);
+  EXPECT_EQ(Begun(), Places{0});
   admission_.NoteGets(100, 1);
   EXPECT_LT(admission_.CostOf(get), 8u << 10);
+  admission_.Answered(share_, costs_[0], 0);
+  EXPECT_EQ(Begun(), (Places{1, 2, 3})) << "also for those that wait already";
+  for (size_t place = 1; place < 4; ++place) admission_.Answered(share_, costs_[place], 0);
+  EXPECT_EQ(admission_.used(), 0u);
 }
 
 TEST_F(AdmissionTest, GetsAreChargedForWhatTheLastOnesBrought) {
