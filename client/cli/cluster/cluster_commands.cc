@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_cat.h>
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <memory>
 
@@ -39,7 +40,7 @@ void RingOf(Session& session) {
   for (const NodeStatus& node : info->nodes) {
     if (!node.member) continue;
     rows.push_back({node.id, node.address, std::to_string(node.tokens.size()), Percent(node.owned),
-                    std::string(static_cast<size_t>(node.owned * kRingCharacters + .5), '#')});
+                    std::string(static_cast<size_t>(std::lround(node.owned * kRingCharacters)), '#')});
   }
   session.Print(rows);
 }
