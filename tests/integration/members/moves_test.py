@@ -105,9 +105,6 @@ class Moves(ClusterTest):
                     ended = time.monotonic()
                 self.assertLess(reads, 1_000_000, "the movement does not end")
         wait_until("it holds nothing", lambda: all(holders([spare], key) == 0 for key in keys[::50]), 60)
-        for key in keys[:20]:
-            self.assertEqual(self.nodes[1].values(key, keyspace="more"), [key])
-        self.cluster.drop_keyspace("more")
         for key in keys[::10]:
             self.assertEqual(spare.values(key, r=ONE), [b"v" * 100])
         spare.stop()
@@ -220,6 +217,9 @@ class Moves(ClusterTest):
         self.assert_exit(0, self.cluster.cli("cluster", "moves", "abort"))
         wait_until("the way back is done", lambda: json.loads(
             self.cluster.cli("-o", "json", "cluster", "status").stdout)["active_layouts"] == 1, 60)
+        for key in keys[:20]:
+            self.assertEqual(self.nodes[1].values(key, keyspace="more"), [key])
+        self.cluster.drop_keyspace("more")
         wait_until("the new one holds nothing", lambda: all(holders([spare], key) == 0 for key in keys[::50]), 60)
         self.assert_exit(0, self.cluster.cli("cluster", "moves", "resume"))
         change(self.cluster, "--add", id_of(spare))
