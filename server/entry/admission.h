@@ -46,8 +46,8 @@ class Admission {
     friend class Admission;
     const bool limited_;  // to half of the memory
     std::atomic<size_t> used_ = 0;
-    std::atomic<size_t> uncharged_ =
-        0;  // calls became so much cheaper while they waited, and will give back the old cost
+    // Calls became so much cheaper while they waited. They will give back their old cost.
+    std::atomic<size_t> uncharged_ = 0;
     std::deque<Waiting> waiting_;  // guarded by the admission's mutex
   };
 

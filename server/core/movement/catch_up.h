@@ -8,8 +8,8 @@
 //
 // A node that forgot needs an answer from everybody who may count on its lost store: from all members, or
 // from its neighbours (Witnesses). While one of them is away, it goes through the same stages for the ranges
-// whose replicas all answer. That vote ends with the layout, because the lost store may have voted by the
-// next one.
+// whose replicas all answer. That vote ends when the ring or the keyspaces change, because the lost store may
+// have voted by the next layout.
 //
 // Where too few voters are left, decided values may be gone. It then waits for an operator to accept that.
 // A voter that cannot read some rows of a range may have lost a decided value, too, and does not count there.
