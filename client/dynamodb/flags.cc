@@ -2,11 +2,14 @@
 #include "client/dynamodb/flags.h"
 
 #include <CLI/CLI.hpp>
+#include <absl/strings/ascii.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
+#include <algorithm>
 #include <arpa/inet.h>
 #include <array>
 
+#include "client/dynamodb/http/cors.h"
 #include "client/dynamodb/item/error.h"
 
 namespace gyre::dynamodb {
@@ -75,6 +78,14 @@ void Describe(CLI::App& app, Flags& flags) {
          "The most that may be open, 1 to 1000000. Default: 10000.");
   number("--memory-mib", flags.memory_mib, 128, 1'000'000,
          "For requests and replies, 128 to 1000000. Default: 512.");
+  text("--cors-origins", "ORIGIN,...",
+       "Web pages that may call the front, such as https://shop.example, or * for all. Default: none.",
+       [&flags](const std::string& given) {
+         flags.cors_origins = absl::StrSplit(absl::AsciiStrToLower(given), ',');
+         return std::ranges::all_of(flags.cors_origins, IsOrigin);
+       });
+  app.add_flag("--store-settings-without-effect", flags.store_settings_without_effect,
+               "Accept and report settings for encryption and point-in-time recovery. They have no effect.");
   app.add_flag("--mend-indexes", flags.mend_indexes,
                "Do not serve: make every index agree with its table, and exit. Run it after a restore.");
   app.add_flag("--version", flags.version, "Print the version.");

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "client/dynamodb/http/cors.h"
 #include "client/dynamodb/http/signature.h"
 #include "proto/queued_log.h"
 
@@ -100,6 +101,9 @@ absl::Status Front::Start() {
                flags_.port,
                flags_.access_keys.empty() ? "without checking signatures"
                                           : "with the access keys of " + flags_.access_keys);
+  if (flags_.store_settings_without_effect)
+    spdlog::warn(
+        "settings for encryption and point-in-time recovery are stored and reported, but have no effect");
   return absl::OkStatus();
 }
 
@@ -169,8 +173,19 @@ bool Front::Tend() {
 void Front::Handle(HttpRequest request, std::function<void(HttpResponse)> respond) {
   static const auto kEverything = std::make_shared<const Grants>(Grants::Everything());
   const bool is_get = request.method == "GET" || request.method == "HEAD";
-  if (is_get && request.target == "/") return respond(Health(request));
-  if (is_get && request.target == "/metrics") return respond(PlainText(200, Metrics()));
+  const std::string_view path = std::string_view(request.target).substr(0, request.target.find('?'));
+  if (is_get && path == "/") return respond(Health(request));
+  if (is_get && path == "/metrics") return respond(PlainText(200, Metrics()));
+  if (std::string cors = CorsHeaders(flags_.cors_origins, request); !cors.empty()) {
+    respond = [send = std::move(respond), cors = std::move(cors)](HttpResponse response) {
+      response.headers = cors;
+      send(std::move(response));
+    };
+    if (request.method == "OPTIONS") return respond(PlainText(200, ""));
+  } else if (request.method == "OPTIONS" && !request.Header("origin").empty()) {
+    return respond(
+        PlainText(403, "pages of this origin may not call the front; list it in --cors-origins\n"));
+  }
   if (request.method != "POST" || request.target != "/")
     return respond(
         PlainText(404, "there is only POST / for the API, GET / for the health, and GET /metrics\n"));
@@ -193,7 +208,8 @@ void Front::Handle(HttpRequest request, std::function<void(HttpResponse)> respon
       {.operation = std::string(target.substr(target.starts_with(kTargetPrefix) ? kTargetPrefix.size() : 0)),
        .body = std::move(request.body),
        .grants = std::move(grants),
-       .host = std::string(request.Header("host"))},
+       .host = std::string(request.Header("host")),
+       .policy = {.stores_settings_without_effect = flags_.store_settings_without_effect}},
       [respond = std::move(respond)](ApiReply reply) { respond(ResponseOf(std::move(reply))); });
 }
 

@@ -39,7 +39,13 @@ constexpr Served kServed[] = {{"GetItem", GetItem, Served::Kind::kRead},
                               {"ListTagsOfResource", ListTagsOfResource},
                               {"DescribeEndpoints", DescribeEndpoints},
                               {"DescribeLimits", DescribeLimits},
-                              {"DescribeContinuousBackups", DescribeContinuousBackups}};
+                              {"DescribeContinuousBackups", DescribeContinuousBackups},
+                              {"UpdateContinuousBackups", UpdateContinuousBackups},
+                              {"UpdateContributorInsights", UpdateContributorInsights},
+                              {"DescribeContributorInsights", DescribeContributorInsights},
+                              {"DisableKinesisStreamingDestination", DisableKinesisStreamingDestination},
+                              {"DescribeKinesisStreamingDestination", DescribeKinesisStreamingDestination},
+                              {"DeleteResourcePolicy", DeleteResourcePolicy}};
 
 constexpr size_t kBytesPerBodyByte = 20;  // as JSON, as values, and as the rows that are sent
 constexpr size_t kBlockingBodyBytesMax = 256 << 10;

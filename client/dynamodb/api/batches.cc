@@ -45,7 +45,8 @@ struct Batch {
   CallRef call;
   std::vector<BatchPart> parts = {};
   std::vector<BatchItem> items = {};
-  std::mutex mutex = {};  // once the items are under way
+  std::optional<CollectionMetrics> collections = {};  // of writes
+  std::mutex mutex = {};                              // once the items are under way
   size_t processed = 0;
   size_t found_bytes = 0;
 };
@@ -137,6 +138,7 @@ std::string ReplyOfWrites(const Batch& batch) {
   }
   JsonWriter reply;
   reply.Member("UnprocessedItems") += unprocessed.Finish();
+  batch.collections->WriteByTableTo(reply);
   WriteCapacities(batch, reply);
   return reply.Finish();
 }
@@ -146,6 +148,7 @@ void NoteWritten(Batch& batch, const BatchItem& each, const Failure& failure) {
   BatchPart& part = batch.parts[each.part];
   if (!failure) {
     ++batch.processed;
+    batch.collections->Add(batch.call->tables().catalog, *part.table, each.item);
     return part.capacity.Add(*each.consumed);
   }
   AppendItemJson(each.item, NextElement(part.unprocessed) +=
@@ -232,7 +235,7 @@ void BatchGetItem(const CallRef& call, Fields& request) {
 void BatchWriteItem(const CallRef& call, Fields& request) {
   const BatchRef batch(new Batch{call});
   const Capacity capacity(request);
-  const bool wants_collection_metrics = WantsCollectionMetrics(request);
+  batch->collections.emplace(request);
   std::vector<std::string> names;
   for (const json::key_value_pair& given : RequestItemsOf(request)) {
     names.push_back(TableNamed(*call, given.key(), Verb::kAny));
@@ -245,12 +248,7 @@ void BatchWriteItem(const CallRef& call, Fields& request) {
     batch->parts.push_back({.name = given.key(), .capacity = capacity});
   }
   request.End();
-  Resolve(batch, names, [batch, wants_collection_metrics] {
-    for (const BatchPart& part : batch->parts) {
-      if (wants_collection_metrics) CheckHasNoCollections(*part.table);
-    }
-    WriteAll(batch);
-  });
+  Resolve(batch, names, [batch] { WriteAll(batch); });
 }
 
 }  // namespace gyre::dynamodb

@@ -20,11 +20,17 @@ struct Tables {
   ItemWriter& writer;
 };
 
+// What the operator has chosen, by flags of the same names.
+struct Policy {
+  bool stores_settings_without_effect = false;
+};
+
 struct ApiRequest {
   std::string operation;  // such as "PutItem"
   std::string body;
   std::shared_ptr<const Grants> grants;
   std::string host = {};  // as the client calls this front
+  Policy policy = {};
 };
 
 // An operation ends its call exactly once: by Reply or Fail, or by throwing from a function that the call
@@ -57,6 +63,7 @@ class Call : public std::enable_shared_from_this<Call> {
   const Tables& tables() const { return tables_; }
   Client& client() const { return tables_.cluster.client; }
   const Grants& grants() const { return *request_.grants; }
+  const Policy& policy() const { return request_.policy; }
   const std::string& host() const { return request_.host; }
 
  private:

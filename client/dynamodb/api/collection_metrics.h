@@ -1,24 +1,34 @@
 // ReturnItemCollectionMetrics, which DynamoDB answers only for tables that have a local index.
+//
+// Nobody counts the bytes of each partition for a write. So the estimate reaches from 0 to the size of the
+// whole table and its local indexes.
 #pragma once
 
-#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
 
-#include "client/dynamodb/item/error.h"
-#include "client/dynamodb/item/fields.h"
-#include "client/dynamodb/table/table.h"
+#include "client/dynamodb/api/json_writer.h"
+#include "client/dynamodb/table/catalog.h"
 
 namespace gyre::dynamodb {
 
-inline bool WantsCollectionMetrics(Fields& request) {
-  return request.Choice("ReturnItemCollectionMetrics", {"NONE", "SIZE"}) == "SIZE";
-}
+class CollectionMetrics {
+ public:
+  // Reads the parameter.
+  explicit CollectionMetrics(Fields& request)
+      : is_wanted_(request.Choice("ReturnItemCollectionMetrics", {"NONE", "SIZE"}) == "SIZE") {}
 
-// For a request that wants them. Throws where DynamoDB would have something to tell.
-inline void CheckHasNoCollections(const Table& table) {
-  if (!std::ranges::all_of(table.indexes, &Index::global))
-    throw Invalid(
-        "Gyre does not tell the size of an item collection; leave out ReturnItemCollectionMetrics. gyre node "
-        "stats shows the largest partitions");
-}
+  // `item` is written. REQUIRES: it has the table's partition key.
+  void Add(Catalog& catalog, const Table& table, const Item& item);
+
+  // Each adds the member ItemCollectionMetrics, if there is something to tell.
+  void WriteOneTo(JsonWriter& reply) const;
+  void WriteByTableTo(JsonWriter& reply) const;
+
+ private:
+  bool is_wanted_;
+  std::map<std::string, std::set<std::string>> by_table_;  // the JSON of each collection
+};
 
 }  // namespace gyre::dynamodb

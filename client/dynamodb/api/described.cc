@@ -84,6 +84,8 @@ json::object Described(const Table& table, const std::vector<KeyspaceInfo>& keys
         json::object{{"BillingMode", *mode}, {"LastUpdateToPayPerRequestDateTime", created}};
   if (const json::value* const table_class = table.settings.if_contains("TableClass"))
     shown["TableClassSummary"].emplace_object()["TableClass"] = *table_class;
+  if (const json::value* const encryption = table.settings.if_contains("SSEDescription"))
+    shown["SSEDescription"] = *encryption;
   for (const Index& index : table.indexes) {
     json::value& list = shown[index.global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes"];
     (list.is_array() ? list.get_array() : list.emplace_array())

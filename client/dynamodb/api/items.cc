@@ -6,6 +6,7 @@
 #include "client/dynamodb/api/clauses.h"
 #include "client/dynamodb/api/collection_metrics.h"
 #include "client/dynamodb/api/operations.h"
+#include "client/dynamodb/item/phrases.h"
 #include "client/dynamodb/table/entries.h"
 #include "client/dynamodb/table/item_reader.h"
 
@@ -18,15 +19,14 @@ enum class Returns : uint8_t { kNothing, kAllOld, kAllNew, kUpdatedOld, kUpdated
 struct ItemWrite {
   enum class Kind : uint8_t { kPut, kUpdate, kDelete };
 
-  ItemWrite(Kind of_kind, Fields& request) : kind(of_kind), capacity(request) {}
+  ItemWrite(Kind of_kind, Fields& request) : kind(of_kind), capacity(request), collections(request) {}
 
   std::optional<Item> Apply(const Item* before) {
     static const Item kNoItem;
     if (condition && !Holds(*condition, before == nullptr ? kNoItem : *before)) {
       std::string item_json;
       if (returns_item_on_failure && before != nullptr) AppendItemJson(*before, item_json);
-      throw Error(Error::Kind::kConditionFailed, "the condition does not hold; nothing was changed",
-                  std::move(item_json));
+      throw Error(Error::Kind::kConditionFailed, phrases::kConditionFailed, std::move(item_json));
     }
     std::optional<Item> after;
     if (kind == Kind::kPut) after = item;
@@ -50,17 +50,18 @@ struct ItemWrite {
     Capacity consumed = capacity;
     consumed.AddWrite(*table, before, after);
     consumed.WriteTo(json, *table);
+    collections.WriteOneTo(json);
     return json.Finish();
   }
 
   const Kind kind;
   const Capacity capacity;
+  CollectionMetrics collections;
   Item item;  // of a put; otherwise the key
   Update update;
   std::optional<Condition> condition;
   Returns returns = Returns::kNothing;
   bool returns_item_on_failure = false;
-  bool wants_collection_metrics = false;
   TableRef table;
   std::string reply;
 };
@@ -79,7 +80,7 @@ void Submit(const CallRef& call, const std::shared_ptr<ItemWrite>& write) {
   const bool is_put = write->kind == ItemWrite::Kind::kPut;
   std::string row_key = is_put ? RowKeyOfItem(table.keys, write->item) : RowKeyOfKey(table.keys, write->item);
   if (is_put) CheckIndexKeys(table, nullptr, write->item);
-  if (write->wants_collection_metrics) CheckHasNoCollections(table);
+  write->collections.Add(call->tables().catalog, table, write->item);
   for (const Action& action : write->update.actions()) {
     if (table.keys.Has(AttributeOf(action.path)))
       throw Invalid(Quoted(AttributeOf(action.path)),
@@ -112,7 +113,6 @@ void WriteItem(const CallRef& call, Fields& request, ItemWrite::Kind kind) {
   write->returns = ReadReturns(request, kind == kUpdate);
   write->returns_item_on_failure =
       request.Choice("ReturnValuesOnConditionCheckFailure", {"NONE", "ALL_OLD"}) == "ALL_OLD";
-  write->wants_collection_metrics = WantsCollectionMetrics(request);
   clauses.End();
   if (write->returns != Returns::kNothing || write->returns_item_on_failure)
     call->grants().Check(Verb::kRead, name, ", which a write needs in order to return the item");

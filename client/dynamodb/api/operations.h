@@ -29,5 +29,11 @@ void ListTagsOfResource(const CallRef& call, Fields& request);
 void DescribeEndpoints(const CallRef& call, Fields& request);
 void DescribeLimits(const CallRef& call, Fields& request);
 void DescribeContinuousBackups(const CallRef& call, Fields& request);
+void UpdateContinuousBackups(const CallRef& call, Fields& request);
+void UpdateContributorInsights(const CallRef& call, Fields& request);
+void DescribeContributorInsights(const CallRef& call, Fields& request);
+void DisableKinesisStreamingDestination(const CallRef& call, Fields& request);
+void DescribeKinesisStreamingDestination(const CallRef& call, Fields& request);
+void DeleteResourcePolicy(const CallRef& call, Fields& request);
 
 }  // namespace gyre::dynamodb

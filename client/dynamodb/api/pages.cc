@@ -1,4 +1,5 @@
 // Query and Scan.
+#include <algorithm>
 #include <utility>
 
 #include "client/dynamodb/api/capacity.h"
@@ -96,11 +97,17 @@ class Page : public std::enable_shared_from_this<Page> {
                                                   bool more) { self->End(std::move(failure), more); }});
   }
 
+  // Otherwise a page counts only what its index holds. A local index may be asked for more than that.
+  bool NeedsWholeItems() const {
+    if (index_ == nullptr || select_ == "ALL_ATTRIBUTES") return true;
+    return projection_ && !std::ranges::all_of(projection_->paths(), [&](const Path& path) {
+             return table_->Projects(*index_, AttributeOf(path));
+           });
+  }
+
   size_t Visit(Item item) {
     const bool passes = !filter_ || Holds(*filter_, item);
-    last_ = index_ == nullptr || projection_ || select_ == "ALL_ATTRIBUTES"
-                ? std::move(item)
-                : table_->Projected(*index_, std::move(item));
+    last_ = NeedsWholeItems() ? std::move(item) : table_->Projected(*index_, std::move(item));
     ++scanned_;
     if (passes) ++count_;
     if (passes && projection_) AppendItemJson(projection_->Of(last_), NextElement(items_));

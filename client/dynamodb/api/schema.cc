@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/dynamodb/api/call.h"
+#include "client/dynamodb/api/lacking.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -168,13 +169,11 @@ bool ReadThroughput(Fields& request, json::object& settings) {
          provisioned || on_demand;
 }
 
-bool ReadTableSettings(Fields& request, Table& table) {
+bool ReadTableSettings(const Call& call, Fields& request, Table& table) {
   bool any =
       RefuseIfEnabled(request, "StreamSpecification", "StreamEnabled",
                       "Gyre does not support streams; poll an index on the time of the last change instead");
-  any |= RefuseIfEnabled(
-      request, "SSESpecification", "Enabled",
-      "Gyre does not encrypt tables; leave out SSESpecification, and encrypt the disks of the nodes");
+  any |= ReadEncryption(call, request, table);
   if (request.Has("ReplicaUpdates"))
     throw Invalid("Gyre does not support global tables; give the cluster nodes in several zones instead");
   for (const std::string_view choice :

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "client/dynamodb/api/call.h"
 #include "client/dynamodb/item/fields.h"
 #include "client/dynamodb/table/table.h"
 #include "gyre/admin.h"
@@ -26,7 +27,7 @@ void AddIndex(const json::value& given, bool global, const Definitions& definiti
 // Copies the settings of throughput that `request` has. Returns whether it has any.
 bool ReadThroughput(Fields& request, json::object& settings);
 // The same for all of a table's own settings. Refuses those that ask for what Gyre lacks.
-bool ReadTableSettings(Fields& request, Table& table);
+bool ReadTableSettings(const Call& call, Fields& request, Table& table);
 // That the table and its global indexes have provisioned throughput if, and only if, the billing mode asks
 // for it.
 void CheckBilling(const Table& table);

@@ -2,6 +2,7 @@
 #include "client/dynamodb/api/catalog_calls.h"
 #include "client/dynamodb/api/operations.h"
 #include "client/dynamodb/api/schema.h"
+#include "client/dynamodb/item/phrases.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -27,9 +28,9 @@ void UpdateTimeToLive(const CallRef& call, Fields& request) {
   specification.End();
   request.End();
   ChangeTable(*call, name, [&](Table& table) {
-    if (enabled != table.expiry_attribute.empty())
-      throw Invalid("the time to live of the table ", Quoted(name), " is already ",
-                    enabled ? "enabled" : "disabled");
+    if (enabled && !table.expiry_attribute.empty()) throw Invalid(phrases::kExpiryIsOn);
+    if (!enabled && table.expiry_attribute.empty())
+      throw Invalid("the time to live of the table ", Quoted(name), " is already disabled");
     if (!enabled && attribute != table.expiry_attribute)
       throw Invalid("the time to live is on a different attribute, ", Quoted(table.expiry_attribute));
     table.expiry_attribute = enabled ? attribute : "";
@@ -93,14 +94,6 @@ void DescribeLimits(const CallRef& call, Fields& request) {
                                  "TableMaxReadCapacityUnits", "TableMaxWriteCapacityUnits"})
     limits[name] = INT32_MAX;
   call->Reply(json::serialize(limits));
-}
-
-void DescribeContinuousBackups(const CallRef& call, Fields& request) {
-  const std::string name = TableNamed(*call, request.NeedText("TableName"), Verb::kAny);
-  request.End();
-  ReadTable(*call, name);
-  call->Reply(R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
-              R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})");
 }
 
 }  // namespace gyre::dynamodb

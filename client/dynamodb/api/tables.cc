@@ -66,7 +66,7 @@ void CreateTable(const CallRef& call, Fields& request) {
                  .replicas = call->tables().cluster.replicas};
   const Definitions definitions = ReadDefinitions(request);
   table.keys = ReadKeySchema(request, definitions);
-  ReadTableSettings(request, table);
+  ReadTableSettings(*call, request, table);
   AddIndexes(request, "LocalSecondaryIndexes", definitions, table);
   AddIndexes(request, "GlobalSecondaryIndexes", definitions, table);
   ReadTags(request, table);
@@ -101,7 +101,7 @@ void UpdateTable(const CallRef& call, Fields& request) {
         throw Invalid("the key attribute ", Quoted(attribute), " has type ", NameOf(type),
                       ", and cannot be redefined");
     }
-    if (!ReadTableSettings(request, stored) && updates.empty())
+    if (!ReadTableSettings(*call, request, stored) && updates.empty())
       throw Invalid("UpdateTable was given nothing to change");
     request.End();
     for (const json::value& update : updates) UpdateIndex(update, definitions, stored);

@@ -1,10 +1,12 @@
 // Recursive descent over this grammar. Keywords may be in any case, and functions are in lower case.
 //
 //   condition = and {OR and}          and = not {AND not}          not = NOT not | ( condition ) | test
-//   test      = function | operand (comparator operand | BETWEEN operand AND operand | IN ( operand {,
-//   operand} )) update    = {SET set {, set} | REMOVE path {, path} | ADD path :value {, ...} | DELETE path
-//   :value {, ...}} set       = path = operand [(+ | -) operand] operand   = path | :value | function path =
-//   name {. name | [ digits ]}
+//   test      = function | operand comparator operand | operand BETWEEN operand AND operand
+//               | operand IN ( operand {, operand} )
+//   update    = {SET set {, set} | REMOVE path {, path} | (ADD | DELETE) path :value {, path :value}}
+//   set       = path = sum | path = ( sum )          sum  = operand [(+ | -) operand]
+//   operand   = bare | ( bare )                      bare = path | :value | function
+//   path      = name {. name | [ digits ]}
 #include "client/dynamodb/expression/parser.h"
 
 #include <absl/strings/ascii.h>
@@ -15,6 +17,7 @@
 
 #include "client/dynamodb/expression/reserved_words.h"
 #include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/phrases.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -128,7 +131,7 @@ class Parser {
     return true;
   }
   Error Unexpected(std::string_view wanted) const {
-    return Invalid("syntax error at byte ", token_.data() - text_.data(), ": expected ", wanted,
+    return Invalid("Syntax error at byte ", token_.data() - text_.data(), ": expected ", wanted,
                    ", but found ", token_.empty() ? "the end" : Quoted(token_));
   }
   void Expect(std::string_view token) {
@@ -146,13 +149,23 @@ class Parser {
   }
   bool AtFunction() const { return AtWord() && Following() == "("; }
 
+  // Takes a "(" that opens a condition or a sum. One that opens an operand, as in "(a) < b", is left. Only
+  // the token behind its pair tells them apart.
+  bool AcceptGroup() {
+    if (token_ != "(") return false;
+    std::string_view rest(token_.data() + 1, text_.data() + text_.size());
+    for (int open = 1; open > 0 && !rest.empty(); rest.remove_prefix(1))
+      open += (rest[0] == '(') - (rest[0] == ')');
+    const std::string word = absl::AsciiStrToUpper(Piece(FirstToken(rest)));
+    const bool opens_operand = Named(kComparators, word) != nullptr || word == "BETWEEN" || word == "IN" ||
+                               word == "+" || word == "-";
+    return !opens_operand && Accept("(");
+  }
+
   std::string ReadName() {
     if (token_.starts_with('#') && token_.size() > 1) return placeholders_.Name(Take());
     if (!AtWord()) throw Unexpected("an attribute name");
-    if (IsReservedWord(token_))
-      throw Invalid("syntax error: ", Quoted(token_),
-                    " is a reserved keyword; to use it as a name, write a placeholder such as #n and define "
-                    "it in ExpressionAttributeNames");
+    if (IsReservedWord(token_)) throw Invalid(phrases::kReservedWord, token_);
     return std::string(Take());
   }
 
@@ -202,6 +215,13 @@ class Parser {
   }
 
   Operand ReadOperand() {
+    const bool in_parentheses = Accept("(");
+    Operand operand = ReadBareOperand();
+    if (in_parentheses) Expect(")");
+    return operand;
+  }
+
+  Operand ReadBareOperand() {
     using enum Operand::Kind;
     if (token_.starts_with(':')) return ReadConstant();
     if (!AtWord() && !token_.starts_with('#'))
@@ -241,7 +261,7 @@ class Parser {
   }
 
   Operand ReadSum() {
-    const bool in_parentheses = Accept("(");
+    const bool in_parentheses = AcceptGroup();
     Operand sum = ReadOperand();
     if (token_ == "+" || token_ == "-") {
       CountOperator();
@@ -287,7 +307,7 @@ class Parser {
       return negation;
     }
     const char* const opening = token_.data();
-    if (!Accept("(")) return ReadTest();
+    if (!AcceptGroup()) return ReadTest();
     if (++parentheses_ > kOperatorsMax) throw Invalid("the expression has over 300 pairs of parentheses");
     const char* const first = token_.data();
     Condition inner = Disjunction();

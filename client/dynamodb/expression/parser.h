@@ -1,4 +1,4 @@
-// From the text of an expression to its tree, in time linear in the text.
+// From the text of an expression to its tree.
 //
 // Each function throws a ValidationException that names `parameter`, such as "FilterExpression". An
 // expression may have 4,096 bytes and 300 operators and functions.

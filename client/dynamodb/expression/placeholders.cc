@@ -33,7 +33,7 @@ auto& Use(auto& definitions, std::string_view placeholder, std::string_view para
 void CheckUsed(const auto& definitions, std::string_view parameter) {
   for (const auto& [placeholder, defined] : definitions) {
     if (!defined.used)
-      throw Invalid(parameter, " defines ", Quoted(placeholder), ", which no expression uses; leave it out");
+      throw Invalid(parameter, " has the unused entry ", Quoted(placeholder), "; leave it out");
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "client/dynamodb/item/error.h"
 #include "client/dynamodb/item/number.h"
+#include "client/dynamodb/item/phrases.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -19,7 +20,7 @@ Error WrongOperand(std::string_view of, const Value& value) {
 // Checked along the way, because a short expression can name a large value hundreds of times.
 void CheckNewBytes(size_t bytes) {
   if (bytes > kItemSizeMax)
-    throw Invalid("the update would take the item's size over the limit of ", kItemSizeMax,
+    throw Invalid(phrases::kItemTooLarge, ": the update would take it over the limit of ", kItemSizeMax,
                   " bytes (400 KB)");
 }
 
@@ -88,8 +89,7 @@ const Value& ParentOf(const Item& item, const Path& path) {
     parent = Follow(*parent, path[depth]);
   const bool by_name = std::holds_alternative<std::string>(path.back());
   if (parent == nullptr || parent->type != (by_name ? Type::kMap : Type::kList))
-    throw Invalid("the path ", ToString(path), " cannot be updated: the item has no ",
-                  by_name ? "map" : "list", " that it would be in");
+    throw Invalid(phrases::kPathHasNoParent);
   return *parent;
 }
 

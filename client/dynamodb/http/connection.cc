@@ -49,7 +49,7 @@ std::string HeadOf(const HttpResponse& response, bool keeps_alive) {
               "\r\nServer: gyre-dynamodb\r\nDate: ", DateOfNow(), "\r\nContent-Type: ", response.content_type,
               "\r\nContent-Length: ", response.body.size(), "\r\nx-amz-crc32: ", checksum,
               "\r\nx-amzn-RequestId: ", RandomWord(),
-              "\r\nConnection: ", keeps_alive ? "keep-alive" : "close", "\r\n\r\n");
+              "\r\nConnection: ", keeps_alive ? "keep-alive" : "close", "\r\n", response.headers, "\r\n");
 }
 
 }  // namespace
@@ -183,7 +183,7 @@ void HttpConnection::HandOver() {
 void HttpConnection::Respond(HttpResponse response) {
   if (!Hold(response.body.size()) && response.may_be_dropped) {
     ++shared_.refused;
-    response = shared_.options.no_room;
+    response.headers = std::exchange(response, shared_.options.no_room).headers;
     Hold(0);
   }
   keeps_alive_ = keeps_alive_ && !shared_.stopping;

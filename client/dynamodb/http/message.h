@@ -29,6 +29,7 @@ struct HttpResponse {
   std::string body;
   std::string_view content_type = "application/x-amz-json-1.0";  // a literal
   bool may_be_dropped = false;  // for lack of memory; the client is then told to ask again
+  std::string headers = {};     // further lines, each with its CRLF
 };
 
 }  // namespace gyre::dynamodb

@@ -7,6 +7,7 @@
 
 #include "client/dynamodb/item/error.h"
 #include "client/dynamodb/item/number.h"
+#include "client/dynamodb/item/phrases.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -84,7 +85,8 @@ size_t SizeOfItem(const Item& item) {
 
 void CheckItem(const Item& item) {
   if (const size_t size = SizeOfItem(item); size > kItemSizeMax)
-    throw Invalid("the item's size would be ", size, " bytes; the limit is ", kItemSizeMax, " (400 KB)");
+    throw Invalid(phrases::kItemTooLarge, ": it would be ", size, " bytes; the limit is ", kItemSizeMax,
+                  " (400 KB)");
   if (LevelsIn(item) > kLevelsMax)
     throw Invalid("the item's lists and maps would be nested over 32 levels deep");
 }

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "client/dynamodb/item/phrases.h"
+
 namespace gyre::dynamodb {
 namespace {
 
@@ -20,8 +22,8 @@ uint64_t TimeOf(const GetResult& row) {
 }  // namespace
 
 Error NoSuchTable(std::string_view name) {
-  return {Error::Kind::kNotFound,
-          Join("there is no table ", Quoted(name), "; ListTables shows those that exist")};
+  return {Error::Kind::kNotFound, Join(phrases::kNotFound, ": there is no table ", Quoted(name),
+                                       "; ListTables shows those that exist")};
 }
 
 TableRef Catalog::Cached(std::string_view name) {
@@ -48,7 +50,7 @@ void Catalog::Fetch(const std::string& name, std::function<void(Failure, TableRe
           std::optional<Table> table = Remember(name, OrThrow(std::move(row)), asked_at);
           if (!table) throw NoSuchTable(name);
           if (table->state != State::kActive) {
-            throw Error(Error::Kind::kNotFound, Join("the table ", Quoted(name),
+            throw Error(Error::Kind::kNotFound, Join(phrases::kNotFound, ": the table ", Quoted(name),
                                                      table->state == State::kCreating
                                                          ? " is still being created; wait until it is ACTIVE"
                                                          : " is being deleted"));
@@ -96,6 +98,18 @@ void Catalog::Open() {
   const absl::Status created = cluster_.create_keyspace(
       {.name = kCatalogKeyspace, .n = cluster_.replicas, .conflict = "linearizable", .partition_until = "/"});
   if (!created.ok() && !absl::IsAlreadyExists(created)) throw ErrorOf(created);
+}
+
+void Catalog::Measure() {
+  std::vector<KeyspaceInfo> keyspaces = OrThrow(cluster_.keyspaces());
+  const std::lock_guard lock(mutex_);
+  measured_ = std::move(keyspaces);
+}
+
+uint64_t Catalog::BytesOf(const std::string& keyspace) {
+  const std::lock_guard lock(mutex_);
+  const auto found = std::ranges::find(measured_, keyspace, &KeyspaceInfo::name);
+  return found == measured_.end() ? 0 : found->bytes;
 }
 
 // Any get tells it, also of a key that does not exist.

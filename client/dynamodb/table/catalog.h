@@ -29,10 +29,15 @@ class Catalog {
   // Reads the description now. A table that is not active is a ResourceNotFoundException.
   void Fetch(const std::string& name, std::function<void(Failure, TableRef)> done);
 
+  // An estimate, as of the last call of Measure; 0 before that.
+  uint64_t BytesOf(const std::string& keyspace);
+
   // All that follow block, and throw Error.
 
   // Creates the catalog's keyspace, unless it exists.
   void Open();
+  // Asks the cluster for the sizes of its keyspaces.
+  void Measure();
   // The cluster's time.
   uint64_t NowMs();
   std::optional<Table> Read(const std::string& name);
@@ -61,6 +66,7 @@ class Catalog {
   Cluster& cluster_;
   std::mutex mutex_;
   std::map<std::string, Entry, std::less<>> cache_;
+  std::vector<KeyspaceInfo> measured_;
 };
 
 }  // namespace gyre::dynamodb

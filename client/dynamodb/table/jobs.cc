@@ -11,6 +11,7 @@ namespace gyre::dynamodb {
 namespace {
 
 constexpr uint64_t kLeaseMs = 10'000;
+constexpr uint64_t kBetweenMeasuresMs = 600'000;
 constexpr uint64_t kBetweenWalksMs = 3'600'000;
 constexpr std::chrono::milliseconds kUrgentStep{1000};
 constexpr std::chrono::milliseconds kRoutineStep{100};  // in each second, for all tables together
@@ -31,6 +32,10 @@ Jobs::Report Jobs::Step() {
   std::vector<Table> tables = catalog_.Glance();
   const uint64_t now_ms = catalog_.NowMs();
   if (tables.empty()) return report;
+  if (now_ms >= measure_at_ms_ && std::ranges::any_of(tables, &Table::has_local_index)) {
+    measure_at_ms_ = now_ms + kBetweenMeasuresMs;
+    Caught([&] { catalog_.Measure(); });  // the last sizes will do
+  }
   // Each step begins with another table, so that all have their turn at the routine walk.
   std::ranges::rotate(tables, tables.begin() + static_cast<ptrdiff_t>(turn_++ % tables.size()));
   bool routine_done = false;

@@ -46,6 +46,7 @@ class Jobs {
   ItemWriter& writer_;
   const std::string id_ = NewId();
   size_t turn_ = 0;
+  uint64_t measure_at_ms_ = 0;
 };
 
 }  // namespace gyre::dynamodb

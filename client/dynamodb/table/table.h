@@ -1,6 +1,7 @@
 // The description of a table, as the catalog keeps it.
 #pragma once
 
+#include <algorithm>
 #include <boost/json/object.hpp>
 #include <chrono>
 #include <cstdint>
@@ -66,6 +67,7 @@ struct Table {
   uint64_t replied_at_ms = 0;
 
   uint64_t write_deadline_ms() const { return read_at_ms + kWriteWindowMs; }
+  bool has_local_index() const { return !std::ranges::all_of(indexes, &Index::global); }
   std::string keyspace() const;
   std::string KeyspaceOf(const Index& index) const;
   // nullptr if there is none.

@@ -50,11 +50,23 @@ TEST_F(DynamoDbExpressions, ConditionsThatDoNot) {
     EXPECT_FALSE(Is(text)) << text;
 }
 
+TEST_F(DynamoDbExpressions, AnOperandMayStandInOnePairOfParentheses) {
+  for (const char* const text : {"(n) > (:two)", "((n) > :two)", "(size(t)) = :two", "NOT (n) in ((:two))",
+                                 "(l[2]) between (:two) and (n)", "contains((t), (:a))"})
+    EXPECT_TRUE(Is(text)) << text;
+  for (const char* const sum :
+       {"(n) + :two", "n + (:two)", "((n) + (:two))", "(if_not_exists(n, :two)) + :two"})
+    EXPECT_EQ(After(Join("SET n = ", sum), "n"), "{'n':{'N':'12'}}") << sum;
+  for (const char* const text : {"((n)) > :two", "n > ((:two))", "(n > :two) = :two", "(n)"})
+    EXPECT_THAT(NoCondition(text), HasSubstr("Syntax error")) << text;
+}
+
 TEST_F(DynamoDbExpressions, WhatIsWrongWithAConditionIsSaid) {
   EXPECT_EQ(NoCondition("n = :two AND"),
-            "Invalid C: syntax error at byte 12: expected an attribute name, or a placeholder such as "
+            "Invalid C: Syntax error at byte 12: expected an attribute name, or a placeholder such as "
             ":value, but found the end");
-  EXPECT_THAT(NoCondition("m.size = :two"), HasSubstr("'size' is a reserved keyword"));
+  EXPECT_EQ(NoCondition("m.size = :two"),
+            "Invalid C: Attribute name is a reserved keyword; reserved keyword: size");
   EXPECT_THAT(NoCondition("n = :three"), HasSubstr("':three' is not defined"));
   EXPECT_THAT(NoCondition("n < :l"), HasSubstr("< cannot take an operand of type L"));
   EXPECT_THAT(NoCondition("s BETWEEN :he AND :a"), HasSubstr("lower bound"));
@@ -62,7 +74,7 @@ TEST_F(DynamoDbExpressions, WhatIsWrongWithAConditionIsSaid) {
   EXPECT_THAT(NoCondition("n = if_not_exists(n, n)"), HasSubstr("not allowed"));
   EXPECT_THAT(NoCondition(std::string(4096, '(')), HasSubstr("over 300"));
   EXPECT_THAT(NoCondition(std::string(4097, '(')), HasSubstr("4097 bytes"));
-  EXPECT_THAT(RefusalOf([&] { placeholders.CheckAllUsed(); }), HasSubstr("no expression uses"));
+  EXPECT_THAT(RefusalOf([&] { placeholders.CheckAllUsed(); }), HasSubstr("has the unused entry"));
 }
 
 // A random formula with only the parentheses that it needs. `binds`: 0 within OR, 1 within AND, 2 within NOT.
@@ -101,7 +113,7 @@ TEST_F(DynamoDbExpressions, Updates) {
 TEST_F(DynamoDbExpressions, UpdatesThatAreRefused) {
   EXPECT_THAT(After("SET m = :two REMOVE m.x", "n"), HasSubstr("'m' and 'm.x' overlap"));
   EXPECT_THAT(After("REMOVE m[0], m.x", "n"), HasSubstr("conflict"));
-  EXPECT_THAT(After("SET q.x = :two", "n"), HasSubstr("has no map"));
+  EXPECT_THAT(After("SET q.x = :two", "n"), HasSubstr("is invalid for update"));
   EXPECT_THAT(After("SET n = q + :two", "n"), HasSubstr("does not exist"));
   EXPECT_THAT(After("ADD s :two", "n"), HasSubstr("type mismatch"));
   EXPECT_THAT(After("SET q = :two SET r = :two", "n"), HasSubstr("only once"));

@@ -14,7 +14,7 @@ import zlib
 
 import npm
 from cluster import ENVIRONMENT, GYRED, Cluster, run, skip, wait_until
-from fronts import PROGRAM, Front, Unsigned, aws_environment, table
+from fronts import PROGRAM, Front, Unsigned, aws_environment, key_schema, table
 from pages import ROOT, blocks, read
 from secured import SecuredCluster
 
@@ -58,7 +58,8 @@ class OneCluster(unittest.TestCase):
         cls.addClassCleanup(running.close)
         cls.cluster = running.enter_context(Cluster(3))
         cls.front = running.enter_context(Front(cls.cluster, keys=EVERYTHING + "reader secret ord* read\n"))
-        cls.open = running.enter_context(Front(cls.cluster, through=("prlimit", f"--data={10**9}")))
+        cls.open = running.enter_context(Front(cls.cluster, "--cors-origins", "https://shop.example", "--store-settings-without-effect",
+                                               through=("prlimit", f"--data={10**9}")))
         cls.client = client_of(cls.front.url)
         cls.client.create_table(**ORDERS)
 
@@ -175,6 +176,43 @@ class OneCluster(unittest.TestCase):
         self.assertEqual(int(checksum), zlib.crc32(body.encode()))
         self.assertTrue(both.endswith("healthy: front\n"), both)
 
+    def test_only_listed_origins_may_call(self):
+        def ask(method, origin):
+            return self.answer_to(f"{method} / HTTP/1.1\r\nOrigin: {origin}\r\nAccess-Control-Request-Headers: x-a\r\n\r\n".encode())
+
+        self.assertRegex(ask("OPTIONS", "https://shop.example"), r"(?s)200 OK.*Origin: https://shop.example\r.*Allow-Headers: x-a\r")
+        self.assertIn("Access-Control-Allow-Origin: https://shop.example\r", ask("POST", "https://shop.example"))
+        self.assertRegex(ask("OPTIONS", "https://shop.example.org"), r"(?s)403.*--cors-origins")
+        self.assertNotIn("Access-Control", ask("POST", "https://shop.example.org"))
+        self.assertEqual(run([PROGRAM, "--cors-origins", "https://shop.example/"]).code, 2)
+
+    def test_settings_without_effect_need_their_flag_only_to_be_switched_on(self):
+        def switch(client, on):
+            codes = (code_of(client.update_table, TableName="orders", SSESpecification={"Enabled": on}),
+                     code_of(client.update_continuous_backups, TableName="orders",
+                             PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": on}))
+            recovery = client.describe_continuous_backups(TableName="orders")["ContinuousBackupsDescription"]
+            return (*codes, "SSEDescription" in client.describe_table(TableName="orders")["Table"],
+                    recovery["PointInTimeRecoveryDescription"]["PointInTimeRecoveryStatus"])
+
+        self.assertEqual(switch(self.client, True), ("ValidationException", "ValidationException", False, "DISABLED"))
+        self.assertEqual(switch(client_of(self.open.url), True), ("OK", "OK", True, "ENABLED"))
+        self.assertEqual(switch(self.client, False), ("OK", "OK", False, "DISABLED"))
+        self.assertIn("have no effect", self.open.log_path.read_text())
+        self.assertEqual(code_of(self.client.update_contributor_insights, TableName="orders", ContributorInsightsAction="DISABLE"), "OK")
+        self.assertEqual(code_of(self.client.disable_kinesis_streaming_destination, TableName="orders", StreamArn="a" * 37), "OK")
+
+    def test_a_local_index_counts_what_it_holds_and_writes_estimate_their_collection(self):
+        index = {"IndexName": "local", "KeySchema": key_schema("who", "stage"), "Projection": {"ProjectionType": "KEYS_ONLY"}}
+        self.client.create_table(**table("papers", ("who", "n"), who="S", n="N", stage="S"), LocalSecondaryIndexes=[index])
+        puts = [{"PutRequest": {"Item": {**order("ada", n), "body": {"S": "x" * 400_000}}}} for n in range(5)]
+        reply = self.client.batch_write_item(RequestItems={"papers": puts}, ReturnItemCollectionMetrics="SIZE")
+        self.assertEqual(reply["ItemCollectionMetrics"],
+                         {"papers": [{"ItemCollectionKey": {"who": {"S": "ada"}}, "SizeEstimateRangeGB": [0, 1]}]})
+        self.assertEqual([self.client.scan(TableName="papers", IndexName="local", ProjectionExpression=wanted)["Count"]
+                          for wanted in ("n", "body")], [5, 3])
+        self.client.delete_table(TableName="papers")
+
     def test_bad_input_is_refused_within_the_memory(self):
         slow = [self.connect() for _ in range(3)]
         slow[0].sendall(b"POST / HTTP/1.1\r\nX-Amz-")
@@ -209,9 +247,9 @@ class OneCluster(unittest.TestCase):
 
     def test_the_manual_names_every_metric_and_flag(self):
         page = read(ROOT / "docs/using/dynamodb.md")
-        names = re.findall(r"^# TYPE (\S+)", self.front.get("/metrics")[1], re.MULTILINE)
+        names = re.findall(r"^# TYPE (\S+)", self.front.get("/metrics?with=query")[1], re.MULTILINE)
         flags = re.findall(r"^  (?:-h,)?(--[a-z-]+)", run([PROGRAM, "--help"]).stdout.decode(), re.MULTILINE)
-        self.assertEqual((len(names), len(flags)), (13, 16))
+        self.assertEqual((len(names), len(flags)), (13, 18))
         self.assertEqual([name for name in names + flags if name not in page and name not in ("--help", "--version")], [])
 
     def test_one_table_is_restored_while_the_front_runs(self):
