@@ -47,7 +47,8 @@ gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_proto gyre_pee
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
-gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_format gyre_files absl::btree PkgConfig::libcurl PkgConfig::pugixml PkgConfig::sqlite3)
+gyre_folder(dynamodb_format client/dynamodb/format NEEDS absl::strings)
+gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_format gyre_files gyre_dynamodb_format absl::btree PkgConfig::libcurl PkgConfig::pugixml PkgConfig::sqlite3)
 gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer absl::str_format PkgConfig::libedit ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console)
 target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
@@ -64,12 +65,13 @@ gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsyst
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
 
 if(GYRE_BUILD_DYNAMODB)
-  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS Boost::headers absl::strings absl::flat_hash_set OpenSSL::Crypto)
-  gyre_folder(dynamodb_api   client/dynamodb/api   WITH ../table      NEEDS gyre_dynamodb_item gyre_client prometheus-cpp::core)
+  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS gyre_dynamodb_format Boost::headers absl::flat_hash_set OpenSSL::Crypto)
+  gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs NEEDS gyre_dynamodb_item gyre_client absl::synchronization)
+  gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
   gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api OpenSSL::SSL ZLIB::ZLIB)
   gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog)
   gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb PkgConfig::libsystemd ${GYRE_ALLOCATOR})
-  gyre_build_fast(gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)
+  gyre_build_fast(gyre_dynamodb_rows gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)
 endif()
 
 gyre_build_fast(gyred gyre gyre_console gyre_http gyre_security gyre_server gyre_backup gyre_cli)

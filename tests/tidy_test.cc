@@ -81,9 +81,13 @@ const Floor kFloors[] = {
     // What is installed must not drag gRPC or the protocol into the builds of the SDK's users.
     {"client/include/gyre/mocks/", {"gyre/"}, {"absl/status/", "gmock/"}},
     {"client/include/", {"gyre/"}, {"absl/status/"}},
+    {"client/dynamodb/format/", {"client/dynamodb/"}, {"absl/strings/"}},
     {"client/dynamodb/item/", {"client/dynamodb/"}, {"absl/strings/", "boost/json/", "openssl/sha.h"}},
     {"client/dynamodb/expression/", {"client/dynamodb/"}, {"absl/container/", "absl/strings/"}},
     {"client/dynamodb/table/", {"client/dynamodb/", "gyre/"}, {"absl/", "boost/json/"}},
+    {"client/dynamodb/rows/", {"client/dynamodb/"}, {"absl/"}},
+    {"client/dynamodb/protocol/", {"client/dynamodb/"}, {"absl/"}},
+    {"client/dynamodb/jobs/", {"client/dynamodb/"}, {"absl/"}},
     {"client/dynamodb/api/", {"client/dynamodb/", "gyre/"}, {"absl/", "boost/json/", "prometheus/"}},
     {"client/dynamodb/",
      {"client/dynamodb/", "gyre/", "proto/queued_log.h", "proto/standard_files.h"},
@@ -109,59 +113,65 @@ const Floor kFloors[] = {
 
 // The rooms of the server, the SDK, the command line and the DynamoDB front, each from the bottom. A file may
 // include those of its own room, and of the rooms before it.
-const std::string_view kRooms[] = {"server/core/base/",
-                                   "server/core/layout/",
-                                   "server/core/message/",
-                                   "server/core/membership/base/",
-                                   "server/core/membership/lifecycle/",
-                                   "server/core/membership/agreement/",
-                                   "server/core/membership/gossip/",
-                                   "server/core/membership/",
-                                   "server/core/replica/",
-                                   "server/core/consensus/",
-                                   "server/core/coordinator/",
-                                   "server/core/repair/",
-                                   "server/core/movement/",
-                                   "server/core/",
-                                   "server/lane/",
-                                   "server/security/",
-                                   "server/entry/",
-                                   "server/rpc/base/",
-                                   "server/rpc/peer/",
-                                   "server/rpc/kv/",
-                                   "server/rpc/admin/",
-                                   "server/rpc/",
-                                   "server/console/",
-                                   "server/settings/",
-                                   "server/datadir/",
-                                   "server/observe/",
-                                   "server/",
-                                   "client/base/",
-                                   "client/transport/",
-                                   "client/calls/",
-                                   "client/admin/",
-                                   "client/dynamodb/table/names.h",  // shared with the restore of a table
-                                   "client/backup/store/",
-                                   "client/backup/s3/",
-                                   "client/backup/format/",
-                                   "client/backup/repository/",
-                                   "client/backup/take/",
-                                   "client/backup/restore/",
-                                   "client/cli/base/",
-                                   "client/cli/data/",
-                                   "client/cli/lock/",
-                                   "client/cli/import/",
-                                   "client/cli/backup/",
-                                   "client/cli/cluster/",
-                                   "client/cli/shell/",
-                                   "client/cli/bench/",
-                                   "client/cli/",
-                                   "client/dynamodb/item/",
-                                   "client/dynamodb/expression/",
-                                   "client/dynamodb/table/",
-                                   "client/dynamodb/api/",
-                                   "client/dynamodb/http/",
-                                   "client/dynamodb/"};
+const std::string_view kRooms[] = {
+    "server/core/base/",
+    "server/core/layout/",
+    "server/core/message/",
+    "server/core/membership/base/",
+    "server/core/membership/lifecycle/",
+    "server/core/membership/agreement/",
+    "server/core/membership/gossip/",
+    "server/core/membership/",
+    "server/core/replica/",
+    "server/core/consensus/",
+    "server/core/coordinator/",
+    "server/core/repair/",
+    "server/core/movement/",
+    "server/core/",
+    "server/lane/",
+    "server/security/",
+    "server/entry/",
+    "server/rpc/base/",
+    "server/rpc/peer/",
+    "server/rpc/kv/",
+    "server/rpc/admin/",
+    "server/rpc/",
+    "server/console/",
+    "server/settings/",
+    "server/datadir/",
+    "server/observe/",
+    "server/",
+    "client/base/",
+    "client/transport/",
+    "client/calls/",
+    "client/admin/",
+    "client/dynamodb/format/",  // these two are shared with the restore of a table
+    "client/dynamodb/table/names.h",
+    "client/backup/store/",
+    "client/backup/s3/",
+    "client/backup/format/",
+    "client/backup/repository/",
+    "client/backup/take/",
+    "client/backup/restore/",
+    "client/cli/base/",
+    "client/cli/data/",
+    "client/cli/lock/",
+    "client/cli/import/",
+    "client/cli/backup/",
+    "client/cli/cluster/",
+    "client/cli/shell/",
+    "client/cli/bench/",
+    "client/cli/",
+    "client/dynamodb/item/",
+    "client/dynamodb/expression/",
+    "client/dynamodb/table/",
+    "client/dynamodb/rows/",
+    "client/dynamodb/protocol/",
+    "client/dynamodb/jobs/",
+    "client/dynamodb/api/",
+    "client/dynamodb/api/tables/",
+    "client/dynamodb/http/",
+    "client/dynamodb/"};
 
 // What the code of files below `folder` must not say.
 struct Ban {
@@ -174,6 +184,8 @@ const std::regex kImpure(
     "_clock::now|absl::Now|clock_gettime|gettimeofday|random_device|getrandom|std::rand\\b|"
     "std::(jthread|thread|mutex|shared_mutex|condition_variable|atomic)\\b|absl::Mutex|<grpc|<rocksdb");
 
+const std::regex kOwnTimeOrChance("_clock::now|absl::Now|RandomWord|NewId");
+
 const std::regex kInbox("Inbox<Input>");
 
 const std::regex kVersionTest(R"re((starts_with\(|[=!<>]= | [<>] )"\d\.\d+\.\d*")re");
@@ -185,6 +197,9 @@ const Ban kBans[] = {
     {"storage/format/", kImpure, "arguments"},
     {"client/dynamodb/item/", kImpure, "arguments"},
     {"client/dynamodb/expression/", kImpure, "arguments"},
+    {"client/dynamodb/format/", kImpure, "arguments"},
+    {"client/dynamodb/rows/", kOwnTimeOrChance, "Cluster::now and Cluster::random"},
+    {"client/dynamodb/protocol/", kOwnTimeOrChance, "Cluster::now and Cluster::random"},
     // g++ 12 destroys a temporary twice that is an argument inside a co_await expression.
     {"server/", std::regex("\\bco_(await|return|yield)\\b"), "a stepped machine or a callback"},
     {"server/entry/", kInbox, "Lanes"},
@@ -219,7 +234,6 @@ const std::vector<std::string_view> kWithPlainMutex = {"client/base/callbacks.h"
                                                        "client/dynamodb/http/server.cc",
                                                        "client/dynamodb/table/catalog.h",
                                                        "client/dynamodb/table/cluster.cc",
-                                                       "client/dynamodb/table/item_writer.h",
                                                        "client/testing/in_memory.cc",
                                                        "client/testing/test_clock.h",
                                                        "client/transport/grpc_connection.cc",
@@ -328,6 +342,19 @@ std::vector<std::string> CheckBans(const Source& source) {
   return wrong;
 }
 
+// See client/dynamodb/table/task.h. A lambda has braces, too.
+std::vector<std::string> CheckAwaits(const Source& source) {
+  std::vector<std::string> wrong;
+  const std::string_view text = source.text;
+  if (source.path == "tests/tidy_test.cc") return wrong;
+  for (size_t at = text.find("co_await "); at != text.npos; at = text.find("co_await ", at + 1)) {
+    if (text.find_first_of("{}", at) > text.find(';', at)) continue;
+    const auto line = static_cast<size_t>(std::ranges::count(text.substr(0, at), '\n'));
+    wrong.push_back(At(source, line) + "g++ 12 destroys these braces' value twice; give it a name first");
+  }
+  return wrong;
+}
+
 std::vector<std::string> CheckLocks(const Source& source) {
   const bool may = StartsWithAny(source.path, {"tests/", "client/examples/"}) ||
                    StartsWithAny(source.path, kWithPlainMutex);
@@ -387,6 +414,7 @@ class TidyTest : public testing::Test {
 
 TEST_F(TidyTest, FoldersIncludeOnlyWhatTheyMay) { HoldsForAll(CheckIncludes); }
 TEST_F(TidyTest, NothingBannedIsSaid) { HoldsForAll(CheckBans); }
+TEST_F(TidyTest, NoBracesAreAwaited) { HoldsForAll(CheckAwaits); }
 TEST_F(TidyTest, NewLocksCanBeChecked) { HoldsForAll(CheckLocks); }
 TEST_F(TidyTest, EveryFileSaysItsJobFirst) { HoldsForAll(CheckFirstLine); }
 TEST_F(TidyTest, NoFileAteTheProject) {

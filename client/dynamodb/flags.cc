@@ -72,6 +72,8 @@ void Describe(CLI::App& app, Flags& flags) {
                "Listen beyond loopback although access keys or HTTPS are missing.");
   number("--replicas", flags.replicas, 1, 8,
          "Copies of the tables that this front creates, 1 to 8. Default: 3.");
+  number("--stream-shards", flags.stream_shards, 1, 64,
+         "Shards of the streams that this front creates, 1 to 64. Default: 4.");
   number("--threads", flags.threads, 1, 64,
          "Event loops, 1 to 64. Default: half of the cores, and at most 4.");
   number("--connections", flags.connections, 1, 1'000'000,
@@ -87,7 +89,10 @@ void Describe(CLI::App& app, Flags& flags) {
   app.add_flag("--store-settings-without-effect", flags.store_settings_without_effect,
                "Accept and report settings for encryption and point-in-time recovery. They have no effect.");
   app.add_flag("--mend-indexes", flags.mend_indexes,
-               "Do not serve: make every index agree with its table, and exit. Run it after a restore.");
+               "Do not serve: end all transactions, make every index agree with its table, and exit. Run it "
+               "after a restore.");
+  app.add_flag("--new-streams", flags.new_streams,
+               "With --mend-indexes after a restore: replace each stream by a new one.");
   app.add_flag("--version", flags.version, "Print the version.");
   app.add_flag("-h,--help", flags.help, "Print this.");
 }
@@ -98,6 +103,8 @@ absl::Status CheckTogether(const Flags& flags) {
     return absl::InvalidArgumentError("--ca, --cert and --key must be given together");
   if (flags.https_certificate.empty() != flags.https_key.empty())
     return absl::InvalidArgumentError("--https-cert and --https-key must be given together");
+  if (flags.new_streams && !flags.mend_indexes)
+    return absl::InvalidArgumentError("--new-streams needs --mend-indexes");
   const bool is_loopback = flags.host.starts_with("127.") || flags.host == "::1";
   if (is_loopback || flags.allow_insecure || (!flags.access_keys.empty() && !flags.https_key.empty()))
     return absl::OkStatus();

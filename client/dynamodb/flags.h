@@ -24,9 +24,11 @@ struct Flags {
   uint32_t threads = 0;  // 0: by the number of cores
   uint32_t connections = 10'000;
   uint32_t memory_mib = 512;
+  uint32_t stream_shards = 4;
   std::vector<std::string> cors_origins;
   bool store_settings_without_effect = false;
   bool mend_indexes = false;
+  bool new_streams = false;
   bool help = false;
   bool version = false;
 };

@@ -17,11 +17,17 @@
 namespace gyre::dynamodb {
 namespace {
 
-constexpr std::string_view kTargetPrefix = "DynamoDB_20120810.";
 constexpr size_t kWorkers = 8;
 constexpr size_t kFileBytesMax = 4 << 20;
 constexpr std::chrono::seconds kAdminTimeout{10};
 constexpr std::chrono::seconds kStopPatience{8};  // a little more than a call to the cluster may take
+
+std::string OperationOf(std::string_view target) {
+  for (const std::string_view service : {"DynamoDB_20120810.", "DynamoDBStreams_20120810."}) {
+    if (target.starts_with(service)) return std::string(target.substr(service.size()));
+  }
+  return std::string(target);
+}
 
 HttpResponse ResponseOf(ApiReply reply) {
   return {.status = reply.http_status, .body = std::move(reply.body), .may_be_dropped = reply.is_of_read};
@@ -204,13 +210,13 @@ void Front::Handle(HttpRequest request, std::function<void(HttpResponse)> respon
       throw Invalid("Host and X-Amz-Target must be ASCII");
   });
   if (failure) return respond(ResponseOf(api_.Refuse(*failure)));
-  api_.Handle(
-      {.operation = std::string(target.substr(target.starts_with(kTargetPrefix) ? kTargetPrefix.size() : 0)),
-       .body = std::move(request.body),
-       .grants = std::move(grants),
-       .host = std::string(request.Header("host")),
-       .policy = {.stores_settings_without_effect = flags_.store_settings_without_effect}},
-      [respond = std::move(respond)](ApiReply reply) { respond(ResponseOf(std::move(reply))); });
+  api_.Handle({.operation = OperationOf(target),
+               .body = std::move(request.body),
+               .grants = std::move(grants),
+               .host = std::string(request.Header("host")),
+               .policy = {.stores_settings_without_effect = flags_.store_settings_without_effect,
+                          .stream_shards = static_cast<uint8_t>(flags_.stream_shards)}},
+              [respond = std::move(respond)](ApiReply reply) { respond(ResponseOf(std::move(reply))); });
 }
 
 HttpResponse Front::Health(const HttpRequest& request) {
@@ -221,6 +227,7 @@ HttpResponse Front::Health(const HttpRequest& request) {
 
 std::string Front::Metrics() const {
   const HttpNumbers http = server_->numbers();
+  const Counts& counts = *cluster_.counts;
   std::vector<prometheus::MetricFamily> metrics = api_.Metrics();
   const auto add = [&](std::string_view name, const char* help, uint64_t value) {
     const auto type =
@@ -237,8 +244,16 @@ std::string Front::Metrics() const {
   add("http_timeouts_total", "Connections that were closed because their client was too slow.",
       http.timed_out);
   add("write_conflicts_total", "Writes that began again because another writer had changed the item.",
-      writer_.conflicts());
-  add("tables_pending", "Tables that wait for keyspaces, for an index to fill, or for a change of expiry.",
+      counts.write_conflicts);
+  add("transaction_attempts_total", "Attempts of transactions. A conflict makes one begin again.",
+      counts.transaction_attempts);
+  add("transactions_recovered_total", "Transactions that this front ended, because their own seemed dead.",
+      counts.transactions_recovered);
+  add("stream_records_total", "Records that this front has added to streams.", counts.stream_records);
+  add("stream_slots_voided_total", "Unfinished writes that a reader of a stream has given up.",
+      counts.stream_slots_voided);
+  add("tables_pending",
+      "Tables that wait for keyspaces, for an index to fill, or for a change of expiry or stream.",
       tables_pending_);
   add("healthy", "1 while the front can read its catalog of tables from the cluster.",
       catalog_is_open_ ? 1 : 0);

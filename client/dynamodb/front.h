@@ -12,7 +12,7 @@
 #include "client/dynamodb/flags.h"
 #include "client/dynamodb/http/access_keys.h"
 #include "client/dynamodb/http/server.h"
-#include "client/dynamodb/table/jobs.h"
+#include "client/dynamodb/jobs/jobs.h"
 
 namespace gyre::dynamodb {
 
@@ -48,7 +48,7 @@ class Front {
   const Flags flags_;
   Cluster cluster_;
   Catalog catalog_{cluster_};
-  ItemWriter writer_{cluster_};
+  ItemWriter writer_{cluster_, catalog_};
   Jobs jobs_{cluster_, catalog_, writer_};
   boost::asio::thread_pool workers_;  // for the operations that block; the Api bounds how many wait
   Api api_;

@@ -1,5 +1,6 @@
 // gyre-dynamodb: reads its flags, and serves until it is told to stop.
 #include <absl/synchronization/mutex.h>
+#include <boost/asio/steady_timer.hpp>
 #include <cstdio>
 #include <poll.h>
 #include <signal.h>
@@ -9,6 +10,7 @@
 #include <thread>
 
 #include "client/dynamodb/front.h"
+#include "client/dynamodb/jobs/stream_life.h"
 #include "gyre/version.h"
 #include "proto/queued_log.h"
 #include "proto/standard_files.h"
@@ -32,23 +34,37 @@ void ExitUnlessOk(int code, const absl::Status& status) {
   if (!status.ok()) Exit(code, std::string(status.message()));
 }
 
-[[noreturn]] void MendIndexes(Cluster cluster) {
-  cluster.after = [](std::chrono::microseconds, const std::function<void()>& task) {
-    task();
-  };  // the next read is pause enough for one writer
+[[noreturn]] void MendIndexes(const Flags& flags, Cluster cluster) {
+  boost::asio::thread_pool timers(1);
+  cluster.after = [&](std::chrono::microseconds time, std::function<void()> task) {
+    const auto timer = std::make_shared<boost::asio::steady_timer>(timers, time);
+    timer->async_wait([timer, task = std::move(task)](const boost::system::error_code&) { task(); });
+  };
   Catalog catalog(cluster);
-  ItemWriter writer(cluster);
+  ItemWriter writer(cluster, catalog);
   Jobs jobs(cluster, catalog, writer);
-  const Failure failure = Caught([&] {
-    for (const std::string& name : catalog.Names()) {
-      std::printf("%s: %s\n", name.c_str(),
-                  jobs.MendWhole(name) ? "its indexes agree with its items"
-                                       : "skipped, as it has no index or is not active");
-      std::fflush(stdout);
+  const auto say = [](const std::string& table, const char* what) {
+    std::printf("%s: %s\n", table.c_str(), what);
+    std::fflush(stdout);
+  };
+  std::string problems;
+  const auto work_on = [&](const std::string& what, const std::function<void()>& work) {
+    if (const Failure failure = Caught(work)) problems += Join(what, ": ", failure->message(), "\n");
+  };
+  work_on("the catalog", [&] {
+    const std::vector<std::string> names = catalog.Names();
+    work_on("unfinished transactions", [&] { jobs.RecoverAll(); });
+    for (const std::string& name : names) {
+      work_on("table " + name, [&] {
+        if (flags.new_streams && RenewStream(cluster, catalog, name))
+          say(name, "it has a new stream; its consumers must scan it again");
+        say(name, jobs.MendWhole(name) ? "its indexes agree with its items" : "skipped, as it is not active");
+      });
     }
   });
-  Exit(failure ? 1 : 0,
-       failure ? failure->message() + ". Check --endpoints and gyre cluster status, and run this again" : "");
+  cluster.client.Flush(kPatience).IgnoreError();  // what nobody waits for
+  if (problems.empty()) Exit(0);
+  Exit(1, problems + "Check --endpoints and gyre cluster status, and run this again");
 }
 
 void RaiseFileLimit(const Flags& flags) {
@@ -111,5 +127,5 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): one wou
   if (!flags->mend_indexes) Serve(*flags);
   absl::StatusOr<Cluster> cluster = ClusterOf(*flags);
   ExitUnlessOk(2, cluster.status());
-  MendIndexes(*std::move(cluster));
+  MendIndexes(*flags, *std::move(cluster));
 }

@@ -1,8 +1,12 @@
 // The parsers of the DynamoDB front. The first byte chooses one: n(umber), s(tored item), j(son item),
-// c(ondition), u(pdate) or p(rojection).
+// c(ondition), u(pdate), p(rojection), r(ow), t(ransaction's record), (s)l(ot), i(terator) or (se)q(uence
+// number).
 #include <cassert>
 
 #include "client/dynamodb/expression/parser.h"
+#include "client/dynamodb/format/position.h"
+#include "client/dynamodb/format/slot.h"
+#include "client/dynamodb/format/transaction_record.h"
 #include "client/dynamodb/item/error.h"
 #include "client/dynamodb/item/item_codec.h"
 #include "client/dynamodb/item/number.h"
@@ -32,11 +36,26 @@ void CheckRoundTrips(const Item& item) noexcept {  // NOLINT(bugprone-exception-
   assert(ItemFromJson(ParseJson(text), "item") == item);
 }
 
+void TryFormats(char parser, const std::string& input) {
+  if (const auto row = parser == 'r' ? DecodeRow(input) : std::nullopt) {
+    const std::string canonical = EncodeRow(*row);
+    assert(canonical.size() <= input.size() && EncodeRow(*DecodeRow(canonical)) == canonical);
+  }
+  if (const auto record = parser == 't' ? DecodeTransactionRecord("t.00", input) : std::nullopt)
+    assert(EncodeTransactionRecord(*record) == input);
+  if (const auto slot = parser == 'l' ? DecodeSlot(input) : std::nullopt) assert(EncodeSlot(*slot) == input);
+  if (const auto iterator = parser == 'i' ? DecodeIterator(input) : std::nullopt)
+    assert(EncodeIterator(*iterator) == input);
+  if (const auto position = parser == 'q' ? ParseSequenceNumber(input) : std::nullopt)
+    assert(*position < position->Next());
+}
+
 void Try(char parser, std::string_view input) {
   static const Item item = ItemFromJson(ParseJson(kItem), "item");
   static const json::value definitions = ParseJson(kDefinitions);
   Fields fields(definitions, "request");
   Placeholders placeholders(fields);
+  TryFormats(parser, std::string(input));
   if (parser == 'n') CheckNumber(PackNumber(input));
   if (parser == 'j') CheckRoundTrips(ItemFromJson(ParseJson(input), "item"));
   if (parser == 'u') CheckRoundTrips(ParseUpdate(input, "u", placeholders).Apply(item));

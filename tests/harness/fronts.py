@@ -5,11 +5,13 @@ import json
 import os
 import pathlib
 import re
+import signal
 import subprocess
 
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRED, free_ports, wait_until
 
 PROGRAM = os.environ.get("GYRE_DYNAMODB", os.path.join(os.path.dirname(GYRED), "gyre-dynamodb"))
+RELEASED = os.environ.get("FRONT_RELEASED")  # that of 0.3.0
 
 
 def aws_environment(endpoint):
@@ -72,12 +74,12 @@ class Unsigned:
 class Front:
     """As a context, it is started and healthy. `keys`: the text of its file of access keys."""
 
-    def __init__(self, cluster, *flags, keys=None, through=()):
+    def __init__(self, cluster, *flags, keys=None, through=(), program=PROGRAM):
         self.port = free_ports(1)[0]
         self.url = f"http://127.0.0.1:{self.port}"
         self.log_path = pathlib.Path(cluster.directory, f"front-{self.port}.log")
         self.keys_path = pathlib.Path(cluster.directory, f"front-{self.port}.keys")
-        self.command = [*DIE_WITH_PARENT, *through, PROGRAM, "--endpoints", cluster.endpoints(), "--listen", f"127.0.0.1:{self.port}"]
+        self.command = [*DIE_WITH_PARENT, *through, program, "--endpoints", cluster.endpoints(), "--listen", f"127.0.0.1:{self.port}"]
         self.command += flags
         if keys is not None:
             self.keys_path.write_text(keys)
@@ -108,6 +110,12 @@ class Front:
             self.process.kill()
             self.process.wait(10)
             self.process = None
+
+    def pause(self):
+        self.process.send_signal(signal.SIGSTOP)
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
 
     def peak_bytes(self):
         return 1024 * int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text()).group(1))

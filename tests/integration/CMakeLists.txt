@@ -1,7 +1,7 @@
 # Tests of real processes: each *_test.py is one ctest entry of the same name. One runs at a time, for their clusters share the
 # machine's two cores; beside it one of those that wait for most of their time, and look at no clock. They have other ports.
 set(patient accept as_meant backup backup_history backup_loss campaign collect counters cut_link documents dynamodb embedded linearizable local lock machines manual moves package packages
-    partitions ranges readers references rotten_files scrub sdk second_fault space take_over)
+    partitions ranges readers references rotten_files scrub sdk second_fault space take_over transactions)
 set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})

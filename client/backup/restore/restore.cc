@@ -219,7 +219,10 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
   if (status = MakeKeyspaces(options_.cluster, with_catalog().keyspaces); !status.ok()) return status;
   MergedRows rows(manifest_, on_damage_);
   const auto show = [&] { options_.progress("writing", rows.rows_read(), totals_.rows); };
-  status = WriteRows({options_.cluster, client, bookmark, result_.resumed, show}, rows,
+  const auto amend = [&](MergedRow& row) {
+    if (table_) table_->Unwrap(row);
+  };
+  status = WriteRows({options_.cluster, client, bookmark, result_.resumed, show, amend}, rows,
                      place_.emplace(std::move(place)));
   if (status.ok() && table_) status = table_->Publish(client, HasAllEntries());
   if (status.ok()) bookmark.Remove();

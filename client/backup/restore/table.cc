@@ -1,4 +1,4 @@
-// Reads a description from a backup, and changes only its name, its id and its states.
+// Reads a description from a backup, and changes only its name, its id, its states and its stream.
 #include "client/backup/restore/table.h"
 
 #include <absl/strings/ascii.h>
@@ -6,6 +6,7 @@
 
 #include "client/backup/format/names.h"
 #include "client/backup/repository/merged_rows.h"
+#include "client/dynamodb/format/transaction_record.h"
 #include "client/dynamodb/table/names.h"
 #include "storage/format/sha256.h"
 
@@ -30,22 +31,43 @@ std::string UuidFrom(const std::string& seed) {
          digits.substr(15, 3) + "-" + digits.substr(18, dynamodb::kIdDigits);
 }
 
-// Empty: there is none.
-absl::StatusOr<std::string> ReadDescription(Manifest catalog, const std::string& name,
-                                            const OnDamage& on_damage) {
+}  // namespace
+
+// Returns the table's description; empty if there is none.
+absl::StatusOr<std::string> SavedTable::ReadCatalog(Manifest catalog, const std::string& name,
+                                                    const OnDamage& on_damage) {
   std::erase_if(catalog.generation.keyspaces,
                 [](const KeyspaceInfo& each) { return each.name != kCatalogKeyspace; });
   MergedRows rows(catalog, on_damage);
+  std::string description;
   for (MergedRow row;;) {
     const absl::StatusOr<bool> more = rows.Next(row);
     if (!more.ok()) return more.status();
-    if (!*more) return "";
-    if (row.key == kTablesPartition + name && !row.record.versions.empty())
-      return row.record.versions.front().value;
+    if (!*more) return description;
+    if (row.record.versions.empty()) continue;
+    const std::string& value = row.record.versions.front().value;
+    if (row.key == kTablesPartition + name) description = value;
+    const auto record = dynamodb::DecodeTransactionRecord(row.key, value);
+    using enum dynamodb::TransactionRecord::State;
+    // Finished records are many. At one moment they have no locks.
+    if (record && (record->state == kCommitted || (record->state == kFinished && !catalog.generation.held)))
+      committed_.insert(record->owner);
   }
 }
 
-}  // namespace
+void SavedTable::Unwrap(MergedRow& row) const {
+  if (row.keyspace->name != keyspace_of_items_ || row.record.versions.empty()) return;
+  auto& version = row.record.versions.front();
+  std::optional<dynamodb::Row> found = dynamodb::DecodeRow(version.value);
+  if (!found) return;
+  version.value = std::move(found->item);
+  if (found->lock) {
+    auto& side = committed_.contains(found->lock->owner) ? found->lock->new_side : found->lock->old_side;
+    version.value = std::move(side.item);
+    version.expires_ms = side.expires_at_ms;
+  }
+  if (version.value.empty()) row.record.versions.clear();
+}
 
 bool SavedTable::MayUse(const std::string& table, const std::string& keyspace) {
   return keyspace == KeyspaceName(table, /*id=*/keyspace);  // which takes the end of the id
@@ -57,14 +79,14 @@ absl::StatusOr<std::optional<SavedTable>> SavedTable::Find(const Manifest& manif
   if (as.size() < 3 || as.size() > 255 || !std::ranges::all_of(as, is_allowed))
     return absl::InvalidArgumentError(
         "the name of a table must have 3 to 255 letters, digits and any of _ - .");
-  const absl::StatusOr<std::string> text = ReadDescription(manifest, name, on_damage);
+  SavedTable table;
+  const absl::StatusOr<std::string> text = table.ReadCatalog(manifest, name, on_damage);
   if (!text.ok()) return text.status();
   if (text->empty()) return std::nullopt;
   try {
-    SavedTable table;
     table.catalog_ = *manifest.generation.Keyspace(kCatalogKeyspace);
     table.description_ = ParseObject(*text);
-    if (Take<uint64_t>(table.description_, "format") != 1)
+    if (Take<uint64_t>(table.description_, "format") > 2)
       return absl::UnimplementedError("a later gyre-dynamodb has described the table " + name +
                                       "; use its gyre");
     if (!table.Adopt(manifest, as)) return std::nullopt;
@@ -84,6 +106,7 @@ bool SavedTable::Adopt(const Manifest& manifest, const std::string& as) {
   };
   const std::string new_id = UuidFrom(manifest.identity + " " + name + " " + as);
   if (!rename(Take<std::string>(description_, "id"), new_id)) return false;
+  keyspace_of_items_ = KeyspaceName(as, new_id);
   Json indexes = Json::array();
   for (Json& index : Take<std::vector<Json>>(description_, "indexes")) {
     if (Take<State>(index, "state") == State::kDeleting) continue;
@@ -127,6 +150,9 @@ absl::Status SavedTable::CheckIsFree(Client& client) const {
 absl::Status SavedTable::Publish(Client& client, bool entries_are_whole) const {
   Json table = description_;
   bool urgent = table.contains("walk") && table["walk"].contains("urgent") && table["walk"]["urgent"] == true;
+  // The items of a table with a stream have no expiry in the cluster. A walk gives them theirs.
+  urgent |= table.erase("stream") > 0 && !table.value("expiry_attribute", "").empty();
+  table["format"] = 1;
   for (Json& index : table["indexes"]) {
     if (!entries_are_whole && index["state"] == State::kActive) index["state"] = State::kFilling;
     urgent |= index["state"] == State::kFilling;

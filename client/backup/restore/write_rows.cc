@@ -63,6 +63,7 @@ absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place)
     const absl::StatusOr<bool> more = rows.Next(row);
     if (!more.ok()) return more.status();
     if (!*more) return drain();
+    target.amend(row);
     const std::vector<const gyre::Version*> versions = VisibleVersions(row.record, NowMs());
     if (versions.empty()) continue;
     const bool done = row.row_key <= before.row_key;

@@ -14,8 +14,9 @@ struct RowsTarget {
   const ClusterAccess& cluster;  // it has the keyspaces
   const Client& client;
   Bookmark& bookmark;
-  bool resumed;                // an earlier attempt has left the place
-  std::function<void()> show;  // is called now and then
+  bool resumed;                           // an earlier attempt has left the place
+  std::function<void()> show;             // is called now and then
+  std::function<void(MergedRow&)> amend;  // may change each row before it is written
 };
 // Advances `place`, also if it fails later.
 absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place);

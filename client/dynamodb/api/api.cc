@@ -18,34 +18,42 @@ struct Served {
   Call::Operation run;
   Kind kind = Kind::kBlocking;
   size_t work_bytes = kItemWorkBytes;  // for what it reads from the cluster
+  bool is_per_action = false;          // `work_bytes` is
 };
-constexpr Served kServed[] = {{"GetItem", GetItem, Served::Kind::kRead},
-                              {"PutItem", PutItem, Served::Kind::kWrite},
-                              {"UpdateItem", UpdateItem, Served::Kind::kWrite},
-                              {"DeleteItem", DeleteItem, Served::Kind::kWrite},
-                              {"Query", Query, Served::Kind::kRead, 4 << 20},
-                              {"Scan", Scan, Served::Kind::kRead, 4 << 20},
-                              {"BatchGetItem", BatchGetItem, Served::Kind::kRead, 24 << 20},
-                              {"BatchWriteItem", BatchWriteItem, Served::Kind::kWrite, 2 << 20},
-                              {"CreateTable", CreateTable},
-                              {"UpdateTable", UpdateTable},
-                              {"DeleteTable", DeleteTable},
-                              {"DescribeTable", DescribeTable},
-                              {"ListTables", ListTables},
-                              {"UpdateTimeToLive", UpdateTimeToLive},
-                              {"DescribeTimeToLive", DescribeTimeToLive},
-                              {"TagResource", TagResource},
-                              {"UntagResource", UntagResource},
-                              {"ListTagsOfResource", ListTagsOfResource},
-                              {"DescribeEndpoints", DescribeEndpoints},
-                              {"DescribeLimits", DescribeLimits},
-                              {"DescribeContinuousBackups", DescribeContinuousBackups},
-                              {"UpdateContinuousBackups", UpdateContinuousBackups},
-                              {"UpdateContributorInsights", UpdateContributorInsights},
-                              {"DescribeContributorInsights", DescribeContributorInsights},
-                              {"DisableKinesisStreamingDestination", DisableKinesisStreamingDestination},
-                              {"DescribeKinesisStreamingDestination", DescribeKinesisStreamingDestination},
-                              {"DeleteResourcePolicy", DeleteResourcePolicy}};
+constexpr Served kServed[] = {
+    {"GetItem", GetItem, Served::Kind::kRead},
+    {"PutItem", PutItem, Served::Kind::kWrite},
+    {"UpdateItem", UpdateItem, Served::Kind::kWrite},
+    {"DeleteItem", DeleteItem, Served::Kind::kWrite},
+    {"Query", Query, Served::Kind::kRead, 4 << 20},
+    {"Scan", Scan, Served::Kind::kRead, 4 << 20},
+    {"BatchGetItem", BatchGetItem, Served::Kind::kRead, 24 << 20},
+    {"BatchWriteItem", BatchWriteItem, Served::Kind::kWrite, 2 << 20},
+    {"TransactWriteItems", TransactWriteItems, Served::Kind::kWrite, 512 << 10, true},
+    {"TransactGetItems", TransactGetItems, Served::Kind::kRead, 512 << 10, true},
+    {"GetShardIterator", GetShardIterator, Served::Kind::kRead, 4 << 20},
+    {"GetRecords", GetRecords, Served::Kind::kRead, 4 << 20},
+    {"ListStreams", ListStreams},
+    {"DescribeStream", DescribeStream},
+    {"CreateTable", CreateTable},
+    {"UpdateTable", UpdateTable},
+    {"DeleteTable", DeleteTable},
+    {"DescribeTable", DescribeTable},
+    {"ListTables", ListTables},
+    {"UpdateTimeToLive", UpdateTimeToLive},
+    {"DescribeTimeToLive", DescribeTimeToLive},
+    {"TagResource", TagResource},
+    {"UntagResource", UntagResource},
+    {"ListTagsOfResource", ListTagsOfResource},
+    {"DescribeEndpoints", DescribeEndpoints},
+    {"DescribeLimits", DescribeLimits},
+    {"DescribeContinuousBackups", DescribeContinuousBackups},
+    {"UpdateContinuousBackups", UpdateContinuousBackups},
+    {"UpdateContributorInsights", UpdateContributorInsights},
+    {"DescribeContributorInsights", DescribeContributorInsights},
+    {"DisableKinesisStreamingDestination", DisableKinesisStreamingDestination},
+    {"DescribeKinesisStreamingDestination", DescribeKinesisStreamingDestination},
+    {"DeleteResourcePolicy", DeleteResourcePolicy}};
 
 constexpr size_t kBytesPerBodyByte = 20;  // as JSON, as values, and as the rows that are sent
 constexpr size_t kBlockingBodyBytesMax = 256 << 10;
@@ -54,12 +62,9 @@ constexpr std::chrono::seconds kWaitToBeginMax{5};
 
 // What the names of DynamoDB's other operations contain, and what to say of them.
 constexpr std::pair<std::string_view, std::string_view> kRefused[] = {
-    {"Transact",
-     "transactions; keep what must change together in one item, and write it with a ConditionExpression"},
+    {"ExecuteTransaction", "PartiQL; use TransactWriteItems and TransactGetItems"},
     {"Statement", "PartiQL; use GetItem, Query, Scan, PutItem, UpdateItem and DeleteItem"},
-    {"Stream", "streams; poll an index on the time of the last change instead"},
-    {"GetRecords", "streams; poll an index on the time of the last change instead"},
-    {"ShardIterator", "streams; poll an index on the time of the last change instead"},
+    {"Kinesis", "Kinesis; read the table's own stream"},
     {"Backup", "DynamoDB's backups; use gyre cluster backup"},
     {"Restore", "DynamoDB's backups; use gyre cluster restore"},
     {"Export", "exports; use Scan, or gyre cluster backup"},
@@ -75,6 +80,18 @@ Error Unsupported(std::string_view operation) {
   }
   return {Error::Kind::kUnknownOperation, Join("Gyre has no operation ", Quoted(operation),
                                                "; docs/using/dynamodb.md lists those that it has")};
+}
+
+// An upper bound, for a body that is not parsed yet. Each action has the member TableName, which can only be
+// spelled otherwise by an escape.
+size_t ActionsIn(std::string_view body) {
+  size_t actions = 0;
+  for (const std::string_view sign : {"TableName", "\\u004", "\\u005", "\\u006"}) {
+    for (size_t at = body.find(sign); at != body.npos && actions < kTransactItemsMax;
+         at = body.find(sign, at + 1))
+      ++actions;
+  }
+  return actions;
 }
 
 struct WireError {
@@ -101,6 +118,16 @@ WireError WireErrorOf(Error::Kind kind) {
       return {kDynamoDb, "ConditionalCheckFailedException"};
     case Error::Kind::kCollectionFull:
       return {kDynamoDb, "ItemCollectionSizeLimitExceededException"};
+    case Error::Kind::kCancelled:
+      return {kDynamoDb, "TransactionCanceledException"};
+    case Error::Kind::kTokenMismatch:
+      return {kDynamoDb, "IdempotentParameterMismatchException"};
+    case Error::Kind::kTokenInProgress:
+      return {kDynamoDb, "TransactionInProgressException"};
+    case Error::Kind::kExpiredIterator:
+      return {kDynamoDb, "ExpiredIteratorException"};
+    case Error::Kind::kTrimmed:
+      return {kDynamoDb, "TrimmedDataAccessException"};
     case Error::Kind::kUnknownOperation:
       return {kService, "UnknownOperationException"};
     case Error::Kind::kNoSignature:
@@ -112,6 +139,7 @@ WireError WireErrorOf(Error::Kind kind) {
     case Error::Kind::kAccessDenied:
       return {kService, "AccessDeniedException"};
     case Error::Kind::kThrottled:
+    case Error::Kind::kConflict:
       return {"com.amazon.coral.availability#", "ThrottlingException"};
     case Error::Kind::kUnavailable:
     case Error::Kind::kNoKeyspace:
@@ -128,8 +156,13 @@ ApiReply ReplyOf(const Error& error) {
   const WireError wire = WireErrorOf(error.kind());
   JsonWriter json;
   AppendJsonString(Join(wire.prefix, wire.name), json.Member("__type"));
-  AppendJsonString(error.message(), json.Member("message"));
-  if (!error.item_json().empty()) json.Member("Item") += error.item_json();
+  using enum Error::Kind;
+  // DynamoDB's model spells the member so for these three, and some SDKs look for no other.
+  const bool is_of_transaction =
+      error.kind() == kCancelled || error.kind() == kTokenMismatch || error.kind() == kTokenInProgress;
+  AppendJsonString(error.message(), json.Member(is_of_transaction ? "Message" : "message"));
+  if (!error.details_json().empty())
+    json.Member(is_of_transaction ? "CancellationReasons" : "Item") += error.details_json();
   return {wire.http_status, json.Finish()};
 }
 
@@ -138,6 +171,8 @@ Api::Api(Tables tables, std::function<void(std::function<void()>)> run_blocking,
       run_blocking_(std::move(run_blocking)),
       of_items_(work_bytes / 2),
       of_many_items_(work_bytes / 2),
+      of_transactions_(work_bytes / 4),
+      of_streams_(work_bytes / 4),
       of_tables_(kBlockingWorkBytes),
       requests_(prometheus::BuildCounter()
                     .Name("gyre_dynamodb_requests_total")
@@ -159,10 +194,14 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
     Count(counted_as, refusal, {});
     return done(ReplyOf(refusal));
   }
+  const bool reads_stream = served->run == GetRecords || served->run == GetShardIterator;
   Turnstile& turnstile = blocks                                ? of_tables_
+                         : served->is_per_action               ? of_transactions_
+                         : reads_stream                        ? of_streams_
                          : served->work_bytes > kItemWorkBytes ? of_many_items_
                                                                : of_items_;
-  const size_t bytes = served->work_bytes + kBytesPerBodyByte * request.body.size();
+  const size_t bytes = served->work_bytes * (served->is_per_action ? ActionsIn(request.body) : 1) +
+                       kBytesPerBodyByte * request.body.size();
   auto call = std::make_shared<Call>(
       tables_, served->run, std::move(request),
       [=, this, &turnstile, done = std::move(done)](const Failure& failure, std::string json) {
@@ -182,7 +221,8 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
 }
 
 void Api::Tick() {
-  for (Turnstile* const turnstile : {&of_items_, &of_many_items_, &of_tables_})
+  for (Turnstile* const turnstile :
+       {&of_items_, &of_many_items_, &of_transactions_, &of_streams_, &of_tables_})
     turnstile->Overrun(std::chrono::steady_clock::now() - kWaitToBeginMax);
 }
 

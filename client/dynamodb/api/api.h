@@ -27,7 +27,7 @@ ApiReply ReplyOf(const Error& error);
 class Api {
  public:
   // `run_blocking` runs a task on a thread that may block. `work_bytes` bounds the memory of the requests
-  // that are worked on.
+  // that are worked on. Transactions and reads of streams each get a quarter more.
   Api(Tables tables, std::function<void(std::function<void()>)> run_blocking, size_t work_bytes);
 
   // Calls `done` once, on any thread and perhaps before it returns. Does not block.
@@ -50,6 +50,8 @@ class Api {
   // Each kind has its own, so that slow pages or a slow change of keyspaces hold up no single item.
   Turnstile of_items_;
   Turnstile of_many_items_;
+  Turnstile of_transactions_;
+  Turnstile of_streams_;
   Turnstile of_tables_;
   prometheus::Registry metrics_;
   prometheus::Family<prometheus::Counter>& requests_;

@@ -9,8 +9,8 @@
 #include "client/dynamodb/api/clauses.h"
 #include "client/dynamodb/api/collection_metrics.h"
 #include "client/dynamodb/api/operations.h"
-#include "client/dynamodb/table/entries.h"
-#include "client/dynamodb/table/item_reader.h"
+#include "client/dynamodb/api/write_action.h"
+#include "client/dynamodb/rows/item_reader.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -35,8 +35,8 @@ struct BatchPart {
 
 struct BatchItem {
   size_t part = 0;
-  Item item;  // of a put; otherwise the key
-  bool is_put = false;
+  Item key = {};  // of a get
+  std::optional<WriteAction> write = {};
   std::string row_key = {};
   std::optional<Capacity> consumed = {};
 };
@@ -71,8 +71,7 @@ void Resolve(const BatchRef& batch, const std::vector<std::string>& names, std::
     std::set<std::pair<std::string_view, std::string_view>> seen;
     for (BatchItem& each : batch->items) {
       const Table& table = *batch->parts[each.part].table;
-      each.row_key = each.is_put ? RowKeyOfItem(table.keys, each.item) : RowKeyOfKey(table.keys, each.item);
-      if (each.is_put) CheckIndexKeys(table, nullptr, each.item);
+      each.row_key = each.write ? each.write->RowKeyIn(table) : RowKeyOfKey(table.keys, each.key);
       if (!seen.emplace(table.name, each.row_key).second)
         throw Invalid("the keys for the table ", Quoted(table.name), " contain duplicates");
     }
@@ -112,13 +111,13 @@ void GetAll(const BatchRef& batch) {
   });
   for (const BatchItem& each : batch->items) {
     BatchPart& part = batch->parts[each.part];
-    ReadItem(batch->call->client(), *part.table, each.row_key,
+    ReadItem(batch->call->tables(), {part.table, each.row_key},
              [batch, &each, &part, each_done](Failure failure, std::optional<StoredItem> stored) {
                const size_t size = stored ? SizeOfItem(stored->item) : 0;
                if (stored && part.projection) stored->item = part.projection->Of(stored->item);
                std::unique_lock lock(batch->mutex);
                if (batch->found_bytes >= kBatchReplyBytesMax) {
-                 AppendItemJson(each.item, NextElement(part.unprocessed));
+                 AppendItemJson(each.key, NextElement(part.unprocessed));
                } else {
                  const size_t bytes_before = part.found.size();
                  if (stored) AppendItemJson(stored->item, NextElement(part.found));
@@ -148,11 +147,12 @@ void NoteWritten(Batch& batch, const BatchItem& each, const Failure& failure) {
   BatchPart& part = batch.parts[each.part];
   if (!failure) {
     ++batch.processed;
-    batch.collections->Add(batch.call->tables().catalog, *part.table, each.item);
+    batch.collections->Add(batch.call->tables().catalog, *part.table, each.write->item);
     return part.capacity.Add(*each.consumed);
   }
-  AppendItemJson(each.item, NextElement(part.unprocessed) +=
-                            each.is_put ? R"({"PutRequest":{"Item":)" : R"({"DeleteRequest":{"Key":)");
+  const bool is_put = each.write->kind == WriteAction::Kind::kPut;
+  AppendItemJson(each.write->item, NextElement(part.unprocessed) +=
+                                   is_put ? R"({"PutRequest":{"Item":)" : R"({"DeleteRequest":{"Key":)");
   part.unprocessed += "}}";
 }
 
@@ -169,9 +169,10 @@ void WriteAll(const BatchRef& batch) {
   for (BatchItem& each : batch->items) {
     const TableRef& table = batch->parts[each.part].table;
     const auto apply = [&each, &table = *table, none = *each.consumed](const Item* before) {
+      std::optional<Item> after = each.write->Apply(table, before);
       each.consumed = none;
-      each.consumed->AddWrite(table, before, each.is_put ? &each.item : nullptr);
-      return each.is_put ? std::optional(each.item) : std::nullopt;
+      each.consumed->AddWrite(table, before, OrNull(after));
+      return after;
     };
     const auto done = [batch, &each, unknown, each_done](Failure failure) {
       NoteWritten(*batch, each, failure);
@@ -197,10 +198,10 @@ BatchItem ReadWriteRequest(const json::value& given, size_t part) {
     throw Invalid("a write request needs either PutRequest or DeleteRequest");
   request.End();
   Fields inner(put != nullptr ? *put : *del, put != nullptr ? "PutRequest" : "DeleteRequest");
-  const std::string_view parameter = put != nullptr ? "Item" : "Key";
-  BatchItem each = {part, ItemFromJson(inner.Need(parameter), parameter), put != nullptr};
+  BatchItem each = {
+      .part = part,
+      .write = WriteAction(put != nullptr ? WriteAction::Kind::kPut : WriteAction::Kind::kDelete, inner)};
   inner.End();
-  CheckItem(each.item);
   return each;
 }
 
@@ -243,7 +244,7 @@ void BatchWriteItem(const CallRef& call, Fields& request) {
     CheckBatchLength(*batch, writes.size(), kBatchWritesMax);
     for (const json::value& write : writes) {
       batch->items.push_back(ReadWriteRequest(write, batch->parts.size()));
-      call->grants().Check(batch->items.back().is_put ? Verb::kWrite : Verb::kDelete, names.back());
+      call->grants().Check(VerbOf(batch->items.back().write->kind), names.back());
     }
     batch->parts.push_back({.name = given.key(), .capacity = capacity});
   }

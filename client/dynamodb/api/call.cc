@@ -22,8 +22,19 @@ void Call::Run() {
 void Call::Fail(Error error) {
   const bool may_be_outdated =
       error.kind() == Error::Kind::kValidation || error.kind() == Error::Kind::kNoKeyspace;
-  if (may_be_outdated && used_cache_ && !std::exchange(avoids_cache_, true)) return Run();
+  may_be_outdated ? FailUnlessOutdated(std::move(error)) : done_(std::move(error), {});
+}
+
+void Call::FailUnlessOutdated(Error error) {
+  if (used_cache_ && !std::exchange(avoids_cache_, true)) return Run();
   done_(std::move(error), {});
+}
+
+void Call::EndWith(Task<std::string> task) {
+  const auto json = std::make_shared<std::string>();
+  Spawn(Into(*json, std::move(task)), [self = shared_from_this(), json](Failure failure) {
+    failure ? self->Fail(*std::move(failure)) : self->Reply(std::move(*json));
+  });
 }
 
 TableRef Call::CachedTable(const std::string& name) {

@@ -8,21 +8,15 @@
 
 #include "client/dynamodb/api/grants.h"
 #include "client/dynamodb/item/fields.h"
+#include "client/dynamodb/rows/item_writer.h"
 #include "client/dynamodb/table/catalog.h"
-#include "client/dynamodb/table/item_writer.h"
 
 namespace gyre::dynamodb {
-
-// What the operations work with. All three outlive every call.
-struct Tables {
-  Cluster& cluster;
-  Catalog& catalog;
-  ItemWriter& writer;
-};
 
 // What the operator has chosen, by flags of the same names.
 struct Policy {
   bool stores_settings_without_effect = false;
+  uint8_t stream_shards = 4;
 };
 
 struct ApiRequest {
@@ -33,8 +27,8 @@ struct ApiRequest {
   Policy policy = {};
 };
 
-// An operation ends its call exactly once: by Reply or Fail, or by throwing from a function that the call
-// runs.
+// An operation ends its call exactly once: by Reply, Fail or EndWith, or by throwing from a function that the
+// call runs.
 class Call : public std::enable_shared_from_this<Call> {
  public:
   using Operation = void (*)(const std::shared_ptr<Call>& call, Fields& request);
@@ -49,6 +43,10 @@ class Call : public std::enable_shared_from_this<Call> {
   void Reply(std::string json) { done_(std::nullopt, std::move(json)); }
   // The operation has changed nothing, unless it is an InternalServerError.
   void Fail(Error error);
+  // The same, for an error that a cached description may have caused. Then the operation runs again instead.
+  void FailUnlessOutdated(Error error);
+  // Ends the call with what `task` returns or throws.
+  void EndWith(Task<std::string> task);
 
   // Runs `then` with the descriptions of these active tables, at once if they are cached. It may throw Error.
   void WithTables(const std::vector<std::string>& names, std::function<void(std::vector<TableRef>)> then);
@@ -61,7 +59,6 @@ class Call : public std::enable_shared_from_this<Call> {
   }
 
   const Tables& tables() const { return tables_; }
-  Client& client() const { return tables_.cluster.client; }
   const Grants& grants() const { return *request_.grants; }
   const Policy& policy() const { return request_.policy; }
   const std::string& host() const { return request_.host; }

@@ -22,6 +22,8 @@ class Capacity {
   // `before` and `after` are nullptr where there is no item.
   void AddWrite(const Table& table, const Item* before, const Item* after);
   void Add(const Capacity& other);
+  // An item of a transaction counts twice, and its index entries once.
+  void Double() { of_table_ *= 2; }
 
   std::string Json(const Table& table) const;
   // Adds the member ConsumedCapacity, if it is wanted.

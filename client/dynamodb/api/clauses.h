@@ -22,6 +22,8 @@ class Clauses {
   std::optional<Projection> ReadProjection();
   Update ReadUpdate();
 
+  size_t placeholder_bytes() const { return placeholders_.bytes(); }
+
   // Refuses placeholders and parameters that nothing has used.
   void End() const;
 

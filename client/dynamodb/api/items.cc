@@ -6,35 +6,22 @@
 #include "client/dynamodb/api/clauses.h"
 #include "client/dynamodb/api/collection_metrics.h"
 #include "client/dynamodb/api/operations.h"
-#include "client/dynamodb/item/phrases.h"
-#include "client/dynamodb/table/entries.h"
-#include "client/dynamodb/table/item_reader.h"
+#include "client/dynamodb/api/write_action.h"
+#include "client/dynamodb/rows/item_reader.h"
 
 namespace gyre::dynamodb {
 namespace {
 
 enum class Returns : uint8_t { kNothing, kAllOld, kAllNew, kUpdatedOld, kUpdatedNew };
 
-// One write of one item.
+// One write of one item, and its reply.
 struct ItemWrite {
-  enum class Kind : uint8_t { kPut, kUpdate, kDelete };
-
-  ItemWrite(Kind of_kind, Fields& request) : kind(of_kind), capacity(request), collections(request) {}
+  ItemWrite(WriteAction::Kind kind, Fields& request)
+      : action(kind, request), capacity(request), collections(request) {}
 
   std::optional<Item> Apply(const Item* before) {
-    static const Item kNoItem;
-    if (condition && !Holds(*condition, before == nullptr ? kNoItem : *before)) {
-      std::string item_json;
-      if (returns_item_on_failure && before != nullptr) AppendItemJson(*before, item_json);
-      throw Error(Error::Kind::kConditionFailed, phrases::kConditionFailed, std::move(item_json));
-    }
-    std::optional<Item> after;
-    if (kind == Kind::kPut) after = item;
-    if (kind == Kind::kUpdate && (before != nullptr || update.Creates())) {
-      after = update.Apply(before == nullptr ? item : *before);
-      CheckIndexKeys(*table, before, *after);
-    }
-    reply = ReplyTo(before, after ? &*after : nullptr);
+    std::optional<Item> after = action.Apply(*table, before);
+    reply = ReplyTo(before, OrNull(after));
     return after;
   }
 
@@ -44,9 +31,9 @@ struct ItemWrite {
       if (!attributes.names.empty()) AppendItemJson(attributes, json.Member("Attributes"));
     };
     if (returns == Returns::kAllOld && before != nullptr) write(*before);
-    if (returns == Returns::kUpdatedOld && before != nullptr) write(update.NamedIn(*before));
+    if (returns == Returns::kUpdatedOld && before != nullptr) write(action.update.NamedIn(*before));
     if (returns == Returns::kAllNew && after != nullptr) write(*after);
-    if (returns == Returns::kUpdatedNew && after != nullptr) write(update.NamedIn(*after));
+    if (returns == Returns::kUpdatedNew && after != nullptr) write(action.update.NamedIn(*after));
     Capacity consumed = capacity;
     consumed.AddWrite(*table, before, after);
     consumed.WriteTo(json, *table);
@@ -54,14 +41,10 @@ struct ItemWrite {
     return json.Finish();
   }
 
-  const Kind kind;
+  WriteAction action;
   const Capacity capacity;
   CollectionMetrics collections;
-  Item item;  // of a put; otherwise the key
-  Update update;
-  std::optional<Condition> condition;
   Returns returns = Returns::kNothing;
-  bool returns_item_on_failure = false;
   TableRef table;
   std::string reply;
 };
@@ -76,18 +59,10 @@ Returns ReadReturns(Fields& request, bool of_update) {
 }
 
 void Submit(const CallRef& call, const std::shared_ptr<ItemWrite>& write) {
-  const Table& table = *write->table;
-  const bool is_put = write->kind == ItemWrite::Kind::kPut;
-  std::string row_key = is_put ? RowKeyOfItem(table.keys, write->item) : RowKeyOfKey(table.keys, write->item);
-  if (is_put) CheckIndexKeys(table, nullptr, write->item);
-  write->collections.Add(call->tables().catalog, table, write->item);
-  for (const Action& action : write->update.actions()) {
-    if (table.keys.Has(AttributeOf(action.path)))
-      throw Invalid(Quoted(AttributeOf(action.path)),
-                    " is part of the key, and cannot be updated; put a new item and delete this one");
-  }
-  const bool is_blind = write->kind != ItemWrite::Kind::kUpdate && !write->condition &&
-                        write->returns == Returns::kNothing && !write->capacity.is_wanted();
+  std::string row_key = write->action.RowKeyIn(*write->table);
+  write->collections.Add(call->tables().catalog, *write->table, write->action.item);
+  const bool is_blind =
+      write->action.is_blind() && write->returns == Returns::kNothing && !write->capacity.is_wanted();
   call->tables().writer.Submit(
       {.table = write->table,
        .row_key = std::move(row_key),
@@ -99,23 +74,15 @@ void Submit(const CallRef& call, const std::shared_ptr<ItemWrite>& write) {
        .is_blind = is_blind});
 }
 
-void WriteItem(const CallRef& call, Fields& request, ItemWrite::Kind kind) {
-  using enum ItemWrite::Kind;
-  const std::string name =
-      TableNamed(*call, request.NeedText("TableName"), kind == kDelete ? Verb::kDelete : Verb::kWrite);
+void WriteItem(const CallRef& call, Fields& request, WriteAction::Kind kind) {
+  const std::string name = TableNamed(*call, request.NeedText("TableName"), VerbOf(kind));
   auto write = std::make_shared<ItemWrite>(kind, request);
-  const std::string_view parameter = kind == kPut ? "Item" : "Key";
-  write->item = ItemFromJson(request.Need(parameter), parameter);
-  if (kind == kPut) CheckItem(write->item);
   Clauses clauses(request);
-  if (kind == kUpdate) write->update = clauses.ReadUpdate();
-  write->condition = clauses.ReadCondition("ConditionExpression", "Expected");
-  write->returns = ReadReturns(request, kind == kUpdate);
-  write->returns_item_on_failure =
-      request.Choice("ReturnValuesOnConditionCheckFailure", {"NONE", "ALL_OLD"}) == "ALL_OLD";
+  write->action.ReadClauses(request, clauses);
+  write->returns = ReadReturns(request, kind == WriteAction::Kind::kUpdate);
   clauses.End();
-  if (write->returns != Returns::kNothing || write->returns_item_on_failure)
-    call->grants().Check(Verb::kRead, name, ", which a write needs in order to return the item");
+  if (write->returns != Returns::kNothing || write->action.returns_item_on_failure)
+    CheckMayReturnItem(*call, name);
   call->WithTable(name, [call, write = std::move(write)](const TableRef& table) {
     write->table = table;
     Submit(call, write);
@@ -124,11 +91,15 @@ void WriteItem(const CallRef& call, Fields& request, ItemWrite::Kind kind) {
 
 }  // namespace
 
-void PutItem(const CallRef& call, Fields& request) { WriteItem(call, request, ItemWrite::Kind::kPut); }
+void PutItem(const CallRef& call, Fields& request) { WriteItem(call, request, WriteAction::Kind::kPut); }
 
-void UpdateItem(const CallRef& call, Fields& request) { WriteItem(call, request, ItemWrite::Kind::kUpdate); }
+void UpdateItem(const CallRef& call, Fields& request) {
+  WriteItem(call, request, WriteAction::Kind::kUpdate);
+}
 
-void DeleteItem(const CallRef& call, Fields& request) { WriteItem(call, request, ItemWrite::Kind::kDelete); }
+void DeleteItem(const CallRef& call, Fields& request) {
+  WriteItem(call, request, WriteAction::Kind::kDelete);
+}
 
 void GetItem(const CallRef& call, Fields& request) {
   const std::string name = TableNamed(*call, request.NeedText("TableName"), Verb::kRead);
@@ -141,7 +112,7 @@ void GetItem(const CallRef& call, Fields& request) {
   clauses.End();
   call->WithTable(name, [call, key = std::move(key), consistent, capacity,
                          projection = std::move(projection)](const TableRef& table) mutable {
-    ReadItem(call->client(), *table, RowKeyOfKey(table->keys, key),
+    ReadItem(call->tables(), {table, RowKeyOfKey(table->keys, key)},
              [call, table, consistent, capacity, projection = std::move(projection)](
                  Failure failure, const std::optional<StoredItem>& stored) mutable {
                if (failure) return call->Fail(*std::move(failure));

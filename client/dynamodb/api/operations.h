@@ -5,6 +5,8 @@
 
 namespace gyre::dynamodb {
 
+inline constexpr size_t kTransactItemsMax = 100;
+
 // These never block.
 void GetItem(const CallRef& call, Fields& request);
 void PutItem(const CallRef& call, Fields& request);
@@ -14,6 +16,10 @@ void BatchGetItem(const CallRef& call, Fields& request);
 void BatchWriteItem(const CallRef& call, Fields& request);
 void Query(const CallRef& call, Fields& request);
 void Scan(const CallRef& call, Fields& request);
+void TransactWriteItems(const CallRef& call, Fields& request);
+void TransactGetItems(const CallRef& call, Fields& request);
+void GetShardIterator(const CallRef& call, Fields& request);
+void GetRecords(const CallRef& call, Fields& request);
 
 // These do.
 void CreateTable(const CallRef& call, Fields& request);
@@ -21,6 +27,8 @@ void UpdateTable(const CallRef& call, Fields& request);
 void DeleteTable(const CallRef& call, Fields& request);
 void DescribeTable(const CallRef& call, Fields& request);
 void ListTables(const CallRef& call, Fields& request);
+void ListStreams(const CallRef& call, Fields& request);
+void DescribeStream(const CallRef& call, Fields& request);
 void UpdateTimeToLive(const CallRef& call, Fields& request);
 void DescribeTimeToLive(const CallRef& call, Fields& request);
 void TagResource(const CallRef& call, Fields& request);

@@ -49,7 +49,7 @@ class Page : public std::enable_shared_from_this<Page> {
     if (start_)
       throw Invalid(
           "a query of a table without a sort key finds one item at most, and takes no ExclusiveStartKey");
-    ReadItem(call_->client(), *table, std::move(span.prefix),
+    ReadItem(call_->tables(), {table, std::move(span.prefix)},
              [self = shared_from_this()](Failure failure, std::optional<StoredItem> stored) {
                if (stored) self->Visit(std::move(stored->item));
                self->End(std::move(failure), /*more=*/false);
@@ -87,7 +87,7 @@ class Page : public std::enable_shared_from_this<Page> {
   }
 
   void Read(std::variant<PartitionSpan, RingSpan> span) {
-    ReadPage(call_->client(),
+    ReadPage(call_->tables(),
              {.table = table_,
               .index = index_,
               .span = std::move(span),

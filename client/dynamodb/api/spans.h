@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "client/dynamodb/expression/condition.h"
-#include "client/dynamodb/table/item_reader.h"
+#include "client/dynamodb/rows/item_reader.h"
 
 namespace gyre::dynamodb {
 

@@ -68,6 +68,12 @@ const std::shared_ptr<const Value>& Placeholders::Constant(std::string_view plac
   return Use(constants_, placeholder, kValuesParameter);
 }
 
+size_t Placeholders::bytes() const {
+  size_t bytes = name_bytes_used_;
+  for (const auto& [name, constant] : constants_) bytes += SizeOf(*constant.meaning);
+  return bytes;
+}
+
 void Placeholders::CheckAllUsed() const {
   CheckUsed(names_, kNamesParameter);
   CheckUsed(constants_, kValuesParameter);

@@ -21,6 +21,8 @@ class Placeholders {
   const std::shared_ptr<const Value>& Constant(std::string_view placeholder);
   // Call it once all expressions of the request are parsed.
   void CheckAllUsed() const;
+  // Of all values, and of the names as often as they were used.
+  size_t bytes() const;
 
  private:
   template <typename T>

@@ -25,30 +25,37 @@ class Error : public std::exception {
     kLimitExceeded,
     kConditionFailed,
     kCollectionFull,
+    kCancelled,
+    kTokenMismatch,
+    kTokenInProgress,
+    kExpiredIterator,
+    kTrimmed,
     kUnknownOperation,
     kNoSignature,
     kBadSignature,
     kUnknownKey,
     kAccessDenied,
     kThrottled,    // nothing was changed, and the client's SDK tries again
+    kConflict,     // the same, because others kept the item busy
     kUnavailable,  // the same, for want of a majority
     kNoKeyspace,   // the same; the description of the table may be out of date
     kInternal,     // a write may have happened
   };
 
-  // `item_json`: the item that a condition did not hold for, if the client has asked for it.
-  Error(Kind kind, std::string message, std::string item_json = {})
-      : kind_(kind), message_(std::move(message)), item_json_(std::move(item_json)) {}
+  // `details_json`: the item that a condition did not hold for, if the client has asked for it. Of
+  // kCancelled, the list of reasons.
+  Error(Kind kind, std::string message, std::string details_json = {})
+      : kind_(kind), message_(std::move(message)), details_json_(std::move(details_json)) {}
 
   Kind kind() const { return kind_; }
   const char* what() const noexcept override { return message_.c_str(); }
   const std::string& message() const { return message_; }
-  const std::string& item_json() const { return item_json_; }
+  const std::string& details_json() const { return details_json_; }
 
  private:
   Kind kind_;
   std::string message_;
-  std::string item_json_;
+  std::string details_json_;
 };
 
 // Debian's Abseil has a string_view of its own, which its StrCat wants.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "client/dynamodb/format/bytes.h"
 #include "client/dynamodb/item/error.h"
 #include "client/dynamodb/item/number.h"
 
@@ -11,16 +12,6 @@ namespace gyre::dynamodb {
 namespace {
 
 constexpr char kItemFormat = 1;
-
-void AppendCount(size_t count, std::string& out) {
-  for (; count >= 0x80; count >>= 7) out += static_cast<char>(count | 0x80);
-  out += static_cast<char>(count);
-}
-
-void AppendBytes(std::string_view bytes, std::string& out) {
-  AppendCount(bytes.size(), out);
-  out += bytes;
-}
 
 void AppendContent(const Value& value, std::string& out) {
   if (value.type < Type::kStringSet) return AppendBytes(value.bytes, out);

@@ -23,6 +23,10 @@ struct StoredItem {
 
   // nullptr if the item has no entry in that index.
   const std::string* TagOf(std::string_view index_id) const;
+  bool Names(std::string_view index_id, std::string_view entry_key) const {
+    const std::string* const tag = TagOf(index_id);
+    return tag != nullptr && entry_key.ends_with(*tag);
+  }
   bool operator==(const StoredItem&) const = default;
 };
 

@@ -79,9 +79,13 @@ std::optional<std::string> EntryPrefix(const KeySchema& index, const Item& item,
   if (partition == nullptr || (index.sort && sort == nullptr)) return std::nullopt;
   std::string prefix = PartitionPrefix(*partition);
   if (sort != nullptr) prefix += InGroups(sort->bytes);
+  return prefix.append(HashOf(row_key), 0, kHashBytes);
+}
+
+std::string HashOf(std::string_view bytes) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash;
-  SHA256(reinterpret_cast<const unsigned char*>(row_key.data()), row_key.size(), hash.data());
-  return prefix.append(hash.begin(), hash.begin() + kHashBytes);
+  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), hash.data());
+  return {hash.begin(), hash.end()};
 }
 
 std::string BehindEntries(std::string prefix) {

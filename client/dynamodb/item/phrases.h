@@ -4,6 +4,9 @@
 // if a public program matches it. All other messages are our own.
 #pragma once
 
+#include <string>
+#include <string_view>
+
 namespace gyre::dynamodb::phrases {
 
 // Programs compare the whole message with these, so nothing may be added.
@@ -11,6 +14,9 @@ inline constexpr char kConditionFailed[] = "The conditional request failed";
 inline constexpr char kPathHasNoParent[] =
     "The document path provided in the update expression is invalid for update";
 inline constexpr char kExpiryIsOn[] = "TimeToLive is already enabled";
+inline std::string NoTable(std::string_view name) {
+  return "Requested resource not found: Table: " + std::string(name) + " not found";
+}
 
 // Programs parse what follows these: the word; the codes of the reasons, in brackets.
 inline constexpr char kReservedWord[] = "Attribute name is a reserved keyword; reserved keyword: ";

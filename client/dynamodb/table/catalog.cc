@@ -12,25 +12,15 @@ constexpr std::chrono::milliseconds kCachedFor{1000};
 constexpr size_t kCachedMax = 1024;  // tables that others have deleted stay until somebody asks for them
 constexpr int kChangeAttemptsMax = 50;
 
-uint64_t TimeOf(const GetResult& row) {
-  if (row.now_ms != 0) return row.now_ms;
-  throw Error(Error::Kind::kUnavailable,
-              "the cluster does not tell its time; nothing was changed. A node has just started, or the "
-              "clocks of the nodes disagree, or a node runs 0.2");
-}
-
 }  // namespace
 
-Error NoSuchTable(std::string_view name) {
-  return {Error::Kind::kNotFound, Join(phrases::kNotFound, ": there is no table ", Quoted(name),
-                                       "; ListTables shows those that exist")};
-}
+Error NoSuchTable(std::string_view name) { return {Error::Kind::kNotFound, phrases::NoTable(name)}; }
 
 TableRef Catalog::Cached(std::string_view name) {
   std::unique_lock lock(mutex_);
   const auto found = cache_.find(name);
   if (found == cache_.end()) return nullptr;
-  const Clock::duration age = Clock::now() - found->second.asked_at;
+  const Clock::duration age = cluster_.now() - found->second.asked_at;
   if (age > kCachedFor) return nullptr;
   TableRef table = found->second.table;
   // Ahead of time, so that no request to a busy table waits for the catalog.
@@ -44,7 +34,7 @@ TableRef Catalog::Cached(std::string_view name) {
 void Catalog::Fetch(const std::string& name, std::function<void(Failure, TableRef)> done) {
   cluster_.client.AsyncGet(
       kTablesPartition + name, {.keyspace = kCatalogKeyspace},
-      [this, name, asked_at = Clock::now(), done = std::move(done)](absl::StatusOr<GetResult> row) {
+      [this, name, asked_at = cluster_.now(), done = std::move(done)](absl::StatusOr<GetResult> row) {
         TableRef active;
         Failure failure = Caught([&] {
           std::optional<Table> table = Remember(name, OrThrow(std::move(row)), asked_at);
@@ -61,15 +51,29 @@ void Catalog::Fetch(const std::string& name, std::function<void(Failure, TableRe
       });
 }
 
+Task<TableRef> Catalog::FindById(std::string name, std::string id) {
+  TableRef table = Cached(name);
+  if (table == nullptr || table->id != id) table = co_await FetchById(std::move(name), std::move(id));
+  co_return table;
+}
+
+Task<TableRef> Catalog::FetchById(std::string name, std::string id) {
+  const Instant asked_at = cluster_.now();
+  const GetResult row = co_await GetKey(cluster_, kCatalogKeyspace, kTablesPartition + name);
+  std::optional<Table> table = Remember(name, row, asked_at);
+  if (!table || table->id != id || table->state == State::kDeleting) co_return nullptr;
+  co_return std::make_shared<const Table>(*std::move(table));
+}
+
 std::optional<Table> Catalog::Remember(const std::string& name, const GetResult& row,
                                        Clock::time_point asked_at) {
   std::optional<Table> table;
   if (row.found()) {
     table = DecodeTable(row.values.front().bytes);
-    table->replied_at_ms = TimeOf(row);
+    table->replied_at = {TimeOf(row), cluster_.now()};
     table->read_at_ms =
-        row.now_ms -
-        static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(Clock::now() - asked_at).count());
+        row.now_ms - static_cast<uint64_t>(
+                         std::chrono::ceil<std::chrono::milliseconds>(cluster_.now() - asked_at).count());
   }
   if (!table || table->state != State::kActive) {
     Forget(name);
@@ -78,7 +82,7 @@ std::optional<Table> Catalog::Remember(const std::string& name, const GetResult&
   Entry entry = {std::make_shared<const Table>(*table), asked_at};
   const std::lock_guard lock(mutex_);
   if (cache_.size() >= kCachedMax) cache_.clear();
-  if (Entry& cached = cache_[name]; cached.asked_at < asked_at) cached = std::move(entry);
+  if (Entry& cached = cache_[name]; cached.asked_at <= asked_at) cached = std::move(entry);
   return table;
 }
 
@@ -87,16 +91,16 @@ void Catalog::Forget(const std::string& name) {
   cache_.erase(name);
 }
 
-void Catalog::Open() {
+void Catalog::Open(const std::string& name) {
   for (const KeyspaceInfo& keyspace : OrThrow(cluster_.keyspaces())) {
-    if (keyspace.name != kCatalogKeyspace) continue;
+    if (keyspace.name != name) continue;
     if (keyspace.conflict == "linearizable" && keyspace.partition_until == "/") return;
     throw Error(Error::Kind::kUnavailable,
-                "the cluster has a keyspace dynamodb that gyre-dynamodb did not create; move its keys "
-                "elsewhere, and drop it");
+                Join("the cluster has a keyspace ", name,
+                     " that gyre-dynamodb did not create; move its keys elsewhere, and drop it"));
   }
   const absl::Status created = cluster_.create_keyspace(
-      {.name = kCatalogKeyspace, .n = cluster_.replicas, .conflict = "linearizable", .partition_until = "/"});
+      {.name = name, .n = cluster_.replicas, .conflict = "linearizable", .partition_until = "/"});
   if (!created.ok() && !absl::IsAlreadyExists(created)) throw ErrorOf(created);
 }
 
@@ -118,7 +122,7 @@ uint64_t Catalog::NowMs() {
 }
 
 std::optional<Table> Catalog::Read(const std::string& name) {
-  const Clock::time_point asked_at = Clock::now();
+  const Clock::time_point asked_at = cluster_.now();
   return Remember(name, OrThrow(cluster_.client.Get(kTablesPartition + name, {.keyspace = kCatalogKeyspace})),
                   asked_at);
 }
@@ -150,7 +154,7 @@ std::optional<Table> Catalog::Change(const std::string& name,
                                      const std::function<void(std::optional<Table>&)>& change) {
   const std::string key = kTablesPartition + name;
   for (int attempt = 0; attempt < kChangeAttemptsMax; ++attempt) {
-    const Clock::time_point asked_at = Clock::now();
+    const Clock::time_point asked_at = cluster_.now();
     const GetResult row = OrThrow(cluster_.client.Get(key, {.keyspace = kCatalogKeyspace}));
     std::optional<Table> table = Remember(name, row, asked_at);
     change(table);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/dynamodb/table/cluster.h"
+#include "client/dynamodb/table/stream_catalog.h"
 #include "client/dynamodb/table/table.h"
 
 namespace gyre::dynamodb {
@@ -29,13 +30,20 @@ class Catalog {
   // Reads the description now. A table that is not active is a ResourceNotFoundException.
   void Fetch(const std::string& name, std::function<void(Failure, TableRef)> done);
 
+  // The same for the table with that id; nullptr if it is deleted. Throws Error.
+  Task<TableRef> FetchById(std::string name, std::string id);
+  // The same, from the cache if it is there.
+  Task<TableRef> FindById(std::string name, std::string id);
+
+  StreamCatalog& streams() { return streams_; }
+
   // An estimate, as of the last call of Measure; 0 before that.
   uint64_t BytesOf(const std::string& keyspace);
 
   // All that follow block, and throw Error.
 
-  // Creates the catalog's keyspace, unless it exists.
-  void Open();
+  // Creates a keyspace that all tables share, unless it exists.
+  void Open(const std::string& name = kCatalogKeyspace);
   // Asks the cluster for the sizes of its keyspaces.
   void Measure();
   // The cluster's time.
@@ -64,6 +72,7 @@ class Catalog {
   void Forget(const std::string& name);
 
   Cluster& cluster_;
+  StreamCatalog streams_{cluster_};
   std::mutex mutex_;
   std::map<std::string, Entry, std::less<>> cache_;
   std::vector<KeyspaceInfo> measured_;

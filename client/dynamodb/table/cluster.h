@@ -5,15 +5,27 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "client/dynamodb/item/error.h"
+#include "client/dynamodb/table/table.h"
+#include "client/dynamodb/table/task.h"
 #include "gyre/admin.h"
 #include "gyre/client.h"
 
 namespace gyre::dynamodb {
+
+// For the metrics, which say what each counts.
+struct Counts {
+  std::atomic<uint64_t> write_conflicts = 0;
+  std::atomic<uint64_t> transaction_attempts = 0;
+  std::atomic<uint64_t> transactions_recovered = 0;
+  std::atomic<uint64_t> stream_records = 0;
+  std::atomic<uint64_t> stream_slots_voided = 0;
+};
 
 // Every function may be called from any thread.
 struct Cluster {
@@ -26,10 +38,16 @@ struct Cluster {
   std::function<absl::StatusOr<uint32_t>()> hidden_keyspaces = [] { return 0U; };
   // Runs a task once, after that time. The task does not block.
   std::function<void(std::chrono::microseconds, std::function<void()>)> after;
-};
+  std::function<Instant()> now = std::chrono::steady_clock::now;
+  Chance random = RandomWord;
+  std::shared_ptr<Counts> counts = std::make_shared<Counts>();
 
-// How an asynchronous step ended: nothing if it succeeded.
-using Failure = std::optional<Error>;
+  // This long after a change of a description, the cluster refuses all writes that go by the one before,
+  // whichever node's clock judges them.
+  uint64_t change_window_ms() const {
+    return kWriteWindowMs + 2 * static_cast<uint64_t>(client.ClockDrift().count());
+  }
+};
 
 // What a client is told of a call to the cluster that has failed. `may_have_written`: it was the write of an
 // item or of a description.

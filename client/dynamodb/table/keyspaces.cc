@@ -27,10 +27,21 @@ std::set<std::string> KeyspacesWanted(const std::optional<Table>& table) {
   std::set<std::string> wanted;
   if (!table || table->state == State::kDeleting) return wanted;
   wanted.insert(table->keyspace());
+  if (table->stream) wanted.insert(kStreamsKeyspace);
   for (const Index& index : table->indexes) {
     if (index.state != State::kDeleting) wanted.insert(table->KeyspaceOf(index));
   }
   return wanted;
+}
+
+bool WantsStream(const Table& table) {
+  return table.state != State::kDeleting && table.stream && table.stream->state == StreamState::kCreating;
+}
+
+void NoteStreamCreated(Table& table) {
+  const bool is_new = table.state == State::kCreating;  // then no write can have missed the stream
+  table.stream->state = is_new ? StreamState::kEnabled : StreamState::kEnabling;
+  if (!is_new) table.walk = Walk{.id = NewId()};
 }
 
 void NoteWorkDone(std::optional<Table>& table, const std::set<std::string>& created,
@@ -51,7 +62,8 @@ void NoteWorkDone(std::optional<Table>& table, const std::set<std::string>& crea
 }  // namespace
 
 bool NeedsKeyspaceWork(const Table& table) {
-  return table.state != State::kActive || !std::ranges::all_of(table.indexes, &Index::is_kept);
+  return table.state != State::kActive || WantsStream(table) ||
+         !std::ranges::all_of(table.indexes, &Index::is_kept);
 }
 
 std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Table& table) {
@@ -75,8 +87,16 @@ std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Ta
                        .strict = true,
                        .partition_until = partitioned});
 
-  std::optional<Table> after = catalog.Change(
-      table.name, [&](std::optional<Table>& stored) { NoteWorkDone(stored, created, dropped); });
+  if (WantsStream(table)) {
+    catalog.Open(kStreamsKeyspace);
+    catalog.streams().Create(table);
+  }
+
+  std::optional<Table> after = catalog.Change(table.name, [&](std::optional<Table>& stored) {
+    if (WantsStream(table) && stored && WantsStream(*stored) && stored->stream->id == table.stream->id)
+      NoteStreamCreated(*stored);
+    NoteWorkDone(stored, created, dropped);
+  });
   // Another front may have finished, and a client may have deleted the table, before this front created
   // anything.
   const std::set<std::string> wanted = KeyspacesWanted(after);
@@ -86,16 +106,19 @@ std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Ta
   return after;
 }
 
-void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, size_t more) {
+void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, const Table& planned) {
   std::set<std::string> names;
   for (const KeyspaceInfo& keyspace : OrThrow(cluster.keyspaces())) names.insert(keyspace.name);
   for (const Table& table : catalog.Glance())
     names.merge(KeyspacesWanted(table));  // some may not be made yet
   const size_t keyspaces = names.size() + OrThrow(cluster.hidden_keyspaces());
+  const auto more = static_cast<size_t>(std::ranges::count_if(
+      KeyspacesWanted(planned), [&](const std::string& name) { return !names.contains(name); }));
   if (keyspaces + more <= kKeyspacesMax) return;
   throw Error(Error::Kind::kLimitExceeded,
-              Join("each table and each index takes a keyspace. The cluster has ", keyspaces, " of at most ",
-                   kKeyspacesMax, ", and this needs ", more, "; delete a table or an index first"));
+              Join("each table and each index takes a keyspace, and all streams share one. The cluster has ",
+                   keyspaces, " of at most ", kKeyspacesMax, ", and this needs ", more,
+                   "; delete a table or an index first"));
 }
 
 }  // namespace gyre::dynamodb

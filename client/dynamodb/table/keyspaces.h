@@ -11,14 +11,14 @@
 
 namespace gyre::dynamodb {
 
-// Whether the table or one of its indexes is being created or deleted.
+// Whether the table or one of its indexes is being created or deleted, or its stream is being created.
 bool NeedsKeyspaceWork(const Table& table);
 
 // Does that work, and returns the description afterwards; nothing if the table is gone. Blocks, and throws
 // Error.
 std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Table& table);
 
-// Throws a LimitExceededException unless the cluster has room for so many more keyspaces. Blocks.
-void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, size_t more);
+// Throws a LimitExceededException unless the cluster has room for the keyspaces of `planned`. Blocks.
+void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, const Table& planned);
 
 }  // namespace gyre::dynamodb

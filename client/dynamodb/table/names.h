@@ -8,7 +8,9 @@
 namespace gyre::dynamodb {
 
 inline constexpr char kCatalogKeyspace[] = "dynamodb";
-inline constexpr char kTablesPartition[] = "tables/";  // and a table's name: the key of its description
+inline constexpr char kTablesPartition[] = "tables/";    // and a table's name: the key of its description
+inline constexpr char kStreamsPartition[] = "streams/";  // the same, with the id of a stream
+inline constexpr char kStreamsKeyspace[] = "dynamodb-streams";  // the slots and counters of all streams
 inline constexpr size_t kIdDigits = 12;
 
 // The numbers are stored.

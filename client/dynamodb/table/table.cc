@@ -38,7 +38,12 @@ Item Table::Projected(const Index& index, Item item) const {
   return projected;
 }
 
-uint64_t Table::ExpiryOf(const Item& item) const {
+bool Table::IsDue(const Item& item) const {
+  const uint64_t end_ms = makes_records() ? EndOf(item) : 0;
+  return end_ms != 0 && end_ms <= read_at_ms;
+}
+
+uint64_t Table::EndOf(const Item& item) const {
   constexpr double kYearMs = 365 * 24 * 3600e3;
   constexpr double kGraceMs = 120'000;  // nothing goes early, although the application's clock may be slow
   const Value* const value = expiry_attribute.empty() ? nullptr : item.Find(expiry_attribute);

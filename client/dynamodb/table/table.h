@@ -5,6 +5,7 @@
 #include <boost/json/object.hpp>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,12 +14,26 @@
 
 #include "client/dynamodb/item/keys.h"
 #include "client/dynamodb/table/names.h"
+#include "client/dynamodb/table/stream.h"
 
 namespace gyre::dynamodb {
 
 // A write must happen within this time of reading the description that it goes by. So who changes a
 // description knows when all writes heed it.
 inline constexpr uint64_t kWriteWindowMs = 10'000;
+
+using Instant = std::chrono::steady_clock::time_point;  // of this front
+using Chance = std::function<uint64_t()>;
+
+// The cluster's time, counted on from a reply by this front's clock.
+struct ClusterTime {
+  uint64_t ms = 0;
+  Instant heard_at = {};
+
+  uint64_t At(Instant now) const {
+    return ms + static_cast<uint64_t>((now - heard_at) / std::chrono::milliseconds(1));
+  }
+};
 
 struct Index {
   enum class Projects : uint8_t { kAll, kKeysOnly, kInclude };  // the numbers are stored
@@ -45,6 +60,8 @@ struct Walk {
   std::string cursor = {};
   std::string holder = {};  // the front that works on it, until `lease_ms`
   uint64_t lease_ms = 0;
+  std::optional<std::string> returns_to = {};  // the cursor of the first page that had an unreadable row
+  bool has_returned = false;
 };
 
 struct Table {
@@ -61,13 +78,25 @@ struct Table {
   std::map<std::string, std::string> tags;
   boost::json::object settings;  // as of an index
   std::optional<Walk> walk;
+  std::optional<TableStream> stream;
 
   // Not stored. This was the newest description at some moment between these two times of the cluster.
   uint64_t read_at_ms = 0;
-  uint64_t replied_at_ms = 0;
+  ClusterTime replied_at;
 
   uint64_t write_deadline_ms() const { return read_at_ms + kWriteWindowMs; }
   bool has_local_index() const { return !std::ranges::all_of(indexes, &Index::global); }
+  bool has_stream_on() const {
+    return state != State::kDeleting && stream && stream->state <= StreamState::kEnabled;
+  }
+  bool switches_stream() const { return stream && stream->state != StreamState::kEnabled; }
+  bool makes_records() const {
+    return stream && (stream->state == StreamState::kEnabling || stream->state == StreamState::kEnabled);
+  }
+  // While any front may make records, no row may vanish without a trace: deletes leave stubs, and the cluster
+  // expires no item.
+  bool keeps_rows() const { return makes_records() || (stream && stream->state == StreamState::kDisabling); }
+  bool needs_routine_walks() const { return !indexes.empty() || (stream && !expiry_attribute.empty()); }
   std::string keyspace() const;
   std::string KeyspaceOf(const Index& index) const;
   // nullptr if there is none.
@@ -76,8 +105,12 @@ struct Table {
   bool Projects(const Index& index, std::string_view attribute) const;
   // What `index` shows of an item.
   Item Projected(const Index& index, Item item) const;
-  // When the item's row is to expire, in milliseconds since 1970; 0: never.
-  uint64_t ExpiryOf(const Item& item) const;
+  // When the item is to expire, in milliseconds since 1970; 0: never.
+  uint64_t EndOf(const Item& item) const;
+  // The same, for the cluster.
+  uint64_t ExpiryOf(const Item& item) const { return keeps_rows() ? 0 : EndOf(item); }
+  // Its time is over, and a walk has to delete it, because the stream needs a record of that.
+  bool IsDue(const Item& item) const;
 };
 using TableRef = std::shared_ptr<const Table>;
 

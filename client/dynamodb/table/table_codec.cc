@@ -10,6 +10,9 @@ namespace gyre::dynamodb {
 namespace {
 
 constexpr int64_t kTableFormat = 1;
+// A front of 0.3.0 refuses it. Otherwise it would write without records.
+constexpr int64_t kTableWithStreamFormat = 2;
+constexpr int64_t kStreamFormat = 1;
 
 json::array KeysToJson(const KeySchema& keys) {
   json::array attributes;
@@ -60,9 +63,42 @@ Index IndexOf(const json::value& stored) {
   return index;
 }
 
-Table TableOf(const json::value& stored) {
-  if (NumberAt(stored, "format") != kTableFormat)
+void CheckFormat(const json::value& stored, uint64_t last_known) {
+  if (NumberAt(stored, "format") > last_known)
     throw Invalid("a later gyre-dynamodb has written it; upgrade this one");
+}
+
+json::object ShapeToJson(const StreamShape& shape) {
+  return {{"id", shape.id},
+          {"created_ms", shape.created_ms},
+          {"view", static_cast<int>(shape.view)},
+          {"shards", shape.shards}};
+}
+
+StreamShape ShapeOf(const json::value& stored) {
+  if (NumberAt(stored, "shards") == 0) throw Invalid("it has no shards");
+  return {TextAt(stored, "id"), NumberAt(stored, "created_ms"),
+          EnumAt(stored, "view", StreamView::kBothImages), stored.at("shards").to_number<uint8_t>()};
+}
+
+Stream StreamOf(const json::value& stored) {
+  CheckFormat(stored, kStreamFormat);
+  Stream stream = {ShapeOf(stored), TextAt(stored, "table_name"), TextAt(stored, "table_id"), KeysAt(stored),
+                   TextAt(stored, "secret")};
+  for (const json::value& each : stored.at("notes").as_array()) {
+    Stream::Note& note = stream.notes.emplace_back();
+    note.at_ms = NumberAt(each, "at_ms");
+    for (size_t shard = 0; shard < stream.shards; ++shard)
+      note.counters.push_back(each.at("counters").at(shard).to_number<uint64_t>());
+  }
+  if (stream.notes.empty()) throw Invalid("it has no notes");
+  stream.closes_at_ms = NumberAt(stored, "closes_at_ms");
+  stream.closed = stored.at("closed").as_bool();
+  return stream;
+}
+
+Table TableOf(const json::value& stored) {
+  CheckFormat(stored, kTableWithStreamFormat);
   Table table = {.name = TextAt(stored, "name"),
                  .id = TextAt(stored, "id"),
                  .created_ms = NumberAt(stored, "created_ms"),
@@ -84,7 +120,12 @@ Table TableOf(const json::value& stored) {
                   absl::HexStringToBytes(TextAt(*walk, "cursor")),
                   TextAt(*walk, "holder"),
                   NumberAt(*walk, "lease_ms")};
+    if (walk->as_object().contains("returns_to"))
+      table.walk->returns_to = absl::HexStringToBytes(TextAt(*walk, "returns_to"));
+    table.walk->has_returned = walk->as_object().contains("has_returned");
   }
+  if (const json::value* const stream = stored.as_object().if_contains("stream"))
+    table.stream = {ShapeOf(*stream), EnumAt(*stream, "state", StreamState::kLeaving)};
   return table;
 }
 
@@ -125,6 +166,15 @@ std::string EncodeTable(const Table& table) {
                                   {"cursor", absl::BytesToHexString(walk->cursor)},
                                   {"holder", walk->holder},
                                   {"lease_ms", walk->lease_ms}};
+    if (walk->returns_to)
+      stored["walk"].as_object()["returns_to"] = absl::BytesToHexString(*walk->returns_to);
+    if (walk->has_returned) stored["walk"].as_object()["has_returned"] = true;
+  }
+  if (table.stream) {
+    json::object stream = ShapeToJson(*table.stream);
+    stream["state"] = static_cast<int>(table.stream->state);
+    stored["stream"] = std::move(stream);
+    stored["format"] = kTableWithStreamFormat;
   }
   return json::serialize(stored);
 }
@@ -135,6 +185,32 @@ Table DecodeTable(std::string_view text) {
   } catch (const std::exception& error) {
     throw Error(Error::Kind::kInternal,
                 Join("a row of the keyspace dynamodb cannot be read as a table: ", error.what()));
+  }
+}
+
+std::string EncodeStream(const Stream& stream) {
+  json::array notes;
+  for (const Stream::Note& note : stream.notes)
+    notes.push_back(json::object{{"at_ms", note.at_ms},
+                                 {"counters", json::array(note.counters.begin(), note.counters.end())}});
+  json::object stored = ShapeToJson(stream);
+  stored.insert({{"format", kStreamFormat},
+                 {"table_name", stream.table_name},
+                 {"table_id", stream.table_id},
+                 {"keys", KeysToJson(stream.keys)},
+                 {"secret", stream.secret},
+                 {"notes", notes},
+                 {"closes_at_ms", stream.closes_at_ms},
+                 {"closed", stream.closed}});
+  return json::serialize(stored);
+}
+
+Stream DecodeStream(std::string_view text) {
+  try {
+    return StreamOf(ParseJson(text));
+  } catch (const std::exception& error) {
+    throw Error(Error::Kind::kInternal,
+                Join("a row of the keyspace dynamodb cannot be read as a stream: ", error.what()));
   }
 }
 

@@ -12,39 +12,46 @@ import statistics
 from loaded import gyre
 from peers import checked
 
+from bank import STREAM
 from cluster import Cluster
 from fronts import Front, table
 
 KEYS = 10_000
 # What is measured, and what it is compared with in the same round.
 BESIDE = {"PutItem": "SDK put", "GetItem": "SDK get", "UpdateItem": "SDK put", "UpdateItem of one item": "UpdateItem",
-          "PutItem, 4,000 connections": "PutItem", "GetItem, 4,000 connections": "GetItem"}
+          "PutItem, 4,000 connections": "PutItem", "GetItem, 4,000 connections": "GetItem",
+          "TransactWriteItems of two": "PutItem", "UpdateItem with a stream": "UpdateItem"}
 
 
 def bodies(name):
     for number in range(1 if "one item" in name else KEYS):
         key = {"id": {"S": f"item-{number:09}"}}
+        where = {"TableName": "streamed" if "stream" in name else "bench"}
+        update = {**where, "Key": key, "UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
         if name.startswith("PutItem"):
-            yield {"Item": {**key, "v": {"S": "v" * 83}}}
+            yield {**where, "Item": {**key, "v": {"S": "v" * 83}}}
         elif name.startswith("GetItem"):
-            yield {"Key": key}
+            yield {**where, "Key": key}
+        elif name.startswith("Transact"):
+            other = {"id": {"S": f"item-{(number + 1) % KEYS:09}"}}
+            yield {"TransactItems": [{"Update": update}, {"Update": {**update, "Key": other}}]}
         else:
-            yield {"Key": key, "UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
+            yield update
 
 
 def rate_of(name, port, directory, seconds):
     path = os.path.join(directory, "bodies")
     with open(path, "w", encoding="utf-8") as file:
-        file.writelines(json.dumps({"TableName": "bench", **body}) + "\n" for body in bodies(name))
+        file.writelines(json.dumps(body) + "\n" for body in bodies(name))
     operation, connections = name.replace(",", " ").split()[0], 4000 if "4,000" in name else 64
     return float(checked([os.environ["DYNAMODB_LOAD"], str(port), operation, str(connections), str(seconds), path]))
 
 
-def create_table(port, directory):
+def create_table(port, directory, name="bench", **more):
     """Through the load, which signs. With no time, it sends one request."""
     path = os.path.join(directory, "bodies")
     with open(path, "w", encoding="utf-8") as file:
-        json.dump(table("bench", ("id",), id="S"), file)
+        json.dump({**table(name, ("id",), id="S"), **more}, file)
     checked([os.environ["DYNAMODB_LOAD"], str(port), "CreateTable", "1", "0", path])
 
 
@@ -57,9 +64,11 @@ def main():
     rates = collections.defaultdict(list)
     with Cluster(3) as cluster, Front(cluster, keys="dummy dummy * read+write+manage") as front:
         create_table(front.port, cluster.directory)
+        create_table(front.port, cluster.directory, "streamed", **STREAM)
         keyspace = next(each.name for each in cluster.nodes[0].topology().keyspaces if ".bench." in each.name)
         bench = ["bench", "--keyspace", keyspace, "--keys", KEYS, "--value-bytes", 100, "--in-flight", 64, "--seconds", options.seconds]
         rate_of("PutItem", front.port, cluster.directory, options.seconds)
+        rate_of("PutItem with a stream", front.port, cluster.directory, 4 * options.seconds)
         for _ in range(options.rounds):
             for name, beside in BESIDE.items():
                 if beside.startswith("SDK") and len(rates[beside]) == len(rates[name]):

@@ -1,134 +1,8 @@
 // Tables over a cluster in memory: what queues, indexes and jobs make of faults, of other fronts and of time.
-#include <boost/json/serialize.hpp>
-#include <future>
-#include <set>
-
-#include "client/dynamodb/api/api.h"
-#include "client/dynamodb/item/item_codec.h"
-#include "client/dynamodb/table/jobs.h"
-#include "gyre/testing/in_memory.h"
-#include "tests/client/dynamodb/helpers.h"
+#include "tests/client/dynamodb/fronts.h"
 
 namespace gyre::dynamodb {
 namespace {
-
-using namespace std::chrono_literals;
-using gyre::testing::Fault;
-using gyre::testing::InMemory;
-
-constexpr char kByColor[] =
-    "{'IndexName':'by-color','KeySchema':[{'AttributeName':'color','KeyType':'HASH'}],'Projection':{'"
-    "ProjectionType':'ALL'}}";
-constexpr char kColor[] = "{'AttributeName':'color','AttributeType':'S'}";
-
-struct DynamoDbTables : ::testing::Test {
-  // The parts of one front.
-  struct TestFront {
-    explicit TestFront(DynamoDbTables& test)
-        : cluster{.client = test.memory.Connect({.timeout = 100ms}),
-                  .create_keyspace = [&test](const KeyspaceInfo& keyspace) { return test.Create(keyspace); },
-                  .drop_keyspace =
-                      [&test](const std::string& name) {
-                        return test.keyspaces.erase(name) == 1 ? absl::OkStatus() : absl::NotFoundError(name);
-                      },
-                  .keyspaces = [] { return std::vector<KeyspaceInfo>(); },
-                  .after = [](std::chrono::microseconds, const std::function<void()>& task) { task(); }} {
-      catalog.Open();
-    }
-
-    std::future<ApiReply> Start(const std::string& operation, const std::string& parameters,
-                                Grants grants = Grants::Everything()) {
-      const auto reply = std::make_shared<std::promise<ApiReply>>();
-      api.Handle({operation, Requoted(Join("{'TableName':'things',", parameters, "}"), '\'', '"'),
-                  std::make_shared<Grants>(std::move(grants))},
-                 [reply](ApiReply given) { reply->set_value(std::move(given)); });
-      return reply->get_future();
-    }
-    // The reply, or the type of the error.
-    std::string Ask(const std::string& operation, const std::string& parameters = "'Nothing':null") {
-      return Said(Start(operation, parameters).get());
-    }
-
-    Cluster cluster;
-    Catalog catalog{cluster};
-    ItemWriter writer{cluster};
-    Jobs jobs{cluster, catalog, writer};
-    Api api{{cluster, catalog, writer}, [](const std::function<void()>& task) { task(); }, 64 << 20};
-  };
-
-  static std::string Said(const ApiReply& reply) {
-    if (reply.http_status == 200) return Requoted(reply.body, '"', '\'');
-    const std::string type(AsText(ParseJson(reply.body).at("__type"), "type"));
-    return type.substr(type.find('#') + 1);
-  }
-
-  absl::Status Create(const KeyspaceInfo& keyspace) {
-    if (rebalances) return absl::FailedPreconditionError("data moves");
-    keyspaces.insert(keyspace.name);
-    EXPECT_EQ(keyspace.n, 3u);
-    return memory.CreateKeyspace(
-        {.name = keyspace.name,
-         .conflict = keyspace.strict ? InMemory::Conflict::kLastWriteWins : InMemory::Conflict::kLinearizable,
-         .partition_until = keyspace.partition_until});
-  }
-  std::string CreateTable(bool with_index) {
-    return a.Ask("CreateTable",
-                 Join("'BillingMode':'PAY_PER_REQUEST','KeySchema':[{'AttributeName':'id','KeyType':'HASH'}],"
-                      "'AttributeDefinitions':[{'AttributeName':'id','AttributeType':'N'}",
-                      with_index ? Join(",", kColor, "],'GlobalSecondaryIndexes':[", kByColor) : "", "]"));
-  }
-  static std::string KeyOf(int id) { return Join("'Key':{'id':{'N':'", id, "'}}"); }
-  static std::string Paint(TestFront& front, int id, const std::string& color) {
-    return front.Ask("PutItem", Join("'Item':{'id':{'N':'", id, "'},'color':{'S':'", color, "'}}"));
-  }
-  static std::string Counted(TestFront& front, const std::string& color,
-                             const std::string& more = "'Select':'COUNT'") {
-    const std::string reply = front.Ask("Query", Join("'IndexName':'by-color','KeyConditionExpression':'"
-                                                      "color = :c','ExpressionAttributeValues':{':c':{'S':'",
-                                                      color, "'}},", more));
-    return reply.starts_with('{') ? json::serialize(JsonOf(reply).at("Count")) : reply;
-  }
-  std::string IndexKeyspace() {
-    const Table table = *a.catalog.Read("things");
-    return table.KeyspaceOf(table.indexes.front());
-  }
-  std::vector<std::string> Entries() {
-    std::vector<std::string> keys;
-    for (const auto& row : a.cluster.client.Rows(ScanOptions{.keyspace = IndexKeyspace()}))
-      keys.push_back(row->key);
-    return keys;
-  }
-  void FailWritesOfItems(Fault fault) {
-    memory.Fail(fault, InMemory::kAlways,
-                [keyspace = a.catalog.Read("things")->keyspace()](const Request& request) {
-                  return std::holds_alternative<PutRequest>(request) &&
-                         std::get<PutRequest>(request).keyspace == keyspace;
-                });
-  }
-  // A front sees the walk, its time comes, and the front does it.
-  void WalkAfter(std::chrono::milliseconds time) {
-    EXPECT_THAT(a.jobs.Step().problems, ElementsAre());
-    memory.Advance(time);
-    EXPECT_THAT(a.jobs.Step().problems, ElementsAre());
-    for (int steps = 0; steps < 100 && a.catalog.Read("things")->walk.value_or(Walk()).start_ms != 0; ++steps)
-      a.jobs.Step();
-  }
-  // Runs `start` within a callback of the cluster. Calls that it makes wait until it has returned, and then
-  // take turns.
-  void AtOnce(const std::function<void()>& start) {
-    a.cluster.client.AsyncGet("any", {}, [&](const absl::StatusOr<GetResult>&) { start(); });
-  }
-
-  InMemory memory;
-  std::set<std::string> keyspaces;
-  bool rebalances = false;
-  TestFront a{*this};
-  TestFront b{*this};
-  const std::string add_one =
-      KeyOf(1) +
-      ",'UpdateExpression':'ADD n "
-      ":one','ExpressionAttributeValues':{':one':{'N':'1'}},'ReturnValues':'UPDATED_NEW'";
-};
 
 TEST_F(DynamoDbTables, ChangesThatWaitShareOnePutAndOneThatFailsChangesNothing) {
   CreateTable(false);
@@ -156,7 +30,7 @@ TEST_F(DynamoDbTables, AFrontThatIsOutbidBeginsAgain) {
     for (TestFront* const front : {&a, &b}) replies.push_back(front->Start("UpdateItem", add_one));
   });
   EXPECT_EQ(Said(replies[1].get()), "{'Attributes':{'n':{'N':'2'}}}");
-  EXPECT_EQ(b.writer.conflicts(), 1u);
+  EXPECT_EQ(b.cluster.counts->write_conflicts, 1u);
 }
 
 // Another front's put might be acknowledged between that read and the second request.
@@ -242,16 +116,34 @@ TEST_F(DynamoDbTables, AnEntryWithoutAnItemStaysUntilItsPutIsOutbid) {
   EXPECT_THAT(Entries(), ElementsAre());
 }
 
-TEST_F(DynamoDbTables, AWriteThatChangesNothingStillIndexesItsItemAndAForeignRowStopsNoWalk) {
+TEST_F(DynamoDbTables, AWriteThatChangesNothingStillIndexesItsItem) {
   CreateTable(true);
   const PutOptions in_table = {.keyspace = a.catalog.Read("things")->keyspace()};
   ASSERT_TRUE(
       a.cluster.client.Put("1\xff", EncodeItem(ItemOf("{'id':{'N':'1'},'color':{'S':'red'}}"), {}), in_table)
           .ok());
-  ASSERT_TRUE(a.cluster.client.Put("foreign", "row", in_table).ok());
   Paint(a, 1, "red");
   EXPECT_EQ(Counted(a, "red"), "1");
   EXPECT_TRUE(a.jobs.MendWhole("things"));
+}
+
+TEST_F(DynamoDbTables, AWalkMendsAllOtherRowsAndWaitsAtOneOfAnUnknownFormat) {
+  CreateTable(false);
+  for (int id = 100; id < 700; ++id) Paint(a, id, "red");
+  const std::string keyspace = a.catalog.Read("things")->keyspace();
+  ASSERT_TRUE(a.cluster.client.Put("7\xff", "\x09later", {.keyspace = keyspace}).ok());
+  a.Ask("UpdateTable", Join("'AttributeDefinitions':[", kColor,
+                            "],'GlobalSecondaryIndexUpdates':[{'Create':", kByColor, "}]"));
+  a.jobs.Step();
+  memory.Advance(15s);
+  std::vector<std::string> problems;
+  for (int steps = 0; steps < 100 && problems.empty(); ++steps) problems = a.jobs.Step().problems;
+  EXPECT_EQ(Entries().size(), 600U);
+  EXPECT_THAT(problems, ElementsAre(HasSubstr("gyre -k " + keyspace + " delete $'7\\377'")));
+  EXPECT_EQ(Counted(a, "red"), "ValidationException");
+  ASSERT_TRUE(a.cluster.client.Delete("7\xff", {.keyspace = keyspace}).ok());
+  for (int steps = 0; steps < 100 && b.jobs.Step().in_a_hurry;) ++steps;
+  EXPECT_EQ(Counted(a, "red"), "600");
 }
 
 TEST_F(DynamoDbTables, DeadEntriesDoNotShortenAPage) {
@@ -340,10 +232,8 @@ TEST_F(DynamoDbTables, AnotherFrontFinishesATableThatCouldNotBeMadeAtOnce) {
 TEST_F(DynamoDbTables, WhatIsNotSupportedIsRefused) {
   CreateTable(false);
   EXPECT_THAT(a.Start("UpdateTable", "'SSESpecification':{'SSEType':'KMS'}").get().body,
-              HasSubstr("does not encrypt"));
-  EXPECT_THAT(a.Start("TransactWriteItems", "'A':1").get().body, HasSubstr("does not support transactions"));
-  EXPECT_THAT(a.Start("UpdateTable", "'StreamSpecification':{'StreamEnabled':true}").get().body,
-              HasSubstr("does not support streams"));
+              HasSubstr("--store-settings-without-effect"));
+  EXPECT_THAT(a.Start("ExecuteTransaction", "'A':1").get().body, HasSubstr("does not support PartiQL"));
   EXPECT_THAT(a.Start("GetItem", KeyOf(1) + ",'Tomorrows':1").get().body,
               HasSubstr("the parameter 'Tomorrows'"));
 }

@@ -99,8 +99,7 @@ class OneCluster(unittest.TestCase):
             self.assertCountEqual([item for part in range(3) for item in pages("scan", Segment=part, TotalSegments=3, **index)], everything)
         found = client.batch_get_item(RequestItems={"orders": {"Keys": [{"who": {"S": "ada"}, "n": {"N": n}} for n in ("4", "99")]}})
         self.assertEqual((found["Responses"], found["UnprocessedKeys"]), ({"orders": [order("ada", 4)]}, {}))
-        self.assertEqual(code_of(client.transact_write_items, TransactItems=[{"Put": {"TableName": "orders", "Item": order("ada", 1)}}]),
-                         "UnknownOperationException")
+        self.assertEqual(code_of(client.execute_statement, Statement="SELECT * FROM orders"), "UnknownOperationException")
 
     def test_the_sdk_for_node(self):
         source, installed = ROOT / "tests/integration/programs/aws_sdk", os.path.join(os.path.dirname(GYRED), "aws_sdk")
@@ -249,7 +248,7 @@ class OneCluster(unittest.TestCase):
         page = read(ROOT / "docs/using/dynamodb.md")
         names = re.findall(r"^# TYPE (\S+)", self.front.get("/metrics?with=query")[1], re.MULTILINE)
         flags = re.findall(r"^  (?:-h,)?(--[a-z-]+)", run([PROGRAM, "--help"]).stdout.decode(), re.MULTILINE)
-        self.assertEqual((len(names), len(flags)), (13, 18))
+        self.assertEqual((len(names), len(flags)), (17, 20))
         self.assertEqual([name for name in names + flags if name not in page and name not in ("--help", "--version")], [])
 
     def test_one_table_is_restored_while_the_front_runs(self):

@@ -1,0 +1,243 @@
+// Reads keys, indexes, settings and tags.
+#include "client/dynamodb/api/tables/schema.h"
+
+#include <absl/strings/ascii.h>
+#include <algorithm>
+#include <utility>
+
+#include "client/dynamodb/api/call.h"
+#include "client/dynamodb/api/stream_names.h"
+#include "client/dynamodb/api/tables/lacking.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+constexpr size_t kGlobalIndexesMax = 20;
+constexpr size_t kLocalIndexesMax = 5;
+constexpr size_t kIncludedMax = 100;  // of all indexes together
+constexpr size_t kTagsMax = 50;
+
+std::string CheckedKeyName(std::string_view name) {
+  if (name.empty() || name.size() > 255)
+    throw Invalid("an AttributeName of a key or a projection has a length of ", name.size(),
+                  " bytes; it must have 1 to 255");
+  return std::string(name);
+}
+
+void ReadIndexProjection(const json::value& given, Index& index) {
+  Fields projection(given, "Projection");
+  const std::string_view type = projection.Choice("ProjectionType", {"ALL", "KEYS_ONLY", "INCLUDE"});
+  if (type.empty()) throw Invalid("Projection needs ProjectionType");
+  index.projects = type == "ALL"       ? Index::Projects::kAll
+                   : type == "INCLUDE" ? Index::Projects::kInclude
+                                       : Index::Projects::kKeysOnly;
+  const json::array& included = projection.List("NonKeyAttributes");
+  if (type == "INCLUDE" ? included.empty() : projection.Has("NonKeyAttributes"))
+    throw Invalid("a projection must have NonKeyAttributes if, and only if, its type is INCLUDE");
+  if (included.size() > kIncludedMax) throw Invalid("NonKeyAttributes has over 100 names");
+  for (const json::value& each : included) {
+    std::string name = CheckedKeyName(AsText(each, "NonKeyAttributes"));
+    if (std::ranges::find(index.included, name) != index.included.end())
+      throw Invalid("Duplicate name in NonKeyAttributes: ", Quoted(name));
+    index.included.push_back(std::move(name));
+  }
+  projection.End();
+}
+
+void CheckLocalKeys(const Table& table, const Index& index) {
+  const std::string local = "the local index " + Quoted(index.name);
+  if (!table.keys.sort) throw Invalid(local, " needs a table that has a range key");
+  if (index.keys.partition != table.keys.partition)
+    throw Invalid(local, " must have the same hash key as its table");
+  if (!index.keys.sort) throw Invalid(local, " needs a range key");
+}
+
+bool CopyUnits(Fields& request, std::string_view name, std::initializer_list<std::string_view> members,
+               int64_t lowest, json::object& settings) {
+  const json::value* const given = request.Find(name);
+  if (given == nullptr) return false;
+  Fields units(*given, name);
+  json::object copied;
+  for (const std::string_view member : members) {
+    if (const std::optional<int64_t> number = units.Integer(member, lowest, INT64_MAX))
+      copied[member] = *number;
+  }
+  units.End();
+  settings[name] = std::move(copied);
+  return true;
+}
+
+// Returns whether the request has one.
+bool ReadStreamSpecification(const Call& call, Fields& request, Table& table) {
+  const json::value* const given = request.Find("StreamSpecification");
+  if (given == nullptr) return false;
+  Fields specification(*given, "StreamSpecification");
+  if (!specification.Flag("StreamEnabled").value_or(!given->get_object().empty())) {
+    if (table.has_stream_on()) table.stream->state = StreamState::kDisabling;
+    return true;
+  }
+  specification.Need("StreamViewType");
+  const std::string_view view =
+      specification.Choice("StreamViewType", {kViewNames[0], kViewNames[1], kViewNames[2], kViewNames[3]});
+  specification.End();
+  if (table.has_stream_on())
+    throw Invalid("the table ", Quoted(table.name),
+                  " already has a stream that is enabled; to change its view, disable it first");
+  if (table.stream)
+    throw Error(Error::Kind::kInUse, Join("the last stream of the table ", Quoted(table.name),
+                                          " is still being disabled; wait until the table is ACTIVE"));
+  table.stream = call.tables().catalog.streams().Plan(
+      table.name, static_cast<StreamView>(std::ranges::find(kViewNames, view) - kViewNames),
+      call.policy().stream_shards);
+  return true;
+}
+
+void CheckTagText(std::string_view text, std::string_view what, size_t least, size_t most) {
+  const auto characters =
+      static_cast<size_t>(std::ranges::count_if(text, [](char c) { return (c & 0xC0) != 0x80; }));
+  const auto is_allowed = [](char c) {
+    return (c & 0x80) != 0 || absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+           std::string_view(" +-=._:/@").find(c) != std::string_view::npos;
+  };
+  if (characters < least || characters > most || !std::ranges::all_of(text, is_allowed))
+    throw Invalid("the ", what, " of a tag is ", Quoted(text), "; it must have ", least, " to ", most,
+                  " letters, digits, spaces and any of + - = . _ : / @");
+}
+
+}  // namespace
+
+Definitions ReadDefinitions(Fields& request) {
+  Definitions definitions;
+  for (const json::value& each : request.List("AttributeDefinitions")) {
+    Fields definition(each, "each of AttributeDefinitions");
+    const std::string name = CheckedKeyName(definition.NeedText("AttributeName"));
+    definition.Need("AttributeType");
+    const Type type = *TypeNamed(definition.Choice("AttributeType", {"S", "N", "B"}));
+    definition.End();
+    if (!definitions.emplace(name, type).second)
+      throw Invalid("Duplicate name in AttributeDefinitions: ", Quoted(name));
+  }
+  return definitions;
+}
+
+Definitions DefinitionsOf(const Table& table) {
+  Definitions definitions;
+  const auto add = [&](const KeySchema& keys) {
+    definitions[keys.partition.name] = keys.partition.type;
+    if (keys.sort) definitions[keys.sort->name] = keys.sort->type;
+  };
+  add(table.keys);
+  for (const Index& index : table.indexes) add(index.keys);
+  return definitions;
+}
+
+KeySchema ReadKeySchema(Fields& request, const Definitions& definitions) {
+  const json::array& elements = AsList(request.Need("KeySchema"), "KeySchema");
+  if (elements.empty() || elements.size() > 2)
+    throw Invalid(
+        "a KeySchema must have 1 or 2 attributes. Gyre does not support keys that are made of several; join "
+        "them in one attribute");
+  std::vector<std::string> names;
+  for (const json::value& each : elements) {
+    Fields element(each, "each of KeySchema");
+    names.push_back(CheckedKeyName(element.NeedText("AttributeName")));
+    if (element.NeedText("KeyType") != (names.size() == 1 ? "HASH" : "RANGE"))
+      throw Invalid("the first KeyType of a KeySchema must be HASH, and the second RANGE");
+    element.End();
+  }
+  if (names.size() == 2 && names[0] == names[1])
+    throw Invalid("the hash key and the range key cannot be the same attribute, ", Quoted(names[0]));
+  const auto defined = [&](const std::string& name) {
+    if (!definitions.contains(name))
+      throw Invalid("the key attribute ", Quoted(name), " is missing from AttributeDefinitions");
+    return KeyAttribute{name, definitions.at(name)};
+  };
+  return {defined(names[0]), names.size() == 2 ? std::optional(defined(names[1])) : std::nullopt};
+}
+
+void AddIndex(const json::value& given, bool global, const Definitions& definitions, Table& table) {
+  Fields request(given, "an index");
+  Index index = {
+      .name = CheckedName(request.NeedText("IndexName"), "IndexName"), .id = NewId(), .global = global};
+  if (table.IndexNamed(index.name) != nullptr)
+    throw Invalid("Duplicate IndexName: an index ", Quoted(index.name), " already exists");
+  index.keys = ReadKeySchema(request, definitions);
+  ReadIndexProjection(request.Need("Projection"), index);
+  if (global) ReadThroughput(request, index.settings);
+  if (!global) CheckLocalKeys(table, index);
+  request.End();
+  table.indexes.push_back(std::move(index));
+
+  size_t included = 0;
+  for (const Index& each : table.indexes) included += each.included.size();
+  if (included > kIncludedMax) throw Invalid("the indexes of a table may have 100 NonKeyAttributes together");
+  if (static_cast<size_t>(std::ranges::count(table.indexes, global, &Index::global)) >
+      (global ? kGlobalIndexesMax : kLocalIndexesMax))
+    throw Invalid("a table may have 20 global and 5 local indexes");
+}
+
+bool ReadThroughput(Fields& request, json::object& settings) {
+  const bool provisioned =
+      CopyUnits(request, "ProvisionedThroughput", {"ReadCapacityUnits", "WriteCapacityUnits"}, 0, settings);
+  if (provisioned && settings["ProvisionedThroughput"].get_object().size() != 2)
+    throw Invalid("ProvisionedThroughput needs both ReadCapacityUnits and WriteCapacityUnits");
+  const bool on_demand =
+      CopyUnits(request, "OnDemandThroughput", {"MaxReadRequestUnits", "MaxWriteRequestUnits"}, -1, settings);
+  return CopyUnits(request, "WarmThroughput", {"ReadUnitsPerSecond", "WriteUnitsPerSecond"}, 1, settings) ||
+         provisioned || on_demand;
+}
+
+bool ReadTableSettings(const Call& call, Fields& request, Table& table) {
+  bool any = ReadStreamSpecification(call, request, table);
+  any |= ReadEncryption(call, request, table);
+  if (request.Has("ReplicaUpdates"))
+    throw Invalid("Gyre does not support global tables; give the cluster nodes in several zones instead");
+  for (const std::string_view choice :
+       {request.Choice("BillingMode", {"PROVISIONED", "PAY_PER_REQUEST"}),
+        request.Choice("TableClass", {"STANDARD", "STANDARD_INFREQUENT_ACCESS"})}) {
+    if (!choice.empty())
+      table.settings[choice.starts_with("STANDARD") ? "TableClass" : "BillingMode"] = choice;
+    if (choice == "PAY_PER_REQUEST") {
+      table.settings.erase("ProvisionedThroughput");
+      for (Index& index : table.indexes) index.settings.erase("ProvisionedThroughput");
+    }
+    any |= !choice.empty();
+  }
+  const std::optional<bool> protection = request.Flag("DeletionProtectionEnabled");
+  table.deletion_protection = protection.value_or(table.deletion_protection);
+  return ReadThroughput(request, table.settings) || any || protection.has_value();
+}
+
+void CheckBilling(const Table& table) {
+  const json::value* const mode = table.settings.if_contains("BillingMode");
+  const bool provisioned = mode == nullptr || mode->as_string() == "PROVISIONED";
+  const auto check = [&](const json::object& settings, std::string_view name) {
+    const json::value* const units = settings.if_contains("ProvisionedThroughput");
+    // Some clients send zeros for what they do not set.
+    const bool has_units = units != nullptr && units->at("ReadCapacityUnits").as_int64() > 0 &&
+                           units->at("WriteCapacityUnits").as_int64() > 0;
+    if (has_units != provisioned)
+      throw Invalid(Quoted(name),
+                    " must have a ProvisionedThroughput of at least 1 if, and only if, BillingMode is "
+                    "PROVISIONED, which is the default");
+  };
+  check(table.settings, table.name);
+  for (const Index& index : table.indexes) {
+    if (index.global) check(index.settings, index.name);
+  }
+}
+
+void ReadTags(Fields& request, Table& table) {
+  for (const json::value& each : request.List("Tags")) {
+    Fields tag(each, "a tag");
+    const std::string_view key = tag.NeedText("Key");
+    const std::string_view value = tag.NeedText("Value");
+    tag.End();
+    CheckTagText(key, "key", 1, 128);
+    CheckTagText(value, "value", 0, 256);
+    table.tags[std::string(key)] = value;
+    if (table.tags.size() > kTagsMax) throw Invalid("a table may have ", kTagsMax, " tags");
+  }
+}
+
+}  // namespace gyre::dynamodb

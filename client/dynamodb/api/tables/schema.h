@@ -1,0 +1,42 @@
+// The parameters of CreateTable and UpdateTable, and a table as DescribeTable shows it. The readers throw
+// Error.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "client/dynamodb/api/call.h"
+#include "client/dynamodb/item/fields.h"
+#include "client/dynamodb/table/table.h"
+#include "gyre/admin.h"
+
+namespace gyre::dynamodb {
+
+// AttributeDefinitions: the types of key attributes, by name.
+using Definitions = std::map<std::string, Type>;
+Definitions ReadDefinitions(Fields& request);
+// Those of the table's own keys and of its indexes' keys.
+Definitions DefinitionsOf(const Table& table);
+
+KeySchema ReadKeySchema(Fields& request, const Definitions& definitions);
+
+// Reads one index and adds it to `table`, whose keys and billing mode are set.
+void AddIndex(const json::value& given, bool global, const Definitions& definitions, Table& table);
+
+// Copies the settings of throughput that `request` has. Returns whether it has any.
+bool ReadThroughput(Fields& request, json::object& settings);
+// The same for all of a table's own settings. Refuses those that ask for what Gyre lacks.
+bool ReadTableSettings(const Call& call, Fields& request, Table& table);
+// That the table and its global indexes have provisioned throughput if, and only if, the billing mode asks
+// for it.
+void CheckBilling(const Table& table);
+
+// Adds the list Tags to the table's tags.
+void ReadTags(Fields& request, Table& table);
+
+json::array KeySchemaJson(const KeySchema& keys);
+// `keyspaces` give the estimates of sizes, which are 0 without them.
+json::object Described(const Table& table, const std::vector<KeyspaceInfo>& keyspaces);
+
+}  // namespace gyre::dynamodb

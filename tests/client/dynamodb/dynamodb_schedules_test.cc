@@ -1,0 +1,219 @@
+// Transactions and streams in random schedules, with deaths, pauses, and unknown and late writes.
+// SEEDS=100000 plays more of each kind.
+#include <absl/strings/numbers.h>
+#include <cstdlib>
+
+#include "tests/client/dynamodb/play.h"
+
+namespace gyre::dynamodb {
+namespace {
+
+using enum Deed;
+
+// One seed: its table, and how badly its fronts fare.
+class Schedule {
+ public:
+  explicit Schedule(uint64_t seed) : world(seed) {}
+
+  Play& Begin(const Play::Setting& setting) { return play_.emplace(world, setting); }
+  Play& play() { return *play_; }
+  bool Coin() { return world.Below(2) == 0; }
+
+  World::Front& NewFront() {
+    World::Front& front = world.AddFront();
+    front.latency = world.Pick({100us, 1000us, 3000us});
+    front.mishap = [this] { return DrawMishap(); };
+    return front;
+  }
+  void Client(World::Front& front, std::vector<Asked> requests) { Spawn(AskAll(front, std::move(requests))); }
+  void Client(std::vector<Asked> requests) { Client(NewFront(), std::move(requests)); }
+  void Job(Task<> (Play::*job)(World::Front&)) {
+    World::Front& front = NewFront();
+    Spawn(Soon(front, (play().*job)(front)));
+  }
+
+  Asked Plain(char key, Deed deed) { return {name_++, {{key, deed}}}; }
+  Asked Together(std::map<char, Deed> deeds) { return {name_++, std::move(deeds), true}; }
+  Asked Transfer() { return Together({{'x', kAppend}, {'y', kAppend}}); }
+  Asked Any() {
+    const char key = world.Pick({'x', 'y'});
+    if (Coin()) return Plain(key, world.Pick({kGet, kGet, kAppend, kInsert, kIsChanged, kPut, kDelete}));
+    const bool is_get = world.Below(3) == 0;
+    std::map<char, Deed> deeds;
+    for (const char each : world.Pick<std::string_view>({"xy", "xy", "yz", "xyz"}))
+      deeds[each] =
+          is_get ? kGet : world.Pick({kAppend, kAppend, kAppend, kInsert, kTake, kIsFirst, kIsAbsent});
+    return Together(deeds);
+  }
+
+  World world;
+
+ private:
+  // The stalls outlast others' calls, their patience, a deadline, a stub, and a token.
+  Mishap DrawMishap() {
+    using enum Mishap::Kind;
+    Mishap mishap;
+    if (world.Below(100) < stalls_)
+      mishap.stall = world.Pick<std::chrono::microseconds>({10ms, 30ms, 2010ms, 3s, 11s, 70s, 12min});
+    if (world.Below(100) < unknowns_) mishap.kind = world.Pick({kUnknownDone, kUnknownLater, kUnknownNever});
+    if (world.Below(100) < deaths_) mishap.kind = world.Pick({kFrontDies, kRefused});
+    return mishap;
+  }
+
+  Task<> Soon(World::Front& front, Task<> task) {
+    const std::chrono::microseconds time(world.Below(world.Pick<uint64_t>({100, 3000, 15'000})));
+    co_await Pause(front.cluster, time);
+    co_await task;
+  }
+
+  Task<> AskAll(World::Front& front, std::vector<Asked> requests) {
+    co_await Soon(front, play().Ask(front, requests.front()));
+    for (size_t i = 1; i < requests.size() && !front.is_dead; ++i) co_await play().Ask(front, requests[i]);
+  }
+
+  const uint64_t stalls_ = world.Pick<uint64_t>({0, 5, 12});  // per cent of all calls
+  const uint64_t unknowns_ = world.Pick<uint64_t>({0, 5, 20});
+  const uint64_t deaths_ = world.Pick<uint64_t>({0, 0, 5});
+  std::optional<Play> play_;
+  char name_ = 'A';
+};
+
+void PlaySeeds(uint64_t seeds, const std::function<void(Schedule&)>& cast) {
+  const char* const asked = std::getenv("SEEDS");
+  ASSERT_TRUE(asked == nullptr || absl::SimpleAtoi(asked, &seeds));
+  uint64_t requests = 0;
+  uint64_t answered = 0;
+  for (uint64_t seed = 1; seed <= seeds; ++seed) {
+    Schedule schedule(seed);
+    cast(schedule);
+    ASSERT_EQ(schedule.play().Verdict(), "") << "seed " << seed;
+    for (const Asked& each : schedule.play().history()) {
+      if (each.name < 'A' || each.name > 'Z') continue;  // of the start, or of the calm
+      ++requests;
+      answered += each.answer >= Asked::Answer::kDone ? 1 : 0;
+    }
+  }
+  EXPECT_GT(2 * answered, requests) << "refusing everything would also fit a serial order";
+}
+
+TEST(DynamoDbSchedules, AnyRequests) {
+  PlaySeeds(400, [](Schedule& s) {
+    s.Begin({s.world.Pick({"", "x", "xy", "xyz"}), s.Coin(), s.world.Below(4) == 0, s.Coin()});
+    World::Front& shared = s.NewFront();
+    s.Client(shared, {s.Transfer()});
+    for (int client = 0; client < 3; ++client) {
+      World::Front& front = s.Coin() ? shared : s.NewFront();
+      s.Client(front, {s.Any(), s.Any()});
+    }
+  });
+}
+
+TEST(DynamoDbSchedules, ARepeatedToken) {
+  PlaySeeds(400, [](Schedule& s) {
+    s.Begin({"xy"});
+    const Asked twice = s.Together({{'x', s.world.Pick({kAppend, kTake})}, {'y', kAppend}});
+    s.Client({twice});
+    s.Client({twice});
+    s.Client({s.Any(), s.Any()});
+  });
+}
+
+TEST(DynamoDbSchedules, ABlindWriteOverALock) {
+  PlaySeeds(1500, [](Schedule& s) {
+    s.Begin({"xy"});
+    s.Client({s.Transfer()});
+    s.Client({s.Plain('x', kPut), s.Plain('y', kGet)});
+  });
+}
+
+// One of x and y is always there.
+TEST(DynamoDbSchedules, ItemsThatComeAndGo) {
+  PlaySeeds(300, [](Schedule& s) {
+    s.Begin({"x"});
+    std::vector<Asked> moves;
+    for (int i = 0; i < 10; ++i)
+      moves.insert(moves.end(), {s.Plain("yx"[i % 2], kPut), s.Plain("xy"[i % 2], kDelete)});
+    s.Client(s.world.AddFront(), moves);
+    for (int client = 0; client < 3; ++client) s.Client({s.Together({{'x', kGet}, {'y', kGet}})});
+  });
+}
+
+TEST(DynamoDbSchedules, RecordsThatEndWhileOthersLook) {
+  PlaySeeds(1000, [](Schedule& s) {
+    s.Begin({.present = "xy", .expires = s.world.Below(4) == 0});
+    s.Client({s.Transfer()});
+    if (s.Coin()) s.Job(&Play::Sweep);
+    for (const char* const keys : {"xy", "yx"})
+      s.Client({s.Plain(keys[0], s.world.Pick({kGet, kIsChanged})),
+                s.Plain(keys[1], s.world.Pick({kGet, kIsChanged}))});
+  });
+}
+
+TEST(DynamoDbSchedules, WalksOverLocks) {
+  PlaySeeds(400, [](Schedule& s) {
+    const bool has_index = s.Coin();
+    s.Begin({s.world.Pick({"x", "xy"}), has_index});
+    s.Client({s.Transfer()});
+    s.Client({s.Any(), s.Any()});
+    s.Job(has_index ? &Play::WalkEntries : &Play::AddIndex);
+  });
+}
+
+TEST(DynamoDbSchedules, WritersAndConsumersOfAStream) {
+  PlaySeeds(800, [](Schedule& s) {
+    Play& play = s.Begin({.has_stream = true});
+    const auto write = [&] {
+      const char key = s.world.Pick({'x', 'x', 'x', 'y'});
+      const Deed deed = s.world.Pick({kPut, kDelete});
+      return s.world.Below(5) == 0 ? s.Together({{key, deed}}) : s.Plain(key, deed);
+    };
+    World::Front& shared = s.NewFront();
+    for (int client = 0; client < 3; ++client) {
+      World::Front& front = s.Coin() ? shared : s.NewFront();
+      s.Client(front, s.Coin() ? std::vector{write()} : std::vector{write(), write(), write()});
+    }
+    for (const auto pause : {2ms, 700ms}) {
+      if (s.Coin()) Spawn(play.Consume(s.NewFront(), pause));
+    }
+    s.Job(s.Coin() ? &Play::Copy : &Play::SwitchStreamOff);
+  });
+}
+
+TEST(DynamoDbSchedules, EachCallInTurnMeetsEachMishap) {
+  using enum Mishap::Kind;
+  for (const bool has_stream : {false, true}) {
+    for (const Mishap& mishap : {Mishap{kFrontDies},
+                                 {kRefused},
+                                 {kUnknownDone},
+                                 {kUnknownLater, 3s},
+                                 {kUnknownNever},
+                                 {kNone, 11s}}) {
+      int calls = 0;
+      for (int unlucky = 0; unlucky <= calls; ++unlucky) {  // the last play has no mishap
+        Schedule s(1);
+        s.Begin({.present = "xy", .has_index = true, .has_stream = has_stream});
+        World::Front& front = s.world.AddFront();
+        calls = 0;
+        front.mishap = [&] { return calls++ == unlucky ? mishap : Mishap(); };
+        s.Client(front, {s.Together({{'x', kAppend}, {'y', kTake}, {'z', kInsert}}), s.Plain('z', kDelete)});
+        ASSERT_EQ(s.play().Verdict(), "")
+            << "call " << unlucky << ", mishap " << static_cast<int>(mishap.kind);
+      }
+      EXPECT_EQ(calls, has_stream ? 40 : 23);
+    }
+  }
+}
+
+TEST(DynamoDbSchedules, TheJudgeRefusesHalfATransactionAndAStaleRead) {
+  const Asked transfer = {'T', {{'x', kAppend}, {'y', kAppend}}, true, Asked::Answer::kDone, {}, 1, 4};
+  const auto fits = [&](const Contents& seen, uint64_t begun) {
+    return SerialOrder::Exists(
+        {transfer, {'R', {{'x', kGet}, {'y', kGet}}, true, Asked::Answer::kDone, seen, begun, 6}}, {});
+  };
+  EXPECT_TRUE(fits({{'x', ""}, {'y', ""}}, 2));
+  EXPECT_FALSE(fits({{'x', "T"}, {'y', ""}}, 2));
+  EXPECT_FALSE(fits({{'x', ""}, {'y', ""}}, 5));
+}
+
+}  // namespace
+}  // namespace gyre::dynamodb

@@ -1,0 +1,113 @@
+"""Transactions and streams of gyre-dynamodb before real nodes: the manual's examples, a dead front, a restore, and the way back to 0.3.0."""
+
+import contextlib
+import os
+import sys
+import unittest
+
+from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, open_accounts, total, transfer
+from cluster import ENVIRONMENT, Cluster, run, skip, wait_until
+from fronts import PROGRAM, RELEASED, Front, Unsigned, aws_environment
+from pages import blocks, read
+
+
+def with_length(text):
+    assert len(text) < 128
+    return bytes([len(text)]) + text
+
+
+class Transactions(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        running = contextlib.ExitStack()
+        cls.addClassCleanup(running.close)
+        cls.cluster = running.enter_context(Cluster(3))
+        cls.front = running.enter_context(Front(cls.cluster))
+        # Ending a stream takes half a minute, so it begins now for the last test.
+        client = Unsigned(cls.front.port)
+        open_accounts(client, "back", 5, **STREAM)
+        client.must("DeleteItem", TableName="back", Key=key(4))
+        client.must("UpdateTable", TableName="back", StreamSpecification={"StreamEnabled": False})
+
+    def setUp(self):
+        self.client = Unsigned(self.front.port)
+
+    def mend(self, *flags):
+        mended = run([PROGRAM, "--endpoints", self.cluster.endpoints(), "--mend-indexes", *flags])
+        self.assertEqual(mended.code, 0, mended)
+        return mended.stdout.decode()
+
+    def leave_locks(self, name):
+        """As dead fronts do, in the bytes of the manual: the deletion of account 0 is committed, and that of account 1 pending."""
+        node, table_id = self.cluster.nodes[0], self.client.must("DescribeTable", TableName=name)["Table"]["TableId"]
+        keyspace = f"dynamodb.{name}.{table_id[-12:]}"
+        for row_key, state in ((b"0\xff", b"\x01"), (b"1\xff", b"\x00")):
+            token, attempt, never_old = (name.encode() + row_key).ljust(16), b"a" * 16, b"\x80" * 7 + b"\x01"
+            target = b"".join(map(with_length, (name.encode(), table_id.encode(), row_key)))
+            node.put(b"t." + token.hex().encode(), b"\x01" + state + attempt + never_old + b"h" * 32 + target, keyspace="dynamodb")
+            item = b"\x01\x00\x01\x02id\x01\x01" + row_key[:1]
+            node.put(row_key, b"\x02" + token + attempt + b"\x00" + with_length(item) + b"\x00\x00", keyspace=keyspace)
+
+    def ids(self, name, client=None):
+        return sorted(by_id((client or self.client).all_items("Scan", TableName=name)))
+
+    def test_a_front_dies_amid_transfers(self):
+        accounts, answers = open_accounts(self.client, "savings", 6, **STREAM), []
+
+        def pay(front, _):
+            answers.append(front.ask("TransactWriteItems", TransactItems=transfer(front.chance, accounts))[0])
+
+        with Front(self.cluster) as doomed, at_work([doomed], [pay] * 3):
+            wait_until("some transfers are done", lambda: answers.count("OK") >= 20)
+            doomed.kill()
+        self.mend()
+        found = self.client.must("TransactGetItems", TransactItems=[{"Get": each} for each in accounts])["Responses"]
+        items = [each["Item"] for each in found]
+        self.assertEqual(total(items), 6 * BALANCE)
+        consumer, front = Consumer(self.client, "savings"), AnyFront([self.front], 1)
+        wait_until("the stream has all changes", lambda: consumer.poll(front) or consumer.replay() == (by_id(items), 0))
+        self.assertIn("savings: it has a new stream", self.mend("--new-streams"))
+        self.assertEqual(len(self.client.must("ListStreams", TableName="savings")["Streams"]), 2)
+
+    def test_one_table_is_restored_with_what_was_committed_and_without_its_stream(self):
+        open_accounts(self.client, "saved", 4, **STREAM)
+        self.client.must("DeleteItem", TableName="saved", Key=key(3))
+        self.leave_locks("saved")
+        backup = os.path.join(self.cluster.directory, "backup")
+        self.assertEqual(self.cluster.cli("cluster", "backup", backup).code, 0)
+        for record in self.cluster.nodes[0].scan(keyspace="dynamodb", prefix=b"t."):  # as ten minutes after their ends
+            self.cluster.nodes[0].delete(record.key, keyspace="dynamodb")
+        self.assertEqual(self.cluster.cli("cluster", "restore", backup, "--table", "saved", "--as", "copy").code, 0)
+        self.assertEqual(self.ids("copy"), ["1", "2"])
+        self.assertNotIn("LatestStreamArn", self.client.must("DescribeTable", TableName="copy")["Table"])
+
+    def test_the_examples_of_the_manual(self):
+        own = {name: value for name, value in ENVIRONMENT.items() if not name.startswith("AWS_")}
+        for page, said in (("transactions", b"['None', 'ConditionalCheckFailed']\n"), ("streams", b"INSERT milk\nMODIFY eggs\n")):
+            example, = blocks(read(f"docs/using/{page}.md"), "python")
+            result = run([sys.executable, "-c", example.replace("http://127.0.0.1:7403", self.front.url)],
+                         environment={**own, **aws_environment(self.front.url)})
+            self.assertEqual(result.stdout, said, result)
+
+    @unittest.skipUnless(RELEASED, "FRONT_RELEASED does not name the gyre-dynamodb of 0.3.0")
+    def test_the_way_back_to_0_3(self):
+        streamed, = open_accounts(self.client, "streamed", 1, **STREAM)
+        wait_until("the stream has ended", lambda: "LatestStreamArn" not in self.client.must("DescribeTable", TableName="back")["Table"], 90)
+        accounts = [{"TableName": "back", "Key": key(number)} for number in (2, 3)]
+        self.client.must("TransactWriteItems", TransactItems=[add(accounts[0], 1)])
+        self.leave_locks("back")
+        self.front.kill()
+        self.addCleanup(self.front.start)
+        with Front(self.cluster, program=RELEASED) as released:
+            old = Unsigned(released.port)
+            self.assertEqual((old.ask("DeleteItem", **streamed)[0], old.ask("Scan", TableName="back")[0]), (500, 500))
+            self.mend()
+            self.assertEqual(self.ids("back", old), ["1", "2", "3"])
+            old.must("UpdateItem", **add(accounts[1], -1)["Update"])
+            self.assertEqual(total(old.all_items("Scan", TableName="back", IndexName="by-color")), 2 * BALANCE)
+
+
+if __name__ == "__main__":
+    if not os.path.exists(PROGRAM):
+        skip("gyre-dynamodb is not built: deploy/install-packages deploy/dynamodb-packages")
+    unittest.main()
