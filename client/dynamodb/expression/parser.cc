@@ -77,7 +77,7 @@ std::string_view FirstToken(std::string_view text) {
   } else if (text.starts_with("<>") || text.starts_with("<=") || text.starts_with(">=")) {
     end = 2;
   }
-  while (end < text.size() && (text[end] & 0xC0) == 0x80)
+  while ((text[0] & 0x80) != 0 && end < text.size() && (text[end] & 0xC0) == 0x80)
     ++end;  // a message may quote it, so it is a whole character
   return text.substr(0, end);
 }
