@@ -94,7 +94,7 @@ Replacement Round::Plan(const Chance& random) {
 }
 
 bool HasTraceOfStream(const Table& table, const FoundRow& found) {
-  return !table.keeps_rows() && found.version != 0 && (found.slot || found.item.empty());
+  return !table.keeps_rows() && found.version != 0 && !found.lock && (found.slot || found.item.empty());
 }
 
 Replacement PlanLock(const FoundRow& found, Round& round, const LockOwner& owner, const Chance& random) {

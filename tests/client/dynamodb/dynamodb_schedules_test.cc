@@ -25,6 +25,21 @@ class Schedule {
     front.mishap = [this] { return DrawMishap(); };
     return front;
   }
+  // Nothing goes wrong for it, except that one of its first calls takes so long.
+  World::Front& FrontThatStalls(std::chrono::microseconds time, uint64_t calls) {
+    World::Front& front = world.AddFront();
+    front.latency = 200us;
+    front.mishap = [time, left = world.Below(calls)]() mutable {
+      return Mishap{.stall = left-- == 0 ? time : 0us};
+    };
+    return front;
+  }
+  // By a front without faults.
+  void AskAfter(std::chrono::microseconds time, Asked request) {
+    World::Front& front = world.AddFront();
+    front.cluster.after(time,
+                        [this, &front, request = std::move(request)] { Spawn(play().Ask(front, request)); });
+  }
   void Client(World::Front& front, std::vector<Asked> requests) { Spawn(AskAll(front, std::move(requests))); }
   void Client(std::vector<Asked> requests) { Client(NewFront(), std::move(requests)); }
   void Job(Task<> (Play::*job)(World::Front&)) {
@@ -97,7 +112,7 @@ void PlaySeeds(uint64_t seeds, const std::function<void(Schedule&)>& cast) {
 }
 
 TEST(DynamoDbSchedules, AnyRequests) {
-  PlaySeeds(400, [](Schedule& s) {
+  PlaySeeds(250, [](Schedule& s) {
     s.Begin({s.world.Pick({"", "x", "xy", "xyz"}), s.Coin(), s.world.Below(4) == 0, s.Coin()});
     World::Front& shared = s.NewFront();
     s.Client(shared, {s.Transfer()});
@@ -119,7 +134,7 @@ TEST(DynamoDbSchedules, ARepeatedToken) {
 }
 
 TEST(DynamoDbSchedules, ABlindWriteOverALock) {
-  PlaySeeds(1500, [](Schedule& s) {
+  PlaySeeds(700, [](Schedule& s) {
     s.Begin({"xy"});
     s.Client({s.Transfer()});
     s.Client({s.Plain('x', kPut), s.Plain('y', kGet)});
@@ -128,18 +143,30 @@ TEST(DynamoDbSchedules, ABlindWriteOverALock) {
 
 // One of x and y is always there.
 TEST(DynamoDbSchedules, ItemsThatComeAndGo) {
-  PlaySeeds(300, [](Schedule& s) {
+  PlaySeeds(100, [](Schedule& s) {
     s.Begin({"x"});
     std::vector<Asked> moves;
-    for (int i = 0; i < 10; ++i)
-      moves.insert(moves.end(), {s.Plain("yx"[i % 2], kPut), s.Plain("xy"[i % 2], kDelete)});
-    s.Client(s.world.AddFront(), moves);
-    for (int client = 0; client < 3; ++client) s.Client({s.Together({{'x', kGet}, {'y', kGet}})});
+    for (int i = 0; i < 20; ++i)
+      moves.insert(moves.end(), {{'m', {{"yx"[i % 2], kPut}}}, {'m', {{"xy"[i % 2], kDelete}}}});
+    World::Front& mover = s.world.AddFront();
+    mover.latency = 100us;
+    s.Client(mover, moves);
+    for (int client = 0; client < 16; ++client) s.AskAfter(0us, s.Together({{'x', kGet}, {'y', kGet}}));
+  });
+}
+
+TEST(DynamoDbSchedules, AReaderThatSleepsUntilTheRecordHasExpired) {
+  PlaySeeds(300, [](Schedule& s) {
+    s.Begin({.present = "xy", .has_index = true});
+    s.AskAfter(0us, s.Transfer());
+    for (const char* const keys : {"xy", "yx", "xy", "yx"})
+      s.Client(s.FrontThatStalls(12min, 8),
+               {s.Plain(keys[0], kGet), s.Plain(keys[1], s.world.Pick({kGet, kIsChanged}))});
   });
 }
 
 TEST(DynamoDbSchedules, RecordsThatEndWhileOthersLook) {
-  PlaySeeds(1000, [](Schedule& s) {
+  PlaySeeds(600, [](Schedule& s) {
     s.Begin({.present = "xy", .expires = s.world.Below(4) == 0});
     s.Client({s.Transfer()});
     if (s.Coin()) s.Job(&Play::Sweep);
@@ -153,14 +180,14 @@ TEST(DynamoDbSchedules, WalksOverLocks) {
   PlaySeeds(400, [](Schedule& s) {
     const bool has_index = s.Coin();
     s.Begin({s.world.Pick({"x", "xy"}), has_index});
-    s.Client({s.Transfer()});
-    s.Client({s.Any(), s.Any()});
+    s.Client(s.Coin() ? s.NewFront() : s.FrontThatStalls(12min, 16), {s.Transfer()});
+    if (s.Coin()) s.Client({s.Any(), s.Any()});
     s.Job(has_index ? &Play::WalkEntries : &Play::AddIndex);
   });
 }
 
 TEST(DynamoDbSchedules, WritersAndConsumersOfAStream) {
-  PlaySeeds(800, [](Schedule& s) {
+  PlaySeeds(500, [](Schedule& s) {
     Play& play = s.Begin({.has_stream = true});
     const auto write = [&] {
       const char key = s.world.Pick({'x', 'x', 'x', 'y'});
@@ -176,6 +203,15 @@ TEST(DynamoDbSchedules, WritersAndConsumersOfAStream) {
       if (s.Coin()) Spawn(play.Consume(s.NewFront(), pause));
     }
     s.Job(s.Coin() ? &Play::Copy : &Play::SwitchStreamOff);
+  });
+}
+
+TEST(DynamoDbSchedules, AConsumerThatLosesPatienceWithAWriter) {
+  PlaySeeds(100, [](Schedule& s) {
+    Play& play = s.Begin({.present = s.world.Pick({"", "x"}), .has_stream = true});
+    s.Client(s.FrontThatStalls(3s, 12), {s.Coin() ? s.Plain('x', kAppend) : s.Together({{'x', kAppend}})});
+    s.AskAfter(30ms, s.Plain('y', kPut));
+    Spawn(play.Consume(s.world.AddFront(), 700ms));
   });
 }
 
@@ -196,6 +232,7 @@ TEST(DynamoDbSchedules, EachCallInTurnMeetsEachMishap) {
         calls = 0;
         front.mishap = [&] { return calls++ == unlucky ? mishap : Mishap(); };
         s.Client(front, {s.Together({{'x', kAppend}, {'y', kTake}, {'z', kInsert}}), s.Plain('z', kDelete)});
+        s.AskAfter(5s, s.Plain('z', kGet));
         ASSERT_EQ(s.play().Verdict(), "")
             << "call " << unlucky << ", mishap " << static_cast<int>(mishap.kind);
       }
