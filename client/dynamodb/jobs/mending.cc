@@ -46,7 +46,7 @@ Error WalkWaits(const ItemPlace& place) {
   return {Error::Kind::kInternal,
           Join("the walk waits at a row that this front cannot read. If a later gyre-dynamodb wrote it, "
                "upgrade this one. If another program did, remove it: gyre -k ",
-               place.table->keyspace(), " delete $'", absl::CEscape(place.row_key), "'")};
+               place.table->keyspace(), " delete --key-base64 ", absl::Base64Escape(place.row_key))};
 }
 
 Task<> Rewrite(ItemWriter& writer, const ItemPlace& place) {

@@ -37,6 +37,15 @@ Task<Written> PutRow(Cluster& cluster, const ItemPlace& place, const Replacement
   return WriteKey(cluster, place.row_key, EncodeRow(row), std::move(options));
 }
 
+// For the put of a slot or a lock. The cluster's own words would leave the client wondering why its item has
+// twice its size.
+void CheckBothFit(const Written& put) {
+  if (!absl::IsInvalidArgument(put.status) || ReasonOf(put.status) != Reason::kUntold) return;
+  throw Invalid(ErrorOf(put.status).message(),
+                ". Streams and transactions store the old and the new item in one value; make the item "
+                "smaller, or raise the limit");
+}
+
 // Step 2. The row is the only proof that this slot counts, and is about to be replaced. False if the outcome
 // is unknown.
 Task<bool> ConfirmNamedSlot(Cluster& cluster, const Table& table, const SlotName& name) {
@@ -80,6 +89,7 @@ Task<bool> Prepare(Cluster& cluster, const ItemPlace& place, const FoundRow& fou
   if (own.name.number == 0) co_return false;
 
   const Written put = co_await PutSlot(cluster, own, table.write_deadline_ms());  // step 4
+  CheckBothFit(put);
   if (!put.ok() && !put.outbid() && !put.unknown()) throw ErrorOf(put.status);
   own.version = put.version;
   co_return put.ok();
@@ -125,6 +135,7 @@ Task<Replaced> Replace(Cluster& cluster, const ItemPlace& place, const FoundRow&
   } else if (!put.unknown()) {
     TakeBack(cluster, plan, own);
   }
+  if (plan.row.lock) CheckBothFit(put);
   if (!put.ok() && !put.outbid()) throw ErrorOf(put.status, /*may_have_written=*/true);
   replaced = {put.ok() ? Replaced::Outcome::kDone : Replaced::Outcome::kOutbid, put.version};
   co_return replaced;

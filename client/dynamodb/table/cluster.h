@@ -62,7 +62,7 @@ T OrThrow(absl::StatusOr<T> result) {
 
 // Runs `step`, and returns what it throws.
 template <typename Step>
-Failure Caught(Step step) {
+Failure Caught(const Step& step) {
   try {
     step();
     return std::nullopt;

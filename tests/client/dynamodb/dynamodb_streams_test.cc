@@ -130,6 +130,21 @@ TEST_F(DynamoDbStreams, LargeChangesTakeSeveralSlotsAndPages) {
   EXPECT_EQ(last_number, "10000000000000000002999");
 }
 
+TEST_F(DynamoDbStreams, AChangeWhoseImagesDoNotFitIsRefusedAndHoldsNobodyUp) {
+  Begin();
+  std::string tiny_values = "{'S':''}";
+  for (int i = 0; i < 270'000; ++i) tiny_values += ",{'S':''}";
+  a.Ask("PutItem", "'Item':{'id':{'N':'1'},'color':{'S':'red'},'v':{'L':[" + tiny_values + "]}}");
+  Seek("LATEST");
+  const std::string update = "'TableName':'things','UpdateExpression':'SET w = id'," + KeyOf(1);
+  EXPECT_THAT(a.Send("UpdateItem", update).get().body, HasSubstr("make the item smaller"));
+  EXPECT_THAT(a.Send("TransactWriteItems", "'TransactItems':[{'Update':{" + update + "}}]").get().body,
+              HasSubstr("make the item smaller"));
+  Paint(a, 2, "green");
+  EXPECT_EQ(Next(), "INSERT >green;");
+  EXPECT_EQ(Paint(a, 1, "blue"), "{}");
+}
+
 TEST_F(DynamoDbStreams, ALockIsAsLargeAsTheSlotOfItsRelease) {
   Begin();
   const ItemPlace place = {std::make_shared<Table>(*a.catalog.Read("things")), std::string(2000, 'k')};

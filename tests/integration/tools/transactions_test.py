@@ -1,7 +1,8 @@
-"""Transactions and streams of gyre-dynamodb before real nodes: the manual's examples, a dead front, a restore, and the way back to 0.3.0."""
+"""Transactions and streams of gyre-dynamodb: the manual's examples, a dead front, a restore, and the way back to 0.3.0."""
 
 import contextlib
 import os
+import re
 import sys
 import unittest
 
@@ -69,6 +70,15 @@ class Transactions(unittest.TestCase):
         self.assertIn("savings: it has a new stream", self.mend("--new-streams"))
         self.assertEqual(len(self.client.must("ListStreams", TableName="savings")["Streams"]), 2)
 
+    def test_mending_says_how_to_remove_a_foreign_row(self):
+        open_accounts(self.client, "foreign", 1)
+        table_id = self.client.must("DescribeTable", TableName="foreign")["Table"]["TableId"]
+        self.cluster.nodes[0].put(b"a\0\xff", b"no item", keyspace=f"dynamodb.foreign.{table_id[-12:]}")
+        refused = run([PROGRAM, "--endpoints", self.cluster.endpoints(), "--mend-indexes"])
+        self.assertEqual(refused.code, 1)
+        self.assertEqual(self.cluster.cli(*re.search("remove it: gyre (.*)", refused.stderr).group(1).split()).code, 0)
+        self.assertIn("foreign: its indexes agree", self.mend())
+
     def test_one_table_is_restored_with_what_was_committed_and_without_its_stream(self):
         open_accounts(self.client, "saved", 4, **STREAM)
         self.client.must("DeleteItem", TableName="saved", Key=key(3))
@@ -92,7 +102,7 @@ class Transactions(unittest.TestCase):
     @unittest.skipUnless(RELEASED, "FRONT_RELEASED does not name the gyre-dynamodb of 0.3.0")
     def test_the_way_back_to_0_3(self):
         streamed, = open_accounts(self.client, "streamed", 1, **STREAM)
-        wait_until("the stream has ended", lambda: "LatestStreamArn" not in self.client.must("DescribeTable", TableName="back")["Table"], 90)
+        wait_until("its stream has gone", lambda: "LatestStreamArn" not in self.client.must("DescribeTable", TableName="back")["Table"], 90)
         accounts = [{"TableName": "back", "Key": key(number)} for number in (2, 3)]
         self.client.must("TransactWriteItems", TransactItems=[add(accounts[0], 1)])
         self.leave_locks("back")
