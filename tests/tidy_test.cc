@@ -225,7 +225,7 @@ const std::vector<std::string_view> kWithPlainMutex = {"client/base/callbacks.h"
                                                        "client/calls/many.cc",
                                                        "client/calls/session_contexts.h",
                                                        "client/calls/settle.cc",
-                                                       "client/calls/watch.h",
+                                                       "client/calls/tracker.h",
                                                        "client/cli/bench/bench_command.cc",
                                                        "client/cli/bench/register_load.h",
                                                        "client/dynamodb/api/batches.cc",

@@ -52,7 +52,7 @@ Call::Call(std::shared_ptr<Connection> connection, Request request, Settings set
     : connection_(std::move(connection)),
       request_(std::move(request)),
       settings_(std::move(settings)),
-      ticket_(settings_.watch),
+      ticket_(settings_.tracker),
       plan_(settings_.kind) {
   assert(settings_.timeout.count() > 0);
   IfWrite(request_, [&](auto& write) {
@@ -177,7 +177,7 @@ void Call::TellEnd(const absl::Status& status, TimePoint begun) const {
 
 void Call::Tell(void (Observer::*method)(const CallEvent&), const absl::Status& status,
                 TimePoint begun) const {
-  Observer* const observer = settings_.watch->observer();
+  Observer* const observer = settings_.tracker->observer();
   if (observer == nullptr) return;
   const std::string node = attempts_ == 0 ? std::string() : connection_->AddressOf(peer());
   const CallEvent event = {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/calls/retry.h"
-#include "client/calls/watch.h"
+#include "client/calls/tracker.h"
 #include "gyre/connection.h"
 
 namespace gyre {
@@ -26,7 +26,7 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
     CallKind kind = CallKind::kRead;
     std::chrono::milliseconds timeout{0};
     std::optional<PeerId> not_first;  // of the first round: this node is asked already
-    std::shared_ptr<Watch> watch;
+    std::shared_ptr<Tracker> tracker;
     bool races = false;  // with another for one answer: whoever started both calls TellEnd
   };
   // A write that has no write id is given one here.
@@ -64,7 +64,7 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
   const std::shared_ptr<Connection> connection_;
   Request request_;
   const Settings settings_;
-  Watch::Ticket ticket_;
+  Tracker::Ticket ticket_;
   RetryPlan plan_;
   bool stamp_is_given_ = false;  // by the program, so it cannot be corrected
   // Its stamp is of now, although an earlier run of the program may have sent it long ago.

@@ -201,7 +201,7 @@ void Client::AsyncPut(std::string key, std::string value, const PutOptions& opti
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<PutResult>(
       handle_->connection, std::move(request),
-      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
       std::move(done));
 }
 
@@ -215,7 +215,7 @@ void Client::AsyncAdd(std::string key, int64_t delta, const AddOptions& options,
                      .highest = options.highest};
   StartCall<PutResult>(
       handle_->connection, std::move(request),
-      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      {.kind = CallKind::kPut, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
       std::move(done));
 }
 
@@ -237,7 +237,7 @@ void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetRe
     };
   }
   Call::Settings settings{
-      .kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch};
+      .kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker};
   if (handle_->hedging.after.count() > 0 && Check(request, settings.timeout).ok()) {
     return StartHedgedGet(handle_->connection, std::move(request), std::move(settings), handle_->hedging,
                           std::move(done));
@@ -258,7 +258,7 @@ void Client::AsyncDelete(std::string key, const DeleteOptions& options, Callback
   done = AfterWrite(handle_->contexts, request.keyspace, request.key, std::move(done));
   StartCall<DeleteResult>(
       handle_->connection, std::move(request),
-      {.kind = CallKind::kDelete, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
+      {.kind = CallKind::kDelete, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
       std::move(done));
 }
 
@@ -275,9 +275,10 @@ void Client::AsyncScan(const ScanOptions& options, std::string cursor, Callback<
                       .after_key = options.after_key,
                       .first_token = options.first_token,
                       .last_token = options.last_token};
-  StartPage(handle_->connection, std::move(request),
-            {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
-            std::move(done));
+  StartPage(
+      handle_->connection, std::move(request),
+      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
+      std::move(done));
 }
 
 void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done) {
@@ -292,22 +293,23 @@ void Client::AsyncRange(const RangeOptions& options, std::string cursor, Callbac
                       .r = options.r,
                       .range = {{options.from, options.to, options.reverse}},
                       .mark_unsettled = options.settled};
-  StartPage(handle_->connection, std::move(request),
-            {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .watch = handle_->watch},
-            std::move(done));
+  StartPage(
+      handle_->connection, std::move(request),
+      {.kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker},
+      std::move(done));
 }
 
 void Client::AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                          std::function<void(absl::Status)> done) {
   if (absl::Status here = InItsProcess(handle_->forks); !here.ok()) return Answer(done, std::move(here));
   const TimePoint last_start = LastStart(*handle_->connection, options.timeout.value_or(timeout_));
-  BeginUpdate({*this, handle_->connection, handle_->watch, std::move(key), options, last_start},
+  BeginUpdate({*this, handle_->connection, handle_->tracker, std::move(key), options, last_start},
               std::move(resolve), std::move(done));
 }
 
 absl::Status Client::Update(std::string key, const Resolver& resolve, const UpdateOptions& options) {
   const TimePoint last_start = LastStart(*handle_->connection, options.timeout.value_or(timeout_));
-  return RunUpdate({*this, handle_->connection, handle_->watch, std::move(key), options, last_start},
+  return RunUpdate({*this, handle_->connection, handle_->tracker, std::move(key), options, last_start},
                    resolve);
 }
 

@@ -7,7 +7,7 @@
 #include "client/base/forks.h"
 #include "client/calls/hedge.h"
 #include "client/calls/session_contexts.h"
-#include "client/calls/watch.h"
+#include "client/calls/tracker.h"
 #include "gyre/client.h"
 
 namespace gyre {
@@ -18,7 +18,7 @@ struct Client::Handle {
       : connection(std::move(owned)),
         hedging{options.hedge_after, std::make_shared<HedgeBudget>(options.hedge_budget)},
         contexts(options.read_your_writes ? std::make_shared<SessionContexts>() : nullptr),
-        watch(std::make_shared<Watch>(options.observer)) {}
+        tracker(std::make_shared<Tracker>(options.observer)) {}
   Handle(const Handle&) = delete;
   Handle& operator=(const Handle&) = delete;
 
@@ -34,7 +34,7 @@ struct Client::Handle {
   const std::shared_ptr<Connection> connection;
   const Hedging hedging;
   const std::shared_ptr<SessionContexts> contexts;  // null: none are remembered
-  const std::shared_ptr<Watch> watch;
+  const std::shared_ptr<Tracker> tracker;
 };
 
 }  // namespace sdk_v1

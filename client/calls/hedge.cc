@@ -20,7 +20,7 @@ class Race : public std::enable_shared_from_this<Race> {
       : connection_(std::move(connection)),
         request_(std::move(request)),
         settings_(std::move(settings)),
-        ticket_(settings_.watch),
+        ticket_(settings_.tracker),
         begun_(connection_->Now()),
         hedging_(std::move(hedging)),
         done_(std::move(done)) {}
@@ -61,7 +61,7 @@ class Race : public std::enable_shared_from_this<Race> {
     if (left.count() <= 0 || !connection_->Pick(request_, avoid) || !hedging_.budget->Spend()) {
       return;
     }
-    Begin(1, {.kind = CallKind::kRead, .timeout = left, .not_first = slow, .watch = settings_.watch});
+    Begin(1, {.kind = CallKind::kRead, .timeout = left, .not_first = slow, .tracker = settings_.tracker});
   }
 
   void Take(size_t runner, absl::StatusOr<GetResult> result) {
@@ -81,7 +81,7 @@ class Race : public std::enable_shared_from_this<Race> {
   const std::shared_ptr<Connection> connection_;
   const GetRequest request_;
   const Call::Settings settings_;
-  Watch::Ticket ticket_;
+  Tracker::Ticket ticket_;
   const TimePoint begun_;
   const Hedging hedging_;
   std::array<const Call*, 2> runners_ = {};  // each lives until its answer has been taken

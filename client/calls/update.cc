@@ -85,7 +85,7 @@ class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
  public:
   AsyncUpdating(Updating update, Client::Resolver resolve, std::function<void(absl::Status)> done)
       : update_(std::move(update)),
-        ticket_(update_.watch),
+        ticket_(update_.tracker),
         resolve_(std::move(resolve)),
         done_(std::move(done)) {}
 
@@ -137,7 +137,7 @@ class AsyncUpdating : public std::enable_shared_from_this<AsyncUpdating> {
   }
 
   Updating update_;
-  Watch::Ticket ticket_;  // it is under way between its calls, too
+  Tracker::Ticket ticket_;  // it is under way between its calls, too
   const Client::Resolver resolve_;
   std::function<void(absl::Status)> done_;
 };

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "client/calls/watch.h"
+#include "client/calls/tracker.h"
 #include "gyre/client.h"
 #include "gyre/connection.h"
 
@@ -16,7 +16,7 @@ inline namespace sdk_v1 {
 struct Updating {
   Client client;
   std::shared_ptr<Connection> connection;
-  std::shared_ptr<Watch> watch;
+  std::shared_ptr<Tracker> tracker;
   std::string key;
   UpdateOptions options;
   TimePoint last_start;  // no further read begins after it

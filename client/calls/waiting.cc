@@ -76,7 +76,7 @@ std::future<absl::Status> Client::StartUpdate(std::string key, Resolver resolve,
 absl::Status Client::Flush(std::chrono::steady_clock::time_point deadline) {
   if (absl::Status status = InItsProcess(handle_->forks); !status.ok()) return status;
   if (absl::Status status = MayBlock(); !status.ok()) return status;
-  return handle_->watch->Flush(deadline);
+  return handle_->tracker->Flush(deadline);
 }
 
 absl::Status Client::Flush(milliseconds timeout) {

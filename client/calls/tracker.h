@@ -20,12 +20,12 @@ inline namespace sdk_v1 {
 // to the generation of the call that was answered.
 //
 // Threads: any.
-class Watch {
+class Tracker {
  public:
   // Counts as one call under way, until End or its destruction. Threads: one at a time.
   class Ticket {
    public:
-    explicit Ticket(std::shared_ptr<Watch> watch);
+    explicit Ticket(std::shared_ptr<Tracker> tracker);
     ~Ticket() { Leave(); }
     Ticket(const Ticket&) = delete;
     Ticket& operator=(const Ticket&) = delete;
@@ -45,11 +45,11 @@ class Watch {
     static const Ticket* Answering(const Ticket* ticket);  // returns the one before
     void Leave();
 
-    std::shared_ptr<Watch> watch_;
+    std::shared_ptr<Tracker> tracker_;
     uint64_t generation_ = 0;
   };
 
-  explicit Watch(std::shared_ptr<Observer> observer) : observer_(std::move(observer)) {}
+  explicit Tracker(std::shared_ptr<Observer> observer) : observer_(std::move(observer)) {}
 
   Observer* observer() const { return observer_.get(); }  // may be null
   // As Client::Flush.
