@@ -57,6 +57,9 @@ inline constexpr Feature kPutPages = {4, "a page of puts needs", "Put the keys o
 inline constexpr Feature kKeyspacesInRebalance = {4, "a change of keyspaces during a rebalance needs",
                                                   "Upgrade it, or wait until the rebalance has ended"};
 
+// An older node lists no changes, and does not know the call.
+inline constexpr Feature kWatching = {4, "a watch needs", "Upgrade it, or poll"};
+
 // For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
 inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
 

@@ -44,6 +44,7 @@ NodeLimits LimitsOf(const Config& config) {
           .calls_in_flight = config.limits.requests_in_flight,
           .row_cache_bytes = SizesOf(config).row_cache_bytes,
           .hint_bytes = HintBytesOf(config),
+          .watch_bytes = config.limits.watch_bytes,
           .drift_ms = static_cast<uint64_t>(config.limits.clock_drift.count()),
           .slow = Millis(config.log.slow_request.count())};
 }

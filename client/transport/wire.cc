@@ -182,6 +182,7 @@ Reply ReplyOf(v1::SessionReply& wire) {
       page.next_cursor = std::move(*scan.mutable_next_cursor());
       return page;
     }
+    case v1::SessionReply::kChanges:  // the SDK asks that outside its sessions
     case v1::SessionReply::RESULT_NOT_SET:
       break;
   }
@@ -256,6 +257,36 @@ AttemptResult FromWire(v1::SessionReply& wire) {
   return failed;
 }
 
+void ToWire(const ChangesRequest& request, v1::ChangesRequest& wire) {
+  wire.set_keyspace(request.keyspace);
+  wire.set_prefix(request.prefix);
+  wire.set_whole_key(request.whole_key);
+  wire.set_node(request.node);
+  wire.set_sources_only(request.node == 0);
+  wire.set_sources_version(request.sources_version);
+  wire.set_position(request.position);
+  wire.set_wait_ms(static_cast<uint32_t>(request.wait.count()));
+}
+
+ChangesReply FromWire(v1::ChangesReply& wire) {
+  ChangesReply reply = {.position = std::move(*wire.mutable_position()),
+                        .gap = wire.gap(),
+                        .overrun = wire.overrun(),
+                        .at_end = wire.at_end(),
+                        .newest_counter = wire.newest_counter(),
+                        .cut_of_all = wire.cut_of_all()};
+  for (std::string& key : *wire.mutable_keys()) reply.keys.push_back(std::move(key));
+  if (const v1::ChangesReply::Sources& sources = wire.sources(); wire.has_sources()) {
+    reply.sources = {.version = sources.version(),
+                     .placement = sources.placement(),
+                     .keyspace_id = sources.keyspace_id(),
+                     .replicas = sources.replicas(),
+                     .nodes = {sources.nodes().begin(), sources.nodes().end()},
+                     .given_up = {sources.given_up().begin(), sources.given_up().end()}};
+  }
+  return reply;
+}
+
 uint64_t LayoutEpochOf(const v1::SessionReply& wire) {
   switch (wire.result_case()) {
     case v1::SessionReply::kPut:
@@ -268,6 +299,7 @@ uint64_t LayoutEpochOf(const v1::SessionReply& wire) {
       return wire.delete_().layout_epoch();
     case v1::SessionReply::kScan:
       return wire.scan().layout_epoch();
+    case v1::SessionReply::kChanges:  // the SDK asks that outside its sessions
     case v1::SessionReply::RESULT_NOT_SET:
       break;
   }

@@ -28,10 +28,12 @@ bool RefusedAsTooLong(const Request& request, std::string_view error);
 void ToWire(const Replicas& replicas, v1::Replicas& wire);
 // Fills `wire`, but not its id and timeout.
 void ToWire(const Request& request, v1::SessionRequest& wire);
+void ToWire(const ChangesRequest& request, v1::ChangesRequest& wire);
 
 // Takes the bytes out of `wire`.
 AttemptResult FromWire(v1::SessionReply& wire);
 GetResult FromWire(v1::GetReply& wire);
+ChangesReply FromWire(v1::ChangesReply& wire);
 
 // The layout that the answering node knows; 0 when the reply does not say.
 uint64_t LayoutEpochOf(const v1::SessionReply& wire);

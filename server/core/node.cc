@@ -40,7 +40,8 @@ Node::Node(Config config, ActorClock clock)
       refilled_(replica_, dropper_, taking_),
       movement_(replica_, exchange_, dropper_, moved_, config.moves),
       refill_(replica_, refilled_, config.filling ? config.refill : std::nullopt),
-      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}) {
+      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}),
+      feed_(replica_.holdings(), clock_, config.limits.watch_bytes, config.self.value ^ config.first_op) {
   replica_.holdings().SetOrphans(std::move(config.orphans));
 }
 
@@ -49,6 +50,8 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
   const size_t replies = out.replies.size();
   std::visit(Overloaded{
                  [&](ClientCall& call) {
+                   if (std::holds_alternative<ChangesCall>(call.call))
+                     return StepQuestion(turn, std::move(call));
                    const Origin origin = Origin::OfClient(call);
                    if (absl::Status status = ServesClients(); !status.ok())
                      return coordinator_.Refuse(turn, origin, std::move(status));
@@ -75,6 +78,7 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
                  [&](NewLimits& next) {
                    coordinator_.SetLimits(next.limits);
                    replica_.SetLimits(next.limits);
+                   feed_.SetLimit(next.limits.watch_bytes);
                  },
                  [&](AnnounceStop&) { StepAnnounceStop(turn); },
                  [&](Drain&) {
@@ -98,6 +102,12 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
   if (stable_cut_.LearnMintFloor(turn)) coordinator_.ClockAdvanced(turn);
   coordinator_.ReplyToEnded(turn);
   if (out.replies.size() > replies) NoticeReplies(turn, replies);
+}
+
+void Node::StepQuestion(const Turn& turn, ClientCall&& call) {
+  if (absl::Status status = ServesClients(); !status.ok())
+    return turn.out.replies.push_back({.ticket = call.ticket, .result = {.status = std::move(status)}});
+  feed_.Ask(turn, call.ticket, std::get<ChangesCall>(std::move(call.call)), call.deadline);
 }
 
 // What one job has found out, and another waits for.
@@ -131,6 +141,7 @@ void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   if (!batch.status.ok()) collector_.StartOver();
   if (batch.moves) movement_.Committed(turn, batch.status.ok());
   for (Streams* const streams : {&moved_, &refilled_}) streams->Committed(batch);
+  feed_.Committed(turn, batch);
   replica_.Committed(turn, std::move(batch));
   if (replica_.TakeClockAdvanced()) coordinator_.ClockAdvanced(turn);
   for (FromPeer& prepare : prepares) StepFromPeer(turn, std::move(prepare));
@@ -254,6 +265,8 @@ void Node::Tick(Now now, Outbox& out) {
   coordinator_.Tick(turn);
   NoticeReplies(turn, replies);
   headroom_.Tick(now.steady, calls_in_flight() > 0);
+  if (feed_.next_deadline() && (draining_ || !confirmed())) feed_.RefuseWaiting(turn, ServesClients());
+  feed_.Tick(turn);
   TickRestarts(turn);
   if (draining_) return;
   if (older_copy_) {  // it repairs nothing any more, but whoever waits for a repair still gets an answer
@@ -275,6 +288,7 @@ void Node::Tick(Now now, Outbox& out) {
 
 std::optional<Micros> Node::next_deadline() const {
   std::optional<Micros> next = Earlier(coordinator_.next_deadline(), restarts_.next_deadline());
+  next = Earlier(next, feed_.next_deadline());
   if (draining_ || older_copy_) return next;
   ForEachJob(*this, [&](const auto& job) { next = Earlier(next, job.next_deadline()); });
   return waiting_pages_.empty() ? next : Earlier(next, giving_.next_at());
@@ -384,6 +398,7 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   movement_.LayoutsChanged(turn);
   refill_.LayoutsChanged(turn);
   catch_up_.LayoutsChanged(turn);
+  feed_.LayoutsChanged(turn);
   if (others && !first) coordinator_.LayoutsChanged(turn);
   for (FromPeer& input : std::exchange(ahead_, {})) Step(now, std::move(input), out);
 }

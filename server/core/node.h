@@ -29,6 +29,7 @@
 #include "server/core/repair/vetter.h"
 #include "server/core/replica/page_intake.h"
 #include "server/core/replica/replica.h"
+#include "server/core/watch/change_feed.h"
 
 namespace gyre {
 
@@ -81,6 +82,7 @@ class Node {
   const Headroom& headroom() const { return headroom_; }
   const Dropper& dropper() const { return dropper_; }
   const CatchUp& catch_up() const { return catch_up_; }
+  const ChangeFeed& feed() const { return feed_; }
   const RegisterAcceptor& acceptor() const { return acceptor_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
   const AgreedClock& clock() const { return clock_; }
@@ -109,6 +111,7 @@ class Node {
   bool OwesOthers() const;
   Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
   bool Hears(const Turn& turn, const FromPeer& input);
+  void StepQuestion(const Turn& turn, ClientCall&& call);
   void StepPeerUp(const Turn& turn, NodeId node);
   void StepPeerDown(const Turn& turn, NodeId node);
   void StepAnnounceStop(const Turn& turn);
@@ -155,6 +158,7 @@ class Node {
   Movement movement_;
   Refill refill_;
   CatchUp catch_up_;
+  ChangeFeed feed_;
   std::vector<std::string_view> expected_;  // row keys, for Expect
   std::vector<std::string> put_;            // of these, those of clients' puts
   std::vector<OpId> answered_;

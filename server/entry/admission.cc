@@ -20,6 +20,11 @@ constexpr size_t kCopiesOfPage = 4;
 constexpr size_t kCallBytes = 1024;         // whatever it is
 constexpr size_t kSmallCost = 8 << 10;      // so small ones do not wait behind others
 constexpr size_t kGetBytesLeast = 1 << 10;  // however small the last ones were
+// A watcher's question waits in the lane nearly all the time, and the lane bounds its memory. All that wait
+// there cost less than any other call, so that they keep none from its turn.
+constexpr size_t kQuestionCost = 1;
+constexpr size_t kIdleBytes = ChangesCall::kWaitingMax * kQuestionCost;
+static_assert(kIdleBytes <= kCallBytes);
 
 size_t PayloadOf(const Call& call) {
   const auto add = [](size_t sum, const std::string& context) { return sum + context.size(); };
@@ -29,6 +34,7 @@ size_t PayloadOf(const Call& call) {
             return put.key.size() + put.value.size() + (put.context ? put.context->size() : 0);
           },
           [](const PutPageCall& page) { return page.bytes(); },
+          [](const ChangesCall& changes) { return changes.prefix.size() + changes.position.size(); },
           [](const DeleteCall& del) { return del.key.size() + (del.context ? del.context->size() : 0); },
           [&](const GetCall& get) {
             return std::accumulate(get.contexts.begin(), get.contexts.end(), get.key.size(), add);
@@ -49,6 +55,7 @@ absl::Status Full() {
 }  // namespace
 
 size_t Admission::CostOf(const Call& call) const {
+  if (std::holds_alternative<ChangesCall>(call)) return kQuestionCost;
   const size_t payload = PayloadOf(call);
   const size_t row = std::max(get_bytes_.load(std::memory_order_relaxed), kGetBytesLeast);
   const auto of_write = [&](const auto& write) {
@@ -63,6 +70,7 @@ size_t Admission::CostOf(const Call& call) const {
                                [&](const PutPageCall& page) {
                                  return kCopiesOfWrite * payload + kCallBytes * page.puts.size();
                                },
+                               [](const ChangesCall&) { return size_t{0}; },
                                [&](const DeleteCall& del) { return of_write(del); },
                                [&](const GetCall&) { return payload + kCopiesOfRead * row; }, of_scan},
                     call);
@@ -93,7 +101,8 @@ void Admission::Submit(Share& share, std::vector<Input> calls, std::span<const s
   {
     const absl::MutexLock lock(&mutex_);
     for (size_t i = 0; i < calls.size(); ++i) {
-      if (costs[i] <= kSmallCost) {
+      // The reply to a question may be large, so a session that leaves its replies unread has to wait.
+      if (costs[i] == kQuestionCost ? Allows(share) : costs[i] <= kSmallCost) {
         Charge(share, costs[i]);
         small.push_back(std::move(calls[i]));
         continue;
@@ -143,7 +152,7 @@ void Admission::Pump() {
     const bool allowed = ended_ || Allows(share);
     // A get may have been priced before any reply had shown how small the values are.
     const size_t cost = std::min(next.cost, CostOf(std::get<ClientCall>(next.call).call));
-    if (allowed && !ended_ && used_ != 0 && used_ + cost > limits_.bytes) break;
+    if (allowed && !ended_ && used_ > kIdleBytes && used_ + cost > limits_.bytes) break;
     line_.pop_front();
     if (allowed) {
       Charge(share, cost);

@@ -38,6 +38,9 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
           [&](const DeleteCall& del) {
             return of_write(Verb::kDelete, "delete", del.keyspace, del.tell_value_found);
           },
+          [&](const ChangesCall& changes) {
+            return CheckRight(rights, Verb::kScan, "scan", changes.keyspace);
+          },
           [&](const ScanCall& scan) { return CheckRight(rights, Verb::kScan, "scan", scan.keyspace); }},
       call);
 }

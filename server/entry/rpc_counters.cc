@@ -17,7 +17,7 @@ void RpcCounters::NoteKeys(const Call& call, const ClusterState& state, Micros n
     hot_partitions.Add(keyspace->name, std::string(keyspace->partition.PartitionOf(key)));
   };
   std::visit(Overloaded{[&](const ScanCall& scan) { note(scan.keyspace, scan.beginning()); },
-                        [](const PutPageCall&) {},  // new keys are not hot
+                        [](const ChangesCall&) {}, [](const PutPageCall&) {},  // new keys are not hot
                         [&](const auto& one) { note(one.keyspace, one.key); }},
              call);
 }

@@ -237,6 +237,7 @@ void Lane::Publish(Now now) {
   numbers_.abstains = node_.catch_up().abstains();
   numbers_.closed = node_.catch_up().closed();
   numbers_.awaited_rebuilds = node_.awaited_rebuilds();
+  numbers_.watch = node_.feed().numbers();
   numbers_.consensus = node_.consensus();
   numbers_.filling = exchange.filling();
   numbers_.dropping = !node_.dropper().done();

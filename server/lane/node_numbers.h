@@ -14,6 +14,7 @@
 #include "server/core/layout/layouts.h"
 #include "server/core/repair/exchange.h"
 #include "server/core/repair/stable_cut.h"
+#include "server/core/watch/change_feed.h"
 
 namespace gyre {
 
@@ -75,6 +76,8 @@ struct NodeNumbers {
   bool clock_is_off = false;    // by more than clocks may be apart
   uint64_t records_from_the_future = 0;
   uint64_t rows_healed = 0;  // that this full replica lacked below its cut, and took from another
+
+  WatchNumbers watch = {};
 
   ConsensusCounters consensus = {};
   bool abstains = false;  // these two as in CatchUp

@@ -122,6 +122,22 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   });
   total("gyre_hints_refused_total", "Hints refused at the limit: anti-entropy does their work.",
         [&lane] { return lane.Read().hints_refused; });
+  gauge("gyre_watch_keyspaces", "Keyspaces whose changes this node lists for watchers.",
+        [&lane] { return lane.Read().watch.lists; });
+  gauge("gyre_watch_bytes", "Memory of the lists of changed keys; at most limits.watch_bytes.",
+        [&lane] { return lane.Read().watch.bytes; });
+  gauge("gyre_watch_questions_waiting", "Questions of watchers that wait for a change; at most 1,024.",
+        [&lane] { return lane.Read().watch.waiting; });
+  total("gyre_watch_entries_total", "Changes of keys that were listed for watchers.",
+        [&lane] { return lane.Read().watch.entries; });
+  total("gyre_watch_questions_total", "Questions of watchers.",
+        [&lane] { return lane.Read().watch.questions; });
+  total("gyre_watch_questions_refused_total",
+        "Questions of watchers that were refused, because too many waited.",
+        [&lane] { return lane.Read().watch.refused; });
+  total("gyre_watch_overruns_total",
+        "Times that a watcher had fallen behind by more than limits.watch_bytes.",
+        [&lane] { return lane.Read().watch.overruns; });
   total("gyre_repair_rounds_total", "Rounds of anti-entropy that ended.",
         [&lane] { return lane.Read().repair.rounds; });
   total("gyre_repair_ranges_compared_total", "Ranges whose sums were compared with a peer's.",

@@ -63,6 +63,7 @@ struct Config {
     size_t call_bytes = 0;
     uint64_t hint_bytes = 0;  // one of these two is 0
     double hint_share = 0;    // of the disk
+    size_t watch_bytes = 0;
     uint64_t disk_reserve_bytes = 0;
     size_t connections = 0;    // of each port
     size_t network_bytes = 0;  // of each port

@@ -122,6 +122,9 @@ std::span<const Setting> Settings() {
                c.limits.hint_bytes = static_cast<uint64_t>(v.number);
                c.limits.hint_share = v.share;
              }),
+      Within("limits.watch_bytes", kBytes, "32MiB", 64 * kKiB, kGiB,
+             "memory for the changed keys of watched keyspaces; a watcher that falls further behind is reset",
+             [](Config& c, const Value& v) { Take(v, c.limits.watch_bytes); }),
       Within("limits.disk_reserve_bytes", kBytes, "64MiB", 0, 1024 * kGiB,
              "free space below which puts are refused; unless this is 0, a large store keeps a quarter of "
              "its size free, up to 4GiB",

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <absl/status/statusor.h>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -100,6 +101,38 @@ using Request = std::variant<PutRequest, GetRequest, DeleteRequest, ScanRequest>
 /// What a node answers when it has no error to tell.
 using Reply = std::variant<std::monostate, PutResult, GetResult, DeleteResult, ScanPage>;
 
+/// One question of a watch. kv.proto explains its fields, and those of the reply.
+struct ChangesRequest {
+  std::string keyspace = {};
+  std::string prefix = {};
+  bool whole_key = false;
+  uint64_t node = 0;  ///< the id of the node to ask; 0: any, and only for the sources
+  uint64_t sources_version = 0;
+  std::string position = {};
+  std::chrono::milliseconds wait{0};
+  std::chrono::milliseconds timeout{0};  ///< for one node's answer, including `wait`
+};
+/// The keys that have changed on one node.
+struct ChangesReply {
+  /// The nodes that a watch must ask.
+  struct Sources {
+    uint64_t version = 0;
+    uint64_t placement = 0;
+    uint32_t keyspace_id = 0;
+    uint32_t replicas = 0;
+    std::vector<uint64_t> nodes = {};
+    std::vector<uint64_t> given_up = {};
+  };
+  std::vector<std::string> keys = {};
+  std::string position = {};
+  bool gap = false;
+  bool overrun = false;
+  bool at_end = false;
+  uint64_t newest_counter = 0;
+  uint64_t cut_of_all = 0;
+  std::optional<Sources> sources = {};
+};
+
 /// `status`, which is an error, such that AcknowledgementsOf gives these: how a connection tells them.
 GYRE_EXPORT absl::Status WithAcknowledgements(absl::Status status, const Acknowledgements& acknowledgements);
 
@@ -183,6 +216,12 @@ class GYRE_EXPORT Connection {
   virtual std::chrono::milliseconds ClockDrift() { return std::chrono::seconds(2); }
   /// At most what a node's clock showed at `time`, in milliseconds since 1970; 0: not known.
   virtual uint64_t NodeTimeAt(TimePoint /*time*/) { return 0; }
+  /// Asks one question of a watch. Calls `done` exactly once, possibly before it returns; `done` does not
+  /// call the connection. Unless this is overridden, watches fail, and the waiters for a lock poll.
+  virtual void AskChanges(const ChangesRequest& /*request*/,
+                          const std::function<void(absl::StatusOr<ChangesReply>)>& done) {
+    done(absl::FailedPreconditionError("this connection cannot watch: it must override AskChanges"));
+  }
 };
 
 }  // namespace sdk_v1

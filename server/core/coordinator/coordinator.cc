@@ -15,6 +15,7 @@ Operation OperationOf(const Call& call) {
   return std::visit(
       Overloaded{[](const PutCall& put) { return put.delta ? Operation::kAdd : Operation::kPut; },
                  [](const PutPageCall&) { return Operation::kPut; },
+                 [](const ChangesCall&) { return Operation::kScan; },
                  [](const GetCall&) { return Operation::kGet; },
                  [](const DeleteCall&) { return Operation::kDelete; },
                  [](const ScanCall& scan) { return scan.range ? Operation::kRange : Operation::kScan; }},
@@ -25,6 +26,7 @@ std::optional<ReplicaCount::How> QuorumOf(const Call& call) {
   const std::optional<ReplicaCount> count = std::visit(
       Overloaded{[](const PutCall& put) { return put.w; }, [](const GetCall& get) { return get.r; },
                  [](const DeleteCall& del) { return del.w; }, [](const ScanCall& scan) { return scan.r; },
+                 [](const ChangesCall&) { return std::optional<ReplicaCount>(); },
                  [](const PutPageCall&) { return std::optional<ReplicaCount>(); }},
       call);
   return count ? std::optional(count->how) : std::nullopt;
@@ -61,6 +63,9 @@ void Coordinator::Begin(const Turn& turn, Origin origin, Call&& call, Micros dea
   std::visit(Overloaded{[&](PutCall& put) { BeginWrite(turn, origin, std::move(put), deadline); },
                         [&](DeleteCall& del) { BeginWrite(turn, origin, std::move(del), deadline); },
                         [&](PutPageCall& page) { BeginPage(turn, origin, std::move(page), deadline); },
+                        [&](ChangesCall&) {
+                          Fail(turn, origin, absl::InvalidArgumentError("Changes cannot be forwarded"));
+                        },
                         [&](GetCall& get) { BeginRead(turn, origin, std::move(get), deadline); },
                         [&](ScanCall& scan) { BeginScan(turn, origin, std::move(scan), deadline); }},
              call);
@@ -96,6 +101,7 @@ void Coordinator::Forward(const Turn& turn, Origin origin, NodeId to, Call call,
   const OpId id = origin.op = next_op_++;
   ForwardOp op = {origin, to, {}, {}};
   std::visit(Overloaded{[&](const ScanCall& scan) { op.keyspace = scan.keyspace; },
+                        [](const ChangesCall&) { assert(false); },
                         [](const PutPageCall&) { assert(false); },  // a node that is no replica refuses it
                         [&](const auto& one) {
                           op.keyspace = one.keyspace;

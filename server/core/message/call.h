@@ -3,6 +3,7 @@
 
 #include <absl/status/status.h>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -110,7 +111,20 @@ struct PutPageCall {
     return sum;
   }
 };
-using Call = std::variant<PutCall, GetCall, DeleteCall, ScanCall, PutPageCall>;
+// The node that is asked answers it alone, so no coordinator sees it.
+struct ChangesCall {
+  static constexpr uint32_t kWaitMsMax = 10'000;
+  static constexpr size_t kWaitingMax = 1024;  // at one node
+  std::string keyspace;
+  std::string prefix;
+  std::string position;
+  uint32_t wait_ms = 0;
+  bool whole_key = false;
+  NodeId node = {};
+  uint64_t sources_version = 0;
+  bool sources_only = false;
+};
+using Call = std::variant<PutCall, GetCall, DeleteCall, ScanCall, PutPageCall, ChangesCall>;
 
 struct WriteResult {
   std::string context;  // encoded
@@ -142,6 +156,25 @@ struct ScanResult {
   std::vector<ScanRow> rows;
   std::string next_cursor;  // empty: complete
 };
+struct ChangesResult {
+  struct Sources {
+    uint64_t version = 0;
+    uint64_t placement = 0;
+    uint32_t keyspace_id = 0;
+    uint32_t replicas = 0;
+    std::vector<uint64_t> nodes = {};
+    std::vector<uint64_t> given_up = {};
+  };
+  std::vector<std::string> keys;
+  std::string position;
+  bool gap = false;
+  bool overrun = false;
+  bool at_end = false;
+  uint64_t newest_counter = 0;
+  uint64_t cut_of_all = 0;
+  std::shared_ptr<const Sources>
+      sources;  // mostly null; apart, so that the results of other calls stay small
+};
 
 // That a linearizable key itself has refused a write, as in proto/kv.proto.
 struct KeyRefusal {
@@ -153,7 +186,7 @@ struct KeyRefusal {
 // refusal that tells the value found, which is a GetResult.
 struct CallResult {
   absl::Status status;
-  std::variant<std::monostate, WriteResult, GetResult, ScanResult> result;
+  std::variant<std::monostate, WriteResult, GetResult, ScanResult, ChangesResult> result;
   uint64_t layout_epoch = 0;
   std::optional<KeyRefusal> refusal = {};
   RequestId slow = {};  // its name in the slow log; op 0: it is not there

@@ -403,7 +403,7 @@ struct Outbox {
   struct Reply {
     Ticket ticket;
     CallResult result;
-    // What the call was, for who counts them; nullopt: an operator waited for something.
+    // What the call was, for who counts them; nullopt: an operator or a watcher waited for something.
     std::optional<Operation> operation = {};
     std::optional<ReplicaCount::How> quorum = {};  // as it asked; nullopt: what the keyspace says
     Micros arrived = {};

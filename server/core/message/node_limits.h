@@ -19,6 +19,7 @@ struct NodeLimits {
   size_t answer_bytes = 128 << 20;  // of replicas, held for gets and scans until enough have answered
   size_t hint_bytes =
       256 << 20;  // held for others; beyond, new hints are refused and anti-entropy does their work
+  size_t watch_bytes = 32 << 20;  // of all lists of changed keys
   uint64_t drift_ms = 500;
   Micros slow;  // what takes longer is told in Outbox::slow; zero: nothing is
 };

@@ -1,6 +1,7 @@
 // Between the public protocol and the core's calls and results.
 #include "server/rpc/base/convert_kv.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -238,6 +239,21 @@ absl::StatusOr<Call> ToCall(v1::RangeRequest&& request) {
                                                    std::move(*request.mutable_to()), request.reverse()}});
 }
 
+// The sizes are checked here, because the admission does not charge a question for them.
+absl::StatusOr<Call> ToCall(v1::ChangesRequest&& request) {
+  if (std::max(request.prefix().size(), request.position().size()) > rules::kKeyBytesMax)
+    return absl::InvalidArgumentError(
+        "the key or prefix of a watch, and its position, may have at most 4096 bytes");
+  return ChangesCall{.keyspace = std::move(*request.mutable_keyspace()),
+                     .prefix = std::move(*request.mutable_prefix()),
+                     .position = std::move(*request.mutable_position()),
+                     .wait_ms = request.wait_ms(),
+                     .whole_key = request.whole_key(),
+                     .node = NodeId{request.node()},
+                     .sources_version = request.sources_version(),
+                     .sources_only = request.sources_only()};
+}
+
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
   if (request.level() > kOwnLevel) {
     return absl::InvalidArgumentError(
@@ -271,6 +287,8 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
       return ToCall(std::move(*request.mutable_scan_exactly()));
     case v1::SessionRequest::kRangeExactly:
       return ToCall(std::move(*request.mutable_range_exactly()));
+    case v1::SessionRequest::kChanges:
+      return ToCall(std::move(*request.mutable_changes()));
     case v1::SessionRequest::CALL_NOT_SET:
       break;
   }
@@ -365,6 +383,25 @@ void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply
   reply.set_layout_epoch(layout_epoch);
 }
 
+void FromResult(ChangesResult&& result, uint64_t layout_epoch, v1::ChangesReply& reply) {
+  for (std::string& key : result.keys) reply.add_keys(std::move(key));
+  reply.set_position(std::move(result.position));
+  reply.set_gap(result.gap);
+  reply.set_overrun(result.overrun);
+  reply.set_at_end(result.at_end);
+  reply.set_newest_counter(result.newest_counter);
+  reply.set_cut_of_all(result.cut_of_all);
+  reply.set_layout_epoch(layout_epoch);
+  if (result.sources == nullptr) return;
+  v1::ChangesReply::Sources& sources = *reply.mutable_sources();
+  sources.set_version(result.sources->version);
+  sources.set_placement(result.sources->placement);
+  sources.set_keyspace_id(result.sources->keyspace_id);
+  sources.set_replicas(result.sources->replicas);
+  for (const uint64_t node : result.sources->nodes) sources.add_nodes(node);
+  for (const uint64_t node : result.sources->given_up) sources.add_given_up(node);
+}
+
 void FromRefusal(CallResult&& refused, v1::Refusal& wire) {
   wire.set_version(refused.refusal->version);
   wire.set_stamp_ms(refused.refusal->stamp_ms);
@@ -393,6 +430,8 @@ void FromResult(CallResult&& result, v1::SessionReply& reply) {
     FromResult(std::move(*write), epoch, *reply.mutable_put());
   } else if (auto* get = std::get_if<GetResult>(&result.result)) {
     FromResult(std::move(*get), epoch, *reply.mutable_get());
+  } else if (auto* changes = std::get_if<ChangesResult>(&result.result)) {
+    FromResult(std::move(*changes), epoch, *reply.mutable_changes());
   } else {
     FromResult(std::get<ScanResult>(std::move(result.result)), epoch, *reply.mutable_scan());
   }

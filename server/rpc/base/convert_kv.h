@@ -18,6 +18,7 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request);
 absl::StatusOr<Call> ToCall(v1::AddRequest&& request);
 absl::StatusOr<Call> ToCall(v1::ScanRequest&& request);
 absl::StatusOr<Call> ToCall(v1::RangeRequest&& request);
+absl::StatusOr<Call> ToCall(v1::ChangesRequest&& request);
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request);
 
 // These take the bytes out of `call`. Of a get only the key is forwarded.
@@ -31,6 +32,7 @@ void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::DeleteReply& re
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::AddReply& reply);
 void FromResult(GetResult&& result, uint64_t layout_epoch, v1::GetReply& reply);
 void FromResult(ScanResult&& result, uint64_t layout_epoch, v1::ScanReply& reply);
+void FromResult(ChangesResult&& result, uint64_t layout_epoch, v1::ChangesReply& reply);
 void FromRefusal(CallResult&& refused, v1::Refusal& wire);  // REQUIRES: it has a refusal
 void FromAcks(const Acks& acks, v1::Acknowledgements& wire);
 // Into a session's reply, all but its id.

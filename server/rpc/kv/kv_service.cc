@@ -147,6 +147,11 @@ grpc::ServerUnaryReactor* KvService::Range(grpc::CallbackServerContext* context,
   return Push<ScanResult, v1::RangeRequest, v1::ScanReply>(context, *request, reply);
 }
 
+grpc::ServerUnaryReactor* KvService::Changes(grpc::CallbackServerContext* context,
+                                             const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
+  return Push<ChangesResult, v1::ChangesRequest, v1::ChangesReply>(context, *request, reply);
+}
+
 grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* context,
                                               const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
   // An SDK asks this before it opens a session. After a refusal it knows that its calls were not sent.

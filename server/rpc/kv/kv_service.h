@@ -10,11 +10,12 @@
 namespace gyre {
 
 // Calls come as bytes, so that they are parsed with a bound.
-using KvMethods = v1::Kv::WithRawCallbackMethod_Put<
-    v1::Kv::WithRawCallbackMethod_Get<v1::Kv::WithRawCallbackMethod_Delete<v1::Kv::WithRawCallbackMethod_Scan<
-        v1::Kv::WithRawCallbackMethod_Topology<v1::Kv::WithRawCallbackMethod_Session<
-            v1::Kv::WithRawCallbackMethod_Range<v1::Kv::WithRawCallbackMethod_Add<
-                v1::Kv::WithRawCallbackMethod_PutPage<v1::Kv::Service>>>>>>>>>;
+using KvMethods =
+    v1::Kv::WithRawCallbackMethod_Put<v1::Kv::WithRawCallbackMethod_Get<v1::Kv::WithRawCallbackMethod_Delete<
+        v1::Kv::WithRawCallbackMethod_Scan<v1::Kv::WithRawCallbackMethod_Topology<
+            v1::Kv::WithRawCallbackMethod_Session<v1::Kv::WithRawCallbackMethod_Range<
+                v1::Kv::WithRawCallbackMethod_Add<v1::Kv::WithRawCallbackMethod_PutPage<
+                    v1::Kv::WithRawCallbackMethod_Changes<v1::Kv::Service>>>>>>>>>>;
 
 class KvService : public KvMethods {
  public:
@@ -39,6 +40,8 @@ class KvService : public KvMethods {
                                  grpc::ByteBuffer* reply) override;
   grpc::ServerUnaryReactor* Range(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
                                   grpc::ByteBuffer* reply) override;
+  grpc::ServerUnaryReactor* Changes(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
+                                    grpc::ByteBuffer* reply) override;
   grpc::ServerUnaryReactor* Topology(grpc::CallbackServerContext* context, const grpc::ByteBuffer* request,
                                      grpc::ByteBuffer* reply) override;
   grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* Session(

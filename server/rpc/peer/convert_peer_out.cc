@@ -124,6 +124,7 @@ struct ToWire {
                           },
                           [&](GetCall& get) { FromCall(std::move(get), *call.mutable_get()); },
                           [&](DeleteCall& del) { FromCall(std::move(del), *call.mutable_delete_()); },
+                          [](ChangesCall&) { assert(false); },  // it is about the node that is asked
                           [](PutPageCall&) { assert(false); },  // a node that is no replica refuses it
                           [](ScanCall&) { assert(false); }},    // any node coordinates a scan
                from.call);

@@ -64,30 +64,31 @@ std::string DescribeRecord(const RecordBytes& bytes) {
 }
 
 std::string Describe(const Call& call) {
-  return std::visit(Overloaded{
-                        [](const PutCall& put) {
-                          return "put " + KeyOf(put.keyspace, put.key) + "=" + Excerpt(put.value) +
-                                 DescribeCount("w", put.w) + (put.context ? " with context" : "") +
-                                 (put.if_version ? " if " + std::to_string(*put.if_version) : "") +
-                                 (put.delta ? " plus " + std::to_string(*put.delta) : "") +
-                                 (put.retry ? " again" : "");
-                        },
-                        [](const PutPageCall& page) {
-                          return "put a page of " + std::to_string(page.puts.size()) + " keys";
-                        },
-                        [](const GetCall& get) {
-                          return "get " + KeyOf(get.keyspace, get.key) + DescribeCount("r", get.r);
-                        },
-                        [](const DeleteCall& del) {
-                          return "delete " + KeyOf(del.keyspace, del.key) + DescribeCount("w", del.w) +
-                                 (del.context ? " with context" : "");
-                        },
-                        [](const ScanCall& scan) {
-                          return "scan " + KeyOf(scan.keyspace, scan.prefix) + DescribeCount("r", scan.r) +
-                                 (scan.cursor.empty() ? "" : " from " + DescribeRowKey(scan.cursor));
-                        },
-                    },
-                    call);
+  return std::visit(
+      Overloaded{
+          [](const PutCall& put) {
+            return "put " + KeyOf(put.keyspace, put.key) + "=" + Excerpt(put.value) +
+                   DescribeCount("w", put.w) + (put.context ? " with context" : "") +
+                   (put.if_version ? " if " + std::to_string(*put.if_version) : "") +
+                   (put.delta ? " plus " + std::to_string(*put.delta) : "") + (put.retry ? " again" : "");
+          },
+          [](const PutPageCall& page) {
+            return "put a page of " + std::to_string(page.puts.size()) + " keys";
+          },
+          [](const ChangesCall& changes) { return "changes of " + KeyOf(changes.keyspace, changes.prefix); },
+          [](const GetCall& get) {
+            return "get " + KeyOf(get.keyspace, get.key) + DescribeCount("r", get.r);
+          },
+          [](const DeleteCall& del) {
+            return "delete " + KeyOf(del.keyspace, del.key) + DescribeCount("w", del.w) +
+                   (del.context ? " with context" : "");
+          },
+          [](const ScanCall& scan) {
+            return "scan " + KeyOf(scan.keyspace, scan.prefix) + DescribeCount("r", scan.r) +
+                   (scan.cursor.empty() ? "" : " from " + DescribeRowKey(scan.cursor));
+          },
+      },
+      call);
 }
 
 std::string Describe(const CallResult& result) {
@@ -97,6 +98,11 @@ std::string Describe(const CallResult& result) {
           [](std::monostate) { return std::string("OK"); },
           [](const WriteResult& write) { return "OK, on " + std::to_string(write.acks) + " replicas"; },
           [](const GetResult& get) { return "OK " + DescribeValues(get.values); },
+          [](const ChangesResult& changes) {
+            std::string text = changes.overrun ? "OK overrun" : changes.gap ? "OK gap" : "OK changed:";
+            for (const std::string& key : changes.keys) text += " " + Excerpt(key);
+            return text + (changes.at_end ? "" : " ...");
+          },
           [](const ScanResult& scan) {
             return "OK " + std::to_string(scan.rows.size()) + " rows" +
                    (scan.next_cursor.empty() ? ", complete" : " up to " + DescribeRowKey(scan.next_cursor));

@@ -73,6 +73,23 @@ TEST_F(AdmissionTest, CallsWaitInLineForRoom) {
   EXPECT_EQ(refused_, Places{});
 }
 
+TEST_F(AdmissionTest, WaitingWatchersKeepNoCallFromItsTurn) {
+  for (size_t i = 0; i < ChangesCall::kWaitingMax; ++i) Submit(ChangesCall{}, share_);
+  Put(kBytesMax);  // it runs only alone
+  EXPECT_EQ(Begun().size(), ChangesCall::kWaitingMax + 1);
+}
+
+TEST_F(AdmissionTest, AWatcherThatLeavesItsRepliesUnreadWaits) {
+  Admission::Share deaf(/*limited=*/true);
+  Submit(ChangesCall{}, deaf);
+  admission_.Answered(deaf, costs_[0], kBytesMax / 2);
+  Submit(ChangesCall{}, deaf);
+  Submit(ChangesCall{}, share_);
+  EXPECT_EQ(Begun(), (Places{0, 2}));
+  admission_.Left(deaf, kBytesMax / 2);
+  EXPECT_EQ(Begun(), Places{1});
+}
+
 TEST_F(AdmissionTest, NoSessionTakesItAll) {
   Admission::Share greedy(/*limited=*/true);
   Admission::Share other(/*limited=*/true);

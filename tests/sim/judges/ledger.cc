@@ -54,6 +54,7 @@ Ledger::Entry* Ledger::EntryOf(const Call& call) {
     return &entry->second;
   };
   return std::visit(Overloaded{[](const ScanCall&) -> Entry* { return nullptr; },
+                               [](const ChangesCall&) -> Entry* { return nullptr; },
                                [](const PutPageCall&) -> Entry* { return nullptr; }, of_key},
                     call);
 }

@@ -1,0 +1,210 @@
+// Which rows are listed, when a question is answered, and when a list ends.
+#include "server/core/watch/change_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/watch/sources.h"
+#include "storage/format/row_key.h"
+
+namespace gyre {
+namespace {
+
+void RefuseQuestion(const Turn& turn, Ticket ticket, absl::Status why) {
+  turn.out.replies.push_back({.ticket = ticket, .result = {.status = std::move(why)}});
+}
+
+absl::StatusOr<const KeyspaceSpec*> WatchedKeyspace(const Turn& turn, const ChangesCall& call) {
+  if (call.node && call.node != turn.self) {
+    return absl::UnavailableError("this is node " + ToString(turn.self) + ", and not " + ToString(call.node) +
+                                  "; fetch the topology again");
+  }
+  if (turn.view() == nullptr)
+    return absl::UnavailableError("this node has not joined a cluster yet; ask again in some seconds");
+  absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
+  if (!keyspace.ok() && SourcesVersionOf(turn.layouts) < call.sources_version)
+    return absl::UnavailableError("this node has not heard of the keyspace yet; ask again in some seconds");
+  return keyspace;
+}
+
+}  // namespace
+
+void ChangeFeed::Ask(const Turn& turn, Ticket ticket, ChangesCall call, Micros deadline) {
+  ++numbers_.questions;
+  const absl::StatusOr<const KeyspaceSpec*> keyspace = WatchedKeyspace(turn, call);
+  if (!keyspace.ok()) return RefuseQuestion(turn, ticket, keyspace.status());
+  const std::optional<ListPosition> position = DecodePosition(call.position);
+  if (!position && !call.position.empty()) {
+    return RefuseQuestion(turn, ticket,
+                          absl::InvalidArgumentError(
+                              "position is not one that a node has told; leave it out to begin at the end"));
+  }
+  Question question = {ticket, (*keyspace)->id, std::move(call)};
+  const ChangesCall& asked = question.call;
+  if (asked.sources_only) return Answer(turn, question, {});
+
+  const Watched& watched = Open(turn, question.keyspace);
+  ChangesResult result =
+      Read(watched, asked, position.value_or(ListPosition{watched.id, watched.list.end()}));
+  const bool new_sources = asked.sources_version != 0 && asked.sources_version < sources_version_;
+  if (asked.wait_ms == 0 || !result.keys.empty() || result.gap || !result.at_end || new_sources)
+    return Answer(turn, question, std::move(result));
+  if (waiting_.size() >= ChangesCall::kWaitingMax) {
+    ++numbers_.refused;
+    return RefuseQuestion(
+        turn, ticket,
+        absl::ResourceExhaustedError("1,024 watchers wait at node " + ToString(turn.self) +
+                                     " already, its limit; let fewer watchers share wider prefixes"));
+  }
+  const Micros until = turn.now.steady + Millis(std::min(asked.wait_ms, ChangesCall::kWaitMsMax));
+  waiting_.Add(std::move(question), std::min(until, deadline));
+}
+
+// The time is part of the id, because two lives have the same seed if the wall clock repeats itself.
+ChangeFeed::Watched& ChangeFeed::Open(const Turn& turn, uint32_t keyspace) {
+  const auto [place, is_new] = watched_.try_emplace(keyspace);
+  Watched& watched = place->second;
+  if (is_new) watched.id = (ids_.Next() + static_cast<uint64_t>(turn.now.steady.value)) | 1;
+  watched.asked_at = turn.now.steady;
+  return watched;
+}
+
+ChangesResult ChangeFeed::Read(const Watched& watched, const ChangesCall& call, ListPosition from) {
+  constexpr uint64_t kLooksMax = 16384;
+  const ChangeList& list = watched.list;
+  ChangesResult result;
+  result.overrun = from.list == watched.id && from.entry < list.first();
+  result.gap = result.overrun || from.list != watched.id || from.entry > list.end();
+  if (result.overrun) ++numbers_.overruns;
+
+  uint64_t entry = result.gap ? list.end() : from.entry;
+  const uint64_t end = std::min(list.end(), entry + std::min<uint64_t>(kLooksMax, allowance_.entries));
+  const size_t bytes_max = std::min(kReplyBytesMax, allowance_.bytes);
+  size_t bytes = 0;
+  for (; entry < end && bytes < bytes_max && result.keys.size() < kReplyKeysMax; ++entry) {
+    --allowance_.entries;
+    std::optional<std::string> key = list.KeyWith(call.prefix, entry);
+    if (!key) continue;
+    bytes += key->size();
+    if (!call.whole_key || *key == call.prefix) result.keys.push_back(*std::move(key));
+  }
+  allowance_.bytes -= std::min(allowance_.bytes, bytes);
+  result.position = EncodePosition({watched.id, entry});
+  result.at_end = entry == list.end();
+  return result;
+}
+
+void ChangeFeed::Answer(const Turn& turn, const Question& question, ChangesResult result) const {
+  const uint64_t now_ms =
+      std::max({turn.now.wall_ms, clock_.Ms(turn.now), MillisOfCounter(holdings_.mint_floor())});
+  result.newest_counter = CounterOfMillis(now_ms + clock_.drift_ms);
+  result.cut_of_all = holdings_.cuts().forgotten;
+  if (question.call.sources_version < sources_version_) {
+    result.sources = std::make_shared<const ChangesResult::Sources>(
+        SourcesOf(turn.layouts, *turn.view()->Keyspace(question.keyspace), question.call));
+  }
+  turn.out.replies.push_back(
+      {.ticket = question.ticket,
+       .result = {.result = std::move(result), .layout_epoch = turn.view()->layout.epoch}});
+}
+
+void ChangeFeed::AnswerWithoutNews(const Turn& turn, const Question& question) {
+  const Watched& watched = Open(turn, question.keyspace);
+  Answer(turn, question, Read(watched, question.call, {watched.id, watched.list.end()}));
+}
+
+// Every replica has had a row below the cut of all, so a refill or a rebalance that brings it is no news. But
+// if a full replica takes such a row, it had lost it, and a get may have missed it.
+bool ChangeFeed::IsNews(const RowCommit& row) const {
+  if (Erases(row.cause) || row.after == nullptr || SameRecord(row.before, row.after)) return false;
+  if (NewestCounter(*row.after) > holdings_.cuts().forgotten) return true;
+  return row.cause != RowCause::kStreamed && !holdings_.filling(row.row_key);
+}
+
+void ChangeFeed::EndListsIf(auto ends) {
+  std::erase_if(watched_, [&](const auto& each) {
+    if (!ends(each.first, each.second)) return false;
+    numbers_.bytes -= each.second.list.bytes();
+    return true;
+  });
+}
+
+void ChangeFeed::Committed(const Turn& turn, const gyre::Committed& batch) {
+  if (watched_.empty() || batch.rows.empty()) return;
+  if (!batch.status.ok()) {  // its rows may be on the disk all the same
+    EndListsIf([](uint32_t, const Watched&) { return true; });
+    for (const Question& question : waiting_.TakeAll())
+      Answer(turn, question, Read(Open(turn, question.keyspace), question.call, /*from=*/{}));  // no id is 0
+    return;
+  }
+  std::vector<std::pair<Question, ListPosition>> woken;
+  for (const RowCommit& row : batch.rows) {
+    RowKeyParts parts;
+    ParseRowKey(row.row_key, parts);
+    const auto watched = watched_.find(parts.keyspace);  // hints have a keyspace of their own
+    if (watched == watched_.end() || !IsNews(row)) continue;
+    ChangeList& list = watched->second.list;
+    for (Question& question : waiting_.TakeFor(parts.keyspace, parts.key))
+      woken.emplace_back(std::move(question), ListPosition{watched->second.id, list.end()});
+    numbers_.bytes -= list.bytes();
+    list.Add(parts.key);
+    numbers_.bytes += list.bytes();
+    ++numbers_.entries;
+  }
+  for (const auto& [question, from] : woken)
+    Answer(turn, question, Read(Open(turn, question.keyspace), question.call, from));
+  Trim();
+}
+
+void ChangeFeed::Trim() {
+  constexpr size_t kStepBytes = 4096;  // between two searches for the longest list
+  const auto bytes_of = [](const auto& each) { return each.second.list.bytes(); };
+  while (numbers_.bytes > bytes_max_) {
+    ChangeList& longest = std::ranges::max_element(watched_, {}, bytes_of)->second.list;
+    const size_t before = longest.bytes();
+    const size_t goal = before - std::min<size_t>({before, kStepBytes, numbers_.bytes - bytes_max_});
+    while (longest.bytes() > goal) longest.DropOldest();
+    numbers_.bytes -= before - longest.bytes();
+  }
+}
+
+void ChangeFeed::SetLimit(size_t bytes_max) {
+  bytes_max_ = bytes_max;
+  Trim();
+}
+
+void ChangeFeed::LayoutsChanged(const Turn& turn) {
+  const uint64_t version = SourcesVersionOf(turn.layouts);
+  if (std::exchange(sources_version_, version) == version) return;
+  EndListsIf([&](uint32_t keyspace, const Watched&) { return turn.view()->Keyspace(keyspace) == nullptr; });
+  for (Question& question : waiting_.TakeAll()) {
+    if (watched_.contains(question.keyspace)) {
+      AnswerWithoutNews(turn, question);
+    } else {  // it gets an error, or a gap if a new keyspace has the name
+      Ask(turn, question.ticket, std::move(question.call), turn.now.steady);
+    }
+  }
+}
+
+void ChangeFeed::RefuseWaiting(const Turn& turn, const absl::Status& why) {
+  for (const Question& question : waiting_.TakeAll()) RefuseQuestion(turn, question.ticket, why);
+}
+
+void ChangeFeed::Tick(const Turn& turn) {
+  allowance_ = {};
+  if (watched_.empty()) return;
+  for (const Question& question : waiting_.TakeDue(turn.now.steady)) AnswerWithoutNews(turn, question);
+  if (turn.now.steady < sweep_at_) return;
+  sweep_at_ = turn.now.steady + Seconds(1);
+  EndListsIf([&](uint32_t, const Watched& each) { return turn.now.steady - each.asked_at >= kListKept; });
+}
+
+WatchNumbers ChangeFeed::numbers() const {
+  WatchNumbers numbers = numbers_;
+  numbers.lists = watched_.size();
+  numbers.waiting = waiting_.size();
+  return numbers;
+}
+
+}  // namespace gyre

@@ -1,0 +1,190 @@
+// What one node lists, and how it answers watchers.
+#include "server/core/watch/sources.h"
+#include "tests/server/core/driven_node.h"
+
+namespace gyre {
+namespace {
+
+struct ChangeFeedTest : NodeTest {
+  void SetUp() override {
+    cuts = {.confirmed = 1000, .cut = 1000, .all = 1000};
+    NodeTest::SetUp();
+  }
+  // The one reply, whose position is kept.
+  std::string Heard() {
+    const CallResult reply = Reply();
+    if (!reply.status.ok()) return absl::StatusCodeToString(reply.status.code());
+    position = std::get<ChangesResult>(reply.result).position;
+    return Describe(reply);
+  }
+  std::string Ask() {
+    Call(ChangesCall{.position = position});
+    return Heard();
+  }
+  void Wait(ChangesCall call = {}) {
+    call.wait_ms = 60'000;
+    Call(std::move(call), Seconds(60));
+  }
+  void Arrives(const std::string& key, uint64_t counter = 5000, uint32_t keyspace = kDefault) {
+    Answer(kB, 0,
+           peer::StoreRow{.row_key = MakeRowKey(keyspace, TokenOf(key).value, key),
+                          .record = Encoded(RecordOf("v", kB, counter)),
+                          .cut = 1000,
+                          .repair = true});
+  }
+  WatchNumbers numbers() const { return node->feed().numbers(); }
+
+  std::string position;
+};
+
+TEST_F(ChangeFeedTest, AKeyspaceIsListedFromTheFirstQuestionUntilTenMinutesAfterTheLast) {
+  Call(ChangesCall{.sources_only = true});
+  Heard();
+  Put(kPut);
+  EXPECT_EQ(numbers().entries, 0u);
+  EXPECT_EQ(Ask(), "OK changed:");
+  Put({.key = "cart"});
+  TickAfter(Seconds(599));
+  EXPECT_EQ(Ask(), "OK changed: cart");
+  TickAfter(Seconds(600));
+  EXPECT_EQ(numbers().lists, 0u);
+  EXPECT_EQ(numbers().bytes, 0u);
+  EXPECT_EQ(Ask(), "OK gap");
+}
+
+TEST_F(ChangeFeedTest, ARepairedRowIsListedOnceAndOnlyWhenReadsSeeIt) {
+  Ask();
+  Arrives("cart");
+  Arrives("cart");
+  Answer(kB, 0,
+         peer::StoreRow{
+             .row_key = RowKeyOf("hint"), .record = Encoded(RecordOf("v", kB, 5000)), .hint_for = kC});
+  EXPECT_EQ(Ask(), "OK changed:");
+  Commit();
+  EXPECT_EQ(Ask(), "OK changed: cart");
+}
+
+TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
+  Ask();
+  Arrives("healed", 900);
+  Commit();
+  EXPECT_EQ(Ask(), "OK changed: healed");
+  filling = true;
+  Restart(std::nullopt);
+  Answer(kB, 0, peer::CutState{.wall_ms = kWallMs, .confirmed = 1000, .cut = 1000, .all = 1000});
+  Ask();
+  Arrives("old", 900);
+  Arrives("new");
+  Commit();
+  ASSERT_EQ(OnDisk("old").versions.size(), 1u);
+  EXPECT_EQ(Ask(), "OK changed: new");
+}
+
+TEST_F(ChangeFeedTest, AQuestionWaitsForItsOwnKeysForAtMostTenSeconds) {
+  Wait({.prefix = "shop/"});
+  Arrives("shop");
+  Commit();
+  EXPECT_EQ(out.replies.size(), 0u);
+  for (const char* key : {"shop/a", "other", "shop/b"}) Arrives(key);
+  Commit();
+  EXPECT_EQ(Heard(), "OK changed: shop/a shop/b");
+
+  Wait({.prefix = "a", .whole_key = true});
+  Arrives("ab");
+  Commit();
+  TickAfter(Millis(9999));
+  EXPECT_EQ(out.replies.size(), 0u);
+  TickAfter(Millis(1));
+  EXPECT_EQ(Heard(), "OK changed:");
+  Wait({.prefix = "a", .whole_key = true});
+  for (const char* key : {"a", "ac"}) Arrives(key);
+  Commit();
+  EXPECT_EQ(Heard(), "OK changed: a");
+}
+
+TEST_F(ChangeFeedTest, AFailedCommitAndARestartAreGaps) {
+  Wait();
+  Arrives("cart");
+  Commit(absl::UnavailableError("the disk fails"));
+  EXPECT_EQ(Heard(), "OK gap");
+  EXPECT_EQ(Ask(), "OK changed:");
+  Restart(std::nullopt);
+  EXPECT_EQ(Ask(), "OK gap");
+}
+
+TEST_F(ChangeFeedTest, AForgedPositionIsAGapOrAnError) {
+  Ask();
+  const uint64_t list = DecodePosition(position).value_or(ListPosition{}).list;
+  for (const ListPosition forged : {ListPosition{list, 1}, {list, UINT64_MAX}, {list + 1, 0}}) {
+    position = EncodePosition(forged);
+    EXPECT_EQ(Ask(), "OK gap");
+  }
+  position += "x";
+  EXPECT_EQ(Ask(), "INVALID_ARGUMENT");
+  Call(ChangesCall{.node = kB});
+  EXPECT_EQ(Heard(), "UNAVAILABLE");
+}
+
+TEST_F(ChangeFeedTest, TheLongestListLosesItsOldestEntries) {
+  limits.watch_bytes = 80;  // ten keys of four bytes
+  Restart(std::nullopt, ThreeNodes({{.name = "quiet"}}));
+  Call(ChangesCall{.keyspace = "quiet"});
+  Heard();
+  const std::string of_quiet = std::exchange(position, "");
+  Ask();
+  Arrives("rare", 5000, kDefault + 1);
+  for (int i = 1000; i < 1010; ++i) Arrives(std::to_string(i));
+  Commit();
+  EXPECT_EQ(numbers().bytes, 80u);
+  EXPECT_EQ(Ask(), "OK overrun");
+  Arrives("next");
+  Commit();
+  EXPECT_EQ(Ask(), "OK changed: next");
+  Call(ChangesCall{.keyspace = "quiet", .position = of_quiet});
+  EXPECT_EQ(Heard(), "OK changed: rare");
+}
+
+TEST_F(ChangeFeedTest, QuestionsAndTheRepliesOfOneTurnAreBounded) {
+  for (size_t i = 0; i <= ChangesCall::kWaitingMax; ++i) Wait();
+  EXPECT_EQ(Heard(), "RESOURCE_EXHAUSTED");
+  for (int i = 10; i < 30; ++i) Arrives(std::string(4094, 'k') + std::to_string(i));
+  Commit();
+  std::map<size_t, int> by_keys;
+  for (const Outbox::Reply& reply : std::exchange(out.replies, {})) {
+    const auto& changes = std::get<ChangesResult>(reply.result.result);
+    EXPECT_FALSE(changes.at_end);
+    ++by_keys[changes.keys.size()];
+    position = changes.position;
+  }
+  EXPECT_EQ(by_keys, (std::map<size_t, int>{{0, 960}, {16, 64}}));
+  Tick();
+  Call(ChangesCall{.position = position});
+  EXPECT_EQ(std::get<ChangesResult>(Reply().result).keys.size(), 16u);
+}
+
+TEST_F(ChangeFeedTest, ANewLayoutADropAndAStopEndTheWait) {
+  const std::shared_ptr<const View> more = ThreeNodes({{.name = "more"}});
+  Call(ChangesCall{.keyspace = "more", .sources_version = SourcesVersionOf({more})});
+  EXPECT_EQ(Heard(), "UNAVAILABLE") << "the watcher knows a newer layout";
+  Wait({.sources_version = SourcesVersionOf(node->layouts())});
+  Step(NewLayouts{{more}});
+  EXPECT_NE(std::get<ChangesResult>(Reply().result).sources, nullptr);
+  Wait({.keyspace = "more"});
+  Step(NewLayouts{{*MakeView(*WithoutKeyspace(more->layout, "more"))}});
+  EXPECT_EQ(Heard(), "INVALID_ARGUMENT");
+  Wait();
+  Step(Drain{});
+  Tick();
+  EXPECT_EQ(Heard(), "UNAVAILABLE");
+}
+
+TEST_F(ChangeFeedTest, AKeyOrAPartitionHasOnlyItsReplicasAsSources) {
+  const Layouts layouts = {ThreeNodes({{.name = "parts", .n = 2, .partition = {.until = "/"}}})};
+  const KeyspaceSpec& parts = *layouts.view->Keyspace("parts");
+  EXPECT_EQ(SourcesOf(layouts, parts, {.prefix = "shop"}).nodes.size(), 3u);
+  EXPECT_EQ(SourcesOf(layouts, parts, {.prefix = "shop/"}).nodes.size(), 2u);
+  EXPECT_EQ(SourcesOf(layouts, parts, {.prefix = "shop", .whole_key = true}).nodes.size(), 2u);
+}
+
+}  // namespace
+}  // namespace gyre
