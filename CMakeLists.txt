@@ -17,7 +17,7 @@ gyre_folder(ring      ring                  NEEDS absl::status absl::statusor Pk
 gyre_protos(proto     proto/kv.proto proto/admin.proto)
 gyre_folder(tls       proto/tls             NEEDS absl::status absl::statusor OpenSSL::Crypto)
 gyre_folder(typed     proto/typed           NEEDS absl::status absl::statusor)
-gyre_folder(client    client                WITH base transport calls admin testing
+gyre_folder(client    client                WITH base transport watch calls admin testing
                                             NEEDS gyre_proto gyre_tls gyre_typed gyre_ring absl::flat_hash_set absl::synchronization)
 set_target_properties(gyre_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 include(deploy/cmake/sdk.cmake)

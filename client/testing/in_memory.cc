@@ -10,6 +10,7 @@
 #include <random>
 #include <utility>
 
+#include "client/testing/memory_changes.h"
 #include "client/testing/memory_keyspace.h"
 #include "client/testing/test_clock.h"
 #include "ring/rules.h"
@@ -20,6 +21,14 @@ namespace testing {
 namespace {
 
 constexpr size_t kWritesRemembered = 65536;
+
+absl::Status NoSuchKeyspace(const std::string& name) {
+  return WithReason(
+      absl::InvalidArgumentError("keyspace \"" + name + "\" does not exist; create it with CreateKeyspace"),
+      Reason::kNoSuchKeyspace);
+}
+
+absl::Status FaultOfTest() { return absl::UnavailableError("the test has asked for this fault"); }
 
 // A callback may start the next call, whose callback starts another, a million times. So an attempt that is
 // made within an answer waits until that answer has been given.
@@ -49,22 +58,21 @@ struct InMemory::State {
     const Fate fate = fault == Fault::kUnreachable      ? Fate::kNotSent
                       : fault == Fault::kTooFewReplicas ? Fate::kAnswered
                                                         : Fate::kLost;
-    return {.fate = fate, .status = absl::UnavailableError("the test has asked for this fault")};
+    return {.fate = fate, .status = FaultOfTest()};
   }
 
   AttemptResult CarryOut(const Request& request) {
     return std::visit(
         [&](const auto& each) -> AttemptResult {
           const auto keyspace = keyspaces.find(each.keyspace.empty() ? "default" : each.keyspace);
-          if (keyspace == keyspaces.end()) {
-            return {.status = WithReason(
-                        absl::InvalidArgumentError("keyspace \"" + each.keyspace +
-                                                   "\" does not exist; create it with CreateKeyspace"),
-                        Reason::kNoSuchKeyspace)};
-          }
+          if (keyspace == keyspaces.end()) return {.status = NoSuchKeyspace(each.keyspace)};
           if constexpr (requires { each.write_id; }) {
-            return Once(each.keyspace + '/' + each.key + each.write_id,
-                        [&] { return keyspace->second.Answer(each, NowMs()); });
+            return Once(each.keyspace + '/' + each.key + each.write_id, [&] {
+              AttemptResult result = keyspace->second.Answer(each, NowMs());
+              const auto watched = changes.find(keyspace->first);
+              if (result.status.ok() && watched != changes.end()) watched->second.Changed(each.key);
+              return result;
+            });
           } else {
             return keyspace->second.Answer(each, NowMs());
           }
@@ -90,6 +98,7 @@ struct InMemory::State {
 
   std::mutex mutex;  // guards what follows
   std::map<std::string, MemoryKeyspace> keyspaces;
+  std::map<std::string, MemoryChanges> changes;  // of those that were ever watched
   std::map<std::string, Reply> done;
   std::deque<std::map<std::string, Reply>::iterator> done_in_order;
   Fault fault = Fault::kUnreachable;
@@ -112,6 +121,21 @@ class InMemory::Link final : public Connection {
       if (shut_down_)
         return exchange->Done({Fate::kNotSent, absl::CancelledError("the client was destroyed")});
       exchange->Done(state_->Attempt(exchange->request()));
+    });
+  }
+  void AskChanges(const ChangesRequest& request, const MemoryChanges::Done& done) override {
+    const std::string keyspace = request.keyspace.empty() ? "default" : request.keyspace;
+    std::optional<uint64_t> waiting;
+    {
+      const std::lock_guard lock(state_->mutex);
+      if (state_->faults_left == kAlways && !state_->fails) return done(FaultOfTest());
+      if (!state_->keyspaces.contains(keyspace)) return done(NoSuchKeyspace(keyspace));
+      waiting = state_->changes[keyspace].Ask(request, done);
+    }
+    if (!waiting) return;
+    RunAt(Now() + request.wait, [state = state_, keyspace, number = *waiting](Wake) {
+      const std::lock_guard lock(state->mutex);
+      state->changes[keyspace].EndWait(number);
     });
   }
 

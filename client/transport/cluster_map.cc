@@ -58,6 +58,7 @@ ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const st
     const bool up = node.state == Routing::State::kUp;
     if (!wire.given_up() && !wire.address().empty()) node.peer = peer_of(wire.address());
     if (node.peer != kNoPeer) map.members.push_back(node.peer);
+    if (node.peer != kNoPeer) map.by_node[id.value] = node.peer;
     if (node.peer != kNoPeer && !up) map.absent.push_back(node.peer);
     map.all_up = map.all_up && (up || wire.given_up());
     map.routing.nodes.push_back(std::move(node));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/functional/function_ref.h>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -20,9 +21,10 @@ struct ClusterMap {
   std::optional<Routing::Input> serving;
   std::set<std::string> read_by_one;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable;
-  std::vector<PeerId> members;  // that have an address, and are not given up
-  std::vector<PeerId> absent;   // those of them that are not up
-  bool all_up = true;           // of the members that are not given up
+  std::vector<PeerId> members;         // that have an address, and are not given up
+  std::map<uint64_t, PeerId> by_node;  // the same, by their ids
+  std::vector<PeerId> absent;          // those of them that are not up
+  bool all_up = true;                  // of the members that are not given up
 };
 
 // `peer_of` gives the peer of an address, or kNoPeer. A member that was given up keeps its place in the ring,

@@ -25,6 +25,7 @@ namespace {
 
 using std::chrono::milliseconds;
 using Clock = std::chrono::steady_clock;
+using ChangesDone = std::function<void(absl::StatusOr<ChangesReply>)>;
 
 constexpr milliseconds kEndBound{1000};  // waited for gRPC to let go of streams
 constexpr milliseconds kEndBoundLate{60000};
@@ -134,6 +135,8 @@ class GrpcConnection final : public Connection,
   void Send(PeerId peer, std::shared_ptr<Exchange> exchange, SendOptions options) override {
     PeerOf(peer)->Send(std::move(exchange), options);
   }
+
+  void AskChanges(const ChangesRequest& request, const ChangesDone& done) override;
 
   std::string AddressOf(PeerId peer) override { return PeerOf(peer)->address(); }
   TimePoint Now() override { return Clock::now(); }
@@ -245,6 +248,9 @@ class GrpcConnection final : public Connection,
   void AskNext(std::vector<std::shared_ptr<Peer>> asked);
   void RefreshDone();
   void LookForSuccessor();
+  // Asks one node after the other. `failure`: of the last of those that were `tried`.
+  void AskForSources(const ChangesRequest& request, std::vector<PeerId> tried, const absl::Status& failure,
+                     const ChangesDone& done);
 
   const GrpcConnectionOptions options_;
   const std::shared_ptr<Timer> timer_;
@@ -269,8 +275,9 @@ class GrpcConnection final : public Connection,
   std::optional<Routing> serving_;     // as in ClusterMap
   std::set<std::string> read_by_one_;  // keyspaces of which one replica answers a get
   std::set<std::string> linearizable_;
-  std::vector<PeerId> members_;  // of routing_
-  std::vector<PeerId> absent_;   // where those of them that are not up may be
+  std::vector<PeerId> members_;         // of routing_
+  std::map<uint64_t, PeerId> by_node_;  // the same, by their ids
+  std::vector<PeerId> absent_;          // where those of them that are not up may be
   size_t next_absent_ = 0;
   milliseconds drift_{0};  // the highest that a node has told
   // 1970 by the clock of the node that answered last. A slow answer makes it later, and so times earlier.
@@ -325,6 +332,7 @@ void GrpcConnection::Follow(const v1::Topology& topology) {
   read_by_one_ = std::move(map.read_by_one);
   linearizable_ = std::move(map.linearizable);
   members_ = std::move(map.members);
+  by_node_ = std::move(map.by_node);
   // The first one is asked for the next topology. All clients together would overload a single member.
   std::ranges::shuffle(members_, std::minstd_rand(static_cast<uint32_t>(Random())));
   congestion_->SetMembers(members_.size());
@@ -336,6 +344,53 @@ void GrpcConnection::Follow(const v1::Topology& topology) {
   }
   topology_at_ = Clock::now();
   epoch_.store(routing_->epoch(), std::memory_order_relaxed);
+}
+
+void GrpcConnection::AskChanges(const ChangesRequest& request, const ChangesDone& done) {
+  if (request.node == 0) return AskForSources(request, {}, absl::UnavailableError("no node is known"), done);
+  std::shared_ptr<Peer> peer;
+  {
+    const std::lock_guard lock(mutex_);
+    if (const auto known = by_node_.find(request.node); known != by_node_.end()) peer = peers_[known->second];
+  }
+  if (peer != nullptr) return peer->AskChanges(request, done);
+  done(absl::UnavailableError("the address of node " + ToString(NodeId{request.node}) + " is not known yet"));
+}
+
+// A watcher asks this at its start, and while a source fails. It then needs the sources' addresses, too.
+void GrpcConnection::AskForSources(const ChangesRequest& request, std::vector<PeerId> tried,
+                                   const absl::Status& failure, const ChangesDone& done) {
+  std::shared_ptr<Peer> peer;
+  bool has_addresses = false;
+  {
+    const std::lock_guard lock(mutex_);
+    const TimePoint now = Clock::now();
+    std::optional<PeerId> id =
+        tried.size() < kAsked ? PickAny(members_, now, avoid_until_, tried) : std::nullopt;
+    if (!id) id = PickAny(endpoints_, now, avoid_until_, tried);
+    if (id && !ended_) peer = peers_[*id];
+    has_addresses = routing_ && now - topology_at_ <= kUnwellAgeMax;
+  }
+  if (peer == nullptr) return done(failure);
+  tried.push_back(peer->id());
+  const auto answered = [weak = weak_from_this(), request, tried = std::move(tried),
+                         done](absl::StatusOr<ChangesReply> reply) {
+    const absl::Status& status = reply.status();
+    const bool of_node =
+        absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnauthenticated(status);
+    const std::shared_ptr<GrpcConnection> self = of_node ? weak.lock() : nullptr;
+    self == nullptr ? done(std::move(reply)) : self->AskForSources(request, tried, status, done);
+  };
+  if (has_addresses) return peer->AskChanges(request, answered);
+  peer->AskTopology([weak = weak_from_this(), peer, request, answered](const grpc::Status& status,
+                                                                       const v1::Topology& topology) {
+    const std::shared_ptr<GrpcConnection> self = weak.lock();
+    if (self == nullptr) return answered(absl::CancelledError("the client was destroyed"));
+    if (!status.ok()) return answered(NotReached(peer->address(), self->options_.credentials, status));
+    if (!self->OnTopology(peer->id(), topology))
+      return answered(absl::UnavailableError("node " + peer->address() + " was given up by its cluster"));
+    peer->AskChanges(request, answered);
+  });
 }
 
 void GrpcConnection::Refresh(std::optional<PeerId> first) {

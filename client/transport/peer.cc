@@ -7,6 +7,7 @@
 
 #include "client/transport/wire.h"
 #include "proto/channel.h"
+#include "ring/features.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -53,12 +54,6 @@ void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl
 }
 
 }  // namespace
-
-struct Peer::Ask {
-  grpc::ClientContext context;
-  v1::TopologyRequest request;
-  v1::TopologyReply reply;
-};
 
 Peer::Peer(PeerId id, std::string address, Environment environment)
     : id_(id),
@@ -239,35 +234,91 @@ void Peer::OnEnded(uint64_t stream, const grpc::Status& why) {
                               (why.error_message().empty() ? "" : ": " + why.error_message())));
 }
 
-void Peer::AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
-                       std::string known_digest) {
-  RenewChannel();
-  auto ask = std::make_shared<Ask>();
-  ask->request.set_brief(true);
-  ask->request.set_known_digest(std::move(known_digest));
-  ask->context.set_deadline(std::chrono::system_clock::now() + environment_.connect_timeout);
+template <typename WireReply, typename WireRequest, typename Start>
+void Peer::Ask(WireRequest request, milliseconds timeout, Start start,
+               std::function<void(const grpc::Status&, const grpc::ClientContext&, WireReply&)> done) {
+  struct Unary {
+    grpc::ClientContext context;
+    WireRequest request;
+    WireReply reply;
+  };
+  auto ask = std::make_shared<Unary>();
+  ask->request = std::move(request);
+  ask->context.set_deadline(std::chrono::system_clock::now() + timeout);
   environment_.running->Enter();
   v1::Kv::Stub* stub = nullptr;
   {
     const std::lock_guard lock(mutex_);
     stub = &Stub();
-    std::erase_if(asks_, [](const std::weak_ptr<Ask>& old) { return old.expired(); });
-    asks_.push_back(ask);
+    std::erase_if(asks_, [](const auto& old) { return old.expired(); });
+    asks_.push_back(std::shared_ptr<grpc::ClientContext>(ask, &ask->context));
     if (state_ == State::kClosed) ask->context.TryCancel();
   }
-  stub->async()->Topology(
-      &ask->context, &ask->request, &ask->reply,
-      [self = shared_from_this(), ask, done = std::move(done)](const grpc::Status& status) mutable {
-        {
-          const Cork cork;
-          done(status, ask->reply.topology());
+  start(*stub, &ask->context, &ask->request, &ask->reply,
+        [self = shared_from_this(), ask, done = std::move(done)](const grpc::Status& status) mutable {
+          {
+            const Cork cork;
+            done(status, ask->context, ask->reply);
+          }
+          const std::shared_ptr<Running> running = self->environment_.running;
+          done = nullptr;
+          ask = nullptr;
+          self = nullptr;
+          running->Leave();
+        });
+}
+
+void Peer::AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
+                       std::string known_digest) {
+  RenewChannel();
+  v1::TopologyRequest request;
+  request.set_brief(true);
+  request.set_known_digest(std::move(known_digest));
+  Ask<v1::TopologyReply>(
+      std::move(request), environment_.connect_timeout,
+      [](v1::Kv::Stub& stub, auto... call) { stub.async()->Topology(std::move(call)...); },
+      [done = std::move(done)](const grpc::Status& status, const grpc::ClientContext&,
+                               v1::TopologyReply& reply) { done(status, reply.topology()); });
+}
+
+void Peer::AskChanges(const ChangesRequest& request, std::function<void(absl::StatusOr<ChangesReply>)> done) {
+  if (question_failed_.exchange(false)) RenewChannel();  // which reads files
+  v1::ChangesRequest wire;
+  ToWire(request, wire);
+  Ask<v1::ChangesReply>(
+      std::move(wire), request.timeout,
+      [](v1::Kv::Stub& stub, auto... call) { stub.async()->Changes(std::move(call)...); },
+      [this, done = std::move(done)](const grpc::Status& status, const grpc::ClientContext& context,
+                                     v1::ChangesReply& reply) {
+        if (!status.ok()) {
+          question_failed_ = true;
+          return done(FailureOfQuestion(status, context));
         }
-        const std::shared_ptr<Running> running = self->environment_.running;
-        done = nullptr;
-        ask = nullptr;
-        self = nullptr;
-        running->Leave();
+        if (const std::shared_ptr<PeerHost> host = environment_.host.lock())
+          host->OnEpoch(id_, reply.layout_epoch());
+        done(FromWire(reply));
       });
+}
+
+absl::Status Peer::FailureOfQuestion(const grpc::Status& status, const grpc::ClientContext& context) {
+  switch (status.error_code()) {
+    case grpc::StatusCode::UNIMPLEMENTED:
+      return absl::FailedPreconditionError(
+          WhyHeldBack(feature::kWatching, "node " + address_, "an older one"));
+    case grpc::StatusCode::INVALID_ARGUMENT: {
+      const auto& trailers = context.GetServerTrailingMetadata();
+      const auto reason = trailers.find("gyre-reason");
+      const bool is_unknown =
+          reason != trailers.end() && reason->second == v1::Reason_Name(v1::REASON_NO_SUCH_KEYSPACE);
+      return WithReason(absl::InvalidArgumentError(status.error_message()),
+                        is_unknown ? Reason::kNoSuchKeyspace : Reason::kUntold);
+    }
+    case grpc::StatusCode::RESOURCE_EXHAUSTED:
+      return absl::ResourceExhaustedError(status.error_message());
+    default:
+      const std::lock_guard lock(mutex_);
+      return NotReached(address_, credentials_, status);
+  }
 }
 
 // Without a session the next connection may have another certificate; those that are open stay. gRPC must not
@@ -389,7 +440,7 @@ void Peer::Sweep() {
 
 void Peer::Shutdown() {
   std::vector<Outstanding::Entry> left;
-  std::vector<std::shared_ptr<Ask>> asks;
+  std::vector<std::shared_ptr<grpc::ClientContext>> asks;
   std::shared_ptr<SessionStream> stream;
   {
     const std::lock_guard lock(mutex_);
@@ -397,11 +448,11 @@ void Peer::Shutdown() {
     queue_.Clear();
     left = outstanding_.TakeIf([](const Outstanding::Entry&) { return true; });
     stream = stream_;
-    for (const std::weak_ptr<Ask>& weak : asks_) asks.push_back(weak.lock());
+    for (const auto& weak : asks_) asks.push_back(weak.lock());
   }
   if (stream != nullptr) stream->Cancel();
-  for (const std::shared_ptr<Ask>& ask : asks) {
-    if (ask != nullptr) ask->context.TryCancel();
+  for (const auto& ask : asks) {
+    if (ask != nullptr) ask->TryCancel();
   }
   Fail(left, Fate::kNotSent, absl::CancelledError("the client was destroyed"));
 }

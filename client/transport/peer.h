@@ -72,6 +72,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   // Asks the node for its topology, within the connect timeout. `known_digest`: as in TopologyRequest.
   void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
                    std::string known_digest = {});
+  // As Connection::AskChanges. It is a unary call: in the session, its long wait would look like a node that
+  // hangs.
+  void AskChanges(const ChangesRequest& request, std::function<void(absl::StatusOr<ChangesReply>)> done);
   // Writes what is queued if the stream is ready for it.
   void Flush();
   // Breaks the session, if there is one, so that the node is probed again before its next call.
@@ -83,7 +86,12 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   // The node is asked for its topology before it gets a session: whatever fails before that certainly was not
   // sent.
   enum class State : uint8_t { kIdle, kProbing, kOpen, kClosed };
-  struct Ask;
+
+  // Makes a unary call that Shutdown can end.
+  template <typename WireReply, typename WireRequest, typename Start>
+  void Ask(WireRequest request, std::chrono::milliseconds timeout, Start start,
+           std::function<void(const grpc::Status&, const grpc::ClientContext&, WireReply&)> done);
+  absl::Status FailureOfQuestion(const grpc::Status& status, const grpc::ClientContext& context);
 
   void OnReplies(v1::SessionReplies& replies) override;
   void OnWritten() override { Flush(); }
@@ -105,6 +113,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   const Environment environment_;
 
   std::atomic<TimePoint> heard_at_{TimePoint()};  // it answered last, or was asked while it owed nothing
+  std::atomic<bool> question_failed_ = false;
 
   std::mutex mutex_;  // guards what follows
   State state_ = State::kIdle;
@@ -122,7 +131,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   TimePoint probe_after_{};
   int failures_ = 0;  // probes in a row
   absl::Status last_failure_;
-  std::vector<std::weak_ptr<Ask>> asks_;
+  std::vector<std::weak_ptr<grpc::ClientContext>> asks_;
 };
 
 }  // namespace sdk_v1

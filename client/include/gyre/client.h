@@ -17,6 +17,7 @@
 #include "gyre/observer.h"
 #include "gyre/rows.h"
 #include "gyre/types.h"
+#include "gyre/watch.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -81,8 +82,8 @@ GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 /// fails there at once with FAILED_PRECONDITION, and sends nothing.
 ///
 /// **Exceptions.** One that leaves a callback ends the program by std::terminate, as one that leaves a thread
-/// does. The resolver of Update and the visitors of Scan and Range run on the caller's thread, and their
-/// exceptions reach the caller.
+/// does. The resolver of Update and the visitors of Scan, Range and Watch run on the caller's thread, and
+/// their exceptions reach the caller.
 ///
 /// **Ownership.** A Client is a handle; copies share one connection. When the last is destroyed, calls still
 /// outstanding are answered with CANCELLED (a write that may have been sent: UNKNOWN), within two seconds.
@@ -179,6 +180,19 @@ class GYRE_EXPORT Client {
   /// In a linearizable keyspace it is atomic: when another write came between, it reads and calls `resolve`
   /// again, until the timeout; then ABORTED.
   absl::Status Update(std::string key, const Resolver& resolve, const UpdateOptions& options = {});
+  /// Keeps a copy of some keys fresh: calls `take` with each of them, and again with its latest state when it
+  /// has changed. Steps in between may be left out, and expiry makes no event. docs/using/watching.md has
+  /// more.
+  ///
+  /// It runs until `take` returns false (OK), or until `stop` (CANCELLED). `take` runs on the calling thread,
+  /// and may block and make other calls. Once a node has answered, the watch outlasts every outage, and tells
+  /// a reset if it may have missed a change. It fails with:
+  /// - UNAVAILABLE, DEADLINE_EXCEEDED: no node answered at its start, for about the client's timeout.
+  /// - INVALID_ARGUMENT: the options are wrong, or the keyspace does not exist or was dropped.
+  /// - PERMISSION_DENIED, UNAUTHENTICATED: it needs the permissions to scan and to read, all the time.
+  /// - FAILED_PRECONDITION: a node runs a release before 0.4.
+  /// - RESOURCE_EXHAUSTED: a node has too many watchers, or this one keeps falling behind the writes.
+  absl::Status Watch(const WatchOptions& options, const std::function<bool(const WatchEvent&)>& take);
 
   /// As Put, answered by a callback exactly once, possibly before the call returns.
   void AsyncPut(std::string key, std::string value, const PutOptions& options, Callback<PutResult> done);

@@ -18,6 +18,7 @@ BUILD_SECONDS = 240
 
 SAID = {
     "first_steps": "bread,milk\n",
+    "fresh_settings": "2 settings\n",
     "shopping_cart": "bread\neggs\nmilk\n",
     "leader_election": "".join(f"term {term}, step {step}\n" for term in (1, 2, 3) for step in (1, 2)),
     "rate_limiter": "admitted, 2 left\nadmitted, 1 left\nadmitted, 0 left\nrefused\n",
@@ -80,6 +81,8 @@ class Package(ClusterTest):
         self.assertEqual({name.removesuffix(".cc") for name in os.listdir(source) if name.endswith(".cc")}, set(SAID))
         build = self.built(source)
         self.cluster.create_keyspace("exact", n=3, conflict="linearizable")
+        for key in (b"shop/colour", b"shop/closed"):
+            self.nodes[0].put(key, b"yes")
         said = {name: self.tool(os.path.join(build, name), self.nodes[0].address) for name in SAID}
         self.assertEqual({name: re.sub(r"\d+\.\d{6}", "SECONDS", text) for name, text in said.items()}, SAID)
 

@@ -36,7 +36,7 @@ class Sdk(ClusterTest):
         for where in ({}, {"CONTRACT_NODE": self.nodes[0].address}):
             result = run([CONTRACT, "--gtest_brief=1"], seconds=180, environment={**ENVIRONMENT, **where})
             self.assertEqual(result.code, 0, f"{where}\n{result.stdout.decode()}{result.stderr}")
-            self.assertIn(b"[  PASSED  ] 14 tests.", result.stdout)
+            self.assertIn(b"[  PASSED  ] 17 tests.", result.stdout)
 
     def test_forwarded_calls_keep_their_bounds_and_tell_what_they_found(self):
         for node in self.nodes:  # two of them forward

@@ -24,8 +24,8 @@ enum class Fault : uint8_t {
   kAnswerLost,      ///< the connection breaks after it was carried out
 };
 
-/// What real nodes do for a client, as one process sees it: siblings, conditions, counters, scans, ranges and
-/// expiry. One contract test holds both to the same results.
+/// What real nodes do for a client, as one process sees it: siblings, conditions, counters, scans, ranges,
+/// watches and expiry. One contract test holds both to the same results.
 ///
 ///     gyre::testing::InMemory cluster;
 ///     gyre::Client client = cluster.Connect();
@@ -70,6 +70,7 @@ class GYRE_EXPORT InMemory {
 
   /// The next `attempts` meet this fault, counting only those that `which` accepts (unset: all). It replaces
   /// the fault that was asked for before. `which` must not call this cluster or its clients.
+  /// The questions of a watch are no attempts: they meet a fault only with kAlways and without `which`.
   void Fail(Fault fault, uint64_t attempts = kAlways, std::function<bool(const Request&)> which = {});
   /// No more faults.
   void Mend();

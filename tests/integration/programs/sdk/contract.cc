@@ -249,6 +249,51 @@ TEST_F(Contract, WrongCallsAreRefused) {
   EXPECT_THAT(Values(client), IsEmpty());
 }
 
+TEST_F(Contract, AWatchTellsAllKeysAndThenTheirChanges) {
+  using Kind = gyre::WatchEvent::Kind;
+  for (const char* keyspace : {"default", "latest", "exact", "sorted"}) {
+    gyre::Client client = In(keyspace);
+    ASSERT_TRUE(client.Put(key + "/a", "1").ok());
+    Strings told;
+    const absl::Status end = client.Watch({.prefix = key + "/"}, [&](const gyre::WatchEvent& event) {
+      told.push_back(event.kind == Kind::kReset    ? "reset"
+                     : event.kind == Kind::kListed ? "listed"
+                                                   : event.key.substr(key.size()));
+      for (const gyre::Value& value : event.state.values) told.back() += "=" + value.bytes;
+      if (told.size() == 3) return client.Put(key, "outside").ok() && client.Put(key + "/b", "2").ok();
+      return told.size() == 4 ? client.Delete(key + "/a").ok() : told.size() < 5;
+    });
+    EXPECT_TRUE(end.ok()) << end;
+    EXPECT_THAT(told, ElementsAre("reset", "/a=1", "listed", "/b=2", "/a")) << keyspace;
+  }
+}
+
+TEST_F(Contract, AWatchOfOneKeyFromNowEndsWhenItIsStopped) {
+  gyre::Client client = In("exact");
+  ASSERT_TRUE(client.Put(key, "before").ok());
+  std::stop_source stop;
+  std::future<bool> stopped;
+  const auto take = [&](const gyre::WatchEvent& event) {
+    if (event.kind == gyre::WatchEvent::Kind::kStarted)
+      return client.Put(key + "longer", "other").ok() && client.Put(key, "after").ok();
+    EXPECT_EQ(event.key + "=" + event.state.values.at(0).bytes, key + "=after");
+    stopped = std::async(std::launch::async, [&] { return stop.request_stop(); });
+    return true;
+  };
+  EXPECT_EQ(client.Watch({.key = key, .from_now = true, .stop = stop.get_token()}, take).code(),
+            Code::kCancelled);
+}
+
+TEST_F(Contract, AWrongWatchTellsNothing) {
+  const auto take = [](const gyre::WatchEvent&) { return false; };
+  for (const gyre::WatchOptions& wrong : {gyre::WatchOptions{.key = ""},
+                                          {.key = "k", .prefix = "p"},
+                                          {.prefix = std::string(4097, 'p')},
+                                          {.keyspace = "\xff"}})
+    EXPECT_EQ(In("default").Watch(wrong, take).code(), Code::kInvalidArgument);
+  EXPECT_EQ(gyre::ReasonOf(In("missing").Watch({}, take)), gyre::Reason::kNoSuchKeyspace);
+}
+
 TEST_F(Contract, ALockHasOneHolderAtATime) {
   gyre::Lock first = gyre::Lock::Acquire(In("exact"), key, {.ttl = 1min, .holder = "ada"}).value();
   const absl::Status busy = gyre::Lock::Acquire(In("exact"), key, {.wait = 0s}).status();

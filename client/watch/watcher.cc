@@ -1,0 +1,297 @@
+// Questions, gaps and resets. docs/design/watching.md has the reasons.
+#include "client/watch/watcher.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kPromptTimeout{3000};  // of a question that does not wait
+constexpr milliseconds kWatchPauseFirst{50};
+constexpr milliseconds kWatchPauseMax{1000};
+constexpr milliseconds kFailedReadPause{250};
+constexpr milliseconds kLookUpPause{5000};
+
+bool EndsAWatch(const absl::Status& status) {
+  return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status) ||
+         absl::IsFailedPrecondition(status);
+}
+
+// If `time` has not come, the driver is to call again then.
+bool HasCome(TimePoint time, TimePoint now, Watcher::Calls& calls) {
+  if (time > now) calls.again = std::min(calls.again, time);
+  return time <= now;
+}
+
+}  // namespace
+
+Watcher::Watcher(Settings settings, TimePoint now) : settings_(std::move(settings)), begun_(now) {}
+
+std::optional<WatchEvent> Watcher::TakeEvent() {
+  if (events_.empty()) return std::nullopt;
+  WatchEvent event = std::move(events_.front());
+  events_.pop_front();
+  return event;
+}
+
+Watcher::Calls Watcher::Advance(TimePoint now) {
+  Calls calls;
+  if (!status_.ok()) return calls;
+  LookUp(now, calls);
+  if (sources_.empty()) return calls;
+  AdvancePhase(now);
+  if (phase_ == Phase::kScanning) {
+    Scan(now, calls);
+  } else {
+    AskSources(now, calls);
+    GetOwed(now, calls);
+  }
+  return calls;
+}
+
+void Watcher::AdvancePhase(TimePoint now) {
+  const auto is_noted = [](const auto& each) { return each.second.noted || each.second.given_up; };
+  if (phase_ != Phase::kNoting || !std::ranges::all_of(sources_, is_noted)) return;
+  phase_ = Phase::kScanning;
+  if (!std::exchange(skips_scan_, false)) return;
+  phase_ = Phase::kFollowing;
+  listed_at_ = now;
+  events_.push_back({.kind = WatchEvent::Kind::kStarted});
+}
+
+ChangesRequest Watcher::QuestionFor(uint64_t node, bool waits) const {
+  return {.keyspace = settings_.keyspace,
+          .prefix = settings_.prefix,
+          .whole_key = settings_.whole_key,
+          .node = node,
+          .sources_version = sources_version_,
+          .wait = waits ? kQuestionWait : milliseconds(0),
+          .timeout = waits ? kQuestionWait + kSilentAfter : kPromptTimeout};
+}
+
+GetRequest Watcher::GetOf(std::string key) const {
+  return {.keyspace = settings_.keyspace, .key = std::move(key), .r = Replicas::Quorum(), .strict = true};
+}
+
+void Watcher::LookUp(TimePoint now, Calls& calls) {
+  if (!wants_look_up_ || look_up_ != 0 || !HasCome(look_up_at_, now, calls)) return;
+  wants_look_up_ = false;
+  look_up_ = next_call_++;
+  calls.questions.push_back({look_up_, QuestionFor(/*node=*/0, /*waits=*/false)});
+}
+
+void Watcher::AskSources(TimePoint now, Calls& calls) {
+  if (owed_.size() >= kOwedMax) return;
+  const bool noting = phase_ == Phase::kNoting;
+  const CallId end_wanted_from = std::max(listed_before_, gaps_.passed_before().value_or(0));
+  for (auto& [node, source] : sources_) {
+    if (source.asked || source.given_up) continue;
+    if (noting ? source.noted : !HasCome(source.ask_at, now, calls)) continue;
+    // It does not wait if even an empty answer is news: that the node is back, or that its list is read.
+    const bool waits = !noting && !source.position.empty() && source.failures == source.refusals &&
+                       source.read_to_end_by >= end_wanted_from;
+    ChangesRequest request = QuestionFor(node, waits);
+    if (!noting) request.position = source.position;
+    if (source.failures == 0) source.due = now + request.wait;
+    source.asked = true;
+    questions_[next_call_] = node;
+    calls.questions.push_back({next_call_++, std::move(request)});
+  }
+}
+
+void Watcher::Scan(TimePoint now, Calls& calls) {
+  if (page_ != 0 || !HasCome(page_at_, now, calls)) return;
+  page_ = next_call_++;
+  if (settings_.whole_key) return calls.gets.push_back({page_, GetOf(settings_.prefix)});
+  calls.page = {page_,
+                {.keyspace = settings_.keyspace,
+                 .prefix = settings_.prefix,
+                 .cursor = cursor_,
+                 .r = Replicas::Quorum(),
+                 .mark_unsettled = true}};
+}
+
+void Watcher::GetOwed(TimePoint now, Calls& calls) {
+  while (gets_.size() < kGetsMax && HasCome(owed_.next_due(), now, calls)) {
+    const std::string& key = gets_[next_call_] = owed_.TakeNext();
+    calls.gets.push_back({next_call_++, GetOf(key)});
+  }
+}
+
+void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ChangesReply> reply) {
+  if (!status_.ok()) return;
+  if (id == look_up_) return LookedUp(now, reply);
+  const auto question = questions_.extract(id);
+  if (question.empty()) return;  // from before a reset
+  const uint64_t node = question.mapped();
+  sources_.at(node).asked = false;
+  reply.ok() ? Heard(now, id, node, *std::move(reply)) : NotHeard(now, node, reply.status());
+}
+
+void Watcher::LookedUp(TimePoint now, const absl::StatusOr<ChangesReply>& reply) {
+  look_up_ = 0;
+  look_up_at_ = now + (sources_.empty() ? kFailedReadPause : kLookUpPause);
+  if (reply.ok() && reply->sources) Follow(*reply->sources, reply->newest_counter);
+  if (EndsAWatch(reply.status())) status_ = reply.status();
+  if (!sources_.empty()) return;
+  wants_look_up_ = true;
+  if (now - begun_ < settings_.patience) return;
+  status_ = reply.ok() ? absl::InternalError("the answer to a watch names no node to ask") : reply.status();
+}
+
+void Watcher::Heard(TimePoint now, CallId id, uint64_t node, ChangesReply reply) {
+  Source& source = sources_.at(node);
+  const bool following = phase_ == Phase::kFollowing;
+  const bool gap = reply.gap || source.silent || (following && source.position.empty());
+  source = {.position = std::move(reply.position),
+            .noted = true,
+            .read_to_end_by = reply.at_end ? id : source.read_to_end_by};
+  for (const std::string& key : reply.keys) owed_.Listed(now, key, replicas_);
+  if (gap) Gap(node, reply.newest_counter);
+  if (reply.overrun && phase_ == Phase::kNoting && ++overruns_ > kOverrunsMax) {
+    status_ = absl::ResourceExhaustedError(
+        "the watch of keyspace \"" + settings_.keyspace +
+        "\" was reset three times in a row, and has fallen behind the writes again; take its events faster, "
+        "watch a smaller keyspace, or raise the nodes' limits.watch_bytes");
+  }
+  if (reply.sources) Follow(*reply.sources, reply.newest_counter);
+  if (phase_ != Phase::kFollowing) return;
+  CloseGaps(reply.cut_of_all);
+  const auto is_behind = [&](const auto& each) {
+    return !each.second.silent && each.second.read_to_end_by < listed_before_;
+  };
+  if (overruns_ > 0 && std::ranges::none_of(sources_, is_behind)) overruns_ = 0;
+}
+
+void Watcher::NotHeard(TimePoint now, uint64_t node, const absl::Status& why) {
+  Source& source = sources_.at(node);
+  source.noted = true;
+  source.due = std::min(source.due, now);
+  source.ask_at = now + std::min(kWatchPauseMax, kWatchPauseFirst * (1 << std::min(source.failures, 5)));
+  ++source.failures;
+  source.refusals = absl::IsResourceExhausted(why) ? source.refusals + 1 : 0;
+  if (EndsAWatch(why) || source.refusals >= kRefusalsMax) status_ = why;
+  if (!status_.ok()) return;
+  wants_look_up_ = true;
+  if (!source.silent && now - source.due >= kSilentAfter) {
+    source.silent = true;
+    Gap(node, /*counter=*/0);  // it tells one when it returns, and until then no gap closes
+  }
+  // The nodes may be well, and only out of this client's reach. Then no reset would come by their return.
+  if (now - listed_at_ >= kDoubtMax && 2 * SilentSources() > sources_.size()) Reset();
+}
+
+void Watcher::Follow(const ChangesReply::Sources& sources, uint64_t newest_counter) {
+  if (sources.version <= sources_version_) return;
+  const bool first = std::exchange(sources_version_, sources.version) == 0;
+  if (std::exchange(keyspace_id_, sources.keyspace_id) != sources.keyspace_id && !first) {
+    status_ = absl::InvalidArgumentError("keyspace \"" + settings_.keyspace +
+                                         "\" was dropped, and another has its name now; begin a new watch");
+    return;
+  }
+  if (first && !settings_.from_now) events_.push_back({.kind = WatchEvent::Kind::kReset});
+  replicas_ = sources.replicas;
+
+  std::map<uint64_t, Source> before = std::exchange(sources_, {});
+  std::vector<uint64_t> changed;  // they have joined, have left, or were given up
+  for (const uint64_t node : sources.nodes) {
+    const auto known = before.extract(node);
+    const bool stays = !known.empty() && !known.mapped().given_up;  // a take-over can undo a give-up
+    sources_[node] = stays ? std::move(known.mapped()) : Source{};
+    if (!stays && !first) changed.push_back(node);
+  }
+  for (const uint64_t node : sources.given_up) {
+    const auto known = before.extract(node);
+    sources_[node] = {.given_up = true, .silent = true};
+    if (known.empty() || !known.mapped().silent) changed.push_back(node);
+  }
+  for (const auto& [node, source] : before) changed.push_back(node);
+  std::erase_if(questions_, [&](const auto& each) {
+    return before.contains(each.second) || sources_.at(each.second).given_up;
+  });
+  for (const uint64_t node : changed) Gap(node, newest_counter);
+  // After a rebalance a key's majority may show another value, although no node has stored anything new.
+  if (sources.placement != 0 && std::exchange(placement_, sources.placement) != sources.placement) Reset();
+}
+
+void Watcher::Gap(uint64_t node, uint64_t counter) {
+  const bool is_second = gaps_.Open(node, counter);
+  if (is_second || replicas_ < 3) Reset();
+}
+
+void Watcher::CloseGaps(uint64_t cut_of_all) {
+  gaps_.HeardCut(cut_of_all, next_call_);
+  const std::optional<CallId> passed_before = gaps_.passed_before();
+  const auto is_read = [&](const auto& each) {
+    return !each.second.silent && each.second.read_to_end_by >= passed_before;
+  };
+  if (passed_before && std::ranges::all_of(sources_, is_read)) gaps_.Close();
+}
+
+size_t Watcher::SilentSources() const {
+  return static_cast<size_t>(
+      std::ranges::count_if(sources_, [](const auto& each) { return each.second.silent; }));
+}
+
+void Watcher::Reset() {
+  if (std::exchange(phase_, Phase::kNoting) == Phase::kNoting) return;  // the scan is still to come
+  events_.push_back({.kind = WatchEvent::Kind::kReset});
+  for (auto& [node, source] : sources_) source.asked = source.noted = false;
+  questions_.clear();
+  gets_.clear();
+  owed_.Clear();
+  told_ = ToldKeys(/*complete=*/true);
+  cursor_.clear();
+  page_ = 0;
+}
+
+void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<GetResult> got) {
+  if (id == page_) {  // the scan of a watch of one key
+    if (!got.ok()) return Answered(now, id, absl::StatusOr<ScanPage>(got.status()));
+    return Answered(now, id, ScanPage{{{settings_.prefix, std::move(got->values), std::move(got->context)}}});
+  }
+  const auto get = gets_.extract(id);
+  if (get.empty() || !status_.ok()) return;
+  if (got.ok()) {
+    owed_.Succeeded(now, get.mapped());
+    return Tell(std::move(get.mapped()), *std::move(got));
+  }
+  ReadFailed(got.status());
+  // The key has changed, and the program must not go on trusting its copy.
+  if (owed_.Failed(now, get.mapped(), kFailedReadPause) >= kDoubtMax) Reset();
+}
+
+void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ScanPage> page) {
+  if (id != page_ || !status_.ok()) return;
+  page_ = 0;
+  if (!page.ok()) {
+    page_at_ = now + kWatchPauseMax;
+    return ReadFailed(page.status());
+  }
+  for (ScanRow& row : page->rows) Tell(std::move(row.key), {std::move(row.values), std::move(row.context)});
+  cursor_ = std::move(page->next_cursor);
+  if (!cursor_.empty()) return;
+  events_.push_back({.kind = WatchEvent::Kind::kListed});
+  phase_ = Phase::kFollowing;
+  listed_at_ = now;
+  listed_before_ = next_call_;
+}
+
+// INVALID_ARGUMENT may come from a node that has not heard of the keyspace yet. The look-up tells that from a
+// drop.
+void Watcher::ReadFailed(const absl::Status& why) {
+  wants_look_up_ = true;
+  if (absl::IsPermissionDenied(why) || absl::IsUnauthenticated(why)) status_ = why;
+}
+
+void Watcher::Tell(std::string key, GetResult state) {
+  if (settings_.repeats || told_.IsNews(key, state))
+    events_.push_back({.key = std::move(key), .state = std::move(state)});
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre
