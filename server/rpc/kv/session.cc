@@ -124,6 +124,10 @@ size_t Session::AddReply(uint64_t id, CallResult result) {
   reply.set_id(id);
   // This makes an SDK before 0.4 fetch the topology, which sends it elsewhere.
   if (backend_.entry.stage() != Entry::Stage::kServing) ++result.layout_epoch;
+  // Nothing was charged for the reply to a watcher's question. Many of them, unread, would keep out the puts.
+  const bool is_behind = outgoing_.size() > 1 && backend_.admission.tight();
+  if (is_behind && std::holds_alternative<ChangesResult>(result.result))
+    result = {.status = TooManyReplies()};
   const bool failed = !result.status.ok();
   FromResult(std::move(result), reply);
   size_t bytes = reply.ByteSizeLong();

@@ -15,7 +15,9 @@ struct ChangeFeedTest : NodeTest {
     const CallResult reply = Reply();
     if (!reply.status.ok()) return absl::StatusCodeToString(reply.status.code());
     position = std::get<ChangesResult>(reply.result).position;
-    return Describe(reply);
+    std::string text = Describe(reply);
+    std::erase(text, '"');
+    return text;
   }
   std::string Ask() {
     Call(ChangesCall{.position = position});
