@@ -14,6 +14,8 @@
 #include "client/base/callbacks.h"
 #include "client/calls/call.h"
 #include "client/calls/handle.h"
+#include "client/calls/lock_line.h"
+#include "client/calls/watch_run.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -28,6 +30,8 @@ constexpr size_t kHolderBytesMax = 256;
 constexpr int kDeleteTries = 3;  // each refusal is by a renewal that was still on its way
 // A call of this length asks the next node after a second.
 constexpr milliseconds kLockCallTimeout{3000};
+// A waiter that watches reads the key this often all the same, because a watch may be in a long reset.
+constexpr milliseconds kWatchedLockPause{1000};
 
 // So that waiters do not all read at the same moment, and each sees a release within a quarter of a second.
 milliseconds LockPause(Connection& connection) { return milliseconds(50 + connection.Random() % 200); }
@@ -52,6 +56,13 @@ absl::Status HeldByAnother(const GetResult& found) {
       value.expires_at_ms == 0 ? "; that value never expires, so it must be deleted" : ""));
   held.SetPayload(kVersionPayload, absl::Cord(std::to_string(value.version)));
   return held;
+}
+
+// 0 if the node has not told the time.
+milliseconds TimeLeftOf(const GetResult& found) {
+  const uint64_t expires_ms = found.values.front().expires_at_ms;
+  if (expires_ms == 0) return kLockTtlMax;
+  return milliseconds(found.now_ms == 0 ? 0 : expires_ms - std::min(expires_ms, found.now_ms));
 }
 
 absl::Status CheckLockOptions(const LockOptions& options, milliseconds drift) {
@@ -87,20 +98,10 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
 
   // These two block. They are called before anybody else knows of this.
   absl::Status WaitAndTake() {
-    const TimePoint last =
-        connection_->Now() + std::clamp(options_.wait.value_or(kLockWaitMax), {}, kLockWaitMax);
-    for (;;) {
-      absl::Status status = TryToTake();
-      if (!MayPassLater(status)) return status;
-      if (connection_->Now() >= last) {
-        return OutcomeUnknown(status)
-                   ? absl::UnavailableError("the lock was not taken: " + std::string(status.message()))
-                   : status;
-      }
-      const TimePoint again = std::min(last, connection_->Now() + LockPause(*connection_));
-      const auto sleep = [&](auto done) { connection_->RunAt(again, std::move(done)); };
-      if (WaitUnlessStopped<Wake>(options_.stop, sleep) != Wake::kTime) return StoppedByToken();
-    }
+    Waiter waiter = {{client_, options_.keyspace, key_, connection_->Random()}};
+    absl::Status status = TakeInTurn(waiter);
+    waiter.line.Leave(/*taken=*/status.ok());
+    return status;
   }
   // Others should not have to wait for a put that was given up, and has happened.
   void CleanUp() {
@@ -142,7 +143,51 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
   }
 
  private:
-  absl::Status TryToTake() {
+  struct Waiter {
+    LockLine line;
+    std::optional<WatchRun> watch = {};
+    milliseconds held_for{0};  // until the other holder's key expires, as the last try found; 0: not known
+  };
+
+  absl::Status TakeInTurn(Waiter& waiter) {
+    const TimePoint last =
+        connection_->Now() + std::clamp(options_.wait.value_or(kLockWaitMax), {}, kLockWaitMax);
+    for (bool first = true;; first = false) {
+      absl::Status status = TryToTake(waiter, last);
+      if (!MayPassLater(status)) return status;
+      if (connection_->Now() >= last) {
+        return OutcomeUnknown(status)
+                   ? absl::UnavailableError("the lock was not taken: " + std::string(status.message()))
+                   : status;
+      }
+      if (absl::IsAborted(status)) {
+        waiter.line.Join(connection_->Now(), options_.stop);
+        if (!waiter.watch) waiter.watch.emplace(client_, connection_, OfWatch());
+      }
+      if (first && options_.on_wait) options_.on_wait(status);
+      if (!AwaitRelease(waiter, last)) return StoppedByToken();
+    }
+  }
+
+  // Until another try is worth while. False: it was stopped.
+  bool AwaitRelease(Waiter& waiter, TimePoint last) {
+    const TimePoint now = connection_->Now();
+    const TimePoint poll_at = std::min(last, now + LockPause(*connection_));
+    // Expiry makes no event.
+    const TimePoint look_at = std::clamp(now + std::min(waiter.held_for, kWatchedLockPause), poll_at, last);
+    while (waiter.watch) {
+      const absl::StatusOr<std::optional<WatchEvent>> next = waiter.watch->Next(look_at, options_.stop);
+      if (!next.ok()) break;  // it may not watch
+      const std::optional<WatchEvent>& event = *next;
+      if (!event || !event->state.found()) return true;
+      waiter.line.LockIsHeld();
+    }
+    const auto sleep = [&](auto done) { connection_->RunAt(poll_at, std::move(done)); };
+    return WaitUnlessStopped<Wake>(options_.stop, sleep) == Wake::kTime;
+  }
+
+  absl::Status TryToTake(Waiter& waiter, TimePoint last) {
+    waiter.held_for = {};
     // A read, and not a conditional put: a put that is refused costs the nodes a round of consensus.
     const auto found = AwaitRead<absl::StatusOr<GetResult>>(
         options_.stop, [&](auto done) { client_.AsyncGet(key_, OfRead(), std::move(done)); });
@@ -150,7 +195,14 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
     const milliseconds drift = connection_->ClockDrift();  // known now that a node has answered
     if (absl::Status status = CheckLockOptions(options_, drift); !status.ok()) return status;
     // In a keyspace that is not linearizable nothing has a version, and the put says what is wrong.
-    if (found->version() != 0 && !IsOwn(*found)) return HeldByAnother(*found);
+    if (found->version() != 0 && !IsOwn(*found)) {
+      waiter.line.LockIsHeld();
+      waiter.held_for = TimeLeftOf(*found);
+      return HeldByAnother(*found);
+    }
+    if (const TimePoint now = connection_->Now();
+        !found->found() && now < last && !waiter.line.IsMyTurn(now, options_.stop))
+      return absl::AbortedError("the lock is about to be held by a waiter that came earlier");
     safe_time_ = options_.ttl - 2 * drift;
     notice_ = options_.notice.value_or(safe_time_ / 4);
 
@@ -296,6 +348,15 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
 
   bool IsOwn(const GetResult& found) const { return found.found() && found.values.front().bytes == value_; }
   GetOptions OfRead() const { return {.keyspace = options_.keyspace, .timeout = kLockCallTimeout}; }
+  // With repeats, because the lock may be taken and released between two gets that both find it free.
+  Watcher::Settings OfWatch() const {
+    return {.keyspace = options_.keyspace.empty() ? client_.keyspace_ : options_.keyspace,
+            .prefix = key_,
+            .whole_key = true,
+            .from_now = true,
+            .gather = milliseconds(2),
+            .repeats = true};
+  }
   PutOptions OfWrite(uint64_t version) const {
     return {.keyspace = options_.keyspace,
             .ttl = options_.ttl,

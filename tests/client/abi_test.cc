@@ -70,7 +70,11 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(ScanPage), 56u);
   EXPECT_EQ(sizeof(PutEntry), 104u);
   EXPECT_EQ(sizeof(CallEvent), 88u);
-  EXPECT_EQ(sizeof(LockOptions), 112u);
+  EXPECT_EQ(sizeof(LockOptions), 144u);
+  EXPECT_EQ(sizeof(WatchOptions), 120u);
+  EXPECT_EQ(sizeof(WatchEvent), 104u);
+  EXPECT_EQ(sizeof(ChangesRequest), 136u);
+  EXPECT_EQ(sizeof(ChangesReply), 160u);
 }
 
 }  // namespace

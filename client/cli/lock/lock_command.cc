@@ -74,13 +74,8 @@ LockOptions LockOptionsOf(const LockFlags& flags) {
 
 // Says why it waits, because a wrong address would otherwise look like a busy lock.
 absl::StatusOr<Lock> TakeLock(const Session& session, const Client& client, const std::string& key,
-                              const LockOptions& options) {
-  LockOptions once = options;
-  once.wait = std::chrono::milliseconds(0);
-  absl::StatusOr<Lock> lock = Lock::Acquire(client, key, once);
-  if (options.wait == once.wait || !(absl::IsAborted(lock.status()) || absl::IsUnavailable(lock.status())))
-    return lock;
-  session.Note("waiting: " + std::string(lock.status().message()));
+                              LockOptions options) {
+  options.on_wait = [&](const absl::Status& why) { session.Note("waiting: " + std::string(why.message())); };
   return Lock::Acquire(client, key, options);
 }
 

@@ -5,6 +5,7 @@
 #include <absl/status/statusor.h>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -33,6 +34,8 @@ struct LockOptions {
   /// For people, and the start of the key's value; at most 256 bytes. Empty: the host name and the process
   /// id.
   std::string holder = {};
+  /// Is told once why Acquire has to wait, if it has to. It runs on the thread of Acquire.
+  std::function<void(const absl::Status&)> on_wait = {};
 };
 
 /// Holds a lock, renews it in the background, and releases it when it is destroyed.
@@ -47,13 +50,16 @@ struct LockOptions {
 /// The token is also the only guard after a machine was suspended: its steady clock stood still, so `held()`
 /// can be true for some seconds after it wakes.
 ///
-/// Waiters are served in no particular order. It is not reentrant: a second Acquire waits for the first.
+/// Waiters are served in the order in which they came. They stand in line in a second key, whose name is the
+/// lock's with ".gyre-waiters" added. The last try of a `wait`, and so a `wait` of 0, takes a free lock
+/// whoever waits. It is not reentrant: a second Acquire waits for the first.
 ///
 /// Threads: every method may be called from any thread. Ownership: it keeps a copy of the client. A lock that
 /// was moved from may only be destroyed or assigned to.
 class GYRE_EXPORT Lock {
  public:
-  /// Waits until the key is absent, and takes it. A waiter reads the key about seven times a second.
+  /// Waits until the key is absent, and takes it. A waiter watches the key, and reads it once a second.
+  /// Where it may not watch, as without the permission to scan, it reads about seven times a second.
   ///
   /// When `wait` is over: ABORTED, which names the holder, or UNAVAILABLE. CANCELLED after `stop`.
   /// INVALID_ARGUMENT for wrong options, or a keyspace that is not linearizable. It needs the permissions to

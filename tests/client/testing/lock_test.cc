@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "client/calls/lock_line.h"
 #include "gyre/testing/in_memory.h"
 
 namespace {
@@ -18,6 +19,11 @@ struct LockTest : testing::Test {
   static bool IsPut(const gyre::Request& request) {
     return std::holds_alternative<gyre::PutRequest>(request);
   }
+  static bool Reads(const gyre::Request& request, const std::string& key) {
+    const auto* const get = std::get_if<gyre::GetRequest>(&request);
+    return get != nullptr && get->key == key;
+  }
+  static constexpr char kLine[] = "k.gyre-waiters";
 
   InMemory cluster;
   gyre::Client client = cluster.Connect({.keyspace = "locks"});
@@ -77,18 +83,64 @@ TEST_F(LockTest, AKeyThatSomebodyElseReplacedIsLostAndLeftAlone) {
   EXPECT_EQ(client.Get("k")->values.at(0).bytes, "other");
 }
 
-TEST_F(LockTest, AWaiterOnlyReadsAndEndsWhenItIsStopped) {
+TEST_F(LockTest, AWaiterOnlyReadsTheLockAndLeavesTheLineWhenItIsStopped) {
   const gyre::Lock lock = Take().value();
   std::stop_source stop;
   int reads = 0;
+  std::vector<std::string> puts;
   cluster.Fail(Fault::kUnreachable, 1, [&](const gyre::Request& request) {
-    EXPECT_FALSE(IsPut(request));
-    if (++reads == 3) stop.request_stop();
+    if (IsPut(request)) puts.push_back(std::get<gyre::PutRequest>(request).key);
+    if (Reads(request, "k") && ++reads == 3) stop.request_stop();
     return false;
   });
   EXPECT_TRUE(absl::IsCancelled(gyre::Lock::Acquire(client, "k", {.stop = stop.get_token()}).status()));
   EXPECT_EQ(reads, 3);
   cluster.Mend();
+  EXPECT_EQ(puts, std::vector<std::string>{kLine});
+  EXPECT_FALSE(client.Get(kLine)->found());
+}
+
+TEST_F(LockTest, WhoFindsAFreeLockAndALineGoesToItsEnd) {
+  ASSERT_TRUE(client.Put(kLine, "waiting: dead").ok());
+  EXPECT_TRUE(Take().ok()) << "a single try heeds no line";
+  std::string line;
+  const auto on_wait = [&](const absl::Status&) {
+    line = client.Get(kLine)->values.at(0).bytes;
+    cluster.Advance(1s);
+  };
+  EXPECT_TRUE(gyre::Lock::Acquire(client, "k", {.on_wait = on_wait}).ok());
+  EXPECT_TRUE(line.starts_with("waiting: dead ")) << line;
+  EXPECT_FALSE(client.Get(kLine)->found());
+}
+
+TEST_F(LockTest, EachWaiterAheadHasHalfASecondAndAllTogetherTwo) {
+  const gyre::TimePoint start;
+  std::vector<gyre::LockLine> waiters;
+  for (uint64_t i = 0; i < 7; ++i) waiters.emplace_back(client, "locks", "k", i).Join(start, {});
+  const auto whose_turn = [&](std::chrono::milliseconds time) {
+    std::string turns;
+    for (gyre::LockLine& each : waiters) turns += each.IsMyTurn(start + time, {}) ? 'x' : '.';
+    return turns;
+  };
+  EXPECT_EQ(whose_turn(0ms), "x......");
+  EXPECT_EQ(whose_turn(500ms), "xx.....");
+  EXPECT_EQ(whose_turn(1999ms), "xxxx...");
+  EXPECT_EQ(whose_turn(2000ms), "xxxxxxx");
+  waiters[1].Leave(/*taken=*/true);
+  waiters[0].Join(start + 5s, {});  // it was paused, and finds that it has lost its place
+  EXPECT_EQ(whose_turn(5s), "..x....");
+  for (size_t i = 2; i < waiters.size(); ++i) waiters[i].Leave(/*taken=*/false);
+  EXPECT_EQ(whose_turn(5s), "x......");
+}
+
+TEST_F(LockTest, ALockWorksWithoutItsLine) {
+  ASSERT_TRUE(client.Put(kLine, "somebody's data").ok());
+  for (const std::string& key : {std::string("k"), std::string(4096, 'k')}) {
+    gyre::Lock first = gyre::Lock::Acquire(client, key).value();
+    const auto on_wait = [&](const absl::Status&) { first.Release().IgnoreError(); };
+    EXPECT_TRUE(gyre::Lock::Acquire(client, key, {.on_wait = on_wait}).ok());
+  }
+  EXPECT_EQ(client.Get(kLine)->values.at(0).bytes, "somebody's data");
 }
 
 TEST_F(LockTest, ALockThatEndsWithinACallbackIsReleased) {
