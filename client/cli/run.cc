@@ -72,6 +72,7 @@ class Program {
     AddKeyCommands(app_, session);
     AddLockCommand(app_, session);
     AddBulkCommands(app_, session);
+    AddWatchCommand(app_, session);
     AddImportCommand(app_, session);
     AddBenchCommand(app_, session);
     AddClusterCommands(app_, session);

@@ -32,14 +32,16 @@ add_executable(large_cluster programs/large/main.cc)
 target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
 gyre_build_fast(large_cluster)
 
-# Programs over the SDK, for sdk_test.py, unnoticed_restart_test.py and tests/campaign/locks.py.
+# Programs over the SDK, for sdk_test.py, watch_test.py, unnoticed_restart_test.py and tests/campaign/locks.py.
 add_executable(sdk_contract programs/sdk/contract.cc)
 target_link_libraries(sdk_contract PRIVATE gyre_client GTest::gmock GTest::gtest_main)
 add_executable(lock_holder programs/sdk/lock_holder.cc)
 target_link_libraries(lock_holder PRIVATE gyre_client)
 add_executable(steady_load programs/sdk/steady_load.cc)
 target_link_libraries(steady_load PRIVATE gyre_client)
-gyre_build_fast(sdk_contract lock_holder steady_load)
+add_executable(crowd programs/sdk/crowd.cc)
+target_link_libraries(crowd PRIVATE gyre_client)
+gyre_build_fast(sdk_contract lock_holder steady_load crowd)
 
 # Makes a silent loss, for backup_loss_test.py.
 add_executable(erase_rows programs/erase_rows.cc)

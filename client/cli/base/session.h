@@ -78,6 +78,7 @@ struct Session {
 void AddKeyCommands(CLI::App& app, Session& session);
 void AddLockCommand(CLI::App& app, Session& session);
 void AddBulkCommands(CLI::App& app, Session& session);
+void AddWatchCommand(CLI::App& app, Session& session);
 void AddImportCommand(CLI::App& app, Session& session);
 void AddBenchCommand(CLI::App& app, Session& session);
 void AddClusterCommands(CLI::App& app, Session& session);

@@ -135,6 +135,21 @@ void AddBytes(nlohmann::ordered_json& object, const std::string& name, const std
   }
 }
 
+void AddKeyState(nlohmann::ordered_json& object, const std::string& key, const GetResult& state) {
+  AddBytes(object, "key", key);
+  object["context"] = ToBase64(state.context);
+  object["found"] = state.found();
+  if (state.version() != 0) object["version"] = state.version();
+  object["values"] = nlohmann::ordered_json::array();
+  for (const Value& value : state.values) {
+    nlohmann::ordered_json& json = object["values"].emplace_back();
+    AddBytes(json, "value", value.bytes);
+    json["dot"] = value.dot;
+    json["expires_at"] = nullptr;
+    if (value.expires_at_ms != 0) json["expires_at"] = value.expires_at_ms;
+  }
+}
+
 nlohmann::ordered_json RowJson(const std::string& key, const std::vector<RowValue>& values) {
   nlohmann::ordered_json json;
   AddBytes(json, "key", key);

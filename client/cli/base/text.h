@@ -38,6 +38,9 @@ std::optional<uint64_t> FromHex(std::string_view text);
 // Adds `bytes` as NAME when they are valid UTF-8, else as NAME_base64.
 void AddBytes(nlohmann::ordered_json& object, const std::string& name, const std::string& bytes);
 
+// Adds what `gyre get -o json` says of a key.
+void AddKeyState(nlohmann::ordered_json& object, const std::string& key, const GetResult& state);
+
 struct RowValue {
   std::string bytes;
   std::optional<uint64_t> expires_at_ms = {};  // since 1970; 0: never; unset: as the keyspace says

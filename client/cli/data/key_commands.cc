@@ -135,14 +135,6 @@ void Remember(Session& session, const std::string& key, const std::string& conte
   if (session.memory != nullptr) session.memory->Saw(session.keyspace, key, context);
 }
 
-Json ValueJson(const Value& value) {
-  Json json;
-  AddBytes(json, "value", value.bytes);
-  json["dot"] = value.dot;
-  json["expires_at"] = value.expires_at_ms == 0 ? Json(nullptr) : Json(value.expires_at_ms);
-  return json;
-}
-
 void AddExpiry(Json& json, const PutResult& put) {
   if (put.expires_at_ms.value_or(0) != 0) json["expires_at"] = *put.expires_at_ms;
 }
@@ -207,12 +199,7 @@ void PrintText(Session& session, const std::string& key, const GetResult& get, b
 
 void PrintJson(Session& session, const std::string& key, const GetResult& get) {
   Json json;
-  AddBytes(json, "key", key);
-  json["context"] = ToBase64(get.context);
-  json["found"] = get.found();
-  if (get.version() != 0) json["version"] = get.version();
-  json["values"] = Json::array();
-  for (const Value& value : get.values) json["values"].push_back(ValueJson(value));
+  AddKeyState(json, key, get);
   session.Print(json);
   if (!get.found() && session.exit_code == kDone) session.exit_code = kKeyNotFound;
 }

@@ -1,0 +1,96 @@
+// watch: prints keys as they change.
+#include <CLI/CLI.hpp>
+#include <csignal>
+#include <cstdio>
+#include <memory>
+#include <poll.h>
+#include <thread>
+#include <unistd.h>
+
+#include "client/cli/base/options.h"
+#include "client/cli/base/session.h"
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+struct WatchFlags {
+  std::string key;
+  std::string prefix;
+  bool base64 = false;
+  bool from_now = false;
+  uint64_t limit = 0;
+};
+
+std::string WordOf(const WatchEvent& event) {
+  switch (event.kind) {
+    case WatchEvent::Kind::kReset:
+      return "reset";
+    case WatchEvent::Kind::kListed:
+      return "listed";
+    case WatchEvent::Kind::kStarted:
+      return "started";
+    case WatchEvent::Kind::kKey:
+      break;
+  }
+  return event.state.found() ? "put" : "delete";
+}
+
+// Text is escaped for a pipe, too. Otherwise a value with a line end could pass for another event.
+void PrintEvent(const Session& session, const WatchEvent& event) {
+  const bool of_key = event.kind == WatchEvent::Kind::kKey;
+  if (session.json) {
+    Json json = {{"event", WordOf(event)}};
+    if (of_key) AddKeyState(json, event.key, event.state);
+    return session.Print(json);
+  }
+  std::string line = WordOf(event);
+  if (of_key) line += "\t" + Escaped(event.key, /*keeps_layout=*/false);
+  for (const Value& value : event.state.values) line += "\t" + Escaped(value.bytes, /*keeps_layout=*/false);
+  session.Print(line);
+}
+
+// Without this, `gyre watch | head -1` would last until the next change, which may never come.
+void EndWhenNobodyReads(const std::stop_token& stop) {
+  constexpr int kLookEveryMs = 100;
+  pollfd output = {.fd = STDOUT_FILENO, .events = 0, .revents = 0};
+  while (poll(&output, 1, kLookEveryMs) != 1) {
+    if (stop.stop_requested()) return;
+  }
+  if (stop.stop_requested()) return;
+  std::signal(SIGPIPE, SIG_DFL);
+  std::raise(SIGPIPE);
+}
+
+void WatchKeys(Session& session, const WatchFlags& flags) {
+  WatchOptions options = {.prefix = flags.base64 ? BytesOfBase64("--prefix", flags.prefix) : flags.prefix,
+                          .from_now = flags.from_now};
+  if (!flags.key.empty()) options.key = flags.base64 ? BytesOfBase64("KEY", flags.key) : flags.key;
+  absl::StatusOr<Client> client = session.Connect();
+  if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
+  const std::jthread pipe_guard(EndWhenNobodyReads);
+  uint64_t keys = 0;
+  const absl::Status status = client->Watch(options, [&](const WatchEvent& event) {
+    PrintEvent(session, event);
+    if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return false;
+    return event.kind != WatchEvent::Kind::kKey || ++keys != flags.limit;
+  });
+  if (!status.ok()) session.Fail(status, Effect::kRead);
+}
+
+}  // namespace
+
+void AddWatchCommand(CLI::App& app, Session& session) {
+  auto flags = std::make_shared<WatchFlags>();
+  CLI::App* watch =
+      app.add_subcommand("watch", "list keys, and then each again when it changes, until Ctrl-C");
+  CLI::Option* key = watch->add_option("KEY", flags->key, "only this key")->check(NotEmpty());
+  watch->add_option("--prefix", flags->prefix, "only keys that begin with this")->excludes(key);
+  watch->add_flag("--base64", flags->base64, "these two are in base64, for bytes that no argument can hold");
+  watch->add_flag("--from-now", flags->from_now, "do not list the keys first");
+  watch->add_option("--limit", flags->limit, "end after so many puts and deletes")
+      ->transform(WholeNumber(1, INT64_MAX));
+  watch->callback([&session, flags] { WatchKeys(session, *flags); });
+}
+
+}  // namespace gyre::cli
