@@ -18,9 +18,12 @@ Batch Run(const Campaign& campaign, unsigned threads) {
         while (!stop && std::chrono::steady_clock::now() < campaign.end) {
           const uint64_t seed = next.fetch_add(1);
           if (seed > campaign.last) break;
-          batch.Run(
-              {.seed = seed, .nodes = campaign.nodes, .edition = campaign.edition, .losses = campaign.losses},
-              seed % 75 == 0);
+          batch.Run({.seed = seed,
+                     .nodes = campaign.nodes,
+                     .edition = campaign.edition,
+                     .losses = campaign.losses,
+                     .watchers = campaign.watchers},
+                    seed % 75 == 0);
           if (campaign.fail_fast && !batch.failed.empty()) stop = true;
         }
       });

@@ -17,6 +17,7 @@ struct Campaign {
   bool losses = false;                               // the same
   bool fail_fast = false;                            // no seed begins after a violation
   Edition edition = Options().edition;
+  bool watchers = false;
 };
 
 // Plays its seeds on `threads` threads; one seed of 75 is played twice.

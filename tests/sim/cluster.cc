@@ -71,6 +71,7 @@ Layout Cluster::DrawForStorm(int& nodes, bool losses) {
         layout, {.name = kRegisters, .n = registers_n_min_, .conflict = ConflictRule::kLinearizable});
     weather_.rot = weather_.rot || random.Chance(world_.losses() ? 0.9 : 0.5);
   }
+  if (world_.watchers()) layout = *WithKeyspace(layout, {.name = kWatched});
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
   for (KeyspaceSpec& keyspace : layout.keyspaces) keyspace.partition = DrawPartitionRule(world_);
@@ -112,7 +113,7 @@ void Cluster::Ask(Question question) {
   const uint64_t ticket = ++last_ticket_;
   SimNode& node = *nodes_[question.node];
   const Micros timeout = question.timeout;
-  ledger_.Asked(question.call);
+  if (question.judged) ledger_.Asked(question.call);
   Waiting& waiting = waiting_[ticket] = {.node = &node, .life = node.life(), .question = std::move(question)};
   if (!node.alive() || IsDead(node.id())) {
     const CallResult refused = {.status = absl::UnavailableError("connection refused")};
@@ -172,8 +173,9 @@ void Cluster::Replied(SimNode& from, std::vector<Outbox::Reply> replies) {
     }
     waiting.answered = true;
     waiting.question.answered(reply.result);
-    ledger_.Answered(waiting.question.call, reply.result);
-    if (!healed_ && reply.result.status.ok() && world_.random().Chance(weather_.crash_at_answer)) {
+    const bool judged = waiting.question.judged;
+    if (judged) ledger_.Answered(waiting.question.call, reply.result);
+    if (judged && !healed_ && reply.result.status.ok() && world_.random().Chance(weather_.crash_at_answer)) {
       world_.In(Millis(1), [this, index = IndexOf(from.id())] {
         if (!healed_) Crash(index);
       });

@@ -19,6 +19,7 @@
 namespace gyre::sim {
 
 inline constexpr char kRegisters[] = "registers";  // the linearizable keyspace
+inline constexpr char kWatched[] = "watched";      // in a storm with watchers, which alone write it
 
 class Cluster final : private SimNode::Host, private SimControl::Host {
  public:
@@ -34,6 +35,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
         answered;  // at the moment the node answers: what is durable now counts
     std::function<void(const CallResult*)> done;  // once, later: nullptr when the client will never know
     bool as_page = false;  // the node gets this put as a page of one row; the judges see the put
+    bool judged = true;    // false: the ledger does not see it, and its answer is no cue for a crash
   };
   void Ask(Question question);
 
@@ -42,6 +44,9 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void OnDiskLost(std::function<void()> told) { disk_lost_ = std::move(told); }
   // Told when a member leaves, and when it has handed over what only it had, or stays after all.
   void OnAway(std::function<void(bool away)> told) { away_ = std::move(told); }
+  void OnRowDurable(std::function<void(const SimNode&, const RowCommit&)> told) {
+    row_durable_ = std::move(told);
+  }
   void BeginFaults(Micros end);
   void Heal();
   // A violation unless a majority of stores may be lost.
@@ -172,6 +177,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void RowDurable(SimNode& node, const RowCommit& change) override {
     invariants_.RowDurable(node, change);
     ledger_.RowDurable(node, change);
+    if (row_durable_) row_durable_(node, change);
   }
   void TurnEnded(SimNode& node) override {
     invariants_.TurnEnded(node);
@@ -250,6 +256,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::map<uint64_t, Waiting> waiting_;
   std::function<void()> disk_lost_ = [] {};
   std::function<void(bool away)> away_;
+  std::function<void(const SimNode&, const RowCommit&)> row_durable_;
 
   // A node that runs on an older copy.
   struct OnCopy {

@@ -60,6 +60,7 @@ int main(int argc, char** argv) {
   app.add_flag_callback(
       "--put-pages", [&] { options.edition = gyre::sim::Edition::kPutPages; },
       "as --recoveries, and most puts are first tried as pages");
+  app.add_flag("--watchers", options.watchers, "programs watch the keys, and their copies are judged");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   app.add_option_function<int>(
          "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },
@@ -108,7 +109,8 @@ int main(int argc, char** argv) {
                                         .end = end,
                                         .nodes = options.nodes,
                                         .losses = options.losses,
-                                        .edition = options.edition},
+                                        .edition = options.edition,
+                                        .watchers = options.watchers},
                                        threads);
     return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
   }
@@ -134,7 +136,8 @@ int main(int argc, char** argv) {
                                .nodes = options.nodes,
                                .losses = options.losses,
                                .fail_fast = fail_fast,
-                               .edition = options.edition};
+                               .edition = options.edition,
+                               .watchers = options.watchers};
   Batch batch = gyre::sim::Run(seeds, threads);
   const uint64_t seeds_max = until_valid ? 3 * batch.seeds : 0;
   while (batch.seeds < seeds_max && batch.failed.empty() && !batch.Emptiness().empty()) {
@@ -146,7 +149,8 @@ int main(int argc, char** argv) {
     std::printf("replay: %s\n", gyre::sim::CommandOf({.seed = batch.failed[0],
                                                       .nodes = options.nodes,
                                                       .edition = options.edition,
-                                                      .losses = options.losses})
+                                                      .losses = options.losses,
+                                                      .watchers = options.watchers})
                                     .c_str());
     return 1;
   }

@@ -8,6 +8,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/resting_keys.h"
 #include "tests/sim/troubles.h"
+#include "tests/sim/watch/watchers.h"
 
 namespace gyre::sim {
 namespace {
@@ -282,6 +283,7 @@ class Recoveries {
           row_key,
           cluster_.ReplicasOf(cluster_.view().Keyspace(parts.keyspace)->name, std::string(parts.key)));
     }
+    watchers_.Judge();
     cluster_.ledger().Expect(Ledger::Reads::kBothRules);
     keys_.GetAll();
     cluster_.ledger().Expect(Ledger::Reads::kOldValues);
@@ -294,6 +296,7 @@ class Recoveries {
   RestingKeys keys_{world_, cluster_};
   AnyCommand command_{world_, cluster_};
   Operator person_{world_, cluster_};
+  Watchers watchers_{world_, cluster_};
   // Of this round.
   std::vector<SimNode*> veterans_;  // the members at its start
   uint64_t fence_ = 0;              // at its start

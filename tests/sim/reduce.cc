@@ -52,6 +52,7 @@ std::string CommandOf(const Options& options) {
   std::string command = "gyre_sim --seed " + std::to_string(options.seed);
   if (options.nodes != 0) command += " --nodes " + std::to_string(options.nodes);
   if (options.losses) command += " --losses";
+  if (options.watchers) command += " --watchers";
   if (options.edition == Edition::kRecoveries) command += " --recoveries";
   if (options.edition == Edition::kPutPages) command += " --put-pages";
   if (options.edition < Options().edition)

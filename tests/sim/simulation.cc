@@ -13,6 +13,7 @@
 #include "tests/sim/operator.h"
 #include "tests/sim/recoveries.h"
 #include "tests/sim/register_clients.h"
+#include "tests/sim/watch/watchers.h"
 
 namespace gyre::sim {
 namespace {
@@ -226,6 +227,8 @@ Micros Play(World& world, const Options& options) {
   clients.Begin(faults);
   RegisterClients registers(world, cluster);
   if (world.registers()) registers.Begin(faults);
+  Watchers watchers(world, cluster);
+  watchers.Write(faults, world.Slowly(Millis(400)));
   Operator person(world, cluster);
   if (cluster.loses() && world.random().Chance(0.7)) person.Watch(faults);
   cluster.OnDiskLost([&] { clients.DiskLost(); });
@@ -257,6 +260,7 @@ Micros Play(World& world, const Options& options) {
   if (world.ok()) cluster.CheckCopiesNoticed();
   // Without a single read all replicas have become equal, and from then on nothing is sent any more.
   CheckConverged(world, cluster, clients.history());
+  watchers.Judge();
   AwaitCollection(world, cluster);
   clients.AllExpired();
   CheckConverged(world, cluster, clients.history());
@@ -273,6 +277,7 @@ Micros Play(World& world, const Options& options) {
   ReadAll(world, cluster, clients);
   if (world.ok() && cluster.loses()) StrikeAfterCollection(world, cluster, clients, person, every_loss);
   if (world.ok()) clients.survivors().CheckTold(cluster.told());
+  watchers.JudgeWhileOneStaysDown();
   return faults;
 }
 
@@ -280,7 +285,8 @@ Micros Play(World& world, const Options& options) {
 
 Report Simulate(const Options& options) {
   const bool storm = options.edition < Edition::kRecoveries;
-  World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? kSlower : 1, options.edition);
+  World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? kSlower : 1, options.edition,
+              options.watchers);
   const Micros faults = storm ? Play(world, options) : Micros{};
   if (!storm) PlayRecoveries(world, options);
   return {world.violations(), world.counts(), world.now(), faults, world.digest(), world.verdicts()};
@@ -312,7 +318,7 @@ void Batch::Add(const Batch& other) {
 }
 
 std::string Batch::Emptiness() const {
-  for (size_t i = 0; i < counts.size(); ++i) {
+  for (size_t i = 0; i < static_cast<size_t>(Count::kWatchEvents); ++i) {
     const auto kind = static_cast<Count>(i);
     const bool of_both = kind == Count::kMovements || kind == Count::kCollected;
     if (recoveries ? kind < Count::kDeaths && !of_both : kind >= Count::kSilentLosses) continue;
@@ -336,7 +342,8 @@ std::string Batch::Summary() const {
                      " simulated minutes, " + std::to_string(Faults()) + " faults, " +
                      std::to_string(failed.size()) + " with violations;";
   for (size_t i = 0; i < counts.size(); ++i)
-    if (counts[i] > 0 || !recoveries) text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
+    if (counts[i] > 0 || (!recoveries && static_cast<Count>(i) < Count::kWatchEvents))
+      text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
   text.back() = '.';
   text += "\n" + std::to_string(verdicts.keys) + " keys in the ledger; excused:";
   for (size_t i = 0; i < kExcuseNames.size(); ++i)

@@ -19,7 +19,8 @@ struct Options {
   std::vector<std::string> without;  // names of kFaultKinds
   std::optional<Micros> until;       // when calls and faults end, earlier than chance would end them
   Edition edition = Edition::kLosses;
-  bool losses = false;  // there are lasting losses, and chance does not decide whether
+  bool losses = false;    // there are lasting losses, and chance does not decide whether
+  bool watchers = false;  // programs keep copies of the keys: watch/watchers.h
 };
 
 struct Report {

@@ -35,6 +35,7 @@ SimNode::SimNode(World& world, Host& host, const Weather& weather, NodeId id, in
   constexpr double kCacheMisses[] = {0, 0.3, 1};
   if (!world_.plain()) cache_misses_ = kCacheMisses[random.Below(3)];
   if (random.Chance(0.2)) limits_.hint_bytes = random.Below(400);
+  if (world_.watchers() && number == 1 && random.Chance(0.3)) limits_.watch_bytes = 2000;
 }
 
 void SimNode::Start(Layouts layouts) {

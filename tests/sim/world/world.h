@@ -65,6 +65,11 @@ enum class Count : uint8_t {
   kOldVersions,
   kKeyspacesInMoves,
   kVetted,
+  // Only with watchers, from here on.
+  kWatchEvents,
+  kWatchResets,
+  kWatchedKeys,
+  kWatchedKeysLost,
 };
 inline constexpr std::array kCountNames = {"ok",
                                            "refused",
@@ -111,7 +116,11 @@ inline constexpr std::array kCountNames = {"ok",
                                            "given-up members removed",
                                            "older versions",
                                            "changes of keyspaces in rebalances",
-                                           "rows vetted"};
+                                           "rows vetted",
+                                           "events of watchers",
+                                           "resets",
+                                           "watched keys compared",
+                                           "of them excused by a lost write"};
 using Counts = std::array<uint64_t, kCountNames.size()>;
 
 // What a seed draws. Those of regressions.txt are played as they were found.
@@ -126,8 +135,9 @@ enum class Edition : uint8_t {
 
 class World {
  public:
-  World(uint64_t seed, bool tracing, int64_t slower = 1, Edition edition = Edition::kPlain)
-      : random_(seed), tracing_(tracing), slower_(slower), edition_(edition) {}
+  World(uint64_t seed, bool tracing, int64_t slower = 1, Edition edition = Edition::kPlain,
+        bool watchers = false)
+      : random_(seed), tracing_(tracing), slower_(slower), edition_(edition), watchers_(watchers) {}
 
   Micros now() const { return now_; }
   Random& random() { return random_; }
@@ -136,6 +146,7 @@ class World {
   bool losses() const { return edition_ >= Edition::kLosses; }
   bool recoveries() const { return edition_ >= Edition::kRecoveries; }
   bool put_pages() const { return edition_ == Edition::kPutPages; }
+  bool watchers() const { return watchers_; }
   int64_t wall_ms() const { return 1'700'000'000'000 + now_.value / 1000; }  // of a clock that is right
   // What lies so far apart, or lasts so long, where calls and faults come as fast as they can.
   Micros Slowly(Micros usual) const { return {usual.value * slower_}; }
@@ -199,6 +210,7 @@ class World {
   bool tracing_;
   int64_t slower_;
   Edition edition_;
+  bool watchers_;
   Micros now_;
   uint64_t sequence_ = 0;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;

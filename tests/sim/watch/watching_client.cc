@@ -1,0 +1,193 @@
+// Carries a Watcher's calls to simulated nodes. The SDK and the core both have a GetResult and a ScanPage, so
+// this file is compiled by itself.
+#include "tests/sim/watch/watching_client.h"
+
+namespace gyre::sim {
+using NodeGetResult = GetResult;  // while that name has one meaning
+}
+
+#include "client/watch/watcher.h"
+
+namespace gyre::sim {
+namespace {
+
+constexpr Micros kReadTimeout = Seconds(2);
+
+ReplicaCount CountOf(const std::optional<Replicas>& r) {
+  return {r == Replicas::Quorum() ? ReplicaCount::How::kQuorum : ReplicaCount::How::kOne};
+}
+
+std::vector<Value> ValuesOf(const std::vector<ReadValue>& read) {
+  std::vector<Value> values;
+  values.reserve(read.size());
+  for (const ReadValue& each : read) values.push_back({each.value, ToString(each.dot), each.expires_ms});
+  return values;
+}
+
+sdk_v1::GetResult ForSdk(const NodeGetResult& got) { return {ValuesOf(got.values), got.context}; }
+
+sdk_v1::ScanPage ForSdk(const ScanResult& scan) {
+  sdk_v1::ScanPage page = {.next_cursor = scan.next_cursor};
+  for (const auto& row : scan.rows) page.rows.push_back({row.key, ValuesOf(row.values), row.context});
+  return page;
+}
+
+ChangesReply ForSdk(const ChangesResult& from) {
+  ChangesReply reply = {from.keys,   from.position,       from.gap,       from.overrun,
+                        from.at_end, from.newest_counter, from.cut_of_all};
+  if (const auto& all = from.sources)
+    reply.sources = {all->version,  all->placement, all->keyspace_id,
+                     all->replicas, all->nodes,     all->given_up};
+  return reply;
+}
+
+void Settle(Cluster& cluster, const std::string& keyspace, CallResult page,
+            const std::function<void(CallResult)>& done) {
+  if (!page.status.ok()) return done(std::move(page));
+  const auto& rows = std::get<ScanResult>(page.result).rows;
+  const auto row = std::ranges::find_if(rows, [](const auto& each) { return each.unsettled; });
+  if (row == rows.end()) return done(std::move(page));
+  AskUnjudged(cluster, cluster.AnyLiving(), GetCall{keyspace, row->key}, kReadTimeout,
+              [&cluster, keyspace, page, done,
+               place = static_cast<size_t>(row - rows.begin())](CallResult got) mutable {
+                if (!got.status.ok()) return done(std::move(got));
+                auto& settled = std::get<ScanResult>(page.result).rows[place];
+                settled.values = std::get<NodeGetResult>(got.result).values;
+                settled.unsettled = false;
+                Settle(cluster, keyspace, std::move(page), done);
+              });
+}
+
+class Driver : public std::enable_shared_from_this<Driver> {
+ public:
+  Driver(World& world, Cluster& cluster, WatchingClient& client)
+      : world_(world),
+        cluster_(cluster),
+        client_(client),
+        watcher_({.keyspace = client.keys.keyspace,
+                  .prefix = client.keys.prefix,
+                  .whole_key = client.keys.whole_key,
+                  .patience = std::chrono::hours(24)},
+                 Now()) {}
+
+  void Advance() {
+    while (const std::optional<WatchEvent> event = watcher_.TakeEvent()) Take(*event);
+    // A node with a tiny list may outrun three scans in a row. The program is told so, and begins again.
+    if (absl::IsResourceExhausted(watcher_.status()) &&
+        cluster_.node(0).limits().watch_bytes < NodeLimits().watch_bytes) {
+      if (!std::exchange(replaced_, true)) BeginWatch(world_, cluster_, client_);
+      return;
+    }
+    client_.status = watcher_.status();
+    const Watcher::Calls calls = watcher_.Advance(Now());
+    for (const auto& [id, question] : calls.questions) Ask(id, question);
+    for (const auto& [id, get] : calls.gets) {
+      AskUnjudged(cluster_, cluster_.AnyLiving(), GetCall{get.keyspace, get.key, CountOf(get.r), get.strict},
+                  kReadTimeout, AnswerTo<NodeGetResult>(id));
+    }
+    if (calls.page) {
+      const auto& [id, scan] = *calls.page;
+      AskSettledPage(cluster_,
+                     {.keyspace = scan.keyspace,
+                      .prefix = scan.prefix,
+                      .cursor = scan.cursor,
+                      .limit = 40,
+                      .r = CountOf(scan.r),
+                      .mark_unsettled = scan.mark_unsettled},
+                     AnswerTo<ScanResult>(id));
+    }
+    if (calls.page || !calls.gets.empty()) client_.last_read_at = world_.now();
+    if (calls.again == TimePoint::max() || !alarms_.insert(calls.again).second) return;
+    world_.In({(calls.again - Now()) / std::chrono::microseconds(1)},
+              [self = shared_from_this(), time = calls.again] {
+                self->alarms_.erase(time);
+                self->Advance();
+              });
+  }
+
+ private:
+  TimePoint Now() const { return TimePoint(std::chrono::microseconds(world_.now().value)); }
+
+  // A program that is slow lets entries wait in the lists, where a restart can meet them.
+  template <typename Result>
+  std::function<void(CallResult)> AnswerTo(Watcher::CallId id) {
+    return [self = shared_from_this(), id](CallResult result) {
+      self->world_.In(
+          self->world_.random().Skewed({0}, self->slowness_), [self, id, result = std::move(result)] {
+            using Answer = absl::StatusOr<decltype(ForSdk(Result()))>;
+            self->watcher_.Answered(
+                self->Now(), id,
+                result.status.ok() ? Answer(ForSdk(std::get<Result>(result.result))) : Answer(result.status));
+            self->Advance();
+          });
+    };
+  }
+
+  void Ask(Watcher::CallId id, const ChangesRequest& question) {
+    ChangesCall call = {.keyspace = question.keyspace,
+                        .prefix = question.prefix,
+                        .position = question.position,
+                        .wait_ms = static_cast<uint32_t>(question.wait.count()),
+                        .whole_key = question.whole_key,
+                        .node = NodeId{question.node},
+                        .sources_version = question.sources_version,
+                        .sources_only = question.node == 0};
+    AskUnjudged(cluster_, question.node == 0 ? cluster_.AnyLiving() : question.node - 1, std::move(call),
+                Millis(question.timeout.count()), AnswerTo<ChangesResult>(id));
+  }
+
+  void Take(const WatchEvent& event) {
+    using Kind = WatchEvent::Kind;
+    world_.Trace("watcher", [&] {
+      std::string text = event.kind == Kind::kReset    ? "reset"
+                         : event.kind == Kind::kListed ? "listed"
+                                                       : event.key + " =";
+      for (const Value& value : event.state.values) text += " " + value.bytes.substr(0, 20);
+      return "of " + client_.keys.keyspace + ":" + client_.keys.prefix + " " + text;
+    });
+    world_.Add(event.kind == Kind::kReset ? Count::kWatchResets : Count::kWatchEvents);
+    if (event.kind == Kind::kReset) client_.copy.clear();
+    if (event.kind != Kind::kKey) client_.listed = event.kind == Kind::kListed;
+    client_.copy.erase(event.key);
+    for (const Value& value : event.state.values) {
+      if (value.expires_at_ms == 0) client_.copy[event.key].insert(value.bytes);
+    }
+  }
+
+  World& world_;
+  Cluster& cluster_;
+  WatchingClient& client_;
+  Watcher watcher_;
+  const Micros slowness_ = world_.random().Chance(0.5) ? Seconds(2) : Micros{};
+  std::set<TimePoint> alarms_;
+  bool replaced_ = false;
+};
+
+}  // namespace
+
+void BeginWatch(World& world, Cluster& cluster, WatchingClient& client) {
+  std::make_shared<Driver>(world, cluster, client)->Advance();
+}
+
+void AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
+                 std::function<void(CallResult)> done) {
+  cluster.Ask({.node = node,
+               .call = std::move(call),
+               .timeout = timeout,
+               .answered = [](const CallResult&) {},
+               .done =
+                   [done = std::move(done)](const CallResult* result) {
+                     done(result != nullptr ? *result
+                                            : CallResult{.status = absl::UnavailableError("no answer came")});
+                   },
+               .judged = false});
+}
+
+void AskSettledPage(Cluster& cluster, const ScanCall& call, std::function<void(CallResult)> done) {
+  AskUnjudged(cluster, cluster.AnyLiving(), call, kReadTimeout,
+              [&cluster, keyspace = call.keyspace, done = std::move(done)](CallResult page) {
+                Settle(cluster, keyspace, std::move(page), done);
+              });
+}
+
+}  // namespace gyre::sim
