@@ -117,6 +117,8 @@ void ChangeFeed::AnswerWithoutNews(const Turn& turn, const Question& question) {
 // Every replica has had a row below the cut of all, so a refill or a rebalance that brings it is no news. But
 // if a full replica takes such a row, it had lost it, and a get may have missed it.
 bool ChangeFeed::IsNews(const RowCommit& row) const {
+  // A node that refills answers reads in some ranges, so a watcher may hold the value that it drops now.
+  if (row.cause == RowCause::kVetted) return holdings_.full_ranges().Contain(row.row_key);
   if (Erases(row.cause) || row.after == nullptr || SameRecord(row.before, row.after)) return false;
   if (NewestCounter(*row.after) > holdings_.cuts().forgotten) return true;
   return row.cause != RowCause::kStreamed && !holdings_.filling(row.row_key);

@@ -17,5 +17,11 @@ void PlayWithWatchers(Edition edition, uint64_t seeds) {
 TEST(WatchSim, InStorms) { PlayWithWatchers(Edition::kLosses, 3); }
 TEST(WatchSim, InRecoveries) { PlayWithWatchers(Edition::kRecoveries, 3); }
 
+// N is 2. One replica has silently lost a row. The other refills, shows the row to a watcher, and drops it.
+TEST(WatchSim, AValueThatIsVettedAwayIsTold) {
+  EXPECT_EQ(Simulate({.seed = 339, .edition = Edition::kRecoveries, .watchers = true}).violations,
+            std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace gyre::sim
