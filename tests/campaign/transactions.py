@@ -3,7 +3,8 @@
 faults       transfers, puts and deletes through three fronts, while fronts and nodes are killed and paused and a node is added.
              With FRONT_RELEASED, a front of 0.3.0 makes plain calls meanwhile
 contention   16 clients on ten accounts, all of which check one more item
-backups      backups of five nodes under transfers, with and without the hold, each restored whole and as one table
+backups      backups of five nodes under transfers, with and without the hold, each restored whole and as one table.
+             Each message of `gyre` is delayed, because on loopback all nodes would take their snapshots at almost the same time
 """
 
 import argparse
@@ -17,7 +18,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "harness"))
 from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, open_accounts, total, transfer  # noqa: E402
-from cluster import Cluster, wait_until  # noqa: E402
+from cluster import GYRE, Cluster, run, wait_until  # noqa: E402
 from fronts import RELEASED, Front, Unsigned, table  # noqa: E402
 from moving import add_node, id_of, plan, wait_converged  # noqa: E402
 
@@ -162,6 +163,13 @@ def restored_sums(target, repository, generation):
     return sums
 
 
+def back_up(cluster, repository, flag):
+    slowly = ["strace", "--follow-forks", "--seccomp-bpf", "--output=/dev/null", "--trace=sendmsg", "--inject=sendmsg:delay_enter=60ms"]
+    taken = run([*slowly, GYRE, "--endpoints", cluster.endpoints(), "-o", "json", "cluster", "backup", repository, flag, "--keep", "1000"])
+    assert taken.code == 0, taken
+    return json.loads(taken.stdout)
+
+
 def backups(options):
     with Cluster(3) as target:
         repository = os.path.join(target.directory, "repository")
@@ -169,8 +177,7 @@ def backups(options):
             accounts = open_accounts(Unsigned(front.port), "accounts", 100)
             jobs = [lambda front, _: front.ask("TransactWriteItems", TransactItems=transfer(front.chance, accounts))] * 16
             with at_work([front], jobs, options.seed):
-                taken = [(flag, json.loads(cluster.cli("-o", "json", "cluster", "backup", repository, flag, "--keep", "1000").stdout))
-                         for flag in ["--hold", "--no-hold"] * options.backups]
+                taken = [(flag, back_up(cluster, repository, flag)) for flag in ["--hold", "--no-hold"] * options.backups]
         wrong = collections.Counter(flag for flag, each in taken
                                     if restored_sums(target, repository, each["generation"]) != [100 * BALANCE] * 2)
     print(f"wrong sums in {options.backups} backups: {wrong['--hold']} with the hold, and {wrong['--no-hold']} without;",
