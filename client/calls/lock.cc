@@ -100,7 +100,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
   absl::Status WaitAndTake() {
     Waiter waiter = {{client_, options_.keyspace, key_, connection_->Random()}};
     absl::Status status = TakeInTurn(waiter);
-    waiter.line.Leave(/*taken=*/status.ok());
+    waiter.line.Leave(/*taken=*/false);
     return status;
   }
   // Others should not have to wait for a put that was given up, and has happened.
@@ -147,6 +147,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
     LockLine line;
     std::optional<WatchRun> watch = {};
     milliseconds held_for{0};  // until the other holder's key expires, as the last try found; 0: not known
+    bool has_yielded = false;  // the last try found the lock free, and left it to another
   };
 
   absl::Status TakeInTurn(Waiter& waiter) {
@@ -156,6 +157,8 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
       absl::Status status = TryToTake(waiter, last);
       if (!MayPassLater(status)) return status;
       if (connection_->Now() >= last) {
+        if (waiter.has_yielded) continue;  // the last try takes a free lock
+
         return OutcomeUnknown(status)
                    ? absl::UnavailableError("the lock was not taken: " + std::string(status.message()))
                    : status;
@@ -180,7 +183,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
       if (!next.ok()) break;  // it may not watch
       const std::optional<WatchEvent>& event = *next;
       if (!event || !event->state.found()) return true;
-      waiter.line.LockIsHeld();
+      waiter.line.LockIsHeld(connection_->Now());
     }
     const auto sleep = [&](auto done) { connection_->RunAt(poll_at, std::move(done)); };
     return WaitUnlessStopped<Wake>(options_.stop, sleep) == Wake::kTime;
@@ -188,6 +191,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
 
   absl::Status TryToTake(Waiter& waiter, TimePoint last) {
     waiter.held_for = {};
+    waiter.has_yielded = false;
     // A read, and not a conditional put: a put that is refused costs the nodes a round of consensus.
     const auto found = AwaitRead<absl::StatusOr<GetResult>>(
         options_.stop, [&](auto done) { client_.AsyncGet(key_, OfRead(), std::move(done)); });
@@ -196,12 +200,13 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
     if (absl::Status status = CheckLockOptions(options_, drift); !status.ok()) return status;
     // In a keyspace that is not linearizable nothing has a version, and the put says what is wrong.
     if (found->version() != 0 && !IsOwn(*found)) {
-      waiter.line.LockIsHeld();
+      waiter.line.LockIsHeld(connection_->Now());
       waiter.held_for = TimeLeftOf(*found);
       return HeldByAnother(*found);
     }
-    if (const TimePoint now = connection_->Now();
-        !found->found() && now < last && !waiter.line.IsMyTurn(now, options_.stop))
+    const TimePoint now = connection_->Now();
+    waiter.has_yielded = !found->found() && now < last && !waiter.line.IsMyTurn(now, options_.stop);
+    if (waiter.has_yielded)
       return absl::AbortedError("the lock is about to be held by a waiter that came earlier");
     safe_time_ = options_.ttl - 2 * drift;
     notice_ = options_.notice.value_or(safe_time_ / 4);
@@ -214,6 +219,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
       if (winner && winner->found()) return HeldByAnother(*winner);
     }
     if (!put.ok()) return put.status();
+    waiter.line.Leave(/*taken=*/true);  // it may be slow, so it comes before this check
     if (connection_->Now() >= begun + safe_time_ / 2)
       return absl::UnavailableError("the put of the lock took too long");
     token_ = put->version;

@@ -29,7 +29,7 @@ std::vector<std::string> WaitersIn(const std::string& value) {
 LockLine::LockLine(Client client, std::string keyspace, const std::string& lock_key, uint64_t name)
     : client_(std::move(client)),
       keyspace_(std::move(keyspace)),
-      key_(lock_key + kSuffix),
+      key_(kPrefix + lock_key),
       name_(absl::StrCat(absl::Hex(name, absl::kZeroPad16))) {}
 
 bool LockLine::IsMyTurn(TimePoint now, const std::stop_token& stop) {
@@ -42,8 +42,10 @@ bool LockLine::IsMyTurn(TimePoint now, const std::stop_token& stop) {
   ahead.erase(own, ahead.end());
   const bool same_first = !ahead.empty() && !ahead_.empty() && ahead.front() == ahead_.front();
   if (!free_since_ || !same_first) free_since_ = now;
+  if (!same_first) free_before_ = {};
   ahead_ = std::move(ahead);
-  waited_out_ = now - *free_since_ >= kTurn * static_cast<int>(std::min(ahead_.size(), kTurnsMax));
+  waited_out_ =
+      free_before_ + now - *free_since_ >= kTurn * static_cast<int>(std::min(ahead_.size(), kTurnsMax));
   return waited_out_ && !stop.stop_requested();
 }
 
@@ -57,8 +59,10 @@ void LockLine::Join(TimePoint now, const std::stop_token& stop) {
 }
 
 void LockLine::Leave(bool taken) {
-  if (!may_have_joined_) return;
+  if (!std::exchange(may_have_joined_, false)) return;
   Names leaving = taken && waited_out_ ? ahead_ : Names();
+  // Its wait was shorter than their turns. If all waits are, a dead waiter would delay each of them for ever.
+  if (taken && free_since_ && !ahead_.empty()) leaving.push_back(ahead_.front());
   leaving.push_back(name_);
   const auto leaves = [&](const std::string& name) { return std::ranges::count(leaving, name) > 0; };
   Change([&](Names& names) { std::erase_if(names, leaves); }, {}).IgnoreError();

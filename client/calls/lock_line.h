@@ -6,6 +6,7 @@
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gyre/client.h"
@@ -19,7 +20,8 @@ inline namespace sdk_v1 {
 // one, which may block.
 class LockLine {
  public:
-  static constexpr char kSuffix[] = ".gyre-waiters";
+  // Before the lock's key, so that a program which lists its locks by a prefix finds no line.
+  static constexpr char kPrefix[] = ".gyre-waiters:";
   static constexpr size_t kWaitersMax = 256;  // further ones wait behind these, in no order
   // A free lock is left to each waiter ahead for so long, and for at most four of them. They may have died.
   static constexpr std::chrono::milliseconds kTurn{500};
@@ -30,7 +32,11 @@ class LockLine {
 
   // The lock was found free. Whether this contender may try to take it.
   bool IsMyTurn(TimePoint now, const std::stop_token& stop);
-  void LockIsHeld() { free_since_.reset(); }
+  // The time for which it was free still counts. Otherwise a program that jumps the line now and then would
+  // keep a dead waiter in its place.
+  void LockIsHeld(TimePoint now) {
+    free_before_ += now - std::exchange(free_since_, std::nullopt).value_or(now);
+  }
   // Unless it stood in the line some seconds ago. A waiter that was paused may have lost its place.
   void Join(TimePoint now, const std::stop_token& stop);
   // If it has `taken` the lock, those whose turn it has waited out leave, too. A living one joins again.
@@ -47,8 +53,10 @@ class LockLine {
   TimePoint join_at_ = TimePoint::min();
   bool may_have_joined_ = false;
   Names ahead_;
-  bool waited_out_ = false;              // those ahead
-  std::optional<TimePoint> free_since_;  // while the same waiter was the first
+  bool waited_out_ = false;  // those ahead
+  // How long the lock has been free while the same waiter was the first.
+  std::optional<TimePoint> free_since_;
+  TimePoint::duration free_before_{};
 };
 
 }  // namespace sdk_v1

@@ -51,7 +51,7 @@ struct LockOptions {
 /// can be true for some seconds after it wakes.
 ///
 /// Waiters are served in the order in which they came. They stand in line in a second key, whose name is the
-/// lock's with ".gyre-waiters" added. The last try of a `wait`, and so a `wait` of 0, takes a free lock
+/// lock's behind ".gyre-waiters:". The last try of a `wait`, and so a `wait` of 0, takes a free lock
 /// whoever waits. It is not reentrant: a second Acquire waits for the first.
 ///
 /// Threads: every method may be called from any thread. Ownership: it keeps a copy of the client. A lock that

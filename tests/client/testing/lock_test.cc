@@ -23,7 +23,7 @@ struct LockTest : testing::Test {
     const auto* const get = std::get_if<gyre::GetRequest>(&request);
     return get != nullptr && get->key == key;
   }
-  static constexpr char kLine[] = "k.gyre-waiters";
+  static constexpr char kLine[] = ".gyre-waiters:k";
 
   InMemory cluster;
   gyre::Client client = cluster.Connect({.keyspace = "locks"});
@@ -131,6 +131,23 @@ TEST_F(LockTest, EachWaiterAheadHasHalfASecondAndAllTogetherTwo) {
   EXPECT_EQ(whose_turn(5s), "..x....");
   for (size_t i = 2; i < waiters.size(); ++i) waiters[i].Leave(/*taken=*/false);
   EXPECT_EQ(whose_turn(5s), "x......");
+}
+
+TEST_F(LockTest, ADeadWaiterLosesItsTurnAlthoughOthersJumpTheLine) {
+  ASSERT_TRUE(client.Put(kLine, "waiting: dead").ok());
+  const gyre::TimePoint start;
+  gyre::LockLine waiter(client, "locks", "k", 1);
+  EXPECT_FALSE(waiter.IsMyTurn(start, {}));
+  waiter.LockIsHeld(start + 400ms);
+  EXPECT_FALSE(waiter.IsMyTurn(start + 1000ms, {}));
+  EXPECT_TRUE(waiter.IsMyTurn(start + 1100ms, {}));
+}
+
+TEST_F(LockTest, AShortWaitTakesAFreeLockAndRemovesTheFirstWhoLetItLie) {
+  ASSERT_TRUE(client.Put(kLine, "waiting: a b c d").ok());
+  const auto on_wait = [&](const absl::Status&) { cluster.Advance(2s); };
+  EXPECT_TRUE(gyre::Lock::Acquire(client, "k", {.wait = 1900ms, .on_wait = on_wait}).ok());
+  EXPECT_EQ(client.Get(kLine)->values.at(0).bytes, "waiting: b c d");
 }
 
 TEST_F(LockTest, ALockWorksWithoutItsLine) {
