@@ -133,7 +133,7 @@ class GrpcConnection final : public Connection,
   }
 
   void Send(PeerId peer, std::shared_ptr<Exchange> exchange, SendOptions options) override {
-    PeerOf(peer)->Send(std::move(exchange), options);
+    PeerOf(peer)->Send(exchange, options);
   }
 
   void AskChanges(const ChangesRequest& request, const ChangesDone& done) override;

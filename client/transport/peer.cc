@@ -80,7 +80,7 @@ absl::Status Peer::Admit(size_t bytes) const {
   return absl::OkStatus();
 }
 
-void Peer::Send(std::shared_ptr<Exchange> exchange, Connection::SendOptions options) {
+void Peer::Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptions options) {
   const size_t bytes = WireBytes(exchange->request());
   absl::Status refusal;
   bool probe = false;

@@ -68,7 +68,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
             .usually = environment_.pace->usual()};
   }
   // As Connection::Send.
-  void Send(std::shared_ptr<Exchange> exchange, Connection::SendOptions options);
+  void Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptions options);
   // Asks the node for its topology, within the connect timeout. `known_digest`: as in TopologyRequest.
   void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
                    std::string known_digest = {});
