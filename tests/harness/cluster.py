@@ -51,14 +51,16 @@ def skip(reason):
 
 def wait_until(what, condition, seconds=READY_SECONDS):
     """Polls until `condition` gives something true, and returns that."""
-    deadline = time.monotonic() + seconds
+    start = time.monotonic()
     while True:
         result = condition()
         if result:
             return result
-        if time.monotonic() > deadline:
+        waited = time.monotonic() - start
+        if waited > seconds:
             raise AssertionError(f"not within {seconds:g} s: {what}")
-        time.sleep(0.01)
+        # Many conditions start a process. Asked without a pause, they would take a whole core from the nodes.
+        time.sleep(min(0.01 + waited / 10, 0.2))
 
 
 def free_ports(count):
