@@ -165,7 +165,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) override;
   void Replied(SimNode& from, std::vector<Outbox::Reply> replies) override;
   void LayoutWanted(SimNode& node, NodeId from) override { Control(node).WantLayout(from); }
-  void Told(SimNode& from, const std::string& to_address, const control::Message& message) override;
+  void Told(SimNode& from, const std::string& to_address, control::Message message) override;
   void Removed(SimNode& node) override;
   void MayBeStopped(SimNode& node) override;
   void OlderCopy(SimNode& node) override;

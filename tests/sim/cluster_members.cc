@@ -80,19 +80,21 @@ std::vector<SimNode*> Cluster::HoldersOf(const std::string& keyspace, const std:
   return ever_moved_ ? Nodes() : replicas;
 }
 
-void Cluster::Told(SimNode& from, const std::string& to_address, const control::Message& message) {
+void Cluster::Told(SimNode& from, const std::string& to_address, control::Message message) {
   Random& random = world_.random();
   const size_t a = IndexOf(from.id());
   for (size_t b = 0; b < nodes_.size(); ++b) {
     if (SimControl::AddressOf(*nodes_[b]) != to_address) continue;
     if (link(a, b).cut || !nodes_[b]->alive()) return;
     if (!healed_ && random.Chance(weather_.loss)) return;
-    const int copies = !healed_ && random.Chance(weather_.doubled) ? 2 : 1;
-    for (int copy = 0; copy < copies; ++copy) {
+    const auto deliver = [&](control::Message sent) {
       const bool slow = !healed_ && random.Chance(weather_.slow);
       const Micros delay = slow ? random.Between({100}, weather_.slow_max) : random.Skewed({100}, Millis(5));
-      world_.In(delay, [this, b, message] { controls_[b]->Receive(message); });
-    }
+      world_.In(delay,
+                [this, b, sent = std::move(sent)]() mutable { controls_[b]->Receive(std::move(sent)); });
+    };
+    if (!healed_ && random.Chance(weather_.doubled)) deliver(message);
+    return deliver(std::move(message));
   }
 }
 

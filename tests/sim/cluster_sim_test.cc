@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/campaign.h"
 #include "tests/sim/simulation.h"
 #include "tests/sim/world/weather.h"
 
@@ -52,8 +53,7 @@ TEST(ClusterSim, WithoutAnyKindOfFaultNoneHappens) {
 }
 
 TEST(ClusterSim, TheFirstSeeds) {
-  Batch batch;
-  for (uint64_t seed = 1; seed <= 200; ++seed) batch.Run({.seed = seed}, seed % 75 == 0);
+  const Batch batch = sim::Run({.first = 1, .last = 200}, /*threads=*/2);
   std::printf("%s\n", batch.Summary().c_str());
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
   EXPECT_EQ(batch.Emptiness(), "");

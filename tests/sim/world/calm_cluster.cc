@@ -92,10 +92,11 @@ void CalmCluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<
   });
 }
 
-void CalmCluster::Told(SimNode& from, const std::string& to_address, const control::Message& message) {
+void CalmCluster::Told(SimNode& from, const std::string& to_address, control::Message message) {
   const size_t to = by_address_.at(to_address);
   if (on_control && !on_control(from.id().value - 1, to, message)) return;
-  world_.In(kCalmDelay, [this, to, sent = message]() mutable { control(to).Receive(std::move(sent)); });
+  world_.In(kCalmDelay,
+            [this, to, sent = std::move(message)]() mutable { control(to).Receive(std::move(sent)); });
 }
 
 }  // namespace gyre::sim

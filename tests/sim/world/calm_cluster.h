@@ -47,7 +47,7 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
     reply_ = std::move(replies.back().result);
   }
   void LayoutWanted(SimNode& node, NodeId from) override { control(node.id().value - 1).WantLayout(from); }
-  void Told(SimNode& from, const std::string& to_address, const control::Message& message) override;
+  void Told(SimNode& from, const std::string& to_address, control::Message message) override;
   void OlderCopy(SimNode& node) override {
     world_.Violated(node.name() + " takes its store for an older copy");
   }

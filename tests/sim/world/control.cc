@@ -177,7 +177,7 @@ void SimControl::Carry(MembershipOutbox& out) {
     world_.Trace(node_.name(), [&] { return "is an older copy: " + out.older_copy; });
     host_.OlderCopy(node_);
   }
-  for (const auto& send : out.sends) host_.Told(node_, send.to_address, send.message);
+  for (auto& send : out.sends) host_.Told(node_, send.to_address, std::move(send.message));
   for (const auto& answer : out.answers) {
     const auto waiting = waiting_.find(answer.ticket);
     if (waiting == waiting_.end()) continue;

@@ -20,7 +20,7 @@ class SimControl {
   class Host {
    public:
     virtual ~Host() = default;
-    virtual void Told(SimNode& from, const std::string& to_address, const control::Message& message) = 0;
+    virtual void Told(SimNode& from, const std::string& to_address, control::Message message) = 0;
     // This node must end: it was removed.
     virtual void Removed(SimNode& node) = 0;
     // It has found its store to be an older copy, and must begin anew. Told again and again.
@@ -34,7 +34,7 @@ class SimControl {
 
   SimControl(World& world, Host& host, SimNode& node) : world_(world), host_(host), node_(node) {}
 
-  static std::string AddressOf(const SimNode& node) { return node.name(); }
+  static const std::string& AddressOf(const SimNode& node) { return node.name(); }
   // What a member has on its disk that helped to form the cluster.
   static void Form(SimNode& node, const Layout& first);
 
