@@ -1,7 +1,8 @@
-# Tests of real processes: each *_test.py is one ctest entry of the same name. One runs at a time, for their clusters share the
-# machine's two cores; beside it one of those that wait for most of their time, and look at no clock. They have other ports.
-set(patient accept as_meant backup backup_history backup_loss campaign collect counters cut_link documents dynamodb embedded linearizable local lock machines manual moves package packages
-    partitions ranges readers references rotten_files scrub sdk second_fault space take_over transactions)
+# Tests of real processes: each *_test.py is one ctest entry of the same name. Their clusters share two cores, so they run in three
+# queues, each with its own ports. `patient` tests look at no clock. `quiet` ones use about a third of a core, or less. The rest are `main`.
+set(patient accept as_meant backup backup_history backup_loss campaign counters cut_link documents dynamodb embedded linearizable local
+    machines manual moves package packages partitions ranges readers references)
+set(quiet collect console give_up leaving lock names quorum rotten_files scrub sdk second_fault space take_over transactions upgrade watchdog)
 set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})
@@ -26,6 +27,7 @@ set_source_files_properties(${PROJECT_SOURCE_DIR}/server/rpc/peer/peer_format.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_executable(gyred_older ${PROJECT_SOURCE_DIR}/server/main.cc programs/older/peer_format.cc)
 target_link_libraries(gyred_older PRIVATE gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
+gyre_build_fast(gyred_older)
 
 # The answers of a thousand nodes, for console_test.py and tests/bench/console.
 add_executable(large_cluster programs/large/main.cc)
@@ -63,10 +65,13 @@ foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   string(REGEX REPLACE "_test$" "" subject ${name})
   set(lane main)
-  set(ports 20000:26000)
+  set(ports 20000:23000)
   if(subject IN_LIST patient)
     set(lane patient)
     set(ports 26000:30000)
+  elseif(subject IN_LIST quiet)
+    set(lane quiet)
+    set(ports 23000:26000)
   endif()
   add_test(NAME integration_${name} COMMAND ${python} -B ${test} --verbose)
   set_tests_properties(integration_${name} PROPERTIES
