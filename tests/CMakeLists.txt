@@ -2,6 +2,12 @@
 find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
 
+# The usual linker takes seconds for each of these programs, and there are dozens.
+find_program(MOLD mold)
+if(MOLD)
+  add_link_options(-fuse-ld=mold)
+endif()
+
 add_library(gyre_describe STATIC server/core/describe.cc)
 target_link_libraries(gyre_describe PUBLIC gyre_core)
 

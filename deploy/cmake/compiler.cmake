@@ -16,6 +16,8 @@ add_compile_options(-fno-semantic-interposition -fno-plt)
 if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
   add_compile_options(-fclang-abi-compat=17)  # the libraries, of g++, have the names of templates that clang gave until 17
 endif()
+# g++ collects its garbage from 128 MiB on. Beginning at 1 GiB makes it faster, and the largest pieces need that much anyway.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
 if(NOT PROJECT_IS_TOP_LEVEL)
   add_compile_options(-w)  # the warnings that another project asks for are about its own code
   set(CMAKE_UNITY_BUILD ON)  # nobody changes Gyre there, so the first build is what counts

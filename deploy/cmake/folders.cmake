@@ -190,7 +190,7 @@ endfunction()
 # all, and one for those who link the core. Who links gRPC or spdlog is compiled with another option, and does without.
 function(gyre_use_test_pch name)
   if(arg_NEEDS MATCHES "gyre_(client|dynamodb|console|backup|cli|security|entry|rpc|server)")
-    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O0>)  # these run for seconds, and would compile for minutes
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-Og>)  # these run for seconds, and would compile for minutes
     return()
   endif()
   set(pch test_pch)
