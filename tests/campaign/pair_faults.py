@@ -99,7 +99,7 @@ class SilentLoss(Fault):
         erased = run([ERASE_ROWS, store(self.victim), self.TEXT])
         assert erased.code == 0 and int(erased.stdout) > 0, erased
         self.victim.start()
-        wait_until("it has opened its store", lambda: "gyre_filling" in self.victim.http("/metrics")[1])
+        wait_until("it has opened its store", lambda: "gyre_filling" in self.victim.http("/metrics")[1], eager=True)
         self.game.read_some()  # read repair begins to heal it
 
     def release(self):

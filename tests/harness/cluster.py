@@ -49,8 +49,12 @@ def skip(reason):
     sys.exit(77)
 
 
-def wait_until(what, condition, seconds=READY_SECONDS):
-    """Polls until `condition` gives something true, and returns that."""
+def wait_until(what, condition, seconds=READY_SECONDS, eager=False):
+    """Polls until `condition` gives something true, and returns that.
+
+    Many conditions start a process, and would keep a core busy. So the pause grows from 10 to 200 ms.
+    With `eager` it stays at 10 ms: for a wait that is timed, that must catch a short state, or whose condition is the load.
+    """
     start = time.monotonic()
     while True:
         result = condition()
@@ -59,8 +63,7 @@ def wait_until(what, condition, seconds=READY_SECONDS):
         waited = time.monotonic() - start
         if waited > seconds:
             raise AssertionError(f"not within {seconds:g} s: {what}")
-        # Many conditions start a process. Asked without a pause, they would take a whole core from the nodes.
-        time.sleep(min(0.01 + waited / 10, 0.2))
+        time.sleep(0.01 if eager else min(0.01 + waited / 10, 0.2))
 
 
 def free_ports(count):
@@ -195,7 +198,7 @@ class Node:
             self.check_running()
             return self.http("/readyz")[0] == 200
 
-        wait_until(f"node {self.index} is ready", ready, seconds)
+        wait_until(f"node {self.index} is ready", ready, seconds, eager=True)
         self.ready_seconds = time.monotonic() - self._started
 
     def serves(self):

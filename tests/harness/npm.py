@@ -1,5 +1,6 @@
 """Packages of npm that tests need."""
 
+import fcntl
 import os
 import shutil
 import subprocess
@@ -13,6 +14,12 @@ def install(source, installed):
     if shutil.which("node") is None or shutil.which("npm") is None:
         raise unittest.SkipTest("there is no Node here: apt-get install nodejs npm")
     os.makedirs(installed, exist_ok=True)
+    with open(os.path.join(installed, "installing"), "w", encoding="utf-8") as turn:
+        fcntl.flock(turn, fcntl.LOCK_EX)  # two tests may want the same packages; INSTALL_SECONDS bounds the wait
+        _install_once(source, installed)
+
+
+def _install_once(source, installed):
     lock = os.path.join(installed, "package-lock.json")
     with open(os.path.join(source, "package-lock.json"), encoding="utf-8") as file:
         wanted = file.read()

@@ -81,3 +81,4 @@ foreach(test ${tests})
     SKIP_RETURN_CODE 77
     TIMEOUT 600)
 endforeach()
+set_tests_properties(integration_embedded_test PROPERTIES TIMEOUT 1200)  # two builds of the SDK, each of which may take 500 s

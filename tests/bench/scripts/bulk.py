@@ -59,7 +59,7 @@ def timed(job):
 
 def poll(what, condition, every=0.1):
     """Seconds until it holds. Asking more often would take the processors from what is measured."""
-    return timed(lambda: wait_until(what, lambda: condition() or time.sleep(every), HOUR))
+    return timed(lambda: wait_until(what, lambda: condition() or time.sleep(every), HOUR, eager=True))
 
 
 def beside_release(what, rows, seconds, before):

@@ -37,7 +37,7 @@ def wait_in_place(nodes, keys):
     def in_place():
         left[:] = [key for key in left if holders(nodes, key) != 3]
         return not left
-    wait_until("each key is on exactly three nodes", in_place, LONG_SECONDS)
+    wait_until("each key is on exactly three nodes", in_place, LONG_SECONDS, eager=True)
     return time.monotonic() - begun
 
 
@@ -181,7 +181,7 @@ def crashes(options):
             if abandoned:  # nothing is fetched any more
                 time.sleep(chance.uniform(0.1, 2.0))
             else:
-                wait_until(f"{point:.1%} are fetched", lambda: keys + received(spare)[0] >= point * planned_keys, LONG_SECONDS)
+                wait_until(f"{point:.1%} are fetched", lambda: keys + received(spare)[0] >= point * planned_keys, LONG_SECONDS, eager=True)
             victim = spare if kill % 2 == 0 else chance.choice(givers)
             lived = received(spare)
             if victim is spare:

@@ -29,7 +29,7 @@ def write(cluster, keys, value, nodes=None):
 
 
 def wait_converged(cluster):
-    wait_until("the cluster is converged", lambda: cli_json(cluster, "cluster", "status")["converged"], LONG_SECONDS)
+    wait_until("the cluster is converged", lambda: cli_json(cluster, "cluster", "status")["converged"], LONG_SECONDS, eager=True)
 
 
 def counters(nodes):

@@ -83,7 +83,7 @@ class BackupTest(ClusterTest):
         process = subprocess.Popen([*DIE_WITH_PARENT, GYRE, "--endpoints", cluster.endpoints(), "cluster", *arguments],
                                    stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, env=ENVIRONMENT)
         try:
-            wait_until(f"{arguments} has begun", lambda: begun() or process.poll() is not None, LONG_SECONDS)
+            wait_until(f"{arguments} has begun", lambda: begun() or process.poll() is not None, LONG_SECONDS, eager=True)
             killed = process.poll() is None
             process.kill()
         finally:

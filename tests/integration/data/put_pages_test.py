@@ -51,7 +51,7 @@ class PutPages(unittest.TestCase):
             victim = target.nodes[2]
             restore = beside.submit(gyre, target, "cluster", "restore", self.path)
             early_key = list(self.contents)[KEYS // 10]
-            wait_until("it writes", lambda: restore.done() or victim.values(early_key), LONG_SECONDS)
+            wait_until("it writes", lambda: restore.done() or victim.values(early_key), LONG_SECONDS, eager=True)
             victim.kill()
             self.assertEqual(restore.result()["written"], KEYS)
             victim.start()

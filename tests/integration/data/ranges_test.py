@@ -120,7 +120,7 @@ class Ranges(ClusterTest):
                   Model(self, "bytes", [b"\0\0", b"ab", b"a\xff", b"\xff\xff"], [b"a", b"\xff"], partition_bytes=2)]
 
         def play(until=lambda: True):
-            wait_until("the phase ends", lambda: [model.round() for model in models] and until(), 120)
+            wait_until("the phase ends", lambda: [model.round() for model in models] and until(), 120, eager=True)
 
         def move(*what):
             self.cluster.cli("cluster", "moves", "pause")

@@ -62,7 +62,7 @@ class Damage(RottingTest):
             code, answer = self.status(self.nodes[i % 3].values, key_of(i))
             self.assertTrue(code is not None or answer == [value_of(i)], f"key {i}: {answer}")
             self.status(sick.values, key_of(i), r=ONE)
-        wait_until("it sets its store aside", lambda: os.path.exists(store(sick, "store.damaged")))
+        wait_until("it sets its store aside", lambda: os.path.exists(store(sick, "store.damaged")), eager=True)
         sick.kill()
         sick.start()
         self.wait_full(sick)

@@ -114,7 +114,7 @@ class Import(Bulk):
                 return 0
 
         process = subprocess.Popen([*self.command, "import", source], stdout=subprocess.DEVNULL, env=ENVIRONMENT)
-        wait_until("some thousand rows are written", lambda: done() > 3000)
+        wait_until("some thousand rows are written", lambda: done() > 3000, eager=True)
         process.send_signal(signal.SIGKILL)
         process.wait(10)
         before = done()
@@ -140,7 +140,7 @@ class Import(Bulk):
         source = self.path("outage.jsonl", b"".join(b'{"key":"o%d","value":"%d"}\n' % (i, i) for i in range(ROWS)))
         process = subprocess.Popen([*self.command, "--timeout", "500ms", "import", source], stdout=subprocess.PIPE,
                                    stderr=subprocess.PIPE, env=ENVIRONMENT)
-        wait_until("some rows are written", lambda: self.nodes[0].values(b"o2000"))
+        wait_until("some rows are written", lambda: self.nodes[0].values(b"o2000"), eager=True)
         for node in self.nodes:
             node.kill()
         said = process.communicate(timeout=60)[1]

@@ -246,7 +246,8 @@ class AtSize(unittest.TestCase):
         session = node.kv.Session(batches())
         self.addCleanup(session.cancel)
         for sessions in (1, 0):
-            wait_until(f"{sessions} are open", lambda: node.put(b"large", b"v" * 10_000) and node.metric("gyre_sessions") == sessions, 60)
+            wait_until(f"{sessions} are open", lambda: node.put(b"large", b"v" * 10_000) and node.metric("gyre_sessions") == sessions,
+                       60, eager=True)
         print(f"the node grew by {(node.peak_bytes() - before) >> 20} MiB")
         self.assertLess(node.peak_bytes() - before, 256 << 20)  # limits.call_bytes, and as much for the puts and the network
 
