@@ -199,6 +199,9 @@ function(gyre_use_test_pch name)
     set(pch test_pch_core)
     list(APPEND headers <server/core/node.h>)
     gyre_without_exceptions(${name})
+    if(GYRE_SANITIZE)
+      target_compile_options(${name} PRIVATE -O0)  # optimising them with a sanitizer's checks takes longer than running them
+    endif()
   endif()
   if(name STREQUAL pch)
     return()  # the carrier itself, which is made here
