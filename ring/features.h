@@ -16,7 +16,7 @@ namespace gyre {
 
 // A release as one number, 1000 * major + minor: 0.3.1 has level 3. 0 stands for an unknown one.
 using ReleaseLevel = uint32_t;
-inline constexpr ReleaseLevel kOwnLevel = 4;
+inline constexpr ReleaseLevel kOwnLevel = 5;
 
 struct Feature {
   ReleaseLevel since;
@@ -31,15 +31,14 @@ namespace feature {
 inline constexpr Feature kServing = {kOwnLevel - 1, "a cluster with nodes of this release needs",
                                      "Upgrade all nodes by one release at a time"};
 
+// The features of 0.4 keep their checks, because a node of 0.3 still gossips, and an SDK may meet one.
+
 // A refill or a rebalance that goes on past rows that a source cannot read.
 inline constexpr Feature kRecoveryPastDamage = {4, "a recovery past damage needs", "Upgrade it"};
 
 // An older newcomer hands nothing over, so nobody waits for it.
 inline constexpr Feature kHandOverAfterAbort = {4, "a newcomer that hands over its rows after an abort needs",
                                                 "Upgrade it"};
-
-inline constexpr Feature kGoingBack = {4, "giving up the new replicas of a rebalance needs",
-                                       "Upgrade it, or run gyre cluster moves abort instead"};
 
 inline constexpr Feature kBackupHold = {4, "a backup of one moment needs", "Upgrade it"};
 

@@ -16,9 +16,9 @@ TEST(Features, VersionsAreComparedAsNumbers) {
 }
 
 TEST(Features, OnlyAVersionThatIsKnownCanBeTooOld) {
-  EXPECT_TRUE(Predates(feature::kGoingBack, "0.3.9"));
-  EXPECT_FALSE(Predates(feature::kGoingBack, "0.4.0"));
-  EXPECT_FALSE(Predates(feature::kGoingBack, ""));
+  EXPECT_TRUE(Predates(feature::kWatching, "0.3.9"));
+  EXPECT_FALSE(Predates(feature::kWatching, "0.4.0"));
+  EXPECT_FALSE(Predates(feature::kWatching, ""));
 }
 
 TEST(Features, AnErrorNamesTheMemberAndTheWayOut) {

@@ -432,7 +432,7 @@ void Cluster::Heal() {
   healed_ = true;
   for (Link& each : links_) each.cut = false;
   for (size_t i = 0; i < nodes_.size(); ++i) {
-    controls_[i]->SetOldVersion(false);
+    controls_[i]->SetRelease(kOwnLevel);
     if (nodes_[i]->needs_scrub()) {
       Halt(*nodes_[i]);
       nodes_[i]->Scrub();

@@ -99,7 +99,7 @@ void Cluster::NoteRegisterReplicas(const Layout& layout) {
 
 void Cluster::RunOldVersion(SimNode& node) {
   world_.Add(Count::kOldVersions);
-  Control(node).SetOldVersion(true);
+  Control(node).SetRelease(feature::kServing.since);
 }
 
 void Cluster::Halt(SimNode& node) {

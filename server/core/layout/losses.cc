@@ -11,7 +11,6 @@
 #include <tuple>
 #include <utility>
 
-#include "ring/features.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/cut_links.h"
 #include "server/core/layout/layout_line.h"
@@ -151,17 +150,6 @@ std::string LossSentence(const KeyspaceSpec& keyspace, const AtRisk& risk) {
 bool StrandsWithout(const Nodes& nodes, const Layouts& layouts) {
   if (!layouts.moving() || layouts.view->layout.abort) return false;
   return Strands(*layouts.other, *layouts.view, GivenUp(layouts.view->layout, nodes).given_up);
-}
-
-// An older member would end such a rebalance, and the old replicas' rows would be refused later.
-absl::Status CheckAllGoBack(const Nodes& nodes, const Layouts& layouts, const ClusterStatistics& statistics) {
-  if (!layouts.reads_other || !StrandsWithout(nodes, layouts)) return absl::OkStatus();
-  for (const NodeId node : ParticipantsIn(layouts)) {
-    if (!IsUp(statistics, node) || !Predates(feature::kGoingBack, statistics.at(node).version)) continue;
-    return absl::FailedPreconditionError(
-        WhyHeldBack(feature::kGoingBack, NodeName(node), statistics.at(node).version));
-  }
-  return absl::OkStatus();
 }
 
 Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterStatistics& statistics) {
@@ -321,7 +309,6 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
         "; nothing was changed. If the others are gone for good: gyre cluster take-over --keep" +
         Arguments(up));
   }
-  if (absl::Status status = CheckAllGoBack(nodes, layouts, statistics); !status.ok()) return status;
   return FarewellTo(nodes, layouts, statistics);
 }
 
@@ -346,10 +333,6 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
                                          NodeNames(up) + " to --keep, or stop what is not kept for good");
   }
   Farewell farewell = FarewellTo(others, layouts, statistics);
-  if (!CheckAllGoBack(others, layouts, statistics).ok())
-    farewell.warnings.emplace_back(
-        "A member before 0.4.0 may end the rebalance instead, and lose the old rows. Upgrade all members "
-        "first.");
   if (!others.empty()) {
     farewell.warnings.push_back(
         "Make sure that " + NodeNames(others) +

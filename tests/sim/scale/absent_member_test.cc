@@ -167,8 +167,8 @@ TEST_F(AbsentMember, HellosFromBeforeTheLossProveNothing) {
   EXPECT_TRUE(core().acceptor().forgot());
 }
 
-TEST_F(AbsentMember, BesideTheLastReleaseAllMembersMustAnswer) {
-  cluster.control(kStranger).SetOldVersion(true);
+TEST_F(AbsentMember, BesideAnOlderReleaseAllMembersMustAnswer) {
+  cluster.control(kStranger).SetRelease(feature::kVotesByRange.since - 1);
   cluster.Run(Seconds(2));
   ReplaceDiskWithout(kStranger);
   EXPECT_FALSE(core().replica().filling());

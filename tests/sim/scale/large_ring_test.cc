@@ -130,9 +130,9 @@ TEST(LargeRing, ANodeThatStartsLearnsTheCountsOfAMemberThatIsDown) {
   EXPECT_EQ(cluster.control(5).membership().known().at(NodeId{1}).facts.rows, counts);
 }
 
-TEST(LargeRing, GossipIsNotBriefBesideTheLastRelease) {
+TEST(LargeRing, GossipIsNotBriefBesideAnOlderRelease) {
   CalmCluster cluster(EvenRing(12));
-  cluster.control(3).SetOldVersion(true);
+  cluster.control(3).SetRelease(feature::kBriefGossip.since - 1);
   cluster.Run(Seconds(3));
   std::set<bool> brief;
   cluster.on_control = [&](size_t, size_t, const control::Message& message) {

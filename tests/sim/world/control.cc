@@ -4,7 +4,6 @@
 #include <cassert>
 #include <utility>
 
-#include "ring/features.h"
 #include "server/core/membership/base/codec.h"
 #include "server/lane/control_thread.h"
 #include "storage/format/meta_codec.h"
@@ -100,12 +99,11 @@ void SimControl::WakeAt(Micros when) {
 }
 
 NodeFactsValue SimControl::Facts() const {
-  static const std::string kVersions[] = {FirstVersionAt(kOwnLevel), FirstVersionAt(kOwnLevel - 1)};
   const Node& core = node_.lane().node();
   NodeFactsValue facts = {.filling = core.exchange().filling(),
                           .abstains = core.catch_up().abstains(),
                           .closed = core.catch_up().closed(),
-                          .version = kVersions[old_version_ ? 1 : 0]};
+                          .version = version_};
   if (node_.Steady() >= membership_->next_deadline()) facts.rows = rows_;  // only a round tells them
   facts.rebuilds_next = rebuilds_next_;
   facts.awaited_rebuilds = core.awaited_rebuilds();

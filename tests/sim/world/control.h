@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "ring/features.h"
 #include "server/core/layout/rebuild.h"
 #include "server/core/membership/membership.h"
 #include "tests/sim/world/node.h"
@@ -48,8 +49,8 @@ class SimControl {
   using Done = std::function<void(const absl::Status& status)>;
   void Change(LayoutChange::What what, Micros timeout, Done done);
 
-  // It says that it runs the release before, so the gates of ring/features.h close. Its code stays today's.
-  void SetOldVersion(bool old) { old_version_ = old; }
+  // It says that it runs that release, so later gates of ring/features.h close. Its code stays today's.
+  void SetRelease(ReleaseLevel level) { version_ = FirstVersionAt(level); }
   // What it says of its rows, whatever its store holds.
   void SetRowCounts(std::map<uint32_t, RowTotals> rows) { rows_ = std::move(rows); }
   bool running() const { return membership_.has_value(); }
@@ -75,7 +76,7 @@ class SimControl {
   std::map<uint64_t, Done> waiting_;
   uint64_t next_ticket_ = 1;
   uint64_t life_ = 0;
-  bool old_version_ = false;
+  std::string version_ = FirstVersionAt(kOwnLevel);
   std::map<uint32_t, RowTotals> rows_;
   RebuildNotice notice_;
   bool rebuilds_next_ = false;

@@ -27,7 +27,7 @@ Layouts Active(Layout layout) { return {.view = *MakeView(std::move(layout))}; }
 
 ClusterStatistics OnlyUp(std::initializer_list<NodeId> nodes) {
   ClusterStatistics statistics;
-  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.3.0"};
+  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.4.0"};
   return statistics;
 }
 
@@ -48,11 +48,7 @@ Layouts ReplacingTheOnlyReplica() {
 }
 
 TEST(StrandedRanges, AGiveUpSaysThatTheRebalanceGoesBack) {
-  ClusterStatistics statistics = OnlyUp({A, B, C});
-  EXPECT_THAT(std::string(PlanGiveUp(ReplacingTheOnlyReplica(), {X}, statistics).status().message()),
-              HasSubstr("gyre cluster moves abort"));
-  for (auto& [node, said] : statistics) said.version = "0.4.0";
-  EXPECT_THAT(PlanGiveUp(ReplacingTheOnlyReplica(), {X}, statistics)->warnings,
+  EXPECT_THAT(PlanGiveUp(ReplacingTheOnlyReplica(), {X}, OnlyUp({A, B, C}))->warnings,
               testing::Contains(HasSubstr("the nodes abort the rebalance")));
 }
 
@@ -141,8 +137,8 @@ TEST(PlanGiveUp, RefusesWithWhatToDoInstead) {
   EXPECT_THAT(why({X}, OnlyUp({A, B, C})), HasSubstr("is no member"));
   EXPECT_THAT(why({B, C}, OnlyUp({A})), HasSubstr("gyre cluster take-over --keep 0000000000000001"));
   ClusterStatistics mixed = OnlyUp({A, B});
-  mixed[B].version = "0.2.0";
-  EXPECT_THAT(why({C}, mixed), HasSubstr("node 0000000000000002 runs 0.2.0; nothing was changed. Upgrade"));
+  mixed[B].version = "0.3.0";
+  EXPECT_THAT(why({C}, mixed), HasSubstr("node 0000000000000002 runs 0.3.0; nothing was changed. Upgrade"));
   EXPECT_EQ(Diagnose(three, mixed, /*taking_over=*/false).advice.at(0).kind, Advice::Kind::kUpgrade);
 }
 
