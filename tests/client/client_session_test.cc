@@ -362,10 +362,10 @@ TEST_F(Routed, AReplicaThatHangsIsLeftAlone) {
 
 // Or else all callers would wait for it each time that it stops to speak.
 TEST_F(Routed, AReplicaThatKeptManyWaitingIsLeftAloneForAWhile) {
-  std::atomic<bool> stalls = false;
+  std::atomic<int64_t> stall_ms = 0;
   const FakeKv::Handler answer_late = [&](const v1::SessionBatch& batch, v1::SessionReplies& replies) {
     absl::Notification never;
-    if (stalls.exchange(false)) never.WaitForNotificationWithTimeout(absl::Milliseconds(300));
+    if (const int64_t ms = stall_ms.exchange(0)) never.WaitForNotificationWithTimeout(absl::Milliseconds(ms));
     AnswerAll(batch, replies, "value");
     return true;
   };
@@ -376,13 +376,15 @@ TEST_F(Routed, AReplicaThatKeptManyWaitingIsLeftAloneForAWhile) {
   one.SetTopology(topology);
   other.SetTopology(topology);
   Client client = ClientOf({one.address()});
+  const auto begun = std::chrono::steady_clock::now();
   EXPECT_TRUE(client.Put("k", "v").ok());  // by any endpoint, which tells the topology
   const size_t calls_of_one = one.batch_sizes().size();
   EXPECT_TRUE(client.Put("k", "v").ok());
   FakeKv& home = one.batch_sizes().size() > calls_of_one ? one : other;
 
   constexpr int kCalls = 32;
-  stalls = true;
+  // A silence is a stall only beyond four times the usual wait, which is long on a busy machine.
+  stall_ms = 300 + 4 * (std::chrono::steady_clock::now() - begun) / milliseconds(1);
   absl::BlockingCounter done(kCalls);
   for (int i = 0; i < kCalls; ++i) {
     client.AsyncPut("k", "v", {}, [&](const absl::StatusOr<PutResult>&) { done.DecrementCount(); });

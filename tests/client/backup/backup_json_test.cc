@@ -1,5 +1,5 @@
 // JSON is read whole, within limits, or refused with the place and the cause.
-#include <chrono>
+#include <ctime>
 #include <gtest/gtest.h>
 
 #include "client/backup/format/json.h"
@@ -43,9 +43,9 @@ TEST(Json, AWideObjectTakesNoLongerThanItsLength) {
   constexpr int kMembers = 200'000;  // a hundred seconds where each is compared with all before it
   std::string text = "{\"0\":0";
   for (int i = 1; i < kMembers; ++i) text += ",\"" + std::to_string(i) + "\":0";
-  const auto begin = std::chrono::steady_clock::now();
+  const std::clock_t begin = std::clock();  // processor time, to which other processes add nothing
   EXPECT_EQ(ParseJson(text + "}")->size(), kMembers);
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, std::chrono::seconds(10));
+  EXPECT_LT(std::clock() - begin, 10 * CLOCKS_PER_SEC);
 }
 
 }  // namespace
