@@ -1,5 +1,6 @@
 """What this build offers to programs, in the forms in which a release's folder keeps it. As a program: offered.py DIR records it."""
 
+import functools
 import json
 import pathlib
 import re
@@ -37,6 +38,7 @@ def wait_converged(cluster):
     wait_until("the cluster has converged", converged, 90)
 
 
+@functools.cache
 def wire(root):
     """Every field, value and call of the public .proto files below `root`."""
     def of_types(scope, messages, enums):
@@ -66,10 +68,12 @@ def options(*command):
     return found
 
 
+@functools.cache
 def flags():
     return {"gyre": options(), "gyred": sorted(re.findall(r"^  ([a-z]+\.[a-z_]+)$", output(GYRED, "--help").decode(), re.MULTILINE))}
 
 
+@functools.cache
 def metrics():
     """NAME TYPE of each."""
     with Cluster(1) as cluster:
@@ -88,7 +92,8 @@ def _paths(value, path=""):
 
 
 def _answer_of_command(cluster, line):
-    result = cluster.cli(*shlex.split(line), nodes=[] if "--endpoints" in line else None)
+    words = [word.replace("BACKUPS", f"{cluster.directory}/backups") for word in shlex.split(line)]
+    result = cluster.cli(*words, nodes=[] if "--endpoints" in line else None)
     printed = (result.stdout.decode() + result.stderr).splitlines() if "-o json" in line else []
     paths = {path for each in printed for path in _paths(json.loads(each))}
     return [result.code, sorted(path for path in paths if ".counters." not in path)]  # those are the metrics
@@ -104,21 +109,26 @@ def _answer_of_route(cluster, route):
             return [error.code, []]
 
 
-def answers(asked):
-    """Of command lines, in their order, exit code and JSON fields; of routes status and content type."""
+@functools.cache
+def answers():
+    """Of command lines, in their order, exit code and JSON fields; of routes status and content type.
+
+    Each release has added its command lines behind those of the one before, so one run serves them all.
+    """
+    files = [folder / "answers.json" for folder in releases()]
+    asked = dict.fromkeys(each for file in files if file.exists() for each in json.loads(file.read_text()))
     with Cluster(3) as cluster:
         wait_converged(cluster)
         return {each: (_answer_of_route if each.startswith("/") else _answer_of_command)(cluster, each) for each in asked}
 
 
 def record(folder):
-    asked = json.loads([each for each in releases() if (each / "answers.json").exists()][-1].joinpath("answers.json").read_text())
     (folder / "proto").mkdir(parents=True, exist_ok=True)
     for proto in PROTOS:
         shutil.copy(ROOT / proto, folder / proto)
     (folder / "flags.json").write_text(json.dumps(flags(), indent=1) + "\n")
     (folder / "metrics.txt").write_text("\n".join(metrics()) + "\n")
-    (folder / "answers.json").write_text(json.dumps(answers(asked), indent=1) + "\n")
+    (folder / "answers.json").write_text(json.dumps(answers(), indent=1) + "\n")
 
 
 if __name__ == "__main__":

@@ -1,12 +1,15 @@
 """Programs that were written against a release keep working, and data that a release stored opens whole."""
 
+import atexit
 import base64
+import functools
 import json
 import lzma
 import os
 import pathlib
 import re
 import shlex
+import shutil
 import tempfile
 import unittest
 
@@ -23,6 +26,17 @@ def cut_to(then, now):
     if isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
         return list(map(cut_to, then, now))
     return now
+
+
+@functools.cache
+def installed_sdk_flags():
+    """Installs this build, and returns the compiler's flags for a program that links its SDK."""
+    prefix = tempfile.mkdtemp(prefix="gyre-test-")
+    atexit.register(shutil.rmtree, prefix)
+    output("cmake", "--install", os.path.dirname(GYRED), "--prefix", prefix)
+    environment = {**ENVIRONMENT, "PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig"}
+    flags = output("pkg-config", "--cflags", "--libs", "gyre", environment=environment)
+    return [f"-Wl,-rpath,{prefix}/lib", *shlex.split(flags.decode())]
 
 
 class Release:
@@ -64,16 +78,14 @@ class Release:
 
     def test_answers(self):
         then = json.loads((self.folder / "answers.json").read_text())
-        for asked, (code, fields) in offered.answers(then).items():
-            self.assertEqual(code, then[asked][0], asked)
-            self.assert_kept(then[asked][1], fields, asked)
+        for asked, (code, fields) in then.items():
+            code_now, fields_now = offered.answers()[asked]
+            self.assertEqual(code_now, code, asked)
+            self.assert_kept(fields, fields_now, asked)
 
     def test_program(self):
-        lib = self.scratch / "lib"
-        output("cmake", "--install", os.path.dirname(GYRED), "--prefix", self.scratch)
-        flags = output("pkg-config", "--cflags", "--libs", "gyre", environment={**ENVIRONMENT, "PKG_CONFIG_PATH": lib / "pkgconfig"})
         program = self.scratch / "program"
-        output("g++", "-std=c++20", self.folder / "program.cc", "-o", program, f"-Wl,-rpath,{lib}", *shlex.split(flags.decode()))
+        output("g++", "-std=c++20", self.folder / "program.cc", "-o", program, *installed_sdk_flags())
         with Cluster(3) as cluster:
             wait_converged(cluster)
             output(program, cluster.nodes[0].address)
@@ -91,9 +103,10 @@ class Release:
             self.assertEqual(restored.code, 0, restored)
             self.assert_holds(cluster, rows)
 
+
+class ReleaseWithTables(Release):
+    @unittest.skipUnless(os.path.exists(fronts.PROGRAM), "this build has no gyre-dynamodb")
     def test_tables(self):
-        if not (self.folder / "tables.tar.xz").exists() or not os.path.exists(fronts.PROGRAM):
-            self.skipTest("that release or this build has no gyre-dynamodb")
         output("tar", "-xf", self.folder / "tables.tar.xz", "-C", self.scratch, "--no-same-owner")
         expected = json.loads(lzma.decompress((self.folder / "tables.expected.json.xz").read_bytes()))
         cluster = self.enterContext(Cluster(3, data_dirs=[f"{self.scratch}/node-{i}/data" for i in (1, 2, 3)]))
@@ -135,7 +148,8 @@ class Upgrade(unittest.TestCase):
 def load_tests(loader, tests, _):
     assert offered.releases(), "tests/released holds no release"
     for folder in offered.releases():
-        tests.addTests(loader.loadTestsFromTestCase(type(f"Release {folder.name}", (Release, unittest.TestCase), {"folder": folder})))
+        kind = ReleaseWithTables if (folder / "tables.tar.xz").exists() else Release
+        tests.addTests(loader.loadTestsFromTestCase(type(f"Release {folder.name}", (kind, unittest.TestCase), {"folder": folder})))
     return tests
 
 
