@@ -1,7 +1,7 @@
 """Transactions and streams of the DynamoDB front on real nodes; tests/campaign/run transactions runs it.
 
 faults       transfers, puts and deletes through three fronts, while fronts and nodes are killed and paused and a node is added.
-             With FRONT_RELEASED, a front of 0.3.0 makes plain calls meanwhile
+             With FRONT_0_3, a front of 0.3.0 makes plain calls meanwhile
 contention   16 clients on ten accounts, all of which check one more item
 backups      backups of five nodes under transfers, with and without the hold, each restored whole and as one table.
              Each message of `gyre` is delayed, because on loopback all nodes would take their snapshots at almost the same time
@@ -19,7 +19,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "harness"))
 from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, open_accounts, total, transfer  # noqa: E402
 from cluster import GYRE, Cluster, run, wait_until  # noqa: E402
-from fronts import RELEASED, Front, Unsigned, table  # noqa: E402
+from fronts import FRONT_0_3, Front, Unsigned, table  # noqa: E402
 from moving import add_node, id_of, plan, wait_converged  # noqa: E402
 
 SCRATCH = {"TableName": "receipts", "Key": key("scratch")}  # transactions lock it, and blind writes replace it
@@ -97,7 +97,7 @@ def disturb(cluster, fronts, chance, seconds):
 def faults(options):
     with Cluster(3) as cluster, contextlib.ExitStack() as running:
         fronts, chance = [running.enter_context(Front(cluster)) for _ in range(3)], random.Random(options.seed)
-        old = [running.enter_context(Front(cluster, program=RELEASED))] if RELEASED else []
+        old = [running.enter_context(Front(cluster, program=FRONT_0_3))] if FRONT_0_3 else []
         bank = Bank(Unsigned(fronts[0].port))
         consumers = [Consumer(Unsigned(fronts[0].port), "savings") for _ in range(2)]
         jobs = [bank.pay] * 6 + [bank.churn] * 3 + [bank.audit] + [each.poll for each in consumers]

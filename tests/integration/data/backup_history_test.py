@@ -12,12 +12,12 @@ import unittest
 from backing_up import ALL, LONG_SECONDS, Repository, contents, flip_a_bit, load, saved_chunks
 from buckets import ACCESS_KEY, SECRET_KEY, Minio, need_minio
 from cases import ClusterTest
-from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, run, wait_until
+from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, admin_pb2, run, wait_until
 from mounts import SmallDisks
 from pages import play, read
 
 NONE_BUT_THE_NEWEST = ("--keep", 1, "--keep-for", "0s")
-needs_0_3 = unittest.skipUnless({"GYRED_RELEASED", "CLI_RELEASED"} <= set(os.environ), "the gyred and the gyre of 0.3.0 are not named")
+needs_0_3 = unittest.skipUnless({"GYRED_0_3", "CLI_0_3"} <= set(os.environ), "needs an older release, 0.3.0")
 
 
 def files_of(path):
@@ -179,20 +179,28 @@ class History(ClusterTest):
         self.assertIn("not of one moment", self.repository.restore(self.cluster)["warnings"][0])
         self.assertEqual([each["held"] for each in self.repository.must("list")["generations"]], [False, True, True, False])
 
+    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "the gyred of the last release is not there")
+    def test_a_member_of_the_last_release_is_read_and_written_and_holds(self):
+        self.back_up_and_restore([GYRED, os.environ["GYRED_RELEASED"], GYRED], held=True, warnings=0)
+
     @needs_0_3
-    def test_a_member_of_0_3_is_read_and_written_but_does_not_hold(self):
+    def test_a_cluster_of_0_3_is_read_and_written_but_does_not_hold(self):
+        self.back_up_and_restore([os.environ["GYRED_0_3"]] * 3, held=False, warnings=1)
+
+    def back_up_and_restore(self, programs, held, warnings):
         cluster = Cluster(3)
-        cluster.nodes[1].program = os.environ["GYRED_RELEASED"]
+        for node, program in zip(cluster.nodes, programs):
+            node.program = program
         self.enterContext(cluster)
         load(cluster.nodes[0], b"key", 500)
         taken = self.repository.backup(cluster, "--hold")
-        self.assertEqual((taken["nodes"], taken["held"], len(taken["warnings"])), (3, False, 1))
+        self.assertEqual((taken["nodes"], taken["held"], len(taken["warnings"])), (3, held, warnings))
         self.repository.restore(cluster, "--only", "default", "--as", "copy")
         self.assertEqual(contents(cluster.nodes[1], "copy"), contents(cluster.nodes[0]))
 
     @needs_0_3
     def test_a_directory_of_0_3_becomes_the_first_generation(self):
-        old, new = Repository(self.path, program=[os.environ["CLI_RELEASED"]]), self.repository
+        old, new = Repository(self.path, program=[os.environ["CLI_0_3"]]), self.repository
         states = []
         for repository in (old, new):
             self.nodes[0].put(b"key-2", b"%d" % len(states), w=ALL)

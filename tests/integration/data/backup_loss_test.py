@@ -54,17 +54,18 @@ class SilentLoss(unittest.TestCase):
         wait_until("the manifest has each node's cut of all", has_cuts_of_all, 90)
         self.assert_restores()
 
-    @unittest.skipUnless({"GYRED_RELEASED", "CLI_RELEASED"} <= set(os.environ), "the gyred and the gyre of 0.3.0 are not named")
+    @unittest.skipUnless({"GYRED_0_3", "CLI_0_3"} <= set(os.environ), "needs an older release, 0.3.0")
     def test_neither_marks_nor_nodes_of_0_3_are_believed(self):
-        old = os.environ["CLI_RELEASED"]
-        self.begin(os.environ["GYRED_RELEASED"])
+        old = os.environ["CLI_0_3"]
+        self.begin(os.environ["GYRED_0_3"])
         self.assertLess(self.backup(old)["keys"], KEPT + LOST)
         self.backup()
         # Rows, and not keys: those depend on which node of 0.3 has the highest cut.
         rows = [sum(chunk.rows for chunk in node.runs[""]) for node in saved_nodes(self.path)]
         self.assertEqual(rows, [KEPT, KEPT + LOST, KEPT + LOST])
-        self.sick.stop()
-        self.sick.program = GYRED
+        for node in self.cluster.nodes:
+            node.stop()
+            node.program = GYRED
         self.cluster.start()
         self.assertIn("do not match their Merkle sums", self.try_backup(old, self.path + "-new").stderr)
 

@@ -86,39 +86,20 @@ class DuringRebalance(ClusterTest):
 
 @unittest.skipUnless("GYRED_RELEASED" in os.environ, "the gyred of the last release is not there")
 class BesideTheLastRelease(ClusterTest):
-    def test_an_older_node_never_serves_with_changed_keyspaces(self):
+    def test_its_node_follows_changed_keyspaces_and_can_go_back(self):
         older = os.environ["GYRED_RELEASED"]
         node = add_node(self.cluster, program=older)
         self.assert_exit(0, self.cluster.cli("cluster", "moves", "pause"))
         change(self.cluster, "--add", id_of(node), flags=())
         first = self.nodes[0]
-
-        def run_as(program):
+        wait_until("the rebalance has begun", lambda: first.topology().active_layouts == 2)
+        self.cluster.create_keyspace("orders", n=3)
+        for program in (GYRED, older):
+            node.kill()
             node.program = program
             node.start()
-
-        def version():
-            return next(each.facts.version for each in first.topology().nodes if each.address == node.address)
-
-        wait_until("its version is known", lambda: version() == "0.3.0" and first.topology().active_layouts == 2)
-        self.assert_exit(1, self.cluster.cli("keyspace", "create", "orders", nodes=[first]), "0.3.0")
-        node.kill()
-        run_as(GYRED)
-        wait_until("its upgrade is known", lambda: version() != "0.3.0")
-        node.kill()
-        self.assert_exit(0, self.cluster.cli("keyspace", "create", "orders", nodes=[first]))
-        run_as(older)
-        wait_until("it refuses the layout", lambda: "Refused the layout" in node.log())
-        node.kill()
-        run_as(GYRED)
-        node.wait_ready()
-        self.cluster.wait_epoch(first.topology().layout_epoch)
-        node.kill()
-        run_as(older)
-        self.assertNotEqual(node.process.wait(30), 0)
-        self.assertIn("has format 4", node.log())
-        run_as(GYRED)
-        node.wait_ready()
+            node.wait_ready()
+            self.assertIn("orders", [keyspace.name for keyspace in node.topology().keyspaces])
 
 
 if __name__ == "__main__":

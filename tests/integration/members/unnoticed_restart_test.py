@@ -100,6 +100,10 @@ class Restarts(ClusterTest):
     def test_an_sdk_of_the_last_release_is_sent_elsewhere_in_time(self):
         self.assert_overwritten_despite(os.environ["CLI_RELEASED"], subprocess.Popen.terminate)
 
+    @unittest.skipUnless("CLI_0_3" in os.environ, "needs an older release, 0.3.0")
+    def test_an_sdk_of_0_3_is_sent_elsewhere_in_time(self):
+        self.assert_overwritten_despite(os.environ["CLI_0_3"], subprocess.Popen.terminate)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -46,10 +46,11 @@ class Upgrade(unittest.TestCase):
             self.write_and_read("back")
 
 
-@unittest.skipUnless({"GYRED_0_1", "GYRED_0_2", "GYRED_RELEASED"} <= set(os.environ), "the gyred of an earlier release is not there")
+@unittest.skipUnless({"GYRED_0_1", "GYRED_0_2", "GYRED_0_3", "GYRED_RELEASED"} <= set(os.environ),
+                     "the gyred of an older release is not there")
 class EarlierReleases(unittest.TestCase):
     def test_a_member_of_two_releases_before_is_refused_until_it_is_upgraded_as_advised(self):
-        for variable, version in (("GYRED_0_2", "0.2.0"), ("GYRED_0_1", "0.1.0")):
+        for variable, version in (("GYRED_0_3", "0.3.0"), ("GYRED_0_2", "0.2.0"), ("GYRED_0_1", "0.1.0")):
             cluster = Cluster(3)
             new, other, old = cluster.nodes
             for node in cluster.nodes:
@@ -76,18 +77,24 @@ class EarlierReleases(unittest.TestCase):
                 self.assertEqual([old.values(key, r=ALL) for key in (b"before", b"meanwhile")], [[b"kept"], [b"kept"]])
 
     def test_such_a_node_cannot_be_added(self):
+        self.assert_not_added(os.environ["GYRED_0_3"], "0.3.0")
+
+    def test_a_node_of_0_2_cannot_be_added(self):
+        self.assert_not_added(os.environ["GYRED_0_2"], "0.2.0")
+
+    def assert_not_added(self, program, version):
         cluster = self.enterContext(Cluster(3))
         asked = cluster.nodes[:1]
         spare = Node(os.path.join(cluster.directory, "spare"), 4, free_ports(3))  # it is sent no layout, so it never gets ready
         spare.write_config(3, [asked[0].peer_address], {})
-        spare.program = os.environ["GYRED_0_2"]
+        spare.program = program
         cluster.nodes.append(spare)
         spare.start()
         (spare_id,) = wait_until("its version is known", lambda: [
-            node["id"] for node in status(cluster, nodes=asked)["nodes"] if node["version"] == "0.2.0"])
+            node["id"] for node in status(cluster, nodes=asked)["nodes"] if node["version"] == version])
         plan = os.path.join(cluster.directory, "plan.json")
         self.assertEqual(cluster.cli("cluster", "plan", "--add", spare_id, "--out", plan, nodes=asked).code, 0)
-        self.assertIn("runs 0.2.0; nothing was changed", cluster.cli("cluster", "apply", plan, nodes=asked).stderr)
+        self.assertIn(f"runs {version}; nothing was changed", cluster.cli("cluster", "apply", plan, nodes=asked).stderr)
 
     def test_the_sdk_asks_0_1_for_nothing_that_it_would_ignore(self):
         cluster = Cluster(1)

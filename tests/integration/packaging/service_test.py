@@ -60,9 +60,9 @@ class Service(unittest.TestCase):
         self.assertEqual(sees(), (["carts"], 0))
         reload(node, "shop carts read", "other carts read")
         self.assertEqual(sees(), ([], grpc.StatusCode.PERMISSION_DENIED.value[0]))
-        if "CLI_RELEASED" in os.environ:
+        for variable in {"CLI_RELEASED", "CLI_0_3"} & set(os.environ):
             for call in (["get", "k"], ["add", "k", "1"], ["scan"]):
-                older = run([os.environ["CLI_RELEASED"], "--endpoints", node.address, *cluster.authority.flags("client-shop"), *call])
+                older = run([os.environ[variable], "--endpoints", node.address, *cluster.authority.flags("client-shop"), *call])
                 self.assertEqual(older.code, 7, older)
 
     def test_a_log_that_nobody_reads_holds_nothing_up(self):

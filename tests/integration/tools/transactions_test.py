@@ -8,7 +8,7 @@ import unittest
 
 from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, open_accounts, total, transfer
 from cluster import ENVIRONMENT, Cluster, run, skip, wait_until
-from fronts import PROGRAM, RELEASED, Front, Unsigned, aws_environment
+from fronts import FRONT_0_3, PROGRAM, RELEASED, Front, Unsigned, aws_environment
 from pages import blocks, read
 
 
@@ -99,7 +99,7 @@ class Transactions(unittest.TestCase):
                          environment={**own, **aws_environment(self.front.url)})
             self.assertEqual(result.stdout, said, result)
 
-    @unittest.skipUnless(RELEASED, "FRONT_RELEASED does not name the gyre-dynamodb of 0.3.0")
+    @unittest.skipUnless(FRONT_0_3, "needs an older release, 0.3.0")
     def test_the_way_back_to_0_3(self):
         streamed, = open_accounts(self.client, "streamed", 1, **STREAM)
         wait_until("its stream has gone", lambda: "LatestStreamArn" not in self.client.must("DescribeTable", TableName="back")["Table"], 90)
@@ -108,13 +108,24 @@ class Transactions(unittest.TestCase):
         self.leave_locks("back")
         self.front.kill()
         self.addCleanup(self.front.start)
-        with Front(self.cluster, program=RELEASED) as released:
+        with Front(self.cluster, program=FRONT_0_3) as released:
             old = Unsigned(released.port)
             self.assertEqual((old.ask("DeleteItem", **streamed)[0], old.ask("Scan", TableName="back")[0]), (500, 500))
             self.mend()
             self.assertEqual(self.ids("back", old), ["1", "2", "3"])
             old.must("UpdateItem", **add(accounts[1], -1)["Update"])
             self.assertEqual(total(old.all_items("Scan", TableName="back", IndexName="by-color")), 2 * BALANCE)
+
+    @unittest.skipUnless(RELEASED, "the gyre-dynamodb of the last release is not there")
+    def test_with_a_front_of_the_last_release_both_serve_a_table(self):
+        account, = open_accounts(self.client, "shared", 1, **STREAM)
+        with Front(self.cluster, program=RELEASED) as released:
+            clients = (Unsigned(released.port), self.client)
+            for client in clients:
+                client.must("TransactWriteItems", TransactItems=[add(account, 1)])
+            for client in clients:
+                items = client.all_items("Scan", TableName="shared", ConsistentRead=True)
+                self.assertEqual(total(items), BALANCE + 2)
 
 
 if __name__ == "__main__":

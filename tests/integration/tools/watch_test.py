@@ -152,16 +152,36 @@ class Faults(unittest.TestCase):
         node.delete(b"job", keyspace="exact")
         self.assertEqual(waiter.end(), (0, ""))
 
-    @unittest.skipUnless({"GYRED_RELEASED", "CLI_RELEASED"} <= set(os.environ), "the gyred and the gyre of 0.3.0 are not named")
-    def test_beside_the_last_release_a_watch_fails_and_holders_exclude_each_other(self):
+    @unittest.skipUnless({"GYRED_RELEASED", "CLI_RELEASED"} <= set(os.environ), "needs the last release")
+    def test_beside_the_last_release_a_watch_works_and_holders_exclude_each_other(self):
         cluster = Cluster(3)
         cluster.nodes[2].program = os.environ["GYRED_RELEASED"]
         self.enterContext(cluster)
+        with Watch(cluster) as watch:
+            watch.until()
+            self.assertIn("put", events_of_puts(watch, cluster.nodes[2], b"key"))
+        self.assert_holders_exclude_each_other(cluster, os.environ["CLI_RELEASED"])
+
+    @unittest.skipUnless({"GYRED_0_3", "CLI_0_3"} <= set(os.environ), "needs an older release, 0.3.0")
+    def test_in_a_cluster_of_0_3_a_watch_fails_and_holders_exclude_each_other(self):
+        cluster = Cluster(3)
+        for node in cluster.nodes:
+            node.program = os.environ["GYRED_0_3"]
+        self.enterContext(cluster)
+        any_node = "|".join(node.address for node in cluster.nodes)
+        refusal = f"a watch needs version 0.4.0 .*({any_node}).*FAILED_PRECONDITION"
+        self.assertRegex(cluster.cli("watch").stderr, refusal)
+        self.assert_holders_exclude_each_other(cluster, os.environ["CLI_0_3"])
+
+    @unittest.skipUnless("CLI_0_3" in os.environ, "needs an older release, 0.3.0")
+    def test_holders_of_0_3_and_of_this_release_exclude_each_other(self):
+        self.assert_holders_exclude_each_other(self.enterContext(Cluster(3)), os.environ["CLI_0_3"])
+
+    def assert_holders_exclude_each_other(self, cluster, older):
         cluster.create_keyspace("exact", n=3, conflict="linearizable")
-        self.assertRegex(cluster.cli("watch").stderr, f"a watch needs version 0.4.0 .*{cluster.nodes[2].address}.*FAILED_PRECONDITION")
         alone = ["sh", "-c", 'mkdir "$0" && sleep 0.05 && rmdir "$0"', os.path.join(cluster.directory, "held")]
         holders = [self.enterContext(Printing([program, "--endpoints", cluster.endpoints(), "-k", "exact", "lock", "job", "--", *alone]))
-                   for program in (GYRE, os.environ["CLI_RELEASED"]) * 3]
+                   for program in (GYRE, older) * 3]
         self.assertEqual([holder.end()[0] for holder in holders], [0] * 6)
 
 
