@@ -1,8 +1,6 @@
 """What the integration tests share: a cluster for each class of tests, and assertions about statuses."""
 
-import contextlib
 import json
-import time
 import unittest
 
 import grpc
@@ -50,9 +48,3 @@ class ClusterTest(unittest.TestCase):
         self.assert_exit(codes, result, words)
         error = json.loads(result.stderr.strip().splitlines()[-1])["error"]
         self.assertEqual(set(error), {"code", "message"})
-
-    @contextlib.contextmanager
-    def within(self, seconds, what):
-        begun = time.monotonic()
-        yield
-        self.assertLess(time.monotonic() - begun, seconds, what)

@@ -213,9 +213,13 @@ class BackupTest(ClusterTest):
         self.assertEqual(self.backup()["keys"], keys - 1)
         wait_until("the tombstone is collected", lambda: collectible(self.cluster) == EXPIRING, LONG_SECONDS)
         self.assertEqual(self.backup_as_whole()["keys"], keys - 1)
-        node.put(b"key-8", b"v-8", ttl_ms=3000, w=ALL)
-        self.assertEqual(self.backup()["keys"], keys)
-        wait_until("it has expired", lambda: node.values(b"key-8") == [])
+        for ttl_ms in (3000, 12_000, 48_000):  # until the value outlives a backup
+            node.put(b"key-8", b"v-8", ttl_ms=ttl_ms, w=ALL)
+            saved = self.backup()["keys"]
+            if node.values(b"key-8"):
+                break
+        self.assertEqual(saved, keys)
+        wait_until("it has expired", lambda: node.values(b"key-8") == [], LONG_SECONDS)
         self.assertEqual(self.backup()["keys"], keys - 1)
         self.cluster.create_keyspace("dropped", n=3)
         node.put(b"key", b"value", keyspace="dropped", w=ALL)

@@ -2,6 +2,7 @@
 
 import json
 import random
+import time
 import unittest
 
 import grpc
@@ -151,8 +152,9 @@ class LimitsOfCalls(ClusterTest):
         self.assertEqual(self.nodes[0].values(b"ttl", r=ALL), [b"kept"])
         self.nodes[0].put(b"ttl", b"long", ttl_ms=century, w=ALL)
         self.assertGreater(self.nodes[1].get(b"ttl").values[0].expires_at_ms, century)
+        begun = time.monotonic()
         self.nodes[0].put(b"ttl", b"short", ttl_ms=1000, w=ALL)
-        self.assertNotEqual(self.nodes[1].get(b"ttl").values[:1], [])
+        self.assertTrue(self.nodes[1].values(b"ttl") or time.monotonic() - begun > 0.999, "it expired early")
 
     def test_write_ids(self):
         for size in (1, 15, 17, 1000):

@@ -8,6 +8,7 @@ import unittest
 
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, admin_pb2, kv_pb2, wait_until
 from rotting import RottingTest, key_of, store, value_of
+from timing import timed
 
 KEYS = 3_000
 
@@ -23,7 +24,7 @@ class Writer(threading.Thread):
         self.end = threading.Event()
 
     def run(self):
-        while not self.end.is_set():
+        while not self.end.wait(0.01):
             calls = [{"put": kv_pb2.PutRequest(key=key_of(self.next), value=value_of(self.next))}]
             if self.node.session(calls, timeout_ms=10_000)[0].code == 0:
                 self.next += 1
@@ -41,7 +42,8 @@ class LostStore(RottingTest):
         writer.start()
         wait_until("writes are under way", lambda: writer.next > KEYS + 50)
         how(sick)
-        wait_until("it says so", lambda: "begins anew" in sick.log(), 5)
+        with timed("a node notices that its store is gone", 5):
+            sick.wait_logged("begins anew")
         wait_until("it serves again", lambda: self.filling(sick) is not None)
         self.wait_full(sick)
         writer.end.set()

@@ -1,13 +1,13 @@
 """A node that stands still, or that nobody hears, is gone around within seconds; and it takes nobody else for gone."""
 
 import json
+import re
 import time
 import unittest
 
-import grpc
-
 from cases import ClusterTest
 from cluster import kv_pb2, wait_until
+from timing import timed
 
 UP = kv_pb2.Node.UP
 DOWN = kv_pb2.Node.DOWN
@@ -35,18 +35,20 @@ class PauseTest(ClusterTest):
         layout = self.layout()
         dropped = paused.metric("gyre_hints_refused_total")
         begun = time.monotonic()
-        paused.pause()
-        for node in (first, second):
-            wait_until("the pause is noticed", lambda node=node: self.state(node, paused) != UP,
-                       begun + BOUND_SECONDS - time.monotonic())
+        with timed("a pause is noticed", BOUND_SECONDS):
+            paused.pause()
+            for node in (first, second):
+                wait_until("the pause is noticed", lambda node=node: self.state(node, paused) != UP)
+        end = max(begun, time.monotonic() - BOUND_SECONDS) + PAUSE_SECONDS  # later if it was noticed late
         # From now on nobody waits for it, and both others suffice.
         written = 0
-        while time.monotonic() < begun + PAUSE_SECONDS:
+        while time.monotonic() < end:
             for node in (first, second):
                 self.assertEqual(node.put(b"paused-%d" % written, b"value").acks, 2)
                 written += 1
             self.assertEqual(self.state(first, second), UP)
             self.assertEqual(self.state(second, first), UP)
+            time.sleep(0.05)
         for node in (first, second):
             self.assertEqual(self.state(node, paused), DOWN)
             self.assertEqual(node.metric('gyre_peers{state="down"}'), 1)
@@ -64,7 +66,7 @@ class PauseTest(ClusterTest):
         for i in range(written):  # with R=1 it asks itself alone
             self.assertEqual(paused.values(b"paused-%d" % i, r=ONE), [b"value"])
         wait_until("the status is converged", lambda: self.cluster_status([paused])["converged"])
-        paused.wait_logged("This node did not run for 1")
+        paused.wait_logged(re.compile(r"This node did not run for [1-4]\d"))
         self.assertNotIn("is down", paused.log())
         self.assertNotIn("is not heard of", paused.log())
         self.assertEqual(paused.metric("gyre_hints_held"), 0)
@@ -76,8 +78,10 @@ class PauseTest(ClusterTest):
         first, second, killed = self.nodes
         killed.kill()
         for node in (first, second):
-            wait_until("the death is noticed", lambda node=node: self.state(node, killed) != UP, BOUND_SECONDS)
-            wait_until("and certain", lambda node=node: self.state(node, killed) == DOWN, BOUND_SECONDS)
+            with timed("a death is noticed", BOUND_SECONDS):
+                wait_until("the death is noticed", lambda node=node: self.state(node, killed) != UP)
+            with timed("a noticed death is certain", BOUND_SECONDS):
+                wait_until("and certain", lambda node=node: self.state(node, killed) == DOWN)
         killed.start()
         self.cluster.wait_connected()
 

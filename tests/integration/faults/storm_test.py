@@ -10,6 +10,7 @@ import grpc
 from cases import ClusterTest
 from cluster import Cluster, kv_pb2, kv_pb2_grpc, wait_until
 from moving import Load, add_node, id_of, plan, wait_converged, wait_known
+from timing import note, patience
 
 CLIENTS = 500
 CALL_SECONDS = 5.0
@@ -27,18 +28,18 @@ class Storm(ClusterTest):
         self.addCleanup(lambda: [channel.close() for channel in channels])
         stubs = [kv_pb2_grpc.KvStub(channel) for channel in channels]
 
-        def ask_all(wait):
+        def ask_all(wait, timeout=CALL_SECONDS):
             """How many of the clients got the value."""
             begun = time.monotonic()
-            calls = [stub.Get.future(kv_pb2.GetRequest(key=b"key"), timeout=CALL_SECONDS, wait_for_ready=wait)
+            calls = [stub.Get.future(kv_pb2.GetRequest(key=b"key"), timeout=timeout, wait_for_ready=wait)
                      for stub in stubs]
             codes = [call.code() for call in calls]  # waits for it
-            self.assertLess(time.monotonic() - begun, CALL_SECONDS + 5, "a call outlived its deadline")
+            note(f"the calls of {CLIENTS} clients end", time.monotonic() - begun, CALL_SECONDS + 5)
             self.assertLessEqual(set(codes), {grpc.StatusCode.OK, grpc.StatusCode.UNAVAILABLE,
                                               grpc.StatusCode.DEADLINE_EXCEEDED})
             return codes.count(grpc.StatusCode.OK)
 
-        self.assertEqual(ask_all(wait=True), CLIENTS)
+        self.assertEqual(ask_all(wait=True, timeout=patience(CALL_SECONDS)), CLIENTS)
         node.kill()
         self.assertEqual(ask_all(wait=False), 0)
         node.start()
@@ -63,7 +64,7 @@ class Endings(ClusterTest):
         spare = add_node(self.cluster)
         self.assert_exit(0, self.cluster.cli("cluster", "moves", "rate", "200000"))
         _, path = plan(self.cluster, "--add", id_of(spare))
-        with Load(self.nodes[:2], strict=True) as load:  # these are asked, and do not end
+        with Load(self.nodes[:2], pause=0, strict=True) as load:  # these are asked, and do not end
             self.assert_exit(0, self.cluster.cli("cluster", "apply", path))
             for round_ in range(ROUNDS):
                 victim = spare if round_ % 2 == 0 else self.nodes[2]

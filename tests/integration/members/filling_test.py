@@ -9,6 +9,7 @@ import grpc
 
 from cases import ClusterTest
 from cluster import kv_pb2, wait_until
+from timing import timed
 
 UNAVAILABLE = grpc.StatusCode.UNAVAILABLE
 ONE = kv_pb2.Replicas(name=kv_pb2.Replicas.ONE)
@@ -54,7 +55,8 @@ class Filling(ClusterTest):
         self.nodes[1].start()
         self.cluster.wait_connected()
         wait_until("it is full", lambda: not self.filling(lost), seconds=60)
-        wait_until("gRPC says so, too", lambda: lost.health() == "SERVING", 5)
+        with timed("the health service says that a node is full", 5):
+            wait_until("gRPC says so, too", lambda: lost.health() == "SERVING")
         self.assertEqual(lost.http("/readyz"), (200, "ok\n"))
         for i in range(KEYS):
             self.assertEqual(lost.values(b"key-%d" % i, r=ONE), [b"value-%d" % i])

@@ -8,6 +8,7 @@ import unittest
 
 import network
 from cluster import Cluster
+from timing import timed
 
 AWAY_SECONDS = 12  # so long that whoever asks for a name less and less often would be late
 SOON_SECONDS = 4.0
@@ -53,11 +54,8 @@ class Names(unittest.TestCase):
                 away.start()
                 away.wait_serving()
                 hosts.write(names)
-                begun = time.monotonic()
-                cluster.wait_connected()
-                took = time.monotonic() - begun
-                print(f"up {took:.1f} s after its name was there, at {address}")
-                self.assertLess(took, SOON_SECONDS)
+                with timed("a node is up after its name is back", SOON_SECONDS):
+                    cluster.wait_connected(seconds=AWAY_SECONDS)
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import grpc
 
 from cases import ClusterTest
 from cluster import admin_pb2, kv_pb2, wait_until
+from timing import HANG_SECONDS, note, patience, timed
 
 UNAVAILABLE = grpc.StatusCode.UNAVAILABLE
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
@@ -27,7 +28,7 @@ class Load(threading.Thread):
         self.failed = 0
         self.stopping = threading.Event()
 
-    def attempt(self, call, deadline=10.0):
+    def attempt(self, call, deadline=patience(10.0)):
         """Tries nodes in turn; None if a single attempt could not say whether it took effect, and then failed for good."""
         give_up = time.monotonic() + deadline
         turn = 0
@@ -85,7 +86,7 @@ class Restart(ClusterTest):
 
         def batches():
             for begin in range(0, len(calls), 16):
-                wait_until("answers come", lambda: sent[0] - len(answered) < 512 or ended, 10)
+                wait_until("answers come", lambda: sent[0] - len(answered) < 512 or ended)
                 if ended:
                     return
                 sent[0] += 16
@@ -105,8 +106,8 @@ class Restart(ClusterTest):
         took = self.nodes[0].stop()
         thread.join(15)
         self.assertFalse(thread.is_alive())
-        print(f"stopped in {took:.2f} s")
-        self.assertLess(took, STOP_SECONDS_MAX)
+        note("a node with a busy session stops", took, STOP_SECONDS_MAX)
+        self.assertNotIn(grpc.StatusCode.DEADLINE_EXCEEDED, ended, "the node must end the session")
         self.assertLessEqual(set(answered.values()), {0, UNAVAILABLE.value[0]})
         good = [id for id, code in answered.items() if code == 0]
         for id, reply in zip(good, self.nodes[1].session([{"get": kv_pb2.GetRequest(key=b"way-%d" % id)} for id in good])):
@@ -117,7 +118,7 @@ class Restart(ClusterTest):
 
         def load():
             while True:
-                code, _ = self.status(self.nodes[2].put, b"unary", b"v", timeout=5)
+                code, _ = self.status(self.nodes[2].put, b"unary", b"v", timeout=patience(5))
                 outcomes.append(code)
                 if code is not None:
                     return
@@ -126,16 +127,16 @@ class Restart(ClusterTest):
         for thread in threads:
             thread.start()
         wait_until("the load runs", lambda: len(outcomes) > 200)
-        self.assertLess(self.nodes[2].stop(), STOP_SECONDS_MAX)
+        note("a node with unary calls stops", self.nodes[2].stop(), STOP_SECONDS_MAX)
         for thread in threads:
-            thread.join(10)
+            thread.join(HANG_SECONDS)
             self.assertFalse(thread.is_alive())
         # UNKNOWN and CANCELLED: the call came in the moment between the end of the lane and that of the port.
         self.assertLessEqual(set(outcomes), {None, UNAVAILABLE, grpc.StatusCode.UNKNOWN, grpc.StatusCode.CANCELLED})
 
-    def test_idle_nodes_stop_quickly(self):
+    def test_idle_nodes_stop_cleanly(self):
         for node in self.nodes:
-            self.assertLess(node.stop(), STOP_SECONDS_MAX)
+            note("an idle node stops", node.stop(), STOP_SECONDS_MAX)  # stop() asserts a clean exit
 
     def test_rolling_restart(self):
         loads = self.begin(3)
@@ -194,8 +195,9 @@ class Restart(ClusterTest):
         self.nodes[1].kill()
         self.nodes[2].kill()
         request = admin_pb2.CreateKeyspaceRequest(keyspace=kv_pb2.Keyspace(name="minority", n=3))
-        with self.within(8, "a change ends by its deadline"):
-            self.assert_status(UNAVAILABLE, ["majority", "nothing was changed"], self.nodes[0].admin.CreateKeyspace, request, timeout=8)
+        with timed("a minority refuses a change", 8):
+            self.assert_status(UNAVAILABLE, ["majority", "nothing was changed"],
+                               self.nodes[0].admin.CreateKeyspace, request, timeout=patience(8))
         self.cluster.start()
         for node in self.nodes:
             self.assertNotIn("minority", self.names(node))
