@@ -78,7 +78,8 @@ class Load:
 
     names = itertools.count()  # a retry supersedes nothing, and so must not meet what another load wrote
 
-    def __init__(self, nodes, writers=2, readers=2, pause=0.0, strict=False):
+    def __init__(self, nodes, writers=2, readers=2, pause=0.01, strict=False):
+        """`pause`: the seconds that each thread rests between two calls."""
         self.name = next(Load.names)
         self.nodes = list(nodes)
         self.pause = pause

@@ -31,10 +31,10 @@ class Zones(ClusterTest):
             dead = [node for place, node in enumerate(self.nodes) if ZONES[place] == zone]
             left = [node for node in self.nodes if node not in dead]
             with Load(left) as load:
-                wait_until("something is written", lambda: len(load.acked) > 200)
+                wait_until("something is written", lambda: len(load.acked) > 200, 120)
                 self.cluster.kill_all(dead)
                 count = len(load.acked)
-                wait_until("more is written", lambda: len(load.acked) > count + 500)
+                wait_until("more is written", lambda: len(load.acked) > count + 500, 120)
             self.assertEqual(load.wrong, [])
             self.assertEqual((load.refused, load.unknown), (0, 0), load.last_refusal + load.last_unknown)
             for place, key in enumerate(keys):

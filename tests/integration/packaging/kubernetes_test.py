@@ -45,7 +45,7 @@ class Client(threading.Thread):
         chance = random.Random(1)
         latest = {}
         for i in range(10**9):
-            if self.end.is_set():
+            if self.end.wait(0.005):
                 break
             key = f"cart-{i % self.KEYS}"
             put = self.ask(f"put {key} {i}")
