@@ -2,6 +2,7 @@
 #pragma once
 
 #include <google/protobuf/arena.h>
+#include <google/protobuf/stubs/common.h>
 
 namespace gyre {
 
@@ -17,7 +18,11 @@ class ArenaMessage {
   // Makes it empty, and lets go of its memory.
   void Clear() {
     arena_.Reset();
+#if GOOGLE_PROTOBUF_VERSION >= 5026000
+    message_ = google::protobuf::Arena::Create<M>(&arena_);
+#else  // Create would put the message's parts on the heap
     message_ = google::protobuf::Arena::CreateMessage<M>(&arena_);
+#endif
   }
 
  private:

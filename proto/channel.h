@@ -7,6 +7,10 @@
 
 namespace gyre {
 
+// Newer versions of gRPC wait this long for the answer to a ping, whatever GRPC_ARG_KEEPALIVE_TIMEOUT_MS
+// says. Their default is a minute, for which a paused node would keep its links.
+inline constexpr char kPingTimeoutArgument[] = "grpc.http2.ping_timeout_ms";
+
 // 0 leaves gRPC's default.
 struct ChannelOptions {
   int receive_bytes_max = 0;  // of one message
@@ -38,6 +42,7 @@ inline std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address,
   if (options.window_bytes != 0) arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   set(GRPC_ARG_KEEPALIVE_TIME_MS, options.keepalive_ms);
   set(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, options.keepalive_timeout_ms);
+  set(kPingTimeoutArgument, options.keepalive_timeout_ms);
   set(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, options.connect_ms);  // which gRPC takes for the time to connect
   set(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, options.reconnect_first_ms);
   set(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, options.reconnect_max_ms);

@@ -4,16 +4,22 @@
 // event they hand each other the duty to wait on the sockets: on two cores that made four fifths of a busy
 // node's futex calls, and cost a quarter of its gets. So one of them waits inside a callback for as long as
 // this lives. Callbacks must not wait for other callbacks, then: there may be one thread for all of them.
+//
+// Later versions move callbacks to a pool that grows when a thread blocks. With them this does nothing.
 #pragma once
 
 #include <absl/synchronization/notification.h>
 #include <grpcpp/grpcpp.h>
+#include <grpcpp/version_info.h>
 #include <memory>
 
 #include "proto/peer.grpc.pb.h"
 
 namespace gyre {
 
+#if GRPC_CPP_VERSION_MINOR > 51
+class ParkedPoller {};
+#else
 class ParkedPoller {
  public:
   // REQUIRES: a server or channel of this process lives from before this until after it.
@@ -39,5 +45,6 @@ class ParkedPoller {
   v1::ControlReceipt receipt_;
   std::unique_ptr<v1::Peer::Stub> stub_;
 };
+#endif
 
 }  // namespace gyre

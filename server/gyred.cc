@@ -12,7 +12,7 @@
 
 #include "proto/queued_log.h"
 #include "server/console/console.h"
-#include "server/core/node.h"
+#include "server/core/node_config.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/last_backup.h"
 #include "server/datadir/machine.h"
@@ -285,10 +285,10 @@ void RunningNode::Removed(const std::string& why) {
 absl::Status RunningNode::Serve() {
   Reload(config_);
   const Now now = clock_.Read();
-  Node::Config node = {.self = identity_.node(),
-                       .limits = LimitsOf(config_),
-                       .first_op = now.wall_ms << 20,
-                       .filling = opened_.filling};
+  NodeConfig node = {.self = identity_.node(),
+                     .limits = LimitsOf(config_),
+                     .first_op = now.wall_ms << 20,
+                     .filling = opened_.filling};
   std::optional<ActorState> actor;
   if (absl::Status status = LoadFacts(*engine_, node, actor); !status.ok()) return status;
   absl::StatusOr<std::unique_ptr<Membership>> membership = MakeMembership();

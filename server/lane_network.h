@@ -1,10 +1,7 @@
 // The lane's network: messages to links, replies to whoever waits.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
-#include <functional>
-#include <utility>
 #include <vector>
 
 #include "server/entry/calls.h"
@@ -14,7 +11,6 @@
 #include "server/lane/runtime.h"
 #include "server/observe/call_meter.h"
 #include "server/rpc/peer/peer_links.h"
-#include "server/write_refusal.h"
 
 namespace gyre {
 
@@ -24,23 +20,8 @@ class LaneNetwork : public Network {
   LaneNetwork(PeerLinks& links, Calls& calls, CallMeter& meter, Clock& clock, const ClusterState& state)
       : links_(links), calls_(calls), meter_(meter), clock_(clock), state_(state) {}
 
-  void Send(NodeId to, LayoutMark layout, std::vector<Message> batch) override {
-    // Confirmations cost next to nothing.
-    const auto work = static_cast<size_t>(std::ranges::count_if(batch, std::not_fn(IsPlainConfirmation)));
-    courier_.Run(work, [this, to, layout, batch = std::move(batch)]() mutable {
-      links_.Send(to, layout, std::move(batch));
-    });
-  }
-  void Reply(std::vector<Outbox::Reply> replies) override {
-    const size_t work = replies.size();
-    courier_.Run(work, [this, replies = std::move(replies)]() mutable {
-      meter_.Note(replies, clock_.Read().steady);
-      for (Outbox::Reply& reply : replies) {
-        if (!reply.result.status.ok()) NameWhoRefuses(*state_.known(), reply);
-      }
-      calls_.Answer(std::move(replies));
-    });
-  }
+  void Send(NodeId to, LayoutMark layout, std::vector<Message> batch) override;
+  void Reply(std::vector<Outbox::Reply> replies) override;
   void WantLayout(NodeId from) override {
     if (ControlThread* control = control_.load()) control->WantLayout(from);
   }

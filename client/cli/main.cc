@@ -1,12 +1,12 @@
 // The command line `gyre`.
 #include <absl/synchronization/mutex.h>
 #include <csignal>
-#include <grpc/support/log.h>
 #include <string_view>
 
 #include "client/cli/base/characters.h"
-#include "client/cli/base/session.h"
 #include "client/cli/lock/guard.h"
+#include "client/cli/run.h"
+#include "proto/grpc_log.h"
 #include "proto/standard_files.h"
 
 // jemalloc's settings, read by it at start: large pages, for page faults are dear on virtual machines.
@@ -16,7 +16,7 @@ const char* malloc_conf = "thp:always,narenas:4";
 int main(int argc, char** argv) {
   if (argc > 3 && std::string_view(argv[0]) == gyre::cli::kGuardName) gyre::cli::RunGuard(argv + 1);
   gyre::cli::UseCharacterSet();
-  gpr_set_log_function([](gpr_log_func_args*) {});  // errors are told once, by the command
+  gyre::RedirectGrpcLog([](std::string_view) {});  // errors are told once, by the command
   // Abseil looks for deadlocks at every lock in builds with asserts; ours keep these, but the search is for
   // tests.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

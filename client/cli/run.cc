@@ -1,4 +1,6 @@
 // The program: its commands, what is wrong with what was typed, and the exit code.
+#include "client/cli/run.h"
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <array>
@@ -12,6 +14,7 @@
 #include "client/cli/base/completion.h"
 #include "client/cli/base/session.h"
 #include "client/cli/globals.h"
+#include "client/cli/literal_words.h"
 #include "client/cli/man_page.h"
 #include "client/cli/meant.h"
 #include "client/cli/profile_commands.h"
@@ -97,6 +100,7 @@ class Program {
 
   absl::Status Check(std::vector<std::string> words) {
     PrepareWords(words);
+    KeepLiteral(app_, words);
     app_.parse_complete_callback([this] {
       TakeGlobals();
       throw CLI::Success();  // before any command runs
@@ -105,20 +109,21 @@ class Program {
       app_.parse(words);
     } catch (const CLI::Success&) {
     } catch (const CLI::ParseError& error) {
-      return absl::InvalidArgumentError(error.what());
+      return absl::InvalidArgumentError(WithoutMarks(error.what()));
     }
     return absl::OkStatus();
   }
 
   int Run(std::vector<std::string> words) {
     PrepareWords(words);
+    KeepLiteral(app_, words);
     try {
       app_.parse(words);
     } catch (const CLI::Success& help) {
       return app_.exit(help);
     } catch (const CLI::ParseError& error) {
       session_.json = globals_.json();
-      const std::string what = WhatIsWrong(error);
+      const std::string what = WithoutMarks(WhatIsWrong(error));
       session_.FailUsage(what + "; see gyre " + HelpFor(what));
     }
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {

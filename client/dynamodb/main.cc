@@ -6,13 +6,13 @@
 #include <signal.h>
 #include <spdlog/spdlog.h>
 #include <sys/resource.h>
-#include <systemd/sd-daemon.h>
 #include <thread>
 
 #include "client/dynamodb/front.h"
 #include "client/dynamodb/jobs/stream_life.h"
 #include "gyre/version.h"
 #include "proto/queued_log.h"
+#include "proto/service_manager.h"
 #include "proto/standard_files.h"
 
 // jemalloc reads this. By default it keeps the address space that large requests once took, in several arenas
@@ -91,7 +91,7 @@ void RaiseFileLimit(const Flags& flags) {
   ExitUnlessOk(2, cluster.status());
   Front& front = *new Front(flags, *std::move(cluster));
   ExitUnlessOk(1, front.Start());
-  sd_notify(0, "READY=1");  // does nothing where no systemd asked to be told
+  gyre::NotifyServiceManager("READY=1");
   std::thread([&front] {
     for (;;) poll(nullptr, 0, front.Tend() ? 0 : 1000);
   }).detach();

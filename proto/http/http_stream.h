@@ -9,20 +9,23 @@
 #include <string>
 #include <sys/socket.h>
 
+#include "proto/http/httplib_versions.h"
+
 namespace gyre {
 
 // httplib by itself gives each read a time of its own and a header line all the memory there is. Here the
 // whole request has one deadline, as has its answer, and a request as many bytes as it may. Does not own the
 // socket.
-class HttpStream : public httplib::Stream {
+class HttpStream : public AnyVersionStream {
  public:
   using Clock = std::chrono::steady_clock;
 
   HttpStream(int socket, std::chrono::milliseconds patience, size_t request_bytes_max)
       : socket_(socket), deadline_(Clock::now() + patience), left_(request_bytes_max) {}
 
-  bool is_readable() const override { return next_ < filled_ || Await(POLLIN); }
-  bool is_writable() const override { return Await(POLLOUT); }
+  bool is_readable() const override { return wait_readable(); }
+  bool wait_readable() const override { return next_ < filled_ || Await(POLLIN); }
+  bool wait_writable() const override { return Await(POLLOUT); }
 
   ssize_t read(char* to, size_t size) override {
     if (next_ == filled_) {

@@ -1,9 +1,20 @@
-// Where the versions of cpp-httplib differ: 0.11 of Debian 12, and 0.18 of Debian 13.
+// Where the versions of cpp-httplib differ: 0.11 of Debian 12, 0.18 of Debian 13, and 0.43 of conda-forge.
 #pragma once
 
 #include <httplib.h>
 
 namespace gyre {
+
+// Declares the methods that only some versions of httplib::Stream have, so none can be marked `override`.
+class AnyVersionStream : public httplib::Stream {
+ public:
+  // NOLINTBEGIN(modernize-use-override)
+  virtual bool wait_readable() const = 0;
+  virtual bool wait_writable() const = 0;
+  virtual bool is_writable() const { return wait_writable(); }
+  virtual time_t duration() const { return 0; }  // only httplib's client asks
+  // NOLINTEND(modernize-use-override)
+};
 
 class StreamServer : public httplib::Server {
  protected:

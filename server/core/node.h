@@ -22,6 +22,7 @@
 #include "server/core/movement/streams.h"
 #include "server/core/movement/transfer_pace.h"
 #include "server/core/movement/waiting_pages.h"
+#include "server/core/node_config.h"
 #include "server/core/repair/collector.h"
 #include "server/core/repair/exchange.h"
 #include "server/core/repair/handoff.h"
@@ -35,18 +36,7 @@ namespace gyre {
 
 class Node {
  public:
-  struct Config {
-    NodeId self;
-    NodeLimits limits;
-    OpId first_op = 1;       // above every operation of earlier lives of this node
-    bool filling = false;    // its store was lost, and it has not compared what it has now with all others
-    CutMarks cuts;           // as the last life left them
-    MoveState moves;         // the same
-    VoterState voter = {};   // the same
-    bool restarted = false;  // the store was used before, so it may be an older copy
-    std::optional<MoveState> refill = {};  // set: the store took the place of a lost one, and was empty
-    Orphans orphans = {};
-  };
+  using Config = NodeConfig;
 
   Node(Config config, ActorClock clock);
 

@@ -161,7 +161,7 @@ std::vector<EngineWrite> FactsOf(const Disk::Batch& batch) {
 
 EngineWrite FactOfEmptyStore() { return Fact(kMetaRefill, EncodeMoveState({})); }
 
-absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<ActorState>& actor) {
+absl::Status LoadFacts(Engine& engine, NodeConfig& config, std::optional<ActorState>& actor) {
   absl::Status status = LoadFact(engine, kMetaActor, DecodeActorState, actor);
   status.Update(LoadFact(engine, kMetaStableCut, DecodeCutMarks, config.cuts));
   CutMarks of_all;

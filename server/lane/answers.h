@@ -2,7 +2,7 @@
 #pragma once
 
 #include "server/core/message/message.h"
-#include "server/core/node.h"
+#include "server/core/node_config.h"
 #include "server/lane/runtime.h"
 #include "storage/store.h"
 
@@ -26,7 +26,7 @@ SumsRead FinishSums(RowBlocks& blocks, BegunSums begun);
 // What a batch changes beside rows: the small facts of the node.
 std::vector<EngineWrite> FactsOf(const Disk::Batch& batch);
 // Reads them back at a start. The engine's errors, and those of their decoders.
-absl::Status LoadFacts(Engine& engine, Node::Config& config, std::optional<ActorState>& actor);
+absl::Status LoadFacts(Engine& engine, NodeConfig& config, std::optional<ActorState>& actor);
 
 // For a store that takes the place of a lost one: its rows are to be streamed (core/movement/refill.h).
 EngineWrite FactOfEmptyStore();

@@ -1,7 +1,6 @@
 // Sets up spdlog: lines on stderr, as text or JSON.
 #include "server/observe/log.h"
 
-#include <grpc/support/log.h>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <spdlog/pattern_formatter.h>
@@ -9,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "proto/grpc_log.h"
 #include "proto/queued_log.h"
 
 namespace gyre {
@@ -78,7 +78,7 @@ class FieldsFlag : public spdlog::custom_flag_formatter {
 
 void SetUpLog(LogLevel level, LogFormat format) {
   spdlog::set_default_logger(std::make_shared<spdlog::logger>("gyred", QueuedLog::Get()));
-  gpr_set_log_function([](gpr_log_func_args* said) { spdlog::debug("gRPC: {}", said->message); });
+  RedirectGrpcLog([](std::string_view line) { spdlog::debug("gRPC: {}", line); });
   ChangeLog(level, format);
 }
 

@@ -6,10 +6,10 @@
 #include <filesystem>
 #include <fstream>
 #include <spdlog/spdlog.h>
-#include <systemd/sd-daemon.h>
 #include <utility>
 #include <vector>
 
+#include "proto/service_manager.h"
 #include "server/lane/thread_name.h"
 
 namespace gyre {
@@ -94,14 +94,14 @@ void Watchdog::AddMetrics(Metrics& metrics) const {
 
 void Watchdog::Watch() {
   NameThisThread("watchdog");
-  const bool systemd_watches = sd_watchdog_enabled(/*unset_environment=*/0, /*usec=*/nullptr) > 0;
+  const bool systemd_watches = ServiceManagerWatches();
   const std::future<void> stop = stop_.get_future();
   StallDetector detector(limit_);
   milliseconds offset = TimeOfDayOffset();
   milliseconds ending_for{0};
   while (stop.wait_for(StallDetector::kLookEvery) == std::future_status::timeout) {
     // By the verdict of the look before, so that the log has named the thread when systemd kills the process.
-    if (systemd_watches) sd_notify(0, alive().ok() ? "WATCHDOG=1" : "WATCHDOG=trigger");
+    if (systemd_watches) NotifyServiceManager(alive().ok() ? "WATCHDOG=1" : "WATCHDOG=trigger");
 
     // The clock is read first: a beat from before it was set back must not use up the extra time.
     const milliseconds offset_before = std::exchange(offset, TimeOfDayOffset());

@@ -7,6 +7,7 @@
 #include <grpcpp/resource_quota.h>
 #include <utility>
 
+#include "proto/channel.h"
 #include "server/rpc/base/channel.h"
 #include "server/rpc/base/reflection.h"
 
@@ -48,6 +49,7 @@ absl::Status RpcServers::Listening::Open(const std::string& address, const Optio
   builder.AddChannelArgument(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kWindowBytes);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIME_MS, 10'000);
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 10'000);
+  builder.AddChannelArgument(kPingTimeoutArgument, 10'000);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);  // also where a stream waits for long
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);        // peers ping every second
   server = builder.BuildAndStart();

@@ -106,6 +106,5 @@ absl::Status Check(const std::vector<std::string>& words);
 
 // Parses and runs one command; returns the exit code. `words` are what follows the program's name.
 int Run(const std::vector<std::string>& words, Memory* memory);
-int Run(int argc, char** argv);
 
 }  // namespace gyre::cli

@@ -37,6 +37,8 @@ class RequestParser final : public boost::beast::http::basic_parser<true> {
     request.headers.emplace_back(absl::AsciiStrToLower({name.data(), name.size()}),
                                  std::string(value.data(), value.size()));
   }
+  // Only newer versions of Beast have this callback, so it cannot be marked `override`.
+  void on_trailer_field_impl(boost::beast::http::field, Text, Text, Code&) {}
   size_t on_body_impl(Text bytes, Code&) override {
     request.body.append(bytes.data(), bytes.size());
     return bytes.size();

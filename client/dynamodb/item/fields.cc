@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kJsonLevelsMax = 80;  // a level of an item is two of JSON
 
 // "[0,0,0" takes 24 times its length once parsed. No request within DynamoDB's limits takes this much.
-class BoundedMemory final : public json::memory_resource {
+class BoundedMemory final : public boost::container::pmr::memory_resource {
  private:
   static constexpr size_t kBytesMax = 160 << 20;
 
@@ -24,7 +24,9 @@ class BoundedMemory final : public json::memory_resource {
     return memory_.allocate(bytes, alignment);
   }
   void do_deallocate(void*, size_t, size_t) override {}
-  bool do_is_equal(const json::memory_resource& other) const noexcept override { return this == &other; }
+  bool do_is_equal(const boost::container::pmr::memory_resource& other) const noexcept override {
+    return this == &other;
+  }
 
   unsigned char first_[2048];
   json::monotonic_resource memory_{first_, sizeof(first_)};
@@ -44,7 +46,7 @@ json::value ParseJson(std::string_view text) {
   options.max_depth = kJsonLevelsMax;
   json::parser parser(memory, options, stack);
   parser.reset(memory);
-  json::error_code error;
+  boost::system::error_code error;
   const size_t read = parser.write(text.data(), text.size(), error);
   if (error == json::error::too_deep)
     throw Invalid("the request is nested too deeply; an item may have 32 levels");
@@ -106,7 +108,7 @@ std::optional<int64_t> Fields::Integer(std::string_view name, int64_t lowest, in
   const json::value* const value = Find(name);
   if (value == nullptr) return std::nullopt;
   if (!value->is_number()) throw WrongKind(name, "number");
-  json::error_code error;
+  boost::system::error_code error;
   const auto number = value->to_number<int64_t>(error);
   if (error || number < lowest || number > highest)
     throw Invalid(name, " must be a whole number from ", lowest, " to ", highest);

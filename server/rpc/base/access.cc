@@ -1,6 +1,7 @@
 // Asks a connection who it is, and the permissions what that means for a call.
 #include "server/rpc/base/access.h"
 
+#include <google/protobuf/text_format.h>
 #include <grpc/grpc_security_constants.h>
 #include <spdlog/spdlog.h>
 #include <string_view>
@@ -17,6 +18,15 @@ absl::StatusOr<Principal> Identify(const grpc::AuthContext& caller) {
   uris.reserve(found.size());
   for (const grpc::string_ref& uri : found) uris.emplace_back(uri.data(), uri.size());
   return PrincipalOf(uris);
+}
+
+// Newer versions of Protobuf put a marker and random spaces into ShortDebugString, which would spoil the log.
+std::string InOneLine(const google::protobuf::Message& message) {
+  google::protobuf::TextFormat::Printer printer;
+  printer.SetSingleLineMode(true);
+  std::string text;
+  if (printer.PrintToString(message, &text) && text.ends_with(' ')) text.pop_back();
+  return text;
 }
 
 }  // namespace
@@ -59,7 +69,7 @@ void Access::LogChange(const grpc::ServerContextBase& context,
     const absl::StatusOr<Principal> principal = Identify(*context.auth_context());
     if (principal.ok()) who = ToString(*principal) + " at " + who;
   }
-  spdlog::info("{}: {} {}", who, request.GetDescriptor()->name(), BoundedMessage(request.ShortDebugString()));
+  spdlog::info("{}: {} {}", who, request.GetDescriptor()->name(), BoundedMessage(InOneLine(request)));
 }
 
 }  // namespace gyre

@@ -8,6 +8,7 @@
 #include <spdlog/spdlog.h>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -82,18 +83,29 @@ class Doorkeeper {
 };
 
 // What grpc::SslServerCredentials would make, but with certificates that are fetched at each handshake; that
-// part of gRPC has no C++ face in 1.51.
-class ServerTls final : public grpc::ServerCredentials {
+// part of gRPC has no C++ interface.
+grpc_server_credentials* NewServerTls(const CertificateWatch& watch, RpcCounters& counters) {
+  auto* const keeper = new Doorkeeper(watch, counters);
+  grpc_server_credentials* const credentials = grpc_ssl_server_credentials_create_with_options(
+      grpc_ssl_server_credentials_create_options_using_config_fetcher(
+          GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY, Doorkeeper::Fetch, keeper));
+  grpc_server_credentials_set_auth_metadata_processor(
+      credentials, {.process = Doorkeeper::Process, .destroy = Doorkeeper::Destroy, .state = keeper});
+  return credentials;
+}
+
+// Owns credentials of gRPC's C interface. In later versions of gRPC, the base class does that itself.
+template <typename Base, bool = std::is_abstract_v<Base>>
+class OwnedCredentials final : public Base {
  public:
-  ServerTls(const CertificateWatch& watch, RpcCounters& counters) {
-    auto* const keeper = new Doorkeeper(watch, counters);
-    credentials_ = grpc_ssl_server_credentials_create_with_options(
-        grpc_ssl_server_credentials_create_options_using_config_fetcher(
-            GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY, Doorkeeper::Fetch, keeper));
-    grpc_server_credentials_set_auth_metadata_processor(
-        credentials_, {.process = Doorkeeper::Process, .destroy = Doorkeeper::Destroy, .state = keeper});
-  }
-  ~ServerTls() override { grpc_server_credentials_release(credentials_); }
+  explicit OwnedCredentials(grpc_server_credentials* credentials) : Base(credentials) {}
+};
+
+template <typename Base>
+class OwnedCredentials<Base, true> final : public Base {
+ public:
+  explicit OwnedCredentials(grpc_server_credentials* credentials) : credentials_(credentials) {}
+  ~OwnedCredentials() override { grpc_server_credentials_release(credentials_); }
 
   // The only one there is checks roles.
   void SetAuthMetadataProcessor(const std::shared_ptr<grpc::AuthMetadataProcessor>&) override {
@@ -105,7 +117,7 @@ class ServerTls final : public grpc::ServerCredentials {
     return grpc_server_add_http2_port(server, address.c_str(), credentials_);
   }
 
-  grpc_server_credentials* credentials_ = nullptr;
+  grpc_server_credentials* const credentials_;
 };
 
 // That who answers is a node.
@@ -142,7 +154,7 @@ std::shared_ptr<grpc::ChannelCredentials> ChannelTls(const CertificatePem& pem) 
 
 std::shared_ptr<grpc::ServerCredentials> Credentials::MakeForServer() const {
   if (watch_ == nullptr) return grpc::InsecureServerCredentials();
-  return std::make_shared<ServerTls>(*watch_, counters_);
+  return std::make_shared<OwnedCredentials<grpc::ServerCredentials>>(NewServerTls(*watch_, counters_));
 }
 
 std::shared_ptr<grpc::ChannelCredentials> Credentials::ForChannels() {

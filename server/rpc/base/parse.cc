@@ -55,7 +55,7 @@ absl::Status Parse(grpc::ByteBuffer bytes, google::protobuf::Message& message) {
   const grpc::Status status =
       grpc::GenericDeserialize<grpc::ProtoBufferReader, google::protobuf::Message>(&bytes, &message);
   if (status.ok()) return absl::OkStatus();
-  return absl::InvalidArgumentError("a message cannot be parsed as " + message.GetTypeName());
+  return absl::InvalidArgumentError("a message cannot be parsed as " + std::string(message.GetTypeName()));
 }
 
 grpc::ByteBuffer Serialize(const google::protobuf::Message& message) {

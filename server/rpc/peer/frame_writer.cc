@@ -78,7 +78,7 @@ void FrameWriter::WriteEarlierMessages() {
   for (const v1::PeerMessage& before : head_->messages()) {
     uint8_t heads[kFieldHeadsBytesMax];
     AppendHeads(heads, BeginNested(v1::Frame::kMessagesFieldNumber, before.ByteSizeLong(), heads), bytes_);
-    before.AppendToString(&bytes_);
+    (void)before.AppendToString(&bytes_);
   }
   head_->clear_messages();
 }
@@ -118,12 +118,12 @@ void FrameWriter::AddPage(OpId op, peer::FetchPageReply&& page) {
   uint8_t heads[kFieldHeadsBytesMax];
   AppendHeads(heads, BeginMessage(op, v1::PeerMessage::kFetchPageReplyFieldNumber, page_bytes, heads),
               bytes_);
-  without_rows.fetch_page_reply().AppendToString(&bytes_);
+  (void)without_rows.fetch_page_reply().AppendToString(&bytes_);
   AppendRows(v1::FetchPageReply::kRowsFieldNumber, rows, bytes_);
 }
 
 grpc::ByteBuffer FrameWriter::Finish() {
-  head_->AppendToString(&bytes_);
+  (void)head_->AppendToString(&bytes_);
   auto* const owned = new std::string(std::move(bytes_));  // by the slice
   const grpc::Slice slice(
       owned->data(), owned->size(), [](void* bytes) { delete static_cast<std::string*>(bytes); }, owned);

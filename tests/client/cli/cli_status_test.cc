@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/cli/base/session.h"
+#include "client/cli/run.h"
 #include "tests/client/fake_admin.h"
 
 namespace gyre::cli {

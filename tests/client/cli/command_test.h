@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/cli/base/session.h"
+#include "client/cli/run.h"
 
 namespace gyre::cli {
 

@@ -53,6 +53,15 @@ class Siblings(ClusterTest):
         self.assertEqual(base64.b64decode(value["value_base64"]), b"\xff\x00")
         self.assertNotIn("value", value)
 
+    def test_words_that_mean_something_to_the_parser_of_arguments(self):
+        for word in ("[a,b]", "[]", "[[]]", "[[11]]", "[x]\x01", "{}", "%%", '"quoted"'):
+            with self.subTest(word):
+                self.assert_exit(0, self.cluster.cli("put", word, word))
+                self.assertEqual(self.nodes[0].values(word.encode()), [word.encode()])
+                self.assertEqual(self.cluster.cli("get", word).stdout, word.encode())
+                self.assert_exit(0, self.cluster.cli("delete", word))
+                self.assertEqual(self.nodes[0].values(word.encode()), [])
+
     def test_one_after_the_other(self):
         for node in self.nodes:
             key = b"row-%d" % node.index

@@ -39,7 +39,8 @@ class Reflection(unittest.TestCase):
         with SecuredCluster(1, ON) as cluster:
             node, authority = cluster.nodes[0], cluster.authority
             with open_channel(node.client_port, authority.credentials(authority.user("client", "app"))) as channel:
-                self.assertEqual(ask(channel, LIST_SERVICES, "v1"), grpc.StatusCode.UNIMPLEMENTED)
+                # gRPC 1.51 has only v1alpha, and later versions have both.
+                self.assertIn(ask(channel, LIST_SERVICES, "v1"), (grpc.StatusCode.UNIMPLEMENTED, ask(channel, LIST_SERVICES)))
                 self.assertIn(b"gyre.v1.Kv", ask(channel, LIST_SERVICES))
             with open_channel(node.client_port, authority.credentials(f"node-{node.id}")) as channel:
                 self.assertEqual(ask(channel, LIST_SERVICES), grpc.StatusCode.PERMISSION_DENIED)

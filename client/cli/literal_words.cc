@@ -1,0 +1,37 @@
+// Marks words before CLI11 sees them, and removes the marks before a command does.
+#include "client/cli/literal_words.h"
+
+namespace gyre::cli {
+namespace {
+
+constexpr char kLiteralMark = '\x01';
+
+void UnmarkInOptionsOf(CLI::App& command) {
+  for (CLI::Option* option : command.get_options()) {
+    option->transform([](std::string word) {  // it runs before the option's checks
+      if (word.ends_with(kLiteralMark)) word.pop_back();
+      return word;
+    });
+  }
+  for (CLI::App* below : command.get_subcommands([](CLI::App*) { return true; })) UnmarkInOptionsOf(*below);
+}
+
+}  // namespace
+
+void KeepLiteral(CLI::App& app, std::vector<std::string>& words) {
+  if constexpr (CLI11_VERSION_MAJOR == 2 && CLI11_VERSION_MINOR <= 1) return;
+  bool marked = false;
+  for (std::string& word : words) {
+    if (!word.ends_with(']') && !word.ends_with(kLiteralMark)) continue;
+    word += kLiteralMark;
+    marked = true;
+  }
+  if (marked) UnmarkInOptionsOf(app);
+}
+
+std::string WithoutMarks(std::string message) {
+  std::erase(message, kLiteralMark);
+  return message;
+}
+
+}  // namespace gyre::cli

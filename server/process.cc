@@ -1,0 +1,122 @@
+// gyred: reads its settings, serves until it is told to stop, ends cleanly; begins anew when its store is
+// damaged or lost.
+#include "server/process.h"
+
+#include <absl/strings/str_join.h>
+#include <absl/synchronization/mutex.h>
+#include <cstdio>
+#include <signal.h>
+#include <spdlog/spdlog.h>
+#include <string>
+#include <sys/resource.h>
+#include <unistd.h>
+#include <vector>
+
+#include "proto/queued_log.h"
+#include "proto/service_manager.h"
+#include "server/datadir/identity.h"
+#include "server/gyred.h"
+#include "server/observe/log.h"
+#include "server/settings/config.h"
+#include "server/settings/reload.h"
+
+namespace gyre {
+namespace {
+
+// Once the log is in use, a plain write to stderr could block for ever.
+int ExitCode(const absl::Status& end) {
+  QueuedLog::Get()->LastWords(end.ok() ? "" : "gyred: " + std::string(end.message()) + "\n");
+  return end.ok() ? 0 : 1;
+}
+
+void TakeReload(const absl::StatusOr<Reloaded>& reloaded, const Invocation& running, Gyred& node) {
+  if (!reloaded.ok())
+    return spdlog::error("the settings were not reloaded, and stay as they were: {}",
+                         std::string(reloaded.status().message()));
+  ChangeLog(running.config.log.level, running.config.log.format);
+  node.Reload(running.config);
+  for (const std::string& warning : running.warnings) LogWarning(warning, {});
+  if (!reloaded->need_restart.empty())
+    spdlog::warn("these settings have changed, but need a restart: {}",
+                 absl::StrJoin(reloaded->need_restart, ", "));
+  spdlog::info("the settings were reloaded; changed: {}",
+               reloaded->applied.empty() ? "none" : absl::StrJoin(reloaded->applied, ", "));
+}
+
+}  // namespace
+
+int RunProcess(int argc, char** argv) {
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  std::vector<std::string> environment;
+  for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
+  absl::StatusOr<Invocation> invocation = ReadConfig(arguments, environment);
+  if (!invocation.ok()) {
+    std::fprintf(stderr, "gyred: %s\n", std::string(invocation.status().message()).c_str());
+    return 2;
+  }
+  if (invocation->action == Invocation::Action::kPrint) {
+    for (const std::string& warning : invocation->warnings) {
+      std::fprintf(stderr, "gyred: warning: %s\n", warning.c_str());
+    }
+    std::fputs(invocation->text.c_str(), stdout);
+    return 0;
+  }
+  if (invocation->action == Invocation::Action::kPrintIdentity) {
+    const absl::StatusOr<Identity> identity = OpenIdentity(invocation->config.node.data_dir);
+    if (!identity.ok()) {
+      std::fprintf(stderr, "gyred: %s\n", std::string(identity.status().message()).c_str());
+      return 1;
+    }
+    std::printf("%s\n", ToString(identity->node()).c_str());
+    return 0;
+  }
+  // Abseil looks for deadlocks at every lock in builds with asserts; ours keep these, but the search is for
+  // tests.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  SetUpLog(invocation->config.log.level, invocation->config.log.format);
+  for (const std::string& warning : invocation->warnings) LogWarning(warning, {});
+
+  // A connection is a descriptor, and so is a table of the store.
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < files.rlim_max) {
+    files.rlim_cur = files.rlim_max;
+    setrlimit(RLIMIT_NOFILE, &files);
+  }
+
+  // Blocked before any thread starts, so that only the loop below sees them.
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGHUP);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  signal(SIGPIPE, SIG_IGN);
+
+  const auto go_on = [] {
+    sigset_t pending;
+    sigpending(&pending);
+    return !sigismember(&pending, SIGTERM) && !sigismember(&pending, SIGINT);
+  };
+  Lasting lasting = {.watchdog = {invocation->config.limits.thread_stall, go_on}};
+  for (;;) {
+    absl::StatusOr<std::unique_ptr<Gyred>> node = Gyred::Start(invocation->config, lasting, go_on);
+    if (!node.ok()) return ExitCode(absl::IsCancelled(node.status()) ? absl::OkStatus() : node.status());
+    NotifyServiceManager("READY=1\nSTATUS=serving");
+    const timespec look_every = {.tv_sec = 0, .tv_nsec = 500'000'000};
+    bool told_to_end = false;
+    while (!told_to_end && (*node)->end().ok() && !(*node)->WantsNewStart()) {
+      (*node)->Tend();
+      const int caught = sigtimedwait(&signals, nullptr, &look_every);
+      if (caught == SIGHUP) TakeReload(Reload(*invocation, arguments, environment), *invocation, **node);
+      told_to_end = caught == SIGTERM || caught == SIGINT;
+    }
+    if (told_to_end) lasting.watchdog.ProcessEnds();
+    NotifyServiceManager(told_to_end ? "STOPPING=1" : "STATUS=beginning anew with another store");
+    (*node)->Drain();
+    const absl::Status end = (*node)->end();
+    node->reset();
+    if (told_to_end || !end.ok()) return ExitCode(end);
+  }
+}
+
+}  // namespace gyre
