@@ -34,7 +34,7 @@ _CHANNEL_OPTIONS = [
     ("grpc.max_receive_message_length", 32 << 20),
     ("grpc.max_send_message_length", 32 << 20),
     ("grpc.initial_reconnect_backoff_ms", 50),
-    ("grpc.min_reconnect_backoff_ms", 50),
+    ("grpc.min_reconnect_backoff_ms", 5000),  # gRPC takes this for the time that connecting may take
     ("grpc.max_reconnect_backoff_ms", 200),
     ("grpc.use_local_subchannel_pool", 1),
     ("grpc.enable_http_proxy", 0),
@@ -135,9 +135,7 @@ def open_channel(port, credentials=None, host="127.0.0.1"):
     target = f"{host}:{port}"
     if credentials is None:
         return grpc.insecure_channel(target, _CHANNEL_OPTIONS)
-    # gRPC bounds an attempt to connect by this, too, and a handshake takes its time on a busy machine.
-    patient = [("grpc.min_reconnect_backoff_ms", 5000)]
-    return grpc.secure_channel(target, credentials, [o for o in _CHANNEL_OPTIONS if o[0] != patient[0][0]] + patient)
+    return grpc.secure_channel(target, credentials, _CHANNEL_OPTIONS)
 
 
 class Node:
@@ -278,9 +276,9 @@ class Node:
 
     # --- ways to call it
 
-    def http(self, path):
+    def http(self, path, seconds=2):
         """(status, body) of a page, or (0, why) while nobody answers."""
-        connection = http.client.HTTPConnection(self.host, self.http_port, timeout=2)
+        connection = http.client.HTTPConnection(self.host, self.http_port, timeout=seconds)
         try:
             connection.request("GET", path)
             response = connection.getresponse()
@@ -291,7 +289,7 @@ class Node:
             connection.close()
 
     def metric(self, name):
-        status, text = self.http("/metrics")
+        status, text = self.http("/metrics", CALL_SECONDS)
         if status != 200:
             raise AssertionError(f"node {self.index} shows no metrics: {text}")
         for line in text.splitlines():

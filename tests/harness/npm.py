@@ -34,8 +34,8 @@ def _install_once(source, installed):
         result = subprocess.run(command, capture_output=True, timeout=INSTALL_SECONDS, check=False)
         said = result.stderr.decode(errors="replace")
     except subprocess.TimeoutExpired:
-        raise unittest.SkipTest("the registry did not answer in time")
+        raise AssertionError("the registry did not answer in time") from None
     if result.returncode != 0:
-        raise unittest.SkipTest("npm could not install: " + said[-500:])
+        raise AssertionError("npm could not install: " + said[-500:])
     with open(os.path.join(installed, "done"), "w", encoding="utf-8"):
         pass

@@ -44,7 +44,7 @@ def measure(name):
             longest[what, bound] = max(seconds, longest.get((what, bound), 0))
     if result.code == SKIPPED:
         print(f"{name:10}  {result.stdout.decode().strip()}", flush=True)
-        return True
+        return False  # its bounds were not judged
     for (what, bound), seconds in longest.items():
         verdict = "" if seconds < bound else "  exceeded"
         print(f"{name:10}  {what:48}  {seconds:7.3f}  {bound:7.3f}{verdict}", flush=True)

@@ -7,7 +7,8 @@ import unittest
 from cases import ClusterTest
 from cluster import Cluster, kv_pb2, skip, wait_until
 
-GROUPS = "/sys/fs/cgroup/memory"
+VERSION_2 = os.path.exists("/sys/fs/cgroup/cgroup.controllers")
+GROUPS, LIMIT_FILE = ("/sys/fs/cgroup", "memory.max") if VERSION_2 else ("/sys/fs/cgroup/memory", "memory.limit_in_bytes")
 LIMIT_BYTES = 256 << 20
 KEYS = int(os.environ.get("MEMORY_KEYS", "30000"))  # the case has 500,000, which takes some minutes
 CALLS = 20_000  # in one go
@@ -22,7 +23,11 @@ class Group:
 
     def __enter__(self):
         os.mkdir(self.path)
-        self.write("memory.limit_in_bytes", LIMIT_BYTES)
+        try:
+            self.write(LIMIT_FILE, LIMIT_BYTES)
+        except OSError:
+            os.rmdir(self.path)
+            raise
         return self
 
     def __exit__(self, *_):
@@ -44,7 +49,7 @@ def check_groups():
         with Group("probe"):
             pass
     except OSError as error:
-        skip(f"control groups for memory (version 1) cannot be made: {error}")
+        skip(f"control groups for memory cannot be made: {error}")
 
 
 class Memory(ClusterTest):

@@ -99,6 +99,7 @@ class BesideTheLastRelease(ClusterTest):
             node.program = program
             node.start()
             node.wait_ready()
+            self.cluster.wait_connected([node])
             self.assertIn("orders", [keyspace.name for keyspace in node.topology().keyspaces])
 
 

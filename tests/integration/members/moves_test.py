@@ -38,7 +38,7 @@ class Moves(ClusterTest):
 
     def test_E48_E50_E54_E56_E57_grow_and_shrink_under_load(self):
         spares = [add_node(self.cluster), add_node(self.cluster)]
-        with Load(self.nodes[:3]) as load:
+        with Load(self.nodes[:3], pause=0) as load:
             for round_ in range(ROUNDS):
                 for spare in spares:
                     change(self.cluster, "--add", id_of(spare))
@@ -63,7 +63,7 @@ class Moves(ClusterTest):
     def test_E45_a_dead_node_is_replaced_under_load(self):
         dead = self.nodes[2]
         old = id_of(dead)
-        with Load(self.nodes[:2]) as load:
+        with Load(self.nodes[:2], pause=0) as load:
             wait_until("something is written", lambda: len(load.acked) > 200)
             dead.kill()
             spare = add_node(self.cluster, wait=False)

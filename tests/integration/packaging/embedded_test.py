@@ -18,7 +18,7 @@ class SdkAlone(ClusterTest):
         self.build = self.directory / "build"
 
     def tool(self, *arguments):
-        result = run(["nice", "-n", "2", *arguments], seconds=500)  # timed tests run beside it; nicer, it would starve
+        result = run(list(arguments), seconds=900)
         self.assertEqual(result.code, 0, result)
         return result.stdout.decode()
 

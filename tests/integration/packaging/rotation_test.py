@@ -26,7 +26,7 @@ class Load(threading.Thread):
 
     def run(self):
         self.channels = [open_channel(node.client_port, self.credentials) for node in self.nodes]
-        while not self.over.wait(0.05):
+        while not self.over.is_set():
             if self.each_its_own:
                 self.close()
                 self.channels = [open_channel(node.client_port, self.credentials) for node in self.nodes]
@@ -67,10 +67,7 @@ class Rotation(unittest.TestCase):
     def test_no_request_fails(self):
         with SecuredCluster(3) as cluster:
             authority = cluster.authority
-
-            def shows(node, port):
-                return self.serial(port, authority, cluster.admin)
-
+            shows = lambda node, port: self.serial(port, authority, cluster.admin)
             fresh = Authority()
             self.addCleanup(fresh.close)
             for name in ("ca.pem", "ca-key.pem"):

@@ -117,7 +117,7 @@ class Transactions(unittest.TestCase):
             self.assertEqual(total(old.all_items("Scan", TableName="back", IndexName="by-color")), 2 * BALANCE)
 
     @unittest.skipUnless(RELEASED, "the gyre-dynamodb of the last release is not there")
-    def test_with_a_front_of_the_last_release_both_serve_a_table(self):
+    def test_the_front_of_the_last_release_shares_a_table(self):
         account, = open_accounts(self.client, "shared", 1, **STREAM)
         with Front(self.cluster, program=RELEASED) as released:
             clients = (Unsigned(released.port), self.client)
