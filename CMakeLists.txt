@@ -1,6 +1,6 @@
 # The build, which is also the diagram: one target per folder, and NEEDS is the folder's whole list of friends.
 cmake_minimum_required(VERSION 3.25)
-project(gyre VERSION 0.4.0 LANGUAGES CXX)
+project(gyre VERSION 0.5.0 LANGUAGES CXX)
 
 include(CMakeDependentOption)
 option(GYRE_BUILD_SERVER "Build gyred and the command line gyre beside the SDK" ${PROJECT_IS_TOP_LEVEL})
@@ -8,13 +8,17 @@ cmake_dependent_option(GYRE_BUILD_TESTS "Build tests and benchmarks" ${PROJECT_I
 
 include(deploy/cmake/compiler.cmake)
 include(deploy/cmake/libraries.cmake)
+include(deploy/cmake/optimisation.cmake)
 include(deploy/cmake/folders.cmake)
+include(deploy/cmake/pieces.cmake)
+include(deploy/cmake/tests.cmake)
 if(GYRE_SANITIZE STREQUAL thread)
   gyre_tell_of_locks()
 endif()
 
 gyre_folder(ring      ring                  NEEDS absl::status absl::statusor PkgConfig::xxhash)
-gyre_protos(proto     proto/kv.proto proto/admin.proto)
+gyre_protocol(kv      proto/kv.proto)
+gyre_protocol(proto   proto/admin.proto     NEEDS gyre_kv)
 gyre_folder(tls       proto/tls             NEEDS absl::status absl::statusor OpenSSL::Crypto)
 gyre_folder(typed     proto/typed           NEEDS absl::status absl::statusor)
 gyre_folder(client    client                WITH base transport watch calls admin testing
@@ -36,51 +40,55 @@ set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks/rocks_che
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
 gyre_folder(core      server/core DEEP      NEEDS gyre_balance gyre_format absl::flat_hash_map absl::flat_hash_set)
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
-gyre_protos(peer      proto/peer.proto proto/health.proto)
-target_link_libraries(gyre_peer PUBLIC gyre_proto)
-gyre_folder(http      proto/http            NEEDS absl::statusor absl::synchronization PkgConfig::httplib Threads::Threads)
-gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto)
+gyre_protocol(health  proto/health.proto)
+gyre_protocol(peer    proto/peer.proto      NEEDS gyre_proto gyre_health)
+gyre_folder(http      proto/http            NEEDS absl::statusor absl::synchronization httplib::httplib Threads::Threads)
+gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto nlohmann_json::nlohmann_json)
 gyre_embed(gyre_console server/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(entry     server/entry          NEEDS gyre_lane gyre_security)
 gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
+# A test links its own version of this file.
+set_source_files_properties(server/rpc/peer/peer_format.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
-                                                  prometheus-cpp::core gyre_http gyre_console PkgConfig::libsystemd)
+                                                  prometheus-cpp::core gyre_http gyre_console)
 gyre_folder(dynamodb_format client/dynamodb/format NEEDS absl::strings)
-gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_format gyre_files gyre_dynamodb_format absl::btree PkgConfig::libcurl PkgConfig::pugixml PkgConfig::sqlite3)
-gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer absl::str_format PkgConfig::libedit ZLIB::ZLIB
-                                                  tomlplusplus::tomlplusplus gyre_http gyre_console)
-target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
-target_precompile_headers(gyre_core PRIVATE <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/status/statusor.h>
-                                            <algorithm> <deque> <map> <set> <variant>)
-if(CMAKE_UNITY_BUILD)  # as one piece each, they read their headers once anyway
-  set_target_properties(gyre_cli gyre_core PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_format gyre_files gyre_dynamodb_format absl::btree CURL::libcurl
+                                                  PkgConfig::pugixml PkgConfig::sqlite3 nlohmann_json::nlohmann_json)
+gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
+                                                  tomlplusplus::tomlplusplus gyre_http gyre_console CLI11::CLI11)
+if(NOT CMAKE_UNITY_BUILD)  # a unity build reads these headers once anyway
+  target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
 endif()
-if(core IN_LIST GYRE_SHARED_FOLDERS)  # then it is compiled file by file
-  set_target_properties(gyre_core PROPERTIES DISABLE_PRECOMPILE_HEADERS OFF)
+if(NOT CMAKE_UNITY_BUILD OR core IN_LIST GYRE_SHARED_FOLDERS)
+  target_precompile_headers(gyre_core PRIVATE <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/status/statusor.h>
+                                              <algorithm> <deque> <map> <set> <variant>)
 endif()
 
-gyre_program(gyred    server/main.cc        NEEDS gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
+gyre_program(gyred    server/main.cc        NEEDS gyre_server ${GYRE_ALLOCATOR})
 gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
+gyre_link_first(gyred gyre_node_piece gyre_request_piece gyre_storage gyre_formats_piece gyre_common_piece gyre_peer gyre_kv)
+gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
 if(GYRE_BUILD_DYNAMODB)
   gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS gyre_dynamodb_format Boost::headers absl::flat_hash_set OpenSSL::Crypto)
   gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs NEEDS gyre_dynamodb_item gyre_client absl::synchronization)
   gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
   gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api OpenSSL::SSL ZLIB::ZLIB)
-  gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog)
-  gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb PkgConfig::libsystemd ${GYRE_ALLOCATOR})
+  gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog CLI11::CLI11)
+  gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_dynamodb_rows gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)
 endif()
 
-gyre_build_fast(gyred gyre gyre_console gyre_http gyre_security gyre_server gyre_backup gyre_cli)
+gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_backup gyre_cli)
 gyre_without_exceptions(gyre_balance gyre_storage gyre_core gyre_lane gyre_entry)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(deploy/cmake/packages.cmake)
 endif()
-if(GYRE_BUILD_TESTS)
+if(tests IN_LIST gyre_buildable)
+  set(CTEST_RESOURCE_SPEC_FILE ${PROJECT_SOURCE_DIR}/tests/integration/ports.json)
   enable_testing()
   add_subdirectory(tests)
 endif()

@@ -5,7 +5,9 @@ endif()
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scanning would switch unity builds off
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+add_compile_options(-fPIC -pthread)  # for libraries and programs alike, so that they can share precompiled headers
 # Protocol asserts stay on in every build: an assert is our bug, and a wrong answer costs more than a restart.
 string(REPLACE "-DNDEBUG" "" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 string(REPLACE "-DNDEBUG" "" CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELWITHDEBINFO}")
@@ -13,6 +15,7 @@ string(REPLACE "-DNDEBUG" "" CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_R
 string(REPLACE "-O3" "-O2" CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 # Nobody replaces our functions at run time, so the compiler may inline them although they are fit for the SDK's shared library.
 add_compile_options(-fno-semantic-interposition -fno-plt)
+add_compile_options(-pipe)
 if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
   add_compile_options(-fclang-abi-compat=17)  # the libraries, of g++, have the names of templates that clang gave until 17
 endif()
@@ -25,14 +28,15 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-add_compile_options(-Wall -Wextra -Werror
+# Only CI makes errors of them (CMakePresets.json), because each new compiler finds new warnings.
+add_compile_options(-Wall -Wextra
                     # Designated initialisers leave out what has a default, on purpose.
                     -Wno-missing-field-initializers
                     # g++ 12 misreads moves of std::variant at -O2 as uses of uninitialised memory, and a literal that is put
                     # before a string as overlapping or overflowing copies. In a unity build it takes every source for a header.
                     "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized;-Wno-restrict;-Wno-stringop-overflow;-Wno-subobject-linkage>"
-                    # libstdc++'s stable_sort calls what it deprecates itself.
-                    $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>
+                    # Newer libraries deprecate calls whose replacements Debian 12 does not have.
+                    -Wno-deprecated-declarations
                     # Locks that an annotation asks for and the code does not take; g++ does not know of them.
                     $<$<CXX_COMPILER_ID:Clang>:-Wthread-safety>)
 set(GYRE_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
@@ -51,6 +55,6 @@ endif()
 find_program(CCACHE ccache)
 if(CCACHE)
   # Depend mode: a file that is not in the cache is preprocessed once, not twice.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 endif()

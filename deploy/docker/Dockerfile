@@ -4,7 +4,8 @@ WORKDIR /src
 COPY deploy/install-packages deploy/packages deploy/dynamodb-packages deploy/
 RUN deploy/install-packages deploy/packages deploy/dynamodb-packages
 COPY . .
-RUN cmake --preset release && ninja -C build gyre_installable && cmake --install build --prefix /usr/local --strip \
+RUN cmake --preset release -DGYRE_BUILD_TESTS=OFF -DGYRE_COLD_OPTIMISATION=-O2 && ninja -C build gyre_installable \
+    && cmake --install build --prefix /usr/local --strip \
     --component server && cmake --install build --prefix /usr/local --strip --component cli \
     && cmake --install build --prefix /usr/local --strip --component dynamodb
 # What the programs are linked to, by the package that brings it. dpkg knows some libraries of /usr/lib under /lib.

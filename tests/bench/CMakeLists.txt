@@ -56,3 +56,5 @@ gyre_build_fast(large_backup)
 add_executable(scale_sim programs/scale_sim.cc)
 target_link_libraries(scale_sim PRIVATE gyre_sim_world gyre_rpc ${GYRE_ALLOCATOR})
 gyre_build_fast(scale_sim)
+
+gyre_use_rpc_pch(unary_load ceiling lanes placement bench_many_keys)

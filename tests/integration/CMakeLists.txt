@@ -1,9 +1,10 @@
-# Tests of real processes: each *_test.py is one ctest entry of the same name. Their clusters share two cores, so they run in three
-# queues, each with its own ports. `patient` tests look at no clock. `quiet` ones use about a third of a core, or less. The rest are `main`.
-set(patient accept as_meant backup backup_history backup_loss campaign counters cut_link documents dynamodb embedded linearizable local
-    machines manual moves package packages partitions ranges readers references)
-set(quiet collect console give_up leaving lock names quorum rotten_files scrub sdk second_fault space take_over transactions upgrade watchdog)
-set(python /usr/bin/python3)  # Debian's, which python3-grpcio belongs to
+# Tests of real processes: each *_test.py is one ctest entry of the same name.
+#
+# `basic` tests need no root and no outside tool, and tests/run runs them without --all.
+set(basic backup filling handoff moves operators pause quorum sdk security siblings zones)
+# `quiet` ones mostly wait, so more of them run at once.
+set(quiet collect console give_up handoff leaving lock names pause quorum rotten_files scrub sdk second_fault
+    space take_over transactions upgrade watchdog)
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})
 set(made "")
@@ -23,16 +24,15 @@ add_custom_command(
 add_custom_target(integration_stubs ALL DEPENDS ${made})
 
 # A node of before the newest format of links, for upgrade_test.py. What it has itself is not taken from the library.
-set_source_files_properties(${PROJECT_SOURCE_DIR}/server/rpc/peer/peer_format.cc TARGET_DIRECTORY gyre_rpc
-                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_executable(gyred_older ${PROJECT_SOURCE_DIR}/server/main.cc programs/older/peer_format.cc)
-target_link_libraries(gyred_older PRIVATE gyre_server PkgConfig::libsystemd ${GYRE_ALLOCATOR})
+target_link_libraries(gyred_older PRIVATE gyre_server ${GYRE_ALLOCATOR})
 gyre_build_fast(gyred_older)
 
 # The answers of a thousand nodes, for console_test.py and tests/bench/console.
 add_executable(large_cluster programs/large/main.cc)
 target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
-gyre_build_fast(large_cluster)
+gyre_cold(large_cluster)
+gyre_use_rpc_pch(large_cluster)
 
 # Programs over the SDK, for sdk_test.py, watch_test.py, unnoticed_restart_test.py and tests/campaign/locks.py.
 add_executable(sdk_contract programs/sdk/contract.cc)
@@ -43,7 +43,8 @@ add_executable(steady_load programs/sdk/steady_load.cc)
 target_link_libraries(steady_load PRIVATE gyre_client)
 add_executable(crowd programs/sdk/crowd.cc)
 target_link_libraries(crowd PRIVATE gyre_client)
-gyre_build_fast(sdk_contract lock_holder steady_load crowd)
+gyre_cold(sdk_contract lock_holder steady_load crowd)
+gyre_use_rpc_pch(sdk_contract lock_holder steady_load crowd)
 
 # Makes a silent loss, for backup_loss_test.py.
 add_executable(erase_rows programs/erase_rows.cc)
@@ -52,7 +53,7 @@ target_link_libraries(erase_rows PRIVATE gyre_storage)
 # Calls the store of backups in S3, for s3_store_test.py.
 add_executable(s3_contract programs/s3_contract.cc)
 target_link_libraries(s3_contract PRIVATE gyre_backup)
-gyre_build_fast(s3_contract)
+gyre_cold(s3_contract)
 
 # Makes listeners fail, for accept_test.py.
 add_library(failing_accept MODULE programs/failing_accept.cc)
@@ -64,21 +65,21 @@ file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*_test.py)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   string(REGEX REPLACE "_test$" "" subject ${name})
-  set(lane main)
-  set(ports 20000:23000)
-  if(subject IN_LIST patient)
-    set(lane patient)
-    set(ports 26000:30000)
-  elseif(subject IN_LIST quiet)
-    set(lane quiet)
-    set(ports 23000:26000)
-  endif()
-  add_test(NAME integration_${name} COMMAND ${python} -B ${test} --verbose)
+  add_test(NAME integration_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/launch ${GYRE_PYTHON} -B ${test} --verbose)
   set_tests_properties(integration_${name} PROPERTIES
-    ENVIRONMENT "GYRED=${PROJECT_BINARY_DIR}/gyred;GYRED_OLDER=$<TARGET_FILE:gyred_older>;GYRE=${PROJECT_BINARY_DIR}/gyre;TEST_STUBS=${stubs};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness;TEST_PORTS=${ports}"
-    RESOURCE_LOCK cluster_${lane}
+    ENVIRONMENT "GYRED=${PROJECT_BINARY_DIR}/gyred;GYRED_OLDER=$<TARGET_FILE:gyred_older>;GYRE=${PROJECT_BINARY_DIR}/gyre;TEST_STUBS=${stubs};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness"
+    RESOURCE_GROUPS ports:1
     COST 1000  # they begin first, and the others run beside them
     SKIP_RETURN_CODE 77
     TIMEOUT 600)
+  if(NOT subject IN_LIST quiet)
+    gyre_test_load(integration_${name} 3)
+  endif()
+  if(subject IN_LIST basic)
+    gyre_basic_test(integration_${name} gyred gyre integration_stubs sdk_contract)
+  endif()
 endforeach()
-set_tests_properties(integration_embedded_test PROPERTIES TIMEOUT 1200)  # two builds of the SDK, each of which may take 500 s
+set_tests_properties(integration_backup_test integration_documents_test integration_embedded_test integration_moves_test
+                     PROPERTIES COST 2000)  # the longest begin first
+set_tests_properties(integration_embedded_test PROPERTIES TIMEOUT 2000)  # two builds of the SDK, each of which may take 900 s
+set_tests_properties(integration_documents_test integration_local_test PROPERTIES RESOURCE_LOCK build)  # both run ninja there

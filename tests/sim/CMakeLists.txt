@@ -8,10 +8,20 @@ add_library(gyre_sim_world STATIC ${sources} ${watcher})
 target_include_directories(gyre_sim_world PRIVATE ${PROJECT_SOURCE_DIR}/client/include)
 target_include_directories(gyre_sim_world PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(gyre_sim_world PUBLIC gyre_lane gyre_describe gyre_memory_engine)
+set_target_properties(gyre_sim_world PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 gyre_without_exceptions(gyre_sim_world)
+gyre_build_fast(gyre_sim_world)
 
 add_executable(gyre_sim main.cc)
 target_link_libraries(gyre_sim PRIVATE gyre_sim_world ${GYRE_ALLOCATOR})
+gyre_cold(gyre_sim)
+gyre_link_first(gyre_sim gyre_node_piece gyre_sim_world)
+
+# cluster_sim_test plays the seeds up to 200.
+add_test(NAME some_seeds_test COMMAND gyre_sim --seeds 201:220 --until-valid)
+gyre_test_load(some_seeds_test 4)
+gyre_basic_test(some_seeds_test gyre_sim)
 
 gyre_tests(sim DEEP NEEDS gyre_sim_world ${GYRE_ALLOCATOR})
-set_tests_properties(cluster_sim_test recoveries_sim_test PROPERTIES TIMEOUT 3600)  # minutes of one core, at the lowest priority
+get_property(simulations DIRECTORY PROPERTY TESTS)
+set_tests_properties(${simulations} PROPERTIES TIMEOUT 3600)  # at the lowest priority, they may wait for all other tests

@@ -155,6 +155,33 @@ class Local(unittest.TestCase):
         self.up()
         self.assertEqual(self.states(), ["serving"] * 4)
 
+    def test_installed_programs_need_no_build(self):
+        prefix = self.directory + "-prefix"
+        for component in ("server", "cli"):
+            self.assertEqual(run(["cmake", "--install", f"{ROOT}/build", "--prefix", prefix, "--component", component]).code, 0)
+        for tool in ("cmake", "ninja"):
+            os.symlink("/bin/false", f"{prefix}/bin/{tool}")
+
+        def program():
+            with open(self.path(1, "gyred.pid"), encoding="utf-8") as file:
+                return os.readlink(f"/proc/{file.read().strip()}/exe")
+
+        self.environment = {**ENVIRONMENT, "PATH": f"{prefix}/bin:{ENVIRONMENT['PATH']}"}
+        self.assertIn("there is no gyre-dynamodb", self.local("up", "--installed", "--dynamodb", code=1))
+        self.assertIn(f"  {prefix}/bin/gyre ", self.up("--installed", "--nodes", "1"))
+        self.environment = ENVIRONMENT
+        self.assertIn("runs already", self.up("--installed"))
+        self.local("kill", "1")
+        self.local("start", "1")
+        self.assertEqual(program(), f"{prefix}/bin/gyred")
+        self.local("down")
+
+        # The installed copy of the script needs neither the sources nor the option.
+        self.directory += "-second"
+        result = run([f"{prefix}/share/gyre/local", "up", "--tls", "--port", str(self.port), "--dir", self.directory], seconds=120)
+        self.assertIn(f"  {prefix}/share/gyre/local down ", result.stdout.decode(), result)
+        self.assertEqual(program(), f"{prefix}/bin/gyred")
+
     def test_what_cannot_be_done_is_said(self):
         self.assertIn("there is no cluster", self.local("status", code=1))
         self.assertIn("there is no command", self.local("upp", code=2))

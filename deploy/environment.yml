@@ -1,0 +1,45 @@
+# What deploy/local and tests/run need, from conda-forge: for Linux systems that lack these libraries.
+# Both commands create this environment by themselves. docs/operating/install.md says when.
+name: gyre
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  # Build tools
+  - binutils
+  - ccache
+  - cmake>=3.25
+  - gxx
+  - ninja
+  - pkg-config
+  # The SDK
+  - libabseil
+  - libgrpc
+  - libprotobuf
+  - openssl
+  - xxhash
+  # gyred, gyre and gyre-dynamodb
+  - cli11
+  - cpp-httplib
+  - isa-l
+  - jemalloc
+  - libboost-devel
+  - libcurl
+  - libedit
+  - libiconv
+  - libsqlite
+  - nlohmann_json
+  - prometheus-cpp
+  - pugixml
+  - rocksdb=9.10  # storage/rocks relies on its internals: see docs/contributing.md
+  - spdlog
+  - tomlplusplus
+  - zlib
+  # Tests
+  - gmock
+  - grpcio
+  - gtest
+  - protobuf
+  - python>=3.11
+  - pyyaml
+  - rapidcheck
