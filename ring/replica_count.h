@@ -1,6 +1,7 @@
 // How many of a key's replicas must answer a call. replication.h says which replicas those are.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 
 namespace gyre {
@@ -13,7 +14,11 @@ struct ReplicaCount {
   bool operator==(const ReplicaCount&) const = default;
 };
 
-constexpr int Majority(int replicas) { return replicas / 2 + 1; }
+// The only formula for a majority, of replicas or of voters. Any two majorities have a member in common.
+template <std::integral Count>
+constexpr Count Majority(Count all) {
+  return all / 2 + 1;
+}
 
 // The answers that `need` asks for of a key that has `replicas`, which is N, or the number of members if
 // that is less. Only a count can be more than there are; then no call succeeds.

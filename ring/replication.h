@@ -9,6 +9,7 @@
 // Ownership: it refers to the ring, which must outlive it. It is as cheap to make as to copy.
 #pragma once
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -26,6 +27,18 @@ struct ReplicaRange : TokenRange {
   bool operator==(const ReplicaRange&) const = default;
 };
 
+// The copies that a keyspace asks for. On one ring, keyspaces with equal Copies have the same holders for
+// every token. So caches and comparisons of placements use this, and never a bare N.
+class Copies {
+ public:
+  explicit Copies(size_t n) : n_(n) {}
+  auto operator<=>(const Copies&) const = default;
+
+ private:
+  friend class Replication;
+  size_t n_;
+};
+
 class Replication {
  public:
   // What a quorum is for. Linearizable keyspaces need a majority.
@@ -34,6 +47,8 @@ class Replication {
   // REQUIRES: 1 <= n <= Ring::kPreferencesMax.
   Replication(const Ring& ring, size_t n, ReplicaCount r = {}, ReplicaCount w = {})
       : ring_(&ring), n_(n), r_(r), w_(w) {}
+  Replication(const Ring& ring, Copies copies, ReplicaCount r = {}, ReplicaCount w = {})
+      : Replication(ring, copies.n_, r, w) {}
 
   const Ring& ring() const { return *ring_; }
   // The holders of each key: N, or all members if there are fewer.

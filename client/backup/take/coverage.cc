@@ -66,11 +66,18 @@ std::vector<Stretch> Coverage::RowsOf(const std::string& node) const {
 Coverage::Sample Coverage::SampleOf(const std::string& node) const {
   Sample sample;
   if (!ring_.ok() || cluster_.keyspaces.empty()) return sample;
-  const Replication widest =
-      ReplicationOf(*ring_, std::ranges::max(cluster_.keyspaces, {}, &KeyspaceInfo::n));
+
   const int member = ring_->IndexOf(IdOfNode(node));
-  for (size_t i = 0; i < sample.size(); ++i)
-    sample[i] = std::ranges::count(widest.HoldersOf(Token{UINT64_MAX / sample.size() * i}), member) > 0;
+  std::vector<Replication> seen;
+  for (const KeyspaceInfo& keyspace : cluster_.keyspaces) {
+    const Replication replication = ReplicationOf(*ring_, keyspace);
+    if (std::ranges::count(seen, replication) > 0) continue;
+    seen.push_back(replication);
+    for (size_t i = 0; i < sample.size(); ++i) {
+      if (std::ranges::count(replication.HoldersOf(Token{UINT64_MAX / sample.size() * i}), member) > 0)
+        sample.set(i);
+    }
+  }
   return sample;
 }
 

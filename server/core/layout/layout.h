@@ -31,6 +31,7 @@ struct KeyspaceSpec {
   uint64_t ttl_ms = 0;  // 0: values do not expire by themselves
   bool strict = false;  // only primary replicas count, whatever a call says
   PartitionRule partition = {};
+  Copies copies() const { return Copies(static_cast<size_t>(n)); }
   bool linearizable() const { return conflict == ConflictRule::kLinearizable; }
   bool operator==(const KeyspaceSpec&) const = default;
 };
@@ -74,6 +75,8 @@ struct Layout {
   bool begins_abort() const { return abort && begins_move(); }
   // The digest of the layout that the rows move from. REQUIRES: moves().
   uint64_t moves_from() const { return begins_move() ? base_digest : move_base_digest; }
+  // So many voters choose the successor.
+  size_t majority() const { return Majority(voters.size()); }
   bool GaveUp(NodeId node) const { return std::ranges::binary_search(given_up, node); }
   // Whether this cluster had that id before a take-over.
   bool Succeeds(uint64_t id) const { return std::ranges::find(former_ids, id) != former_ids.end(); }
@@ -128,7 +131,7 @@ struct View {
   const KeyspaceSpec* Keyspace(uint32_t id) const;
   // Valid as long as this view.
   Replication ReplicationOf(const KeyspaceSpec& keyspace) const {
-    return {ring, static_cast<size_t>(keyspace.n), keyspace.r, keyspace.w};
+    return {ring, keyspace.copies(), keyspace.r, keyspace.w};
   }
 };
 // INVALID_ARGUMENT when the members make no ring, or the keyspaces are not sorted by id.

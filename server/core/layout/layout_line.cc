@@ -21,11 +21,12 @@ void AddSorted(std::vector<NodeId>& nodes, const std::vector<NodeId>& more) {
   nodes.erase(std::ranges::unique(nodes).begin(), nodes.end());
 }
 
-// Each keyspace of `next` is new, or has the N that it has in `base`.
+// Each keyspace of `next` is new, or has the copies that it has in `base`.
 bool KeepsPlacements(const Layout& base, const Layout& next) {
   return std::ranges::all_of(next.keyspaces, [&](const KeyspaceSpec& keyspace) {
     const auto was = std::ranges::find(base.keyspaces, keyspace.id, &KeyspaceSpec::id);
-    return was == base.keyspaces.end() ? keyspace.id > base.keyspace_ids_used : was->n == keyspace.n;
+    return was == base.keyspaces.end() ? keyspace.id > base.keyspace_ids_used
+                                       : was->copies() == keyspace.copies();
   });
 }
 
@@ -103,7 +104,7 @@ bool IsAbortOf(const Layout& aborted, const Layout& before, const Layout& next) 
 
 bool HasMajorityLeft(const Layout& layout) {
   const auto left = std::ranges::count_if(layout.voters, [&](NodeId node) { return !layout.GaveUp(node); });
-  return static_cast<size_t>(left) > layout.voters.size() / 2;
+  return static_cast<size_t>(left) >= layout.majority();
 }
 
 Layout GivenUp(const Layout& base, const std::vector<NodeId>& nodes) {

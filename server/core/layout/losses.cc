@@ -47,18 +47,16 @@ Nodes VotersUp(const Layout& layout, const ClusterStatistics& statistics) {
   return Those(layout.voters, [&](NodeId node) { return IsUp(statistics, node) && !layout.GaveUp(node); });
 }
 
-size_t MajorityOf(const Layout& layout) { return layout.voters.size() / 2 + 1; }
-
 std::string OfVoters(const Nodes& some, const Layout& layout, const std::string& verb) {
   return "only " + std::to_string(some.size()) + " of " + std::to_string(layout.voters.size()) + " voters " +
-         verb + ", and " + std::to_string(MajorityOf(layout)) + " are needed";
+         verb + ", and " + std::to_string(layout.majority()) + " are needed";
 }
 
 std::string WhyBlocked(const Layout& layout, const Nodes& away, const ClusterStatistics& statistics) {
   const Nodes up = VotersUp(layout, statistics);
-  if (up.size() < MajorityOf(layout)) return OfVoters(up, layout, "can be reached");
+  if (up.size() < layout.majority()) return OfVoters(up, layout, "can be reached");
   const Nodes voting = Those(up, [&](NodeId node) { return !statistics.at(node).vote_lost; });
-  if (voting.size() >= MajorityOf(layout)) return "";
+  if (voting.size() >= layout.majority()) return "";
   return OfVoters(voting, layout, "have their vote") +
          ". The others lost it with their stores, and get it back " +
          (away.empty() ? "by themselves within seconds"
@@ -158,14 +156,14 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
   std::vector<const View*> holding = {layouts.reads().get()};
   if (layouts.moving() && !layouts.reads_other && !layouts.view->layout.abort)
     holding.push_back(layouts.other.get());
-  std::map<std::tuple<const View*, int, size_t>, AtRisk> risks;  // by N and W, which most keyspaces share
+  std::map<std::tuple<const View*, Copies, size_t>, AtRisk> risks;  // Most keyspaces share one.
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     AtRisk risk;
     for (const View* const view : holding) {
       const KeyspaceSpec* const there = view->Keyspace(keyspace.id);
       if (there == nullptr) continue;
       const size_t writers = view->ReplicationOf(*there).QuorumSize(Replication::Need::kWrite);
-      const auto [known, is_new] = risks.try_emplace({view, there->n, writers});
+      const auto [known, is_new] = risks.try_emplace({view, there->copies(), writers});
       if (is_new) known->second = RiskOf(*view, *there, nodes, layouts, statistics);
       const AtRisk& by_this = known->second;
       risk = {std::max(risk.quorum, by_this.quorum), std::max(risk.all, by_this.all)};
@@ -264,7 +262,7 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   Nodes awaited;
   std::ranges::set_union(diagnosis.away, Those(layouts.leaving, is_away), std::back_inserter(awaited));
   std::erase_if(awaited, [&](NodeId node) { return IsAlive(statistics, node); });
-  if (taking_over || VotersUp(layout, statistics).size() < MajorityOf(layout)) {
+  if (taking_over || VotersUp(layout, statistics).size() < layout.majority()) {
     if (!up.empty() && CheckNoneIsCutOff(participants, statistics).ok())
       diagnosis.advice.push_back(ToTakeOver(up, diagnosis.layout_blocked));
   } else if (!awaited.empty()) {
@@ -301,7 +299,7 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
   if (absl::Status status = CheckNoneIsTooOld(participants, statistics); !status.ok()) return status;
   if (absl::Status status = CheckNoneIsCutOff(nodes, statistics); !status.ok()) return status;
   const Nodes voters = Those(VotersUp(layout, statistics), [&](NodeId node) { return !IsIn(nodes, node); });
-  if (voters.size() < MajorityOf(layout)) {
+  if (voters.size() < layout.majority()) {
     if (absl::Status status = CheckNoneIsCutOff(participants, statistics); !status.ok()) return status;
     const Nodes up = Those(participants, [&](NodeId node) { return IsUp(statistics, node); });
     return absl::FailedPreconditionError(
@@ -347,7 +345,7 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
       "Backups made so far can still be restored. The next backup needs a new directory, because the cluster "
       "id changes.");
   if (!others.empty() &&
-      VotersUp(layouts.view->layout, statistics).size() >= MajorityOf(layouts.view->layout)) {
+      VotersUp(layouts.view->layout, statistics).size() >= layouts.view->layout.majority()) {
     farewell.warnings.push_back(
         "A majority of the voters is up, so this would be enough: gyre cluster give-up" + Arguments(others));
   }
@@ -359,7 +357,7 @@ std::vector<std::string> ObstaclesTo(const View& base, const View& next, const N
   const Layout& layout = base.layout;
   if (const absl::Status status = CheckNoneIsCutOff(MembersOf(layout), statistics); !status.ok())
     return {std::string(status.message())};
-  if (const Nodes voters = VotersUp(layout, statistics); voters.size() < MajorityOf(layout)) {
+  if (const Nodes voters = VotersUp(layout, statistics); voters.size() < layout.majority()) {
     const Nodes up = Those(RemainingOf(layout), [&](NodeId node) { return IsUp(statistics, node); });
     return {OfVoters(voters, layout, "can be reached") +
             " to change the layout: start the others. If they are gone for good, first run gyre cluster "

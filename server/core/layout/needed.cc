@@ -23,10 +23,10 @@ bool AnyRange(const View& from, const View& to, const std::vector<NodeId>& given
     std::erase_if(nodes, [&](NodeId node) { return std::ranges::binary_search(given_up, node); });
     return nodes;
   };
-  std::set<std::pair<int, int>> seen;
+  std::set<std::pair<Copies, Copies>> seen;
   for (const KeyspaceSpec& keyspace : to.layout.keyspaces) {
     const KeyspaceSpec* const was = from.Keyspace(keyspace.id);
-    if (was == nullptr || !seen.insert({was->n, keyspace.n}).second) continue;
+    if (was == nullptr || !seen.insert({was->copies(), keyspace.copies()}).second) continue;
     const Replication after = to.ReplicationOf(keyspace);
     for (const RingChange& change : DiffRings(from.ReplicationOf(*was), after)) {
       if (holds(ReplicasLeft{left(change.before), left(change.after)}, after)) return true;
@@ -61,15 +61,16 @@ bool AbortStrands(const View& from, const View& to) {
 
 std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing) {
   const bool same_ring = before.layout.members == after.layout.members;
-  std::set<std::pair<int, int>> seen;
+  std::set<std::pair<Copies, Copies>> seen;
   std::set<NodeId> gainers;
   for (const KeyspaceSpec& keyspace : after.layout.keyspaces) {
     const KeyspaceSpec* const was = before.Keyspace(keyspace.id);
-    if (was == nullptr || (same_ring && was->n == keyspace.n) || !seen.insert({was->n, keyspace.n}).second)
+    if (was == nullptr || (same_ring && was->copies() == keyspace.copies()) ||
+        !seen.insert({was->copies(), keyspace.copies()}).second)
       continue;
     for (const RingChange& change : DiffRings(before.ReplicationOf(*was), after.ReplicationOf(keyspace))) {
       for (const NodeId node : change.after) {
-        if ((comparing && was->n != keyspace.n) ||
+        if ((comparing && was->copies() != keyspace.copies()) ||
             std::ranges::find(change.before, node) == change.before.end())
           gainers.insert(node);
       }
@@ -82,7 +83,7 @@ void ReplicaSets::Compute() {
   computed_ = true;
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
     const Replication replication = view_->ReplicationOf(keyspace);
-    OfCount& of = by_count_[keyspace.n];
+    OfCopies& of = by_copies_[keyspace.copies()];
     if (std::ranges::count(of.policies, replication) == 0) of.policies.push_back(replication);
     if (!of.sets.empty()) continue;
     for (const ReplicaRange& range : replication.Ranges())
@@ -96,7 +97,7 @@ bool ReplicaSets::Enough(const Nodes& missing, const Nodes& given_up, Need need)
   if (missing.empty()) return true;
   if (!computed_) Compute();
   Nodes unheard;
-  for (const auto& [replicas, of] : by_count_) {
+  for (const auto& [replicas, of] : by_copies_) {
     for (const Nodes& set : of.sets) {
       unheard.clear();
       std::ranges::copy_if(set, std::back_inserter(unheard),

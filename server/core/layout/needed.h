@@ -41,14 +41,14 @@ class ReplicaSets {
   bool Enough(const Nodes& missing, const Nodes& given_up, Need need);
 
  private:
-  struct OfCount {
+  struct OfCopies {
     std::vector<Replication> policies;  // of the keyspaces, each once
     std::vector<Nodes> sets;
   };
   void Compute();
 
   std::shared_ptr<const View> view_;
-  std::map<int, OfCount> by_count_;  // by number of replicas
+  std::map<Copies, OfCopies> by_copies_;
   bool computed_ = false;
 };
 

@@ -13,9 +13,9 @@ inline bool IsLarge(const Layout& layout) { return layout.members.size() > 8; }
 // In any keyspace; none if `node` is no member.
 inline std::set<NodeId> NeighboursOf(const View& view, NodeId node) {
   std::set<NodeId> neighbours;
-  std::set<int> replica_counts;
+  std::set<Copies> seen;
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
-    if (!replica_counts.insert(keyspace.n).second) continue;
+    if (!seen.insert(keyspace.copies()).second) continue;
     for (const ReplicaRange& range : view.ReplicationOf(keyspace).RangesOf(node)) {
       for (const MemberIndex member : range.members) neighbours.insert(view.ring.members()[member].id);
     }

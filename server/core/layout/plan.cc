@@ -287,13 +287,12 @@ class Changing {
     if (!before.ok()) return before.status();
     const absl::StatusOr<Ring> after = Ring::Build(next_.members);
     if (!after.ok()) return after.status();
-    std::set<std::pair<int, int>> seen;
+    std::set<std::pair<Copies, Copies>> seen;
     for (size_t i = 0; i < next_.keyspaces.size(); ++i) {
-      const int n_before = base_.keyspaces[i].n;
-      const int n_after = next_.keyspaces[i].n;
-      if (!seen.insert({n_before, n_after}).second) continue;
-      const std::vector<RingChange> changes =
-          DiffRings({*before, static_cast<size_t>(n_before)}, {*after, static_cast<size_t>(n_after)});
+      const Copies from = base_.keyspaces[i].copies();
+      const Copies to = next_.keyspaces[i].copies();
+      if (!seen.insert({from, to}).second) continue;
+      const std::vector<RingChange> changes = DiffRings({*before, from}, {*after, to});
       if (std::ranges::any_of(changes, [](const RingChange& c) { return !c.replacements.empty(); }))
         return true;
     }

@@ -51,7 +51,7 @@ class RebuildRules {
     const auto has_vote = [&](NodeId node) { return node != self_ && Of(node).up && !Of(node).vote_lost; };
     const std::vector<NodeId>& voters = layouts_.view->layout.voters;
     return !layouts_.cut_rests() && std::ranges::none_of(statistics_, is_old) &&
-           std::cmp_greater(std::ranges::count_if(voters, has_vote), voters.size() / 2);
+           std::cmp_greater_equal(std::ranges::count_if(voters, has_vote), Majority(voters.size()));
   }
   bool WaitsForThisRebuild(NodeId node) const {
     return std::ranges::count(Of(node).awaited_rebuilds, self_) > 0;
@@ -60,9 +60,9 @@ class RebuildRules {
   bool StopsAtDamage(NodeId node) const { return Predates(feature::kRecoveryPastDamage, Of(node).version); }
 
   void FindPartners(const View& view) {
-    std::set<std::pair<int, bool>> seen;
+    std::set<std::pair<Copies, bool>> seen;
     for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
-      if (!seen.emplace(keyspace.n, keyspace.linearizable()).second) continue;
+      if (!seen.emplace(keyspace.copies(), keyspace.linearizable()).second) continue;
       const Replication replication = view.ReplicationOf(keyspace);
       for (const ReplicaRange& range : replication.RangesOf(self_)) {
         std::vector<NodeId> others = replication.NodesOf(range.members);
@@ -129,7 +129,7 @@ class RebuildRules {
 
 std::string NoOtherReplica(const View& view) {
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
-    if (std::min<size_t>(static_cast<size_t>(keyspace.n), RemainingOf(view.layout).size()) > 1) continue;
+    if (std::min(view.ReplicationOf(keyspace).copies(), RemainingOf(view.layout).size()) > 1) continue;
     return "keyspace '" + keyspace.name + "' has no second replica to fill from";
   }
   return "";

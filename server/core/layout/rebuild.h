@@ -1,8 +1,9 @@
 // When the cluster can spare a node whose store is damaged.
 //
 // A rebuild takes the node out of reads, and costs its vote in linearizable keyspaces. So it waits for every
-// other recovery that needs the node. Those recoveries go on past the damage (repair/unread_spans.h). One
-// that cannot do that says so, and then the rebuild goes first. So the two never wait for each other.
+// other recovery that needs the node. Those recoveries go on past the damage
+// (repair/exchange/unread_spans.h). One that cannot do that says so, and then the rebuild goes first. So the
+// two never wait for each other.
 #pragma once
 
 #include <optional>

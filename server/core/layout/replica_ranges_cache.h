@@ -1,4 +1,4 @@
-// The ranges that the same replicas hold, computed once per layout and number of replicas.
+// The ranges that the same replicas hold, computed once per layout and placement.
 #pragma once
 
 #include <algorithm>
@@ -21,7 +21,7 @@ class ReplicaRangesCache {
       ranges_.clear();
       own_.clear();
     }
-    std::vector<ReplicaRange>& ranges = ranges_[keyspace.n];
+    std::vector<ReplicaRange>& ranges = ranges_[keyspace.copies()];
     if (ranges.empty()) ranges = view->ReplicationOf(keyspace).Ranges();
     return ranges;
   }
@@ -30,7 +30,7 @@ class ReplicaRangesCache {
   const std::vector<ReplicaRange>& OwnOf(const std::shared_ptr<const View>& view,
                                          const KeyspaceSpec& keyspace, NodeId self) {
     const std::vector<ReplicaRange>& all = Of(view, keyspace);
-    const auto [own, is_new] = own_.try_emplace(keyspace.n);
+    const auto [own, is_new] = own_.try_emplace(keyspace.copies());
     const auto holds = [index = view->ring.IndexOf(self)](const ReplicaRange& range) {
       return std::ranges::count(range.members, index) > 0;
     };
@@ -40,8 +40,8 @@ class ReplicaRangesCache {
 
  private:
   std::shared_ptr<const View> view_;
-  std::map<int, std::vector<ReplicaRange>> ranges_;  // by number of replicas
-  std::map<int, std::vector<ReplicaRange>> own_;
+  std::map<Copies, std::vector<ReplicaRange>> ranges_;
+  std::map<Copies, std::vector<ReplicaRange>> own_;
 };
 
 }  // namespace gyre

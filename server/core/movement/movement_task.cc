@@ -54,19 +54,19 @@ void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace,
 
 std::vector<MoveTask> MoveTasksOf(const Layouts& layouts, NodeId self) {
   std::vector<MoveTask> tasks;
-  if (layouts.view->layout.abort) return tasks;                    // what it goes back to is complete
-  std::map<std::pair<int, int>, std::vector<RingChange>> changes;  // by N before and after
+  if (layouts.view->layout.abort) return tasks;                          // what it goes back to is complete
+  std::map<std::pair<Copies, Copies>, std::vector<RingChange>> changes;  // before and after
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     const KeyspaceSpec* const before = layouts.other->Keyspace(keyspace.id);
     if (before == nullptr) continue;
-    const auto [of_n, is_new] = changes.try_emplace({before->n, keyspace.n});
+    const auto [known, is_new] = changes.try_emplace({before->copies(), keyspace.copies()});
     if (is_new)
-      of_n->second = DiffRings(layouts.other->ReplicationOf(*before), layouts.view->ReplicationOf(keyspace));
-    for (const RingChange& change : of_n->second) {
+      known->second = DiffRings(layouts.other->ReplicationOf(*before), layouts.view->ReplicationOf(keyspace));
+    for (const RingChange& change : known->second) {
       if (!IsAmong(change.after, self)) continue;
       // Where the number of replicas is another, a quorum of now may meet none of before, unless those that
       // stay have what all had.
-      if (!IsAmong(change.before, self) || keyspace.n != before->n)
+      if (!IsAmong(change.before, self) || keyspace.copies() != before->copies())
         AddTasks(layouts, self, keyspace, change, tasks);
     }
   }

@@ -90,7 +90,7 @@ void Proposals::Propose(Now now, MembershipOutbox& out) {
     Proposer::Plan plan = {.base = {known_.epoch(), known_.view()->digest},
                            .voters = known_.view()->layout.voters};
     if (IsTimeForUnanimity(now, *wanted)) {
-      plan.majority = plan.voters.size() / 2 + 1;
+      plan.majority = Majority(plan.voters.size());
       plan.voters = AskedUnanimously(*wanted);
       plan.unanimous = true;
     }

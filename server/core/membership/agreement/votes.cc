@@ -142,7 +142,7 @@ void Votes::HeardOfEpoch(NodeId from, uint64_t epoch_there, MembershipOutbox& ou
   // Where nobody else votes there is nothing to contradict.
   if (voters.size() > 1) abstention_->through = std::max({abstention_->through, epoch_there, known_.epoch()});
   // With this node they are as many as no majority with this node can do without.
-  const size_t enough = std::min((voters.size() + 1) / 2, voters.size() - 1);
+  const size_t enough = std::min(voters.size() + 1 - Majority(voters.size()), voters.size() - 1);
   abstention_->known = heard_voters_.size() >= enough;
   if (!abstention_->known) return;
   out.persists.push_back({MembershipKey("abstains"), EncodeAbstention(*abstention_)});

@@ -221,7 +221,7 @@ bool Moves::AbortIsImpossible() const {
     return StepOf(voter) >= MoveStep::kSyncAck || layouts_.GaveUp(voter);
   };
   const auto free = voters.size() - static_cast<size_t>(std::ranges::count_if(voters, committed));
-  return free <= voters.size() / 2;
+  return free < Majority(voters.size());
 }
 
 bool Moves::LaneIsDone(const LaneSteps& lane) const {

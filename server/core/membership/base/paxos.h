@@ -79,7 +79,7 @@ class Proposer {
   bool refused() const { return refused_; }
   Ballot highest() const { return highest_; }
   size_t voters() const { return plan_.voters.size(); }
-  size_t majority() const { return plan_.unanimous ? voters() : voters() / 2 + 1; }
+  size_t majority() const { return plan_.unanimous ? voters() : Majority(voters()); }
   bool unanimous() const { return plan_.unanimous; }
   // No answer counts from now on, as after a refusal.
   void Abandon() { refused_ = true; }

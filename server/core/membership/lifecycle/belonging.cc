@@ -66,7 +66,7 @@ void Belonging::HeardWhatItKnows(Now now, NodeId from, const control::Hello& hel
   const std::vector<NodeId>& voters = known_.view()->layout.voters;
   const auto agrees = [&](NodeId voter) { return voter == known_.self() || agreeing_.contains(voter); };
   const auto count = static_cast<size_t>(std::ranges::count_if(voters, agrees));
-  if (hello.known.front().heartbeat >= kBeatsOfTheSettled || count > voters.size() / 2) {
+  if (hello.known.front().heartbeat >= kBeatsOfTheSettled || count >= Majority(voters.size())) {
     known_.moves.SetConfirmed(true);
   }
 }
