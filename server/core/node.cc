@@ -39,7 +39,7 @@ Node::Node(Config config, ActorClock clock)
       moved_(replica_, dropper_, taking_),
       refilled_(replica_, dropper_, taking_),
       movement_(replica_, exchange_, dropper_, moved_, config.moves),
-      refill_(replica_, refilled_, config.filling ? config.refill : std::nullopt),
+      refill_(replica_, exchange_, refilled_, config.filling ? config.refill : std::nullopt),
       catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}),
       feed_(replica_.holdings(), clock_, config.limits.watch_bytes, config.self.value ^ config.first_op) {
   replica_.holdings().SetOrphans(std::move(config.orphans));
@@ -114,7 +114,7 @@ void Node::StepQuestion(const Turn& turn, ClientCall&& call) {
 void Node::PassOnNews(const Turn& turn) {
   NoticeFull(turn);
   if (replica_.has_erased()) NoticeErased(turn);
-  if (moved_.has_news() || refilled_.has_news() || exchange_.has_errand_ends()) NoticeMoved(turn);
+  if (moved_.has_news() || refilled_.has_news() || exchange_.has_outcomes()) NoticeMoved(turn);
 }
 
 // A hint that stays is found by the next pass, so the handoff needs no answer.
@@ -150,7 +150,7 @@ void Node::StepCommitted(const Turn& turn, Committed&& batch) {
 void Node::NoticeMoved(const Turn& turn) {
   for (const Streams::News& news : moved_.TakeNews()) movement_.StreamMoved(turn, news);
   for (const Streams::News& news : refilled_.TakeNews()) refill_.StreamMoved(turn, news);
-  for (const Exchange::ErrandEnd& end : exchange_.TakeErrandEnds()) {
+  for (const Exchange::Outcome& end : exchange_.TakeOutcomes()) {
     if (dropper_.Owns(end.id)) {
       dropper_.ErrandEnded(turn, end.id, end.ok);
     } else if (catch_up_.Owns(end.id)) {
@@ -164,7 +164,7 @@ void Node::NoticeMoved(const Turn& turn) {
 absl::Status Node::ServesClients() const {
   if (draining_) return ShutsDown();
   if (confirmed()) return absl::OkStatus();
-  if (older_copy_)
+  if (rolled_back())
     return absl::UnavailableError(
         "this node's store is an older copy, and is about to be refilled; ask another node");
   return absl::UnavailableError(
@@ -184,16 +184,16 @@ LaneSteps Node::steps() const {
           .synced = movement_.synced() && catch_up_.synced() && stable_cut_.excuse_is_durable(),
           .done = !layouts_.moving() && dropper_.done() && !(leaves && OwesOthers()),
           .too_old = exchange_.counters().too_old + handoff_.too_old(),
-          .filling = exchange_.filling(),
-          .unchecked = unchecked_,
-          .older_copy = older_copy_,
+          .filling = replica_.filling(),
+          .unchecked = rollback_ == RollbackCheck::kWaiting || rolled_back(),
+          .older_copy = rolled_back(),
           .holds_data = holds_data_,
           .hands_over = mark().fence != 0 && !dropper_.done() && !dropper_.stuck(),
           .forgot = acceptor_.forgot()};
 }
 
 std::vector<NodeId> Node::awaited_rebuilds() const {
-  if (movement_.synced() && catch_up_.synced() && !exchange_.filling() && !catch_up_.abstains()) return {};
+  if (movement_.synced() && catch_up_.synced() && !replica_.filling() && !catch_up_.abstains()) return {};
   std::set<NodeId> nodes = exchange_.awaited_rebuilds();
   if (moved_.met_own_damage()) nodes.insert(config_.self);
   return {nodes.begin(), nodes.end()};
@@ -217,9 +217,10 @@ void Node::NoticeStrays() {
 
 void Node::NoticeFull(const Turn& turn) {
   if (!replica_.filling()) return;
-  if (std::optional<KeySpans> full = exchange_.TakeFullRanges())
+  if (std::optional<KeySpans> full = exchange_.refill().TakeFullRanges())
     replica_.holdings().SetFullRanges(*std::move(full));
-  if (exchange_.filling()) return;
+  if (!exchange_.refill().complete()) return;
+  turn.out.filled = true;
   replica_.holdings().Filled();
   acceptor_.Filled(turn);
   stable_cut_.Filled(turn);
@@ -269,16 +270,16 @@ void Node::Tick(Now now, Outbox& out) {
   feed_.Tick(turn);
   TickRestarts(turn);
   if (draining_) return;
-  if (older_copy_) {  // it repairs nothing any more, but whoever waits for a repair still gets an answer
+  if (rolled_back()) {  // it repairs nothing any more, but whoever waits for a repair still gets an answer
     exchange_.EndWaits(turn);
     return handoff_.AnswerWaiting(turn);
   }
-  if (turn.now.steady >= check_until_) unchecked_ = false;
-  handoff_.SetDoubted(unheard_ || (replica_.filling() && !replica_.cuts().known));
+  if (rollback_ == RollbackCheck::kWaiting && turn.now.steady >= check_until_)
+    rollback_ = RollbackCheck::kTimedOut;
+  handoff_.SetDoubted(awaits_first_cut() || (replica_.filling() && !replica_.cuts().known));
   stable_cut_.SetHandsOver(mark().fence != 0 && !dropper_.done());
   ForEachJob(*this, [&](auto& job) {
     job.Tick(turn);
-    if (static_cast<void*>(&job) == &refill_) exchange_.SetStreamedTo(turn, refill_.streaming());
     PassOnNews(turn);
   });
   if (layouts_.view != nullptr) NoticeStrays();
@@ -289,7 +290,7 @@ void Node::Tick(Now now, Outbox& out) {
 std::optional<Micros> Node::next_deadline() const {
   std::optional<Micros> next = Earlier(coordinator_.next_deadline(), restarts_.next_deadline());
   next = Earlier(next, feed_.next_deadline());
-  if (draining_ || older_copy_) return next;
+  if (draining_ || rolled_back()) return next;
   ForEachJob(*this, [&](const auto& job) { next = Earlier(next, job.next_deadline()); });
   return waiting_pages_.empty() ? next : Earlier(next, giving_.next_at());
 }
@@ -381,10 +382,10 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   const bool has_peers =
       layouts_.HasMember(config_.self) && std::ranges::any_of(RemainingOf(layouts_.view->layout), is_other);
   if (first && config_.restarted && !replica_.filling()) {
-    unheard_ = unchecked_ = true;
+    rollback_ = RollbackCheck::kWaiting;
     check_until_ = now.steady + kUncheckedMax;
   }
-  if (!has_peers) unheard_ = unchecked_ = false;
+  if (!has_peers && awaits_first_cut()) rollback_ = RollbackCheck::kPassed;
   if (others) adopted_before_ = coordinator_.next_op();
   if (first && config_.restarted && has_peers) restarts_.Started(turn);
   if (first) replica_.Begin(turn);

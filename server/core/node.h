@@ -24,7 +24,7 @@
 #include "server/core/movement/waiting_pages.h"
 #include "server/core/node_config.h"
 #include "server/core/repair/collector.h"
-#include "server/core/repair/exchange.h"
+#include "server/core/repair/exchange/exchange.h"
 #include "server/core/repair/handoff.h"
 #include "server/core/repair/stable_cut.h"
 #include "server/core/repair/vetter.h"
@@ -79,7 +79,9 @@ class Node {
   const Layouts& layouts() const { return layouts_; }
   // False after a start, until the node knows that it belongs to the cluster and that its store is no older
   // copy, or nobody could be asked.
-  bool confirmed() const { return layouts_.confirmed && !unchecked_ && !older_copy_; }
+  bool confirmed() const {
+    return layouts_.confirmed && rollback_ != RollbackCheck::kWaiting && !rolled_back();
+  }
   // What this node has done about its layouts.
   LaneSteps steps() const;
   // Sorted. This node cannot end its refill, or its part of a rebalance, until these nodes have rebuilt their
@@ -89,6 +91,16 @@ class Node {
  private:
   static constexpr size_t kAheadMax = 1024;
   static constexpr Micros kUncheckedMax = Seconds(5);  // a node that hears nobody serves clients after this
+
+  // A node that restarts may run on an older copy of its disk. The first stable cut of a member shows that.
+  enum class RollbackCheck : uint8_t {
+    kWaiting,   // Clients wait, until `check_until_`.
+    kTimedOut,  // Clients are served, but hints and the requests of peers still wait.
+    kPassed,
+    kRolledBack,  // The node does nothing more with this store.
+  };
+  bool awaits_first_cut() const { return rollback_ < RollbackCheck::kPassed; }
+  bool rolled_back() const { return rollback_ == RollbackCheck::kRolledBack; }
 
   // The background jobs, in the order of their ticks. Each has Tick and next_deadline.
   static void ForEachJob(auto& node, auto visit) {
@@ -153,14 +165,11 @@ class Node {
   std::vector<std::string> put_;            // of these, those of clients' puts
   std::vector<OpId> answered_;
   std::vector<FromPeer> ahead_;  // requests of peers whose layout is newer, until this node has it
-  OpId adopted_before_ = 0;      // the first call by the replicas of now
+  OpId adopted_before_ = 0;      // The first operation begun under the current placement.
   bool draining_ = false;
   bool holds_data_ = config_.cuts.excused != 0;  // as in LaneSteps; a node that once joined has an excuse
-  // No member has told its stable cut in this life, which would show the store to be an older copy.
-  bool unheard_ = false;
-  bool unchecked_ = false;  // and clients wait for that, until `check_until_`
+  RollbackCheck rollback_ = RollbackCheck::kPassed;
   Micros check_until_;
-  bool older_copy_ = false;  // it does nothing more with this store
 };
 
 }  // namespace gyre

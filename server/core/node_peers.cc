@@ -14,16 +14,18 @@ namespace gyre {
 // A peer's first message on a link is its stable cut, so a node that starts loses nothing by waiting for one.
 bool Node::Hears(const Turn& turn, const FromPeer& input) {
   if (input.from == config_.self) return true;
-  if (older_copy_ || layouts_.GaveUp(input.from)) return false;
+  if (rolled_back() || layouts_.GaveUp(input.from)) return false;
   const auto* const state = std::get_if<peer::CutState>(&input.message.body);
-  if (state == nullptr) return !unheard_;
+  if (state == nullptr) return !awaits_first_cut();
   if (stable_cut_.ShowsOlderCopy(turn, *state)) {
     // The later layout may say that this node has left, and the cut went on without it.
     if (input.layout.epoch > mark().epoch) return false;
-    older_copy_ = !stable_cut_.joins();
-    if (older_copy_) return false;
+    if (!stable_cut_.joins()) {
+      rollback_ = RollbackCheck::kRolledBack;
+      return false;
+    }
   }
-  unheard_ = unchecked_ = false;
+  rollback_ = RollbackCheck::kPassed;
   return stable_cut_.Hears(input.layout.epoch);
 }
 
@@ -153,7 +155,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
 
 // An older copy speaks to nobody.
 void Node::StepAnnounceStop(const Turn& turn) {
-  if (older_copy_ || layouts_.view == nullptr || restarts_.stopping()) return;
+  if (rolled_back() || layouts_.view == nullptr || restarts_.stopping()) return;
   restarts_.Stop(turn);
   for (const NodeId node : std::set(up_.begin(), up_.end())) {
     if (node != turn.self) stable_cut_.PeerUp(turn, node);
@@ -164,7 +166,7 @@ void Node::TickRestarts(const Turn& turn) {
   for (const NodeId node : restarts_.TakeStayers(turn.now.steady)) StepPeerUp(turn, node);
   const auto any_before = [this](OpId op) { return coordinator_.AnyBefore(op); };
   for (const NodeId node : restarts_.Tick(turn.now.steady, any_before)) {
-    if (!older_copy_) stable_cut_.PeerUp(turn, node);
+    if (!rolled_back()) stable_cut_.PeerUp(turn, node);
   }
 }
 

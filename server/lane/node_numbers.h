@@ -12,7 +12,7 @@
 #include "ring/token_range.h"
 #include "server/core/consensus/register_proposer.h"
 #include "server/core/layout/layouts.h"
-#include "server/core/repair/exchange.h"
+#include "server/core/repair/exchange/exchange.h"
 #include "server/core/repair/stable_cut.h"
 #include "server/core/watch/change_feed.h"
 

@@ -83,8 +83,8 @@ TEST_F(CutTraces, Trace3_AnExchangeBeforeTheLastConfirmationProvesNothing) {
   ASSERT_EQ(cluster.HintsHeld(), 0u);
   const uint64_t deleted = cluster.OnDisk(0, "k").seen.Max();
   for (size_t node = 0; node < 3; ++node) {
-    EXPECT_GT(cluster.core(node).replica().cuts().promised, deleted);
-    EXPECT_LT(cluster.core(node).replica().cuts().held, deleted);
+    EXPECT_GT(cluster.core(node).replica().cuts().confirmed, deleted);
+    EXPECT_LT(cluster.core(node).replica().cuts().cut, deleted);
   }
   EXPECT_TRUE(cluster.OnDisk(0, "k").tombstone());
   EXPECT_TRUE(cluster.OnDisk(1, "k").tombstone());
@@ -176,7 +176,7 @@ TEST_F(CutTraces, Trace5_AReadUnderWayIsAwaitedAndAsksAgainAtAHigherCut) {
   ASSERT_EQ(asked.size(), 2u);
   Answer(kC, asked[kC], peer::FetchReply{.record = Encoded(gyre::RecordOf("old", kB, kNow - 5))});
   Live(Seconds(10));
-  EXPECT_EQ(node->replica().cuts().promised, 0u);
+  EXPECT_EQ(node->replica().cuts().confirmed, 0u);
   Sent();
   Answer(kB, asked[kB], peer::FetchReply{.cut = kNow});
   ASSERT_TRUE(out.replies.empty());
@@ -190,7 +190,7 @@ TEST_F(CutTraces, Trace5_AReadUnderWayIsAwaitedAndAsksAgainAtAHigherCut) {
     EXPECT_TRUE(store == nullptr || DecodeRecord(*store->record)->versions.empty());
   }
   Live(Seconds(2));
-  EXPECT_EQ(node->replica().cuts().promised, kNow);
+  EXPECT_EQ(node->replica().cuts().confirmed, kNow);
   EXPECT_TRUE(OnDisk("k").versions.empty());
 }
 
@@ -202,7 +202,7 @@ TEST_F(CutTraces, Trace5_ARepairCarriesTheCutOfWhatWasRead) {
   CompareAllEqual();
   BothSay({.ready = kNow, .confirmed = kNow});
   Live(Seconds(3));
-  ASSERT_EQ(node->replica().cuts().promised, kNow);
+  ASSERT_EQ(node->replica().cuts().confirmed, kNow);
   Sent();
   Call(GetCall{.key = "k", .r = kAll}, Seconds(60));
   std::map<NodeId, OpId> asked;
@@ -215,7 +215,7 @@ TEST_F(CutTraces, Trace5_ARepairCarriesTheCutOfWhatWasRead) {
   CompareAllEqual();
   BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow, .cut = kNow});
   Live(Seconds(3));
-  ASSERT_EQ(node->replica().cuts().held, kNow);
+  ASSERT_EQ(node->replica().cuts().cut, kNow);
   Sent();
   Answer(kB, asked[kB], peer::FetchReply{});
   int repairs = 0;
@@ -301,7 +301,7 @@ struct BackFromAFile {
 TEST_F(CutTraces, Trace7_AFillingReplicaHoldsNoCut) {
   BackFromAFile world;
   ScriptedCluster& cluster = world.cluster;
-  ASSERT_TRUE(cluster.core(1).exchange().filling());
+  ASSERT_TRUE(cluster.core(1).replica().filling());
   EXPECT_EQ(cluster.core(1).replica().holdings().read_cut(""), 0u);
   cluster.Quiesce();
   ExpectGone(cluster);
@@ -320,7 +320,7 @@ TEST_F(CutTraces, Trace8_AFillingReplicaAnswersNoReads) {
     EXPECT_EQ(cluster.Ask(static_cast<size_t>(i) % 3, GetCall{.key = "k", .r = kAll}).status.code(),
               absl::StatusCode::kUnavailable);
   }
-  ASSERT_TRUE(cluster.core(1).exchange().filling());
+  ASSERT_TRUE(cluster.core(1).replica().filling());
   EXPECT_EQ(world.spread_to, std::set<size_t>{});
   cluster.SetFilter({});
   cluster.Quiesce();
@@ -343,10 +343,10 @@ void FillAll(ScriptedCluster& cluster, const std::set<size_t>& with_row) {
   }
   ASSERT_TRUE(cluster.RunUntil([&] {
     for (size_t node = 0; node < 3; ++node)
-      if (cluster.core(node).exchange().filling()) return false;
+      if (cluster.core(node).replica().filling()) return false;
     return true;
   }));
-  for (size_t node = 0; node < 3; ++node) EXPECT_GE(cluster.core(node).replica().cuts().held, put);
+  for (size_t node = 0; node < 3; ++node) EXPECT_GE(cluster.core(node).replica().cuts().cut, put);
   cluster.Quiesce();
   for (size_t node = 0; node < 3; ++node) {
     EXPECT_EQ(cluster.Values(node, "k"), Values{"old"});

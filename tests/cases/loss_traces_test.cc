@@ -17,9 +17,9 @@ TEST(GivenUpNode, HoldsBackNeitherTombstonesNorARefill) {
   c.node(1).LoseDisk();
   c.Start(1);
   c.Run(Seconds(30));
-  ASSERT_TRUE(c.core(1).exchange().filling());
+  ASSERT_TRUE(c.core(1).replica().filling());
   c.GiveUp(2);
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).exchange().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).replica().filling(); }));
   EXPECT_EQ(c.Values(1, "kept", {}), Texts{"v"});
   c.Delete(0, {.key = "gone"});
   c.Run(Seconds(1));
@@ -52,9 +52,9 @@ TEST(GivenUpNode, IsWaitedForUntilAllOthersRefuseIt) {
   c.Run(Seconds(30));
   c.GiveUp(2, /*told=*/{0});
   c.Run(Seconds(2));
-  const uint64_t confirmed = c.core(0).replica().cuts().promised;
+  const uint64_t confirmed = c.core(0).replica().cuts().confirmed;
   c.Run(Seconds(30));
-  EXPECT_EQ(c.core(0).replica().cuts().promised, confirmed);
+  EXPECT_EQ(c.core(0).replica().cuts().confirmed, confirmed);
   c.GiveUp(2);
   c.Run(Seconds(30));
   EXPECT_GT(c.CutOfAll(0), confirmed);

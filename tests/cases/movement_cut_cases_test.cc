@@ -40,7 +40,7 @@ TEST(CasesE, ANewcomerThatHasFetchedAllHoldsTheStableCutOfTheOthers) {
   Moving m(4, 3, 100);
   m.cluster.Quiesce();
   m.cluster.PassWeeks(1);
-  const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().held; };
+  const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().cut; };
   ASSERT_GT(held(0), 0u);
   m.cluster.BeginMove(m.cluster.WithMembers({0, 1, 2, 3}));
   ASSERT_TRUE(m.cluster.RunUntil([&] { return held(3) > 0; }));
@@ -83,7 +83,7 @@ void PutTheCutOfNode3Ahead(Moving& m) {
     const auto* const state = std::get_if<peer::CutState>(&message.body);
     return to == 3 || state == nullptr || state->exchanged == 0;
   });
-  const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().held; };
+  const auto held = [&](size_t node) { return m.cluster.core(node).replica().cuts().cut; };
   uint64_t newest = 0;
   for (int i = 0; i < m.keys; ++i) {
     newest = std::max(newest, m.cluster.OnDisk(m.cluster.ReplicasOf(KeyOf(i))[0], KeyOf(i)).seen.Max());

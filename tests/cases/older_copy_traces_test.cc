@@ -46,7 +46,7 @@ void RaiseTheCutButNotThatOfAll(ScriptedCluster& c) {
     return state == nullptr || from != 2 || state->cut <= cut;
   });
   ASSERT_TRUE(c.RunUntil(
-      [&] { return c.core(0).replica().cuts().held > cut && c.core(1).replica().cuts().held > cut; }));
+      [&] { return c.core(0).replica().cuts().cut > cut && c.core(1).replica().cuts().cut > cut; }));
 }
 
 void PutAndWait(ScriptedCluster& c, const std::string& key) {
@@ -119,7 +119,7 @@ TEST(SetBackDisk, ThatIsTooNewToBeNoticedTakesNoCutBeforeItHasExchanged) {
   SetBack(c, 2, copy);
   c.Run(Seconds(30));
   ASSERT_FALSE(c.core(2).steps().older_copy);
-  EXPECT_EQ(c.core(2).replica().cuts().held, cut);
+  EXPECT_EQ(c.core(2).replica().cuts().cut, cut);
 }
 
 // Where a keyspace has one replica, no cut holds for all that a node fills.
@@ -288,7 +288,7 @@ TEST(SetBackDisk, DropsALostWriteOfAKeyThatNoOtherReplicaHas) {
   StartToRefill(c, 2, copy);
   const uint64_t write = c.OnDisk(2, "cart").versions.at(0).dot.counter;
   ASSERT_LT(c.CutOfAll(0), write);
-  ASSERT_GT(c.core(0).replica().cuts().held, write);
+  ASSERT_GT(c.core(0).replica().cuts().cut, write);
   ASSERT_TRUE(c.RunUntil([&] { return !c.core(2).replica().filling(); }));
   for (const size_t node : {0, 1, 2}) EXPECT_EQ(c.RowsOnDisk(node), 0u) << node;
 }
@@ -397,7 +397,7 @@ TEST(SetBackDisk, IsNotSuspectedOfANodeThatHasRefilledOrJoined) {
   DeleteAndCollect(c, "k");
   c.node(1).LoseDisk();
   c.Start(1);
-  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).exchange().filling(); }));
+  ASSERT_TRUE(c.RunUntil([&] { return !c.core(1).replica().filling(); }));
   c.BeginMove(c.WithMembers({0, 1, 2, 3}));
   ASSERT_TRUE(c.RunUntil([&] { return !c.moving(); }));
   for (const size_t node : {1, 3}) {

@@ -385,7 +385,7 @@ TEST_F(MovingRegisters, TheStableCutWaitsForAMemberThatHandsOver) {
     return rows != nullptr && rows->give_only;
   };
   cluster.Run(Seconds(60));
-  EXPECT_LT(cluster.core(c).replica().cuts().promised, undecided);
+  EXPECT_LT(cluster.core(c).replica().cuts().confirmed, undecided);
   hold = nullptr;
   EXPECT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(a) > undecided; }));
 }

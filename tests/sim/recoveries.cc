@@ -188,7 +188,7 @@ class Recoveries {
       std::vector<SimNode*> members = cluster_.Members();
       std::erase_if(members, [&](SimNode* each) { return !each->alive() || cluster_.IsGone(each->id()); });
       if (members.empty()) return false;
-      const auto cut_of = [](const SimNode* each) { return each->lane().node().replica().cuts().held; };
+      const auto cut_of = [](const SimNode* each) { return each->lane().node().replica().cuts().cut; };
       const auto [behind, ahead] = std::ranges::minmax(members, {}, cut_of);
       node = ahead;
       return cut_of(ahead) > cut_of(behind);

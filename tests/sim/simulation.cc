@@ -43,7 +43,7 @@ void CheckConverged(World& world, Cluster& cluster, const History& history) {
   for (SimNode* node : cluster.Living()) {
     if (!world.ok()) return;
     cluster.invariants().SumsAreRight(*node);
-    if (node->lane().node().exchange().filling()) {
+    if (node->lane().node().replica().filling()) {
       world.Violated(node->name() + " is still filling although all nodes are up");
     }
     if (!node->lane().node().replica().hints().empty()) {

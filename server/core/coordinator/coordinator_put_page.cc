@@ -156,7 +156,7 @@ void Coordinator::StorePage(const Turn& turn, OpId id, PutPageOp& op, std::span<
     const NodeId node = op.replicas[slot];
     if (node == turn.self) continue;
     if (turn.Up(node) || restarts_.WaitsFor(node, id)) {
-      turn.Send(node, id, peer::StorePage{op.rows, replica_.cuts().held});
+      turn.Send(node, id, peer::StorePage{op.rows, replica_.cuts().cut});
     } else {
       op.quorum.No(slot);
     }

@@ -11,7 +11,7 @@ namespace gyre {
 // From here on the write may take effect whatever happens.
 void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record,
                         std::string context_after) {
-  if (op.own_key != op.row_key && OldestCounter(*record) <= replica_.cuts().promised) {
+  if (op.own_key != op.row_key && OldestCounter(*record) <= replica_.cuts().confirmed) {
     return FailWrite(
         turn, id,
         absl::UnavailableError("no replica of the key can be reached, and the key holds a value too "

@@ -234,7 +234,7 @@ absl::StatusOr<RecordBytes> Coordinator::BaseOf(const Turn& turn, OpId id, Write
     if (!intake.ok()) return intake.status();
     // The own row must be vetted first, or the read is from before the cut of all.
     if (intake->verdict == Intake::kDisputed ||
-        (!intake->taken() && NewestCounter(*found.record) > replica_.cuts().held)) {
+        (!intake->taken() && NewestCounter(*found.record) > replica_.cuts().cut)) {
       BeginAnewSoon(turn, id, op);
       return RecordBytes();
     }

@@ -213,7 +213,7 @@ bool CatchUp::CompareNext(const Turn& turn) {
   return false;
 }
 
-void CatchUp::ErrandEnded(const Turn& turn, const Exchange::ErrandEnd& end) {
+void CatchUp::ErrandEnded(const Turn& turn, const Exchange::Outcome& end) {
   const NodeId node = std::exchange(errand_, std::nullopt)->peer;
   Duty& duty = duties_[errand_duty_];
   if (!end.ok) {

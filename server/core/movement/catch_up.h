@@ -25,7 +25,7 @@
 #include "server/core/consensus/register_proposer.h"
 #include "server/core/movement/dropper.h"
 #include "server/core/movement/movement.h"
-#include "server/core/repair/exchange.h"
+#include "server/core/repair/exchange/exchange.h"
 
 namespace gyre {
 
@@ -52,7 +52,7 @@ class CatchUp {
   void PeerUp(const Turn& turn, NodeId node);
   void PeerLost(NodeId node);
   bool Owns(OpId errand) const { return errand_ && errand_->id == errand; }
-  void ErrandEnded(const Turn& turn, const Exchange::ErrandEnd& end);
+  void ErrandEnded(const Turn& turn, const Exchange::Outcome& end);
   // While closed: go on with what the replicas have that are left.
   void AcceptLoss(const Turn& turn);
 
@@ -114,7 +114,7 @@ class CatchUp {
   std::vector<Duty> duties_;
   OpId question_ = 0;
   std::map<NodeId, Peer> peers_;
-  std::optional<Exchange::Errand> errand_;
+  std::optional<RepairTask> errand_;
   size_t errand_duty_ = 0;
   uint64_t floor_ = 0;
   bool closed_ = false;

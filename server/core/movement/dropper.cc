@@ -43,7 +43,7 @@ void Dropper::LayoutsChanged(const Turn& turn) {
   rows_.clear();
   failed_ = false;
   errands_.clear();
-  exchange_.CancelErrands(/*give_only=*/true);
+  exchange_.Cancel(/*give_only=*/true);
   replica_.holdings().SetDropping(false);
   done_ = turn.layouts.moving();
   if (done_) return;

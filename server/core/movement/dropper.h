@@ -19,7 +19,7 @@
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
-#include "server/core/repair/exchange.h"
+#include "server/core/repair/exchange/exchange.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {

@@ -236,7 +236,7 @@ void Movement::EndRuns(const Turn& turn) {
 // From the last places that are durable; what is under way is forgotten.
 void Movement::StartOver() {
   for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
-  exchange_.CancelErrands(/*give_only=*/false);
+  exchange_.Cancel(/*give_only=*/false);
 }
 
 void Movement::Tick(const Turn& turn) {
@@ -362,7 +362,7 @@ void Movement::Compare(const Turn& turn, MoveTask& task, Run& run) {
     if (!turn.Up(node)) continue;
     const OpId id = dropper_.NewOp();
     run.errands[id] = node;
-    Exchange::Errand errand = {id, node, task.keyspace, task.range};
+    RepairTask errand = {id, node, task.keyspace, task.range};
     if (!IsGiver(turn, task, run)) {  // what one of them cannot read may come from another
       errand.skips_unreadable = !task.progress.compared.empty();
       errand.sources = sources.size();

@@ -27,7 +27,7 @@
 #include "server/core/movement/dropper.h"
 #include "server/core/movement/movement_task.h"
 #include "server/core/movement/streams.h"
-#include "server/core/repair/exchange.h"
+#include "server/core/repair/exchange/exchange.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {

@@ -63,7 +63,11 @@ NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
 }
 
 void Refill::Tick(const Turn& turn) {
-  if (!state_) return;
+  if (state_) AdvanceAll(turn);
+  exchange_.SetStreamedTo(turn, streaming());
+}
+
+void Refill::AdvanceAll(const Turn& turn) {
   if (!replica_.filling()) {
     for (const auto& [task, run] : std::exchange(runs_, {})) streams_.End(run.stream);
     tasks_.clear();

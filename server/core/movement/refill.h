@@ -2,8 +2,8 @@
 //
 // Anti-entropy would list and compare what is all missing anyway. So each range that this node shares is
 // streamed once, in pieces, from several replicas at a time. That proves nothing: the node is full only when
-// it has compared with every replica (repair/exchange.h). So a piece that nobody can give is simply left to
-// that comparison, and progress that is lost only costs time.
+// it has compared with every replica (repair/exchange/exchange.h). So a piece that nobody can give is simply
+// left to that comparison, and progress that is lost only costs time.
 //
 // A value driven by its node.
 #pragma once
@@ -18,6 +18,7 @@
 #include "server/core/message/turn.h"
 #include "server/core/movement/movement_task.h"
 #include "server/core/movement/streams.h"
+#include "server/core/repair/exchange/exchange.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
@@ -25,8 +26,8 @@ namespace gyre {
 class Refill {
  public:
   // `state`: what the last life left on disk. nullopt: the store was not new, and nothing is streamed.
-  Refill(const Replica& replica, Streams& streams, std::optional<MoveState> state)
-      : replica_(replica), streams_(streams), state_(std::move(state)) {}
+  Refill(const Replica& replica, Exchange& exchange, Streams& streams, std::optional<MoveState> state)
+      : replica_(replica), exchange_(exchange), streams_(streams), state_(std::move(state)) {}
 
   void LayoutsChanged(const Turn& turn);
   void Tick(const Turn& turn);
@@ -55,10 +56,12 @@ class Refill {
 
   void AddTasks(const Turn& turn, uint32_t keyspace, const ReplicaRange& range);
   NodeId SourceOf(const Turn& turn, size_t index) const;
+  void AdvanceAll(const Turn& turn);
   bool Advance(const Turn& turn, size_t index, Run& run);
   void Persist(const Turn& turn);
 
   const Replica& replica_;
+  Exchange& exchange_;
   Streams& streams_;
   std::optional<MoveState> state_;  // the progress of the tasks that were begun
   ReplicaRangesCache ranges_;

@@ -208,7 +208,7 @@ absl::StatusOr<CutRecord> Handoff::WithOwnRow(const Turn& turn, const KeyspaceSp
   const bool replica =
       ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), Token{parts.token}).SlotOf(turn.self) >= 0;
   if (!replica || replica_.holdings().filling(row_key)) return CutRecord{data ? data : own};
-  const uint64_t cut = replica_.cuts().held;
+  const uint64_t cut = replica_.cuts().cut;
   if (LacksOldValue(own, data, cut)) return CutRecord{data};
   return MergeAtCuts({own, cut}, {data, cut}, keyspace.conflict);
 }

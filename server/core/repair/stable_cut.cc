@@ -46,7 +46,7 @@ bool SameNews(const peer::CutState& a, const peer::CutState& b) {
 
 StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, const Parts& parts)
     : parts_(parts), drift_ms_(drift_ms), next_op_(first_op), marks_(marks), sent_(marks) {
-  parts_.replica.holdings().Promise(marks.confirmed);
+  parts_.replica.holdings().Confirm(marks.confirmed);
   parts_.replica.holdings().Hold(marks.cut);
   parts_.replica.holdings().AllHold(marks.all);
   if (parts_.replica.filling()) marks_.vouched = sent_.vouched = 0;  // or its deleted rows would spread
@@ -92,6 +92,7 @@ void StableCut::Tick(const Turn& turn) {
     Persist(turn);
   }
   HearCuts(turn);
+  assert(parts_.replica.cuts().BrokenOrder().empty());
   self_.all = parts_.replica.cuts().all;
   const bool urgent =
       IsLarge(turn.view()->layout) ? filling != published_.filling : !SameNews(self_, published_);
@@ -118,8 +119,8 @@ void StableCut::Confirm(const Turn& turn) {
   }
   if (parts_.coordinator.AnyBefore(begun_before_) || !parts_.replica.holds_no_data_hints()) return;
   assert(!turn.layouts.cut_rests() && !hands_over_);  // rows that still move could pass for old ones
-  sent_.confirmed = std::exchange(candidate_, 0);
-  parts_.replica.holdings().Promise(sent_.confirmed);
+  sent_.confirmed = std::max(sent_.confirmed, std::exchange(candidate_, 0));
+  parts_.replica.holdings().Confirm(sent_.confirmed);
   Persist(turn);
 }
 
@@ -285,7 +286,7 @@ bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
 
 void StableCut::Filled(const Turn& turn) {
   sent_.cut = marks_.cut = CutOfSources(turn);
-  parts_.replica.holdings().Hold(marks_.cut);
+  parts_.replica.holdings().HoldAfterRefill(marks_.cut);
   next_at_ = {};
   Persist(turn);
 }
@@ -307,10 +308,10 @@ uint64_t StableCut::CutOfFull(const Turn& turn) {
     const int index = view->ring.IndexOf(node);
     if (index >= 0 && !member.state.filling) cuts[index] = member.state.cut;
   }
-  std::set<int> replica_counts;
+  std::set<Copies> seen;
   std::optional<uint64_t> least;
   for (const KeyspaceSpec& keyspace : view->layout.keyspaces) {
-    if (!replica_counts.insert(keyspace.n).second) continue;
+    if (!seen.insert(keyspace.copies()).second) continue;
     for (const ReplicaRange& range : ranges_.OwnOf(view, keyspace, turn.self)) {
       uint64_t cut = 0;
       for (const MemberIndex index : range.members) cut = std::max(cut, cuts[index]);

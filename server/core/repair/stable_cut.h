@@ -41,7 +41,7 @@
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
-#include "server/core/repair/exchange.h"
+#include "server/core/repair/exchange/exchange.h"
 #include "server/core/repair/handoff.h"
 #include "server/core/repair/peer_clocks.h"
 #include "server/core/replica/replica.h"

@@ -31,7 +31,7 @@ uint64_t Holdings::CutOfReplicas(const Turn& turn, std::string_view row_key) con
   ParseRowKey(row_key, parts);
   const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return 0;
-  uint64_t cut = filling_ ? 0 : cuts_.held;
+  uint64_t cut = filling_ ? 0 : cuts_.cut;
   const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
   for (const NodeId node : replicas.ids()) {
     const auto said = peer_cuts_.find(node);
@@ -43,7 +43,7 @@ uint64_t Holdings::CutOfReplicas(const Turn& turn, std::string_view row_key) con
 uint64_t Holdings::CutToMeet(const Turn& turn, std::string_view row_key) const {
   // What this node held of its own when it lost its store says nothing.
   if (filling_) return std::max(cuts_.full, CutOfReplicas(turn, row_key));
-  return std::max({cuts_.held, cuts_.forgotten, filling(row_key) ? cuts_.full : 0});
+  return std::max({cuts_.cut, cuts_.forgotten, filling(row_key) ? cuts_.full : 0});
 }
 
 // A sender that holds the cut of all has seen every delete that anybody has forgotten. Of another sender, not
@@ -69,7 +69,7 @@ absl::StatusOr<Intake> Holdings::Take(const Turn& turn, std::string_view row_key
     if (!HaveSameValues(*merged, *vetted)) return Intake{Intake::kDisputed, own};
     return Intake{Intake::kTaken, *std::move(vetted)};
   }
-  const bool healed = *merged != own && !filling(row_key) && LacksOldValue(own, *merged, cuts_.held) &&
+  const bool healed = *merged != own && !filling(row_key) && LacksOldValue(own, *merged, cuts_.cut) &&
                       IsReplicaOf(turn, row_key);
   return Intake{healed ? Intake::kHealed : Intake::kTaken, *std::move(merged)};
 }

@@ -4,6 +4,7 @@
 
 #include <absl/status/status.h>
 #include <algorithm>
+#include <cassert>
 #include <map>
 #include <optional>
 #include <string_view>
@@ -11,23 +12,10 @@
 #include "server/core/layout/key_span.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
+#include "server/core/replica/cuts.h"
 #include "server/core/replica/orphans.h"
 
 namespace gyre {
-
-// The stable cuts that a node's merges go by, as StableCut (repair/stable_cut.h) has told the replica of
-// them.
-struct Cuts {
-  uint64_t held = 0;       // by this node
-  uint64_t promised = 0;   // nothing at or below this is taken or made, but as a replica from a replica
-  uint64_t all = 0;        // held by all members: what it makes collectible goes
-  uint64_t full = 0;       // while this node fills: held by the replicas that do not
-  uint64_t heard_of = 0;   // the highest that any member has confirmed: this node mints above it
-  uint64_t forgotten = 0;  // the highest `all` that any member has told: tombstones up to it may be gone
-  uint64_t highest = 0;    // that any member is known to hold: every full replica has seen all up to it
-  uint64_t vouched = 0;    // as in CutMarks
-  bool known = true;       // heard_of is at least what this node itself promised in an earlier life
-};
 
 // Whether the rows outside a node's complete ranges may hold values whose tombstones are gone. Those are the
 // rows that have moved away, and the rows of ranges that it gains.
@@ -68,12 +56,13 @@ class Holdings {
   // what it confirmed.
   bool filling() const { return filling_; }
   void Filled() {
+    assert(filling_);
     filling_ = false;
     full_ranges_ = {};
     ++changes_;
   }
-  // So is one of what a layout gives it until it has fetched that (movement.h). Before `ready` it takes no
-  // writes there: what it held there of old has to go first.
+  // A range gained in a rebalance serves no reads until its rows have arrived (movement.h). Before `ready` it
+  // takes no writes either, because rows from an earlier layout must be erased first.
   void SetGaining(KeySpans spans, bool ready) {
     if (gaining() || !spans.empty()) ++changes_;
     gaining_ = std::move(spans);
@@ -109,9 +98,16 @@ class Holdings {
   bool dropping() const { return dropping_; }
 
   // News of the stable cut; Cuts says what each number means.
-  void Promise(uint64_t cut) { cuts_.promised = cut; }
+  void Confirm(uint64_t cut) {
+    assert(cut >= cuts_.confirmed);
+    cuts_.confirmed = cut;
+  }
   void Hold(uint64_t cut) {
-    cuts_.held = cut;
+    assert(cut >= cuts_.cut);
+    HoldAfterRefill(cut);
+  }
+  void HoldAfterRefill(uint64_t cut) {
+    cuts_.cut = cut;
     SomeMemberHolds(cut);
     MintAbove(cut);
   }
@@ -124,8 +120,15 @@ class Holdings {
     SomeMemberHolds(cut);
   }
   void SomeMemberHolds(uint64_t cut) { cuts_.highest = std::max(cuts_.highest, cut); }
-  void Vouch(uint64_t cut) { cuts_.vouched = cut; }
-  void FullReplicasHold(uint64_t cut) { cuts_.full = cut; }
+  void Vouch(uint64_t cut) {
+    assert(cut >= cuts_.vouched);
+    assert(cut == 0 || !filling_);  // A store that refills may hold deleted values of any age.
+    cuts_.vouched = cut;
+  }
+  void FullReplicasHold(uint64_t cut) {
+    assert(cut <= cuts_.highest);
+    cuts_.full = cut;
+  }
   // The cut that a peer last said it holds, but for ranges that it gains; 0: it refills its store.
   void PeerHolds(NodeId node, uint64_t cut) {
     peer_cuts_[node] = cut;
@@ -141,15 +144,15 @@ class Holdings {
   void TrustMintFloor() { cuts_.known = true; }
   const Cuts& cuts() const { return cuts_; }
   // The cut under which this node reads a row, or rows of a span; 0 while it fills.
-  uint64_t read_cut(std::string_view row_key) const { return filling(row_key) ? 0 : cuts_.held; }
+  uint64_t read_cut(std::string_view row_key) const { return filling(row_key) ? 0 : cuts_.cut; }
   uint64_t read_cut(std::string_view begin, std::string_view end) const {
-    return filling(begin, end) ? 0 : cuts_.held;
+    return filling(begin, end) ? 0 : cuts_.cut;
   }
   // Values at or below this cut are old: this node has them, or gets them from a full replica.
   uint64_t CutToMeet(const Turn& turn, std::string_view row_key) const;
   // This node does not hold the cut that all members once held. It has refilled or joined since, or still
   // does.
-  bool lacks_cut_of_all() const { return filling_ || cuts_.held < cuts_.all; }
+  bool lacks_cut_of_all() const { return filling_ || cuts_.cut < cuts_.all; }
   // The cut by which a row is collected. A tombstone must stay until this node or another replica of the row
   // holds a cut above it: an older copy of a disk may still bring the deleted value.
   uint64_t collect_cut(const Turn& turn, std::string_view row_key) const {
@@ -162,7 +165,7 @@ class Holdings {
   // What stays of a row in doubt, if `full` is the merge of all full replicas under their lowest cut.
   static absl::StatusOr<RecordBytes> Vetted(const RecordBytes& own, const CutRecord& full, ConflictRule rule);
   // What this node mints must be above; before `cuts().known` it mints nothing.
-  uint64_t mint_floor() const { return std::max(cuts_.promised, cuts_.heard_of); }
+  uint64_t mint_floor() const { return std::max(cuts_.confirmed, cuts_.heard_of); }
 
   RecordBytes WithoutCollectible(const Turn& turn, std::string_view row_key, RecordBytes record) const;
 

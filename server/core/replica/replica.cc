@@ -57,7 +57,7 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   // Who takes a hint with something that may be below the next cut could bring it back after that. (0: no
   // record, which the merge will say.)
   const uint64_t oldest = store.hint_for ? OldestCounter(*store.record) : 0;
-  if (oldest > 0 && oldest <= cuts().promised) return absl::StatusCode::kFailedPrecondition;
+  if (oldest > 0 && oldest <= cuts().confirmed) return absl::StatusCode::kFailedPrecondition;
   return absl::StatusCode::kOk;
 }
 

@@ -23,7 +23,7 @@ struct LateReadsTest : NodeTest {
   }
   void CutRises() {
     Step(Committed{.cuts = CutMarks{.confirmed = kLateCut, .cut = kLateCut}});
-    ASSERT_EQ(node->replica().cuts().held, kLateCut);
+    ASSERT_EQ(node->replica().cuts().cut, kLateCut);
   }
   void ArrivesEmpty(PageRequest request) { Step(PageRead{std::move(request), {.complete = true}}); }
   template <typename Reply>

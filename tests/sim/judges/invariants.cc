@@ -96,8 +96,21 @@ void Invariants::TurnEnded(const SimNode& node) {
                    std::to_string(clock.last_counter()));
   }
   highest = clock.last_counter();
-  highest_cut_ = std::max(highest_cut_, node.lane().node().replica().cuts().held);
+  highest_cut_ = std::max(highest_cut_, node.lane().node().replica().cuts().cut);
   seen_.clear();
+  CheckWatermarks(node);
+}
+
+void Invariants::CheckWatermarks(const SimNode& node) {
+  const Replica& replica = node.lane().node().replica();
+  if (const std::string_view order = replica.cuts().BrokenOrder(); !order.empty())
+    Fail(node, "its watermarks break the order " + std::string(order));
+  const Watermarks before =
+      std::exchange(watermarks_[node.id()], {node.life(), replica.filling(), replica.cuts()});
+  if (before.life != node.life()) return;
+  const std::string_view fallen =
+      replica.cuts().FallenSince(before.cuts, before.filling && !replica.filling());
+  if (!fallen.empty()) Fail(node, "its watermark `" + std::string(fallen) + "` has fallen");
 }
 
 // Whether the node may do that at all. The ledger looks whether it was a last copy.

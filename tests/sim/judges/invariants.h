@@ -43,15 +43,22 @@ class Invariants {
   const auto& proposed() const { return proposed_; }
 
  private:
+  struct Watermarks {
+    uint64_t life = 0;
+    bool filling = false;
+    Cuts cuts;
+  };
   void RegisterSeen(const SimNode& node, const std::string& row_key, const RecordBytes& bytes);
   struct Written {
     std::string row_key;
     std::string value;
     WriteId write_id;
   };
+  void CheckWatermarks(const SimNode& node);
   void Fail(const SimNode& node, const std::string& sentence);
 
   World& world_;
+  std::map<NodeId, Watermarks> watermarks_;  // after the last turn of each node
   std::map<std::pair<std::string, uint64_t>, RememberedWrite> proposed_;
   std::map<std::pair<std::string, uint64_t>, RecordBytes> ballots_;
   std::map<Dot, Written> written_;                              // whatever was ever given this dot

@@ -100,7 +100,7 @@ void SimControl::WakeAt(Micros when) {
 
 NodeFactsValue SimControl::Facts() const {
   const Node& core = node_.lane().node();
-  NodeFactsValue facts = {.filling = core.exchange().filling(),
+  NodeFactsValue facts = {.filling = core.replica().filling(),
                           .abstains = core.catch_up().abstains(),
                           .closed = core.catch_up().closed(),
                           .version = version_};

@@ -1,5 +1,5 @@
 // Anti-entropy between nodes driven by hand: what differs is sent, once, and nothing else.
-#include "server/core/repair/exchange.h"
+#include "server/core/repair/exchange/exchange.h"
 
 #include <absl/functional/function_ref.h>
 #include <algorithm>
@@ -48,6 +48,7 @@ class Replicas {
   }
   Micros now() const { return now_; }
   const Rows& rows(NodeId id) { return sides_[id].rows; }
+  bool filling(NodeId id) { return sides_[id].node->replica().filling(); }
   const Exchange& exchange(NodeId id) { return sides_[id].node->exchange(); }
   uint64_t sent() {
     uint64_t sent = 0;
@@ -271,7 +272,7 @@ TEST(Exchange, AFillingReplicaIsSentEachRecordOnce) {
     }
     all.Rounds(6);
     EXPECT_EQ(all.sent(), 300u) << ToString(filling);
-    EXPECT_FALSE(all.exchange(filling).filling()) << ToString(filling);
+    EXPECT_FALSE(all.filling(filling)) << ToString(filling);
     for (const NodeId id : {kA, kB, kC}) EXPECT_EQ(all.exchange(id).unequal(), 0u) << ToString(filling);
   }
 }
@@ -284,7 +285,7 @@ TEST(Exchange, APartitionThatIsNeverEqualDoesNotKeepAReplicaFilling) {
   all.KeepInFlight(kA, 1);
   all.Rounds(3);
   EXPECT_EQ(all.rows(kA).size(), 1u);
-  EXPECT_FALSE(all.exchange(kA).filling());
+  EXPECT_FALSE(all.filling(kA));
 }
 
 TEST(Exchange, AHotKeyDoesNotKeepAReplicaFilling) {
@@ -293,7 +294,7 @@ TEST(Exchange, AHotKeyDoesNotKeepAReplicaFilling) {
   all.KeepInFlight(kA, 1);
   all.Rounds(3);
   EXPECT_EQ(all.rows(kA).size(), 1u);
-  EXPECT_FALSE(all.exchange(kA).filling());
+  EXPECT_FALSE(all.filling(kA));
 }
 
 TEST(Exchange, AllRangesWaitForTheirSecondLookTogether) {

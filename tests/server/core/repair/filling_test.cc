@@ -67,7 +67,7 @@ TEST_F(FillingTest, ItReadsAQuorumOfTheOthersBeforeItCoordinates) {
 
 TEST_F(FillingTest, ItIsFullOnceAllOthersWereFoundEqual) {
   EXPECT_EQ(CompareAll(), (std::set<NodeId>{kB, kC}));
-  EXPECT_FALSE(node->exchange().filling());
+  EXPECT_FALSE(node->replica().filling());
   EXPECT_TRUE(out.filled);
   Answer(kB, 5, peer::FetchRow{RowKeyOf("k")});
   EXPECT_EQ(std::get<peer::FetchReply>(Sent().at(0).message.body).code, absl::StatusCode::kOk);
@@ -87,23 +87,23 @@ TEST_F(FillingTest, ANewMemberThatLostItsStoreFillsUntilReadsGoByItsLayout) {
   Step(PeerUp{kC});
   // Twice: for its first seconds any node that shares nothing goes on filling.
   for (int rounds = 0; rounds < 2; ++rounds) EXPECT_EQ(CompareAll(), std::set<NodeId>{});
-  EXPECT_TRUE(node->exchange().filling());
+  EXPECT_TRUE(node->replica().filling());
   layouts.other = nullptr;
   layouts.reads_other = false;
   layouts.stamp = 3;
   Step(NewLayouts{layouts});
   EXPECT_EQ(CompareAll(), (std::set<NodeId>{kB, kC}));
-  EXPECT_FALSE(node->exchange().filling());
+  EXPECT_FALSE(node->replica().filling());
 }
 
 TEST_F(FillingTest, AMemberThatIsAwayKeepsItFilling) {
   Step(PeerDown{kC});
   EXPECT_EQ(CompareAll(), std::set<NodeId>{kB});
-  EXPECT_TRUE(node->exchange().filling());
+  EXPECT_TRUE(node->replica().filling());
   EXPECT_FALSE(out.filled);
   Step(PeerUp{kC});
   EXPECT_TRUE(CompareAll().contains(kC));
-  EXPECT_FALSE(node->exchange().filling());
+  EXPECT_FALSE(node->replica().filling());
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // How many unequal leaves go into one question.
-#include "server/core/repair/unequal_leaves.h"
+#include "server/core/repair/exchange/unequal_leaves.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Spans that sources cannot read, and what they have in common.
-#include "server/core/repair/unread_spans.h"
+#include "server/core/repair/exchange/unread_spans.h"
 
 #include <algorithm>
 #include <utility>

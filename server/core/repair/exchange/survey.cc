@@ -1,10 +1,10 @@
 // Compares the sums of many ranges side by side.
-#include "server/core/repair/survey.h"
+#include "server/core/repair/exchange/survey.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "server/core/repair/slices.h"
+#include "server/core/repair/exchange/slices.h"
 
 namespace gyre {
 

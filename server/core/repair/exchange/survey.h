@@ -3,9 +3,9 @@
 // A node with 100 keyspaces shares thousands of ranges, and nearly all are equal. One after the other, each
 // would cost a round trip, and half a second more if a write to it is in flight. So one message carries the
 // sums of many ranges, several peers are asked at a time, and all unequal leaves wait for their second look
-// together. The survey moves no rows. What it does not find equal is left to Exchange.
+// together. The survey moves no rows. What it does not find equal is left to RangeComparison.
 //
-// A value of Exchange. Not thread-safe.
+// A value of RepairRounds. Not thread-safe.
 #pragma once
 
 #include <deque>

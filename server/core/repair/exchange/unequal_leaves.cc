@@ -1,5 +1,5 @@
 // Joining unequal leaves into spans.
-#include "server/core/repair/unequal_leaves.h"
+#include "server/core/repair/exchange/unequal_leaves.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,0 +1,117 @@
+// Anti-entropy, as the rest of the node sees it.
+//
+// One comparison is under way at a time, which bounds the cost. This class chooses the next one, hands it its
+// inputs, and reports its result. Repairs that a recovery demands go first. Operators' ranges and the ranges
+// of a round take turns. README.md lists the parts.
+// Source: DeCandia et al., "Dynamo", section 4.7; the tree is storage/merkle.h.
+//
+// A value driven by its node. Not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "server/core/repair/exchange/comparison.h"
+#include "server/core/repair/exchange/operator_requests.h"
+#include "server/core/repair/exchange/responder.h"
+#include "server/core/repair/exchange/rounds.h"
+
+namespace gyre {
+
+class Exchange {
+ public:
+  // `replica` must outlive this.
+  Exchange(const Replica& replica, OpId first_op)
+      : replica_(replica), next_op_(OfKind(OpKind::kExchange, first_op)) {}
+
+  // Starts a round soon, in which everything is compared.
+  void Wake(const Turn& turn) { rounds_.Wake(turn); }
+  void RepairNow(const Turn& turn, const gyre::RepairNow& request);
+  void Tick(const Turn& turn);
+  // The part of Tick that answers operators whose time is up.
+  void EndWaits(const Turn& turn) { operators_.Expire(turn); }
+  std::optional<Micros> next_deadline() const;
+
+  // The answers to this node's requests.
+  void SumsRead(const Turn& turn, gyre::SumsRead read);
+  void PageRead(const Turn& turn, OpId op, peer::FetchPageReply page);
+  void SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply);
+  void RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply);
+  void StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply);
+  // A peer sends back what it holds beyond a row that it was sent. False: no comparison waits for that.
+  bool TakeReturned(const Turn& turn, NodeId from, const peer::StoreRow& row) {
+    return comparison_ && comparison_->TakeReturned(turn, from, row);
+  }
+  void PeerLost(const Turn& turn, NodeId node);
+
+  // A peer's request, once this node's own hashes or rows have been read.
+  void AnswerSums(const Turn& turn, const gyre::SumsRead& read) const {
+    responder_.AnswerSums(turn, read, rounds_.streamed_to());
+  }
+  void AnswerRows(const Turn& turn, gyre::PageRead read);
+
+  // The replicas have changed, so earlier rounds prove nothing. All comparisons end, because a node that has
+  // left would keep the rows that it is still sent. Repairs on demand get no outcome, and must be asked
+  // again.
+  void LayoutsChanged(const Turn& turn);
+
+  // Demands a repair, which then has one Outcome. After a failure the caller must pause before it asks
+  // again. Otherwise a refill on this node would get only one range compared for each attempt.
+  // REQUIRES: task.on_demand().
+  void Ask(const Turn& turn, const RepairTask& task);
+  // Drops the demands of that kind that have not begun.
+  void Cancel(bool give_only);
+  struct Outcome {
+    OpId id = 0;
+    bool ok = false;          // Each difference is repaired, on disk.
+    bool unreadable = false;  // It has failed only because the peer cannot read some leaves.
+  };
+  bool has_outcomes() const { return !outcomes_.empty(); }
+  std::vector<Outcome> TakeOutcomes() { return std::exchange(outcomes_, {}); }
+
+  // While rows arrive in bulk (movement/refill.h), rounds compare nothing, and peers are asked not to.
+  void SetStreamedTo(const Turn& turn, bool streamed_to);
+  RefillProgress& refill() { return refill_; }
+
+  // All members have confirmed `cut`: a round that begins now and succeeds proves an exchange for it.
+  void Confirmed(uint64_t cut) { rounds_.Confirmed(cut); }
+  // The highest cut for which this node has exchanged with all replicas above it.
+  uint64_t exchanged() const { return rounds_.exchanged(); }
+
+  const ExchangeCounters& counters() const { return counters_; }
+  // Pairs of range and peer that the last comparison did not find equal, or that were never compared.
+  size_t unequal() const { return rounds_.unequal(); }
+  // The nodes, perhaps this one, whose damage holds up a recovery of this node until they have rebuilt.
+  const std::set<NodeId>& awaited_rebuilds() const { return damaged_.awaited_rebuilds(); }
+  // True while a round is under way or about to begin.
+  bool busy() const { return rounds_.busy(); }
+
+ private:
+  void BeginNext(const Turn& turn);
+  bool BeginForOperator(const Turn& turn);
+  bool BeginForRound(const Turn& turn);
+  void BeginWhole(const Turn& turn, const RepairTask& task);
+  RangeComparison::Parts parts() { return {replica_, partner_, damaged_, counters_, next_op_}; }
+  void NoticeEnds(const Turn& turn);
+  void Report(const Turn& turn, const RepairTask& task, const RepairResult& result);
+
+  const Replica& replica_;
+  OpId next_op_;
+  ExchangeCounters counters_;
+  RowPartner partner_;
+  DamagedSources damaged_;
+  RefillProgress refill_{replica_.holdings(), damaged_};
+  RepairRounds rounds_{refill_};
+  RepairResponder responder_{replica_.holdings(), partner_, counters_};
+  OperatorRequests operators_;
+  std::deque<RepairTask> demanded_;
+  std::vector<Outcome> outcomes_;
+  std::optional<RangeComparison> comparison_;
+  bool operator_was_last_ = false;
+};
+
+}  // namespace gyre

@@ -1,0 +1,51 @@
+// Decides when a store that was lost is full again.
+//
+// C has lost its store, and with it writes that it had confirmed. Any other replica may hold the only other
+// copy of one. So C is full only when it has compared each of its ranges with each other replica.
+//
+// Holdings says whether the node refills. This class only reports the end. Not thread-safe.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "server/core/layout/replica_ranges_cache.h"
+#include "server/core/repair/exchange/damaged_sources.h"
+
+namespace gyre {
+
+class RefillProgress {
+ public:
+  // The arguments must outlive this.
+  RefillProgress(const Holdings& holdings, DamagedSources& damaged)
+      : holdings_(holdings), damaged_(damaged) {}
+
+  // `shared`: all that the round compares.
+  void RoundBegun(const std::set<RepairTask::Key>& shared);
+  // The survey has found that range equal.
+  void FoundEqual(const RepairTask::Key& key, bool peer_fills);
+  // `differed_before`: the last comparison of that range has not found it equal either.
+  void Compared(const RepairTask::Key& key, const RepairResult& result, bool differed_before);
+  void RoundEnded(const Turn& turn, const std::set<RepairTask::Key>& shared, ReplicaRangesCache& ranges);
+  void LayoutsChanged() { full_ranges_.reset(); }
+
+  // Whether the store needs no further comparison to be full.
+  bool complete() const { return complete_ || !holdings_.filling(); }
+  // Once after each round of a refill: the ranges that were compared with all their other replicas.
+  std::optional<KeySpans> TakeFullRanges() { return std::exchange(full_ranges_, std::nullopt); }
+
+ private:
+  static constexpr Micros kLayoutArrives = Seconds(3);
+
+  KeySpans FullRanges(const Turn& turn, ReplicaRangesCache& ranges) const;
+
+  const Holdings& holdings_;
+  DamagedSources& damaged_;
+  std::set<RepairTask::Key> filled_;  // Found equal since the refill began, or wholly exchanged.
+  std::optional<KeySpans> full_ranges_;
+  std::optional<Micros> first_round_ended_at_;
+  bool complete_ = false;
+};
+
+}  // namespace gyre

@@ -1,0 +1,66 @@
+// Compares a peer's hashes with this node's own.
+#include "server/core/repair/exchange/responder.h"
+
+#include <utility>
+
+namespace gyre {
+
+std::vector<Row> LastingRows(const Turn& turn, const Holdings& holdings, std::vector<Row> rows) {
+  for (Row& row : rows) row.record = Collected(row.record, holdings.collect_cut(turn, row.row_key));
+  std::erase_if(rows, [](const Row& row) { return row.record == nullptr; });
+  return rows;
+}
+
+void RepairResponder::AnswerSums(const Turn& turn, const SumsRead& read, bool streamed_to) const {
+  if (!read.request.asked) return;
+  const std::vector<RowHash>& theirs = *read.request.asked;
+  peer::CompareSumsReply reply = {
+      .filling = holdings_.filling(), .knows_blocks = true, .streamed_to = streamed_to};
+  for (size_t i = 0; i < read.sums.size(); ++i) {
+    const bool dirty = !read.sums[i] || streamed_to;
+    reply.in_doubt = reply.in_doubt || dirty;
+    if (dirty || read.sums[i] != theirs[i]) reply.unequal.push_back(static_cast<uint32_t>(i));
+  }
+  turn.Send(read.request.asked_by, read.request.op, std::move(reply));
+}
+
+void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
+  const NodeId from = read.request.asked_by;
+  const OpId op = read.request.op;
+  const peer::CompareRows& asked = read.request.asked;
+  peer::FetchPageReply& page = read.reply;
+  peer::CompareRowsReply reply = {.code = page.code, .covered_to = asked.end, .cut = page.cut};
+  if (busy || partner_.Excludes(turn, from)) reply.code = absl::StatusCode::kAborted;
+  if (reply.code != absl::StatusCode::kOk) return turn.Send(from, op, std::move(reply));
+  if (!page.complete) reply.covered_to = page.rows.back().row_key + '\0';
+  page.rows = LastingRows(turn, holdings_, std::move(page.rows));
+  const auto offer = [&](const Row& row) {
+    counters_.CountRecord(row.record);
+    reply.rows.push_back(row);
+  };
+  auto theirs = asked.rows.begin();
+  const auto want_before = [&](const std::string& row_key) {
+    for (; theirs != asked.rows.end() && theirs->row_key < row_key; ++theirs)
+      reply.wanted.push_back(theirs->row_key);
+  };
+  for (const Row& row : page.rows) {
+    want_before(row.row_key);
+    if (theirs == asked.rows.end() || theirs->row_key != row.row_key) {
+      if (!asked.give_only) offer(row);
+      continue;
+    }
+    if (theirs->hash != HashRow(row.row_key, *row.record)) {
+      if (!asked.give_only && NewestCounter(*row.record) >= theirs->newest) {
+        offer(row);
+      } else {
+        reply.wanted.push_back(row.row_key);
+      }
+    }
+    ++theirs;
+  }
+  want_before(reply.covered_to);
+  if (!asked.give_only || !reply.wanted.empty()) partner_.Set(turn, from);
+  turn.Send(from, op, std::move(reply));
+}
+
+}  // namespace gyre

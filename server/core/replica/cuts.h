@@ -1,0 +1,64 @@
+// The watermarks by which a node decides what it may erase, refuse and write. Each is a counter (dot.h), and
+// has the same name here, on disk (CutMarks) and in messages (peer::CutState). docs/design/deletes.md has the
+// protocol.
+//
+// These orders always hold:
+//
+//   all <= forgotten <= highest      cut <= highest      full <= highest      cut <= heard_of
+//
+// A full member also has all <= cut <= confirmed. But a node that joins or refills takes its cut from others,
+// so no code may rely on that.
+//
+// While a process runs, they only rise, with two exceptions. `full` follows the replicas that are up. And
+// `cut` is set once at the end of a refill, because the cut of the lost store says nothing about the new one.
+// A restart keeps `confirmed`, `cut`, `all` and `vouched`, unless the store must refill.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace gyre {
+
+struct Cuts {
+  // This node stamps no write at or below it, and stores no hint with such a value.
+  uint64_t confirmed = 0;
+  // This node's stable cut: as a full replica, it has seen every write and delete up to it.
+  uint64_t cut = 0;
+  // Every member has held this cut. This node erases the tombstones and expired values up to it.
+  uint64_t all = 0;
+  // The highest `all` that any member has reported. Tombstones up to it may be gone somewhere.
+  uint64_t forgotten = 0;
+  // The highest `cut` that any member has reported. Every full replica has seen all writes up to it.
+  uint64_t highest = 0;
+  // The highest `confirmed` or `cut` that any member has reported. This node stamps its writes above it.
+  uint64_t heard_of = 0;
+  // While this node refills or gains ranges: in each of its ranges, some full replica holds this cut.
+  uint64_t full = 0;
+  // No row on this disk, in whatever range, holds a value that was deleted up to it.
+  uint64_t vouched = 0;
+  // False while `heard_of` may be below what this node has confirmed with a lost store, or below what the
+  // members have confirmed before it joined. It stamps no write then.
+  bool known = true;
+
+  // The first order above that does not hold. Empty if all do.
+  std::string_view BrokenOrder() const {
+    if (all > forgotten) return "all <= forgotten";
+    if (forgotten > highest) return "forgotten <= highest";
+    if (cut > highest) return "cut <= highest";
+    if (full > highest) return "full <= highest";
+    return cut > heard_of ? "cut <= heard_of" : "";
+  }
+
+  // The first watermark that is below its value in `before`, and may not be. Empty if there is none.
+  std::string_view FallenSince(const Cuts& before, bool refill_has_ended) const {
+    if (confirmed < before.confirmed) return "confirmed";
+    if (cut < before.cut && !refill_has_ended) return "cut";
+    if (all < before.all) return "all";
+    if (forgotten < before.forgotten) return "forgotten";
+    if (highest < before.highest) return "highest";
+    if (heard_of < before.heard_of) return "heard_of";
+    return vouched < before.vouched ? "vouched" : "";
+  }
+};
+
+}  // namespace gyre
