@@ -111,7 +111,7 @@ class Node {
 
   absl::Status ServesClients() const;
   bool OwesOthers() const;
-  Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_}; }
+  Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_, links_}; }
   bool Hears(const Turn& turn, const FromPeer& input);
   void StepQuestion(const Turn& turn, ClientCall&& call);
   void StepPeerUp(const Turn& turn, NodeId node);
@@ -139,6 +139,7 @@ class Node {
   Layouts layouts_;
   absl::flat_hash_set<NodeId> up_;
   Laggards laggards_;
+  Links links_;
   Headroom headroom_;
   Replica replica_;
   PageIntake intake_{replica_};

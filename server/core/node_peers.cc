@@ -100,7 +100,10 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    turn.out.sum_reads.push_back(
                        {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
                  },
-                 [&](peer::CompareSumsReply& reply) { exchange_.SumsReply(turn, from, op, reply); },
+                 [&](peer::CompareSumsReply& reply) {
+                   if (Links::IsProbe(op)) return links_.ProbeAnswered(turn.now.steady, from, op);
+                   exchange_.SumsReply(turn, from, op, reply);
+                 },
                  [&](peer::CompareRows& asked) {
                    // What is wanted of it would be more to write.
                    if (replica_.disk_is_behind()) {
@@ -143,6 +146,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   if (node == config_.self) return;
   const bool was_stopping = restarts_.PeerLost(node);
   if (up_.erase(node) == 0 && !was_stopping) return;
+  links_.Broken(node);
   stable_cut_.PeerLost(node);
   coordinator_.PeerLost(turn, node);
   exchange_.PeerLost(turn, node);

@@ -153,7 +153,11 @@ void RegisterProposer::WakeBy(Round& round, Micros when) {
 }
 
 void RegisterProposer::Ask(const Turn& turn, Round& round, Stage stage, const peer::Propose& question) {
-  Enter(turn, round, stage, Micros{kPatience.value * (1 + round.failures)});
+  // A second round would send a large row again, after the first. So the row gets the time of a slow link.
+  constexpr uint64_t kSlowLinkBytesPerSecond = 250'000;
+  const Micros transfer =
+      question.record ? TimeAtRate(question.record->size(), kSlowLinkBytesPerSecond) : Micros{};
+  Enter(turn, round, stage, Micros{kPatience.value * (1 + round.failures)} + transfer);
   Quorum& quorum = round.tally.quorum = MajoritiesOf(round.replicas);
   for (int slot = 0; slot < round.replicas.size(); ++slot) {
     if (!turn.Up(round.replicas[slot])) quorum.No(slot);

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "server/core/message/laggards.h"
+#include "server/core/message/links.h"
 #include "server/core/message/message.h"
 
 namespace gyre {
@@ -17,12 +18,17 @@ struct Turn {
   const absl::flat_hash_set<NodeId>& up;  // this node, and the linked ones that do not stop
   Outbox& out;
   Laggards& laggards;  // of reads; whoever asks several replicas notes and heeds them
+  Links& links;
 
   // The newest layout; nullptr before the cluster has formed.
   const std::shared_ptr<const View>& view() const { return layouts.view; }
   // By which rows are read and compared.
   const std::shared_ptr<const View>& reads() const { return layouts.reads(); }
   bool Up(NodeId node) const { return up.contains(node); }
+  // As Links::IsLost. Background work sends a request again only after this.
+  bool IsLost(NodeId node, Micros sent_at) const {
+    return node == self || !Up(node) || links.IsLost(now.steady, node, sent_at, out);
+  }
   void Send(NodeId to, OpId op, auto body) const { out.sends.emplace_back(to, op, std::move(body)); }
 };
 

@@ -70,7 +70,11 @@ void Streams::AskMore(const Turn& turn, Id id, uint64_t cut) {
   page.bytes_max = peer::FetchPage::kBytesMax;
   LimitCost(page, sources_[stream.source].page_cost);
   pace_.Begin(turn.now.steady, page);
-  stream.asked = {.op = dropper_.NewOp(), .at = turn.now.steady, .cut = cut, .cost_max = CostLimitOf(page)};
+  stream.asked = {.op = dropper_.NewOp(),
+                  .at = turn.now.steady,
+                  .check_at = turn.now.steady + kPatience,
+                  .cut = cut,
+                  .cost_max = CostLimitOf(page)};
   turn.Send(stream.source, stream.asked->op, std::move(page));
 }
 
@@ -207,10 +211,11 @@ void Streams::PeerLost(NodeId node) {
 
 void Streams::Tick(const Turn& turn) {
   std::vector<Id> late;
-  for (const auto& [id, stream] : streams_) {
-    if (!stream.asked || turn.now.steady < stream.asked->at + kPatience) continue;
+  for (auto& [id, stream] : streams_) {
+    if (!stream.asked || turn.now.steady < stream.asked->check_at) continue;
+    stream.asked->check_at = turn.now.steady + Links::kProbeEvery;
     sources_[stream.source].page_cost = TransferPace::kPageCostMin;
-    late.push_back(id);
+    if (turn.IsLost(stream.source, stream.asked->at)) late.push_back(id);
   }
   for (const Id id : late) Fail(id, News::Kind::kFailed);
 }
@@ -218,7 +223,7 @@ void Streams::Tick(const Turn& turn) {
 std::optional<Micros> Streams::next_deadline() const {
   std::optional<Micros> next;
   for (const auto& [id, stream] : streams_) {
-    if (stream.asked) next = Earlier(next, stream.asked->at + kPatience);
+    if (stream.asked) next = Earlier(next, stream.asked->check_at);
   }
   return next;
 }

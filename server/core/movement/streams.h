@@ -79,7 +79,7 @@ class Streams {
   uint64_t bytes_received() const { return bytes_received_; }
 
  private:
-  static constexpr Micros kPatience = Seconds(5);  // for a page
+  static constexpr Micros kPatience = Seconds(5);  // Then it checks whether the page is lost.
   static constexpr size_t kPagesHeldMax = 12;      // that have arrived and are not durable yet
   // Beyond the quickest answer of its source, a page that took less than this grows, and one that took four
   // times as long shrinks.
@@ -96,6 +96,7 @@ class Streams {
   struct Question {
     OpId op = 0;
     Micros at;
+    Micros check_at;
     uint64_t cut = 0;
     uint64_t cost_max = 0;
   };

@@ -18,10 +18,7 @@ std::string FirstHintKey(NodeId node) { return RowKeyFloor(kHintsKeyspace, node.
 
 void Handoff::Tick(const Turn& turn) {
   AnswerWaiting(turn);
-  while (!sent_.empty() && turn.now.steady >= sent_.begin()->second.patience) {
-    passes_[sent_.begin()->second.target].window = kUnsentMax;
-    End(sent_.begin()->first);
-  }
+  if (turn.now.steady >= check_at_) EndLost(turn);
   for (auto& [node, pass] : passes_) {
     const std::optional<Micros> due = DeliveriesDue(pass);
     if (due && turn.now.steady >= *due) BeginDeliveries(turn, node, pass);
@@ -44,6 +41,17 @@ void Handoff::Tick(const Turn& turn) {
   }
 }
 
+// The next pass sends those hints again.
+void Handoff::EndLost(const Turn& turn) {
+  check_at_ = turn.now.steady + Links::kProbeEvery;
+  for (auto next = sent_.begin(); next != sent_.end() && turn.now.steady >= next->second.since + kPatience;) {
+    const OpId op = next->first;
+    const Delivery& late = (next++)->second;
+    passes_[late.target].window = kUnsentMax;
+    if (std::ranges::all_of(late.to, [&](NodeId node) { return turn.IsLost(node, late.since); })) End(op);
+  }
+}
+
 // A new pass waits for the end of the last one, or it would deliver the same hints again.
 std::optional<Micros> Handoff::PageDue(NodeId node, const Pass& pass) const {
   if (doubted_ || !pass.up || !replica_.hints().contains(node)) return std::nullopt;
@@ -54,8 +62,8 @@ std::optional<Micros> Handoff::PageDue(NodeId node, const Pass& pass) const {
 }
 
 std::optional<Micros> Handoff::DeliveriesDue(const Pass& pass) const {
-  const bool has_room =
-      pass.unsent < kUnsentMax && pass.under_way < pass.window && pass.bytes < kBytesUnderWayMax;
+  const bool has_room = pass.unsent < kUnsentMax && pass.under_way < pass.window &&
+                        pass.bytes + pass.unsent * pass.last_bytes < pass.bytes_max;
   if (doubted_ || pass.queued.empty() || !has_room) return std::nullopt;
   return std::max(pass.next, paced_until_);
 }
@@ -63,8 +71,7 @@ std::optional<Micros> Handoff::DeliveriesDue(const Pass& pass) const {
 void Handoff::BeginDeliveries(const Turn& turn, NodeId node, Pass& pass) {
   for (size_t left = kUnsentMax; left > 0 && DeliveriesDue(pass); --left) {
     const OpId op = next_op_++;
-    sent_[op] = {
-        .target = node, .row_key = std::move(pass.queued.front()), .patience = turn.now.steady + kPatience};
+    sent_[op] = {.target = node, .row_key = std::move(pass.queued.front()), .since = turn.now.steady};
     pass.queued.pop_front();
     ++pass.under_way;
     ++pass.unsent;
@@ -77,7 +84,7 @@ std::optional<Micros> Handoff::next_deadline() const {
   std::optional<Micros> next;
   if (!counted_ && page_op_ == 0) next = count_at_;
   for (const Waiting& waiting : waiting_) next = Earlier(next, waiting.deadline);
-  if (!sent_.empty()) next = Earlier(next, sent_.begin()->second.patience);
+  if (!sent_.empty()) next = Earlier(next, std::max(check_at_, sent_.begin()->second.since + kPatience));
   for (const auto& [node, pass] : passes_) {
     next = Earlier(next, DeliveriesDue(pass));
     if (counted_ && page_op_ == 0) next = Earlier(next, PageDue(node, pass));
@@ -147,6 +154,11 @@ void Handoff::Resume(const Turn& turn, OpId op) {
   const RowTable::Entry* const own = rows.Find(delivery.row_key);
   if (own == nullptr) return rows.Park(delivery.row_key, ResumeHint{op}, turn.out, {&hint_key, 1});
   if (hint->latest == nullptr) return End(op);
+  // The rows that were read together with this one have turned out to be large.
+  if (Pass& pass = passes_[delivery.target]; !delivery.sent && pass.bytes >= pass.bytes_max) {
+    pass.queued.push_front(std::move(delivery.row_key));
+    return End(op);
+  }
   if (!delivery.sent) return Send(turn, op, delivery, *own, *hint);
   if (!delivery.confirmed) return;
   if (SameRecord(hint->latest, delivery.hint) && SameRecord(own->latest, delivery.own)) {
@@ -172,10 +184,12 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   delivery.own = own.latest;
   delivery.hint = hint.latest;
   delivery.sent = true;
+  delivery.since = turn.now.steady;
   delivery.bytes = (own.latest ? own.latest->size() : 0) + hint.latest->size();
   Pass& pass = passes_[delivery.target];
   --pass.unsent;
   pass.bytes += delivery.bytes;
+  pass.last_bytes = delivery.bytes;
   const uint64_t cost = std::max<uint64_t>(delivery.bytes, kRowCostMin);
   headroom_.Spent(cost);
   paced_until_ = std::max(paced_until_, turn.now.steady) + TimeAtRate(cost, headroom_.rate());
@@ -248,7 +262,9 @@ void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCod
   const auto found = sent_.find(op);
   if (found == sent_.end() || std::erase(found->second.to, from) == 0) return;
   Pass& pass = passes_[found->second.target];
-  const Micros took = turn.now.steady - (found->second.patience - kPatience);
+  const Micros took = turn.now.steady - found->second.since;
+  turn.links.Answered(from, found->second.bytes, took);
+  pass.bytes_max = turn.links.Window(from);
   pass.quickest = std::min(pass.quickest, took);
   pass.window =
       std::clamp(took < pass.quickest + kQuick ? pass.window + 1 : pass.window - 1, kUnsentMax, kUnderWayMax);

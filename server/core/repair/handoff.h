@@ -50,17 +50,16 @@ class Handoff {
   bool knows_all() const { return counted_ && !damaged_; }
 
  private:
-  // Of one target: hints whose rows are being read; all that are not confirmed yet, and their bytes.
+  // Of one target: hints whose rows are being read; all that are not confirmed yet.
   static constexpr size_t kUnsentMax = 128;
   static constexpr size_t kUnderWayMax = 2048;
-  static constexpr size_t kBytesUnderWayMax = 4 << 20;
   // A delivery costs the target a read. One that takes this much longer than the quickest has waited for the
   // target's disk, as its clients then do, and fewer are kept under way.
   static constexpr Micros kQuick = Millis(100);
   static constexpr Micros kErasedAfter = Millis(20);  // then a new pass finds few of the hints just delivered
   static constexpr Micros kPassesApart = Millis(500);
   static constexpr Micros kDamagedPassesApart = Seconds(10);  // where nothing but damage was found
-  static constexpr Micros kPatience = Seconds(5);
+  static constexpr Micros kPatience = Seconds(5);             // Then it checks whether a delivery is lost.
 
   // A target's pass over what is held for it.
   struct Pass {
@@ -69,8 +68,10 @@ class Handoff {
     size_t window = kUnsentMax;           // so many may be under way
     Micros quickest = kPatience;
     size_t under_way = 0;
-    size_t unsent = 0;      // of those
-    size_t bytes = 0;       // of the others
+    size_t unsent = 0;  // of those
+    size_t bytes = 0;   // of the others
+    size_t bytes_max = Links::kWindowFirst;
+    size_t last_bytes = 0;  // The size of the last row, as a guess for the next ones.
     bool found = false;     // a hint, in this pass
     bool up = false;        // the target
     Micros next;            // when it goes on, after a refusal
@@ -86,7 +87,7 @@ class Handoff {
     bool sent = false;
     size_t bytes = 0;
     bool confirmed = false;
-    Micros patience;
+    Micros since;  // When it began, and later when it was sent.
   };
 
   // Someone waits until so much was delivered to each of these.
@@ -110,6 +111,7 @@ class Handoff {
   std::vector<NodeId> HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const;
   void Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint);
   void End(OpId op);
+  void EndLost(const Turn& turn);
   void BeginPass(NodeId node, Pass pass);
   std::optional<Micros> PageDue(NodeId node, const Pass& pass) const;
   std::optional<Micros> DeliveriesDue(const Pass& pass) const;
@@ -119,6 +121,7 @@ class Handoff {
   Headroom& headroom_;
   OpId next_op_;
   Micros paced_until_;  // what was sent has used the headroom until then
+  Micros check_at_;     // EndLost does not run again before.
   bool doubted_ = false;
   bool counted_ = false;
   bool damaged_ = false;    // some could not be counted

@@ -9,8 +9,17 @@
 
 namespace gyre {
 
+void Vetter::DropLost(const Turn& turn) {
+  check_at_ = turn.now.steady + Links::kProbeEvery;
+  std::erase_if(cases_, [&](const auto& each) {
+    const Case& open = each.second;
+    const auto is_lost = [&](NodeId node) { return turn.IsLost(node, open.asked_at); };
+    return turn.now.steady >= open.asked_at + kPatience && std::ranges::all_of(open.awaited, is_lost);
+  });
+}
+
 void Vetter::Tick(const Turn& turn) {
-  while (!cases_.empty() && turn.now.steady >= cases_.begin()->second.patience) cases_.erase(cases_.begin());
+  if (turn.now.steady >= check_at_) DropLost(turn);
   std::set<std::string>& disputed = replica_.disputed();
   while (!disputed.empty() && cases_.size() < kCasesMax)
     Begin(turn, std::move(disputed.extract(disputed.begin()).value()));
@@ -18,7 +27,8 @@ void Vetter::Tick(const Turn& turn) {
 
 std::optional<Micros> Vetter::next_deadline() const {
   if (!replica_.disputed().empty() && cases_.size() < kCasesMax) return Micros{};
-  return cases_.empty() ? std::nullopt : std::optional(cases_.begin()->second.patience);
+  if (cases_.empty()) return std::nullopt;
+  return std::max(check_at_, cases_.begin()->second.asked_at + kPatience);
 }
 
 void Vetter::Begin(const Turn& turn, std::string row_key) {
@@ -27,8 +37,7 @@ void Vetter::Begin(const Turn& turn, std::string row_key) {
   const KeyspaceSpec* const keyspace = turn.reads()->Keyspace(parts.keyspace);
   if (keyspace == nullptr) return;
   const ReplicaSet replicas = ReplicaSet::Of(*turn.reads(), *keyspace, Token{parts.token});
-  Case begun = {std::move(row_key), keyspace->conflict, replica_.holdings().changes(),
-                turn.now.steady + kPatience};
+  Case begun = {std::move(row_key), keyspace->conflict, replica_.holdings().changes(), turn.now.steady};
   for (const NodeId node : replicas.ids()) {
     if (node == turn.self || turn.layouts.GaveUp(node)) continue;
     if (!turn.Up(node)) return;

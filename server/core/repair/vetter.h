@@ -36,16 +36,18 @@ class Vetter {
     std::string row_key;
     ConflictRule rule = ConflictRule::kSiblings;
     uint64_t holdings = 0;  // as in EraseRow
-    Micros patience;
+    Micros asked_at;
     std::vector<NodeId> awaited = {};
     std::map<NodeId, CutRecord> answers = {};  // of the full replicas
   };
 
   void Begin(const Turn& turn, std::string row_key);
+  void DropLost(const Turn& turn);
   bool Decide(const Turn& turn, OpId op, const Case& vetted);
 
   Replica& replica_;
   OpId next_op_;
+  Micros check_at_;  // DropLost does not run again before.
   std::map<OpId, Case> cases_;
 };
 

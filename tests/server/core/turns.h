@@ -30,7 +30,8 @@ struct TurnOfA {
   absl::flat_hash_set<NodeId> up = {kA, kB, kC};
   Outbox out;
   Laggards laggards;
-  Turn turn{{.steady = Seconds(1), .wall_ms = 1'000'000}, kA, layouts, up, out, laggards};
+  Links links;
+  Turn turn{{.steady = Seconds(1), .wall_ms = 1'000'000}, kA, layouts, up, out, laggards, links};
 
   // Whom something was sent to, in order, and forgets it.
   std::vector<NodeId> Asked() {

@@ -37,9 +37,15 @@ void RangeComparison::Tick(const Turn& turn) {
   } else if (is_due(flow_.paused_until)) {
     flow_.paused_until.reset();
     Continue(turn);
-  } else if (!requests_.empty() && is_due(timeout_at_)) {
-    Abandon();
+  } else if (!requests_.empty() && is_due(check_at_)) {
+    check_at_ = turn.now.steady + Links::kProbeEvery;
+    if (turn.IsLost(task_.peer, progress_at_)) Abandon();
   }
+}
+
+void RangeComparison::NoteProgress(const Turn& turn) {
+  progress_at_ = turn.now.steady;
+  check_at_ = progress_at_ + kTimeout;
 }
 
 // Sends the requests that may be sent now, or ends the comparison if nothing is left.
@@ -180,7 +186,7 @@ void RangeComparison::Descend(const peer::Slice& slice) {
 }
 
 OpId RangeComparison::Open(const Turn& turn, Request request) {
-  timeout_at_ = turn.now.steady + kTimeout;
+  NoteProgress(turn);
   requests_.emplace(parts_.next_op, std::move(request));
   return parts_.next_op++;
 }
@@ -190,7 +196,7 @@ RangeComparison::Request* RangeComparison::Answered(const Turn& turn, OpId op, R
   const auto found = requests_.find(op);
   if (found == requests_.end() || found->second.awaits != by) return nullptr;
   found->second.awaits = by == Request::Awaits::kDisk ? Request::Awaits::kPeer : Request::Awaits::kStores;
-  timeout_at_ = turn.now.steady + kTimeout;
+  NoteProgress(turn);
   return &found->second;
 }
 

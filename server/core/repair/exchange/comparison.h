@@ -66,7 +66,7 @@ class RangeComparison {
   // Whether `node` must wait with its own comparison of rows, because of this one.
   bool Excludes(const Turn& turn, NodeId node) const;
   Micros next_deadline() const {
-    return suspects_.look_at().value_or(flow_.paused_until.value_or(timeout_at_));
+    return suspects_.look_at().value_or(flow_.paused_until.value_or(check_at_));
   }
 
   const RepairTask& task() const { return task_; }
@@ -84,7 +84,6 @@ class RangeComparison {
   static constexpr size_t kRowRequestsFirst = 4;
   static constexpr size_t kRowRequestsMax = 32;
   static constexpr size_t kNewerRequestsMax = 16;  // Each reads many rows that it does not list.
-  static constexpr size_t kRowBytesInFlight = 4 << 20;
   // Newer rows go first if so many leaves differ, and at least one in so many of the range.
   static constexpr size_t kNewerFirstLeavesMin = 256;
   static constexpr size_t kNewerFirstSparsest = 8;
@@ -111,6 +110,7 @@ class RangeComparison {
     std::string covered_to = {};  // The exclusive end of those rows, and later of the answer.
     size_t bytes = 0;             // The size of those rows or of the answer's, whichever is larger.
     size_t unconfirmed = 0;
+    Micros sent_at = {};
   };
   // A row that was sent to the peer or to this node itself, and is not confirmed yet.
   struct SentRow {
@@ -144,6 +144,7 @@ class RangeComparison {
   bool MustWaitWithRows(const Turn& turn) const;
   bool Fetches() const;
   bool Recovers() const;
+  void NoteProgress(const Turn& turn);
   OpId Open(const Turn& turn, Request request);
   Request* Answered(const Turn& turn, OpId op, Request::Awaits by);
   Request* AnsweredBy(const Turn& turn, NodeId from, OpId op, bool about_rows);
@@ -180,7 +181,8 @@ class RangeComparison {
   std::map<OpId, Request> requests_;
   absl::flat_hash_map<OpId, SentRow> unconfirmed_;
   Flow flow_;
-  Micros timeout_at_;  // Each answer puts it off.
+  Micros progress_at_;  // The time of the last request or answer.
+  Micros check_at_;     // From then on it checks whether its requests are lost.
 };
 
 }  // namespace gyre

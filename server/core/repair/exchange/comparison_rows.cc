@@ -86,6 +86,7 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
   }
   parts_.counters.records_compared += asked.rows.size();
   parts_.counters.hash_bytes += HashBytes(asked.rows);
+  request->sent_at = turn.now.steady;
   turn.Send(task_.peer, op, std::move(asked));
 }
 
@@ -195,7 +196,7 @@ void RangeComparison::StoreReply(const Turn& turn, NodeId from, OpId op, const p
   if (sent == unconfirmed_.end() || sent->second.to != from) return;
   const auto [request, to, lacked, returned] = sent->second;
   unconfirmed_.erase(sent);
-  timeout_at_ = turn.now.steady + kTimeout;
+  NoteProgress(turn);
   // What is given away is with the receiver, or superseded there, or of before its stable cut and so no news.
   const bool given =
       task_.give_only && (reply.code == absl::StatusCode::kOk || reply.code == absl::StatusCode::kOutOfRange);
@@ -214,8 +215,9 @@ void RangeComparison::EndPage(const Turn& turn, OpId op) {
   assert(request.unconfirmed == 0);  // an exchange proves only what the receivers have confirmed
   if (!task_.give_only) parts_.partner.Set(turn, task_.peer);
   if (request.covered_to != request.span.keys.end) unequal_.PutBack(request.span, request.covered_to);
+  turn.links.Answered(task_.peer, request.bytes, turn.now.steady - request.sent_at);
   flow_.request_bytes = std::max(request.bytes, flow_.request_bytes - flow_.request_bytes / 8);
-  flow_.window = std::clamp<size_t>(kRowBytesInFlight / (flow_.request_bytes + 1), 1,
+  flow_.window = std::clamp<size_t>(turn.links.Window(task_.peer) / (flow_.request_bytes + 1), 1,
                                     std::min(flow_.window + 1, kRowRequestsMax));
   if (std::exchange(flow_.was_refused, false)) {
     // The peer may have got from the other what this one has: only what is still unequal is compared.

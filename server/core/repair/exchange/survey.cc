@@ -21,7 +21,7 @@ void RangeSurvey::Ask(const Turn& turn) {
       break;
     const auto peer_of = [](const auto& each) { return each.second.peer; };
     if (parts.empty() || std::ranges::count(questions_, node, peer_of) > 0) continue;
-    Question question = {.peer = node, .patience = turn.now.steady + kPatience};
+    Question question = {.peer = node, .asked_at = turn.now.steady, .check_at = turn.now.steady + kPatience};
     SumRequest request = {.asked_by = turn.self, .op = next_op_++};
     for (; !parts.empty() && request.slices.size() < peer::CompareSums::kSlicesMax; parts.pop_front()) {
       if (!IsOpen(parts.front().range)) continue;
@@ -58,7 +58,8 @@ size_t RangeSurvey::SumsRead(const Turn& turn, const gyre::SumsRead& read) {
     return 0;
   }
   question.sent = true;
-  question.patience = turn.now.steady + kPatience;
+  question.asked_at = turn.now.steady;
+  question.check_at = turn.now.steady + kPatience;
   turn.Send(question.peer, op, std::move(asked));
   Ask(turn);
   return question.parts.size();
@@ -128,15 +129,17 @@ void RangeSurvey::Tick(const Turn& turn) {
     return Ask(turn);
   }
   std::vector<NodeId> silent;
-  for (const auto& [op, question] : questions_) {
-    if (turn.now.steady >= question.patience) silent.push_back(question.peer);
+  for (auto& [op, question] : questions_) {
+    if (turn.now.steady < question.check_at) continue;
+    question.check_at = turn.now.steady + Links::kProbeEvery;
+    if (!question.sent || turn.IsLost(question.peer, question.asked_at)) silent.push_back(question.peer);
   }
   for (const NodeId node : silent) PeerLost(turn, node);
 }
 
 std::optional<Micros> RangeSurvey::next_deadline() const {
   std::optional<Micros> next = look_at_;
-  for (const auto& [op, question] : questions_) next = Earlier(next, question.patience);
+  for (const auto& [op, question] : questions_) next = Earlier(next, question.check_at);
   return next;
 }
 

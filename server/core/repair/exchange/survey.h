@@ -21,7 +21,7 @@ class RangeSurvey {
  public:
   // A write in flight makes a leaf differ for a moment. It has arrived after so long.
   static constexpr Micros kSecondLook = Millis(500);
-  static constexpr Micros kPatience = Seconds(5);  // for an answer
+  static constexpr Micros kPatience = Seconds(5);  // Then it checks whether the request is lost.
 
   struct Range {
     NodeId peer;
@@ -64,7 +64,8 @@ class RangeSurvey {
   struct Question {
     NodeId peer;
     std::vector<Part> parts;
-    Micros patience;
+    Micros asked_at;
+    Micros check_at;
     bool sent = false;  // before that, this node's own sums are being read
   };
 

@@ -1,0 +1,40 @@
+// Probes and windows of the links.
+#include "server/core/message/links.h"
+
+#include <algorithm>
+
+namespace gyre {
+
+// A probe's operation is the time at which it was sent, so unanswered probes take no memory.
+bool Links::IsLost(Micros now, NodeId node, Micros sent_at, Outbox& out) {
+  Link& link = links_[node];
+  if (sent_at < link.drained_before || now >= sent_at + kSilenceMax) return true;
+  if (now < link.next_probe_at) return false;
+  link.next_probe_at = now + kProbeEvery;
+  out.sends.emplace_back(node, OfKind(OpKind::kHandoff, static_cast<OpId>(now.value)), peer::CompareSums{});
+  return false;
+}
+
+void Links::ProbeAnswered(Micros now, NodeId node, OpId op) {
+  const Micros sent_at = {static_cast<int64_t>(op - OfKind(OpKind::kHandoff, 0))};
+  if (sent_at > now) return;  // It was sent before this machine's last boot.
+  Link& link = links_[node];
+  if (link.first) {
+    if (sent_at < link.first->answered_at + kTimeToWork) return;
+    link.drained_before = link.first->sent_at;
+  }
+  link.first = {sent_at, now};
+}
+
+size_t Links::Window(NodeId node) const {
+  const auto link = links_.find(node);
+  return link == links_.end() ? kWindowFirst : link->second.window;
+}
+
+void Links::Answered(NodeId node, size_t bytes, Micros took) {
+  size_t& window = links_[node].window;
+  window = std::clamp(took < kLate ? window + bytes : window - std::min(window, bytes) / 2, kWindowMin,
+                      kWindowMax);
+}
+
+}  // namespace gyre
