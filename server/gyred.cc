@@ -295,7 +295,7 @@ absl::Status RunningNode::Serve() {
   if (!membership.ok()) return membership.status();
 
   lane_stats_.Publish({.filling = opened_.filling});
-  lane_.emplace(node, ActorClock(identity_.node().value, actor, now.wall_ms),
+  lane_.emplace(node, ActorClock(identity_.node().value, actor),
                 Runtime{clock_, network_, disk_, lane_stats_, slow_log_}, lanes_.of_the_lane(),
                 watchdog_.lane());
   control_.emplace(*std::move(membership), clock_, disk_, state_, MembershipHooks());

@@ -26,12 +26,12 @@ Node::Node(Config config, ActorClock clock)
       replica_(config.limits, headroom_, std::move(clock), config.filling),
       clock_{.drift_ms = config.limits.drift_ms},
       acceptor_(replica_, config.voter),
-      coordinator_(config_.limits, replica_, acceptor_, clock_, restarts_, config.first_op),
+      coordinator_(config_.limits, replica_, acceptor_, step_filter_, clock_, restarts_, config.first_op),
       exchange_(replica_, config.first_op),
       vetter_(replica_, config.first_op),
       handoff_(replica_, headroom_, config.first_op),
       stable_cut_(config.cuts, config.limits.drift_ms, config.first_op,
-                  {replica_, coordinator_, exchange_, handoff_, clock_, restarts_}),
+                  {replica_, coordinator_, exchange_, handoff_, step_filter_, clock_, restarts_}),
       collector_(replica_, config.first_op),
       dropper_(replica_, exchange_, config.first_op),
       taking_(headroom_, config.moves.control.bytes_per_second),
@@ -43,6 +43,12 @@ Node::Node(Config config, ActorClock clock)
       catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}),
       feed_(replica_.holdings(), clock_, config.limits.watch_bytes, config.self.value ^ config.first_op) {
   replica_.holdings().SetOrphans(std::move(config.orphans));
+}
+
+Turn Node::TurnAt(Now reading, Outbox& out) {
+  step_filter_.Observe(reading);
+  const Now now = step_filter_.Filtered(reading);
+  return {now, config_.self, layouts_, up_, out, laggards_, links_, clock_.StartOfTtlMs(now)};
 }
 
 void Node::Step(Now now, Input&& input, Outbox& out) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "server/core/base/headroom.h"
+#include "server/core/base/step_filter.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/message/message.h"
 #include "server/core/message/turn.h"
@@ -76,6 +77,8 @@ class Node {
   const RegisterAcceptor& acceptor() const { return acceptor_; }
   const ConsensusCounters& consensus() const { return coordinator_.proposer().counters(); }
   const AgreedClock& clock() const { return clock_; }
+  // The time of day that this node goes by at that reading of its machine's clocks, in ms since 1970.
+  uint64_t TimeMs(Now reading) const { return clock_.StartOfTtlMs(step_filter_.Filtered(reading)); }
   const Layouts& layouts() const { return layouts_; }
   // False after a start, until the node knows that it belongs to the cluster and that its store is no older
   // copy, or nobody could be asked.
@@ -111,7 +114,7 @@ class Node {
 
   absl::Status ServesClients() const;
   bool OwesOthers() const;
-  Turn TurnAt(Now now, Outbox& out) { return {now, config_.self, layouts_, up_, out, laggards_, links_}; }
+  Turn TurnAt(Now reading, Outbox& out);
   bool Hears(const Turn& turn, const FromPeer& input);
   void StepQuestion(const Turn& turn, ClientCall&& call);
   void StepPeerUp(const Turn& turn, NodeId node);
@@ -143,6 +146,7 @@ class Node {
   Headroom headroom_;
   Replica replica_;
   PageIntake intake_{replica_};
+  StepFilter step_filter_;
   AgreedClock clock_;
   RegisterAcceptor acceptor_;
   Restarts restarts_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <ctime>
 
 #include "server/lane/runtime.h"
 
@@ -12,9 +13,13 @@ class MachineClock : public Clock {
   Now Read() override {
     using std::chrono::duration_cast;
     const auto steady = std::chrono::steady_clock::now().time_since_epoch();
+    timespec boot = {};
+    clock_gettime(CLOCK_BOOTTIME, &boot);
+    const auto slept = std::chrono::seconds(boot.tv_sec) + std::chrono::nanoseconds(boot.tv_nsec) - steady;
     const auto wall = std::chrono::system_clock::now().time_since_epoch();
     return {.steady = {duration_cast<std::chrono::microseconds>(steady).count()},
-            .wall_ms = static_cast<uint64_t>(duration_cast<std::chrono::milliseconds>(wall).count())};
+            .wall_ms = static_cast<uint64_t>(duration_cast<std::chrono::milliseconds>(wall).count()),
+            .slept_ms = duration_cast<std::chrono::milliseconds>(slept).count()};
   }
 };
 

@@ -1,11 +1,18 @@
 // The clock that mints dots: a hybrid logical clock under a lease, and the life of its actor.
 //
-// It is told the time; it owns no clock. Counters rise strictly for ever: a lease (an upper bound) is made
-// durable before any counter below it is used, and a start begins above the last lease. An actor whose node
-// may lack something it minted is retired: the next mint uses a new incarnation, durable before use.
+// It is told the time; it owns no clock. The counters of an actor rise strictly: a lease (an upper bound) is
+// made durable before any counter below it is used, and a start begins above the last lease. An actor whose
+// node may lack something it minted is retired: the next mint uses a new incarnation, durable before use.
+//
+// A wrong clock leaves counters in the future. Two rules keep them from spreading:
+// - If the own counters are far ahead, the actor is retired, and its successor begins at the time of day.
+// - A write on top of such a counter must be higher still. A second actor mints those, so the first one stays
+//   with the time. It has the incarnation before the first one's, and needs no lease, because it ends with
+//   the process.
 // Source: Kulkarni et al., "Logical Physical Clocks", 2014.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -16,7 +23,7 @@ namespace gyre {
 // What must be durable. Written through storage/format/meta_codec.h.
 struct ActorState {
   uint32_t incarnation = 0;
-  uint64_t leased_counter = 0;  // exclusive: every counter ever used is below it
+  uint64_t leased_counter = 0;  // exclusive: every counter that followed the clock is below it
   bool clean = false;           // true only between a clean drain and the next start
   bool operator==(const ActorState&) const = default;
 };
@@ -36,19 +43,20 @@ class ActorClock {
 
   // `persisted` is what the last life left (nullopt: a first start). A start without a clean drain retires
   // the actor. Nothing may be minted before Persisted(StateToPersist(...)) was called once.
-  ActorClock(uint64_t node, std::optional<ActorState> persisted, uint64_t wall_ms);
+  ActorClock(uint64_t node, std::optional<ActorState> persisted);
 
   // Mints a dot above `floor` (the highest counter in the record and context it is added to), above all that
-  // this actor minted before, and at or above the wall clock. nullopt: the lease or the new incarnation is
+  // its actor minted before, and at or above the wall clock. nullopt: the lease or the new incarnation is
   // not durable yet; persist StateToPersist() and try again.
-  // *forced is set when the counter had to be more than drift_ms ahead of the clock (of wall_ms, or of where
-  // this life started, if that is later). Such a mint needs no lease and ends its actor: Retire() has been
-  // called. The next incarnation goes on from the clock, so that one far counter does not spread to other
-  // keys.
-  // After a crash counters begin up to kLeaseMillis ahead of the wall clock: with a smaller drift_ms
-  // elsewhere, mints on top of them are forced there until the wall clock has caught up.
+  // The second actor mints if `floor` is more than `drift_ms` ahead, and then also above newest().
   // REQUIRES: floor < kCounterMax.
-  std::optional<Dot> Mint(uint64_t wall_ms, uint64_t floor, uint64_t drift_ms, bool* forced);
+  std::optional<Dot> Mint(uint64_t wall_ms, uint64_t floor, uint64_t drift_ms);
+  // Retires the actor if its counters or its lease are far ahead of `wall_ms`. Mint does that, too.
+  void RewindIfAhead(uint64_t wall_ms, uint64_t drift_ms);
+
+  // The highest counter that this node has minted or was told of. A restart keeps the first actor's.
+  uint64_t newest() const { return std::max(newest_, last_); }
+  void NoteCounter(uint64_t counter);
 
   // True when StateToPersist() should be made durable: a lease under half of which is left, or a retirement.
   bool NeedsPersist(uint64_t wall_ms) const;
@@ -68,18 +76,23 @@ class ActorClock {
   ActorState CleanState() const;
 
   Actor actor() const { return {node_, durable_.incarnation}; }
+  // The actor for counters in the future. Until one is needed, it is the same as actor().
+  Actor second_actor() const { return {node_, durable_.incarnation - (has_second_ ? 1 : 0)}; }
   uint64_t last_counter() const { return last_; }
 
  private:
-  // The highest counter that still is a time.
-  uint64_t AllowedCounter(uint64_t wall_ms, uint64_t drift_ms) const;
+  std::optional<Dot> MintAhead(uint64_t floor);
 
   uint64_t node_;
   ActorState durable_;  // incarnation and lease that may be used
   bool usable_ = false;
   bool retire_pending_ = false;
-  uint64_t start_;     // the counter at which this life began
-  uint64_t last_ = 0;  // the highest counter that followed the clock
+  bool rewinds_ = false;  // The next incarnation begins at the time of day.
+  bool wants_second_ = false;
+  bool has_second_ = false;
+  uint64_t last_ = 0;           // the highest counter that followed the clock
+  uint64_t before_rewind_ = 0;  // The highest one that a rewind has left behind. Leases stay above it.
+  uint64_t newest_ = 0;
 };
 
 }  // namespace gyre

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <functional>
 #include <utility>
 
 namespace gyre {
@@ -169,6 +170,19 @@ void ApplyDelete(Record& record, const Dot& dot, const CausalContext& context, C
   record.seen.Add(dot);
 }
 
+CausalContext ContextOf(const Record& record) {
+  if (record.seen.entries().size() <= kContextActorsMax) return {.seen = record.seen};
+  std::vector<Dot> newest;
+  newest.reserve(record.seen.entries().size());
+  for (const VersionVector::Entry& each : record.seen.entries()) newest.push_back({each.actor, each.counter});
+  std::ranges::nth_element(newest, newest.begin() + kContextActorsMax, std::greater<>());
+  newest.resize(kContextActorsMax);
+  CausalContext context;
+  for (const Dot& dot : newest) context.seen.Add(dot);
+  for (const Version& version : record.versions) context.seen.Add(version.dot);
+  return context;
+}
+
 CausalContext ContextAfterWrite(const Record& record, const Dot& dot, const CausalContext* before) {
   assert(record.seen.Covers(dot));
   const auto own = std::find_if(record.versions.begin(), record.versions.end(),
@@ -177,11 +191,8 @@ CausalContext ContextAfterWrite(const Record& record, const Dot& dot, const Caus
     return version.dot == dot ||
            (own != record.versions.end() && !version.write_id.empty() && version.write_id == own->write_id);
   });
+  if (alone) return ContextOf(record);
   CausalContext after;
-  if (alone) {
-    after.seen = record.seen;
-    return after;
-  }
   // An own write of `before` needs no place: whoever has this write knows that the earlier one is superseded.
   if (before != nullptr) after.seen = before->seen;
   after.own = {dot, own == record.versions.end() ? WriteId{} : own->write_id};

@@ -110,6 +110,13 @@ bool MarkRetried(Record& record, const WriteId& id);
 void ApplyDelete(Record& record, const Dot& dot, const CausalContext& context,
                  ConflictRule rule = ConflictRule::kSiblings);
 
+// What a reader of `record` has seen: its vector. After a step of the clock, 0.4 could add an actor with each
+// put, until the context was too large to be passed back. So a context keeps only the newest
+// kContextActorsMax actors, and those of the record's values. The other actors' values are superseded
+// already.
+constexpr size_t kContextActorsMax = 256;
+CausalContext ContextOf(const Record& record);
+
 // What a writer may claim to have seen after its write `dot` made `record`: everything, if nothing else is
 // left in the record but twins of that write; else what it had seen before and its own dot.
 CausalContext ContextAfterWrite(const Record& record, const Dot& dot, const CausalContext* before);

@@ -49,7 +49,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace gyre;
   static const std::shared_ptr<const View> view = FiveNodes();
   Outbox ignored;
-  Node node({.self = kSelf}, ActorClock(kSelf.value, std::nullopt, kNow.wall_ms));
+  Node node({.self = kSelf}, ActorClock(kSelf.value, std::nullopt));
   node.Step(kNow, NewLayouts{{view}}, ignored);
   for (const Member& member : view->layout.members) node.Step(kNow, PeerUp{member.id}, ignored);
 

@@ -105,7 +105,7 @@ class World {
   }
 
   Now now_ = {.steady = Seconds(1), .wall_ms = kWallMs};
-  Node node_{{.self = kA}, ActorClock(kA.value, std::nullopt, kWallMs)};
+  Node node_{{.self = kA}, ActorClock(kA.value, std::nullopt)};
   Outbox out_;
   std::map<std::string, RecordBytes> disk_;
   std::vector<std::pair<NodeId, OpId>> asked_;

@@ -1,5 +1,5 @@
-// The time of day that expiry and ballots go by. A node does not trust its own clock for that, because it may
-// be minutes wrong after a boot. It goes by the median of the members' clocks (repair/peer_clocks.h).
+// The time of day for timestamps, expiry and ballots. A node does not trust its own clock for that, because
+// it may be minutes wrong after a boot. It goes by the median of the members' clocks (repair/peer_clocks.h).
 //
 // What is known of that median is held against the steady clock. So a jump of the node's own clock shows at
 // once, and the node still knows the time when the other members are gone.
@@ -14,8 +14,7 @@
 namespace gyre {
 
 struct AgreedClock {
-  // Milliseconds from the zero of the steady clock to 1970, by some wall clock.
-  static int64_t OffsetOf(Now now) { return static_cast<int64_t>(now.wall_ms) - now.steady.value / 1000; }
+  // Bounds of some clock's Now::wall_offset_ms.
   struct Offsets {
     int64_t least = 0;
     int64_t most = 0;
@@ -31,7 +30,7 @@ struct AgreedClock {
   // Milliseconds since 1970: this node's own time if that is within `drift_ms` of the median. While it is not
   // checked, the slowest clock that is known, so that nothing expires by one clock that is fast.
   uint64_t Ms(Now now) const {
-    const int64_t own = OffsetOf(now);
+    const int64_t own = now.wall_offset_ms();
     const auto drift = static_cast<int64_t>(drift_ms);
     int64_t offset = own;
     if (!median) {
@@ -42,7 +41,8 @@ struct AgreedClock {
     return now.wall_ms + static_cast<uint64_t>(offset - own);
   }
 
-  // The same, for the beginning of a time to live. There the slowest clock would be the harmful one.
+  // The same, for a timestamp or the start of a time to live. There the slowest clock would be the harmful
+  // one.
   uint64_t StartOfTtlMs(Now now) const { return checked() ? Ms(now) : now.wall_ms; }
 };
 

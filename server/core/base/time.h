@@ -26,6 +26,11 @@ constexpr std::optional<Micros> Earlier(std::optional<Micros> a, std::optional<M
 struct Now {
   Micros steady;         // deadlines and intervals
   uint64_t wall_ms = 0;  // milliseconds since 1970: may jump; only versions and expiry look at it
+  int64_t slept_ms =
+      0;  // How long the machine has been suspended since its boot. `steady` stands still then.
+
+  // The wall clock's time at the machine's boot. It changes only when that clock is stepped.
+  int64_t wall_offset_ms() const { return static_cast<int64_t>(wall_ms) - steady.value / 1000 - slept_ms; }
 };
 
 }  // namespace gyre

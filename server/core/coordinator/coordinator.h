@@ -17,6 +17,7 @@
 
 #include "server/core/base/overloaded.h"
 #include "server/core/base/pool.h"
+#include "server/core/base/step_filter.h"
 #include "server/core/consensus/register_proposer.h"
 #include "server/core/coordinator/gather.h"
 #include "server/core/coordinator/held_bytes.h"
@@ -36,9 +37,11 @@ class Coordinator {
  public:
   // `first_op` is above every operation of earlier lives of this node.
   Coordinator(const NodeLimits& limits, Replica& replica, const RegisterAcceptor& acceptor,
-              const AgreedClock& clock, const Restarts& restarts, OpId first_op)
+              const StepFilter& step_filter, const AgreedClock& clock, const Restarts& restarts,
+              OpId first_op)
       : limits_(limits),
         replica_(replica),
+        step_filter_(step_filter),
         clock_(clock),
         restarts_(restarts),
         next_op_(first_op),
@@ -165,6 +168,7 @@ class Coordinator {
   void FailWrite(const Turn& turn, OpId id, absl::Status status);
   // coordinator_write_read.cc
   bool MayLackLastWrite(const WriteOp& op) const;
+  bool MayLoseByTime(const Turn& turn, const WriteOp& op, const Record& own) const;
   void ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool needed);
   void SettleGather(const Turn& turn, OpId id, WriteOp& op);
   void WriteWithoutRead(const Turn& turn, OpId id, WriteOp& op);
@@ -263,6 +267,7 @@ class Coordinator {
 
   NodeLimits limits_;
   Replica& replica_;
+  const StepFilter& step_filter_;
   const AgreedClock& clock_;
   const Restarts& restarts_;
   OpId next_op_;

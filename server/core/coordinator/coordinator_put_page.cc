@@ -71,8 +71,7 @@ absl::Status Coordinator::PreparePage(const Turn& turn, PutPageOp& op) const {
   const KeyspaceSpec& keyspace = **found;
   op.origin.keyspace = keyspace.id;
   op.rule = keyspace.conflict;
-  if (absl::Status status = CheckPutPage(op.call, limits_, clock_.StartOfTtlMs(turn.now)); !status.ok())
-    return status;
+  if (absl::Status status = CheckPutPage(op.call, limits_, turn.time_ms); !status.ok()) return status;
   if (keyspace.linearizable()) return TakesNoPage("its keyspace is linearizable");
   if (turn.layouts.moving()) return TakesNoPage("a rebalance is under way");
 
@@ -121,8 +120,7 @@ std::vector<Dot> Coordinator::MintDots(const Turn& turn, size_t count) {
   std::vector<Dot> dots;
   dots.reserve(count);
   while (dots.size() < count) {
-    bool forced = false;
-    const std::optional<Dot> dot = replica_.clock().Mint(turn.now.wall_ms, floor, limits_.drift_ms, &forced);
+    const std::optional<Dot> dot = replica_.clock().Mint(turn.time_ms, floor, limits_.drift_ms);
     replica_.PersistClock(turn, dot ? 0 : floor);
     if (!dot) return {};
     dots.push_back(*dot);

@@ -125,7 +125,7 @@ void Coordinator::SettleRead(const Turn& turn, OpId id, ReadOp& op) {
     if (status.ok()) {
       Reply(turn, op.origin,
             {.result = GetResult{TakeValues(record, clock_.Ms(turn.now), false),
-                                 EncodeContext({.seen = record.seen}, op.keyspace->id, op.call.key)}});
+                                 EncodeContext(ContextOf(record), op.keyspace->id, op.call.key)}});
     } else {
       Fail(turn, op.origin, std::move(status));
     }

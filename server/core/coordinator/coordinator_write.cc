@@ -105,7 +105,7 @@ void Coordinator::RouteWrite(const Turn& turn, Pool<Op>::Pointer made) {
 
 // These two check all that can be said about a call before its row is read.
 absl::Status Coordinator::Prepare(const Turn& turn, WriteOp& op, PutCall& put) const {
-  const uint64_t now_ms = clock_.StartOfTtlMs(turn.now);
+  const uint64_t now_ms = turn.time_ms;
   if (absl::Status status = CheckWrite(put, limits_, now_ms); !status.ok()) return status;
   if (put.if_version || put.delta || put.version_above != 0 || put.not_after_ms != 0)
     return KnowsNoConditions(*op.keyspace);
@@ -190,7 +190,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
                  marked ? std::make_shared<const std::string>(EncodeRecord(record)) : *base,
                  std::move(context_after));
   }
-  const uint64_t far_ahead = CounterOfMillis(turn.now.wall_ms + limits_.drift_ms);
+  const uint64_t far_ahead = CounterOfMillis(turn.time_ms + limits_.drift_ms);
   const bool from_future = op->context && op->context->Max() > far_ahead && !Knows(record, *op->context);
   // Who has its writer's last write knows what that superseded, which the context need not say.
   const bool lacks_own = op->context && op->context->own && !record.seen.Covers(op->context->own->dot);
@@ -198,7 +198,8 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
   const bool must_read = from_future || lacks_own || op->is_retry() || (put == nullptr && !op->context) ||
                          replica_.holdings().filling(op->row_key) || may_overwrite ||
                          (put && put->keep_expiry);
-  if (!found.record && (must_read || MayLackLastWrite(*op))) return ReadBeforeWrite(turn, id, *op, must_read);
+  if (!found.record && (must_read || MayLackLastWrite(*op) || MayLoseByTime(turn, *op, record)))
+    return ReadBeforeWrite(turn, id, *op, must_read);
   if (from_future) {
     return FailWrite(
         turn, id,
@@ -276,8 +277,7 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
                                                    "so that nothing can come after it; nothing was changed"));
   }
   if (!replica_.cuts().known) return waiting_for_clock_.push_back(id);
-  bool forced = false;
-  const std::optional<Dot> dot = replica_.clock().Mint(turn.now.wall_ms, floor, limits_.drift_ms, &forced);
+  const std::optional<Dot> dot = replica_.clock().Mint(turn.time_ms, floor, limits_.drift_ms);
   replica_.PersistClock(turn, dot ? 0 : floor);
   if (!dot) return waiting_for_clock_.push_back(id);
   const size_t siblings_before = record.versions.size();

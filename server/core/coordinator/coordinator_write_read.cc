@@ -15,6 +15,17 @@ bool Coordinator::MayLackLastWrite(const WriteOp& op) const {
          op.keyspace->conflict == ConflictRule::kSiblings;
 }
 
+// B has stamped `milk` an hour ahead, and A has missed it. If A stamped the later `tea` by its clock, `milk`
+// would win. So while any write may be ahead of A's time, A reads the key first, and stamps above what it
+// finds.
+bool Coordinator::MayLoseByTime(const Turn& turn, const WriteOp& op, const Record& own) const {
+  if (op.keyspace->conflict != ConflictRule::kLastWriteWins || op.own_key != op.row_key) return false;
+  const uint64_t newest =
+      std::max({replica_.clock().newest(), replica_.holdings().mint_floor(), own.seen.Max()});
+  const bool may_be_behind = step_filter_.step_ms() > 0 || !clock_.checked();
+  return may_be_behind || newest > CounterOfMillis(turn.time_ms + limits_.drift_ms);
+}
+
 // A read that is not `needed` must not make the write fail: with W = 1 it goes on without any peer.
 void Coordinator::ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool needed) {
   const ReplicaSet readers = ReadersOf(turn, *op.keyspace, op.token, op.strict);
@@ -76,7 +87,7 @@ bool Coordinator::EndsAsRetry(const Turn& turn, OpId id, WriteOp& op, RowTable::
   if (std::ranges::count(record.superseded, op.put()->write_id, &SupersededWrite::write_id) > 0) return false;
   if (recall.replaced && op.keyspace->conflict == ConflictRule::kLastWriteWins && !record.empty()) {
     op.expires_ms.reset();
-    Store(turn, id, op, row, base, EncodeContext({.seen = record.seen}, op.keyspace->id, op.key()));
+    Store(turn, id, op, row, base, EncodeContext(ContextOf(record), op.keyspace->id, op.key()));
     return true;
   }
   const uint64_t now_ms = clock_.Ms(turn.now);

@@ -29,7 +29,7 @@ absl::StatusOr<ScanResult> ResultOfScan(const ScanCall& call, const KeyspaceSpec
     } else {
       if (values.empty()) continue;  // deleted or expired
       page.rows.push_back({std::string(parts.key), std::move(values),
-                           EncodeContext({.seen = record->seen}, keyspace.id, std::string(parts.key))});
+                           EncodeContext(ContextOf(*record), keyspace.id, std::string(parts.key))});
     }
     if (page.rows.size() == rows_max && &row != &merged.rows.back()) {
       page.next_cursor = row.row_key;

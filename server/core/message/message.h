@@ -182,6 +182,7 @@ struct CutState {
   bool stopping = false;    // begin nothing more with the sender
   bool releases = false;    // the receiver stops, and no call of the sender needs it any more
   bool owes_hints = false;  // to the receiver
+  uint64_t ahead = 0;  // The highest counter that it knows of, if that lies in the future. 0.4 sends none.
 };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
 struct Propose {

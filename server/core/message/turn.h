@@ -12,13 +12,14 @@
 namespace gyre {
 
 struct Turn {
-  Now now;
+  Now now;  // Its wall clock has passed the StepFilter.
   NodeId self;
   const Layouts& layouts;
   const absl::flat_hash_set<NodeId>& up;  // this node, and the linked ones that do not stop
   Outbox& out;
   Laggards& laggards;  // of reads; whoever asks several replicas notes and heeds them
   Links& links;
+  uint64_t time_ms = now.wall_ms;  // The time of day that the members agree on. Writes are stamped with it.
 
   // The newest layout; nullptr before the cluster has formed.
   const std::shared_ptr<const View>& view() const { return layouts.view; }

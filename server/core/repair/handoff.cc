@@ -283,7 +283,9 @@ void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCod
 // With the hint goes what it alone may have known of this node's own writes: the actor ends (design, section
 // 5).
 void Handoff::Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint) {
-  if (SeenCounter(*hint.latest, replica_.clock().actor()) > 0) replica_.clock().Retire();
+  for (const Actor actor : {replica_.clock().actor(), replica_.clock().second_actor()}) {
+    if (SeenCounter(*hint.latest, actor) > 0) replica_.clock().Retire();
+  }
   replica_.Erase(turn, {RowCause::kDelivered, 0, MakeHintKey(delivery.target.value, delivery.row_key),
                         replica_.holdings().changes()});
 }

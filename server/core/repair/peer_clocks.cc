@@ -15,7 +15,7 @@ void PeerClocks::Stamp(Now now, NodeId node, peer::CutState& state) const {
 }
 
 bool PeerClocks::Heard(Now now, NodeId node, const peer::CutState& state) {
-  const int64_t least = AgreedClock::OffsetOf({now.steady, state.wall_ms});
+  const int64_t least = Now{now.steady, state.wall_ms, now.slept_ms}.wall_offset_ms();
   // Steady clocks run at slightly different rates. An echo that is further ahead is of an earlier boot.
   constexpr Micros kAheadMax = Millis(10);
   int64_t most = kUnbounded;
@@ -44,7 +44,7 @@ void PeerClocks::Agree(Now now, NodeId self, std::span<const NodeId> members, Ag
   for (const NodeId node : members) {
     AgreedClock::Offsets offsets = {-kUnbounded, kUnbounded};
     if (node == self) {
-      offsets.least = offsets.most = AgreedClock::OffsetOf(now);
+      offsets.least = offsets.most = now.wall_offset_ms();
     } else if (const Clock* const other = Find(now, node)) {
       offsets = other->offsets;
       clock.slowest_other = std::min(clock.slowest_other.value_or(kUnbounded), offsets.least);
@@ -68,8 +68,24 @@ void PeerClocks::Agree(Now now, NodeId self, std::span<const NodeId> members, Ag
   }
 }
 
+bool PeerClocks::ConfirmStep(Now now, int64_t step_ms, std::span<const NodeId> members,
+                             const AgreedClock& clock) const {
+  if (step_ms == 0 || (clock.checked() && clock.Ms(now) == now.wall_ms)) return false;
+  const int64_t stepped = now.wall_offset_ms() + step_ms;
+  const auto drift = static_cast<int64_t>(clock.drift_ms);
+  int heard = 0;
+  int agreeing = 0;
+  for (const NodeId node : members) {
+    const Clock* const other = Find(now, node);
+    if (other == nullptr) continue;
+    ++heard;
+    if (other->offsets.least >= stepped - drift && other->offsets.most <= stepped + drift) ++agreeing;
+  }
+  return agreeing >= Majority(heard);
+}
+
 int64_t PeerClocks::OffsetMs(Now now, std::span<const NodeId> members) const {
-  const int64_t own = AgreedClock::OffsetOf(now);
+  const int64_t own = now.wall_offset_ms();
   std::vector<int64_t> offsets = {own};
   for (const NodeId node : members) {
     const Clock* const clock = Find(now, node);

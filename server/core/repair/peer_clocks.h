@@ -30,6 +30,10 @@ class PeerClocks {
   // Tells `clock` what the clocks of `members` show. This node's own is one of them if `self` is.
   void Agree(Now now, NodeId self, std::span<const NodeId> members, AgreedClock& clock) const;
 
+  // Whether a step of this node's clock is a correction: the members did not agree with the time before it,
+  // and most of those that were heard agree with the time after it.
+  bool ConfirmStep(Now now, int64_t step_ms, std::span<const NodeId> members, const AgreedClock& clock) const;
+
   // How many milliseconds this node's clock is ahead of the median of its own and the members' that are known
   // (of two, of the slower one); negative: behind. 0 while no other clock is known.
   int64_t OffsetMs(Now now, std::span<const NodeId> members) const;

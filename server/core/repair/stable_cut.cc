@@ -13,10 +13,8 @@ namespace gyre {
 namespace {
 
 constexpr uint64_t kSlowClockMs = 10'000;
-
-uint64_t Ready(uint64_t wall_ms, uint64_t drift_ms) {
-  return wall_ms > drift_ms ? CounterOfMillis(wall_ms - drift_ms) : 0;
-}
+constexpr uint64_t kSlowReadyMs = 2000;
+constexpr char kHoldsWrites[] = "it has operations under way, or hints that hold data";
 
 std::vector<NodeId> MembersOf(const Turn& turn) {
   std::vector<NodeId> nodes;
@@ -45,7 +43,12 @@ bool SameNews(const peer::CutState& a, const peer::CutState& b) {
 }  // namespace
 
 StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, const Parts& parts)
-    : parts_(parts), drift_ms_(drift_ms), next_op_(first_op), marks_(marks), sent_(marks) {
+    : parts_(parts),
+      drift_ms_(drift_ms),
+      next_op_(first_op),
+      readiness_(MillisOfCounter(std::max(marks.confirmed, parts.replica.clock().last_counter()))),
+      marks_(marks),
+      sent_(marks) {
   parts_.replica.holdings().Confirm(marks.confirmed);
   parts_.replica.holdings().Hold(marks.cut);
   parts_.replica.holdings().AllHold(marks.all);
@@ -66,7 +69,10 @@ void StableCut::Tick(const Turn& turn) {
   self_.kept_cut = filling && !parts_.replica.filling() ? marks_.cut : 0;
   self_.exchanged = filling || hands_over_ ? 0 : parts_.exchange.exchanged();
   self_.all = parts_.replica.cuts().all;
-  if (turn.now.steady >= publish_at_) self_.ready = std::max(self_.ready, Ready(turn.now.wall_ms, drift_ms_));
+  if (parts_.handoff.counted() && parts_.replica.holds_no_data_hints())
+    readiness_.Advance(turn, parts_.coordinator);
+  if (turn.now.steady >= publish_at_)
+    self_.ready = readiness_.Ready(turn, parts_.step_filter.step_ms(), drift_ms_);
   // Where messages are rare, a promise is made a little before the next one, which then tells of it.
   const Micros lead = IsLarge(turn.view()->layout) ? kEvery : Micros{};
   if (turn.now.steady + lead >= publish_at_) {
@@ -98,13 +104,16 @@ void StableCut::Tick(const Turn& turn) {
       IsLarge(turn.view()->layout) ? filling != published_.filling : !SameNews(self_, published_);
   if (turn.now.steady >= publish_at_ || urgent) Publish(turn);
   blockers_ = FindBlockers(turn);
-  clock_offset_ms_ = clocks_.OffsetMs(turn.now, MembersOf(turn));
+  clock_offset_ms_ = clocks_.OffsetMs(turn.now, MembersOf(turn)) + parts_.step_filter.step_ms();
   AgreeOnTime(turn);
   next_at_ = std::min(publish_at_, turn.now.steady + kEvery);
 }
 
 void StableCut::AgreeOnTime(const Turn& turn) {
-  clocks_.Agree(turn.now, turn.self, MembersOf(turn), parts_.clock);
+  const std::vector<NodeId> members = MembersOf(turn);
+  StepFilter& filter = parts_.step_filter;
+  if (clocks_.ConfirmStep(turn.now, filter.step_ms(), members, parts_.clock)) filter.Follow();
+  clocks_.Agree(filter.Filtered(turn.now), turn.self, members, parts_.clock);
 }
 
 // The promise is kept from the moment it is decided, and told once it is durable.
@@ -114,6 +123,7 @@ void StableCut::Confirm(const Turn& turn) {
     const uint64_t ready = Least(turn, &peer::CutState::ready);
     if (ready <= marks_.confirmed || !parts_.handoff.knows_all()) return;
     candidate_ = ready;
+    parts_.replica.holdings().MintAbove(ready);  // The promise will not wait for later operations.
     if (first_candidate_ == 0) first_candidate_ = ready;
     begun_before_ = parts_.coordinator.next_op();
   }
@@ -151,6 +161,7 @@ void StableCut::Receive(const Turn& turn, NodeId from, uint64_t fence, OpId op, 
   // A newcomer forgets what it has heard before, and neither writes nor votes until it is told again.
   const bool has_joined = member.fence != fence && IsLarge(turn.view()->layout) && turn.layouts.Joins(from);
   member = {op, fence, state};
+  parts_.replica.clock().NoteCounter(state.ahead);
   parts_.replica.holdings().PeerHolds(from, state.filling ? state.kept_cut : state.cut);
   if ((clocks_.Heard(turn.now, from, state) || has_joined) && turn.Up(from)) PeerUp(turn, from);
   // To look at all members for each message would cost the square of their number. The next tick does that.
@@ -350,8 +361,22 @@ void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
   peer::CutState state = published_;
   clocks_.Stamp(turn.now, node, state);
   parts_.restarts.Stamp(node, state);
+  if (const uint64_t newest = parts_.replica.clock().newest();
+      newest > CounterOfMillis(turn.time_ms + drift_ms_))
+    state.ahead = newest;
   state.owes_hints = parts_.replica.hints().contains(node);
   turn.Send(node, op, state);
+}
+
+// nullptr: that member's `ready` keeps up with the time.
+const char* StableCut::WhyNotReady(const Turn& turn, const peer::CutState& state) const {
+  if (state.wall_ms + drift_ms_ + kSlowClockMs < turn.time_ms) return "its clock is behind";
+  if (MillisOfCounter(state.confirmed) > std::max(turn.time_ms, state.wall_ms) + drift_ms_ + kSlowClockMs)
+    return "it has confirmed a time in the future, because all clocks were ahead; see "
+           "docs/operating/clocks.md";
+  if (state.ready == 0) return "it has just started, or has hints that hold data";
+  const uint64_t expected_ms = std::min(state.wall_ms, turn.time_ms);
+  return MillisOfCounter(state.ready) + drift_ms_ + kSlowReadyMs < expected_ms ? kHoldsWrites : nullptr;
 }
 
 std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const {
@@ -386,18 +411,16 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
          "must run 0.4.0 or later. Stopping it ends the wait, and gives that data up"});
   if (!blockers.empty()) return blockers;
   for (const NodeId node : members) {
-    if (state(node)->ready + CounterOfMillis(drift_ms_ + kSlowClockMs) < self_.ready) {
-      blockers.push_back({node, "its clock is behind"});
-    }
+    if (const char* const why = WhyNotReady(turn, *state(node))) blockers.push_back({node, why});
   }
+  if (!blockers.empty()) return blockers;
   struct Step {
     uint64_t peer::CutState::*before;
     uint64_t peer::CutState::*number;
     const char* why;
   };
   static constexpr Step kSteps[] = {
-      {&peer::CutState::ready, &peer::CutState::confirmed,
-       "it has operations under way, or hints that hold data"},
+      {&peer::CutState::ready, &peer::CutState::confirmed, kHoldsWrites},
       {&peer::CutState::confirmed, &peer::CutState::exchanged, "it has not compared with all replicas"},
       {&peer::CutState::exchanged, &peer::CutState::cut, "it has not made the cut durable"},
   };

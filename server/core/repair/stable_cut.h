@@ -4,7 +4,7 @@
 // a late message. Counters are clocks, so one number cuts history. Each member tells all others four numbers,
 // and each number is at most the minimum of the one before it over all members:
 //
-// - ready: my clock is above it.
+// - ready: my clock is above it, and my writes up to it have reached a replica (readiness.h).
 // - confirmed: I have durably promised to make nothing at or below it, and to take nothing, but as a replica
 // from
 //   a replica; the operations that I had begun when I decided that have ended, and no hint is left with me
@@ -44,6 +44,7 @@
 #include "server/core/repair/exchange/exchange.h"
 #include "server/core/repair/handoff.h"
 #include "server/core/repair/peer_clocks.h"
+#include "server/core/repair/readiness.h"
 #include "server/core/replica/replica.h"
 
 namespace gyre {
@@ -56,6 +57,7 @@ class StableCut {
     const Coordinator& coordinator;
     Exchange& exchange;
     const Handoff& handoff;
+    StepFilter& step_filter;
     AgreedClock& clock;
     const Restarts& restarts;
   };
@@ -130,6 +132,7 @@ class StableCut {
   // on its old promise is above what such a member has confirmed.
   bool KnowsWhatWasPromised(const Turn& turn) const;
   std::vector<Blocker> FindBlockers(const Turn& turn) const;
+  const char* WhyNotReady(const Turn& turn, const peer::CutState& state) const;
   bool IsExcused() const;
   void AgreeOnTime(const Turn& turn);
   void Confirm(const Turn& turn);
@@ -147,6 +150,7 @@ class StableCut {
   const Parts parts_;
   const uint64_t drift_ms_;
   OpId next_op_;
+  Readiness readiness_;
   ReplicaRangesCache ranges_;
   CutMarks marks_;  // durable
   CutMarks sent_;   // to disk: at least that

@@ -30,7 +30,8 @@ struct Cuts {
   uint64_t forgotten = 0;
   // The highest `cut` that any member has reported. Every full replica has seen all writes up to it.
   uint64_t highest = 0;
-  // The highest `confirmed` or `cut` that any member has reported. This node stamps its writes above it.
+  // The highest `confirmed` or `cut` that any member has reported, or that this node is about to confirm.
+  // This node stamps its writes above it.
   uint64_t heard_of = 0;
   // While this node refills or gains ranges: in each of its ranges, some full replica holds this cut.
   uint64_t full = 0;

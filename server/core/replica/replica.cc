@@ -105,8 +105,10 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     return rows_.Park(wanted, std::move(input), turn.out);
   }
   // Taken all the same: to refuse it would keep the replicas apart for ever.
-  if (NewestCounter(*store.record) > CounterOfMillis(turn.now.wall_ms + drift_ms_)) {
+  if (const uint64_t newest = NewestCounter(*store.record);
+      newest > CounterOfMillis(turn.time_ms + drift_ms_)) {
     ++records_from_the_future_;
+    if (rule != ConflictRule::kLinearizable) clock_.NoteCounter(newest);
   }
   absl::StatusOr<Intake> intake = Take(turn, key, row->latest, {store.record, store.cut}, rule);
   if (!intake.ok()) {
@@ -199,17 +201,22 @@ void Replica::ForgetHintCount(NodeId node) {
 
 void Replica::NoticeOwnDots(const RecordBytes& ours, const RecordBytes& theirs) {
   if (ours == theirs || theirs == nullptr) return;
-  const Actor self = clock_.actor();
-  // What was collected is known, too.
-  const uint64_t known = std::max(ours ? SeenCounter(*ours, self) : 0, cuts().all);
-  if (SeenCounter(*theirs, self) > known) clock_.Retire();
+  if (SeenCounter(*theirs, clock_.actor()) > KnownOf(clock_.actor(), ours)) clock_.Retire();
+  const Actor second = clock_.second_actor();
+  if (second != clock_.actor() && SeenCounter(*theirs, second) > KnownOf(second, ours)) clock_.Retire();
 }
 
 void Replica::NoticeOwnDots(const RecordBytes& ours, const CausalContext& claimed) {
-  const Actor self = clock_.actor();
-  uint64_t shown = claimed.seen.CounterOf(self);
-  if (claimed.own && claimed.own->dot.actor == self) shown = std::max(shown, claimed.own->dot.counter);
-  if (shown > std::max(ours ? SeenCounter(*ours, self) : 0, cuts().all)) clock_.Retire();
+  for (const Actor self : {clock_.actor(), clock_.second_actor()}) {
+    uint64_t shown = claimed.seen.CounterOf(self);
+    if (claimed.own && claimed.own->dot.actor == self) shown = std::max(shown, claimed.own->dot.counter);
+    if (shown > KnownOf(self, ours)) clock_.Retire();
+  }
+}
+
+// What was collected is known, too.
+uint64_t Replica::KnownOf(const Actor& actor, const RecordBytes& row) const {
+  return std::max(row ? SeenCounter(*row, actor) : 0, cuts().all);
 }
 
 void Replica::FetchRow(const Turn& turn, FromPeer&& input) {
@@ -368,8 +375,9 @@ void Replica::Committed(const Turn& turn, gyre::Committed batch) {
 
 void Replica::PersistClock(const Turn& turn, uint64_t floor) {
   if (clock_on_its_way_ || !health().ok()) return;
-  if (floor == 0 && !clock_.NeedsPersist(turn.now.wall_ms)) return;
-  turn.out.actor = clock_.StateToPersist(turn.now.wall_ms, floor, drift_ms_);
+  clock_.RewindIfAhead(turn.time_ms, drift_ms_);
+  if (floor == 0 && !clock_.NeedsPersist(turn.time_ms)) return;
+  turn.out.actor = clock_.StateToPersist(turn.time_ms, floor, drift_ms_);
   clock_on_its_way_ = true;
 }
 

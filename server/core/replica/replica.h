@@ -160,6 +160,7 @@ class Replica {
   static constexpr size_t kDisputedMax = 32768;  // the next comparison finds the others again
 
   bool hints_on_their_way() const { return hint_commits_ > 0 || rows_.parked_hints() > 0; }
+  uint64_t KnownOf(const Actor& actor, const RecordBytes& row) const;
   void Commit(const Turn& turn, RowCommit change);  // fills in `before`
   void Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after);
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;

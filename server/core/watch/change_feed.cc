@@ -96,8 +96,7 @@ ChangesResult ChangeFeed::Read(const Watched& watched, const ChangesCall& call, 
 }
 
 void ChangeFeed::Answer(const Turn& turn, const Question& question, ChangesResult result) const {
-  const uint64_t now_ms =
-      std::max({turn.now.wall_ms, clock_.Ms(turn.now), MillisOfCounter(holdings_.mint_floor())});
+  const uint64_t now_ms = std::max({turn.time_ms, MillisOfCounter(holdings_.mint_floor())});
   result.newest_counter = CounterOfMillis(now_ms + clock_.drift_ms);
   result.cut_of_all = holdings_.cuts().forgotten;
   if (question.call.sources_version < sources_version_) {

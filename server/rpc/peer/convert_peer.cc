@@ -247,7 +247,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     .echo = {static_cast<int64_t>(state.echo_us())},
                                     .stopping = state.stopping(),
                                     .releases = state.releases(),
-                                    .owes_hints = state.owes_hints()};
+                                    .owes_hints = state.owes_hints(),
+                                    .ahead = state.ahead()};
       return message;
     }
     case v1::PeerMessage::kPropose: {

@@ -87,6 +87,7 @@ struct ToWire {
     state.set_kept_cut(from.kept_cut);
     state.set_stopping(from.stopping);
     state.set_releases(from.releases);
+    state.set_ahead(from.ahead);
     state.set_owes_hints(from.owes_hints);
     state.set_steady_us(static_cast<uint64_t>(from.steady.value));
     state.set_echo_us(static_cast<uint64_t>(from.echo.value));

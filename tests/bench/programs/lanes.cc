@@ -28,7 +28,7 @@ double NowMicros() {
 struct BareNode final : Clock, Network, Disk, SlowWatch {
   explicit BareNode(uint64_t number)
       : id{number},
-        lane({.self = id}, ActorClock(number, std::nullopt, 0), {*this, *this, *this, stats, *this}) {}
+        lane({.self = id}, ActorClock(number, std::nullopt), {*this, *this, *this, stats, *this}) {}
 
   Now Read() override {
     const auto micros = static_cast<int64_t>(NowMicros());

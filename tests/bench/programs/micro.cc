@@ -106,7 +106,7 @@ BENCHMARK(BM_MerkleUpdate);
 // A node of three on a disk and a network that cost nothing: what its core does for each call.
 class Driven {
  public:
-  Driven() : node_({.self = kSelf}, ActorClock(kSelf.value, std::nullopt, kWallMs)) {
+  Driven() : node_({.self = kSelf}, ActorClock(kSelf.value, std::nullopt)) {
     Step(NewLayouts{{ViewOf(3)}});
     Step(PeerUp{NodeId{2}});
     Step(PeerUp{NodeId{3}});

@@ -36,7 +36,7 @@ struct NodeTest : testing::Test {
   void Restart(std::optional<ActorState> state, std::shared_ptr<const View> view = ThreeNodes()) {
     out = {};
     node.emplace(Node::Config{.self = kA, .limits = limits, .filling = filling, .cuts = cuts},
-                 ActorClock(kA.value, state, kWallMs));
+                 ActorClock(kA.value, state));
     Step(NewLayouts{{std::move(view)}});
     Step(PeerUp{kB});
     Step(PeerUp{kC});

@@ -170,7 +170,7 @@ TEST_F(NodeTest, NonsenseOfPeersIsRefusedAndCounted) {
 }
 
 TEST_F(NodeTest, BeforeThereIsALayoutNothingIsServed) {
-  node.emplace(Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt, kWallMs));
+  node.emplace(Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt));
   Call(kPut);
   EXPECT_EQ(Reply().status.code(), absl::StatusCode::kUnavailable);
   Answer(kB, 5, peer::FetchRow{"row"});
@@ -302,7 +302,7 @@ struct NodeAtRest : NodeTest {
 };
 
 TEST_F(NodeAtRest, WithoutALayout) {
-  node.emplace(Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt, kWallMs));
+  node.emplace(Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt));
   EXPECT_GE(Rest(), Millis(50));
 }
 

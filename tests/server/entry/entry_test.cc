@@ -75,7 +75,7 @@ class EntryTest : public testing::Test, public Network, public SlowWatch {
   LaneStats stats_;
   CommitThread disk_{store_, {.path = "/"}, lanes_.of_the_lane()};
   LaneThread lane_{{.self = kSelf},
-                   ActorClock(kSelf.value, std::nullopt, clock_.Read().wall_ms),
+                   ActorClock(kSelf.value, std::nullopt),
                    {clock_, *this, disk_, stats_, *this},
                    lanes_.of_the_lane()};
 };

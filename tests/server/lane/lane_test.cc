@@ -122,7 +122,7 @@ class LaneTest : public testing::Test,
   uint64_t calls_in_flight_at_reply_ = 0;
   std::vector<SlowWork> slow_;
   LaneStats stats_;
-  Lane lane_{Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt, kWallMs),
+  Lane lane_{Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt),
              Runtime{*this, *this, *this, stats_, *this}};
 };
 

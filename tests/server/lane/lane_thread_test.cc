@@ -76,7 +76,7 @@ class Running {
   Store store_;
   CommitThread disk_{store_, {.path = "/"}, inbox_};
   LaneThread lane_{{.self = kSelf},
-                   ActorClock(kSelf.value, std::nullopt, clock_.Read().wall_ms),
+                   ActorClock(kSelf.value, std::nullopt),
                    {clock_, replies_, disk_, stats_, replies_},
                    inbox_};
 };

@@ -30,7 +30,7 @@ void ExpiryBound::TurnEnded(SimNode& node) {
     if (!members.empty()) members_.insert(std::move(members));
   }
   if (!core.clock().checked()) return;
-  const int64_t used = ahead(core.clock().Ms(now));
+  const int64_t used = ahead(core.TimeMs(now));
   const int64_t allowed = drift_ms_ + SlackMs(world_.now());
   const auto is_within = [&] { return used + allowed >= of_most_.least && used - allowed <= of_most_.most; };
   if (is_within()) return;

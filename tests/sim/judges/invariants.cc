@@ -43,8 +43,9 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
   if (!record.ok()) return Fail(node, "made bytes that are no record, of " + DescribeRowKey(row_key));
   if (EncodeRecord(*record) != *bytes)
     return Fail(node, "made bytes that are not canonical, of " + DescribeRowKey(row_key));
-  if (const ActorClock& clock = node.lane().node().replica().clock(); reused_.contains(clock.actor())) {
-    if (record->seen.CounterOf(clock.actor()) != 0) spoiled_.insert(row_key);
+  const ActorClock& clock = node.lane().node().replica().clock();
+  for (const Actor actor : {clock.actor(), clock.second_actor()}) {
+    if (reused_.contains(actor) && record->seen.CounterOf(actor) != 0) spoiled_.insert(row_key);
   }
   for (const Version& version : record->versions) {
     if (version.dot.actor == kRegisterActor) return RegisterSeen(node, row_key, bytes);
@@ -96,6 +97,7 @@ void Invariants::TurnEnded(const SimNode& node) {
                    std::to_string(clock.last_counter()));
   }
   highest = clock.last_counter();
+  if (clock.second_actor() != clock.actor()) highest_[clock.second_actor()] = clock.newest();
   highest_cut_ = std::max(highest_cut_, node.lane().node().replica().cuts().cut);
   seen_.clear();
   CheckWatermarks(node);

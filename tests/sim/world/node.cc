@@ -47,7 +47,7 @@ void SimNode::Start(Layouts layouts) {
   std::optional<ActorState> actor;
   if (const absl::Status status = LoadFacts(engine_, config, actor); !status.ok())
     world_.Violated(status.ToString());
-  lane_ = std::make_unique<Lane>(config, ActorClock(id_.value, actor, Read().wall_ms),
+  lane_ = std::make_unique<Lane>(config, ActorClock(id_.value, actor),
                                  Runtime{*this, *this, *this, stats_, *this});
   world_.Trace(name_, [&] { return "starts life " + std::to_string(life_); });
   if (layouts.view != nullptr) Push(NewLayouts{std::move(layouts)});

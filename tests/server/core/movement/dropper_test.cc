@@ -15,7 +15,7 @@ struct DropperTest : NodeTest {
     std::erase_if(before.members, [](const Member& member) { return member.id == kA; });
     Layout next = ThreeNodes()->layout;
     next.epoch = next.fence = 2;
-    node.emplace(Node::Config{.self = kA, .limits = limits}, ActorClock(kA.value, std::nullopt, kWallMs));
+    node.emplace(Node::Config{.self = kA, .limits = limits}, ActorClock(kA.value, std::nullopt));
     Step(NewLayouts{{.view = *MakeView(next), .other = *MakeView(before), .stamp = 2}});
   }
   uint64_t RowsLeft() const {

@@ -9,7 +9,7 @@ struct StreamsTest : NodeTest {
   void Begin(uint64_t cut_of_b = 0, uint64_t cut_of_c = 0) {
     limits.row_cache_bytes = 0;
     node.emplace(Node::Config{.self = kA, .limits = limits, .filling = true, .refill = MoveState{}},
-                 ActorClock(kA.value, std::nullopt, kWallMs));
+                 ActorClock(kA.value, std::nullopt));
     Step(NewLayouts{{ThreeNodes()}});
     for (const auto& [peer, cut] : {std::pair(kB, cut_of_b), {kC, cut_of_c}}) {
       Step(PeerUp{peer});

@@ -33,7 +33,7 @@ class Replicas {
     for (const NodeId id : ids) {
       Side& side = sides_[id];
       side.node = std::make_unique<Node>(Node::Config{.self = id, .filling = id == filling},
-                                         ActorClock(id.value, std::nullopt, Now().wall_ms));
+                                         ActorClock(id.value, std::nullopt));
       Step(id, NewLayouts{{view_}});
     }
     for (const NodeId id : ids) {
@@ -384,7 +384,7 @@ TEST(Exchange, ARangeAroundTheLastTokenIsMadeEqual) {
 }
 
 TEST(Exchange, ARangeIsRefusedBeforeThereIsALayout) {
-  Node node(Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt, 1000));
+  Node node(Node::Config{.self = kA}, ActorClock(kA.value, std::nullopt));
   Outbox out;
   node.Step({.steady = Seconds(1), .wall_ms = 1000}, RepairNow{Ticket{1}, Seconds(9), kWholeRing}, out);
   ASSERT_EQ(out.replies.size(), 1u);

@@ -81,7 +81,7 @@ TEST_F(FillingTest, ANewMemberThatLostItsStoreFillsUntilReadsGoByItsLayout) {
   next.epoch = next.fence = 2;
   Layouts layouts = {.view = *MakeView(next), .other = *MakeView(before), .reads_other = true, .stamp = 2};
   node.emplace(Node::Config{.self = kA, .limits = limits, .filling = true},
-               ActorClock(kA.value, std::nullopt, kWallMs));
+               ActorClock(kA.value, std::nullopt));
   Step(NewLayouts{layouts});
   Step(PeerUp{kB});
   Step(PeerUp{kC});
