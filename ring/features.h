@@ -31,6 +31,10 @@ namespace feature {
 inline constexpr Feature kServing = {kOwnLevel - 1, "a cluster with nodes of this release needs",
                                      "Upgrade all nodes by one release at a time"};
 
+// An older node stamps a restored value with the time of day.
+inline constexpr Feature kYieldingRestore = {5, "a restore beside live writes needs",
+                                             "Stop those writes, or upgrade all nodes first"};
+
 // The features of 0.4 keep their checks, because a node of 0.3 still gossips, and an SDK may meet one.
 
 // A refill or a rebalance that goes on past rows that a source cannot read.

@@ -14,6 +14,9 @@ namespace gyre {
 
 constexpr size_t kContextBytesMax = 64 * 1024;
 
+// Stands in place of the context of a put that restores a backup (kv.proto). DecodeContext refuses it.
+constexpr std::string_view kRestoreContext = "restore";
+
 std::string EncodeContext(const CausalContext& context, uint32_t keyspace, std::string_view key);
 
 // INVALID_ARGUMENT when the bytes are garbled, or were made for another keyspace or key.

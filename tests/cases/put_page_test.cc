@@ -58,7 +58,13 @@ TEST_F(PutPageTest, IsRefusedIfItsCoordinatorHasOneOfTheRows) {
 TEST_F(PutPageTest, IsRefusedIfOneOfTheRowsIsOnItsWayToTheDisk) {
   cluster.node(0).SetCommitMax(Millis(300));
   cluster.AskLater(0, PutCall{.key = key, .value = "bread"}, [](const CallResult&) {});
+  cluster.SetFilter([](size_t, size_t, const Message& message) {
+    return !std::holds_alternative<peer::StoreRow>(message.body);
+  });
+  for (int i = 0; i < 10'000 && cluster.core(0).replica().commits_begun() == 0; ++i) cluster.Run(Micros{100});
+  ASSERT_EQ(cluster.RowsOnDisk(0), 0U);
   EXPECT_EQ(Send(), absl::StatusCode::kFailedPrecondition);
+  cluster.SetFilter(nullptr);
   cluster.Quiesce();
   EXPECT_EQ(cluster.Values(0, key), std::vector<std::string>{"bread"});
 }
@@ -68,10 +74,19 @@ TEST_F(PutPageTest, AReplicaMergesItWithWhatItHas) {
   ApplyPut(record,
            {.dot = {{kStranger, 1}, CounterOfMillis(cluster.node(1).Time().wall_ms)}, .value = "bread"},
            nullptr, ConflictRule::kSiblings);
-  cluster.Inject(1, cluster.RowKeyOf(key), record);
+  // It arrives between the replica's first probe and the page.
+  cluster.SetFilter([&](size_t, size_t to, const Message& message) {
+    if (to == 1 && std::holds_alternative<peer::StorePage>(message.body)) {
+      const peer::StoreRow store = {cluster.RowKeyOf(key),
+                                    std::make_shared<const std::string>(EncodeRecord(record))};
+      cluster.node(1).Push(FromPeer{cluster.node(2).id(), cluster.core(2).mark(), {0, store}});
+    }
+    return true;
+  });
   ASSERT_EQ(Send(), absl::StatusCode::kOk);
   EXPECT_EQ(cluster.RowsOnDisk(1), kKeys);
-  EXPECT_EQ(cluster.OnDisk(1, key).versions.size(), 2U);
+  ASSERT_EQ(cluster.OnDisk(1, key).versions.size(), 2U);
+  EXPECT_EQ(cluster.OnDisk(1, key).versions.back().value, "bread");
 }
 
 TEST_F(PutPageTest, AReplicaThatDiesIsOwedHints) {

@@ -11,6 +11,7 @@
 #include "client/backup/restore/new_keyspaces.h"
 #include "client/backup/restore/table.h"
 #include "client/backup/restore/write_rows.h"
+#include "ring/features.h"
 
 namespace gyre::backup {
 namespace {
@@ -37,6 +38,7 @@ class Restoring {
   absl::Status Explained(const absl::Status& status) const;
   bool HasAllEntries() const;
   void Warn() const;
+  RestoreWriter::Mode ChooseMode(const ClusterInfo& cluster) const;
   Generation with_catalog() const;
 
   ObjectStore& store_;
@@ -196,6 +198,19 @@ void Restoring::Warn() const {
   }
 }
 
+RestoreWriter::Mode Restoring::ChooseMode(const ClusterInfo& cluster) const {
+  if (options_.overwrite) return RestoreWriter::Mode::kOverwrite;
+  for (const NodeStatus& node : cluster.nodes) {
+    if (node.given_up || !Predates(feature::kYieldingRestore, node.version)) continue;
+    if (!std::ranges::all_of(manifest_.generation.keyspaces, &SavedKeyspace::linearizable))
+      options_.warn("node " + node.id + " runs " + node.version +
+                    ", so this restore may replace a write that an application makes at the same moment. " +
+                    std::string(feature::kYieldingRestore.advice));
+    return RestoreWriter::Mode::kKeepIfSeen;
+  }
+  return RestoreWriter::Mode::kKeep;
+}
+
 absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
   Bookmark bookmark(store_, PlaceName(cluster.cluster_id, IdOfSelection(options_.selection)));
   const absl::StatusOr<std::optional<Place>> loaded = bookmark.Load();
@@ -222,8 +237,8 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
   const auto amend = [&](MergedRow& row) {
     if (table_) table_->Unwrap(row);
   };
-  status = WriteRows({options_.cluster, client, bookmark, result_.resumed, show, amend}, rows,
-                     place_.emplace(std::move(place)));
+  status = WriteRows({options_.cluster, client, bookmark, result_.resumed, show, amend, ChooseMode(cluster)},
+                     rows, place_.emplace(std::move(place)));
   if (status.ok() && table_) status = table_->Publish(client, HasAllEntries());
   if (status.ok()) bookmark.Remove();
   return status;

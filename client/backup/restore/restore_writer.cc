@@ -7,6 +7,8 @@
 #include <random>
 #include <utility>
 
+#include "storage/format/context_codec.h"
+
 namespace gyre::backup {
 namespace {
 
@@ -48,7 +50,7 @@ int WeightOf(const RestoreWriter::Key& key) {
 struct RestoreWriter::Job {
   Key key;
   bool anew = false;                   // its write ids have been changed
-  std::atomic<bool> replaced = false;  // a put was a retry of one whose value is gone since
+  std::atomic<bool> replaced = false;  // Some put has left no value: another write has won.
   std::atomic<size_t> puts_left = 0;
   absl::Mutex mutex;
   absl::Status failure ABSL_GUARDED_BY(mutex);
@@ -114,7 +116,7 @@ void RestoreWriter::Read(const std::shared_ptr<Job>& job, const GetResult& found
   const bool same = lacking && lacking->empty();
   const bool complete = job->key.begun && lacking && found.found();
   if (same) return Done(*job, absl::OkStatus(), job->key.begun);
-  if (found.found() && !complete && (!overwrite_ || job->key.done))
+  if (found.found() && !complete && (mode_ != Mode::kOverwrite || job->key.done))
     return Done(*job, absl::OkStatus(), false);
   std::vector<size_t> all(versions.size());
   for (size_t i = 0; i < all.size(); ++i) all[i] = i;
@@ -138,6 +140,8 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
     options.write_id.clear();
     options.may_have_been_sent = false;
     options.version_above = job->key.linearizable_version;
+  } else if (mode_ == Mode::kKeep) {
+    options.context = kRestoreContext;
   }
   client_.AsyncPut(job->key.key, what.bytes, options, [this, job](const absl::StatusOr<PutResult>& put) {
     if (VersionFound(put.status()))
@@ -151,7 +155,7 @@ void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
     if (put.ok() && !put->expires_at_ms) job->replaced = true;
     if (--job->puts_left != 0) return;
     if ((absl::IsUnknown(failure) || job->replaced) && job->key.begun && !job->anew) return BeginAnew(*job);
-    Done(*job, failure, true);
+    Done(*job, failure, mode_ != Mode::kKeep || job->key.linearizable_version != 0 || !job->replaced);
   });
 }
 

@@ -45,9 +45,16 @@ class RestoreWriter {
     uint64_t kept = 0;
   };
 
+  // What becomes of a key that the cluster has.
+  enum class Mode : uint8_t {
+    kKeep,        // It stays, even if it is written during the restore. The nodes see to that.
+    kKeepIfSeen,  // For nodes of 0.4: it stays if the read before the put shows it.
+    kOverwrite,
+  };
+
   // Without a `sender` it makes no pages.
-  RestoreWriter(Client client, bool overwrite, std::unique_ptr<PageSender> sender = nullptr)
-      : client_(std::move(client)), overwrite_(overwrite), sender_(std::move(sender)) {}
+  RestoreWriter(Client client, Mode mode, std::unique_ptr<PageSender> sender = nullptr)
+      : client_(std::move(client)), mode_(mode), sender_(std::move(sender)) {}
   ~RestoreWriter() { Drain().IgnoreError(); }
 
   // Starts to write one. Waits while many are under way. False once one has failed.
@@ -92,7 +99,7 @@ class RestoreWriter {
   void Done(const Job& job, const absl::Status& status, bool written);
 
   Client client_;
-  const bool overwrite_;
+  const Mode mode_;
   const std::unique_ptr<PageSender> sender_;
   Page open_;
   std::deque<Page> sent_;  // the oldest first

@@ -30,7 +30,7 @@ class Vacancy {
                                              uint64_t token, const std::string& key);
 
  private:
-  // A key that a client writes after the look is not kept as it is. So a look is good for a short time only.
+  // Nodes of 0.4 do not keep a key that a client writes after the look. So a look is good for a short time.
   static constexpr std::chrono::milliseconds kGoodFor{100};
   // A look that has saved fewer gets is not repeated before its time is over.
   static constexpr uint64_t kWorthKeys = 64;

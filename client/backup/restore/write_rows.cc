@@ -51,7 +51,7 @@ absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place)
   const absl::StatusOr<std::vector<KeyspaceInfo>> keyspaces = target.cluster.Admin().Keyspaces();
   if (!keyspaces.ok()) return keyspaces.status();
   Vacancy vacancy(target.client);
-  RestoreWriter writer(target.client, place.overwrite, MakePageSender(target.cluster.OfClient()));
+  RestoreWriter writer(target.client, target.mode, MakePageSender(target.cluster.OfClient()));
   const auto drain = [&] {
     absl::Status status = writer.Drain();
     place.written = before.written + writer.counts().written;

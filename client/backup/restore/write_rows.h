@@ -4,6 +4,7 @@
 #include "client/backup/cluster_access.h"
 #include "client/backup/repository/merged_rows.h"
 #include "client/backup/restore/bookmark.h"
+#include "client/backup/restore/restore_writer.h"
 
 namespace gyre::backup {
 
@@ -17,6 +18,7 @@ struct RowsTarget {
   bool resumed;                           // an earlier attempt has left the place
   std::function<void()> show;             // is called now and then
   std::function<void(MergedRow&)> amend;  // may change each row before it is written
+  RestoreWriter::Mode mode;
 };
 // Advances `place`, also if it fails later.
 absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place);

@@ -165,7 +165,10 @@ void Coordinator::PeerLost(const Turn& turn, NodeId node) {
         [&](ForwardOp& forward) {
           if (forward.to == node) OnTimer(turn, id, forward);
         },
-        [&](PutPageOp& page) { PageStored(turn, node, id, page, {absl::StatusCode::kUnavailable}); },
+        [&](PutPageOp& page) {
+          if (!page.sent) return OtherProbed(turn, node, id, page, {.code = absl::StatusCode::kUnavailable});
+          PageStored(turn, node, id, page, {absl::StatusCode::kUnavailable});
+        },
         [](RegisterOp&) {});  // the proposer was told
   }
 }

@@ -142,6 +142,8 @@ class Coordinator {
     ConflictRule rule = ConflictRule::kSiblings;
     ReplicaSet replicas;
     Quorum quorum;
+    Quorum vacant;          // The other replicas say yes if they have none of its rows.
+    uint64_t floor = 0;     // The mint floor from before they were asked (restored.h).
     std::vector<Row> rows;  // one for each put; without records until they are minted
     bool sent = false;      // from then on it may take effect
     size_t own_rows_stored = 0;
@@ -159,6 +161,10 @@ class Coordinator {
   bool InFullPartition(std::string_view row_key) const;
   bool AddsToFullPartition(const WriteOp& op, const Record& record) const;
   void ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);
+  void RestoreRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record);
+  absl::Status CheckCanChange(const WriteOp& op, const Record& record, uint64_t floor) const;
+  void StoreChanged(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, const Record& record,
+                    size_t siblings_before, const CausalContext& after);
   void Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, RecordBytes record,
              std::string context_after);
   absl::StatusOr<RecordBytes> BaseOf(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry*& row);
@@ -178,9 +184,10 @@ class Coordinator {
   // coordinator_put_page.cc
   void BeginPage(const Turn& turn, Origin origin, PutPageCall call, Micros deadline);
   absl::Status PreparePage(const Turn& turn, PutPageOp& op) const;
+  void ProbeOthers(const Turn& turn, OpId id, PutPageOp& op);
+  void OtherProbed(const Turn& turn, NodeId from, OpId id, PutPageOp& op, const peer::FetchPageReply& reply);
   void ProbePage(const Turn& turn, OpId id, PutPageOp& op);
   absl::Status MayMintPage(const Turn& turn, const PutPageOp& op) const;
-  std::vector<Dot> MintDots(const Turn& turn, size_t count);
   void StorePage(const Turn& turn, OpId id, PutPageOp& op, std::span<RowTable::Entry* const> own);
   void PageStored(const Turn& turn, NodeId from, OpId id, PutPageOp& op, const peer::StoreReply& reply);
   void EndPage(const Turn& turn, OpId id, PutPageOp& op);

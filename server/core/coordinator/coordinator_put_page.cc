@@ -7,6 +7,7 @@
 
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/restored.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -45,12 +46,11 @@ std::vector<RowTable::Entry*> AbsentEntries(RowTable& table, std::span<const Row
 }
 
 // Takes the value out of `put`.
-RecordBytes FirstRecordOf(PutPageCall::Put& put, const Dot& dot, ConflictRule rule) {
+RecordBytes FirstRecordOf(PutPageCall::Put& put, uint64_t floor, ConflictRule rule) {
   Record record;
-  ApplyPut(
-      record,
-      {.dot = dot, .write_id = put.write_id, .expires_ms = put.expires_ms, .value = std::move(put.value)},
-      nullptr, rule);
+  ApplyRestored(record,
+                {.write_id = put.write_id, .expires_ms = put.expires_ms, .value = std::move(put.value)},
+                floor, /*now_ms=*/0, rule);
   return std::make_shared<const std::string>(EncodeRecord(record));
 }
 
@@ -61,7 +61,7 @@ void Coordinator::BeginPage(const Turn& turn, Origin origin, PutPageCall call, M
   if (absl::Status status = PreparePage(turn, op); !status.ok())
     return Fail(turn, op.origin, std::move(status));
   const OpId id = op.origin.op = next_op_++;
-  ProbePage(turn, id, Add(id, std::move(op), deadline));
+  ProbeOthers(turn, id, Add(id, std::move(op), deadline));
 }
 
 // Checks the call, and finds its row keys, its replicas and its quorum.
@@ -96,36 +96,51 @@ absl::Status Coordinator::PreparePage(const Turn& turn, PutPageOp& op) const {
   return absl::OkStatus();
 }
 
+// This node probes its own store last, because that result holds only until the next input.
+void Coordinator::ProbeOthers(const Turn& turn, OpId id, PutPageOp& op) {
+  if (absl::Status status = MayMintPage(turn, op); !status.ok())
+    return RefusePage(turn, id, op, std::move(status));
+  op.floor = replica_.holdings().mint_floor();
+  op.vacant = Quorum(op.replicas.size(), Majority(op.replicas.size()));
+  for (int slot = 0; slot < op.replicas.size(); ++slot) {
+    if (op.replicas[slot] == turn.self) {
+      op.vacant.Yes(slot);
+    } else if (turn.Up(op.replicas[slot])) {
+      turn.Send(op.replicas[slot], id, SpanProbes::PageOver(op.rows));
+    } else {
+      op.vacant.No(slot);
+    }
+  }
+  ProbePage(turn, id, op);
+}
+
+void Coordinator::OtherProbed(const Turn& turn, NodeId from, OpId id, PutPageOp& op,
+                              const peer::FetchPageReply& reply) {
+  const int slot = op.replicas.SlotOf(from);
+  if (slot < 0 || op.vacant.Answered(slot)) return;
+  if (!reply.rows.empty() || reply.code == kWrongLayout)
+    return RefusePage(turn, id, op, TakesNoPage("another replica may have rows among these keys"));
+  reply.code == absl::StatusCode::kOk ? op.vacant.Yes(slot) : op.vacant.No(slot);
+  ProbePage(turn, id, op);
+}
+
 void Coordinator::ProbePage(const Turn& turn, OpId id, PutPageOp& op) {
+  if (!op.vacant.all_answered()) return;
+  if (op.vacant.verdict() != Verdict::kMet)
+    return RefusePage(turn, id, op, TakesNoPage("too few replicas can be read"));
   if (replica_.probes().full())
     return RefusePage(turn, id, op, TakesNoPage("too many pages wait for its disk"));
   replica_.ReadPage(turn, replica_.probes().Begin(turn.self, id, op.rows));
 }
 
-// A dot covers all earlier ones of its actor. So a node may mint on an absent row only if it has lost none.
 absl::Status Coordinator::MayMintPage(const Turn& turn, const PutPageOp& op) const {
   const Holdings& holdings = replica_.holdings();
-  if (holdings.filling(op.rows.front().row_key, op.rows.back().row_key + '\0'))
+  if (!holdings.cuts().known || holdings.filling(op.rows.front().row_key, op.rows.back().row_key + '\0'))
     return TakesNoPage("it is still fetching its rows");
   if (!holdings.room().ok()) return TakesNoPage("its disk refuses writes");
-  if (clock_is_off_ || holdings.mint_floor() >= kCounterMax) return TakesNoPage("its clock is off");
+  if (op.floor >= kCounterMax) return TakesNoPage("it has no timestamp left");
   if (turn.view()->Keyspace(op.origin.keyspace) == nullptr) return TakesNoPage("its keyspace was dropped");
   return absl::OkStatus();
-}
-
-// None if the clock has to be waited for.
-std::vector<Dot> Coordinator::MintDots(const Turn& turn, size_t count) {
-  if (!replica_.cuts().known) return {};
-  const uint64_t floor = replica_.holdings().mint_floor();
-  std::vector<Dot> dots;
-  dots.reserve(count);
-  while (dots.size() < count) {
-    const std::optional<Dot> dot = replica_.clock().Mint(turn.time_ms, floor, limits_.drift_ms);
-    replica_.PersistClock(turn, dot ? 0 : floor);
-    if (!dot) return {};
-    dots.push_back(*dot);
-  }
-  return dots;
 }
 
 void Coordinator::Probed(const Turn& turn, OpId id, bool empty) {
@@ -136,10 +151,8 @@ void Coordinator::Probed(const Turn& turn, OpId id, bool empty) {
   std::vector<RowTable::Entry*> own;
   if (empty) own = AbsentEntries(replica_.rows(), op->rows);
   if (own.empty()) return RefusePage(turn, id, *op, TakesNoPage("it may have rows among these keys"));
-  const std::vector<Dot> dots = MintDots(turn, own.size());
-  if (dots.empty()) return waiting_for_clock_.push_back(id);
-  for (size_t i = 0; i < dots.size(); ++i) {
-    const RecordBytes& record = op->rows[i].record = FirstRecordOf(op->call.puts[i], dots[i], op->rule);
+  for (size_t i = 0; i < own.size(); ++i) {
+    const RecordBytes& record = op->rows[i].record = FirstRecordOf(op->call.puts[i], op->floor, op->rule);
     if (record->size() > limits_.record_bytes)
       return RefusePage(turn, id, *op, rules::RecordTooLarge(record->size()));
   }

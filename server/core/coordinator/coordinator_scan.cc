@@ -63,6 +63,7 @@ void Coordinator::ReadRanges(const Turn& turn, ScanOp next, bool wide) {
 }
 
 void Coordinator::FetchPageReply(const Turn& turn, NodeId from, OpId asked, peer::FetchPageReply reply) {
+  if (auto* const page = Find<PutPageOp>(asked)) return OtherProbed(turn, from, asked, *page, reply);
   OpId id = asked;
   while (asked - id < ScanPage::kRangesAtOnceMax && FindAny(id) == nullptr) --id;
   ScanOp* const op = Find<ScanOp>(id);

@@ -125,13 +125,7 @@ void Coordinator::FailWrite(const Turn& turn, OpId id, absl::Status status) {
 }
 
 void Coordinator::ClockAdvanced(const Turn& turn) {
-  for (const OpId id : std::exchange(waiting_for_clock_, {})) {
-    if (auto* const page = Find<PutPageOp>(id)) {
-      ProbePage(turn, id, *page);
-    } else {
-      Resume(turn, id);
-    }
-  }
+  for (const OpId id : std::exchange(waiting_for_clock_, {})) Resume(turn, id);
 }
 
 }  // namespace gyre

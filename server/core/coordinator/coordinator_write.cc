@@ -7,6 +7,7 @@
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/restored.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 
@@ -111,6 +112,12 @@ absl::Status Coordinator::Prepare(const Turn& turn, WriteOp& op, PutCall& put) c
     return KnowsNoConditions(*op.keyspace);
   const Expiry expiry = ExpiryOf(put, *op.keyspace);
   op.expires_ms = expiry.ttl_ms == 0 ? expiry.at_ms : now_ms + expiry.ttl_ms;
+  if (put.context == kRestoreContext) {
+    op.restores = op.strict = true;  // A fallback may refuse so low a timestamp.
+    if (!put.write_id.empty() && !put.keep_expiry) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        "a put with the context \"restore\" needs a write_id, and takes no keep_expiry");
+  }
   if (absl::Status status = TakeContext(put.context, op); !status.ok()) return status;
   // Who has seen this very write and sends it again does not supersede it.
   if (op.context && op.context->own && !put.write_id.empty() && op.context->own->write_id == put.write_id) {
@@ -178,6 +185,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
     if (!decoded.ok()) return FailWrite(turn, id, decoded.status());
     record = *std::move(decoded);
   }
+  if (op->restores) return RestoreRow(turn, id, *op, *row, std::move(record));
   if (const Version* known = put ? FindWrite(record, put->write_id) : nullptr) {
     // A retry of a put that arrived: answer with what it did, once enough replicas have it, and know that
     // there may be more of it.
@@ -266,22 +274,25 @@ bool Coordinator::AddsToFullPartition(const WriteOp& op, const Record& record) c
   return record.empty() && op.put() && !op.put()->beyond_partition_limit && InFullPartition(op.row_key);
 }
 
+absl::Status Coordinator::CheckCanChange(const WriteOp& op, const Record& record, uint64_t floor) const {
+  if (AddsToFullPartition(op, record)) return PartitionIsFull();
+  if (floor < kCounterMax) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the key holds a write with the last counter there is, so that nothing can come after it; nothing was "
+      "changed");
+}
+
 void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
-  if (AddsToFullPartition(op, record)) return FailWrite(turn, id, PartitionIsFull());
   const CausalContext* context = op.context ? &*op.context : nullptr;
   const uint64_t floor =
       std::max({record.seen.Max(), context ? context->Max() : 0, replica_.holdings().mint_floor()});
-  if (floor >= kCounterMax) {
-    return FailWrite(turn, id,
-                     absl::FailedPreconditionError("the key holds a write with the last counter there is, "
-                                                   "so that nothing can come after it; nothing was changed"));
-  }
+  if (absl::Status status = CheckCanChange(op, record, floor); !status.ok())
+    return FailWrite(turn, id, std::move(status));
   if (!replica_.cuts().known) return waiting_for_clock_.push_back(id);
   const std::optional<Dot> dot = replica_.clock().Mint(turn.time_ms, floor, limits_.drift_ms);
   replica_.PersistClock(turn, dot ? 0 : floor);
   if (!dot) return waiting_for_clock_.push_back(id);
   const size_t siblings_before = record.versions.size();
-  const size_t bytes_before = row.latest ? row.latest->size() : 0;
   std::visit(
       Overloaded{[&](PutCall& put) {
                    if (put.keep_expiry)
@@ -303,6 +314,37 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
                    ApplyDelete(record, *dot, *context, op.keyspace->conflict);
                  }},
       op.call);
+  StoreChanged(turn, id, op, row, record, siblings_before, ContextAfterWrite(record, *dot, context));
+}
+
+// If the key keeps what it has, that is stored on W replicas instead.
+void Coordinator::RestoreRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
+  if (!replica_.cuts().known) return waiting_for_clock_.push_back(id);
+  const RecordBytes found = std::get<WriteOp::Preparing>(op.stage).found.record;
+  if (found == nullptr) {
+    op.floor_before_read = replica_.holdings().mint_floor();
+    return ReadBeforeWrite(turn, id, op, /*needed=*/true);
+  }
+  if (absl::Status status = CheckCanChange(op, record, std::max(op.floor_before_read, record.seen.Max()));
+      !status.ok())
+    return FailWrite(turn, id, std::move(status));
+  replica_.NoticeOwnDots(row.latest, found);
+  PutCall& put = *op.put();
+  const size_t siblings_before = record.versions.size();
+  ApplyRestored(
+      record,
+      {.write_id = put.write_id, .expires_ms = op.expires_ms.value_or(0), .value = std::move(put.value)},
+      op.floor_before_read, clock_.Ms(turn.now), op.keyspace->conflict);
+  const Version* const restored = FindWrite(record, put.write_id);
+  if (restored == nullptr) op.expires_ms.reset();
+  StoreChanged(turn, id, op, row, record, siblings_before,
+               restored ? ContextAfterWrite(record, restored->dot, nullptr) : CausalContext{});
+}
+
+// Unless the record has grown beyond a limit.
+void Coordinator::StoreChanged(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row,
+                               const Record& record, size_t siblings_before, const CausalContext& after) {
+  const size_t bytes_before = row.latest ? row.latest->size() : 0;
   const size_t siblings = record.versions.size();
   if (siblings > limits_.siblings && siblings > siblings_before) {
     return FailWrite(turn, id, rules::TooManySiblings(siblings_before));
@@ -318,8 +360,7 @@ void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::En
             "no replica of the key can be reached, and the node in their place holds all the "
             "hints that it may (limits.hint_bytes), or has little disk left; nothing was changed"));
   }
-  Store(turn, id, op, row, std::move(bytes),
-        EncodeContext(ContextAfterWrite(record, *dot, context), op.keyspace->id, op.key()));
+  Store(turn, id, op, row, std::move(bytes), EncodeContext(after, op.keyspace->id, op.key()));
 }
 
 }  // namespace gyre

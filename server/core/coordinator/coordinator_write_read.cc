@@ -38,6 +38,7 @@ void Coordinator::ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool n
     AlarmAt(*reading.optional_until, id);
   }
   reading.gather->Start(turn, id, replica_.cuts());
+  for (int i = 0; op.restores && i < readers.size(); ++i) reading.gather->AskNext(turn, id);
   op.stage = std::move(reading);
   AlarmAt(turn.now.steady + fetch_latency_.p95(), id);
   SettleGather(turn, id, op);
@@ -56,6 +57,7 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
                                                      "; nothing was changed"),
                               {fanout.quorum().acks(), need}));
   }
+  if (op.restores && fanout.waiting()) return;  // A write with W = 1 may be on any replica.
   if (gather.MustAskAgain()) return AskAgain(turn, id, gather.highest_cut());
   absl::StatusOr<CutRecord> found = gather.Merged(op.keyspace->conflict);
   if (!found.ok()) return FailWrite(turn, id, found.status());

@@ -69,7 +69,7 @@ struct WriteOp {
     return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
   }
   // Deletes are never retries here: only linearizable keyspaces recognise them again.
-  bool is_retry() const { return put() != nullptr && put()->retry; }
+  bool is_retry() const { return put() != nullptr && put()->retry && !restores; }
 
   // The stage, or nullptr while it is in another.
   template <typename Stage>
@@ -88,6 +88,7 @@ struct WriteOp {
   const KeyspaceSpec* keyspace = nullptr;
   std::optional<ReplicaCount> w;  // these two as the call has them
   bool strict = false;
+  bool restores = false;    // It puts a value from a backup (restored.h).
   bool was_absent = false;  // it found no value to delete
   std::variant<PutCall, DeleteCall> call;
   Token token;
@@ -99,6 +100,7 @@ struct WriteOp {
   Micros deadline;
   std::optional<uint64_t> expires_ms;  // of a put; unset for a retry whose value was replaced
   std::optional<CausalContext> context;
+  uint64_t floor_before_read = 0;  // For a put that restores.
   std::variant<Preparing, Reading, AwaitingLayout, Replicating, Lingering> stage;
 };
 

@@ -23,16 +23,22 @@ class SpanProbes {
 
   bool full() const { return probes_.size() >= kProbesMax; }
 
+  // A page that is empty only if there is no row from the first of `rows` to the last.
+  static peer::FetchPage PageOver(std::span<const Row> rows) {
+    return {.after = rows.front().row_key,
+            .end = rows.back().row_key + '\0',
+            .rows_max = 1,
+            .bytes_max = 1,
+            .of_partition = true};
+  }
+
   // Returns what must be read. REQUIRES: not full(); `op` has no probe; `rows` ascend, and are not empty.
   PageRequest Begin(NodeId self, OpId op, std::span<const Row> rows) {
     assert(!full());
     assert(!probes_.contains(op));
-    const Probe& probe = probes_[op] = {rows.front().row_key, rows.back().row_key + '\0'};
-    return {.asked_by = self,
-            .op = op,
-            .use = PageRequest::Use::kProbe,
-            .page = {
-                .after = probe.first, .end = probe.end, .rows_max = 1, .bytes_max = 1, .of_partition = true}};
+    const peer::FetchPage page = PageOver(rows);
+    probes_[op] = {page.after, page.end};
+    return {.asked_by = self, .op = op, .use = PageRequest::Use::kProbe, .page = page};
   }
 
   // Of each batch that has ended, well or badly.

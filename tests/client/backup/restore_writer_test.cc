@@ -75,7 +75,8 @@ TEST(RestoreWriter, WritesByWhatItFinds) {
       connection->script.push_back(
           {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{.expires_at_ms = 0}});
     }
-    RestoreWriter writer(Client(connection, {}), c.overwrite);
+    RestoreWriter writer(Client(connection, {}),
+                         c.overwrite ? RestoreWriter::Mode::kOverwrite : RestoreWriter::Mode::kKeepIfSeen);
     ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = c.versions, .begun = c.begun}));
     ASSERT_TRUE(writer.Drain().ok()) << c.what;
     EXPECT_EQ(writer.counts().written, c.written) << c.what;
@@ -95,6 +96,18 @@ TEST(RestoreWriter, WritesByWhatItFinds) {
   }
 }
 
+TEST(RestoreWriter, AKeyThatIsWrittenAfterTheReadIsKept) {
+  auto connection = std::make_shared<MockConnection>(1);
+  connection->script = {{.fate = Fate::kAnswered, .status = {}, .reply = GetResult{.context = "absent"}},
+                        {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{}}};
+  RestoreWriter writer(Client(connection, {}), RestoreWriter::Mode::kKeep);
+  ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = {kMilk}}));
+  ASSERT_EQ(writer.Drain(), absl::OkStatus());
+  EXPECT_EQ(std::get<PutRequest>(connection->sent.at(1).request).context, "restore");
+  EXPECT_EQ(writer.counts().written, 0u);
+  EXPECT_EQ(writer.counts().kept, 1u);
+}
+
 TEST(RestoreWriter, AResumedPutThatTheClusterWillNotRepeatGetsAnotherId) {
   auto connection = std::make_shared<MockConnection>(1);
   connection->script = {
@@ -102,7 +115,7 @@ TEST(RestoreWriter, AResumedPutThatTheClusterWillNotRepeatGetsAnotherId) {
       {.fate = Fate::kAnswered, .status = absl::UnknownError("outcome unknown"), .reply = {}},
       {.fate = Fate::kAnswered, .status = {}, .reply = GetResult{}},
       {.fate = Fate::kAnswered, .status = {}, .reply = PutResult{.expires_at_ms = 0}}};
-  RestoreWriter writer(Client(connection, {}), false);
+  RestoreWriter writer(Client(connection, {}), RestoreWriter::Mode::kKeepIfSeen);
   ASSERT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = {kMilk}, .begun = true}));
   ASSERT_EQ(writer.Drain(), absl::OkStatus());
   EXPECT_EQ(writer.counts().written, 1u);
@@ -119,7 +132,7 @@ TEST(RestoreWriter, AFailureNamesItsKeyAndEndsIt) {
   connection->script.push_back({.fate = Fate::kAnswered,
                                 .status = absl::InvalidArgumentError("value has too many bytes"),
                                 .reply = {}});
-  RestoreWriter writer(Client(connection, {}), false);
+  RestoreWriter writer(Client(connection, {}), RestoreWriter::Mode::kKeepIfSeen);
   EXPECT_TRUE(writer.Write({.keyspace = "k", .key = "cart", .versions = {kMilk}}));
   EXPECT_FALSE(writer.Write({.keyspace = "k", .key = "next", .versions = {kMilk}}));
   const absl::Status failure = writer.Drain();
@@ -154,7 +167,8 @@ struct RestorePagesTest : testing::Test {
 
   std::shared_ptr<MockConnection> mock = std::make_shared<MockConnection>(1);
   ScriptedSender* sender = new ScriptedSender;
-  RestoreWriter writer{Client(mock, {}), false, std::unique_ptr<PageSender>(sender)};
+  RestoreWriter writer{Client(mock, {}), RestoreWriter::Mode::kKeepIfSeen,
+                       std::unique_ptr<PageSender>(sender)};
 };
 
 TEST_F(RestorePagesTest, APageHasOnlyPlainKeysOfOneRange) {

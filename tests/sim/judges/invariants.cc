@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "server/core/coordinator/restored.h"
 #include "server/core/layout/replica_set.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
@@ -49,6 +50,11 @@ void Invariants::RecordSeen(const SimNode& node, const std::string& row_key, con
   }
   for (const Version& version : record->versions) {
     if (version.dot.actor == kRegisterActor) return RegisterSeen(node, row_key, bytes);
+    if (IsRestoring(version.dot.actor)) {  // Its dot names no node, and is unique only within its key.
+      std::vector<Dot>& dots = dots_of_[version.value];
+      if (std::ranges::count(dots, version.dot) == 0) dots.push_back(version.dot);
+      continue;
+    }
     const auto [known, is_new] =
         written_.try_emplace(version.dot, Written{row_key, version.value, version.write_id});
     if (is_new) {

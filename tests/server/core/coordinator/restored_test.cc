@@ -1,0 +1,57 @@
+// What a value from a backup does to a record.
+#include "server/core/coordinator/restored.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace gyre {
+namespace {
+
+struct RestoredTest : testing::TestWithParam<ConflictRule> {
+  static constexpr uint64_t kFloor = 100;
+
+  static Record Restored(Record record, uint64_t id, uint64_t floor = kFloor) {
+    ApplyRestored(record, {.write_id = {0, id}, .value = std::to_string(id)}, floor, 50, GetParam());
+    return record;
+  }
+  static Record Live(uint64_t counter, uint64_t expires_ms = 0) {
+    Record record;
+    ApplyPut(record, {.dot = {{1, 0}, counter}, .expires_ms = expires_ms, .value = "live"}, nullptr);
+    return record;
+  }
+  static Record Deleted(Record record, uint64_t counter) {
+    ApplyDelete(record, {{2, 0}, counter}, ContextOf(record), GetParam());
+    return record;
+  }
+  static std::string Latest(const Record& record) { return VisibleVersions(record, 50).back()->value; }
+};
+INSTANTIATE_TEST_SUITE_P(Rules, RestoredTest,
+                         testing::Values(ConflictRule::kSiblings, ConflictRule::kLastWriteWins));
+
+TEST_P(RestoredTest, LosesAgainstALiveWriteOfAnyAge) {
+  EXPECT_EQ(Restored(Live(1), 7), Live(1));
+  EXPECT_EQ(Latest(Merge(Restored({}, 7), Live(kFloor + 1), GetParam())), "live");
+}
+
+TEST_P(RestoredTest, BringsBackADeletedOrExpiredKey) {
+  EXPECT_EQ(Latest(Restored(Live(500, /*expires_ms=*/50), 7)), "7");
+  const Record back = Restored(Deleted({}, 500), 7);
+  EXPECT_EQ(Latest(back), "7");
+  EXPECT_EQ(Latest(Merge(back, Live(501), GetParam())), "live");
+}
+
+TEST_P(RestoredTest, AttemptsMergeIntoOneValueAndDoNotUndoItsDelete) {
+  EXPECT_EQ(Merge(Restored({}, 7), Restored({}, 7, 200), GetParam()), Restored({}, 7, 200));
+  const Record deleted = Deleted(Restored({}, 7), 500);
+  EXPECT_EQ(Restored(deleted, 7, 600), deleted);
+}
+
+TEST_P(RestoredTest, SiblingsKeepTheirOrder) {
+  const Record both = Restored(Restored({}, 9), 7);
+  const bool siblings = GetParam() == ConflictRule::kSiblings;
+  EXPECT_EQ(both.versions.size(), siblings ? 2u : 1u);
+  EXPECT_EQ(Latest(both), siblings ? "7" : "9");
+}
+
+}  // namespace
+}  // namespace gyre
