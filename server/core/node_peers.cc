@@ -59,6 +59,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
                  },
                  [&](peer::StoreRow& store) {
+                   if (KindOf(op) == OpKind::kExchange) exchange_.RowArrived(turn, from, store.row_key);
                    if (exchange_.TakeReturned(turn, from, store)) return;
                    RowKeyParts parts;
                    const bool unknown = ParseRowKey(store.row_key, parts) &&

@@ -46,6 +46,10 @@ class Exchange {
   bool TakeReturned(const Turn& turn, NodeId from, const peer::StoreRow& row) {
     return comparison_ && comparison_->TakeReturned(turn, from, row);
   }
+  // A row of a peer's comparison has arrived.
+  void RowArrived(const Turn& turn, NodeId from, const std::string& row_key) {
+    partner_.Arrived(turn, from, row_key);
+  }
   void PeerLost(const Turn& turn, NodeId node);
 
   // A peer's request, once this node's own hashes or rows have been read.

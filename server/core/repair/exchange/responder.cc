@@ -60,6 +60,7 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
   }
   want_before(reply.covered_to);
   if (!asked.give_only || !reply.wanted.empty()) partner_.Set(turn, from);
+  if (!reply.wanted.empty()) partner_.Await(turn, reply.wanted.back());
   turn.Send(from, op, std::move(reply));
 }
 
