@@ -246,6 +246,11 @@ void Lane::Publish(Now now) {
   numbers_.hints_counted = node_.handoff().counted();
   numbers_.clock_offset_ms = node_.stable_cut().clock_offset_ms();
   numbers_.clock_is_off = node_.stable_cut().clock_is_off();
+  const auto ahead = [time_ms = node_.TimeMs(now)](uint64_t counter) {
+    return MillisOfCounter(counter) > time_ms + 60'000 ? MillisOfCounter(counter) - time_ms : 0;
+  };
+  numbers_.cut_ahead_ms = ahead(node_.replica().holdings().mint_floor());
+  numbers_.timestamps_ahead_ms = std::max(numbers_.cut_ahead_ms, ahead(node_.replica().clock().newest()));
   numbers_.records_from_the_future = node_.replica().records_from_the_future();
   numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().all);
   numbers_.steps = node_.steps();

@@ -74,6 +74,9 @@ struct NodeNumbers {
   uint64_t stable_cut_ms = 0;   // since 1970; the cut that all members hold
   int64_t clock_offset_ms = 0;  // ahead of the median of the members' clocks
   bool clock_is_off = false;    // by more than clocks may be apart
+  // How far the newest known timestamp and the confirmed cut are in the future. 0 below a minute.
+  uint64_t timestamps_ahead_ms = 0;
+  uint64_t cut_ahead_ms = 0;
   uint64_t records_from_the_future = 0;
   uint64_t rows_healed = 0;  // that this full replica lacked below its cut, and took from another
 

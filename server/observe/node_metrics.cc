@@ -179,8 +179,13 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "How far this node's clock is ahead of the median of the members' clocks; negative: behind.",
         [&lane] { return static_cast<double>(lane.Read().clock_offset_ms) / 1000; });
   gauge("gyre_clock_is_off",
-        "1 while that is more than limits.clock_drift_ms: other nodes coordinate its writes.",
+        "1 while this node's clock offset exceeds limits.clock_drift_ms. Other nodes then coordinate its "
+        "writes.",
         [&lane] { return lane.Read().clock_is_off ? 1 : 0; });
+  gauge("gyre_timestamps_ahead_seconds",
+        "How far a wrong clock has left timestamps in the future; 0 below a minute. Meanwhile each "
+        "last-write-wins put reads its key first.",
+        [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
   total("gyre_records_from_the_future_total",
         "Records taken with a counter further ahead of this node's clock than limits.clock_drift_ms.",
         [&lane] { return lane.Read().records_from_the_future; });

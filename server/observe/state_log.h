@@ -20,6 +20,15 @@ class StateLog {
           numbers.clock_offset_ms);
     }
     if (!numbers.clock_is_off && clock_was_off) spdlog::info("this node's clock is right again");
+    if (!std::exchange(cut_was_ahead_, numbers.cut_ahead_ms > 0) && numbers.cut_ahead_ms > 0) {
+      spdlog::error(
+          "the stable cut is {} s in the future: all clocks have been ahead, or they are behind now. Until "
+          "then "
+          "deleted keys stay on disk, and the time stands still in linearizable keyspaces, so no lock "
+          "expires. "
+          "Check the clocks, and see docs/operating/clocks.md",
+          numbers.cut_ahead_ms / 1000);
+    }
     if (!std::exchange(was_closed_, numbers.closed) && numbers.closed) {
       spdlog::error(
           "linearizable keys are closed: too few of their replicas have their stores to tell what was "
@@ -29,6 +38,7 @@ class StateLog {
 
  private:
   bool clock_was_off_ = false;
+  bool cut_was_ahead_ = false;
   bool was_closed_ = false;
 };
 

@@ -20,8 +20,9 @@ namespace gyre {
 
 class Readiness {
  public:
-  // `last_run_ms`: the latest time that this node's store has seen; 0 if it is new.
-  explicit Readiness(uint64_t last_run_ms) : last_run_ms_(last_run_ms) {}
+  // Both counters are from this node's store, and 0 if that is new.
+  Readiness(uint64_t confirmed, uint64_t leased)
+      : last_run_ms_(MillisOfCounter(std::max(confirmed, leased))), ended_ms_(MillisOfCounter(confirmed)) {}
 
   // To be called about once a second, but not while this node may hold hints with values.
   void Advance(const Turn& turn, const Coordinator& coordinator) {
@@ -49,8 +50,8 @@ class Readiness {
 
   const uint64_t last_run_ms_;
   std::optional<Micros> waits_until_;
-  uint64_t ended_ms_ = 0;  // All operations that began before this time have ended.
-  uint64_t next_ms_ = 0;   // That holds for this time, too, once those below `next_op_` have ended.
+  uint64_t ended_ms_;             // All operations that began before this time have ended.
+  uint64_t next_ms_ = ended_ms_;  // That holds for this time, too, once those below `next_op_` have ended.
   OpId next_op_ = 0;
 };
 

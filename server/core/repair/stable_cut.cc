@@ -46,7 +46,7 @@ StableCut::StableCut(const CutMarks& marks, uint64_t drift_ms, OpId first_op, co
     : parts_(parts),
       drift_ms_(drift_ms),
       next_op_(first_op),
-      readiness_(MillisOfCounter(std::max(marks.confirmed, parts.replica.clock().last_counter()))),
+      readiness_(marks.confirmed, parts.replica.clock().last_counter()),
       marks_(marks),
       sent_(marks) {
   parts_.replica.holdings().Confirm(marks.confirmed);
