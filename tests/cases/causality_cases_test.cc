@@ -148,7 +148,7 @@ TEST(CasesB, Case23_ACausalOverwriteWinsWhateverTheClocks) {
     for (const std::string keyspace : {"default", "lww"}) {
       ScriptedCluster cluster(
           {.keyspaces = {{.name = "lww", .r = {}, .w = {}, .conflict = ConflictRule::kLastWriteWins}}});
-      cluster.node(0).JumpWallClock(ahead_ms);
+      cluster.node(0).WakeLater(ahead_ms);
       cluster.Put(0, {.keyspace = keyspace, .key = "k", .value = "A", .w = kAll});
       for (size_t writer = 1; writer < 3; ++writer) {
         const GetResult seen = cluster.Get(writer, {.keyspace = keyspace, .key = "k"});
@@ -174,7 +174,7 @@ TEST(CasesB, Case23_ACausalOverwriteWinsWhateverTheClocks) {
 // What one far counter touches is this key alone: the node's other writes follow the clock.
 TEST(CasesB, Case23_AWriteOverAFarCounterDoesNotSpreadIt) {
   ScriptedCluster cluster;
-  cluster.node(0).JumpWallClock(kDayMs);
+  cluster.node(0).WakeLater(kDayMs);
   cluster.Put(0, {.key = "far", .value = "A", .w = kAll});
   const GetResult seen = cluster.Get(1, {.key = "far"});
   cluster.Put(1, {.key = "far", .value = "B", .context = seen.context});

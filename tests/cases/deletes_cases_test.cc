@@ -268,7 +268,7 @@ TEST(CasesA, Case6_AScanNeverListsWhatWasDeleted) {
 // then nobody sends them again, though they are compared all the while that they leave the disks.
 TEST(CasesA, Case7_ExpiredValuesAreNotPassedToAndFro) {
   ScriptedCluster cluster;
-  cluster.node(1).JumpWallClock(-400);
+  cluster.node(1).WakeLater(-400);
   cluster.SetFilter(NeitherHintsNorComparisons);
   for (int i = 0; i < 200; ++i) {
     if (i == 100) {
@@ -296,7 +296,7 @@ TEST(CasesA, Case7_ExpiredValuesAreNotPassedToAndFro) {
 // Asked every millisecond around the moment, through every node: the value, or nothing.
 TEST(CasesA, Case9_AroundItsExpiryAKeyIsThereOrNotAndNothingBetween) {
   ScriptedCluster cluster;
-  cluster.node(1).JumpWallClock(-100);
+  cluster.node(1).WakeLater(-100);
   const std::string context = cluster.Put(0, {.key = "k", .value = "v", .w = kAll, .ttl_ms = 1000});
   const Micros begun = cluster.now();
   bool gone[3] = {};

@@ -165,7 +165,7 @@ TEST_F(RegisterTraces, NoSlowerClockBringsBackWhatExpired) {
   PutCall lock = PutOf("mine");
   lock.ttl_ms = 1000;
   cluster.Put(a, lock);
-  cluster.node(a).JumpWallClock(400);
+  cluster.node(a).WakeLater(400);
   cluster.Run(Millis(700));
   EXPECT_EQ(Get(a), "absent");
   CutOff(a);

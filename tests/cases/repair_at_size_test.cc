@@ -107,7 +107,7 @@ TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyAtTheSecondComparisonIsLeftToALa
   int unequal_answers = 0;
   cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
     const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
-    if (sums != nullptr && to == 2) return false;
+    if (sums != nullptr && to == 2) return Links::IsProbe(message.op);
     if (sums != nullptr && !sums->edges.empty()) about_blocks.insert(message.op);
     const auto* const reply = std::get_if<peer::CompareSumsReply>(&message.body);
     if (from != 1 || reply == nullptr || reply->unequal.empty() || !about_blocks.contains(message.op))
@@ -132,7 +132,7 @@ TEST_F(RepairOfAPartition, OneRoundFindsEachDifferenceAlthoughTheEdgesOfBlocksMo
   const auto rounds = [&] { return cluster.core(0).exchange().counters().rounds; };
   cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
     const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
-    if (sums != nullptr && to == 2) return false;
+    if (sums != nullptr && to == 2) return Links::IsProbe(message.op);
     if (sums != nullptr && !sums->edges.empty() && !first) first = message;
     const bool answers = from == 1 && std::holds_alternative<peer::CompareSumsReply>(message.body);
     if (!answers || !first || message.op != first->op) return true;

@@ -87,7 +87,7 @@ TEST_F(Restarting, ARetryReplacesAnOldValueButNoLaterOneOfASlowClock) {
   cluster.Put(2, {.key = "k", .value = "old"});
   cluster.Run(Millis(600));
   const uint64_t begun_ms = NowMs();
-  cluster.node(2).JumpWallClock(-static_cast<int64_t>(NodeLimits().drift_ms));
+  cluster.node(2).WakeLater(-static_cast<int64_t>(NodeLimits().drift_ms));
   cluster.Put(2, {.key = "k", .value = "later", .context = nothing_seen});
   cluster.Run(Seconds(3));
   Retry(begun_ms);

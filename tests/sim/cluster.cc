@@ -71,6 +71,7 @@ Layout Cluster::DrawForStorm(int& nodes, bool losses) {
         layout, {.name = kRegisters, .n = registers_n_min_, .conflict = ConflictRule::kLinearizable});
     weather_.rot = weather_.rot || random.Chance(world_.losses() ? 0.9 : 0.5);
   }
+  weather_.far_node = world_.losses() && random.Chance(0.2);
   if (world_.watchers()) layout = *WithKeyspace(layout, {.name = kWatched});
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
@@ -206,7 +207,8 @@ void Cluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Mess
   const auto send = [&](std::vector<Message> what) {
     const bool slow = !healed_ && random.Chance(weather_.slow);
     const Micros delay = slow ? random.Between({100}, weather_.slow_max) : random.Skewed({100}, Millis(2));
-    world_.In(delay,
+    const Micros on_wire = healed_ ? Micros{} : link(a, b).wire.Carry(world_.now(), what);
+    world_.In(delay + on_wire,
               [this, &from, b, layout, shared = std::make_shared<std::vector<Message>>(std::move(what))] {
                 Deliver(from, b, layout, *shared);
               });
@@ -384,6 +386,11 @@ void Cluster::Repeat(Micros mean, Micros end, const std::function<void()>& what)
 void Cluster::BeginFaults(Micros end) {
   Random& random = world_.random();
   world_.In(Seconds(1), [this] { MaybeKeepOneAway(); });  // by then all know its version
+  if (weather_.far_node) {
+    const size_t far = AnyNode();
+    const Wire wire = {random.Skewed(Millis(5), Millis(60)), 100'000 + random.Below(1'000'000)};
+    for (size_t from = 0; from < nodes_.size(); ++from) link(from, far).wire = wire;
+  }
   if (loses()) BeginLosses(end);
   Repeat(weather_.crash, end, [this] { Crash(AnyNode()); });
   Repeat(world_.losses() ? weather_.crash : Micros{}, end, [this, &random] {

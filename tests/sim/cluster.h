@@ -15,6 +15,7 @@
 #include "tests/sim/judges/ledger.h"
 #include "tests/sim/world/control.h"
 #include "tests/sim/world/node.h"
+#include "tests/sim/world/wire.h"
 
 namespace gyre::sim {
 
@@ -160,6 +161,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   struct Link {
     bool cut = false;
     bool believed = false;  // the first node was told that the second is up
+    Wire wire;              // It counts while the faults last.
   };
 
   void Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) override;

@@ -60,6 +60,9 @@ int main(int argc, char** argv) {
   app.add_flag_callback(
       "--put-pages", [&] { options.edition = gyre::sim::Edition::kPutPages; },
       "as --recoveries, and most puts are first tried as pages");
+  app.add_flag_callback(
+      "--aftermath", [&] { options.edition = gyre::sim::Edition::kAftermath; },
+      "one step of the clocks, restore or slow link; what it leaves behind is judged");
   app.add_flag("--watchers", options.watchers, "programs watch the keys, and their copies are judged");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   app.add_option_function<int>(

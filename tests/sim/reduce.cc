@@ -40,6 +40,7 @@ void Shorten(Options& options) {
 }  // namespace
 
 Options Reduced(Options failing) {
+  if (failing.edition == Edition::kAftermath) return failing;   // It has only one fault.
   if (failing.edition >= Edition::kRecoveries) return failing;  // its troubles are few already
   DropKinds(failing);
   Shorten(failing);
@@ -54,6 +55,7 @@ std::string CommandOf(const Options& options) {
   if (options.losses) command += " --losses";
   if (options.watchers) command += " --watchers";
   if (options.edition == Edition::kRecoveries) command += " --recoveries";
+  if (options.edition == Edition::kAftermath) command += " --aftermath";
   if (options.edition == Edition::kPutPages) command += " --put-pages";
   if (options.edition < Options().edition)
     command += " --edition " + std::to_string(static_cast<int>(options.edition));

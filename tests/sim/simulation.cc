@@ -8,6 +8,7 @@
 #include "server/core/coordinator/coordinator_ops.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"
+#include "tests/sim/aftermath/aftermath.h"
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/operator.h"
@@ -284,6 +285,7 @@ Micros Play(World& world, const Options& options) {
 }  // namespace
 
 Report Simulate(const Options& options) {
+  if (options.edition == Edition::kAftermath) return PlayAftermath(options);
   const bool storm = options.edition < Edition::kRecoveries;
   World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? kSlower : 1, options.edition,
               options.watchers);
@@ -298,6 +300,7 @@ void Batch::Run(const Options& options, bool twice) {
     report.violations.push_back("played twice, it was not the same");
   }
   ++seeds;
+  aftermath = options.edition == Edition::kAftermath;
   recoveries = options.edition >= Edition::kRecoveries;
   verdicts.Add(report.verdicts);
   simulated = simulated + report.simulated;
@@ -310,6 +313,7 @@ void Batch::Run(const Options& options, bool twice) {
 
 void Batch::Add(const Batch& other) {
   seeds += other.seeds;
+  aftermath = aftermath || other.aftermath;
   recoveries = recoveries || other.recoveries;
   verdicts.Add(other.verdicts);
   failed.insert(failed.end(), other.failed.begin(), other.failed.end());
@@ -318,6 +322,10 @@ void Batch::Add(const Batch& other) {
 }
 
 std::string Batch::Emptiness() const {
+  if (aftermath) {
+    const bool raced = counts[static_cast<size_t>(Count::kRestoreRaces)] >= seeds;
+    return raced ? "" : "too little happened: few keys were both restored and written";
+  }
   for (size_t i = 0; i < static_cast<size_t>(Count::kWatchEvents); ++i) {
     const auto kind = static_cast<Count>(i);
     const bool of_both = kind == Count::kMovements || kind == Count::kCollected;
@@ -345,6 +353,7 @@ std::string Batch::Summary() const {
     if (counts[i] > 0 || (!recoveries && static_cast<Count>(i) < Count::kWatchEvents))
       text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
   text.back() = '.';
+  if (aftermath) return text;
   text += "\n" + std::to_string(verdicts.keys) + " keys in the ledger; excused:";
   for (size_t i = 0; i < kExcuseNames.size(); ++i)
     text += " " + std::to_string(verdicts.excused[i]) + " " + kExcuseNames[i] + ",";

@@ -48,6 +48,7 @@ struct Batch {
 
   Verdicts verdicts;
   bool recoveries = false;
+  bool aftermath = false;
 
   void Run(const Options& options, bool twice);
   void Add(const Batch& other);

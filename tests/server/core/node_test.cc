@@ -267,21 +267,21 @@ TEST_F(NodeTest, AContextFromTheFutureThatNobodyKnowsIsRefused) {
   }
 }
 
-TEST_F(NodeTest, AMintBeyondTheDriftEndsItsActor) {
+TEST_F(NodeTest, AMintBeyondTheDriftTakesASecondActor) {
   const uint64_t far = CounterOfMillis(kWallMs + 3'600'000);
   disk[RowKeyOf("k")] = Encoded(RecordOf("far", kB, far));
   Call(kPut);
-  ASSERT_EQ(out.commits.size(), 1u);
-  EXPECT_EQ(DecodeRecord(*out.commits[0].after)->versions.at(0).dot, (Dot{{kA.value, 0}, far + 1}));
-  ASSERT_TRUE(out.actor);
-  EXPECT_EQ(out.actor->incarnation, 1u);
-  Sent();
-  Call({PutCall{.key = "other", .value = "v"}});
-  EXPECT_EQ(out.commits.size(), 1u) << "waits for its new incarnation";
+  EXPECT_EQ(out.commits.size(), 0u) << "waits for its new incarnations";
   Commit();
   ASSERT_EQ(out.commits.size(), 1u);
+  EXPECT_EQ(DecodeRecord(*out.commits[0].after)->versions.at(0).dot, (Dot{{kA.value, 1}, far + 1}));
+  EXPECT_FALSE(out.actor);
+  Commit();
+  Sent();
+  Call({PutCall{.key = "other", .value = "v"}});
+  ASSERT_EQ(out.commits.size(), 1u);
   const Dot dot = DecodeRecord(*out.commits[0].after)->versions.at(0).dot;
-  EXPECT_EQ(dot.actor, (Actor{kA.value, 1}));
+  EXPECT_EQ(dot.actor, (Actor{kA.value, 2}));
   EXPECT_EQ(MillisOfCounter(dot.counter), kWallMs) << "and goes on from the clock";
 }
 

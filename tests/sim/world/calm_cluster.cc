@@ -8,7 +8,7 @@ constexpr Micros kCalmDelay = {500};
 
 }  // namespace
 
-CalmCluster::CalmCluster(const Layout& first) {
+CalmCluster::CalmCluster(const Layout& first, uint64_t seed, bool tracing) : world_(seed, tracing) {
   for (size_t i = 0; i < first.members.size(); ++i) {
     MakeNode();
     SimControl::Form(node(i), first);
@@ -60,8 +60,15 @@ void CalmCluster::Link(size_t index, uint64_t life) {
 void CalmCluster::Kill(size_t index) {
   control(index).Stop();
   node(index).Crash();
+  CutOff(index);
+}
+
+void CalmCluster::CutOff(size_t index) {
   linked_.erase(index);
-  for (const size_t other : linked_) node(other).Push(PeerDown{node(index).id()});
+  for (const size_t other : linked_) {
+    node(other).Push(PeerDown{node(index).id()});
+    node(index).Push(PeerDown{node(other).id()});
+  }
 }
 
 void CalmCluster::ReplaceDisk(size_t index) {
@@ -70,11 +77,24 @@ void CalmCluster::ReplaceDisk(size_t index) {
   Start(index);
 }
 
+void CalmCluster::Send(size_t index, Call call, std::function<void(const CallResult&)> done) {
+  calls_[++last_ticket_] = std::move(done);
+  node(index).Push(ClientCall{{last_ticket_}, std::move(call), node(index).Steady() + Seconds(2)});
+}
+
+void CalmCluster::Replied(SimNode&, std::vector<Outbox::Reply> replies) {
+  for (const Outbox::Reply& reply : replies) {
+    world_.Observe(static_cast<uint64_t>(world_.now().value));
+    if (reply.result.status.ok()) world_.Add(Count::kOk);
+    if (const auto call = calls_.extract(reply.ticket.value)) call.mapped()(reply.result);
+  }
+}
+
 CallResult CalmCluster::Ask(size_t index, Call call) {
-  reply_.reset();
-  node(index).Push(ClientCall{{1}, std::move(call), node(index).Steady() + Seconds(2)});
-  world_.Await([this] { return reply_.has_value(); }, Seconds(3), Millis(1));
-  return reply_.value_or(CallResult{.status = absl::InternalError("the node did not answer")});
+  const auto reply = std::make_shared<std::optional<CallResult>>();
+  Send(index, std::move(call), [reply](const CallResult& result) { *reply = result; });
+  world_.Await([&] { return reply->has_value(); }, Seconds(3), Millis(1));
+  return reply->value_or(CallResult{.status = absl::InternalError("the node did not answer")});
 }
 
 absl::Status CalmCluster::Change(size_t index, LayoutChange::What what) {
@@ -87,7 +107,9 @@ absl::Status CalmCluster::Change(size_t index, LayoutChange::What what) {
 
 void CalmCluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) {
   if (on_frame && !on_frame(from.id().value - 1, to.value - 1, batch)) return;
-  world_.In(kCalmDelay, [this, sender = from.id(), to, layout, sent = std::move(batch)]() mutable {
+  if (loses) std::erase_if(batch, std::bind_front(loses, from.id().value - 1, to.value - 1));
+  const Micros delay = kCalmDelay + inbound(to.value - 1).Carry(world_.now(), batch);
+  world_.In(delay, [this, sender = from.id(), to, layout, sent = std::move(batch)]() mutable {
     for (Message& message : sent) node(to.value - 1).Push(FromPeer{sender, layout, std::move(message)});
   });
 }

@@ -8,13 +8,14 @@
 #include <vector>
 
 #include "tests/sim/world/control.h"
+#include "tests/sim/world/wire.h"
 
 namespace gyre::sim {
 
 class CalmCluster final : private SimNode::Host, private SimControl::Host {
  public:
   // Starts the members of `first`, whose ids must be 1, 2 and so on.
-  explicit CalmCluster(const Layout& first);
+  explicit CalmCluster(const Layout& first, uint64_t seed = 1, bool tracing = false);
   // Starts a node that is no member, and returns its number.
   size_t AddNode();
 
@@ -27,11 +28,19 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   void Start(size_t index);
   void Kill(size_t index);
   void ReplaceDisk(size_t index);
+  // Breaks or opens the links of a node that runs. Gossip still arrives.
+  void CutOff(size_t index);
+  void Link(size_t index) { Link(index, node(index).life()); }
+  // All links to that node share it.
+  Wire& inbound(size_t index) { return inbound_[index]; }
 
+  // The call has two seconds. `done` runs when the node answers.
+  void Send(size_t index, Call call, std::function<void(const CallResult&)> done);
   // Runs the cluster until the node has answered.
   CallResult Ask(size_t index, Call call);
   absl::Status Change(size_t index, LayoutChange::What what);
 
+  size_t AnyNode() { return world_.random().Below(size()); }
   size_t size() const { return nodes_.size(); }
   SimNode& node(size_t index) { return *nodes_[index]; }
   SimControl& control(size_t index) { return *controls_[index]; }
@@ -40,12 +49,12 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   // Each sees what a node sends. False loses it.
   std::function<bool(size_t from, size_t to, const std::vector<Message>& batch)> on_frame;
   std::function<bool(size_t from, size_t to, const control::Message& message)> on_control;
+  // True loses one message of a batch.
+  std::function<bool(size_t from, size_t to, const Message& message)> loses;
 
  private:
   void Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) override;
-  void Replied(SimNode&, std::vector<Outbox::Reply> replies) override {
-    reply_ = std::move(replies.back().result);
-  }
+  void Replied(SimNode&, std::vector<Outbox::Reply> replies) override;
   void LayoutWanted(SimNode& node, NodeId from) override { control(node.id().value - 1).WantLayout(from); }
   void Told(SimNode& from, const std::string& to_address, control::Message message) override;
   void OlderCopy(SimNode& node) override {
@@ -63,13 +72,15 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   void MakeNode();
   void Link(size_t index, uint64_t life);
 
-  World world_{1, /*tracing=*/false};
+  World world_;
   const Weather calm_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
   std::vector<std::unique_ptr<SimControl>> controls_;
   std::map<std::string, size_t> by_address_;
   std::set<size_t> linked_;
-  std::optional<CallResult> reply_;
+  std::map<size_t, Wire> inbound_;
+  uint64_t last_ticket_ = 0;
+  std::map<uint64_t, std::function<void(const CallResult&)>> calls_;
 };
 
 }  // namespace gyre::sim

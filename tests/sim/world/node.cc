@@ -246,7 +246,7 @@ void SimNode::Turn() {
 Now SimNode::Read() {
   const int64_t steady_ms = world_.now().value / 1000;
   const int64_t wall = world_.wall_ms() + steady_ms * drift_ppm_ / 1'000'000 + wall_offset_ms_;
-  return {.steady = Steady(), .wall_ms = static_cast<uint64_t>(wall)};
+  return {.steady = Steady(), .wall_ms = static_cast<uint64_t>(wall), .slept_ms = slept_ms_};
 }
 
 void SimNode::Send(NodeId to, LayoutMark layout, std::vector<Message> batch) {

@@ -85,6 +85,11 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   void SetClusterId(uint64_t id) { cluster_id_ = id; }
   void PauseUntil(Micros when);
   void JumpWallClock(int64_t ms) { wall_offset_ms_ += ms; }
+  // A jump that the node believes at once, as it does when its machine wakes from a suspend.
+  void WakeLater(int64_t ms) {
+    JumpWallClock(ms);
+    slept_ms_ += ms;
+  }
   void SetDiskFull(bool full);
   // From now on the disk works.
   void Heal();
@@ -155,6 +160,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   bool disk_full_ = false;
   Micros steady_offset_;
   int64_t wall_offset_ms_ = 0;
+  int64_t slept_ms_ = 0;
   int64_t drift_ppm_ = 0;
   double cache_misses_ = 0;  // the share of rows that are read beside the lane
   Micros commit_max_;

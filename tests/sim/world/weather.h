@@ -26,6 +26,7 @@ struct Weather {
   Micros layout_change;    // of the members
   bool disk_lost = false;  // of one node, once
   bool rot = false;        // the same
+  bool far_node = false;   // The links to one node have a delay and a rate.
   // Lasting losses, of several nodes at once (cluster_losses.cc).
   bool deaths = false;
   bool stores_lost = false;
@@ -89,6 +90,7 @@ inline constexpr FaultKind kFaultKinds[] = {
     {"layout_change", [](Weather& w) { w.layout_change = {}; }},
     {"disk_lost", [](Weather& w) { w.disk_lost = false; }},
     {"rot", [](Weather& w) { w.rot = false; }},
+    {"far_node", [](Weather& w) { w.far_node = false; }},
     {"deaths", [](Weather& w) { w.deaths = false; }},
     {"stores_lost", [](Weather& w) { w.stores_lost = false; }},
     {"older_copies", [](Weather& w) { w.older_copies = false; }},

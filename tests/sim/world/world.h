@@ -70,6 +70,10 @@ enum class Count : uint8_t {
   kWatchResets,
   kWatchedKeys,
   kWatchedKeysLost,
+  // Only in aftermaths, from here on.
+  kRestoreRaces,
+  kKilobytesLacked,
+  kKilobytesCarried,
 };
 inline constexpr std::array kCountNames = {"ok",
                                            "refused",
@@ -120,7 +124,10 @@ inline constexpr std::array kCountNames = {"ok",
                                            "events of watchers",
                                            "resets",
                                            "watched keys compared",
-                                           "of them excused by a lost write"};
+                                           "of them excused by a lost write",
+                                           "keys both restored and written",
+                                           "kB lacked behind slow links",
+                                           "kB carried for them"};
 using Counts = std::array<uint64_t, kCountNames.size()>;
 
 // What a seed draws. Those of regressions.txt are played as they were found.
@@ -131,6 +138,7 @@ enum class Edition : uint8_t {
   kLosses,
   kRecoveries,  // no storm, but recoveries.h
   kPutPages,    // the same, and most puts are first tried as pages
+  kAftermath,   // neither, but aftermath/aftermath.h
 };
 
 class World {

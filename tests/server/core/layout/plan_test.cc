@@ -33,7 +33,7 @@ ClusterStatistics Even(const View& view) {
 }
 
 // As DiffRings has it: the tokens that change hands from one to the other, as a fraction of the ring.
-std::map<std::pair<NodeId, NodeId>, double> Links(const Layout& before, const Layout& after) {
+std::map<std::pair<NodeId, NodeId>, double> Transfers(const Layout& before, const Layout& after) {
   std::map<std::pair<NodeId, NodeId>, double> links;
   const auto was = ViewOf(before);
   const auto is = ViewOf(after);
@@ -55,7 +55,7 @@ TEST(Plan, ANewcomerAloneIsMovedTo) {
   EXPECT_EQ(plan.base_digest, base->digest);
   EXPECT_EQ(plan.next, *WithMembers(base->layout, Adding(E)));
   ASSERT_EQ(plan.moves.size(), 4u);
-  const auto links = Links(base->layout, plan.next);
+  const auto links = Transfers(base->layout, plan.next);
   double rows = 0;
   for (const Plan::Move& move : plan.moves) {
     EXPECT_EQ(move.to, E);

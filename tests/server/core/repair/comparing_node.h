@@ -12,7 +12,8 @@ struct ComparingNodeTest : NodeTest {
   static constexpr uint64_t kNow = CounterOfMillis(kWallMs);
   OpId said = 0;
 
-  void BothSay(const peer::CutState& state) {
+  void BothSay(peer::CutState state) {
+    if (state.wall_ms == 0) state.wall_ms = node->TimeMs(now);
     for (const NodeId node : {kB, kC}) Step(FromPeer{node, {1}, {++said, state}});
   }
   void Live(Micros time) {

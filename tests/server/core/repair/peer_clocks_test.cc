@@ -100,6 +100,16 @@ TEST_F(PeerClocksTest, AfterBothOwnClocksStoodStillEvenOldMessagesEndTheCheck) {
   EXPECT_FALSE(clock.checked());
 }
 
+TEST_F(PeerClocksTest, PeersConfirmOnlyAStepThatCorrectsAWrongClock) {
+  members = {kA, kB};
+  Hear(kB, kDayMs);
+  EXPECT_TRUE(clocks.ConfirmStep(now, kDayMs, members, clock));
+  EXPECT_FALSE(clocks.ConfirmStep(now, 2 * kDayMs, members, clock));
+  Hear(kB, 0);
+  Hear(kB, kDayMs);  // Both clocks have stepped, and B has restarted.
+  EXPECT_FALSE(clocks.ConfirmStep(now, kDayMs, members, clock));
+}
+
 TEST_F(PeerClocksTest, TheEchoLeavesOutHowLongItWasHeld) {
   EXPECT_TRUE(clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Seconds(7)}));
   Pass(Millis(300));

@@ -12,7 +12,10 @@ struct StableCutTest : NodeTest {
   OpId said = 0;
 
   // What B and C say of themselves.
-  void Say(NodeId from, const peer::CutState& state) { Step(FromPeer{from, {1}, {++said, state}}); }
+  void Say(NodeId from, peer::CutState state) {
+    if (state.wall_ms == 0) state.wall_ms = node->TimeMs(now);
+    Step(FromPeer{from, {1}, {++said, state}});
+  }
   void BothSay(const peer::CutState& state) {
     Say(kB, state);
     Say(kC, state);
@@ -57,7 +60,7 @@ TEST_F(StableCutTest, ItConfirmsWhatAllAreReadyForAndTellsItWhenItIsDurable) {
     Tick();
     Settle();
   }
-  EXPECT_EQ(Held().promised, ready);
+  EXPECT_EQ(Held().confirmed, ready);
   EXPECT_EQ(out.cuts->confirmed, ready);
   EXPECT_EQ(cut_said.confirmed, 0u);
   Commit();
@@ -74,7 +77,7 @@ TEST_F(StableCutTest, ItIsNotReadyForItsOwnPresent) {
 TEST_F(StableCutTest, AMemberThatHasSaidNothingHoldsItBack) {
   Say(kB, {.ready = kNow});
   Run(Seconds(3));
-  EXPECT_EQ(Held().promised, 0u);
+  EXPECT_EQ(Held().confirmed, 0u);
   ASSERT_EQ(node->stable_cut().blockers().size(), 1u);
   EXPECT_EQ(node->stable_cut().blockers()[0].node, kC);
 }
@@ -94,13 +97,13 @@ TEST_F(StableCutTest, ItRestsWhileSomebodyWhoHasLeftMayHaveWhatNobodyElseHas) {
   Step(NewLayouts{layouts});
   BothSay({.ready = kNow});
   Run(Seconds(3));
-  EXPECT_EQ(Held().promised, 0u);
+  EXPECT_EQ(Held().confirmed, 0u);
   ASSERT_EQ(node->stable_cut().blockers().size(), 1u);
   EXPECT_EQ(node->stable_cut().blockers()[0].node, NodeId{9});
   layouts.leaving.clear();
   Step(NewLayouts{layouts});
   Run(Seconds(3));
-  EXPECT_EQ(Held().promised, kNow);
+  EXPECT_EQ(Held().confirmed, kNow);
 }
 
 TEST_F(StableCutTest, AnOperationThatBeganBeforeIsAwaited) {
@@ -108,9 +111,17 @@ TEST_F(StableCutTest, AnOperationThatBeganBeforeIsAwaited) {
   Call(PutCall{.key = "k", .value = "v"}, Seconds(3));  // nobody confirms it
   Sent();
   Run(Seconds(2));
-  EXPECT_EQ(Held().promised, 0u);
+  EXPECT_EQ(Held().confirmed, 0u);
   Run(Seconds(3));
-  EXPECT_EQ(Held().promised, kNow);
+  EXPECT_EQ(Held().confirmed, kNow);
+}
+
+TEST_F(StableCutTest, ItIsNotReadyForTheTimeOfAWriteUnderWay) {
+  Call(PutCall{.key = "k", .value = "v"}, Seconds(6));  // nobody confirms it
+  Run(Seconds(5));
+  EXPECT_LE(cut_said.ready, kNow);
+  Run(Seconds(4));
+  EXPECT_GT(cut_said.ready, kNow);
 }
 
 TEST_F(StableCutTest, AHintWithDataHoldsItBackAndAMarkerDoesNot) {
@@ -119,18 +130,18 @@ TEST_F(StableCutTest, AHintWithDataHoldsItBackAndAMarkerDoesNot) {
   EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = EmptyRecord(), .hint_for = kC}),
             absl::StatusCode::kOk);
   Run(Seconds(2));
-  EXPECT_EQ(Held().promised, kNow);
+  EXPECT_EQ(Held().confirmed, kNow);
   BothSay({.ready = kNow + 5});
   EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, kNow + 9)), .hint_for = kC}),
             absl::StatusCode::kOk);
   Run(Seconds(2));
-  EXPECT_EQ(Held().promised, kNow);
+  EXPECT_EQ(Held().confirmed, kNow);
 }
 
 TEST_F(StableCutTest, AfterItsPromiseItTakesNoHintThatHoldsAnythingBelow) {
   BothSay({.ready = kNow});
   Run(Seconds(2));
-  ASSERT_EQ(Held().promised, kNow);
+  ASSERT_EQ(Held().confirmed, kNow);
   EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, kNow)), .hint_for = kC}),
             absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(Store({.row_key = RowKeyOf("k"), .record = Encoded(RecordOf("v", kB, kNow + 1)), .hint_for = kC}),
@@ -150,8 +161,8 @@ TEST_F(StableCutTest, AfterItsPromiseItMintsAboveIt) {
 TEST_F(StableCutTest, WhatAllHaveExchangedItHoldsOnceThatIsDurable) {
   BothSay({.ready = kNow, .confirmed = kNow, .exchanged = kNow});
   Run(Seconds(2));
-  ASSERT_EQ(Held().promised, kNow);
-  EXPECT_EQ(Held().held, 0u);  // this node has not compared since
+  ASSERT_EQ(Held().confirmed, kNow);
+  EXPECT_EQ(Held().cut, 0u);  // this node has not compared since
   EXPECT_EQ(Held().all, 0u);
   EXPECT_EQ(cut_said.exchanged, 0u);
 }
@@ -225,7 +236,7 @@ TEST_F(StableCutTest, NewsThatWasOvertakenIsNone) {
   Step(FromPeer{kB, {1}, {said, peer::CutState{.ready = 3}}});
   Say(kC, {.ready = 9});
   Run(Seconds(2));
-  EXPECT_EQ(Held().promised, 7u);
+  EXPECT_EQ(Held().confirmed, 7u);
 }
 
 TEST_F(StableCutTest, NothingIsCollectedByACutFromTheFuture) {
@@ -237,7 +248,9 @@ TEST_F(StableCutTest, NothingIsCollectedByACutFromTheFuture) {
 TEST_F(StableCutTest, ANodeWhoseClockWentBackMintsAboveWhatOthersHaveConfirmed) {
   const uint64_t confirmed = kNow + CounterOfMillis(60'000);
   BothSay({.ready = confirmed, .confirmed = confirmed});
-  Put({.key = "k", .value = "v"});
+  Call(kPut);
+  Commit();  // the second actor
+  Commit();
   EXPECT_GT(OnDisk("k").seen.Max(), confirmed);
 }
 
@@ -270,10 +283,10 @@ TEST_F(StableCutTest, WhatAMemberSaidIsForgottenWithItsLink) {
   Step(PeerDown{kC});
   Step(PeerUp{kC});
   Run(Seconds(2));
-  EXPECT_EQ(Held().promised, 0u);
+  EXPECT_EQ(Held().confirmed, 0u);
   Say(kC, {.ready = kNow});
   Run(Seconds(2));
-  EXPECT_EQ(Held().promised, kNow);
+  EXPECT_EQ(Held().confirmed, kNow);
 }
 
 TEST_F(StableCutTest, ANodeWhoseClockIsOffHandsItsWritesOn) {
