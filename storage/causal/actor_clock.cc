@@ -50,7 +50,8 @@ std::optional<Dot> ActorClock::MintAhead(uint64_t floor) {
     Retire();
     return std::nullopt;
   }
-  const Dot dot = {second_actor(), std::max(newest_, floor) + 1};
+  last_of_second_ = std::max(last_of_second_, floor) + 1;
+  const Dot dot = {second_actor(), last_of_second_};
   NoteCounter(dot.counter);
   if (dot.counter > kTimesMax) Retire();
   return dot;
@@ -96,6 +97,7 @@ void ActorClock::Persisted(const ActorState& state) {
   // A state taken before the retirement began does not end it.
   if (state.incarnation > durable_.incarnation) {
     retire_pending_ = false;
+    last_of_second_ = 0;
     has_second_ = state.incarnation == durable_.incarnation + 2;
     if (std::exchange(rewinds_, false)) last_ = 0;
   }

@@ -48,7 +48,7 @@ class ActorClock {
   // Mints a dot above `floor` (the highest counter in the record and context it is added to), above all that
   // its actor minted before, and at or above the wall clock. nullopt: the lease or the new incarnation is
   // not durable yet; persist StateToPersist() and try again.
-  // The second actor mints if `floor` is more than `drift_ms` ahead, and then also above newest().
+  // The second actor mints if `floor` is more than `drift_ms` ahead.
   // REQUIRES: floor < kCounterMax.
   std::optional<Dot> Mint(uint64_t wall_ms, uint64_t floor, uint64_t drift_ms);
   // Retires the actor if its counters or its lease are far ahead of `wall_ms`. Mint does that, too.
@@ -92,6 +92,7 @@ class ActorClock {
   bool has_second_ = false;
   uint64_t last_ = 0;           // the highest counter that followed the clock
   uint64_t before_rewind_ = 0;  // The highest one that a rewind has left behind. Leases stay above it.
+  uint64_t last_of_second_ = 0;
   uint64_t newest_ = 0;
 };
 

@@ -215,6 +215,12 @@ void Coordinator::OnTimer(const Turn& turn, OpId id, WriteOp& op) {
     reading->gather->AskNext(turn, id);
     return;
   }
+  if (op.restores && op.In<WriteOp::Reading>()) {
+    return FailWrite(
+        turn, id,
+        absl::UnavailableError("a restore reads every replica that is up, and one has not answered in time; "
+                               "nothing was changed. Try again, or stop that node"));
+  }
   if (op.sent() == nullptr) return FailWrite(turn, id, WriteNotBegun(op.need.need));
   if (op.In<WriteOp::Replicating>()) Fail(turn, op.origin, WriteTimedOut(op.sent()->quorum));
   EndWrite(turn, id);

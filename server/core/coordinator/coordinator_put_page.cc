@@ -93,6 +93,7 @@ absl::Status Coordinator::PreparePage(const Turn& turn, PutPageOp& op) const {
   const auto up = std::ranges::count_if(op.replicas.ids(), [&](NodeId node) { return turn.Up(node); });
   if (need == 0 || up < need) return TakesNoPage("too few replicas are up");
   op.quorum = Quorum(op.replicas.size(), need);
+  op.vacant = Quorum(op.replicas.size(), ReadersBeforeRestore(replication));
   return absl::OkStatus();
 }
 
@@ -101,7 +102,6 @@ void Coordinator::ProbeOthers(const Turn& turn, OpId id, PutPageOp& op) {
   if (absl::Status status = MayMintPage(turn, op); !status.ok())
     return RefusePage(turn, id, op, std::move(status));
   op.floor = replica_.holdings().mint_floor();
-  op.vacant = Quorum(op.replicas.size(), Majority(op.replicas.size()));
   for (int slot = 0; slot < op.replicas.size(); ++slot) {
     if (op.replicas[slot] == turn.self) {
       op.vacant.Yes(slot);

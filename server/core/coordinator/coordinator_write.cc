@@ -331,10 +331,14 @@ void Coordinator::RestoreRow(const Turn& turn, OpId id, WriteOp& op, RowTable::E
   replica_.NoticeOwnDots(row.latest, found);
   PutCall& put = *op.put();
   const size_t siblings_before = record.versions.size();
-  ApplyRestored(
-      record,
-      {.write_id = put.write_id, .expires_ms = op.expires_ms.value_or(0), .value = std::move(put.value)},
-      op.floor_before_read, clock_.Ms(turn.now), op.keyspace->conflict);
+  const bool replaced = std::get<WriteOp::Preparing>(op.stage).recall.replaced && record.tombstone();
+  if (!replaced)
+    ApplyRestored(record,
+                  {.write_id = put.write_id,
+                   .retried = put.retry,
+                   .expires_ms = op.expires_ms.value_or(0),
+                   .value = std::move(put.value)},
+                  op.floor_before_read, clock_.Ms(turn.now), op.keyspace->conflict);
   const Version* const restored = FindWrite(record, put.write_id);
   if (restored == nullptr) op.expires_ms.reset();
   StoreChanged(turn, id, op, row, record, siblings_before,

@@ -5,6 +5,7 @@
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/restored.h"
 #include "storage/format/context_codec.h"
 
 namespace gyre {
@@ -29,7 +30,9 @@ bool Coordinator::MayLoseByTime(const Turn& turn, const WriteOp& op, const Recor
 // A read that is not `needed` must not make the write fail: with W = 1 it goes on without any peer.
 void Coordinator::ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool needed) {
   const ReplicaSet readers = ReadersOf(turn, *op.keyspace, op.token, op.strict);
-  WriteOp::Reading reading = {std::make_unique<Gather>(readers, Majority(readers.size()), op.row_key,
+  const int need = op.restores ? ReadersBeforeRestore(turn.reads()->ReplicationOf(AsRead(turn, *op.keyspace)))
+                               : Majority(readers.size());
+  WriteOp::Reading reading = {std::make_unique<Gather>(readers, need, op.row_key,
                                                        op.is_retry() ? op.put()->write_id : WriteId{},
                                                        op.keyspace->conflict == ConflictRule::kSiblings)};
   if (!needed) {

@@ -8,8 +8,7 @@
 //
 // - If `tea` is stamped above the floor, it wins in every merge, however late it arrives.
 // - If not, it is on a replica already (repair/readiness.h). So the coordinator notes the floor, and then
-// reads
-//   all replicas that answer. If it finds a value, it keeps that.
+//   reads all replicas that are up. If it finds a value, it keeps that.
 //
 // The stable cut waits for the operation, so it cannot pass the noted floor meanwhile. Pure functions.
 #pragma once
@@ -18,35 +17,43 @@
 #include <cstdint>
 #include <utility>
 
+#include "ring/replication.h"
 #include "storage/causal/record.h"
 
 namespace gyre {
 
-// A node's own counters cannot go back, so each restored value has an actor to itself. All its attempts share
-// that actor, and merge into one value. No node has the id 0, so a live write also wins a tie.
-inline Actor RestoringActor(const WriteId& id) {
-  const uint64_t folded = id.high ^ id.low;
+// So many replicas must answer that read. Then it meets every write that had the keyspace's W.
+inline int ReadersBeforeRestore(const Replication& replication) {
+  using enum Replication::Need;
+  return static_cast<int>(std::max(replication.QuorumSize(kMajority), replication.MeetingEvery(kWrite)));
+}
+
+// A node's own counters cannot go back, so each restored dot has an actor to itself. No node has the id 0, so
+// a live write also wins a tie.
+inline Actor RestoringActor(const WriteId& id, uint64_t counter) {
+  const uint64_t folded = id.high ^ id.low ^ counter * 0x9e3779b97f4a7c15;
   return {0, std::max(static_cast<uint32_t>(folded ^ folded >> 32), uint32_t{1})};  // {0, 0} is for registers
 }
 inline bool IsRestoring(const Actor& actor) { return actor.node == 0 && actor.incarnation != 0; }
 
-// Adds `version` to `record`, and chooses its dot. It changes nothing if the key has a value at `now_ms`,
+// Adds `version` to `record`, and chooses its dot. It adds nothing if the key has a value at `now_ms`,
 // other than restored siblings, or if an attempt of this put has arrived before. REQUIRES: `floor` and the
 // record's counters are below kCounterMax.
 inline void ApplyRestored(Record& record, Version version, uint64_t floor, uint64_t now_ms,
                           ConflictRule rule) {
   const bool last_write_wins = rule == ConflictRule::kLastWriteWins;
-  const Actor actor = RestoringActor(version.write_id);
-  if (record.seen.CounterOf(actor) != 0) return;
+  if (version.retried) MarkRetried(record, version.write_id);
+  if (std::ranges::count(record.versions, version.write_id, &Version::write_id) > 0) return;
   for (const Version* const there : VisibleVersions(record, now_ms)) {
     if (last_write_wins || !IsRestoring(there->dot.actor)) return;
     floor = std::max(floor, there->dot.counter);  // Siblings keep the order in which they arrive.
   }
   // It must beat the tombstone. A live write below that has lost anyway.
   if (last_write_wins) floor = std::max(floor, record.seen.Max());
-  version.dot = {actor, floor + 1};
+  version.dot = {RestoringActor(version.write_id, floor + 1), floor + 1};
+  const CausalContext nothing_seen;
   Record restored;
-  ApplyPut(restored, std::move(version), nullptr, rule);
+  ApplyPut(restored, std::move(version), &nothing_seen, rule);
   record = record.empty() ? std::move(restored) : Merge(record, restored, rule);
 }
 

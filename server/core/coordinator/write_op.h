@@ -69,7 +69,7 @@ struct WriteOp {
     return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
   }
   // Deletes are never retries here: only linearizable keyspaces recognise them again.
-  bool is_retry() const { return put() != nullptr && put()->retry && !restores; }
+  bool is_retry() const { return put() != nullptr && put()->retry; }
 
   // The stage, or nullptr while it is in another.
   template <typename Stage>

@@ -20,9 +20,11 @@ namespace gyre {
 
 class Readiness {
  public:
-  // Both counters are from this node's store, and 0 if that is new.
+  // Both counters are from this node's store, and 0 if that is new. The lease follows a wrong clock at once,
+  // so it counts only if nothing is confirmed.
   Readiness(uint64_t confirmed, uint64_t leased)
-      : last_run_ms_(MillisOfCounter(std::max(confirmed, leased))), ended_ms_(MillisOfCounter(confirmed)) {}
+      : last_run_ms_(MillisOfCounter(confirmed != 0 ? confirmed : leased)),
+        ended_ms_(MillisOfCounter(confirmed)) {}
 
   // To be called about once a second, but not while this node may hold hints with values.
   void Advance(const Turn& turn, const Coordinator& coordinator) {

@@ -374,7 +374,8 @@ const char* StableCut::WhyNotReady(const Turn& turn, const peer::CutState& state
   if (MillisOfCounter(state.confirmed) > std::max(turn.time_ms, state.wall_ms) + drift_ms_ + kSlowClockMs)
     return "it has confirmed a time in the future, because all clocks were ahead; see "
            "docs/operating/clocks.md";
-  if (state.ready == 0) return "it has just started, or has hints that hold data";
+  if (state.ready == 0 && state.confirmed != 0)
+    return "it has started after a long stop, and checks its clock";
   const uint64_t expected_ms = std::min(state.wall_ms, turn.time_ms);
   return MillisOfCounter(state.ready) + drift_ms_ + kSlowReadyMs < expected_ms ? kHoldsWrites : nullptr;
 }

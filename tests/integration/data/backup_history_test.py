@@ -195,7 +195,8 @@ class History(ClusterTest):
         load(cluster.nodes[0], b"key", 500)
         taken = self.repository.backup(cluster, "--hold")
         self.assertEqual((taken["nodes"], taken["held"], len(taken["warnings"])), (3, held, warnings))
-        self.repository.restore(cluster, "--only", "default", "--as", "copy")
+        restored = self.repository.restore(cluster, "--only", "default", "--as", "copy")
+        self.assertEqual("may replace a write" in str(restored["warnings"]), set(programs) != {GYRED})
         self.assertEqual(contents(cluster.nodes[1], "copy"), contents(cluster.nodes[0]))
 
     @needs_0_3

@@ -67,6 +67,7 @@ class ClockStep {
       world_.At(end, [&stepped = cluster_.node(node), back = -step_ms_] { stepped.JumpWallClock(back); });
     }
     if (restarts_) Restart(0);
+    if (restarts_ && random_.Chance(0.5)) Restart(0);  // Its store has seen the wrong time by now.
     while (world_.ok() && world_.now() < end) {
       WriteHotKey();
       if (LeavesNoTrace()) JudgeExpiry();

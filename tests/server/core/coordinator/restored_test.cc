@@ -10,8 +10,9 @@ namespace {
 struct RestoredTest : testing::TestWithParam<ConflictRule> {
   static constexpr uint64_t kFloor = 100;
 
-  static Record Restored(Record record, uint64_t id, uint64_t floor = kFloor) {
-    ApplyRestored(record, {.write_id = {0, id}, .value = std::to_string(id)}, floor, 50, GetParam());
+  static Record Restored(Record record, uint64_t id, uint64_t floor = kFloor, bool retry = false) {
+    ApplyRestored(record, {.write_id = {0, id}, .retried = retry, .value = std::to_string(id)}, floor, 50,
+                  GetParam());
     return record;
   }
   static Record Live(uint64_t counter, uint64_t expires_ms = 0) {
@@ -40,10 +41,14 @@ TEST_P(RestoredTest, BringsBackADeletedOrExpiredKey) {
   EXPECT_EQ(Latest(Merge(back, Live(501), GetParam())), "live");
 }
 
-TEST_P(RestoredTest, AttemptsMergeIntoOneValueAndDoNotUndoItsDelete) {
-  EXPECT_EQ(Merge(Restored({}, 7), Restored({}, 7, 200), GetParam()), Restored({}, 7, 200));
-  const Record deleted = Deleted(Restored({}, 7), 500);
-  EXPECT_EQ(Restored(deleted, 7, 600), deleted);
+TEST_P(RestoredTest, AttemptsAreOneValueAndALostOneUndoesNoDelete) {
+  const Record retry = Restored({}, 7, kFloor, /*retry=*/true);
+  for (const uint64_t floor : {kFloor - 1, kFloor, kFloor + 1}) {
+    const Record lost = Restored({}, 7, floor);
+    EXPECT_EQ(VisibleVersions(Merge(retry, lost, GetParam()), 50).size(), 1u);
+    EXPECT_TRUE(Merge(Deleted(retry, 500), lost, GetParam()).tombstone());
+  }
+  EXPECT_EQ(Restored(Restored({}, 7), 7, 200, /*retry=*/true), retry);
 }
 
 TEST_P(RestoredTest, SiblingsKeepTheirOrder) {
