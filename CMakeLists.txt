@@ -66,8 +66,12 @@ if(NOT CMAKE_UNITY_BUILD OR core IN_LIST GYRE_SHARED_FOLDERS)
                                               <algorithm> <deque> <map> <set> <variant>)
 endif()
 
-gyre_program(gyred    server/main.cc        NEEDS gyre_server ${GYRE_ALLOCATOR})
-gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli ${GYRE_ALLOCATOR})
+# An object, because no code of ours calls it, and the linker would leave it in an archive.
+add_library(gyre_steady_waits OBJECT storage/time/steady_waits.cc)
+target_include_directories(gyre_steady_waits PRIVATE ${PROJECT_SOURCE_DIR})
+
+gyre_program(gyred    server/main.cc        NEEDS gyre_server gyre_steady_waits ${GYRE_ALLOCATOR})
+gyre_program(gyre     client/cli/main.cc    NEEDS gyre_cli gyre_steady_waits ${GYRE_ALLOCATOR})
 gyre_link_first(gyred gyre_node_piece gyre_request_piece gyre_storage gyre_formats_piece gyre_common_piece gyre_peer gyre_kv)
 gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
@@ -77,7 +81,7 @@ if(GYRE_BUILD_DYNAMODB)
   gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
   gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api OpenSSL::SSL ZLIB::ZLIB)
   gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog CLI11::CLI11)
-  gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb ${GYRE_ALLOCATOR})
+  gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb gyre_steady_waits ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_dynamodb_rows gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)
 endif()
 

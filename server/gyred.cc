@@ -23,6 +23,7 @@
 #include "server/lane/answers.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/control_thread.h"
+#include "server/lane/core_clock.h"
 #include "server/lane/lane_thread.h"
 #include "server/lane_network.h"
 #include "server/node_facts.h"
@@ -95,7 +96,8 @@ class RunningNode : public Gyred {
                .took = [this](absl::Duration time) { commit_seconds_.Observe(absl::ToDoubleSeconds(time)); },
                .turned = LogDisk,
                .pulse = watchdog_.commit(),
-               .cores = static_cast<size_t>(LookAtMachine(config.node.data_dir).cores)},
+               .cores = static_cast<size_t>(LookAtMachine(config.node.data_dir).cores),
+               .clock = &core_clock_},
               lanes_.of_the_lane()),
         links_(identity_.node(), clock_, lanes_, {counters_, credentials_, access()}),
         teller_(credentials_),
@@ -139,6 +141,7 @@ class RunningNode : public Gyred {
   RpcCounters counters_;
   Credentials credentials_{certificate_.get(), counters_};
   LaneStats lane_stats_;
+  CoreClock core_clock_{clock_, lane_stats_};
   Metrics metrics_;
   ClusterState state_;
   CallMeter meter_{metrics_, state_};
@@ -161,13 +164,13 @@ class RunningNode : public Gyred {
   LaneNetwork network_;
   KeyspaceChores chores_{disk_};
   StoreWatch store_watch_{{identity_, opened_, *engine_, damage_, occupied_, disk_, lane_stats_, state_,
-                           [this] { return StatisticsOf(backend_->outlook()); }, clock_,
+                           [this] { return StatisticsOf(backend_->outlook()); }, core_clock_,
                            config_.limits.disk_reserve_bytes}};
   StateLog state_log_;
   HealedRows healed_{damage_};
   LastBackup last_backup_{identity_.store_dir()};
   Scrubber scrubber_{{identity_.store_dir(), *engine_, disk_, damage_},
-                     clock_,
+                     core_clock_,
                      {.interval_ms = static_cast<uint64_t>(config_.storage.scrub_interval.count()),
                       .spread = identity_.node().value,
                       .spend = [this](uint64_t cost) {
@@ -185,16 +188,23 @@ class RunningNode : public Gyred {
   absl::Status end_ ABSL_GUARDED_BY(end_mutex_);
 };
 
+// Peers ignore a report about the stable cut unless its operation is above the last that they saw. So a
+// process numbers its operations from its generation, which rises with each start even if the clock was set
+// back.
+OpId FirstOpOf(uint64_t generation) { return (generation << 20) % (OpId{1} << kOpKindShift); }
+constexpr uint64_t kGenerationsOfAProcess = 1000;  // enough for a billion reports
+
 absl::StatusOr<std::unique_ptr<Membership>> RunningNode::MakeMembership() {
   absl::StatusOr<std::map<std::string, std::string>> persisted = ControlThread::Load(*engine_);
   if (!persisted.ok()) return persisted.status();
+  const uint64_t wall_ms = clock_.Read().wall_ms;
   Membership::Config config;
   config.self = {.id = identity_.node(),
                  .address = config_.listen.advertise_client,
                  .peer_address = config_.listen.advertise_peer,
                  .zone = config_.node.zone,
                  .weight = config_.node.weight,
-                 .generation = std::max(clock_.Read().wall_ms, damage_.outlived() + 1)};
+                 .generation = std::max(wall_ms, damage_.outlived() + 1)};
   config.seeds = config_.cluster.seeds;
   config.bootstrap_expect = config_.cluster.bootstrap_expect;
   config.random_seed = RandomSeed();
@@ -206,6 +216,11 @@ absl::StatusOr<std::unique_ptr<Membership>> RunningNode::MakeMembership() {
   absl::Status status;
   auto membership = std::make_unique<Membership>(config, *persisted, &status);
   if (!status.ok()) return status;
+  // An earlier process started by a clock that was ahead of this one. Leave room for its operations.
+  if (const uint64_t raised = membership->known().at(config.self.id).generation; raised > wall_ms) {
+    config.self.generation = std::max(raised, raised + kGenerationsOfAProcess);  // the sum may wrap
+    membership = std::make_unique<Membership>(config, *persisted, &status);
+  }
   const uint64_t recorded = identity_.cluster();
   // A take-over reaches the store first. If the node ended before it reached the identity, Joined does that.
   if (membership->view() != nullptr && recorded != 0 && recorded != membership->view()->layout.cluster_id &&
@@ -285,14 +300,12 @@ void RunningNode::Removed(const std::string& why) {
 absl::Status RunningNode::Serve() {
   Reload(config_);
   const Now now = clock_.Read();
-  NodeConfig node = {.self = identity_.node(),
-                     .limits = LimitsOf(config_),
-                     .first_op = now.wall_ms << 20,
-                     .filling = opened_.filling};
+  NodeConfig node = {.self = identity_.node(), .limits = LimitsOf(config_), .filling = opened_.filling};
   std::optional<ActorState> actor;
   if (absl::Status status = LoadFacts(*engine_, node, actor); !status.ok()) return status;
   absl::StatusOr<std::unique_ptr<Membership>> membership = MakeMembership();
   if (!membership.ok()) return membership.status();
+  node.first_op = FirstOpOf((*membership)->known().at(node.self).generation);
 
   lane_stats_.Publish({.filling = opened_.filling});
   lane_.emplace(node, ActorClock(identity_.node().value, actor),
@@ -327,7 +340,7 @@ absl::Status RunningNode::Serve() {
                                [this](const v1::NodeStatsRequest& request, v1::NodeStatsReply& reply) {
                                  for (const auto& [name, value] : metrics_.Values())
                                    (*reply.mutable_counters())[name] = value;
-                                 recorder_.Tell(request, clock_.Read(), reply);
+                                 recorder_.Tell(request, core_clock_.Read(), reply);
                                  partitions_.Tell(reply);
                                }});
   backend_->verify = std::bind_front(&Scrubber::Verify, &scrubber_);
@@ -392,7 +405,7 @@ void RunningNode::Tend() {
   }
   state_log_.Look(lane_stats_.Read());
   healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
-  recorder_.Look(metrics_, clock_.Read());
+  recorder_.Look(metrics_, core_clock_.Read());
   occupied_.Look();
   store_watch_.LetGoOfSetAside();
   // Writes that were on their way when their keyspace was dropped may reach the disk after it was erased.

@@ -2,10 +2,10 @@
 #include "server/node_sizes.h"
 
 #include <absl/synchronization/mutex.h>
-#include <absl/time/clock.h>
 #include <spdlog/spdlog.h>
 
 #include "server/observe/line_budget.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 namespace {
@@ -15,7 +15,7 @@ void WarnOfRocks(const std::string& text) {
   static absl::Mutex mutex(absl::kConstInit);
   static LineBudget budget(1);
   const absl::MutexLock lock(&mutex);
-  if (budget.Take(absl::Now())) spdlog::warn("RocksDB: {}", text);
+  if (budget.Take(SteadyNow())) spdlog::warn("RocksDB: {}", text);
 }
 
 uint64_t HintBytesOf(const Config& config) {

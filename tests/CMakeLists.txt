@@ -22,6 +22,7 @@ gyre_tests(ring            BASIC NEEDS gyre_balance)
 gyre_tests(storage/causal  BASIC NEEDS gyre_causal rapidcheck)
 gyre_tests(storage/format  BASIC NEEDS gyre_format rapidcheck)
 gyre_tests(storage/files   BASIC NEEDS gyre_files)
+gyre_tests(storage/time)
 gyre_tests(storage         BASIC NEEDS gyre_memory_engine WITH rocks
                            EXCEPT rocks_scrub_test rocks_status_test  # these two need a real disk, and root
                                   rocks_sweeper_test salvage_rot_test store_fire_test)

@@ -20,6 +20,7 @@
 #include "proto/typed/file_kind.h"
 #include "proto/typed/toml_text.h"
 #include "storage/files/replace.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::cli {
 namespace {
@@ -172,9 +173,9 @@ absl::Status ChangeProfiles(const std::string& path, const std::function<absl::S
   const int folder = open(target.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (folder < 0) return CannotWrite(target.parent_path());
   const absl::Cleanup unlock = [folder] { close(folder); };
-  const absl::Time give_up = absl::Now() + absl::Seconds(10);
+  const absl::Time give_up = SteadyNow() + absl::Seconds(10);
   while (flock(folder, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-    if (absl::Now() > give_up)
+    if (SteadyNow() > give_up)
       return absl::UnavailableError("another program has been changing " + path +
                                     " for ten seconds; end it, and try again");
     absl::SleepFor(absl::Milliseconds(5));

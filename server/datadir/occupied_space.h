@@ -1,7 +1,6 @@
 // How much of its disk a node occupies: its store with the logs, and stores that were set aside.
 #pragma once
 
-#include <absl/time/clock.h>
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
@@ -9,6 +8,7 @@
 #include <utility>
 
 #include "server/datadir/files.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 
@@ -20,18 +20,17 @@ class OccupiedSpace {
   // To be called often. It lists the files every two seconds. A terabyte has 16,000, so it rests longer if
   // that would take over a hundredth of the time.
   void Look() {
-    const absl::Time begun = absl::Now();
-    if (begun < rest_until_ && begun >= looked_at_) return;
+    const absl::Time begun = SteadyNow();
+    if (begun < rest_until_) return;
     bytes_ = BytesBelow(data_dir_);
-    looked_at_ = absl::Now();
-    rest_until_ = looked_at_ + std::clamp(100 * (looked_at_ - begun), absl::Seconds(2), absl::Minutes(1));
+    const absl::Time ended = SteadyNow();
+    rest_until_ = ended + std::clamp(100 * (ended - begun), absl::Seconds(2), absl::Minutes(1));
   }
   uint64_t bytes() const { return bytes_; }
 
  private:
   const std::string data_dir_;
   std::atomic<uint64_t> bytes_ = 0;
-  absl::Time looked_at_;
   absl::Time rest_until_;
 };
 

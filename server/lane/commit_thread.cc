@@ -12,6 +12,7 @@
 #include "server/lane/thread_name.h"
 #include "server/lane/write_limits.h"
 #include "storage/format/meta_codec.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 namespace {
@@ -33,8 +34,8 @@ CommitThread::CommitThread(Store& store, Options options, Inbox<Input>& lane)
       options_(std::move(options)),
       lane_(lane),
       readers_(store, clock_, lane, options_.cores),
-      save_at_(absl::Now() + kSaveEvery),
-      watch_at_(absl::Now()),
+      save_at_(SteadyNow() + kSaveEvery),
+      watch_at_(SteadyNow()),
       thread_([this] { Loop(); }) {}
 
 void CommitThread::TellFullPartitions() {
@@ -75,9 +76,9 @@ void CommitThread::CommitNow(Batch batch) {
   // Lent to the store: a copy of each would allocate, and count references in memory far away.
   for (RowCommit& row : batch.rows)
     rows.push_back({std::move(row.row_key), std::move(row.before), std::move(row.after)});
-  const absl::Time begun = absl::Now();
+  const absl::Time begun = SteadyNow();
   absl::Status status = store_.Commit(rows, FactsOf(batch), options_.durability);
-  if (options_.took) options_.took(absl::Now() - begun);
+  if (options_.took) options_.took(SteadyNow() - begun);
   batches_.fetch_add(1, std::memory_order_relaxed);
   rows_.fetch_add(rows.size(), std::memory_order_relaxed);
   if (!status.ok()) {
@@ -103,7 +104,7 @@ void CommitThread::CommitNow(Batch batch) {
 // Every batch waits a little, so that none has to wait long. Meanwhile the next one grows, and callers, who
 // have a limited number of calls in flight, slow down.
 void CommitThread::Pace(uint64_t bytes) {
-  if (const absl::Time now = absl::Now();
+  if (const absl::Time now = SteadyNow();
       now >= pressure_due_ || bytes_since_watch_ + bytes > kWatchAfterBytes) {
     pressure_ = store_.engine().WriteBacklog().pressure;
     pressure_due_ = now + kPressureEvery;
@@ -149,9 +150,10 @@ void CommitThread::Loop() {
   std::vector<Job> jobs;
   bool open = true;
   while (open) {
-    const absl::Time wake = recounting_ ? absl::Now() : std::min(save_at_, watch_at_);
+    const absl::Duration wait =
+        recounting_ ? absl::ZeroDuration() : std::min(save_at_, watch_at_) - SteadyNow();
     options_.pulse->Beat();
-    open = jobs_.Drain(wake, jobs);
+    open = jobs_.Drain(wait, jobs);
     for (Job& job : jobs) {
       job();
       options_.pulse->Beat();
@@ -163,10 +165,10 @@ void CommitThread::Loop() {
 }
 
 void CommitThread::Background() {
-  const absl::Time now = absl::Now();
+  const absl::Time now = SteadyNow();
   if (now >= watch_at_ || bytes_since_watch_ > kWatchAfterBytes) {
     WatchDisk();
-    store_.PassTime(clock_.Read().wall_ms);
+    store_.PassTime((options_.clock != nullptr ? *options_.clock : clock_).Read().wall_ms);
     std::vector<LargePartition> largest = store_.LargestPartitions();
     const absl::MutexLock lock(&health_mutex_);
     largest_partitions_ = std::move(largest);
@@ -192,7 +194,7 @@ bool CommitThread::ShouldSaveSums(absl::Time now) const {
 
 // Refuses writes before the disk is really full, and takes them again when there is space.
 void CommitThread::WatchDisk() {
-  const absl::Time now = absl::Now();
+  const absl::Time now = SteadyNow();
   watch_at_ = now + kWatchEvery;
   bytes_since_watch_ = 0;
   Engine::Space space = {.reserve_bytes = ReserveFor(options_.disk_reserve_bytes, store_bytes())};

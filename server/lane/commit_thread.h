@@ -39,7 +39,8 @@ class CommitThread : public Disk {
     // Is told when the disk begins to refuse writes, and with OK when it takes them again.
     std::function<void(const absl::Status&)> turned = {};
     std::shared_ptr<Pulse> pulse = std::make_shared<Pulse>();
-    size_t cores = 2;  // that this process may use
+    size_t cores = 2;        // that this process may use
+    Clock* clock = nullptr;  // rows expire by it; null: by the machine's
   };
   // Answers go to `lane`, which must outlive this.
   CommitThread(Store& store, Options options, Inbox<Input>& lane);

@@ -69,7 +69,7 @@ void ControlThread::Loop() {
   while (open) {
     hooks_.pulse->Beat();
     const Micros wait = membership_->next_deadline() - clock_.Read().steady;
-    open = inbox_.Drain(absl::Now() + absl::Microseconds(std::max<int64_t>(wait.value, 0)), items);
+    open = inbox_.Drain(absl::Microseconds(std::max<int64_t>(wait.value, 0)), items);
     for (Item& item : items) {
       Step(clock_.Read(), std::move(item));
       Carry(out_);

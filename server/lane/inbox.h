@@ -18,7 +18,7 @@ class Inbox {
     items_.push_back(std::move(item));
   }
 
-  // Wakes nobody: it is taken with the next item, or at the deadline.
+  // Wakes nobody: it is taken with the next item, or at the timeout.
   void PushQuietly(T item) {
     const absl::MutexLock lock(&mutex_);
     items_.push_back(std::move(item));
@@ -46,23 +46,23 @@ class Inbox {
     closed_ = true;
   }
 
-  // Appends everything that waits to `out`; waits for something until `deadline`. False once the inbox is
+  // Appends everything that waits to `out`; waits for something for up to `timeout`. False once the inbox is
   // closed.
-  bool Drain(absl::Time deadline, std::vector<T>& out) {
+  bool Drain(absl::Duration timeout, std::vector<T>& out) {
     absl::MutexLock lock(&mutex_);
     const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
       return closed_ || items_.size() > quiet_;
     };
-    mutex_.AwaitWithDeadline(absl::Condition(&ready), deadline);
+    if (!ready()) mutex_.AwaitWithTimeout(absl::Condition(&ready), timeout);
     Take(out);
     return !closed_;
   }
 
   // As Drain, for what still arrives after Close.
-  void DrainLate(absl::Time deadline, std::vector<T>& out) {
+  void DrainLate(absl::Duration timeout, std::vector<T>& out) {
     absl::MutexLock lock(&mutex_);
     const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !items_.empty(); };
-    mutex_.AwaitWithDeadline(absl::Condition(&ready), deadline);
+    if (!ready()) mutex_.AwaitWithTimeout(absl::Condition(&ready), timeout);
     Take(out);
   }
 

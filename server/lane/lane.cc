@@ -251,6 +251,7 @@ void Lane::Publish(Now now) {
   };
   numbers_.cut_ahead_ms = ahead(node_.replica().holdings().mint_floor());
   numbers_.timestamps_ahead_ms = std::max(numbers_.cut_ahead_ms, ahead(node_.replica().clock().newest()));
+  numbers_.time_of_day_offset_ms = static_cast<int64_t>(node_.TimeMs(now)) - now.steady.value / 1000;
   numbers_.records_from_the_future = node_.replica().records_from_the_future();
   numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().all);
   numbers_.steps = node_.steps();

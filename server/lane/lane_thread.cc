@@ -6,6 +6,7 @@
 
 #include "server/lane/lane.h"
 #include "server/lane/thread_name.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 
@@ -29,12 +30,12 @@ void LaneThread::Loop() {
   NameThisThread("lane");
   std::vector<Input> inputs;
   pulse_->Beat();
-  while (inbox_.Drain(NextTurn(), inputs)) Turn(inputs);
+  while (inbox_.Drain(UntilNextTurn(), inputs)) Turn(inputs);
   inputs.push_back(Drain{});
-  const absl::Time give_up = absl::Now() + kPatience;
+  const absl::Time give_up = SteadyNow() + kPatience;
   Turn(inputs);
-  while (!lane_->idle() && absl::Now() < give_up) {
-    inbox_.DrainLate(std::min(NextTurn(), give_up), inputs);
+  while (!lane_->idle() && SteadyNow() < give_up) {
+    inbox_.DrainLate(std::min(UntilNextTurn(), give_up - SteadyNow()), inputs);
     Turn(inputs);
   }
   pulse_->Pause();
@@ -45,11 +46,11 @@ void LaneThread::Turn(std::vector<Input>& inputs) {
   pulse_->Beat();
 }
 
-absl::Time LaneThread::NextTurn() {
+absl::Duration LaneThread::UntilNextTurn() {
   const std::optional<Micros> due = lane_->next_deadline();
-  if (!due) return absl::Now() + kIdle;
+  if (!due) return kIdle;
   const Micros wait = *due - runtime_.clock.Read().steady;
-  return absl::Now() + std::min(absl::Microseconds(wait.value), kIdle);
+  return std::min(absl::Microseconds(wait.value), kIdle);
 }
 
 }  // namespace gyre

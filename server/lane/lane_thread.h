@@ -35,7 +35,7 @@ class LaneThread {
 
   void Loop();
   void Turn(std::vector<Input>& inputs);
-  absl::Time NextTurn();
+  absl::Duration UntilNextTurn();
 
   Runtime runtime_;
   Inbox<Input>& inbox_;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -77,6 +78,8 @@ struct NodeNumbers {
   // How far the newest known timestamp and the confirmed cut are in the future. 0 below a minute.
   uint64_t timestamps_ahead_ms = 0;
   uint64_t cut_ahead_ms = 0;
+  // The time of day that the core goes by, minus the steady clock. Unset before the first turn.
+  std::optional<int64_t> time_of_day_offset_ms = {};
   uint64_t records_from_the_future = 0;
   uint64_t rows_healed = 0;  // that this full replica lacked below its cut, and took from another
 
@@ -105,6 +108,12 @@ class LaneStats {
   NodeNumbers Read() const {
     const absl::MutexLock lock(&mutex_);
     return numbers_;
+  }
+  // Milliseconds since 1970, as the core counts them. Unlike `now.wall_ms`, it is checked against the peers.
+  uint64_t TimeOfDayMs(Now now) const {
+    const absl::MutexLock lock(&mutex_);
+    const std::optional<int64_t> offset_ms = numbers_.time_of_day_offset_ms;
+    return offset_ms ? static_cast<uint64_t>(now.steady.value / 1000 + *offset_ms) : now.wall_ms;
   }
   void Publish(const NodeNumbers& numbers) {
     const absl::MutexLock lock(&mutex_);

@@ -1,7 +1,6 @@
 // Writes what took long to the log, and counts it.
 #include "server/observe/slow_log.h"
 
-#include <absl/time/clock.h>
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -9,6 +8,7 @@
 #include "server/lane/thread_name.h"
 #include "server/observe/log.h"
 #include "storage/format/row_key.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 namespace {
@@ -76,7 +76,7 @@ void SlowLog::Loop() {
   NameThisThread("slow-log");
   std::vector<SlowWork> work;
   for (bool open = true; open;) {
-    const absl::Time soon = left_out_ > 0 ? absl::Now() + absl::Seconds(1) : absl::InfiniteFuture();
+    const absl::Duration soon = left_out_ > 0 ? absl::Seconds(1) : absl::InfiniteDuration();
     open = waiting_.Drain(soon, work);
     if (work.empty() || !open) SayLeftOut();
     for (const SlowWork& each : std::exchange(work, {})) Write(each);
@@ -85,7 +85,7 @@ void SlowLog::Loop() {
 
 void SlowLog::Write(const SlowWork& work) {
   LineBudget& budget = std::holds_alternative<SlowCall>(work) ? calls_ : rows_;
-  if (!budget.Take(absl::Now())) {
+  if (!budget.Take(SteadyNow())) {
     ++left_out_;
     return;
   }

@@ -35,14 +35,6 @@ PerWatchedThread<Stall> StallDetector::Look(const PerWatchedThread<std::optional
   return stalls;
 }
 
-void StallDetector::ClockWasSetBack(std::chrono::milliseconds by) {
-  for (Thread& thread : threads_) {
-    if (thread.stalled()) continue;  // it is not asleep by its own choice
-    thread.silent -= by;
-    thread.unexplained -= by;
-  }
-}
-
 StallDetector::Thread* StallDetector::Find(std::string_view name) {
   const auto index = static_cast<size_t>(std::ranges::find(kWatchedThreads, name) - kWatchedThreads.begin());
   return index < threads_.size() ? &threads_[index] : nullptr;

@@ -55,10 +55,6 @@ class StallDetector {
   PerWatchedThread<Stall> Look(const PerWatchedThread<std::optional<uint64_t>>& beats,
                                absl::FunctionRef<std::vector<ThreadActivity>()> activity);
 
-  // Idle threads sleep until a time of day, so they oversleep by as much as the clock is set back. Each
-  // thread gets that much more time for its next beat.
-  void ClockWasSetBack(std::chrono::milliseconds by);
-
  private:
   struct Thread {
     std::optional<uint64_t> beats;

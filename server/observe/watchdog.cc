@@ -39,12 +39,6 @@ std::vector<ThreadActivity> ReadThreadActivity() {
   return threads;
 }
 
-// Changes only when somebody sets the time of day.
-milliseconds TimeOfDayOffset() {
-  return std::chrono::duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch() -
-                                                  std::chrono::steady_clock::now().time_since_epoch());
-}
-
 std::string NoProgressOf(size_t thread, const Stall& stall) {
   return fmt::format("the {} thread has made no progress for {} s", kWatchedThreads[thread],
                      stall.time.count() / 1000);
@@ -97,16 +91,12 @@ void Watchdog::Watch() {
   const bool systemd_watches = ServiceManagerWatches();
   const std::future<void> stop = stop_.get_future();
   StallDetector detector(limit_);
-  milliseconds offset = TimeOfDayOffset();
   milliseconds ending_for{0};
   while (stop.wait_for(StallDetector::kLookEvery) == std::future_status::timeout) {
     // By the verdict of the look before, so that the log has named the thread when systemd kills the process.
     if (systemd_watches) NotifyServiceManager(alive().ok() ? "WATCHDOG=1" : "WATCHDOG=trigger");
 
-    // The clock is read first: a beat from before it was set back must not use up the extra time.
-    const milliseconds offset_before = std::exchange(offset, TimeOfDayOffset());
     Publish(detector.Look({lane()->beats(), commit()->beats(), control()->beats()}, ReadThreadActivity));
-    if (offset_before - offset > StallDetector::kLookEvery) detector.ClockWasSetBack(offset_before - offset);
 
     if (!ending_ && go_on_()) continue;
     if (const absl::Status status = alive(); !status.ok()) EndProcess(std::string(status.message()));

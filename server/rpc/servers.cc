@@ -82,12 +82,11 @@ void RpcServers::Stop() {
   kv_.EndCalls();
   admin_.EndCalls();
   parked_.reset();
-  const auto now = std::chrono::system_clock::now();
-  for (const auto& [port, deadline] :
-       {std::pair(&client_port_, now + kStopPatience), std::pair(&peer_port_, now)}) {
+  for (const auto& [port, patience] :
+       {std::pair(&client_port_, kStopPatience), std::pair(&peer_port_, decltype(kStopPatience)::zero())}) {
     if (port->acceptor != nullptr) port->acceptor->Stop();
     if (port->server == nullptr) continue;
-    port->server->Shutdown(deadline);
+    port->server->Shutdown(std::chrono::system_clock::now() + patience);
     port->server->Wait();
     port->server.reset();
     port->acceptor.reset();

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/rocks/rocks_pressure.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 namespace {
@@ -82,7 +83,7 @@ void Merging::Postpone(const rocksdb::ColumnFamilyHandle& handle, absl::Duration
   Family& family = families_[handle.GetName()];
   const bool stopped = family.wanted == State::kStopped;
   if (family.options.disable_auto_compactions || (stopped && !family.lacks_room)) return;
-  family.again_at = std::max(stopped ? family.again_at : absl::InfinitePast(), absl::Now() + time);
+  family.again_at = std::max(stopped ? family.again_at : absl::InfinitePast(), SteadyNow() + time);
   family.wanted = State::kStopped;
   family.lacks_room = true;
   Follow(family);
@@ -95,7 +96,7 @@ void Merging::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobIn
   if (CanDoWithout(job.status)) {
     family.wanted = State::kStopped;
     family.lacks_room = job.status.IsNoSpace();
-    family.again_at = job.status.IsCorruption() ? absl::InfiniteFuture() : absl::Now() + kAgainAfter;
+    family.again_at = job.status.IsCorruption() ? absl::InfiniteFuture() : SteadyNow() + kAgainAfter;
   } else if (job.status.ok() && family.state == State::kCatchesUp && family.wanted == family.state) {
     family.wanted = StateToGoOn(family);
   }
@@ -139,7 +140,7 @@ void Merging::Loop() {
   while (!stopping_) {
     absl::Time next = absl::InfiniteFuture();
     for (auto& [name, family] : families_) {
-      if (family.wanted == State::kStopped && family.again_at <= absl::Now()) {
+      if (family.wanted == State::kStopped && family.again_at <= SteadyNow()) {
         family.wanted = StateToGoOn(family);
         family.again_at = absl::InfiniteFuture();
       }
@@ -153,7 +154,7 @@ void Merging::Loop() {
       if (std::exchange(family.flushed, false)) MergeLevel0(family);
       next = std::min(next, family.again_at);
     }
-    mutex_.AwaitWithDeadline(absl::Condition(this, &Merging::IsDue), next);
+    mutex_.AwaitWithTimeout(absl::Condition(this, &Merging::IsDue), next - SteadyNow());
   }
 }
 

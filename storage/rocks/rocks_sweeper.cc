@@ -10,6 +10,7 @@
 
 #include "storage/rocks/rocks_open.h"
 #include "storage/rocks/rocks_pressure.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 namespace {
@@ -127,7 +128,7 @@ void Sweeper::PostponeMergesWithoutRoom(const Engine::Space& space) {
 // Until a flush or a compaction has ended, its rows take their space twice. So there is no limit while space
 // is short. Nor is there one during a sweep, which waits for the flushes and compactions that are under way.
 void Sweeper::SetPace(const Engine::Space& space, uint64_t written) {
-  const absl::Time now = absl::Now();
+  const absl::Time now = SteadyNow();
   const double seconds = std::max(absl::ToDoubleSeconds(now - std::exchange(tidied_at_, now)), 0.001);
   WriteLoad load = {.bytes_per_second = static_cast<uint64_t>(static_cast<double>(written) / seconds),
                     .flush_bytes = options_.db_write_buffer_size / 2};
@@ -165,7 +166,7 @@ void Sweeper::Loop() {
     sweeping_ = false;
     garbage_.Save();
     CompactAllNow();
-    if (!by_itself_ || merging_.stopped() || absl::Now() < rest_until_) continue;
+    if (!by_itself_ || merging_.stopped() || SteadyNow() < rest_until_) continue;
     if (!SweepWhatIsDue() && !MergeLevel0IfQuiet()) RewriteOneOldFile();
   }
   garbage_.Save();
@@ -228,7 +229,7 @@ void Sweeper::CompactAllNow() {
 }
 
 bool Sweeper::SweepWhatIsDue() {
-  const absl::Time begun = absl::Now();
+  const absl::Time begun = SteadyNow();
   Garbage::Counts due = garbage_.counts();
   bool short_of_space = false;
   {
@@ -242,23 +243,23 @@ bool Sweeper::SweepWhatIsDue() {
     return BytesOnDisk(area, garbage) < BytesOf(area) / (short_of_space ? 32 : 4);
   });
   // Looking copies the list of all files, which is long in a large store.
-  if (due.empty()) rest_until_ = absl::Now() + 20 * (absl::Now() - begun);
+  if (due.empty()) rest_until_ = SteadyNow() + 20 * (SteadyNow() - begun);
   if (due.empty() || !AwaitFlush()) return false;
   for (const auto& [area, garbage] : due) Sweep(area, garbage, sequence);
   return true;
 }
 
 void Sweeper::Sweep(const Area& area, uint64_t garbage, uint64_t sequence) {
-  const absl::Time begun = absl::Now();
+  const absl::Time begun = SteadyNow();
   const uint64_t before = std::max<uint64_t>(BytesOf(area), 1);
   const uint64_t freed = std::min(BytesOnDisk(area, garbage), before);
   const rocksdb::Status status =
       PushDown(area, sequence, 1 - static_cast<double>(freed) / static_cast<double>(before));
   if (!status.ok()) {
-    rest_until_ = absl::Now() + (DoesNotFit(status) ? kAgainWithoutRoom : kAgainAfterFailure);
+    rest_until_ = SteadyNow() + (DoesNotFit(status) ? kAgainWithoutRoom : kAgainAfterFailure);
     return;
   }
-  if (BytesOf(area) > before - before / 16) rest_until_ = absl::Now() + 4 * (absl::Now() - begun);
+  if (BytesOf(area) > before - before / 16) rest_until_ = SteadyNow() + 4 * (SteadyNow() - begun);
   garbage_.Remove(area, garbage);
 }
 
@@ -345,22 +346,22 @@ bool Sweeper::MergeLevel0IfQuiet() {
     if (quiet_ticks_ < kQuietTicks) return false;
     room = space_.free_bytes - std::min(space_.free_bytes, space_.reserve_bytes);
   }
-  if (absl::Now() < merge_again_at_ || FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
+  if (SteadyNow() < merge_again_at_ || FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
   const rocksdb::ColumnFamilyMetaData files = FilesOf(Table::kRows);
   const rocksdb::LevelMetaData& level0 = files.levels.front();
   if (level0.size < kLevel0BytesMin) return false;
   const CompactionStep step = {level0.files.front().name, FirstLevel(Table::kRows)};
   if (BytesOfStep(files, step) > room) return false;
-  const absl::Time begun = absl::Now();
+  const absl::Time begun = SteadyNow();
   if (Rewrite(Table::kRows, step).ok()) return true;
   // A merge that meets a bad block would else be tried without a pause.
-  merge_again_at_ = absl::Now() + kAgainAfterFailure + 100 * (absl::Now() - begun);
+  merge_again_at_ = SteadyNow() + kAgainAfterFailure + 100 * (SteadyNow() - begun);
   return false;
 }
 
 // It rests as long as the file took, so that an upgrade takes at most half of the disk.
 void Sweeper::RewriteOneOldFile() {
-  const absl::Time begun = absl::Now();
+  const absl::Time begun = SteadyNow();
   if (!old_files_) {
     old_files_.emplace();
     for (const Table table : kAllTables) {
@@ -383,7 +384,7 @@ void Sweeper::RewriteOneOldFile() {
   // Files of level 0 are few, and soon merged anyway.
   if (const int level = LevelOf(FilesOf(table), file).value_or(0); level > 0)
     Rewrite(table, {file, level}).PermitUncheckedError();
-  rest_until_ = absl::Now() + (absl::Now() - begun);
+  rest_until_ = SteadyNow() + (SteadyNow() - begun);
 }
 
 // Into which RocksDB merges level 0. In a store that was just compacted, that level is empty.

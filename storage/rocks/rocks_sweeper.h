@@ -33,6 +33,7 @@
 #include "storage/rocks/compaction/rocks_steps.h"
 #include "storage/rocks/rocks_merging.h"
 #include "storage/rocks/rocks_pace.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre {
 
@@ -92,7 +93,7 @@ class Sweeper {
   std::atomic<uint64_t> written_ = 0;   // bytes, since the last call of Tidy
   std::atomic<uint64_t> scanned_ = 0;   // the same
   std::atomic<bool> sweeping_ = false;  // for space, or because it was asked to
-  absl::Time tidied_at_ = absl::Now();
+  absl::Time tidied_at_ = SteadyNow();
 
   mutable absl::Mutex mutex_;
   Engine::Space space_ ABSL_GUARDED_BY(mutex_);

@@ -1,5 +1,6 @@
 // Preloaded into a node, its wall clock is CLOCK_OFFSET_SECONDS off; what it counts by the monotonic clock is
-// not.
+// not. With CLOCK_OFFSET_FILE, that file holds the seconds as a native 64-bit number, which a test may change
+// at any time.
 //
 // Not libfaketime: that asks the allocator for memory before it is ready, and jemalloc asks it for the time
 // before it is; and it leaves waits alone that end at a time of the wall clock. Nothing here allocates, and
@@ -8,8 +9,10 @@
 #include <cstdarg>
 #include <cstdlib>
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <linux/futex.h>
 #include <pthread.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <time.h>
@@ -30,7 +33,20 @@ long Call(long number, long a, long b, long c = 0, long d = 0, long e = 0, long 
   return -1;
 }
 
+// nullptr: the offset is fixed.
+const volatile time_t* SteppingOffset() {
+  static const void* const mapped = []() -> void* {
+    const char* const path = std::getenv("CLOCK_OFFSET_FILE");
+    return path == nullptr
+               ? nullptr
+               : mmap(nullptr, sizeof(time_t), PROT_READ, MAP_SHARED, open(path, O_RDONLY | O_CLOEXEC), 0);
+  }();
+  if (mapped == MAP_FAILED) std::abort();
+  return static_cast<const volatile time_t*>(mapped);
+}
+
 time_t Offset() {
+  if (SteppingOffset() != nullptr) return *SteppingOffset();
   static const time_t offset = [] {
     const char* const text = std::getenv("CLOCK_OFFSET_SECONDS");
     return text == nullptr ? 0 : std::atol(text);
@@ -43,6 +59,21 @@ timespec ToMachine(timespec at) {
   constexpr time_t kWall = 1'000'000'000;
   if (at.tv_sec > kWall) at.tv_sec -= Offset();
   return at;
+}
+
+// The kernel ends such a wait when the clock shows `until`, however it was stepped meanwhile. So this looks
+// at the offset again within two seconds.
+long WaitForTimeOfDay(const long (&futex)[6], timespec until) {
+  for (;;) {
+    timespec next = {};
+    Call(SYS_clock_gettime, CLOCK_REALTIME, reinterpret_cast<long>(&next));
+    const timespec end = ToMachine(until);
+    const bool is_last = end.tv_sec <= ++next.tv_sec;
+    const long result = Call(SYS_futex, futex[0], futex[1], futex[2],
+                             reinterpret_cast<long>(is_last ? &end : &next), futex[4], futex[5]);
+    if (result >= 0 || errno != ETIMEDOUT || (is_last && ToMachine(until).tv_sec <= end.tv_sec))
+      return result;
+  }
 }
 
 bool IsWall(clockid_t clock) { return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE; }
@@ -85,10 +116,8 @@ long syscall(long number, ...) noexcept {
   long arguments[6];
   for (long& argument : arguments) argument = va_arg(list, long);
   va_end(list);
-  timespec machine;
   if (number == SYS_futex && (arguments[1] & FUTEX_CLOCK_REALTIME) != 0 && arguments[3] != 0) {
-    machine = ToMachine(*reinterpret_cast<const timespec*>(arguments[3]));
-    arguments[3] = reinterpret_cast<long>(&machine);
+    return WaitForTimeOfDay(arguments, *reinterpret_cast<const timespec*>(arguments[3]));
   }
   return Call(number, arguments[0], arguments[1], arguments[2], arguments[3], arguments[4], arguments[5]);
 }

@@ -3,8 +3,8 @@
 # `basic` tests need no root and no outside tool, and tests/run runs them without --all.
 set(basic backup filling handoff moves operators pause quorum sdk security siblings zones)
 # `quiet` ones mostly wait, so more of them run at once.
-set(quiet collect console give_up handoff leaving lock names pause quorum rotten_files scrub sdk second_fault
-    space take_over transactions upgrade watchdog)
+set(quiet clock_set_back clock_steps collect console give_up handoff leaving lock names pause quorum rotten_files scrub sdk
+    second_fault space take_over transactions upgrade watchdog)
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})
 set(made "")
@@ -60,6 +60,12 @@ add_library(failing_accept MODULE programs/failing_accept.cc)
 
 # Kills a command at a chosen step, for backup_faults_test.py.
 add_library(killed_at MODULE programs/killed_at.cc)
+
+# Steps the wall clock of a process, for tests/harness/wall_clocks.py.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT GYRE_SANITIZE)
+  add_library(clock_offset MODULE ../campaign/clock_offset.cc)
+  target_link_libraries(clock_offset PRIVATE ${CMAKE_DL_LIBS})
+endif()
 
 file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*_test.py)
 foreach(test ${tests})

@@ -124,18 +124,5 @@ TEST_F(StallDetectorTest, WithoutSightOfTheThreadsNothingHangs) {
   EXPECT_EQ(Pass(1h), Verdicts({kFine, kWaitsForDisk, kFine}));
 }
 
-TEST_F(StallDetectorTest, ThreadsMayOversleepOnceByAsMuchAsTheClockWasSetBack) {
-  silent_ = {kCommit, kControl};
-  detector_.ClockWasSetBack(1h);
-  EXPECT_EQ(Pass(1h), Verdicts({kFine, kFine, kFine}));
-  EXPECT_EQ(Pass(60s), Verdicts({kFine, kHangs, kHangs}));
-
-  silent_.clear();
-  detector_.ClockWasSetBack(1h);
-  Pass(500ms);
-  silent_ = {kLane};
-  EXPECT_EQ(Pass(60s), Verdicts({kHangs, kFine, kFine}));
-}
-
 }  // namespace
 }  // namespace gyre

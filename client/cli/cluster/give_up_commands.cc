@@ -1,7 +1,6 @@
 // cluster give-up, take-over: going on without nodes that never return.
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_join.h>
-#include <absl/time/clock.h>
 #include <algorithm>
 #include <memory>
 
@@ -12,6 +11,7 @@
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "client/cli/cluster/advice.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::cli {
 namespace {
@@ -95,11 +95,11 @@ bool Confirm(Session& session, const GiveUpFlags& flags) {
 
 // The advice that follows from layout `epoch`. The decision stands whether or not this can be had.
 absl::StatusOr<ClusterInfo> StatusAfter(AdminClient& admin, uint64_t epoch) {
-  const absl::Time deadline = absl::Now() + absl::Seconds(2);
+  const absl::Time deadline = SteadyNow() + absl::Seconds(2);
   while (true) {
     absl::StatusOr<ClusterInfo> info = admin.ClusterStatus();
     if (!info.ok() || info->layout_epoch >= epoch) return info;
-    if (absl::Now() > deadline) return absl::UnavailableError("the node does not show the new layout yet");
+    if (SteadyNow() > deadline) return absl::UnavailableError("the node does not show the new layout yet");
     Pause(absl::Milliseconds(50));
   }
 }

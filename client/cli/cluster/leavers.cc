@@ -1,12 +1,12 @@
 // Nodes that left the cluster: whether they may be stopped.
 #include "client/cli/cluster/leavers.h"
 
-#include <absl/time/clock.h>
 #include <algorithm>
 #include <set>
 
 #include "client/cli/base/pause.h"
 #include "client/cli/base/progress.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::cli {
 namespace {
@@ -46,16 +46,16 @@ std::string LeaverText(const Leaver& leaver) {
 absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
                                                  const std::vector<std::string>& nodes) {
   std::set<std::string> were_up;
-  absl::Time answered_at = absl::Now();
+  absl::Time answered_at = SteadyNow();
   ProgressLine progress;
   while (!nodes.empty()) {
     const auto info = session.Admin().ClusterStatus();
     if (!info.ok()) {
-      if (absl::Now() - answered_at > kSilenceMax) return info.status();
+      if (SteadyNow() - answered_at > kSilenceMax) return info.status();
       Pause(kLookAgainEvery);
       continue;
     }
-    answered_at = absl::Now();
+    answered_at = SteadyNow();
     std::vector<Leaver> leavers;
     const Leaver* awaited = nullptr;
     for (const Leaver& leaver : info->leavers) {

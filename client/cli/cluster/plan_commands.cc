@@ -20,6 +20,7 @@
 #include "client/cli/cluster/advice.h"
 #include "client/cli/cluster/leavers.h"
 #include "client/cli/cluster/plan_file.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::cli {
 namespace {
@@ -214,10 +215,10 @@ class WaitReport {
  public:
   void Look(const Session& session, const ClusterInfo& info, ProgressLine& progress) {
     constexpr absl::Duration kUnremarkable = absl::Seconds(10);
-    if (std::exchange(seen_, info.rebalance_waits_for) != info.rebalance_waits_for) seen_at_ = absl::Now();
+    if (std::exchange(seen_, info.rebalance_waits_for) != info.rebalance_waits_for) seen_at_ = SteadyNow();
     const bool absent = std::ranges::any_of(
         info.nodes, [](const NodeStatus& node) { return IsRemainingMember(node) && node.state != "up"; });
-    if (seen_.empty() || (!absent && absl::Now() - seen_at_ < kUnremarkable)) return;
+    if (seen_.empty() || (!absent && SteadyNow() - seen_at_ < kUnremarkable)) return;
     std::string text =
         WaitText(seen_) + (info.advice.empty() ? "" : "; gyre cluster status says how to go on");
     if (std::ranges::count(info.advice, "accept-loss", &Advice::kind) > 0)
@@ -239,13 +240,13 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch) {
   constexpr absl::Duration kLookEvery = absl::Milliseconds(300);
   constexpr absl::Duration kSilenceMax = absl::Minutes(1);
   const std::string applied = "layout " + std::to_string(epoch) + " is applied, but ";
-  absl::Time answered_at = absl::Now();
+  absl::Time answered_at = SteadyNow();
   ProgressLine progress;
   WaitReport report;
   while (true) {
     const auto moves = session.Admin().Moves();
     if (moves.ok()) {
-      answered_at = absl::Now();
+      answered_at = SteadyNow();
       if (moves->layout_epoch > epoch && moves->going_back) {
         return absl::AbortedError("layout " + std::to_string(epoch) +
                                   " was applied, and is gone back from: somebody aborted it");
@@ -255,7 +256,7 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch) {
         report.Look(session, *info, progress);
         Show(*info, progress);
       }
-    } else if (absl::Now() - answered_at > kSilenceMax) {
+    } else if (SteadyNow() - answered_at > kSilenceMax) {
       return absl::AbortedError(
           applied + "whether its data has moved cannot be seen: " + std::string(moves.status().message()));
     }

@@ -274,7 +274,7 @@ grpc::ServerBidiReactor<v1::BackupRequest, v1::BackupReply>* AdminService::Backu
 grpc::ServerUnaryReactor* AdminService::NoteBackup(grpc::CallbackServerContext* context,
                                                    const v1::NoteBackupRequest* request,
                                                    v1::NoteBackupReply*) {
-  const uint64_t now_ms = backend_.clock.Read().wall_ms;
+  const uint64_t now_ms = backend_.lane_stats.TimeOfDayMs(backend_.clock.Read());
   const uint64_t made_at_ms = now_ms - std::min(now_ms, request->age_ms());
   return OnPlanner(context, [this, made_at_ms](grpc::ServerUnaryReactor* reactor) {
     reactor->Finish(ToGrpc(backend_.note_backup(made_at_ms)));

@@ -28,7 +28,7 @@ void FillOtherPlacement(const Layout& other, v1::ClusterStatusReply& status) {
 }
 
 void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
-  const uint64_t now_ms = outlook.clock.Read().wall_ms;
+  const uint64_t now_ms = outlook.lane_stats.TimeOfDayMs(outlook.clock.Read());
   const NodeNumbers numbers = outlook.lane_stats.Read();
   const uint64_t cut_ms = numbers.stable_cut_ms;
   if (cut_ms > 0) cut.set_lag_ms(now_ms - std::min(now_ms, cut_ms));
@@ -134,7 +134,7 @@ std::string RebalanceWaitsFor(const Outlook& outlook, const Diagnosis& diagnosis
 // A time far ahead comes from a wrong clock, and would hide that backups have stopped.
 uint64_t LastBackupMs(const Outlook& outlook) {
   constexpr uint64_t kAheadMsMax = 3'600'000;
-  const uint64_t latest_ms = outlook.clock.Read().wall_ms + kAheadMsMax;
+  const uint64_t latest_ms = outlook.lane_stats.TimeOfDayMs(outlook.clock.Read()) + kAheadMsMax;
   const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
   uint64_t last_ms = 0;
   for (const auto& [node, info] : *known) {

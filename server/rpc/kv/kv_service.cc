@@ -177,7 +177,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
     topology.clear_serving_ring();
   }
   topology.set_clock_drift_ms(backend_.clock_drift_ms);
-  topology.set_now_ms(backend_.clock.Read().wall_ms);
+  topology.set_now_ms(backend_.lane_stats.TimeOfDayMs(backend_.clock.Read()));
   *reply = Serialize(wire);
   return Finished(context, absl::OkStatus());
 }

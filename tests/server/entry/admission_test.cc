@@ -36,7 +36,7 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
   // The places of what the lane was handed since.
   std::vector<uint32_t> Begun() {
     std::vector<Input> inputs;
-    lanes_.of_the_lane().Drain(absl::InfinitePast(), inputs);
+    lanes_.of_the_lane().Drain(absl::ZeroDuration(), inputs);
     std::vector<uint32_t> places;
     places.reserve(inputs.size());
     for (const Input& input : inputs) places.push_back(Calls::PlaceOf(std::get<ClientCall>(input).ticket));

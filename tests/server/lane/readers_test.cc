@@ -55,7 +55,7 @@ class ReadersTest : public testing::Test, protected Clock {
   // Waits for more answers, and returns their bytes.
   size_t Take() {
     std::vector<Input> inputs;
-    inbox_.Drain(absl::InfiniteFuture(), inputs);
+    inbox_.Drain(absl::InfiniteDuration(), inputs);
     size_t bytes = 0;
     for (const Input& input : inputs) {
       const auto& read = std::get<RowRead>(input);
@@ -100,7 +100,7 @@ TEST_F(ReadersTest, APageDoesNotWaitForRows) {
   AwaitBlocked(Readers::kRowThreads);
   readers_.ReadPage({.op = 7, .page = {RowKeyFloor(2, 0), RowKeyFloor(3, 0), 10, 1000}});
   std::vector<Input> inputs;
-  inbox_.Drain(absl::InfiniteFuture(), inputs);
+  inbox_.Drain(absl::InfiniteDuration(), inputs);
   ASSERT_EQ(inputs.size(), 1u);
   EXPECT_EQ(std::get<PageRead>(inputs[0]).request.op, 7u);
 }
