@@ -41,6 +41,7 @@ const Floor kFloors[] = {
      {"absl/container/", "absl/status/", "xxhash.h", "xxh_x86dispatch.h", "endian.h", "openssl/evp.h",
       "openssl/sha.h"}},
     {"storage/files/", {"storage/files/"}, {"fcntl.h", "sys/", "unistd.h"}},
+    {"storage/time/", {"storage/time/"}, {"absl/time/", "dlfcn.h", "linux/futex.h", "sys/"}},
     {"storage/rocks/",
      {"storage/"},
      {"absl/", "isa-l/crc.h", "rocksdb/", "fcntl.h", "pthread.h", "pwd.h", "sys/", "unistd.h"}},
@@ -101,10 +102,10 @@ const Floor kFloors[] = {
      {"client/backup/", "storage/files/"},
      {"absl/", "sqlite3.h", "sys/", "dirent.h", "fcntl.h", "unistd.h"}},
     {"client/backup/",
-     {"client/", "gyre/", "proto/typed/", "ring/", "storage/causal/", "storage/format/"},
+     {"client/", "gyre/", "proto/typed/", "ring/", "storage/causal/", "storage/format/", "storage/time/"},
      {"absl/", "nlohmann/", "openssl/evp.h", "unistd.h"}},
     {"client/cli/",
-     {"client/", "gyre/", "ring/", "proto/", "storage/files/", "server/console/"},
+     {"client/", "gyre/", "ring/", "proto/", "storage/files/", "storage/time/", "server/console/"},
      {"absl/", "grpc/", "grpcpp/", "google/protobuf/", "CLI/", "nlohmann/", "histedit.h", "iconv.h",
       "toml++/", "zlib.h", "sys/", "fcntl.h", "poll.h", "signal.h", "spawn.h", "termios.h", "unistd.h"}},
     {"client/",
@@ -181,10 +182,11 @@ struct Ban {
   std::string_view folder;
   std::regex pattern;
   std::string_view instead;
+  std::vector<std::string_view> except = {};  // paths that start so
 };
 
 const std::regex kImpure(
-    "_clock::now|absl::Now|clock_gettime|gettimeofday|random_device|getrandom|std::rand\\b|"
+    "_clock::now|absl::Now|SteadyNow|clock_gettime|gettimeofday|random_device|getrandom|std::rand\\b|"
     "std::(jthread|thread|mutex|shared_mutex|condition_variable|atomic)\\b|absl::Mutex|<grpc|<rocksdb");
 
 const std::regex kOwnTimeOrChance("_clock::now|absl::Now|RandomWord|NewId");
@@ -212,6 +214,12 @@ const Ban kBans[] = {
     {"server/gyred", kInbox, "Lanes"},
     {"server/", kVersionTest, "a row of ring/features.h"},
     {"client/", kVersionTest, "a row of ring/features.h"},
+    // The wall clock can be stepped. The exceptions need a time of day, and keep no deadline by it.
+    {"",
+     std::regex("absl::Now|WithDeadline"),
+     "SteadyNow and a timeout, or the cluster's time",
+     {"tests/", "client/backup/s3/http.cc", "client/cli/backup/", "server/console/console.cc",
+      "server/security/certificate_watch.cc"}},
     // Before RocksDB 10.9 they can wait for ever beside an iterator that ends.
     {"", std::regex("\\b(GetSortedWalFiles|GetLiveFilesStorageInfo|CreateCheckpoint)\\b"),
      "a listing of the directory, as storage/rocks/rocks_logs.cc does"},
@@ -337,6 +345,7 @@ std::vector<std::string> CheckBans(const Source& source) {
   for (size_t i = 0; i < lines.size(); ++i) {
     const std::string code = lines[i].substr(0, lines[i].find("//"));
     for (const Ban& ban : kBans) {
+      if (StartsWithAny(source.path, ban.except)) continue;
       std::smatch match;
       if (!source.path.starts_with(ban.folder) || !std::regex_search(code, match, ban.pattern)) continue;
       const std::string where = ban.folder.empty() ? "no file" : std::string(ban.folder);
@@ -497,6 +506,7 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(CheckBans({"server/core/node.cc", "// not even std::mutex\n"}), IsEmpty());
   EXPECT_THAT(CheckBans({"tests/a_test.cc", "  std::this_thread::sleep_for(1s);\n"}),
               ElementsAre("tests/a_test.cc:1: no file may say sleep_for; use a deadline"));
+  EXPECT_THAT(CheckBans({"server/lane/a.cc", "due = absl::Now() + kIdle;\n"}), testing::SizeIs(1));
   EXPECT_THAT(CheckLocks({"server/a.h", "std::mutex mutex_;\n"}), testing::SizeIs(1));
   EXPECT_THAT(CheckFirstLine({"ring/a.h", "#pragma once\n"}),
               ElementsAre("ring/a.h:1: the first line must be a comment that says the file's one job"));

@@ -204,6 +204,12 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
   return info;
 }
 
+absl::StatusOr<uint64_t> AdminClient::NowMs() {
+  const auto stubs = Reach();
+  if (!stubs.ok()) return stubs.status();
+  return (*stubs)->reached.topology().now_ms();
+}
+
 absl::StatusOr<uint32_t> AdminClient::HiddenKeyspaces() {
   const auto stubs = Reach();
   if (!stubs.ok()) return stubs.status();

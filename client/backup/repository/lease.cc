@@ -3,6 +3,7 @@
 #include "client/backup/repository/lease.h"
 
 #include <absl/strings/numbers.h>
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
@@ -30,11 +31,36 @@ std::string ThisProcessTable() {
   return boot.empty() || error ? "" : boot + " " + space + " ";
 }
 
-bool HolderIsGone(const std::string& lease) {
+enum class LeaseHolder : uint8_t { kUnknown, kRuns, kGone };
+
+LeaseHolder HolderOf(const std::string& lease) {
   const std::string table = ThisProcessTable();
   pid_t holder = 0;
-  return !table.empty() && lease.starts_with(table) &&
-         absl::SimpleAtoi(lease.substr(table.size()), &holder) && kill(holder, 0) != 0 && errno == ESRCH;
+  if (table.empty() || !lease.starts_with(table) || !absl::SimpleAtoi(lease.substr(table.size()), &holder))
+    return LeaseHolder::kUnknown;
+  if (kill(holder, 0) != 0 && errno == ESRCH) return LeaseHolder::kGone;
+  // The id may have passed to another program since, or to this very process.
+  std::error_code error;
+  const bool is_gyre =
+      std::filesystem::equivalent("/proc/" + std::to_string(holder) + "/exe", "/proc/self/exe", error);
+  return is_gyre && holder != getpid() ? LeaseHolder::kRuns : LeaseHolder::kUnknown;
+}
+
+// The time that the storage gives to a new object, or `own` if it takes none. That object is a sign of life
+// without a lease, so a later prune removes it if this one is killed.
+absl::StatusOr<absl::Time> TimeOfStorage(ObjectStore& store, absl::Time own) {
+  const std::string name = kLeases + HexOf(0) + "-" + HexOf(RandomId()) + kBeatSuffix;
+  absl::Status status = store.Replace(name, "");
+  if (absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status)) return own;
+  if (!status.ok()) return status;
+  absl::Time time = own;
+  status = store.List(kLeases, [&](const ObjectInfo& object) {
+    if (object.name == name) time = object.written;
+    return true;
+  });
+  status.Update(store.Remove(name));
+  if (!status.ok()) return status;
+  return time;
 }
 
 }  // namespace
@@ -82,11 +108,21 @@ absl::StatusOr<std::set<uint64_t>> LeasedManifests(ObjectStore& store, absl::Tim
     found.alive_at = std::max(found.alive_at, object.written);
     return true;
   });
+  // The storage's clock has dated the leases, so only that clock can tell that one is silent.
+  const auto is_far = [&](const auto& each) {
+    return absl::AbsDuration(now - each.second.alive_at) >= kDeadAfter;
+  };
+  if (std::ranges::any_of(leases, is_far)) {
+    const absl::StatusOr<absl::Time> time = TimeOfStorage(store, now);
+    if (!time.ok()) return time.status();
+    now = *time;
+  }
   std::set<uint64_t> leased;
   for (const auto& [name, found] : leases) {
     const absl::StatusOr<std::string> lease = store.Read(name, 0, kLeaseBytesMax);
     if (!lease.ok() && !absl::IsNotFound(lease.status())) return lease.status();
-    if (now - found.alive_at < kDeadAfter && !HolderIsGone(lease.value_or(""))) {
+    const LeaseHolder holder = HolderOf(lease.value_or(""));
+    if (holder == LeaseHolder::kUnknown ? now - found.alive_at < kDeadAfter : holder == LeaseHolder::kRuns) {
       if (lease.ok()) leased.insert(*ManifestOfLease(name));
     } else if (dead == DeadLeases::kEnd) {
       for (const std::string& object : found.objects) status.Update(store.Remove(object));

@@ -1,8 +1,8 @@
 // Leases: how a backup or a restore tells a prune that it is running.
 //
-// A lease names a manifest, and keeps nobody out. A prune ends the lease of a process that is gone, or that
-// has been silent for an hour. No earlier generation depends on that guess: a backup that has lost its lease
-// fails.
+// A lease names a manifest, and keeps nobody out. A prune ends the lease of a process that is gone. If it
+// cannot see the process, it ends a lease that has been silent for an hour by the storage's clock. No earlier
+// generation depends on that guess: a backup that has lost its lease fails.
 #pragma once
 
 #include <absl/synchronization/notification.h>

@@ -39,12 +39,25 @@ absl::Status CheckSuccessors(ObjectStore& store, const History& history, const s
   return absl::OkStatus();
 }
 
-// Adds the manifests of restores that were interrupted lately.
-absl::Status AddInterrupted(ObjectStore& store, absl::Time now, std::set<uint64_t>& manifests) {
+// Whether a restore that saved its place at `written` was given up. If the clock says that this was very long
+// ago, it may be wrong. Then a week of later backups must confirm it.
+bool IsAbandoned(absl::Time written, absl::Time now, const History& history) {
   constexpr absl::Duration kGoesOnWithin = absl::Hours(7 * 24);
+  if (now - written <= absl::Milliseconds(kLeapMs)) return now - written >= kGoesOnWithin;
+  return std::ranges::any_of(AgesMs(history.generations), [&](const auto& age) {
+    const auto head = history.written.find(age.first);
+    return head != history.written.end() && head->second > written &&
+           absl::Milliseconds(age.second) >= kGoesOnWithin;
+  });
+}
+
+// Adds the manifests of restores that were interrupted lately.
+absl::Status AddInterrupted(ObjectStore& store, const History& history, absl::Time now,
+                            std::set<uint64_t>& manifests) {
   std::vector<std::string> names;
   absl::Status status = store.List(kRestores, [&](const ObjectInfo& object) {
-    if (object.name.ends_with(".json") && now - object.written < kGoesOnWithin) names.push_back(object.name);
+    if (object.name.ends_with(".json") && !IsAbandoned(object.written, now, history))
+      names.push_back(object.name);
     return true;
   });
   for (const std::string& name : names) {
@@ -67,14 +80,14 @@ absl::Status RemoveHeads(ObjectStore& store, const PruneOptions& options, PruneR
   std::set<uint64_t> doomed = options.forget;
   // A damaged head may have asked for a longer retention.
   if (doomed.empty() && history->damaged.empty()) {
-    doomed = Expired(history->generations, options.retention.value_or(history->retention()),
-                     static_cast<uint64_t>(absl::ToUnixMillis(options.now)));
+    doomed = Expired(history->generations, options.retention.value_or(history->retention()));
     if (absl::Status status = CheckSuccessors(store, *history, doomed); !status.ok()) return status;
   }
   absl::StatusOr<std::set<uint64_t>> leased = LeasedManifests(store, options.now, DeadLeases::kIgnore);
   if (!leased.ok()) return leased.status();
   if (options.forget.empty()) {
-    if (absl::Status status = AddInterrupted(store, options.now, *leased); !status.ok()) return status;
+    if (absl::Status status = AddInterrupted(store, *history, options.now, *leased); !status.ok())
+      return status;
   }
   for (const uint64_t number : doomed) {
     const Generation* const generation = history->Find(number);

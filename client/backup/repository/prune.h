@@ -1,6 +1,6 @@
 // Removes generations, and then the objects that no generation uses.
 //
-// It writes nothing, so it works on a full disk. It may be killed at any moment, and may run beside backups,
+// It needs no space, so it works on a full disk. It may be killed at any moment, and may run beside backups,
 // restores and other prunes. docs/design/backups.md says why that is safe.
 #pragma once
 
@@ -15,7 +15,7 @@ struct PruneOptions {
   std::optional<Retention> retention;  // unset: the repository's
   std::set<uint64_t> forget;           // if any: these generations go, whatever they hold, and no others
   bool dry_run = false;                // only `removed` and `in_use` are told
-  absl::Time now;
+  absl::Time now;                      // by this machine's clock, which may be wrong
 };
 
 struct PruneResult {

@@ -1,7 +1,6 @@
 // Opens a repository, and reads the heads of its generations.
 #include "client/backup/repository/repository.h"
 
-#include <absl/time/clock.h>
 #include <algorithm>
 
 #include "client/backup/format/names.h"
@@ -133,8 +132,6 @@ absl::Status WritePart(ObjectStore& store, const std::string& name, std::string_
 absl::Status DamageOf(const ObjectStore& store, const std::string& name, const std::string& what) {
   return absl::DataLossError(store.location() + "/" + name + " " + what);
 }
-
-uint64_t NowMs() { return static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())); }
 
 std::string TimeText(uint64_t ms) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(static_cast<int64_t>(ms)),

@@ -61,8 +61,6 @@ absl::StatusOr<Part> ReadPart(ObjectStore& store, const std::string& name,
   return DamageOf(store, name, "is damaged");
 }
 
-// Since 1970, by this machine's clock.
-uint64_t NowMs();
 // As 2026-05-01T03:00:00Z.
 std::string TimeText(uint64_t ms);
 

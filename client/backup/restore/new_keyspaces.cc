@@ -5,12 +5,13 @@
 #include <algorithm>
 
 #include "client/backup/store/side_by_side.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::backup {
 namespace {
 
 absl::Status AwaitLayout(const ClusterAccess& access, uint64_t epoch) {
-  const absl::Time give_up = absl::Now() + absl::FromChrono(access.timeout);
+  const absl::Time give_up = SteadyNow() + absl::FromChrono(access.timeout);
   for (;; absl::SleepFor(absl::Milliseconds(50))) {
     const absl::StatusOr<ClusterInfo> cluster = access.Status();
     if (!cluster.ok()) return cluster.status();
@@ -21,7 +22,7 @@ absl::Status AwaitLayout(const ClusterAccess& access, uint64_t epoch) {
       if (seen.ok() && seen->layout_epoch >= epoch) return absl::OkStatus();
       return absl::UnavailableError("not all nodes have heard of the new keyspaces yet; try again");
     });
-    if (status.ok() || absl::Now() > give_up) return status;
+    if (status.ok() || SteadyNow() > give_up) return status;
   }
 }
 

@@ -135,7 +135,8 @@ absl::Status Restoring::CheckIsNoBackupOfItself(const ClusterInfo& cluster, cons
   if (options_.selection.generation || options_.selection.at_ms || chosen.cluster_id != cluster.cluster_id)
     return absl::OkStatus();
   for (const Generation& begun : history_.generations) {
-    if (begun.manifest != interrupted.manifest_id() || begun.made_at_ms >= chosen.made_at_ms) continue;
+    if (begun.number == chosen.number) break;
+    if (begun.manifest != interrupted.manifest_id()) continue;
     return absl::FailedPreconditionError("a restore of " + NameOf(begun) + " was interrupted, and " +
                                          NameOf(chosen) + " may hold its unfinished work. Go on with --" +
                                          NameOf(begun) + ", or begin again with --" + NameOf(chosen));

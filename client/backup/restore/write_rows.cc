@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <random>
 
+#include "client/admin/cluster_clock.h"
 #include "client/backup/format/chunk_content.h"
 #include "client/backup/restore/restore_writer.h"
 #include "client/backup/restore/vacancy.h"
@@ -50,6 +51,8 @@ absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place)
   const std::string this_attempt = DrawId();
   const absl::StatusOr<std::vector<KeyspaceInfo>> keyspaces = target.cluster.Admin().Keyspaces();
   if (!keyspaces.ok()) return keyspaces.status();
+  const absl::StatusOr<ClusterClock> clock = ClusterClock::Ask(target.cluster.Admin());
+  if (!clock.ok()) return clock.status();
   Vacancy vacancy(target.client);
   RestoreWriter writer(target.client, target.mode, MakePageSender(target.cluster.OfClient()));
   const auto drain = [&] {
@@ -64,7 +67,7 @@ absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place)
     if (!more.ok()) return more.status();
     if (!*more) return drain();
     target.amend(row);
-    const std::vector<const gyre::Version*> versions = VisibleVersions(row.record, NowMs());
+    const std::vector<const gyre::Version*> versions = VisibleVersions(row.record, clock->NowMs());
     if (versions.empty()) continue;
     const bool done = row.row_key <= before.row_key;
     RestoreWriter::Key key = KeyOf(row, versions, done ? this_attempt : place.restore);

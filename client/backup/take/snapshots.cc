@@ -5,9 +5,11 @@
 #include <absl/time/clock.h>
 #include <algorithm>
 
+#include "client/admin/cluster_clock.h"
 #include "client/backup/store/side_by_side.h"
 #include "client/backup/take/coverage.h"
 #include "ring/features.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::backup {
 namespace {
@@ -15,7 +17,7 @@ namespace {
 constexpr std::chrono::minutes kRestartWithin{5};
 constexpr absl::Duration kBetweenTries = absl::Milliseconds(200);
 constexpr int kHoldTries = 3;
-constexpr uint64_t kHoldAgainWithinMs = 3'600'000;  // later, too much would have to be fetched again
+constexpr absl::Duration kHoldAgainWithin = absl::Hours(1);  // later, too much would have to be fetched again
 constexpr int kRenewalsMax = 10;
 
 // Returns whether all nodes were still holding after the last snapshot.
@@ -77,10 +79,10 @@ absl::Status AboutNode(const std::string& node, const absl::Status& status) {
 
 absl::StatusOr<ClusterInfo> AwaitCluster(const TakeOptions& options) {
   const absl::Time give_up =
-      absl::Now() + absl::FromChrono(options.wait.value_or(std::chrono::milliseconds()));
+      SteadyNow() + absl::FromChrono(options.wait.value_or(std::chrono::milliseconds()));
   for (;; absl::SleepFor(kBetweenTries)) {
     absl::StatusOr<ClusterInfo> cluster = options.cluster.Status();
-    if (!MeansAway(cluster.status()) || absl::Now() >= give_up) return cluster;
+    if (!MeansAway(cluster.status()) || SteadyNow() >= give_up) return cluster;
   }
 }
 
@@ -109,10 +111,10 @@ absl::StatusOr<NodeStreams> Snapshots::Renew(const std::set<std::string>& broken
 
 absl::StatusOr<NodeStreams> Snapshots::Repeat(const std::set<std::string>& broken,
                                               std::chrono::milliseconds patience) {
-  const absl::Time begun = absl::Now();
+  const absl::Time begun = SteadyNow();
   absl::Time busy_until = absl::InfiniteFuture();
   for (int holds = 1;; absl::SleepFor(kBetweenTries)) {
-    const bool is_late = absl::Now() >= begun + absl::FromChrono(patience);
+    const bool is_late = SteadyNow() >= begun + absl::FromChrono(patience);
     absl::StatusOr<NodeStreams> streams = Try(broken, is_late && options_.skip_down);
     if (streams.ok()) {
       const bool is_new_moment = later_.empty() && !streams->empty();
@@ -123,12 +125,12 @@ absl::StatusOr<NodeStreams> Snapshots::Repeat(const std::set<std::string>& broke
       // A stream that was given up may not have ended on the node. After a cut link that takes a while.
       const absl::Duration ends_within =
           broken.empty() ? absl::FromChrono(options_.cluster.timeout) : absl::Minutes(1);
-      busy_until = std::min(busy_until, absl::Now() + ends_within);
-      if (absl::Now() > busy_until) return streams;
+      busy_until = std::min(busy_until, SteadyNow() + ends_within);
+      if (SteadyNow() > busy_until) return streams;
     } else if (!MeansAway(streams.status()) || is_late) {
       return streams;
     }
-    options_.progress("waiting for a member; seconds so far:", absl::ToInt64Seconds(absl::Now() - begun), 0);
+    options_.progress("waiting for a member; seconds so far:", absl::ToInt64Seconds(SteadyNow() - begun), 0);
   }
 }
 
@@ -137,15 +139,17 @@ absl::StatusOr<NodeStreams> Snapshots::Try(const std::set<std::string>& broken, 
   if (!now.ok()) return now.status();
   if (now->cluster_id != moment_.cluster.cluster_id)
     return absl::FailedPreconditionError("the cluster's id has changed during the backup; run it again");
+  const absl::StatusOr<ClusterClock> clock = ClusterClock::Ask(any_member_.Admin());
+  if (!clock.ok()) return clock.status();
   const bool alone = MayRenewAlone(*now, broken);
   absl::StatusOr<Moment> next = alone ? moment_ : NewMoment(*now, options_);
   if (!next.ok()) return next.status();
   absl::StatusOr<NodeStreams> streams = Connect(*now, alone ? broken : next->nodes, may_skip, *next);
   if (!streams.ok()) return streams;
-  if (!alone) next->first_ms = NowMs();
+  if (!alone) next->begun = SteadyNow();
   const absl::StatusOr<bool> held = BeginAll(*streams, now->cluster_id, !alone && CanHold(*next));
   if (!held.ok()) return held.status();
-  if (!streams->empty()) std::tie(next->held, next->last_ms) = std::pair(*held, NowMs());
+  if (!streams->empty()) std::tie(next->held, next->last_ms) = std::pair(*held, clock->NowMs());
   moment_ = *std::move(next);
   if (alone) later_.insert(broken.begin(), broken.end());
   if (!alone) later_.clear();
@@ -157,7 +161,7 @@ absl::StatusOr<NodeStreams> Snapshots::Try(const std::set<std::string>& broken, 
 bool Snapshots::MayRenewAlone(const ClusterInfo& now, const std::set<std::string>& broken) const {
   const ClusterInfo& then = moment_.cluster;
   const bool holds_again =
-      moment_.held && renewals_ < kHoldTries && NowMs() < moment_.first_ms + kHoldAgainWithinMs;
+      moment_.held && renewals_ < kHoldTries && SteadyNow() < moment_.begun + kHoldAgainWithin;
   if (broken.size() >= moment_.nodes.size() || holds_again) return false;
   const bool is_calm = now.layout_epoch == then.layout_epoch && then.active_layouts == 1 &&
                        std::ranges::none_of(now.nodes, &NodeStatus::filling) &&

@@ -26,8 +26,8 @@ absl::StatusOr<ClusterInfo> AwaitCluster(const TakeOptions& options);
 // What the snapshots are of.
 struct Moment {
   ClusterInfo cluster;             // just before them
-  uint64_t first_ms = 0;           // before the first snapshot, since 1970
-  uint64_t last_ms = 0;            // after the last one
+  absl::Time begun;                // before the first snapshot, by SteadyNow
+  uint64_t last_ms = 0;            // after the last one, by the cluster's time
   std::set<std::string> nodes;     // that have one
   std::set<std::string> left_out;  // the other members
   bool wants_hold = false;

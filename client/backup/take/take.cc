@@ -11,6 +11,7 @@
 #include "client/backup/take/earlier.h"
 #include "client/backup/take/fetch_all.h"
 #include "storage/format/backup_chunk.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::backup {
 namespace {
@@ -62,7 +63,7 @@ std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>&
 void TellMembers(const ClusterAccess& access, const Moment& moment) {
   const auto tell = [&](size_t i) {
     const NodeStatus& node = moment.cluster.nodes[i];
-    const std::chrono::milliseconds age(NowMs() - moment.first_ms);
+    const std::chrono::milliseconds age = absl::ToChronoMilliseconds(SteadyNow() - moment.begun);
     if (moment.nodes.contains(node.id)) access.AdminOf(node).NoteBackup(age).IgnoreError();
     return absl::OkStatus();
   };
@@ -110,6 +111,7 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   Generation& generation = manifest_.generation;
   generation.cluster_id = cluster.cluster_id;
   generation.number = history->highest_number();
+  if (!history->generations.empty()) result_.previous_ms = history->generations.back().made_at_ms;
   generation.chunk_rows = ChunkRows(cluster, history->Latest());
   generation.retention = {options_.keep.value_or(history->retention().count),
                           options_.keep_for_ms.value_or(history->retention().age_ms)};

@@ -7,6 +7,7 @@ namespace gyre::backup {
 
 struct TakeResult {
   Generation generation;
+  std::optional<uint64_t> previous_ms;  // the date of the generation before
   bool wanted_hold = false;
   uint64_t chunks = 0;
   uint64_t reused = 0;                // of them, that were there before

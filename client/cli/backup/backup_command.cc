@@ -4,6 +4,7 @@
 #include <absl/time/clock.h>
 #include <memory>
 
+#include "client/backup/repository/retention.h"
 #include "client/backup/take/snapshots.h"
 #include "client/backup/take/take.h"
 #include "client/cli/backup/common.h"
@@ -58,6 +59,12 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
   }
   if (taken.wanted_hold && !taken.generation.held)
     warnings.emplace_back("this backup is not of one moment: a member was slow, was restarted, or runs 0.3");
+  if (taken.previous_ms && !backup::MayFollow(*taken.previous_ms, taken.generation.made_at_ms)) {
+    warnings.push_back(
+        "the cluster dates this backup " + backup::TimeText(taken.generation.made_at_ms) +
+        ", and the one before " + backup::TimeText(*taken.previous_ms) +
+        ". If either is wrong, check the nodes' clocks, and restore by --generation, not by --at");
+  }
   if (taken.damaged > 0) {
     warnings.emplace_back(
         "the generation before is damaged, and those rows were fetched again: run gyre backups check, and "

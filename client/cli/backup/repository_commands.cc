@@ -82,7 +82,7 @@ std::string RetentionText(const backup::Retention& retention) {
                               ? absl::StrCat(retention.age_ms / kDayMs, "d")
                               : DurationText(static_cast<double>(retention.age_ms) / 1000);
   return absl::StrCat("a prune keeps the newest ", retention.count, " (--keep), and all of the last ", age,
-                      " (--keep-for)");
+                      " before the newest (--keep-for)");
 }
 
 void ListGenerations(Session& session, OpenedRepository repository, const RepositoryFlags& flags) {

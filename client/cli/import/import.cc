@@ -5,11 +5,12 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/synchronization/mutex.h>
-#include <absl/time/clock.h>
+#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "client/cli/base/text.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::cli {
 namespace {
@@ -36,12 +37,9 @@ Json TextJson(const Row& row) {
   return json;
 }
 
-uint64_t MillisSince1970() { return static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())); }
-
 }  // namespace
 
-uint64_t DropExpired(Row& row) {
-  const uint64_t now_ms = MillisSince1970();
+uint64_t DropExpired(Row& row, uint64_t now_ms) {
   return std::erase_if(row.values, [&](const RowValue& value) {
     return value.expires_at_ms.value_or(0) != 0 && *value.expires_at_ms <= now_ms;
   });
@@ -65,8 +63,20 @@ Import::Import(Session& session, Client client, OutputFile* rejects,
       failures_(session),
       calls_(kRowsMax, [this](const std::shared_ptr<Work>& work) { Look(*work); }) {}
 
+// After a failure it rests, so that not every row waits for a cluster that is down.
+const absl::StatusOr<ClusterClock>& Import::AskClock() {
+  if (!clock_.ok() && SteadyNow() >= ask_clock_at_) {
+    clock_ = ClusterClock::Ask(session_.Admin());
+    ask_clock_at_ = SteadyNow() + absl::Seconds(1);
+  }
+  return clock_;
+}
+
 void Import::Add(Row row, bool again) {
-  expired_ += DropExpired(row);
+  const bool expires = std::ranges::any_of(
+      row.values, [](const RowValue& value) { return value.expires_at_ms.value_or(0) != 0; });
+  const absl::Status judged = expires ? AskClock().status() : absl::OkStatus();
+  if (expires && judged.ok()) expired_ += DropExpired(row, clock_->NowMs());
   const auto work = std::make_shared<Work>();
   work->row = std::move(row);
   const size_t bytes = BytesOf(work->row);
@@ -77,7 +87,12 @@ void Import::Add(Row row, bool again) {
   bytes_ += bytes;
   if (!work->row.status.ok() || work->row.values.empty()) return call->done.Notify();
   keys_.insert(work->row.key);
-  Begin(call, again);
+  if (judged.ok()) return Begin(call, again);
+  // The row is not sent, because an expired value would replace a live one.
+  const absl::MutexLock lock(&work->mutex);
+  work->failure = judged;
+  work->code = ExitCodeOf(judged, Effect::kRead);
+  call->done.Notify();
 }
 
 void Import::Begin(const std::shared_ptr<Calls::Call>& call, bool again) {
@@ -156,7 +171,8 @@ void Import::Failed(const Row& row, const absl::Status& status, ExitCode code) {
     Json json = row.values.empty() ? TextJson(row) : RowJson(row.key, row.values);
     // The file is imported without options, and must not lose what --ttl said.
     if (ttl_ && !json.contains("expires_at"))
-      json["expires_at"] = MillisSince1970() + static_cast<uint64_t>(ttl_->count());
+      json["expires_at"] =
+          AskClock().value_or(ClusterClock::OfThisMachine()).NowMs() + static_cast<uint64_t>(ttl_->count());
     json["line"] = row.line;
     json["error"] = why;
     rejects_->Write(LineOf(json)).IgnoreError();  // Finish tells it

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <absl/container/flat_hash_set.h>
+#include <absl/time/time.h>
 #include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
 
+#include "client/admin/cluster_clock.h"
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
@@ -16,8 +18,8 @@
 
 namespace gyre::cli {
 
-// Removes the values that have expired by this machine's clock, and returns how many there were.
-uint64_t DropExpired(Row& row);
+// Removes the values that have expired by `now_ms`, and returns how many there were.
+uint64_t DropExpired(Row& row, uint64_t now_ms);
 
 // For one thread. Bounded in calls and in bytes.
 //
@@ -56,6 +58,7 @@ class Import {
   using Calls = InOrder<std::shared_ptr<Work>>;
 
   void Begin(const std::shared_ptr<Calls::Call>& call, bool again);
+  const absl::StatusOr<ClusterClock>& AskClock();
   void Look(const Work& work);
   Settled Answered(uint64_t but) const;  // but for the last so many answers
   void Failed(const Row& row, const absl::Status& status, ExitCode code);
@@ -64,6 +67,8 @@ class Import {
   Client client_;
   OutputFile* const rejects_;
   const std::optional<std::chrono::milliseconds> ttl_;
+  absl::StatusOr<ClusterClock> clock_;  // an error until the cluster has told its time
+  absl::Time ask_clock_at_ = absl::InfinitePast();
   ProgressLine progress_;
   uint64_t added_ = 0;
   uint64_t imported_ = 0;

@@ -112,7 +112,7 @@ void CheckWholeFile(Session& session, const TextInput& input, Rows& rows, const 
     if (++right <= kShownRows) session.Print(RowJson(row.key, row.values));
     if (right > kShownRows)
       progress.Show("checking", input.bytes() > 0 ? input.bytes_read() : right, input.bytes());
-    expired += DropExpired(row);
+    expired += DropExpired(row, ClusterClock::OfThisMachine().NowMs());  // a dry run needs no cluster
     for (const RowValue& value : row.values) large += value.bytes.size() > kUsualValueLimit ? 1 : 0;
   }
   progress.Clear();

@@ -3,7 +3,6 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
-#include <absl/time/clock.h>
 #include <csignal>
 #include <filesystem>
 #include <memory>
@@ -14,6 +13,7 @@
 #include "client/cli/import/import.h"
 #include "client/cli/import/import_check.h"
 #include "client/cli/import/import_place.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::cli {
 namespace {
@@ -143,9 +143,9 @@ class Importing {
   // Notes how far the import is, at the latest before a row is begun that a resumed run would not
   // know of. Fails when rejected rows can no longer be kept.
   absl::Status Save(Import& import, uint64_t number) {
-    if (number < begun_ && absl::Now() < save_at_) return absl::OkStatus();
+    if (number < begun_ && SteadyNow() < save_at_) return absl::OkStatus();
     begun_ = number + kSaveRows;
-    save_at_ = absl::Now() + kSaveEvery;
+    save_at_ = SteadyNow() + kSaveEvery;
     if (absl::Status kept = import.CheckRejects(); !kept.ok()) return kept;
     if (!place_ || place_->Save(RowsOf(import))) return absl::OkStatus();
     if (flags_.resume) session_.Note("where the import is cannot be kept beside " + flags_.path);

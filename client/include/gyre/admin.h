@@ -263,6 +263,8 @@ class GYRE_EXPORT AdminClient {
   absl::StatusOr<std::vector<KeyspaceInfo>> Keyspaces();
   /// How many keyspaces that leaves out. They count towards the cluster's limit, too.
   absl::StatusOr<uint32_t> HiddenKeyspaces();
+  /// The cluster's time, in milliseconds since 1970. A node of 0.4 tells its own clock, and an older one 0.
+  absl::StatusOr<uint64_t> NowMs();
   /// Which nodes hold a key.
   absl::StatusOr<Location> Locate(const std::string& keyspace, const std::string& key);
   /// Makes one; needs a majority of the voters, as the two below. A client with the permission `manage` may

@@ -1,7 +1,10 @@
 // Backups, prunes and checks of one repository: side by side in every order, killed anywhere, and with
 // damage.
 #include <absl/synchronization/notification.h>
+#include <csignal>
 #include <future>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include "client/backup/format/place.h"
 #include "client/backup/repository/check.h"
@@ -91,6 +94,14 @@ size_t ChunksStored(MemoryStore& store) {
 absl::StatusOr<PruneResult> KeepOne(ObjectStore& store, absl::Duration ahead = {}) {
   return Prune(store, {.retention = Retention{1, 0}, .now = absl::Now() + ahead});
 }
+
+// The storage's clock has moved on, too.
+absl::StatusOr<PruneResult> KeepOneLater(MemoryStore store, absl::Duration later) {
+  store.ahead = later;
+  return KeepOne(store, later);
+}
+
+constexpr absl::Duration kAYear = absl::Hours(365 * 24);
 
 MemoryStore TwoGenerationsAndARemnant() {
   static const auto objects = [] {
@@ -203,7 +214,7 @@ TEST(BackupRepository, ABackupThatWasTakenForDeadLeavesNoBrokenGeneration) {
     MemoryStore store = TwoGenerationsAndARemnant();
     PausedProcess backup(
         store, requests, [](ObjectStore& own) { return BackUp(own, "acdef"); }, /*counts_reads=*/true);
-    EXPECT_TRUE(KeepOne(store, absl::Hours(2)).ok());
+    EXPECT_TRUE(KeepOneLater(store, absl::Hours(2)).ok());
     const absl::Status status = backup.End();
     failed += status.ok() ? 0 : 1;
     ASSERT_THAT(Letters(store),
@@ -224,7 +235,7 @@ TEST(BackupRepository, KilledAtAnyRequestTheNextRunGoesOn) {
     if (BackUp(dying, "cdef").ok()) KeepOne(dying).IgnoreError();
     ASSERT_THAT(Letters(store), testing::Each(testing::AnyOf("ab", "cd", "cdef"))) << requests;
     ASSERT_TRUE(BackUp(store, "cdef").ok());
-    ASSERT_TRUE(KeepOne(store, absl::Hours(2)).ok());
+    ASSERT_TRUE(KeepOneLater(store, absl::Hours(2)).ok());
     ASSERT_THAT(Letters(store), ElementsAre("cdef")) << requests;
     ASSERT_EQ(ChunksStored(store), 4U) << requests;
   }
@@ -282,7 +293,47 @@ TEST(BackupRepository, AnInterruptedRestoreKeepsItsGenerationForAWeek) {
   store.objects()[kRestores + PlaceName(7)] = {
       EncodePlace({.manifest = HexOf(ReadHistory(store)->Find(1)->manifest)})};
   EXPECT_THAT(KeepOne(store, absl::Hours(6 * 24)).value().in_use, ElementsAre(1));
+  EXPECT_THAT(KeepOneLater(store, kAYear).value().in_use, ElementsAre(1)) << "the clock may be wrong";
   EXPECT_THAT(KeepOne(store, absl::Hours(8 * 24)).value().removed, ElementsAre(1));
+}
+
+TEST(BackupRepository, LaterBackupsShowThatAVeryOldRestoreWasGivenUp) {
+  MemoryStore store = TwoGenerationsAndARemnant();
+  store.objects()[kRestores + PlaceName(7)] = {
+      EncodePlace({.manifest = HexOf(ReadHistory(store)->Find(1)->manifest)}), absl::Now() - kAYear};
+  Generation later = GenerationOf(2);
+  later.made_at_ms += Retention().age_ms;
+  ASSERT_TRUE(Publish(Manifest::Begin(store, later), *Lease::Take(store, 0).value(), ShowNothing,
+                      [](const ChunkRef&) {})
+                  .ok());
+  EXPECT_THAT(KeepOne(store).value().removed, ElementsAre(1, 2));
+}
+
+TEST(BackupRepository, LeasesAgeByTheClockOfTheStorage) {
+  for (const absl::Duration error : {kAYear, -kAYear}) {
+    MemoryStore store;
+    const auto lease = Lease::Take(store, 5);
+    EXPECT_THAT(LeasedManifests(store, absl::Now() + error, DeadLeases::kEnd).value(), ElementsAre(5));
+    store.ahead = absl::Hours(2);
+    EXPECT_THAT(LeasedManifests(store, absl::Now() + error, DeadLeases::kEnd).value(), ElementsAre());
+    EXPECT_EQ(store.objects().size(), 0U);
+  }
+}
+
+// A local directory has the clock of its machine.
+TEST(BackupRepository, ALeaseOfThisMachineLastsAsLongAsItsProcess) {
+  const pid_t holder = fork();
+  ASSERT_GE(holder, 0);
+  if (holder == 0) _exit(static_cast<int>(sleep(600)));
+  MemoryStore store;
+  const auto lease = Lease::Take(store, 5);
+  std::string& text = store.objects().begin()->second.content;
+  text = text.substr(0, text.rfind(' ') + 1) + std::to_string(holder);
+  store.ahead = kAYear;
+  EXPECT_THAT(LeasedManifests(store, absl::Now() + kAYear, DeadLeases::kEnd).value(), ElementsAre(5));
+  kill(holder, SIGKILL);
+  waitpid(holder, nullptr, 0);
+  EXPECT_THAT(LeasedManifests(store, absl::Now(), DeadLeases::kEnd).value(), ElementsAre());
 }
 
 TEST(BackupRepository, ANodeThatHangsCountsAsAwayAndItsChunksAreKept) {

@@ -64,11 +64,36 @@ TEST_F(BackupSelection, EachSelectionHasItsOwnId) {
 }
 
 TEST_F(BackupSelection, AGenerationStaysByCountOrByAgeOrAsALastCopy) {
-  EXPECT_THAT(Expired(all_, {.count = 0, .age_ms = 0}, kNow + 10), ElementsAre(1, 3, 4));
-  EXPECT_THAT(Expired(all_, {.count = 2, .age_ms = 0}, kNow + 10), ElementsAre(1, 3));
-  EXPECT_THAT(Expired(all_, {.count = 1, .age_ms = 8}, kNow + 10), ElementsAre(1));
-  EXPECT_THAT(Expired(all_, {.count = 1, .age_ms = 8}, /*now_ms=*/0), ElementsAre());
-  EXPECT_THAT(Expired(all_, {}, UINT64_MAX), ElementsAre());
+  EXPECT_THAT(Expired(all_, {.count = 0, .age_ms = 0}), ElementsAre(1, 3, 4));
+  EXPECT_THAT(Expired(all_, {.count = 2, .age_ms = 0}), ElementsAre(1, 3));
+  EXPECT_THAT(Expired(all_, {.count = 1, .age_ms = 4}), ElementsAre(1));
+  EXPECT_THAT(Expired(all_, {}), ElementsAre());
+}
+
+// Generations 1, 2, ... have these dates, and stay for a week.
+std::set<uint64_t> ExpiredOfDays(const std::vector<uint64_t>& days) {
+  std::vector<Generation> all;
+  for (const uint64_t day : days)
+    all.emplace_back(GenerationOf(all.size() + 1)).made_at_ms = day * 86'400'000;
+  return Expired(all, {.count = 1});
+}
+
+TEST(BackupAges, ADateThatIsAYearOffAgesNoGeneration) {
+  EXPECT_THAT(ExpiredOfDays({400, 401, 402 + 365, 403 + 365}), ElementsAre());
+  EXPECT_THAT(ExpiredOfDays({400, 401 - 365, 402}), ElementsAre());
+  EXPECT_THAT(ExpiredOfDays({400, 401 + 365, 402, 403 + 365, 404}), ElementsAre());
+}
+
+TEST(BackupAges, AGenerationWithAWrongDateAgesFromTheNextOne) {
+  for (const uint64_t wrong : {400U - 365, 400U + 365}) {
+    EXPECT_THAT(ExpiredOfDays({wrong, 401, 407}), ElementsAre());
+    EXPECT_THAT(ExpiredOfDays({wrong, 401, 408}), ElementsAre(1, 2));
+  }
+}
+
+TEST(BackupAges, RareBackupsExpireToo) {
+  EXPECT_THAT(ExpiredOfDays({0, 92, 184}), ElementsAre(1, 2));
+  EXPECT_THAT(ExpiredOfDays({0, 365, 730}), ElementsAre(1));
 }
 
 TEST_F(BackupSelection, NeitherANamesakeNorAPartReplacesALastCopy) {

@@ -21,6 +21,7 @@ class MemoryStore : public ObjectStore {
   // Is called before each request, for one at a time. An error fails that request.
   std::function<absl::Status()> before = absl::OkStatus;
   bool before_reads = true;
+  absl::Duration ahead;  // is added to the time of each object that this copy writes
 
   MemoryStore() = default;
   MemoryStore(const MemoryStore& other) : shared_(other.shared_) {}
@@ -43,13 +44,15 @@ class MemoryStore : public ObjectStore {
   }
   absl::Status Create(const std::string& name, std::string_view content) override {
     return Request([&] {
-      const bool is_ours = objects().insert({name, {std::string(content)}}).first->second.content == content;
+      const bool is_ours =
+          objects().insert({name, {std::string(content), absl::Now() + ahead}}).first->second.content ==
+          content;
       return is_ours ? absl::OkStatus() : absl::AlreadyExistsError(name);
     });
   }
   absl::Status Replace(const std::string& name, std::string_view content) override {
     return Request([&] {
-      objects()[name] = {std::string(content)};
+      objects()[name] = {std::string(content), absl::Now() + ahead};
       return absl::OkStatus();
     });
   }
