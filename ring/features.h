@@ -63,6 +63,9 @@ inline constexpr Feature kKeyspacesInRebalance = {4, "a change of keyspaces duri
 // An older node lists no changes, and does not know the call.
 inline constexpr Feature kWatching = {4, "a watch needs", "Upgrade it, or poll"};
 
+// An older node never rebuilds a store that has the only replica of some keys.
+inline constexpr Feature kAcceptDamage = {5, "accepting damage needs", "Upgrade it first"};
+
 // For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
 inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
 

@@ -345,6 +345,7 @@ absl::Status RunningNode::Serve() {
                                }});
   backend_->verify = std::bind_front(&Scrubber::Verify, &scrubber_);
   backend_->note_backup = std::bind_front(&LastBackup::Note, &last_backup_);
+  backend_->accept_damage = std::bind_front(&StoreDamage::Accept, &damage_);
   scrubber_.Start();
   auto servers = RpcServers::Start(*backend_, {.client_address = config_.listen.client,
                                                .peer_address = config_.listen.peer,

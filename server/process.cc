@@ -14,8 +14,11 @@
 
 #include "proto/queued_log.h"
 #include "proto/service_manager.h"
+#include "server/datadir/files.h"
 #include "server/datadir/identity.h"
+#include "server/datadir/node_store.h"
 #include "server/gyred.h"
+#include "server/node_sizes.h"
 #include "server/observe/log.h"
 #include "server/settings/config.h"
 #include "server/settings/reload.h"
@@ -41,6 +44,20 @@ void TakeReload(const absl::StatusOr<Reloaded>& reloaded, const Invocation& runn
                  absl::StrJoin(reloaded->need_restart, ", "));
   spdlog::info("the settings were reloaded; changed: {}",
                reloaded->applied.empty() ? "none" : absl::StrJoin(reloaded->applied, ", "));
+}
+
+// The process ends after this, so that the flag cannot stay in a service's command line and cover later
+// damage.
+absl::Status AcceptDamageOffline(const Config& config) {
+  if (access(config.node.data_dir.c_str(), W_OK) != 0)
+    return SystemError("check node.data_dir and the user, because " + config.node.data_dir +
+                       " cannot be used");
+  absl::StatusOr<Identity> identity = OpenIdentity(config.node.data_dir);
+  if (!identity.ok()) return identity.status();
+  absl::Status status = RebuildWithConsent(*identity, SizesOf(config).rocks);
+  if (status.ok())
+    std::puts("the store was rebuilt: start the node without --accept-damage, and restore a backup");
+  return status;
 }
 
 }  // namespace
@@ -82,6 +99,9 @@ int RunProcess(int argc, char** argv) {
     files.rlim_cur = files.rlim_max;
     setrlimit(RLIMIT_NOFILE, &files);
   }
+
+  if (invocation->action == Invocation::Action::kAcceptDamage)
+    return ExitCode(AcceptDamageOffline(invocation->config));
 
   // Blocked before any thread starts, so that only the loop below sees them.
   sigset_t signals;

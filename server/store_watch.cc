@@ -47,7 +47,7 @@ bool StoreWatch::WantsNewStart() {
     obstacle = "the disk is too full to take the missing rows: free some space";
   if (obstacle.empty())
     obstacle = ClusterObstacleToRebuild(parts_.identity.node(), layouts, parts_.statistics(),
-                                        parts_.lane_stats.Read().steps.hands_over);
+                                        parts_.lane_stats.Read().steps.hands_over, parts_.damage.accepted());
   if (parts_.damage.rebuild_barred()) {
     obstacle =
         "a rebuild cannot get past this damage: take a backup while this node still runs, then stop it, move "
@@ -56,7 +56,7 @@ bool StoreWatch::WantsNewStart() {
   parts_.damage.SetObstacle(obstacle);
   rebuilds_next_ = obstacle.empty() && surveyor_.HasFreshSurvey();
   if (notice_.HasRunOut(now.steady, rebuilds_next_, layouts)) {
-    spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from them",
+    spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from any other replicas",
                   std::string(damage.message()));
     return true;
   }

@@ -317,6 +317,12 @@ absl::Status AdminClient::AcceptLoss() {
   return CallReached(Reach(), &v1::Admin::Stub::AcceptLoss, v1::AcceptLossRequest()).status();
 }
 
+absl::Status AdminClient::AcceptDamage(const std::string& node) {
+  v1::AcceptDamageRequest request;
+  request.set_node(node);
+  return CallReached(Reach(), &v1::Admin::Stub::AcceptDamage, request).status();
+}
+
 absl::StatusOr<RepairTotals> AdminClient::Repair(Repairing what, const std::optional<RepairRange>& range) {
   v1::RepairRequest request;
   request.set_start(what != Repairing::kLook);

@@ -40,7 +40,8 @@ Node::Node(Config config, ActorClock clock)
       refilled_(replica_, dropper_, taking_),
       movement_(replica_, exchange_, dropper_, moved_, config.moves),
       refill_(replica_, exchange_, refilled_, config.filling ? config.refill : std::nullopt),
-      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_}),
+      catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_},
+                config.damage_accepted),
       feed_(replica_.holdings(), clock_, config.limits.watch_bytes, config.self.value ^ config.first_op) {
   replica_.holdings().SetOrphans(std::move(config.orphans));
 }

@@ -20,6 +20,7 @@ struct NodeConfig {
   bool restarted = false;  // the store was used before, so it may be an older copy
   std::optional<MoveState> refill = {};  // set: the store took the place of a lost one, and was empty
   Orphans orphans = {};
+  bool damage_accepted = false;  // it fills after a rebuild that an operator has agreed to (layout/rebuild.h)
 };
 
 }  // namespace gyre

@@ -31,6 +31,7 @@ constexpr char kReading[] = "store.reading";      // the same, laid out to be re
 constexpr char kNew[] = "store.new";              // being made of that
 constexpr char kDiscarded[] = "store.discarded";  // being removed
 constexpr char kLeft[] = "store.left-";           // and a number: found where one was lost
+constexpr char kKept[] = "store.kept-";           // and a number: damaged, with rows that no other node has
 
 // So seldom that a disk which is dying does not keep its node away for good: what it loses meanwhile is
 // passed over, and the node says so.
@@ -140,7 +141,8 @@ absl::Status Unreadable(const std::string& path, const absl::Status& why) {
   return absl::DataLossError("the store in " + path + " is damaged so that this node cannot start with it: " +
                              std::string(why.message()) +
                              "; move that directory away and start again: the node then fills from the other "
-                             "replicas");
+                             "replicas. If it is the only node, move its whole data directory away instead, "
+                             "start it, and restore a backup");
 }
 
 // The damaged store's logs are copied, and then replayed into SST files. A damaged file's rows are written
@@ -171,8 +173,9 @@ std::string NoRoom(const DiskRoom& room) {
          std::to_string(steps * (kStepBytes >> 20)) + " MiB: free some space";
 }
 
-// Whether a damaged store can be rebuilt: what a node has to know is there.
-absl::Status CheckRebuild(Engine& damaged, const std::string& path, const Identity& identity) {
+// Whether a damaged store can be rebuilt: what a node has to know is there. Returns NoOtherReplica of its
+// layouts.
+absl::StatusOr<std::string> CheckRebuild(Engine& damaged, const std::string& path, const Identity& identity) {
   const auto facts = ReadFacts(damaged);
   if (absl::IsDataLoss(facts.status())) return Unreadable(path, facts.status());
   if (!facts.ok()) return facts.status();
@@ -193,17 +196,19 @@ absl::Status CheckRebuild(Engine& damaged, const std::string& path, const Identi
   if (membership.view() == nullptr) {
     return Unreadable(path, absl::DataLossError("the layout of the cluster cannot be read"));
   }
-  if (const std::string obstacle = NoOtherReplica(*membership.view()); !obstacle.empty()) {
-    return absl::DataLossError(
-        "the store in " + path + " is damaged, and " + obstacle +
-        "; put back a copy of that directory, or move it away to give up what only this "
-        "node holds");
-  }
-  return absl::OkStatus();
+  return NoOtherReplica(membership.layouts());
+}
+
+absl::Status LacksConsent(const std::string& path, const std::string& alone) {
+  return absl::DataLossError("the store in " + path + " is damaged, and " + alone +
+                             ". To go on with what can be read, run gyred once as the same user, with the "
+                             "same settings and --accept-damage. "
+                             "The unreadable rows are then lost, and older values and deleted keys may "
+                             "reappear, also in linearizable keyspaces");
 }
 
 // Makes the new store.
-absl::StatusOr<Salvaged> MakeNew(DamagedStore& damaged, bool share, Identity& identity,
+absl::StatusOr<Salvaged> MakeNew(DamagedStore& damaged, bool share, bool accepted, Identity& identity,
                                  const RocksOptions& options, absl::FunctionRef<bool()> go_on) {
   if (share) {
     if (absl::Status status = damaged.ShareWholeFiles(PathOf(identity, kNew), go_on); !status.ok())
@@ -219,6 +224,9 @@ absl::StatusOr<Salvaged> MakeNew(DamagedStore& damaged, bool share, Identity& id
   absl::StatusOr<std::vector<EngineWrite>> claim =
       ClaimToFillAnew(damaged.engine(), identity, /*set_back=*/false);
   if (!claim.ok()) return claim.status();
+  if (accepted)
+    *std::ranges::find(*claim, kMetaFilling, &EngineWrite::key) =
+        Fact(kMetaFilling, std::string(kDamageAccepted));
   claim->push_back(Fact(kMetaRebuilt, Bytes64(WallMs())));
   if (absl::Status status = store.Commit({}, *claim, Durability::kDisk); !status.ok()) return status;
   if (share) return salvaged;  // its sums are recounted
@@ -244,7 +252,8 @@ absl::StatusOr<SstSurvey> WhatToCopy(DamagedStore& damaged, Cause cause, SstSurv
 }
 
 // Sets the damaged store aside, and puts a new one in its place. May be interrupted anywhere: the next start
-// begins anew, for what was set aside is only read. Without room for that, a store that opens stays as it is.
+// begins anew, for what was set aside is only read. Without room or consent, a store that opens stays as it
+// is.
 absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const RocksOptions& options,
                      absl::FunctionRef<bool()> go_on) {
   const std::string from = PathOf(identity, cause == Cause::kWasInterrupted ? kDamaged : kStore);
@@ -263,7 +272,14 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const
                                           {.write_buffer_bytes = options.write_buffer_bytes});
   if (absl::IsDataLoss(damaged.status())) return Unreadable(from, damaged.status());
   if (!damaged.ok()) return damaged.status();
-  if (absl::Status status = CheckRebuild((*damaged)->engine(), from, identity); !status.ok()) return status;
+  const absl::StatusOr<std::string> alone = CheckRebuild((*damaged)->engine(), from, identity);
+  if (!alone.ok()) return alone.status();
+  const bool loses_rows = !alone->empty();
+  // A store that is set aside has passed this check before.
+  if (loses_rows && !damage.accepted() && cause != Cause::kWasInterrupted) {
+    damaged->reset();
+    return cause == Cause::kDamageWasMet ? Remove(identity, kReading) : LacksConsent(from, *alone);
+  }
   const absl::StatusOr<SstSurvey> survey = WhatToCopy(**damaged, cause, damage.survey(), go_on);
   if (!survey.ok()) return survey.status();
   damage.Surveyed(*survey);
@@ -277,7 +293,8 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const
                   std::string(damage.first().message()), PathOf(identity, kDamaged));
     if (absl::Status status = RenameIn(identity.data_dir(), kStore, kDamaged); !status.ok()) return status;
   }
-  const absl::StatusOr<Salvaged> salvaged = MakeNew(**damaged, !survey->must_copy, identity, options, go_on);
+  const absl::StatusOr<Salvaged> salvaged =
+      MakeNew(**damaged, !survey->must_copy, loses_rows, identity, options, go_on);
   if (!salvaged.ok()) return salvaged.status();
   damaged->reset();
   if (absl::Status status = Remove(identity, kReading); !status.ok()) return status;
@@ -285,12 +302,14 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const
   damage.Forget();
   spdlog::warn(
       "the store in {} was rebuilt: {} rows and {} hints were read of the damaged one, and {} places of its "
-      "SST files were skipped{}.{} This node fills from the other replicas, and answers no reads until it "
-      "has "
-      "compared what it has with all of them; {} is kept until then",
+      "SST files were skipped{}.{}{}",
       identity.store_dir(), salvaged->rows, salvaged->hints, salvaged->places,
       salvaged->places == 0 ? "" : " (the first: " + std::string(salvaged->first.message()) + ")",
-      survey->must_copy ? "" : " Its whole SST files were kept as they are.", PathOf(identity, kDamaged));
+      survey->must_copy ? "" : " Its whole SST files were kept as they are.",
+      loses_rows ? ""
+                 : " This node fills from the other replicas, and answers no reads until it has compared "
+                   "what it has with all of them; " +
+                       PathOf(identity, kDamaged) + " is kept until then");
   return absl::OkStatus();
 }
 
@@ -312,6 +331,19 @@ absl::Status ClearPlace(const Identity& identity) {
   if (absl::Status status = RenameIn(identity.data_dir(), kStore, left); !status.ok()) return status;
   spdlog::warn("what was in the place of the lost store is now in {}; this node does not read it",
                PathOf(identity, left.c_str()));
+  return absl::OkStatus();
+}
+
+// No replica brings back what the rebuild has skipped. The fault may have been in a cable and not in the
+// files, so only a person may remove them.
+absl::Status KeepSetAside(const Identity& identity) {
+  const std::string kept = kKept + std::to_string(identity.stores());
+  if (absl::Status status = RenameIn(identity.data_dir(), kDamaged, kept); !status.ok()) return status;
+  spdlog::warn(
+      "unreadable rows without a second replica are lost, and older values and deleted keys may have "
+      "reappeared: "
+      "restore a backup. The damaged store stays in {} until you remove it",
+      PathOf(identity, kept.c_str()));
   return absl::OkStatus();
 }
 
@@ -362,6 +394,11 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
   const absl::StatusOr<bool> filling = ClaimStore(**engine, identity);
   if (!filling.ok()) return filling.status();
   store.filling = *filling;
+  if (const auto fact = facts->find(std::string(kMetaFilling));
+      store.set_aside && fact != facts->end() && fact->second == kDamageAccepted) {
+    if (absl::Status status = KeepSetAside(identity); !status.ok()) return status;
+    store.set_aside = false;
+  }
   if (damage.behind()) {
     if (identity.cluster() != 0) {
       if (absl::Status status = FillAnew(**engine, identity); !status.ok()) return status;
@@ -371,6 +408,21 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
   }
   store.engine = *std::move(engine);
   return store;
+}
+
+absl::Status RebuildWithConsent(Identity& identity, const RocksOptions& options) {
+  if (!Exists(identity, kStore) && !Exists(identity, kDamaged))
+    return absl::FailedPreconditionError("there is no store in " + identity.data_dir() +
+                                         "; check node.data_dir");
+  const uint64_t stores = identity.stores();
+  StoreDamage damage;
+  damage.AcceptUnasked();
+  const auto go_on = [] { return true; };
+  const absl::StatusOr<NodeStore> store = OpenNodeStore(identity, damage, go_on, options);
+  if (!store.ok() || identity.stores() != stores) return store.status();
+  return absl::FailedPreconditionError(
+      "the store in " + identity.store_dir() +
+      " opens, and was not rebuilt. Start the node without --accept-damage, and see gyre cluster status");
 }
 
 DiskRoom RoomToRebuild(const Identity& identity, const SstSurvey& survey) {

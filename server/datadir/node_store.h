@@ -3,6 +3,9 @@
 // A damaged store is set aside, and a new one is made of what can be read of it, which fills like one that
 // was lost. What is set aside is kept until the node is full: it may be the last copy of something. Three
 // directories beside `store` say how far that is, whenever the process ends (storage/FILES.md).
+//
+// A store with the only replica of some keys is rebuilt only with an operator's consent, and is never
+// removed.
 #pragma once
 
 #include <absl/functional/function_ref.h>
@@ -36,6 +39,10 @@ struct NodeStore {
 // - UNAVAILABLE: the disk refuses.
 absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
                                         absl::FunctionRef<bool()> go_on, const RocksOptions& options = {});
+
+// For `gyred --accept-damage`: rebuilds a store that does not open, also if it has the only replica of some
+// keys. FAILED_PRECONDITION if there is no store, or it opens. Other errors as above.
+absl::Status RebuildWithConsent(Identity& identity, const RocksOptions& options = {});
 
 // What a second store beside the first takes on the disk, and what there is.
 struct DiskRoom {

@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "server/core/layout/rebuild.h"
 #include "storage/rescue/sst_survey.h"
 
 namespace gyre {
@@ -44,11 +45,32 @@ class StoreDamage {
   // Why the store is not rebuilt now, as a clause; empty: nothing is in the way.
   void SetObstacle(std::string obstacle) {
     const absl::MutexLock lock(&mutex_);
+    if (EndsConsent(obstacle)) accepted_ = false;
     obstacle_ = std::move(obstacle);
   }
   std::string obstacle() const {
     const absl::MutexLock lock(&mutex_);
     return obstacle_;
+  }
+  // An operator agrees to a rebuild that loses rows (server/core/layout/rebuild.h). FAILED_PRECONDITION
+  // unless the rebuild waits for just that.
+  absl::Status Accept() {
+    const absl::MutexLock lock(&mutex_);
+    accepted_ = accepted_ || AsksForConsent(obstacle_);
+    if (accepted_) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        "nothing was changed, because " +
+        (obstacle_.empty() ? "no rebuild of this node waits for an operator" : obstacle_) +
+        ". Repeat this when gyre cluster status advises it");
+  }
+  // The same for a node that does not start, and so cannot ask.
+  void AcceptUnasked() {
+    const absl::MutexLock lock(&mutex_);
+    accepted_ = true;
+  }
+  bool accepted() const {
+    const absl::MutexLock lock(&mutex_);
+    return accepted_;
   }
   // What is known of the SST files of the store that is in use; at first nothing.
   void Surveyed(SstSurvey survey) {
@@ -100,6 +122,7 @@ class StoreDamage {
     first_ = absl::OkStatus();
     survey_ = {};
     obstacle_.clear();
+    accepted_ = false;
     rebuild_barred_ = false;
     wrong_sums_ = false;
     lost_ = false;
@@ -115,6 +138,7 @@ class StoreDamage {
   absl::Status first_ ABSL_GUARDED_BY(mutex_);
   SstSurvey survey_ ABSL_GUARDED_BY(mutex_);
   std::string obstacle_ ABSL_GUARDED_BY(mutex_);
+  bool accepted_ ABSL_GUARDED_BY(mutex_) = false;
   bool lost_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t outlived_ ABSL_GUARDED_BY(mutex_) = 0;
   bool behind_ ABSL_GUARDED_BY(mutex_) = false;

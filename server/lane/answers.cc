@@ -175,6 +175,7 @@ absl::Status LoadFacts(Engine& engine, NodeConfig& config, std::optional<ActorSt
   const uint64_t exchanged = config.cuts.cut > config.cuts.excused ? config.cuts.cut : 0;
   config.cuts.vouched = vouched.cut == config.cuts.cut ? vouched.vouched : exchanged;
   config.restarted = actor.has_value();
+  config.damage_accepted = engine.Get(Table::kMeta, kMetaFilling).value_or("") == kDamageAccepted;
   status.Update(LoadFact(engine, kMetaMoves, DecodeMoveState, config.moves));
   status.Update(LoadFact(engine, kMetaOrphans, DecodeOrphans, config.orphans));
   LoadFact(engine, kMetaRefill, DecodeMoveState, config.refill).IgnoreError();  // anti-entropy fills it then

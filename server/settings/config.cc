@@ -185,6 +185,7 @@ absl::Status ReadEnvironment(std::span<const std::string> environment, GivenSett
 
 // A command line, taken apart.
 struct Flags {
+  bool accept_damage = false;
   std::vector<std::string> files;
   std::vector<std::pair<std::string, std::string>> settings;
   std::string print;  // the flag among --help, --version, --print-…, or nothing
@@ -197,6 +198,10 @@ absl::StatusOr<Flags> ReadFlags(std::span<const std::string> arguments) {
     if (argument == "--help" || argument == "--version" || argument == "--print-config" ||
         argument == "--print-identity" || argument == "--check-config") {
       if (flags.print != "--help") flags.print = argument;
+      continue;
+    }
+    if (argument == "--accept-damage") {
+      flags.accept_damage = true;
       continue;
     }
     if (!argument.starts_with("--")) {
@@ -352,6 +357,7 @@ std::string Help() {
       "  --print-config   print the effective settings and where each came from\n"
       "  --check-config   exit 0 if the settings are right, else 2 and why not\n"
       "  --print-identity print this node's id, made now if it is new: its certificate names it\n"
+      "  --accept-damage  rebuild a store that does not open, without its unreadable rows, and exit\n"
       "  --version        print the version\n"
       "  --help           print this\n"
       "\n"
@@ -394,6 +400,7 @@ absl::StatusOr<Invocation> ReadConfig(std::span<const std::string> arguments,
   }
   if (auto status = CheckTogether(given, invocation.config); !status.ok()) return status;
   StoreAll(given, invocation.config);  // again: what is advertised is settled now
+  if (flags->accept_damage && flags->print.empty()) invocation.action = Invocation::Action::kAcceptDamage;
   invocation.warnings = WarningsOf(given, invocation.config);
   for (const auto& [name, value] : given) invocation.texts.emplace(name, value.text);
   invocation.files = flags->files;

@@ -87,9 +87,9 @@ struct Config {
 
 // What one command line asks for.
 struct Invocation {
-  enum class Action : uint8_t { kServe, kPrint, kPrintIdentity };
+  enum class Action : uint8_t { kServe, kPrint, kPrintIdentity, kAcceptDamage };
   Action action = Action::kServe;
-  Config config;     // for kServe and kPrintIdentity
+  Config config;     // for all but kPrint
   std::string text;  // for kPrint: goes to stdout as it is, then exit 0
   // Sentences about what is allowed and has no effect, each with where it stands: for the log, or stderr.
   std::vector<std::string> warnings;

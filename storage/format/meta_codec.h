@@ -14,7 +14,9 @@ namespace gyre {
 constexpr std::string_view kMetaActor = "actor";  // ActorState
 constexpr std::string_view kMetaOwner = "owner";  // the node id (8 bytes, big-endian) the store belongs to
 constexpr std::string_view kMetaFilling =
-    "filling";  // there while the node fills a store that was lost; empty
+    "filling";  // there while the node fills a store that was lost; empty, or kDamageAccepted
+// The value of kMetaFilling in a store that was rebuilt with an operator's consent. 0.4 ignores the value.
+constexpr std::string_view kDamageAccepted = "damage-accepted";
 constexpr std::string_view kMetaRebuilt =
     "rebuilt";  // when the store was made from a damaged one: milliseconds since 1970 (8 bytes, big-endian)
 constexpr std::string_view kMetaMembership =

@@ -275,6 +275,18 @@ TEST_F(RegisterTraces, AMajorityOfLostStoresClosesUntilThatIsAccepted) {
   EXPECT_GT(Put(c, "y"), version);
 }
 
+TEST_F(RegisterTraces, AcceptedDamageOpensNoKeysThatHaveOtherReplicas) {
+  Put(a, "x");
+  LoseStore(b);
+  cluster.Kill(a);
+  cluster.node(a).RebuildStore();
+  cluster.node(a).MarkDamageAccepted();
+  cluster.Start(a);
+  cluster.Run(Millis(50));
+  EXPECT_FALSE(GetsVote(a));
+  EXPECT_TRUE(cluster.core(a).catch_up().closed());
+}
+
 TEST_F(RegisterTraces, AnOlderCopyOfADiskIsNoticed) {
   Put(a, "old");
   cluster.Run(Seconds(2));

@@ -253,6 +253,60 @@ TEST_F(NodeStoreTest, WhatNobodyElseHasIsNotGivenUp) {
   EXPECT_FALSE(Exists("store.damaged"));
 }
 
+constexpr char kAsksForConsent[] = "keyspace 'default' has no second replica to fill from";
+
+TEST_F(NodeStoreTest, ConsentCountsOnlyWhileNothingElseIsInTheWay) {
+  EXPECT_TRUE(absl::IsFailedPrecondition(damage_.Accept()));
+  damage_.SetObstacle(kAsksForConsent);
+  EXPECT_FALSE(damage_.accepted());
+  EXPECT_TRUE(damage_.Accept().ok());
+  for (const char* const obstacle : {kAsksForConsent, ""}) damage_.SetObstacle(obstacle);
+  EXPECT_TRUE(damage_.Accept().ok()) << "a retry";
+  damage_.SetObstacle("a member is away");
+  EXPECT_THAT(std::string(damage_.Accept().message()), HasSubstr("because a member is away"));
+  EXPECT_FALSE(damage_.accepted());
+}
+
+TEST_F(NodeStoreTest, ConsentCoversOneRebuild) {
+  Fill(/*n=*/1);
+  damage_.Met(kDamage);
+  damage_.SetObstacle(kAsksForConsent);
+  ASSERT_TRUE(damage_.Accept().ok());
+  EXPECT_EQ(*Open()->engine->Get(Table::kMeta, kMetaFilling), kDamageAccepted);
+  const uint64_t stores = identity_->stores();
+  damage_.Met(kDamage);
+  ASSERT_TRUE(Open().ok());
+  EXPECT_EQ(identity_->stores(), stores);
+  EXPECT_EQ(damage_.first(), kDamage);
+  damage_.OlderCopy();
+  EXPECT_EQ(*Open()->engine->Get(Table::kMeta, kMetaFilling), "") << "another loss";
+}
+
+TEST_F(NodeStoreTest, TheOnlyReplicaIsKeptWhereverItsRebuildIsInterrupted) {
+  Fill(/*n=*/1);
+  fs::rename(Path("store"), Path("store.damaged"));
+  const auto whole = FilesOf(Path("store.damaged"));
+  for (const char* const moment : {"set aside", "rebuilt, and not yet renamed to be kept"}) {
+    SCOPED_TRACE(moment);
+    const absl::StatusOr<NodeStore> opened = Open();
+    ASSERT_TRUE(opened.ok()) << opened.status();
+    EXPECT_FALSE(opened->set_aside) << "or it would be removed";
+    EXPECT_EQ(Contents(*opened->engine, Table::kRows).size(), size_t{kRows});
+    fs::rename(Path("store.kept-" + std::to_string(identity_->stores())), Path("store.damaged"));
+    EXPECT_TRUE(FilesOf(Path("store.damaged")) == whole);
+  }
+}
+
+TEST_F(NodeStoreTest, ConsentWithoutARunningNodeIsOnlyForAStoreThatDoesNotOpen) {
+  EXPECT_THAT(std::string(RebuildWithConsent(*identity_).message()), HasSubstr("there is no store"));
+  EXPECT_FALSE(Exists("store"));
+  Fill(/*n=*/1);
+  const fs::path log = Largest(Path("store"), ".log");
+  FlipByte(log, fs::file_size(log) / 2);
+  EXPECT_EQ(RebuildWithConsent(*identity_), absl::OkStatus());
+  EXPECT_THAT(std::string(RebuildWithConsent(*identity_).message()), HasSubstr("opens, and was not rebuilt"));
+}
+
 TEST_F(NodeStoreTest, AStoreThatIsDamagedAgainWhileItFillsIsRefused) {
   Fill();
   damage_.Met(kDamage);

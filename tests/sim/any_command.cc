@@ -7,7 +7,6 @@
 
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/losses.h"
-#include "server/core/layout/rebuild.h"
 
 namespace gyre::sim {
 
@@ -84,8 +83,6 @@ void AnyCommand::Rebalance(Change change) {
   const bool force = !plan->loss.empty() || !plan->obstacles.empty();
   if (force && (!plan->obstacles_by_force.empty() || world_.random().Chance(0.5))) return;
   if (force) changes.lost = plan->leaving_down;
-  // A store with the only replica of some keys is never rebuilt, so its damage would stay for good.
-  if (cluster_.AnyRotten() && !NoOtherReplica(**MakeView(plan->next)).empty()) return;
   cluster_.NoteRegisterReplicas(plan->next);
   if (!Run(*at, LayoutChange::Members{changes, base->digest, 0, base->layout.epoch},
            force ? "apply --force" : "apply"))
@@ -145,10 +142,8 @@ std::optional<std::string> AnyCommand::CreateKeyspace() {
   constexpr ConflictRule kRules[] = {ConflictRule::kSiblings, ConflictRule::kLastWriteWins,
                                      ConflictRule::kLinearizable};
   Random& random = world_.random();
-  // A store with the only replica of some keys is never rebuilt.
-  const uint64_t lowest_n = cluster_.AnyRotten() ? 2 : 1;
   const KeyspaceSpec keyspace = {.name = "new-" + std::to_string(++created_),
-                                 .n = static_cast<int>(lowest_n + random.Below(5 - lowest_n)),
+                                 .n = static_cast<int>(1 + random.Below(4)),
                                  .conflict = kRules[random.Below(std::size(kRules))],
                                  .partition = DrawPartitionRule(world_)};
   cluster_.NoteRegisterReplicas({.keyspaces = {keyspace}});

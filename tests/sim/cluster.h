@@ -111,13 +111,13 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::string DrawZone();
   SimNode* AnyRunningMember();      // nullptr: there is none
   std::vector<SimNode*> Victims();  // the members in a random order, but for one that is intact
-  bool AnyRotten() const { return std::ranges::any_of(Living(), &SimNode::rotten); }
   void NoteRegisterReplicas(const Layout& layout);  // that layout may become active
   void Halt(SimNode& node);
   void Resume(SimNode& node);
   void Inflict(Loss loss, SimNode& node);
   void LoseRowsSilently(SimNode& node);
   void RotBlock(SimNode& node);
+  void AcceptDamage(NodeId damaged);
   void CutOneWay(const SimNode& from, const SimNode& to);  // in place of an earlier cut
   void RunOldVersion(SimNode& node);
 

@@ -143,6 +143,8 @@ void Cluster::RotBlock(SimNode& node) {
   Lost(/*silently=*/true);
 }
 
+void Cluster::AcceptDamage(NodeId damaged) { controls_[IndexOf(damaged)]->AcceptDamage(); }
+
 // A rebuild costs the node its vote. That counts as a loss only if the node could not know of another one, or
 // if a recovery has asked for it. Rows that were erased long ago may be back in the new store.
 void Cluster::Rebuilds(SimNode& node, bool awaited) {
@@ -152,7 +154,9 @@ void Cluster::Rebuilds(SimNode& node, bool awaited) {
     if (stores_lost_ == 0 || awaited || world_.now() - last_loss_at_ < Seconds(4)) ++stores_lost_;
     if (!copies_[index].empty()) node.Unearth(copies_[index].back());
     EndCopies(index);
+    const bool accepted = Control(node).damage_accepted();
     CrashFor(index, Store::kIsRebuilt, Millis(200));
+    if (accepted) node.MarkDamageAccepted();
   });
 }
 

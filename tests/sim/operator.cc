@@ -39,6 +39,9 @@ void Operator::Look() {
       case Advice::Kind::kAcceptLoss:
         for (const NodeId node : advice.nodes) cluster_.AcceptLoss(node);
         break;
+      case Advice::Kind::kAcceptDamage:
+        cluster_.AcceptDamage(advice.nodes.front());
+        break;
       case Advice::Kind::kRestoreLink:  // the weather does that
       case Advice::Kind::kUpgrade:      // no simulated node is that old
         break;

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "server/core/layout/rebuild.h"
 #include "tests/sim/any_command.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/resting_keys.h"
@@ -201,12 +200,9 @@ class Recoveries {
     Wait(Millis(150));  // until it takes calls
   }
 
-  // A store with the only replica of some keys is never rebuilt.
   void Rot() {
     SimNode* const node = cluster_.AnyRunningMember();
-    if (node == nullptr || !NoOtherReplica(cluster_.view()).empty() ||
-        !NoOtherReplica(cluster_.CompleteView()).empty())
-      return;
+    if (node == nullptr) return;
     ReadsMayMiss();
     cluster_.RotBlock(*node);
   }

@@ -24,6 +24,7 @@ constexpr Values kValues[] = {
     {"--node", "", Kind::kNodes},
     {"ID", "", Kind::kNodes},
     {"NODE", "give-up", Kind::kNodes},
+    {"NODE", "accept-damage", Kind::kNodes},
     {"--keep", "", Kind::kNodes},
     {"--add", "", Kind::kNodes},
     {"--remove", "", Kind::kNodes},

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <unistd.h>
 
+#include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 
 namespace gyre::cli {
@@ -20,6 +21,18 @@ bool Agrees(const std::string& question) {
   for (int c = first; c != '\n' && c != EOF;) c = std::fgetc(terminal);
   std::fclose(terminal);
   return first == 'y' || first == 'Y';
+}
+
+bool ConfirmLoss(Session& session, const std::string& question) {
+  if (session.json || !SomebodyCanBeAsked()) {
+    session.FailUsage(
+        "nothing was changed. This cannot be undone, and nobody can be asked here: read what may be lost, "
+        "then repeat this with --yes");
+    return false;
+  }
+  if (Agrees(question + " This cannot be undone.")) return true;
+  session.Fail(kOtherFailure, "CANCELLED", "nothing was changed");
+  return false;
 }
 
 }  // namespace gyre::cli

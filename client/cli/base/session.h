@@ -87,6 +87,7 @@ void AddPlanCommands(CLI::App& cluster, Session& session);
 void AddMovesCommand(CLI::App& cluster, Session& session);
 void AddCanRestartCommand(CLI::App& cluster, Session& session);
 void AddAcceptLossCommand(CLI::App& cluster, Session& session);
+void AddAcceptDamageCommand(CLI::App& cluster, Session& session);
 void AddGiveUpCommands(CLI::App& cluster, Session& session);
 void AddBackupCommand(CLI::App& cluster, Session& session);
 void AddRestoreCommand(CLI::App& cluster, Session& session);

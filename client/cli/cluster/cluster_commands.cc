@@ -285,6 +285,7 @@ void AddClusterCommands(CLI::App& app, Session& session) {
   AddMovesCommand(*cluster, session);
   AddCanRestartCommand(*cluster, session);
   AddAcceptLossCommand(*cluster, session);
+  AddAcceptDamageCommand(*cluster, session);
   AddGiveUpCommands(*cluster, session);
   AddBackupCommand(*cluster, session);
   AddRestoreCommand(*cluster, session);

@@ -77,22 +77,6 @@ void PrintPreview(const Session& session, const ClusterInfo& info, const GiveUpR
   session.PrintSentences("warnings", preview.warnings);
 }
 
-// False when the command has failed.
-bool Confirm(Session& session, const GiveUpFlags& flags) {
-  if (flags.sure) return true;
-  if (session.json || !SomebodyCanBeAsked()) {
-    session.FailUsage(
-        "nothing was changed. This cannot be undone, and nobody can be asked here: read what may be lost, "
-        "then repeat this with --yes");
-    return false;
-  }
-  if (Agrees(flags.take_over ? "Take over? This cannot be undone."
-                             : "Give up for good? This cannot be undone."))
-    return true;
-  session.Fail(kOtherFailure, "CANCELLED", "nothing was changed");
-  return false;
-}
-
 // The advice that follows from layout `epoch`. The decision stands whether or not this can be had.
 absl::StatusOr<ClusterInfo> StatusAfter(AdminClient& admin, uint64_t epoch) {
   const absl::Time deadline = SteadyNow() + absl::Seconds(2);
@@ -135,7 +119,7 @@ void GiveUpOrTakeOver(Session& session, GiveUpFlags flags) {
   if (!preview.ok()) return session.Fail(preview.status(), Effect::kRead);
   if (!session.json) PrintPreview(session, *info, *preview);
   if (session.json && !flags.sure) session.Print(GiveUpJson(*preview, /*applied=*/false));
-  if (!Confirm(session, flags)) return;
+  if (!flags.sure && !ConfirmLoss(session, flags.take_over ? "Take over?" : "Give up for good?")) return;
 
   auto done = ask(Deciding::kApply);
   if (!done.ok()) return session.Fail(done.status(), Effect::kWrite);

@@ -98,8 +98,8 @@ struct Leaver {
 };
 /// One step of the way out of a lasting loss. Take it only if the nodes that are down will not come back.
 struct Advice {
-  /// "take-over", "give-up", "accept-loss", "replace", "restore-link" or "upgrade"; later versions may add
-  /// kinds
+  /// "take-over", "give-up", "accept-loss", "accept-damage", "replace", "restore-link" or "upgrade"; later
+  /// versions may add kinds
   std::string kind = {};
   std::vector<std::string> nodes =
       {};                    ///< ids: of a take-over those to keep, otherwise those that it is about
@@ -314,6 +314,10 @@ class GYRE_EXPORT AdminClient {
   /// The node that is asked, which is closed, goes on with what is left of linearizable keys: acknowledged
   /// writes may be undone. FAILED_PRECONDITION when it is not closed.
   absl::Status AcceptLoss();
+  /// Lets the asked node, whose whole id is `node`, rebuild its damaged store although some keyspace has no
+  /// second replica. The unreadable rows are lost, and older values may reappear. Returns before the rebuild
+  /// begins. FAILED_PRECONDITION unless the status advises "accept-damage" for that node.
+  absl::Status AcceptDamage(const std::string& node);
   /// With `wait`, when all hints of now are delivered or the time is nearly over.
   absl::StatusOr<HolderHints> Hints(bool wait);
   /// The record of a key as it is on the node.

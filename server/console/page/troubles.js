@@ -91,12 +91,13 @@ const OF_NODES = [
     condition: "damage",
     has: isDamaged,
     says: ["met damage in its store", "met damage in their stores"],
-    tell: (node) => ({
+    tell: (node, cluster) => ({
       cause: (node.damage ? `It says: ${node.damage}.` : "A file of its store could not be read.") +
         (node.rebuild_obstacle ? ` The store is not rebuilt yet, because ${node.rebuild_obstacle}.` : "") +
         (node.compactions_stopped ? " Compactions have stopped, so reads get slower." : ""),
       data: "What cannot be read comes from the other replicas once all are up; with N = 1 only from a backup.",
-      steps: [["See whether it waits for you, and replace the disk if it comes again:", log(node)]],
+      steps: [...advisedSteps({ ...cluster, advice: cluster.advice.filter(({ kind }) => kind === "accept-damage") }),
+        ["See whether it waits for you, and replace the disk if it comes again:", log(node)]],
       runbook: "Disks",
     }),
   },

@@ -11,10 +11,12 @@
 #include <tuple>
 #include <utility>
 
+#include "ring/features.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/cut_links.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/needed.h"
+#include "server/core/layout/rebuild.h"
 
 namespace gyre {
 namespace {
@@ -89,6 +91,17 @@ Advice ToAcceptLoss(const Nodes& nodes) {
           " are closed, because a majority of their replicas was lost. They can go on with the newest values "
           "that are left.",
       "gyre cluster accept-loss"};
+}
+
+Advice ToAcceptDamage(NodeId node, const std::string& version) {
+  std::string problem =
+      "The store of " + NodeName(node) +
+      " is damaged, and has the only replica of some keys. The node can go on without the rows that it "
+      "cannot read. "
+      "Older values and deleted keys may reappear in their place. Restore a backup afterwards.";
+  if (Predates(feature::kAcceptDamage, version))
+    problem += " Upgrade the node to " + FirstVersionAt(feature::kAcceptDamage.since) + " first.";
+  return {Advice::Kind::kAcceptDamage, {node}, problem, CommandToAcceptDamage(node)};
 }
 
 Advice ToReplace(const Nodes& nodes, bool moving) {
@@ -238,6 +251,8 @@ std::string_view NameOf(Advice::Kind kind) {
       return "give-up";
     case Advice::Kind::kAcceptLoss:
       return "accept-loss";
+    case Advice::Kind::kAcceptDamage:
+      return "accept-damage";
     case Advice::Kind::kReplace:
       return "replace";
     case Advice::Kind::kRestoreLink:
@@ -270,6 +285,9 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   }
   const Nodes closed = Those(up, [&](NodeId node) { return statistics.at(node).closed; });
   if (!closed.empty()) diagnosis.advice.push_back(ToAcceptLoss(closed));
+  for (const auto& [node, said] : statistics) {
+    if (said.up && said.asks_for_consent) diagnosis.advice.push_back(ToAcceptDamage(node, said.version));
+  }
   const Nodes to_replace = Those(MembersOf(layout), [&](NodeId node) { return layout.GaveUp(node); });
   if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts.moving()));
   if (std::optional<Advice> links = ToRestoreLinks(statistics)) diagnosis.advice.push_back(*std::move(links));

@@ -24,7 +24,15 @@
 namespace gyre {
 
 struct Advice {
-  enum class Kind : uint8_t { kTakeOver, kGiveUp, kAcceptLoss, kReplace, kRestoreLink, kUpgrade };
+  enum class Kind : uint8_t {
+    kTakeOver,
+    kGiveUp,
+    kAcceptLoss,
+    kAcceptDamage,
+    kReplace,
+    kRestoreLink,
+    kUpgrade
+  };
   Kind kind = Kind::kGiveUp;
   std::vector<NodeId> nodes;  // sorted; of a take-over those to keep, otherwise those that it is about
   std::string problem;

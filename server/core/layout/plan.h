@@ -78,6 +78,7 @@ struct NodeStatistics {
   bool rebuilds_next = false;
   std::vector<NodeId> awaited_rebuilds = {};
   MoveStep step = MoveStep::kNone;  // in the rebalance that is under way
+  bool asks_for_consent = false;    // its rebuild waits for an operator (rebuild.h)
 };
 using ClusterStatistics = std::map<NodeId, NodeStatistics>;  // a node that is not in it is down
 inline bool IsUp(const ClusterStatistics& statistics, NodeId node) {

@@ -13,6 +13,8 @@
 namespace gyre {
 namespace {
 
+constexpr char kNoSecondReplica[] = "has no second replica to fill from";
+
 class RebuildRules {
  public:
   RebuildRules(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics)
@@ -130,17 +132,28 @@ class RebuildRules {
 std::string NoOtherReplica(const View& view) {
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
     if (std::min(view.ReplicationOf(keyspace).copies(), RemainingOf(view.layout).size()) > 1) continue;
-    return "keyspace '" + keyspace.name + "' has no second replica to fill from";
+    return "keyspace '" + keyspace.name + "' " + kNoSecondReplica;
   }
   return "";
 }
 
-std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
-                                     bool hands_over) {
-  if (layouts.view == nullptr) return "this node belongs to no cluster yet";
-  if (std::string obstacle = NoOtherReplica(*layouts.view); !obstacle.empty()) return obstacle;
-  return RebuildRules(self, layouts, statistics).Obstacle(hands_over);
+std::string NoOtherReplica(const Layouts& layouts) {
+  const std::string why = NoOtherReplica(*layouts.view);
+  return why.empty() && layouts.moving() ? NoOtherReplica(*layouts.other) : why;
 }
+
+std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
+                                     bool hands_over, bool consent) {
+  if (layouts.view == nullptr) return "this node belongs to no cluster yet";
+  std::string obstacle = RebuildRules(self, layouts, statistics).Obstacle(hands_over);
+  if (!obstacle.empty() || consent) return obstacle;
+  const std::string alone = NoOtherReplica(layouts);
+  return alone.empty() ? "" : alone + "; see " + CommandToAcceptDamage(self);
+}
+
+bool AsksForConsent(std::string_view obstacle) { return obstacle.find(kNoSecondReplica) != obstacle.npos; }
+
+std::string CommandToAcceptDamage(NodeId node) { return "gyre cluster accept-damage " + ToString(node); }
 
 bool RebuildNotice::HasRunOut(Micros now, bool free, const Layouts& layouts) {
   if (!free) {

@@ -4,10 +4,15 @@
 // other recovery that needs the node. Those recoveries go on past the damage
 // (repair/exchange/unread_spans.h). One that cannot do that says so, and then the rebuild goes first. So the
 // two never wait for each other.
+//
+// Where a keyspace has no second replica, a rebuild turns "cannot be read" into "not found". So it needs an
+// operator's consent. The node asks for that only when nothing else is in the way, and the consent lapses at
+// the next obstacle. Otherwise it could lie unused for days, and cover damage that the operator never saw.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "server/core/base/time.h"
 #include "server/core/layout/layouts.h"
@@ -17,11 +22,19 @@ namespace gyre {
 
 // Why rows that are lost on one node are lost; empty: others have them, too.
 std::string NoOtherReplica(const View& view);
+// The same by either active layout. REQUIRES: layouts.view.
+std::string NoOtherReplica(const Layouts& layouts);
 
 // Why `self` must not rebuild its store now, and what ends the wait; empty: it may. A pure function.
-// `hands_over`: as in its LaneSteps.
+// `hands_over`: as in its LaneSteps. `consent`: an operator has accepted the damage.
 std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
-                                     bool hands_over = false);
+                                     bool hands_over = false, bool consent = false);
+
+// Whether that obstacle is the lack of consent. Other nodes go by these words, and not by a fact of its own,
+// because a node of 0.4 says them too, and hands on by gossip only the facts that it knows.
+bool AsksForConsent(std::string_view obstacle);
+inline bool EndsConsent(std::string_view obstacle) { return !obstacle.empty() && !AsksForConsent(obstacle); }
+std::string CommandToAcceptDamage(NodeId node);
 
 // Two nodes may find damage at the same moment, and each would count on the other. So a node announces its
 // rebuild (NodeStatistics::rebuilds_next), and begins only when gossip has had time to bring an obstacle.

@@ -1,6 +1,7 @@
 // From links, heartbeats and facts to statistics.
 #include "server/core/membership/cluster_statistics.h"
 
+#include "server/core/layout/rebuild.h"
 #include "server/core/membership/base/failure_detector.h"
 
 namespace gyre {
@@ -35,7 +36,8 @@ ClusterStatistics StatisticsFrom(const Layouts& layouts, const std::map<NodeId, 
                       .cut_from = facts.cut_from,
                       .abstains = facts.abstains,
                       .rebuilds_next = facts.rebuilds_next,
-                      .awaited_rebuilds = facts.awaited_rebuilds};
+                      .awaited_rebuilds = facts.awaited_rebuilds,
+                      .asks_for_consent = AsksForConsent(facts.rebuild_obstacle)};
   }
   for (const control::MemberStep& step : steps) {
     if (const auto found = statistics.find(step.node); found != statistics.end())

@@ -52,6 +52,7 @@ void CatchUp::Plan(const Turn& turn) {
       std::erase(others, turn.self);
       duties_.push_back(
           {keyspace.id, range, std::move(others), replication.MeetingEvery(Replication::Need::kMajority)});
+      duties_.back().loss_accepted = damage_accepted_ && duties_.back().others.empty();
       duties_.back().votes = parts_.acceptor.VotesOn(RowKeyFloor(keyspace.id, range.end.value));
     }
   }
@@ -64,6 +65,7 @@ bool CatchUp::synced() const {
 }
 
 void CatchUp::Tick(const Turn& turn) {
+  if (!parts_.acceptor.forgot()) damage_accepted_ = false;
   if (!registers_) return NoticeNothingForgotten(turn);
   if (stage_ != Stage::kDone && turn.now.steady >= advance_at_) Advance(turn);
   // After a long rest at once, or a copy of the disk from any time of it would pass for the newest.

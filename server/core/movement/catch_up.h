@@ -40,7 +40,7 @@ class CatchUp {
     Dropper& dropper;  // names operations
     const Movement& movement;
   };
-  explicit CatchUp(const Parts& parts) : parts_(parts) {}
+  CatchUp(const Parts& parts, bool damage_accepted) : parts_(parts), damage_accepted_(damage_accepted) {}
 
   // After Movement was told.
   void LayoutsChanged(const Turn& turn);
@@ -105,6 +105,9 @@ class CatchUp {
   void NoticeNothingForgotten(const Turn& turn);
 
   const Parts parts_;
+  // An operator has accepted the loss already, for the ranges that have no other replica. That ends when this
+  // node has its vote back, so it covers no later loss.
+  bool damage_accepted_;
   ReplicaRangesCache ranges_;
   std::shared_ptr<const View> planned_by_;
   bool registers_ = false;  // the layout has a linearizable keyspace, so all members know peer::Reach

@@ -292,4 +292,17 @@ grpc::ServerUnaryReactor* AdminService::AcceptLoss(grpc::CallbackServerContext* 
   return Finished(context, absl::OkStatus());
 }
 
+grpc::ServerUnaryReactor* AdminService::AcceptDamage(grpc::CallbackServerContext* context,
+                                                     const v1::AcceptDamageRequest* request,
+                                                     v1::AcceptDamageReply*) {
+  if (request->node() != ToString(backend_.self)) {
+    return Finished(context, absl::FailedPreconditionError(
+                                 "nothing was changed, because this is " + NodeName(backend_.self) +
+                                 ", and the request names another. Ask the damaged node itself"));
+  }
+  const absl::Status status = backend_.accept_damage();
+  if (status.ok()) backend_.access.LogChange(*context, *request);
+  return Finished(context, status);
+}
+
 }  // namespace gyre

@@ -65,6 +65,9 @@ class AdminService : public v1::Admin::CallbackService {
   grpc::ServerUnaryReactor* AcceptLoss(grpc::CallbackServerContext* context,
                                        const v1::AcceptLossRequest* request,
                                        v1::AcceptLossReply* reply) override;
+  grpc::ServerUnaryReactor* AcceptDamage(grpc::CallbackServerContext* context,
+                                         const v1::AcceptDamageRequest* request,
+                                         v1::AcceptDamageReply* reply) override;
   grpc::ServerUnaryReactor* NodeDump(grpc::CallbackServerContext* context, const v1::NodeDumpRequest* request,
                                      v1::NodeDumpReply* reply) override;
   grpc::ServerUnaryReactor* NodeCompact(grpc::CallbackServerContext* context,

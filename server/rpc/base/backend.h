@@ -53,6 +53,7 @@ struct Backend {
                      std::function<absl::Status()> go_on)>
       verify = {};
   std::function<absl::Status(uint64_t made_at_ms)> note_backup = {};  // as LastBackup::Note
+  std::function<absl::Status()> accept_damage = {};                   // as StoreDamage::Accept
 
   Outlook outlook() const { return {self, clock, state, lane_stats, liveness}; }
 };

@@ -164,6 +164,12 @@ TEST_F(GiveUpTest, NoCommandAsksOrWaitsForAGivenUpNode) {
   EXPECT_THAT(out, HasSubstr(kDead)) << "who only looks still sees those hints";
 }
 
+TEST_F(GiveUpTest, AcceptDamageNamesTheUpgradeThatAnOldNodeNeeds) {
+  topology().mutable_nodes(0)->mutable_facts()->set_version("0.4.0");
+  EXPECT_NE(Gyre({"cluster", "accept-damage", "a", "--yes"}), kDone);
+  EXPECT_THAT(err, HasSubstr("node a00000000000000a runs 0.4.0. Upgrade it to 0.5.0 first"));
+}
+
 TEST_F(GiveUpTest, APlanShowsItsObstaclesAndItsFileCanBeRead) {
   const std::string file = testing::TempDir() + "obstacles-plan.json";
   node.plan.mutable_changes()->add_add("c");

@@ -61,6 +61,8 @@ void SimControl::Stop() {
   out_ = {};
   blocked_ = false;
   notice_ = {};
+  obstacle_.clear();
+  damage_accepted_ = false;
   rebuilds_next_ = false;
   wake_.reset();
   for (auto& [ticket, done] : std::exchange(waiting_, {})) done(absl::UnknownError("the node crashed"));
@@ -105,6 +107,7 @@ NodeFactsValue SimControl::Facts() const {
                           .closed = core.catch_up().closed(),
                           .version = version_};
   if (node_.Steady() >= membership_->next_deadline()) facts.rows = rows_;  // only a round tells them
+  facts.rebuild_obstacle = obstacle_;
   facts.rebuilds_next = rebuilds_next_;
   facts.awaited_rebuilds = core.awaited_rebuilds();
   return facts;
@@ -114,10 +117,11 @@ NodeFactsValue SimControl::Facts() const {
 void SimControl::WatchStore() {
   watch_at_ = world_.now() + Millis(500);
   const ClusterStatistics statistics = host_.StatisticsAt(node_);
-  const std::string obstacle =
-      ClusterObstacleToRebuild(node_.id(), layouts(), statistics, node_.lane().node().steps().hands_over);
-  rebuilds_next_ = obstacle.empty();
-  if (!obstacle.empty()) world_.Trace(node_.name(), [&] { return "does not rebuild: " + obstacle; });
+  obstacle_ = ClusterObstacleToRebuild(node_.id(), layouts(), statistics,
+                                       node_.lane().node().steps().hands_over, damage_accepted_);
+  if (EndsConsent(obstacle_)) damage_accepted_ = false;
+  rebuilds_next_ = obstacle_.empty();
+  if (!obstacle_.empty()) world_.Trace(node_.name(), [&] { return "does not rebuild: " + obstacle_; });
   if (!notice_.HasRunOut(node_.Steady(), rebuilds_next_, layouts())) return;
   host_.Rebuilds(node_, std::ranges::any_of(statistics, [&](const auto& each) {
                    return IsAmong(each.second.awaited_rebuilds, node_.id());

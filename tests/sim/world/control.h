@@ -48,6 +48,9 @@ class SimControl {
   void WantLayout(NodeId from);
   using Done = std::function<void(const absl::Status& status)>;
   void Change(LayoutChange::What what, Micros timeout, Done done);
+  // As StoreDamage::Accept.
+  void AcceptDamage() { damage_accepted_ = damage_accepted_ || AsksForConsent(obstacle_); }
+  bool damage_accepted() const { return damage_accepted_; }
 
   // It says that it runs that release, so later gates of ring/features.h close. Its code stays today's.
   void SetRelease(ReleaseLevel level) { version_ = FirstVersionAt(level); }
@@ -79,6 +82,8 @@ class SimControl {
   std::string version_ = FirstVersionAt(kOwnLevel);
   std::map<uint32_t, RowTotals> rows_;
   RebuildNotice notice_;
+  std::string obstacle_;  // why the rebuild waits
+  bool damage_accepted_ = false;
   bool rebuilds_next_ = false;
   Micros watch_at_;
   std::optional<Micros> wake_;

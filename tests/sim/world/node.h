@@ -55,6 +55,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   bool CanRead(const std::string& row_key) {
     return !absl::IsDataLoss(engine_.Get(Table::kRows, row_key).status());
   }
+  void MarkDamageAccepted();  // in the store that was just rebuilt
   bool rotten() const { return !rotten_.empty(); }
   // Crashes, and starts with a store of all that can be read of the old one, which fills.
   void RebuildStore();

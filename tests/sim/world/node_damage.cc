@@ -32,6 +32,14 @@ bool SimNode::RotBlock(uint32_t keyspace) {
   return !keys.empty();
 }
 
+void SimNode::MarkDamageAccepted() {
+  world_.Add(Count::kDamageAccepted);
+  const EngineWrite mark = {Table::kMeta, std::string(kMetaFilling),
+                            std::make_shared<const std::string>(kDamageAccepted)};
+  if (!engine_.Apply({&mark, 1}, Durability::kDisk, "").ok())
+    world_.Violated("the consent could not be stored");
+}
+
 void SimNode::Unearth(const Copy& copy) {
   for (const EngineWrite& entry : copy.entries) {
     if (entry.table != Table::kRows || CollectibleFrom(*entry.value) != kNeverCollectible) continue;

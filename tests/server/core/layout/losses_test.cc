@@ -113,6 +113,17 @@ TEST(Diagnose, GoesOnWithTheLossAndTheReplacement) {
                           "gyre cluster plan --replace 0000000000000003=NEW --out plan.json"));
 }
 
+TEST(Diagnose, NamesEachNodeWhoseRebuildAsksForConsent) {
+  ClusterStatistics statistics = OnlyUp({A, B, C});
+  statistics[A].version = "0.5.0";
+  statistics[A].asks_for_consent = statistics[C].asks_for_consent = true;
+  const Diagnosis diagnosis = Diagnose(Active(FirstOf({A, B, C})), statistics, false);
+  ASSERT_THAT(Commands(diagnosis), ElementsAre("gyre cluster accept-damage 0000000000000001",
+                                               "gyre cluster accept-damage 0000000000000003"));
+  EXPECT_THAT(diagnosis.advice[0].problem, testing::EndsWith("Restore a backup afterwards."));
+  EXPECT_THAT(diagnosis.advice[1].problem, testing::EndsWith("Upgrade the node to 0.5.0 first."));
+}
+
 TEST(PlanGiveUp, TellsOfALossOnlyWhereAWholeQuorumIsGone) {
   const Layouts three = Active(FirstOf({A, B, C}));
   ClusterStatistics statistics = OnlyUp({A, B});

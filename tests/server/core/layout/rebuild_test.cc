@@ -20,9 +20,9 @@ struct Rebuilds : testing::Test {
     before = *MakeView(layout);
     layout = *WithMembers(layout, {.replace = {{C, {.node = D}}}});
   }
-  std::string ObstacleOf(NodeId node) const {
+  std::string ObstacleOf(NodeId node, bool consent = false) const {
     return ClusterObstacleToRebuild(node, {.view = *MakeView(layout), .other = before, .all_acked = true},
-                                    said);
+                                    said, /*hands_over=*/false, consent);
   }
 
   Layout layout =
@@ -36,8 +36,30 @@ TEST_F(Rebuilds, NeedAClusterToFillFrom) {
   EXPECT_THAT(ClusterObstacleToRebuild(A, {}, said), HasSubstr("no cluster"));
   said[C].up = false;
   EXPECT_THAT(ObstacleOf(A), HasSubstr("a member is away"));
+}
+
+TEST_F(Rebuilds, NeedConsentWithoutASecondReplica) {
   layout.keyspaces[0].n = 1;
-  EXPECT_THAT(ObstacleOf(A), HasSubstr("no second replica"));
+  EXPECT_EQ(ObstacleOf(A),
+            "keyspace 'default' has no second replica to fill from; see gyre cluster accept-damage "
+            "0000000000000001");
+  EXPECT_TRUE(AsksForConsent(ObstacleOf(A)));
+  EXPECT_TRUE(AsksForConsent("keyspace 'default' has no second replica to fill from")) << "as 0.4 says it";
+  EXPECT_EQ(ObstacleOf(A, /*consent=*/true), "");
+}
+
+TEST_F(Rebuilds, AskForConsentLastAndPassNoOtherObstacleWithIt) {
+  layout.keyspaces[0].n = 1;
+  said[C].up = false;
+  for (const bool consent : {false, true}) EXPECT_THAT(ObstacleOf(A, consent), HasSubstr("a member is away"));
+}
+
+TEST_F(Rebuilds, NeedConsentUntilTheSecondReplicaHasItsRows) {
+  layout.keyspaces[0].n = 1;
+  before = *MakeView(layout);
+  layout = *WithMembers(layout, {.keyspace_n = {{"default", 3}}});
+  said[B].awaited_rebuilds = {A};
+  EXPECT_TRUE(AsksForConsent(ObstacleOf(A)));
 }
 
 TEST_F(Rebuilds, WaitUntilMovedRowsAreHandedOverUnlessARecoveryWaitsForThem) {
