@@ -66,6 +66,10 @@ inline constexpr Feature kWatching = {4, "a watch needs", "Upgrade it, or poll"}
 // An older node never rebuilds a store that has the only replica of some keys.
 inline constexpr Feature kAcceptDamage = {5, "accepting damage needs", "Upgrade it first"};
 
+// An older node lets reads switch before the members that stay have compared with those that leave.
+inline constexpr Feature kShrinkBelowN = {5, "shrinking below N while a member refills needs",
+                                          "Upgrade it, or wait until the refill has ended"};
+
 // For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
 inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
 

@@ -386,8 +386,11 @@ void Node::Adopt(Now now, Outbox& out, Layouts layouts) {
   const Turn turn = TurnAt(now, out);
   for (const NodeId node : layouts_.view->layout.given_up) StepPeerDown(turn, node);
   const auto is_other = [&](NodeId node) { return node != config_.self; };
+  // While a cluster shrinks to this node, the members that leave can still show that it is an older copy.
+  const Layout& layout = layouts_.view->layout;
+  const Layout* const before = layouts_.moving() && !layout.abort ? &layouts_.other->layout : nullptr;
   const bool has_peers =
-      layouts_.HasMember(config_.self) && std::ranges::any_of(RemainingOf(layouts_.view->layout), is_other);
+      layouts_.HasMember(config_.self) && std::ranges::any_of(ParticipantsOf(layout, before), is_other);
   if (first && config_.restarted && !replica_.filling()) {
     rollback_ = RollbackCheck::kWaiting;
     check_until_ = now.steady + kUncheckedMax;

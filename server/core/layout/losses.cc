@@ -214,7 +214,11 @@ Nodes MissedAsSources(const View& base, const View& next, const Nodes& away,
   Nodes missed;
   for (const KeyspaceSpec& keyspace : next.layout.keyspaces) {
     const Replication before = base.ReplicationOf(*base.Keyspace(keyspace.id));
+    const bool shrinks = ResizeOf(base, next, keyspace.id) == Resize::kFewerHolders;
     for (const RingChange& change : DiffRings(before, next.ReplicationOf(keyspace))) {
+      for (const NodeId node : change.before) {
+        if (shrinks && IsIn(away, node) && next.ring.IndexOf(node) >= 0) missed.push_back(node);
+      }
       for (const auto& [leaver, newcomer] : change.replacements) {
         if (!newcomer || (IsUp(statistics, leaver) && !statistics.at(leaver).filling)) continue;
         for (const NodeId node : change.before) {

@@ -59,6 +59,19 @@ bool AbortStrands(const View& from, const View& to) {
   });
 }
 
+Resize ResizeOf(const View& before, const View& after, uint32_t keyspace) {
+  const KeyspaceSpec& was = *before.Keyspace(keyspace);
+  const KeyspaceSpec& is = *after.Keyspace(keyspace);
+  if (after.ReplicationOf(is).copies() < before.ReplicationOf(was).copies()) return Resize::kFewerHolders;
+  return is.copies() == was.copies() ? Resize::kNone : Resize::kOtherCopies;
+}
+
+size_t ReadersNeeded(const Replication& replication) {
+  using enum Replication::Need;
+  return std::max(
+      {replication.QuorumSize(kMajority), replication.MeetingEvery(kRead), replication.MeetingEvery(kWrite)});
+}
+
 std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing) {
   const bool same_ring = before.layout.members == after.layout.members;
   std::set<std::pair<Copies, Copies>> seen;
@@ -68,10 +81,10 @@ std::vector<NodeId> GainersOf(const View& before, const View& after, bool compar
     if (was == nullptr || (same_ring && was->copies() == keyspace.copies()) ||
         !seen.insert({was->copies(), keyspace.copies()}).second)
       continue;
+    const bool stayers_compare = comparing && ResizeOf(before, after, keyspace.id) != Resize::kNone;
     for (const RingChange& change : DiffRings(before.ReplicationOf(*was), after.ReplicationOf(keyspace))) {
       for (const NodeId node : change.after) {
-        if ((comparing && was->copies() != keyspace.copies()) ||
-            std::ranges::find(change.before, node) == change.before.end())
+        if (stayers_compare || std::ranges::find(change.before, node) == change.before.end())
           gainers.insert(node);
       }
     }

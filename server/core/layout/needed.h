@@ -11,9 +11,27 @@
 
 namespace gyre {
 
+// What a rebalance does to the number of each key's holders, and so who has to compare rows.
+//
+// A write is on B and C, and the holders A, B, C become A alone. No new replica copies from B or C, so A must
+// compare with them before it answers alone. It does not matter whether N falls, or the cluster shrinks below
+// N.
+enum class Resize : uint8_t {
+  // Only new replicas fetch. A cluster that grows towards N needs no more, because each further holder
+  // compares with all old ones.
+  kNone,
+  kOtherCopies,   // The keyspace asks for other copies. The replicas that stay compare with the old holders.
+  kFewerHolders,  // New replicas do that, too, because a copy of one old holder is not enough.
+};
+// REQUIRES: both layouts have the keyspace.
+Resize ResizeOf(const View& before, const View& after, uint32_t keyspace);
+
+// How many replicas of a range must be readable for a change that one of them leaves by: a quorum, one of
+// every set that acknowledged a write, and one of every set that a read may have asked.
+size_t ReadersNeeded(const Replication& replication);
+
 // The members of `after` that have to fetch or compare rows if the cluster goes there from `before`; sorted.
-// Those that stay replicas compare where the number of replicas changes. Without `comparing` they are left
-// out.
+// Without `comparing`, those that only compare are left out.
 std::vector<NodeId> GainersOf(const View& before, const View& after, bool comparing = true);
 
 // Whether some range would lose its majority to given-up nodes by the move from `from` to `to`, and has more

@@ -5,9 +5,11 @@
 #include <set>
 #include <utility>
 
+#include "ring/features.h"
 #include "ring/ownership.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/losses.h"
+#include "server/core/layout/needed.h"
 #include "server/core/layout/plan.h"
 #include "server/core/layout/row_spread.h"
 
@@ -87,14 +89,6 @@ Balance BalanceOf(const View& view) {
   return {Unevenness(view.ring, shares, &Share::owned), Unevenness(view.ring, shares, &Share::replicated)};
 }
 
-// How many replicas of a range must be readable for a change that one of them leaves by: a quorum, one of
-// every set that acknowledged a write, and one of every set that a read may have asked.
-size_t ReadersNeeded(const Replication& replication) {
-  using enum Replication::Need;
-  return std::max(
-      {replication.QuorumSize(kMajority), replication.MeetingEvery(kRead), replication.MeetingEvery(kWrite)});
-}
-
 class Planning {
  public:
   Planning(const View& base, const View& next, const MemberChanges& changes,
@@ -122,6 +116,7 @@ class Planning {
     plan.obstacles_by_force = ObstaclesTo(base_, next_, plan.leaving_down, statistics_);
     plan.before = BalanceOf(base_);
     plan.after = BalanceOf(next_);
+    CheckVersionsForShrinking(plan);
     WarnOfNodes(plan);
     WarnOfReplacements(plan);
     for (const KeyspaceSpec& keyspace : next_.layout.keyspaces) WarnOfReplicas(keyspace, plan);
@@ -207,6 +202,31 @@ class Planning {
                           " needed, as these are down or have lost their stores: " + Names(away) +
                           "; by force, what only they hold is lost");
     }
+  }
+
+  // Beside an older node, reads may switch before the members that stay have compared. A full member then
+  // lacks only the writes that it has just missed, but one that refills may lack every row.
+  void CheckVersionsForShrinking(Plan& plan) const {
+    const auto falls_below_n = [&](const KeyspaceSpec& keyspace) {
+      return ResizeOf(base_, next_, keyspace.id) == Resize::kFewerHolders &&
+             keyspace.copies() == base_.Keyspace(keyspace.id)->copies();
+    };
+    const auto old = std::ranges::find_if(statistics_, [&](const auto& each) {
+      const bool takes_part = base_.ring.IndexOf(each.first) >= 0 || next_.ring.IndexOf(each.first) >= 0;
+      return takes_part && Up(each.first) && Predates(feature::kShrinkBelowN, each.second.version);
+    });
+    if (old == statistics_.end() || std::ranges::none_of(next_.layout.keyspaces, falls_below_n)) return;
+    const std::string why = WhyHeldBack(feature::kShrinkBelowN, NodeName(old->first), old->second.version);
+    const auto refills = [&](const Member& member) { return Up(member.id) && !Readable(member.id); };
+    if (std::ranges::any_of(next_.layout.members, refills)) {
+      plan.obstacles.push_back(why);
+      plan.obstacles_by_force.push_back(why);
+      return;
+    }
+    plan.warnings.push_back(
+        NodeName(old->first) + " runs " + old->second.version +
+        ", and the cluster shrinks below N: reads and deletes may miss recent writes until "
+        "the nodes that leave have handed over. To avoid that, upgrade all nodes first");
   }
 
   void WarnOfNodes(Plan& plan) const {

@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "server/core/layout/needed.h"
+
 namespace gyre {
 
 Movement::Movement(Replica& replica, Exchange& exchange, Dropper& dropper, Streams& streams, MoveState state)
@@ -48,19 +50,26 @@ void Movement::LayoutsChanged(const Turn& turn) {
 }
 
 // With the progress of `state_`. That is in the order of the tasks, until the keyspaces change.
+// Release 0.4 has fewer tasks where the cluster shrinks below N, so its progress goes by place, too.
 void Movement::PlanTasks(const Turn& turn) {
   tasks_ = MoveTasksOf(turn.layouts, turn.self);
   const bool changed = turn.view()->layout.keyspaces_changed;
   if (!changed && state_.progress.size() == tasks_.size()) {
     for (size_t i = 0; i < tasks_.size(); ++i) tasks_[i].progress = state_.progress[i];
   } else {
-    RestoreByPlace(state_.progress, changed ? ProgressOfNewTasks() : MoveProgress{}, tasks_);
+    RestoreByPlace(state_.progress, ProgressOfNewTasks(changed), tasks_);
   }
   std::vector<KeySpan> orphans;
   for (MoveTask& task : tasks_) {
     if (task.orphan) orphans.push_back(task.span);
     // Who stays has rows of its own: it compares.
     if (task.stays) task.progress.fetched = task.progress.mixed = true;
+    // Release 0.4 may have called it done without a comparison.
+    const bool begun = task.progress != MoveProgress{};
+    if (task.shrinks && begun && task.progress.compared.empty() && turn.layouts.reads_other) {
+      task.progress.mixed = true;
+      task.progress.done = false;
+    }
   }
   orphans_ = KeySpans(std::move(orphans));
   orphans_until_.reset();
@@ -70,8 +79,9 @@ void Movement::PlanTasks(const Turn& turn) {
 // Every write to a keyspace that is created during the rebalance has a quorum of its new replicas. So a node
 // that had all its rows still has, and need not take its sync back. But a lost store may have been in such a
 // quorum.
-MoveProgress Movement::ProgressOfNewTasks() const {
-  const bool had_all = state_.ready && std::ranges::all_of(state_.progress, &MoveProgress::done);
+MoveProgress Movement::ProgressOfNewTasks(bool keyspaces_changed) const {
+  const bool had_all =
+      keyspaces_changed && state_.ready && std::ranges::all_of(state_.progress, &MoveProgress::done);
   if (had_all && !replica_.filling()) return {.fetched = true, .done = true};
   // A store that refills has to compare all its ranges, and has forgotten their places (FactsToFillAnew).
   return {.mixed = std::ranges::count(state_.progress, MoveProgress{.mixed = true}) > 0};
@@ -346,9 +356,18 @@ void Movement::StreamMoved(const Turn& turn, const Streams::News& news) {
 }
 
 // With whom it has to compare before it has all.
-std::vector<NodeId> Movement::ToCompare(const Turn& turn, const MoveTask& task, const Run& run) {
+std::vector<NodeId> Movement::ToCompare(const Turn& turn, const MoveTask& task, const Run& run) const {
   if (IsGiver(turn, task, run)) return {task.leaver};
   std::vector<NodeId> others = task.before;
+  if (task.shrinks) {
+    // A node is often removed because it is dead. It is not awaited if the others meet every quorum.
+    std::erase_if(others, [&](NodeId node) {
+      return turn.view()->ring.IndexOf(node) < 0 && !turn.Up(node) && !IsAmong(task.progress.compared, node);
+    });
+    const View& old = *turn.layouts.other;
+    const size_t needed = ReadersNeeded(old.ReplicationOf(*old.Keyspace(task.keyspace)));
+    return others.size() + (HasOwnRows(task) ? 1 : 0) >= needed ? others : task.before;
+  }
   std::erase(others, task.leaver);
   return others.empty() ? task.before : others;  // where one node held all, none but that one will do
 }
@@ -364,7 +383,7 @@ void Movement::Compare(const Turn& turn, MoveTask& task, Run& run) {
     run.errands[id] = node;
     RepairTask errand = {id, node, task.keyspace, task.range};
     if (!IsGiver(turn, task, run)) {  // what one of them cannot read may come from another
-      errand.skips_unreadable = !task.progress.compared.empty();
+      errand.skips_unreadable = !task.progress.compared.empty() || (task.shrinks && HasOwnRows(task));
       errand.sources = sources.size();
     }
     exchange_.Ask(turn, errand);

@@ -4,7 +4,7 @@
 // among the replicas by the new layout, too. So what a new replica must still get is what the replica whose
 // place it takes has confirmed before, and one pass over that replica's rows finds it: no count of
 // confirmations by the new layout rests on the new replica alone for anything older. Where that replica is
-// dead, fills, or has not acked, or where the number of replicas changes, nobody's place is taken: then it
+// dead, fills, or has not acked, or where the number of replicas falls, nobody's place is taken: then it
 // compares with every other replica of before (an errand of Exchange), after it fetched what it can from one
 // of them.
 //
@@ -75,7 +75,7 @@ class Movement {
   bool AllDone() const;
   bool MayFetch() const { return ready_ && can_fetch_ && !state_.control.paused; }
   void PlanTasks(const Turn& turn);
-  MoveProgress ProgressOfNewTasks() const;
+  MoveProgress ProgressOfNewTasks(bool keyspaces_changed) const;
   void FollowKeyspaces(const Turn& turn);
   void DoWithoutGivenUp(const Turn& turn);
   std::vector<KeySpan> SpansGained() const;
@@ -87,7 +87,8 @@ class Movement {
   void Compare(const Turn& turn, MoveTask& task, Run& run);
   bool ChooseSource(const Turn& turn, MoveTask& task, Run& run);
   static bool IsGiver(const Turn& turn, const MoveTask& task, const Run& run);
-  static std::vector<NodeId> ToCompare(const Turn& turn, const MoveTask& task, const Run& run);
+  bool HasOwnRows(const MoveTask& task) const { return task.stays && !replica_.filling(); }
+  std::vector<NodeId> ToCompare(const Turn& turn, const MoveTask& task, const Run& run) const;
   void StartOver();
   void EndRuns(const Turn& turn);
   void NoteProgress(const Turn& turn);

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "ring/ring_diff.h"
+#include "server/core/layout/needed.h"
 #include "storage/format/bytes.h"
 
 namespace gyre {
@@ -30,9 +31,9 @@ std::vector<TokenRange> Unwrapped(const TokenRange& range) {
 }
 
 void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace, const RingChange& change,
-              std::vector<MoveTask>& tasks) {
+              Resize resize, std::vector<MoveTask>& tasks) {
   const bool was = IsAmong(change.before, self);
-  MoveTask task = {.keyspace = keyspace.id, .stays = was};
+  MoveTask task = {.keyspace = keyspace.id, .stays = was, .shrinks = resize == Resize::kFewerHolders};
   task.orphan = std::ranges::all_of(change.before, [&](NodeId node) {
     return layouts.other->layout.GaveUp(node) || std::ranges::binary_search(layouts.view->layout.lost, node);
   });
@@ -41,7 +42,7 @@ void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace,
       task.before.push_back(node);
   }
   for (const Replacement& each : change.replacements) {
-    if (each.newcomer == self) task.leaver = each.leaver;
+    if (each.newcomer == self && !task.shrinks) task.leaver = each.leaver;
   }
   for (const TokenRange& piece : Unwrapped(change)) {
     task.range = piece;
@@ -62,12 +63,11 @@ std::vector<MoveTask> MoveTasksOf(const Layouts& layouts, NodeId self) {
     const auto [known, is_new] = changes.try_emplace({before->copies(), keyspace.copies()});
     if (is_new)
       known->second = DiffRings(layouts.other->ReplicationOf(*before), layouts.view->ReplicationOf(keyspace));
+    const Resize resize = ResizeOf(*layouts.other, *layouts.view, keyspace.id);
     for (const RingChange& change : known->second) {
       if (!IsAmong(change.after, self)) continue;
-      // Where the number of replicas is another, a quorum of now may meet none of before, unless those that
-      // stay have what all had.
-      if (!IsAmong(change.before, self) || keyspace.copies() != before->copies())
-        AddTasks(layouts, self, keyspace, change, tasks);
+      if (!IsAmong(change.before, self) || resize != Resize::kNone)
+        AddTasks(layouts, self, keyspace, change, resize, tasks);
     }
   }
   std::ranges::sort(tasks, {}, [](const MoveTask& task) { return task.span.begin; });

@@ -38,9 +38,10 @@ struct MoveTask {
   KeySpan span;
   NodeId leaver;  // whose place this node takes; zero: nobody's
   std::vector<NodeId>
-      before;           // the replicas before, most preferred first, without this node and those given up
-  bool stays = false;   // this node was one of them: the number of replicas changes
-  bool orphan = false;  // all of them were lost or given up when the rebalance began
+      before;            // the replicas before, most preferred first, without this node and those given up
+  bool stays = false;    // this node was one of them: the number of replicas changes
+  bool orphan = false;   // all of them were lost or given up when the rebalance began
+  bool shrinks = false;  // The range will have fewer holders (Resize::kFewerHolders).
   MoveProgress progress;
 
   double FractionDone() const;  // of the range's tokens, that were fetched

@@ -31,7 +31,9 @@ void RefillProgress::RoundEnded(const Turn& turn, const std::set<RepairTask::Key
   const bool joins = turn.reads()->ring.IndexOf(turn.self) < 0 && turn.view()->ring.IndexOf(turn.self) >= 0;
   // If it shares nothing by the layout on its disk, the members get some time to send it a later one.
   if (!first_round_ended_at_) first_round_ended_at_ = turn.now.steady;
-  const bool alone = turn.view()->ring.IndexOf(turn.self) >= 0 && turn.view()->layout.members.size() == 1;
+  // While a cluster shrinks to this node, it needs that time to hear the stable cut of those that leave.
+  const bool alone = !turn.layouts.moving() && turn.view()->ring.IndexOf(turn.self) >= 0 &&
+                     turn.view()->layout.members.size() == 1;
   const bool early = shared.empty() && !alone && turn.now.steady - *first_round_ended_at_ < kLayoutArrives;
   if (!joins) damaged_.FillPastDamage(holdings_, shared, filled_);
   complete_ = !joins && !early && std::ranges::includes(filled_, shared);

@@ -175,6 +175,26 @@ TEST(Obstacles, OnlyForMembersThatTheRebalanceNeeds) {
   EXPECT_THAT(obstacles(Adding(X, ""), OnlyUp({A, B, X})), ElementsAre(HasSubstr("gyre cluster take-over")));
 }
 
+TEST(Obstacles, ShrinkingBelowNNeedsTheMembersThatStay) {
+  const auto three = *MakeView(FirstOf({A, B, C}));
+  EXPECT_THAT(MakePlan(*three, Removing(C), OnlyUp({A, B}))->obstacles, IsEmpty());
+  EXPECT_THAT(MakePlan(*three, Removing(C), OnlyUp({A, C}))->obstacles,
+              ElementsAre(HasSubstr("would stand still without node 0000000000000002")));
+}
+
+TEST(Obstacles, ShrinkingBelowNBesideAnOlderNodeWaitsForARefill) {
+  const auto three = *MakeView(FirstOf({A, B, C}));
+  ClusterStatistics statistics = OnlyUp({A, B, C});
+  const auto plan = [&] { return *MakePlan(*three, {.remove = {B, C}}, statistics); };
+  EXPECT_THAT(plan().obstacles, IsEmpty());
+  EXPECT_THAT(plan().warnings, testing::Contains(HasSubstr("upgrade all nodes first")));
+  statistics[A].filling = true;
+  EXPECT_THAT(plan().obstacles, ElementsAre(HasSubstr("Upgrade it, or wait until the refill has ended")));
+  EXPECT_EQ(plan().obstacles_by_force, plan().obstacles);
+  for (auto& [node, said] : statistics) said.version = "0.5.0";
+  EXPECT_THAT(plan().obstacles, IsEmpty());
+}
+
 TEST(Obstacles, ReplacingNodesThatAreGivenUpNeedsNoForce) {
   const auto base = *MakeView(*TakenOver(FirstOf({A, B, C}), nullptr, {A}, 77));
   const MemberChanges changes = {.replace = {{B, {D, "", 1}}, {C, {E, "", 1}}}};
