@@ -77,19 +77,52 @@ void AnyCommand::Rebalance(Change change) {
   PauseMoves(paused_);
   if (!changes.add.empty() || !changes.replace.empty())
     world_.RunUntil(world_.now() + Seconds(1));  // to be heard of
-  if (!at->alive()) return;
-  const absl::StatusOr<Plan> plan = MakePlan(*base, changes, cluster_.StatisticsAt(*at));
-  if (!plan.ok()) return;
+  if (at->alive() && Apply(*at, *base, std::move(changes)) && change == Change::kRemoveGivenUp)
+    world_.Add(Count::kGivenUpRemoved);
+}
+
+void AnyCommand::RaiseN() {
+  const Layout& layout = cluster_.view().layout;
+  const int n = std::min(static_cast<int>(layout.members.size()), KeyspaceSpec::kReplicasMax);
+  MemberChanges changes;
+  for (const KeyspaceSpec& keyspace : layout.keyspaces) {
+    if (keyspace.n < n) changes.keyspace_n[keyspace.name] = n;
+  }
+  ApplyAnywhere(changes);
+}
+
+bool AnyCommand::ShrinkTo(const std::vector<SimNode*>& stayers) {
+  const Layout& layout = cluster_.view().layout;
+  MemberChanges changes = {.remove = MembersOf(layout)};
+  for (const SimNode* node : stayers) std::erase(changes.remove, node->id());
+  // A linearizable keyspace needs a member for each replica.
+  const int members = static_cast<int>(stayers.size());
+  for (const KeyspaceSpec& keyspace : layout.keyspaces) {
+    if (keyspace.linearizable() && keyspace.n > members) changes.keyspace_n[keyspace.name] = members;
+  }
+  return ApplyAnywhere(changes);
+}
+
+bool AnyCommand::ApplyAnywhere(const MemberChanges& changes) {
+  SimNode* const at = cluster_.AnyRunningMember();
+  if (at == nullptr || cluster_.Control(*at).layouts().moving()) return false;
+  const std::shared_ptr<const View> base = cluster_.Control(*at).layouts().view;
+  return Apply(*at, *base, changes);
+}
+
+bool AnyCommand::Apply(SimNode& at, const View& base, MemberChanges changes) {
+  const absl::StatusOr<Plan> plan = MakePlan(base, changes, cluster_.StatisticsAt(at));
+  if (!plan.ok()) return false;
   const bool force = !plan->loss.empty() || !plan->obstacles.empty();
-  if (force && (!plan->obstacles_by_force.empty() || world_.random().Chance(0.5))) return;
+  if (force && (!plan->obstacles_by_force.empty() || world_.random().Chance(0.5))) return false;
   if (force) changes.lost = plan->leaving_down;
   cluster_.NoteRegisterReplicas(plan->next);
-  if (!Run(*at, LayoutChange::Members{changes, base->digest, 0, base->layout.epoch},
+  if (!Run(at, LayoutChange::Members{changes, base.digest, 0, base.layout.epoch},
            force ? "apply --force" : "apply"))
-    return;
+    return false;
   world_.Add(Count::kMovements);
   world_.Add(Count::kChangesOfN, changes.keyspace_n.size());
-  if (change == Change::kRemoveGivenUp) world_.Add(Count::kGivenUpRemoved);
+  return true;
 }
 
 void AnyCommand::Abort() {
@@ -181,6 +214,10 @@ void AnyCommand::PauseMoves(bool paused) {
     if (node->alive() && node->lane().node().movement().control().paused != paused)
       node->Push(ControlMoves{.paused = paused});
   }
+}
+
+void AnyCommand::LimitMoves(uint64_t bytes_per_second) {
+  for (SimNode* node : cluster_.Living()) node->Push(ControlMoves{.bytes_per_second = bytes_per_second});
 }
 
 bool AnyCommand::Run(SimNode& at, LayoutChange::What what, const char* name) {

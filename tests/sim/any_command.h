@@ -25,6 +25,10 @@ class AnyCommand {
   };
   void Rebalance(Change change);
   void RebalanceAnyhow();
+  // Gives each keyspace a replica on every member, as far as N can go.
+  void RaiseN();
+  // Removes all other members. False if that was refused.
+  bool ShrinkTo(const std::vector<SimNode*>& stayers);
   void Abort();
   // Of nodes that are down, whether they would return or not.
   void GiveUp();
@@ -36,11 +40,14 @@ class AnyCommand {
   void SetKeyspace();
   void DropKeyspace(const std::string& name);
   void PauseMoves(bool paused);
+  void LimitMoves(uint64_t bytes_per_second);
   bool paused() const { return paused_; }
 
  private:
   MemberChanges Draw(Change change, const Layout& layout);
   MemberChanges::Newcomer Newcomer(std::vector<NodeId>& spare);
+  bool Apply(SimNode& at, const View& base, MemberChanges changes);
+  bool ApplyAnywhere(const MemberChanges& changes);
   bool ChangeKeyspace(LayoutChange::What what, const char* name);
   bool Run(SimNode& at, LayoutChange::What what, const char* name);
 

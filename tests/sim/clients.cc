@@ -34,11 +34,21 @@ void Clients::DiskLost() {
   DoubtOwnWrites();
 }
 
-void Clients::MemberLeaves(bool leaves) {
-  leaving_ += leaves ? 1 : -1;
-  if (!leaves) return history_.HasLeft(world_.now());
-  history_.Leaves();
-  DoubtOwnWrites();
+void Clients::MemberLeaves(NodeId node, bool leaves) {
+  left_at_[node] = leaves ? std::nullopt : std::optional(world_.now());
+  if (leaves) DoubtOwnWrites();
+}
+
+// History::Read::leavers, for a call that began at `since`.
+std::vector<Micros> Clients::LeaversOf(const Key& key, Micros since) const {
+  const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), key.keyspace);
+  const std::string row_key = MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name);
+  std::vector<Micros> leavers;
+  for (const auto& [node, left_at] : left_at_) {
+    if (left_at && *left_at < since) continue;
+    if (const std::optional<Micros> at = cluster_.ledger().LastHandled(node, row_key)) leavers.push_back(*at);
+  }
+  return leavers;
 }
 
 // What a quorum knew of them may be known by less than one.
@@ -216,8 +226,8 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
       known.claims = event.claims;
       // A context names only the last own write; those before it are covered by whoever has that one.
       const int n = Replicas(key.keyspace);
-      const bool sure =
-          strict_ && leaving_ == 0 && cluster_.UnnoticedCopiesSince(event.start) == 0 && w + n / 2 + 1 > n;
+      const bool sure = strict_ && LeaversOf(key, world_.now()).empty() &&
+                        cluster_.UnnoticedCopiesSince(event.start) == 0 && w + n / 2 + 1 > n;
       for (Claims::Claim& claim : known.claims) claim.sure = claim.sure && (sure || !claim.own);
       known.claims.push_back({.event = id, .at = world_.now(), .r = n, .own = true, .sure = sure});
       return;
@@ -244,6 +254,7 @@ void Clients::Explain(History::Read read) {
   const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), read.key.keyspace);
   read.spoiled = cluster_.invariants().IsSpoiled(
       MakeRowKey(keyspace.id, keyspace.partition.TokenOf(read.key.name).value, read.key.name));
+  read.leavers = LeaversOf(read.key, read.start);
   if (std::string sentence = history_.Check(read); !sentence.empty()) world_.Violated(sentence);
 }
 

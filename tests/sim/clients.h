@@ -24,7 +24,7 @@ class Clients {
   void DeleteSome();
   void DiskLost();
   Survivors& survivors() { return survivors_; }
-  void MemberLeaves(bool leaves);
+  void MemberLeaves(NodeId node, bool leaves);
   // From now on no value with a time to live may be shown.
   void AllExpired() { all_expired_ = true; }
   void AddKeyspace(const std::string& keyspace) { keyspaces_.push_back(keyspace); }
@@ -65,6 +65,7 @@ class Clients {
   int Lasting(const Key& key, int w, const WriteResult& written) const;
   Outcome Judge(const CallResult* result);
   void DoubtOwnWrites();
+  std::vector<Micros> LeaversOf(const Key& key, Micros since) const;
 
   World& world_;
   Cluster& cluster_;
@@ -75,7 +76,7 @@ class Clients {
   size_t keys_;
   std::vector<std::unique_ptr<Client>> clients_;
   uint64_t written_ = 0;
-  int leaving_ = 0;  // members
+  std::map<NodeId, std::optional<Micros>> left_at_;  // nullopt: that member has yet to hand over.
   bool all_expired_ = false;
 };
 

@@ -1,6 +1,7 @@
 // A simulated cluster: nodes, the network between them, what goes wrong, and the clients' way in.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -44,7 +45,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // Told before a node loses its disk, or some of what is on it.
   void OnDiskLost(std::function<void()> told) { disk_lost_ = std::move(told); }
   // Told when a member leaves, and when it has handed over what only it had, or stays after all.
-  void OnAway(std::function<void(bool away)> told) { away_ = std::move(told); }
+  void OnAway(std::function<void(NodeId, bool away)> told) { away_ = std::move(told); }
   void OnRowDurable(std::function<void(const SimNode&, const RowCommit&)> told) {
     row_durable_ = std::move(told);
   }
@@ -95,19 +96,22 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::set<uint32_t>& told() { return told_; }
   // The newest layout by which all replicas have their rows.
   const View& CompleteView();
+  // The results of the last view() and CompleteView(). Those calls may notice a give-up, and this changes
+  // nothing.
+  std::array<const View*, 2> KnownViews() const { return {view_.get(), complete_.get()}; }
 
   bool ever_lost() const { return last_loss_at_ != Micros{}; }
   // It neither refills, nor runs on an older copy.
   bool IsFull(NodeId node);
-  // These two since the last EndTroubles. Its store was lost, rebuilt or set back; it could not link with
-  // all.
-  bool WasDamaged(NodeId node) const { return recently_damaged_.contains(IndexOf(node)); }
+  // Its store was lost, rebuilt or set back. That ends when it is full, and has erased all rows that have
+  // moved.
+  bool IsSuspect(NodeId node) { return recently_damaged_.contains(IndexOf(node)) || !IsFull(node); }
+  // It was stopped or cut off. That ends when it is a member with all links, and has nothing to hand over.
   bool WasAway(NodeId node) const { return was_away_.contains(IndexOf(node)); }
 
   // Recoveries: cluster_recoveries.cc. Troubles last until Heal, and count until EndTroubles.
   void BeginTroubles();
   void EndTroubles();
-  bool keeps_one_away() const { return absent_.has_value(); }
   std::string DrawZone();
   SimNode* AnyRunningMember();      // nullptr: there is none
   std::vector<SimNode*> Victims();  // the members in a random order, but for one that is intact
@@ -184,6 +188,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void TurnEnded(SimNode& node) override {
     invariants_.TurnEnded(node);
     expiry_bound_.TurnEnded(node);
+    ledger_.TurnEnded(node);
+    NoticeRecovered(node);
   }
 
   Layout DrawForStorm(int& nodes, bool losses);
@@ -203,6 +209,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void LoseStore(size_t index);
   void Rot(size_t index);
   // Members: cluster_members.cc.
+  void MaybeAbortSoon();
   void AbortMove(int attempts);
   std::optional<MemberChanges> DrawChanges(const Layout& layout);
   bool LosesNothing(const View& base, const MemberChanges& changes);
@@ -221,6 +228,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Bury(size_t index);
   void EndCopies(size_t index);
   void Lost(bool silently = false);
+  void NoticeRecovered(SimNode& node);
   bool IsIntact(size_t index);
   void Partition();
   void Mend(const std::vector<std::pair<size_t, size_t>>& cut);
@@ -257,7 +265,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, Waiting> waiting_;
   std::function<void()> disk_lost_ = [] {};
-  std::function<void(bool away)> away_;
+  std::function<void(NodeId, bool away)> away_;
   std::function<void(const SimNode&, const RowCommit&)> row_durable_;
 
   // A node that runs on an older copy.

@@ -55,6 +55,26 @@ bool Cluster::IsFull(NodeId node) {
          std::all_of(first, last, [](const auto& entry) { return entry.second.ended_at.has_value(); });
 }
 
+void Cluster::NoticeRecovered(SimNode& node) {
+  const size_t index = IndexOf(node.id());
+  if (!recently_damaged_.contains(index) && !was_away_.contains(index)) return;
+  const LaneSteps steps = node.lane().node().steps();
+  if (!steps.done || steps.filling || steps.epoch != view_->layout.epoch ||
+      view_->ring.IndexOf(node.id()) < 0)
+    return;
+  for (size_t other = 0; other < nodes_.size(); ++other) {
+    if (link(index, other).cut || link(other, index).cut) return;
+  }
+  was_away_.erase(index);
+  // Hints and the vouched cut may still be those of the damaged store.
+  if (!recently_damaged_.contains(index) || !node.lane().node().replica().holds_no_data_hints() ||
+      !IsFull(node.id()))
+    return;
+  if (const CutMarks cuts = node.DurableCuts(); cuts.vouched < std::max(cuts.cut, cuts.all)) return;
+  recently_damaged_.erase(index);
+  ledger_.LookForRepairs();
+}
+
 // The members that live, in a random order, without one that is intact.
 std::vector<size_t> Cluster::DrawVictims() {
   Random& random = world_.random();
@@ -175,6 +195,7 @@ void Cluster::OlderCopy(SimNode& node) {
     world_.Add(Count::kCopiesNoticed);
     Stop(index, Store::kStays);
     nodes_[index]->FillAnew();
+    recently_damaged_.insert(index);
     EndCopies(index);
     ++stores_lost_;
     Lost();

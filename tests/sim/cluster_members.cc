@@ -249,9 +249,7 @@ void Cluster::ChangeMembers() {
                      });
                    }
                    MaybeStrike(Seconds(3));
-                   if (!healed_ && world_.random().Chance(0.7)) {
-                     world_.In(world_.random().Skewed({0}, Seconds(1)), [this] { AbortMove(5); });
-                   }
+                   if (!healed_) MaybeAbortSoon();
                  });
 }
 
@@ -262,11 +260,19 @@ void Cluster::Leaves(NodeId node) {
   if (!nodes_[index]->alive()) world_.Add(Count::kRemovedAway);
   if (dead_.contains(index)) return;  // a forced plan has given it up, so it hands nothing over
   leaving_.insert(index);
-  away_(true);
+  away_(node, true);
 }
 
 void Cluster::LeavesNoMore(size_t index) {
-  if (leaving_.erase(index) > 0) away_(false);
+  if (leaving_.erase(index) > 0) away_(nodes_[index]->id(), false);
+}
+
+// An abort is refused once reads have switched. Storms with watchers try more often and sooner, to have
+// enough aborts. The others keep their draws, on which regressions.txt rests.
+void Cluster::MaybeAbortSoon() {
+  if (!world_.random().Chance(world_.watchers() ? 0.85 : 0.7)) return;
+  const Micros within = world_.watchers() ? Millis(300) : Seconds(1);
+  world_.In(world_.random().Skewed({0}, within), [this] { AbortMove(5); });
 }
 
 void Cluster::AbortMove(int attempts) {

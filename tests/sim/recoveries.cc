@@ -31,6 +31,8 @@ class Recoveries {
     for (int round = 0; round < kRounds; ++round) Round(DrawTroubles);
     if (newcomers_die_last) Round(DrawDeathOfNewcomers);
     if (keyspaces_change_last) Round(DrawKeyspacesInRebalance);
+    // Changed keyspaces may ask for more answers than a small cluster can give.
+    if (!keyspaces_change_last) Round(DrawShrinkingBelowN);
   }
 
  private:
@@ -54,16 +56,11 @@ class Recoveries {
     cluster_.BeginTroubles();
     if (random.Chance(0.05)) cluster_.RunOldVersion(*cluster_.Members().front());
     cluster_.ledger().Expect(Ledger::Reads::kOldValues);
-    if (cluster_.keeps_one_away()) ReadsMayMiss();  // as in StopMember
     veterans_ = cluster_.Members();
-    lost_silently_ = false;
-    fence_ = cluster_.view().layout.fence;
     for (const Trouble trouble : draw(random)) {
       if (!world_.ok()) return;
       world_.Trace("trouble", [&] { return kTroubleNames[static_cast<size_t>(trouble)]; });
       Cause(trouble);
-      // A rebalance may copy a silent loss to all new replicas, until the old ones hand their rows over.
-      if (lost_silently_ && cluster_.view().layout.fence != fence_) ReadsMayMiss();
       keys_.PutNew(3);
       keys_.DeleteSome(2);
       keys_.GetSome(5);
@@ -136,14 +133,20 @@ class Recoveries {
         return command_.DropKeyspace(keys_.Abandon());
       case Trouble::kResumeMoves:
         return command_.PauseMoves(false);
+      case Trouble::kRaiseN:
+        return RaiseN();
+      case Trouble::kShrink:
+        return Shrink(std::nullopt);
+      case Trouble::kShrinkOntoEmpty:
+        return Shrink(Loss::kStore);
+      case Trouble::kShrinkOntoCopy:
+        return Shrink(Loss::kOlderCopy);
+      case Trouble::kStayerLosesDisk:
+        return StayerLosesDisk();
     }
   }
 
-  void ReadsMayMiss() { cluster_.ledger().Expect(Ledger::Reads::kNothing); }
-
-  // It may be given up with the only copy of a row.
   void StopMember() {
-    ReadsMayMiss();
     const std::vector<SimNode*> victims = cluster_.Victims();
     if (!victims.empty()) cluster_.Halt(*victims.front());
     Wait(Millis(500));
@@ -163,7 +166,6 @@ class Recoveries {
                          return core.layouts().Joins(node->id()) && !core.movement().synced();
                        });
     if (!early) {
-      ReadsMayMiss();
       victims = cluster_.Victims();
       std::erase_if(victims, is_veteran);
     }
@@ -172,7 +174,6 @@ class Recoveries {
 
   // A node that is stopped comes first.
   void Inflict(Loss loss) {
-    ReadsMayMiss();
     std::vector<SimNode*> victims = cluster_.Victims();
     if (world_.random().Chance(0.7))
       std::ranges::stable_partition(victims, [](const SimNode* node) { return !node->alive(); });
@@ -181,7 +182,6 @@ class Recoveries {
 
   // The worst moment is a power cut while the node's cut is ahead of the others.
   void LoseSilently() {
-    if (std::exchange(lost_silently_, true)) ReadsMayMiss();
     SimNode* node = cluster_.AnyRunningMember();
     const auto one_is_ahead = [&] {
       std::vector<SimNode*> members = cluster_.Members();
@@ -203,7 +203,6 @@ class Recoveries {
   void Rot() {
     SimNode* const node = cluster_.AnyRunningMember();
     if (node == nullptr) return;
-    ReadsMayMiss();
     cluster_.RotBlock(*node);
   }
 
@@ -211,7 +210,6 @@ class Recoveries {
     SimNode* const from = cluster_.AnyRunningMember();
     SimNode* const to = cluster_.AnyRunningMember();
     if (from == to) return;
-    ReadsMayMiss();
     cluster_.CutOneWay(*from, *to);
     const uint64_t lives = from->life() + to->life();
     Wait(kSuspected);
@@ -220,6 +218,40 @@ class Recoveries {
     if (!layouts.HasMember(to->id()) || layouts.GaveUp(to->id())) return;
     if (PlanGiveUp(layouts, {to->id()}, cluster_.StatisticsAt(*from)).ok())
       world_.Violated(from->name() + " would give up " + to->name() + ", whose heartbeats it hears");
+  }
+
+  // Afterwards every member holds every key, so the members that stay in a smaller cluster gain no range.
+  void RaiseN() {
+    keys_.Abandon(kRegisters);
+    command_.DropKeyspace(kRegisters);
+    command_.RaiseN();
+    world_.Await([&] { return cluster_.Unsettled().empty(); }, Seconds(20), Millis(500));
+  }
+
+  // To one or two members. The plan is given while the first of them recovers from `loss`.
+  void Shrink(std::optional<Loss> loss) {
+    stayers_ = cluster_.Victims();
+    std::erase_if(stayers_, [](const SimNode* node) { return !node->alive(); });
+    if (stayers_.empty()) return;
+    stayers_.resize(std::min<size_t>(stayers_.size(), world_.random().Chance(0.7) ? 1 : 2));
+    if (loss) {
+      command_.LimitMoves(1000);  // So few keys would be refilled at once.
+      cluster_.Inflict(*loss, *stayers_.front());
+    }
+    for (int tries = 0; tries < 10 && !command_.ShrinkTo(stayers_); ++tries) Wait(Millis(500));
+    // Reads could be wrong only from their switch until the others have handed over.
+    for (int i = 0; i < 20; ++i) {
+      keys_.GetSome(5);
+      Wait(Millis(300));
+    }
+    command_.LimitMoves(MoveControl{}.bytes_per_second);
+  }
+
+  // Only while the others still hold the layout and all rows.
+  void StayerLosesDisk() {
+    if (stayers_.empty() || !stayers_.front()->alive()) return;
+    if (!stayers_.front()->lane().node().movement().synced())
+      cluster_.Inflict(Loss::kStore, *stayers_.front());
   }
 
   void FinishMoves() {
@@ -295,8 +327,7 @@ class Recoveries {
   Watchers watchers_{world_, cluster_};
   // Of this round.
   std::vector<SimNode*> veterans_;  // the members at its start
-  uint64_t fence_ = 0;              // at its start
-  bool lost_silently_ = false;
+  std::vector<SimNode*> stayers_;   // The members that a plan of kShrink keeps.
 };
 
 }  // namespace

@@ -19,6 +19,7 @@ class RestingKeys {
   void Use(const std::string& keyspace) { later_.push_back(keyspace); }
   // A keyspace with rows that may be dropped, because it is no longer written or judged.
   std::string Abandon();
+  void Abandon(const std::string& keyspace) { abandoned_.insert(keyspace); }
 
   void PutNew(size_t count);
   // Mostly of the newest keys.

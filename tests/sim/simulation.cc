@@ -233,7 +233,7 @@ Micros Play(World& world, const Options& options) {
   Operator person(world, cluster);
   if (cluster.loses() && world.random().Chance(0.7)) person.Watch(faults);
   cluster.OnDiskLost([&] { clients.DiskLost(); });
-  cluster.OnAway([&](bool away) { clients.MemberLeaves(away); });
+  cluster.OnAway([&](NodeId node, bool away) { clients.MemberLeaves(node, away); });
   cluster.OnLoss([&] { clients.survivors().Look(); });
   cluster.OnRegistersLost([&] {
     registers.LossAccepted();
@@ -354,10 +354,9 @@ std::string Batch::Summary() const {
       text += " " + std::to_string(counts[i]) + " " + kCountNames[i] + ",";
   text.back() = '.';
   if (aftermath) return text;
-  text += "\n" + std::to_string(verdicts.keys) + " keys in the ledger; excused:";
-  for (size_t i = 0; i < kExcuseNames.size(); ++i)
-    text += " " + std::to_string(verdicts.excused[i]) + " " + kExcuseNames[i] + ",";
-  text.back() = '.';
+  text += "\n" + std::to_string(verdicts.keys) + " keys in the ledger.";
+  text += "\nExcused, and on no living disk: " + verdicts.Excused(/*on_living_disk=*/false) + ".";
+  text += "\nExcused, but still on a living disk: " + verdicts.Excused(/*on_living_disk=*/true) + ".";
   return text;
 }
 

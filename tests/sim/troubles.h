@@ -44,6 +44,12 @@ enum class Trouble : uint8_t {
   kSetKeyspace,
   kDropKeyspace,
   kResumeMoves,
+  // Only by DrawShrinkingBelowN.
+  kRaiseN,
+  kShrink,
+  kShrinkOntoEmpty,
+  kShrinkOntoCopy,
+  kStayerLosesDisk,
 };
 inline constexpr std::array kTroubleNames = {"stop a member",
                                              "stop the newcomers",
@@ -74,7 +80,12 @@ inline constexpr std::array kTroubleNames = {"stop a member",
                                              "create a keyspace",
                                              "change a keyspace",
                                              "drop a keyspace",
-                                             "resume moves"};
+                                             "resume moves",
+                                             "raise N",
+                                             "shrink",
+                                             "shrink onto an empty disk",
+                                             "shrink onto an older copy",
+                                             "a member that stays loses its disk"};
 
 inline Trouble DrawOneOf(Random& random, const std::vector<Trouble>& some) {
   return some[random.Below(some.size())];
@@ -120,6 +131,22 @@ inline std::vector<Trouble> DrawKeyspacesInRebalance(Random& random) {
   std::vector<Trouble> troubles = {kPauseMoves, random.Chance(0.6) ? DrawJoin(random) : kAnyRebalance,
                                    kCreateKeyspace, kPuts, change()};
   for (const Trouble trouble : ends[random.Below(std::size(ends))]) troubles.push_back(trouble);
+  return troubles;
+}
+
+// The cluster shrinks to fewer members than N, and may grow again.
+inline std::vector<Trouble> DrawShrinkingBelowN(Random& random) {
+  using enum Trouble;
+  const std::vector<Trouble> plots[] = {
+      {kShrinkOntoEmpty},
+      {kShrinkOntoEmpty, kFinishMoves, kAdd},
+      {kShrinkOntoCopy},
+      {kStopMember, kPuts, kShrink},
+      {kPauseMoves, kShrink, kStayerLosesDisk, DrawOneOf(random, {kFinishMoves, kFinishMoves, kAbort})},
+  };
+  std::vector<Trouble> troubles = plots[random.Below(std::size(plots))];
+  if (random.Chance(0.7)) troubles.insert(troubles.begin(), kRaiseN);
+  troubles.push_back(kGets);
   return troubles;
 }
 

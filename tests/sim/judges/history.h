@@ -4,6 +4,7 @@
 // read returns must be explained by it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -83,12 +84,6 @@ class History {
   void DiskLost();
   // One of the nodes that confirmed it was given up before, and ran again.
   void ConfirmedByGivenUp(EventId id) { ++events_[id].lost; }
-  // A member leaves, and may be away with what only it has; until it has handed that over.
-  void Leaves() { ++leaving_; }
-  void HasLeft(Micros now) {
-    --leaving_;
-    left_at_ = now;
-  }
 
   // What a read of `key` returned. Empty when it can be explained, else a sentence.
   struct Read {
@@ -102,6 +97,9 @@ class History {
     ConflictRule rule = ConflictRule::kSiblings;
     bool converged = false;  // it asked all replicas, when they were equal: whatever survives is with them
     bool spoiled = false;    // nothing is promised but that the values were put
+    // A member that leaves may be away with a write that it has confirmed. For each such member, this is when
+    // it last had a record of the key in hand. It cannot have confirmed a write that began later.
+    std::vector<Micros> leavers = {};
   };
   std::string Check(const Read& read) const;
 
@@ -111,9 +109,10 @@ class History {
 
  private:
   // How many replicas have it at least, that this read may have asked.
-  int Kept(const Event& event, const Read& read) const {
+  static int Kept(const Event& event, const Read& read) {
     if (read.converged && event.survives) return 1;
-    return event.kept() - leaving_ - (read.start <= left_at_ ? 1 : 0);
+    const auto may_hold = [&](Micros handled_at) { return handled_at >= event.start; };
+    return event.kept() - static_cast<int>(std::ranges::count_if(read.leavers, may_hold));
   }
   void DoubtOwnClaims(Event& event) const;
   bool Resurrected(const Event& value, const Read& read) const;
@@ -121,8 +120,6 @@ class History {
   std::vector<bool> Explaining(const Read& read, const Bits& shown) const;
 
   std::vector<Event> events_;
-  int leaving_ = 0;  // members
-  Micros left_at_ = {-1};
   std::map<Key, std::vector<EventId>> by_key_;
   std::map<std::string, EventId> by_value_;
 };

@@ -57,6 +57,19 @@ TEST_F(HistoryTest, WhatWasAcknowledgedMustBeRead) {
   EXPECT_THAT(Read({}), HasSubstr("but lacks a"));
 }
 
+TEST_F(HistoryTest, AMemberThatLeavesExcusesOnlyWhatItAloneMayHold) {
+  const auto read_nothing = [&](Micros handled_at) {
+    return history.Check(
+        {.key = kKey, .start = Tick(), .end = Tick(), .r = 3, .n = 3, .leavers = {handled_at}});
+  };
+  const Micros before = Tick();
+  End(Begin("a", &kNothingSeen), Outcome::kOk, /*w=*/1);
+  EXPECT_THAT(read_nothing(before), HasSubstr("but lacks a"));
+  EXPECT_EQ(read_nothing(now), "");
+  Put("b", &kNothingSeen);
+  EXPECT_THAT(read_nothing(now), HasSubstr("but lacks b"));
+}
+
 TEST_F(HistoryTest, NothingIsInvented) {
   Put("a", &kNothingSeen);
   EXPECT_THAT(Read({"a", "b"}), HasSubstr("nobody ever put b"));

@@ -34,6 +34,7 @@ class Invariants {
   // wrote since. A key that it writes so is spoiled: the new write passes for one that has seen those.
   void SetBack(const SimNode& node);
   bool IsSpoiled(const std::string& row_key) const { return spoiled_.contains(row_key); }
+  bool IsReused(const Dot& dot) const { return reused_.contains(dot.actor); }
   // Too many voters have forgotten what they accepted, so a ballot may be used again.
   void RegistersForgot() { registers_forgot_ = true; }
   // The dots that a put was written under.

@@ -2,6 +2,7 @@
 #include "tests/sim/judges/ledger.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "server/core/base/overloaded.h"
@@ -13,9 +14,6 @@
 
 namespace gyre::sim {
 namespace {
-
-// A node learns within this time that its link to a peer has broken. Only storms pause nodes.
-Micros TimeToNotice(const World& world) { return Seconds(world.recoveries() ? 1 : 4); }
 
 // With the values that clients see.
 Record AsShown(const RecordBytes& bytes, ConflictRule rule) {
@@ -29,6 +27,12 @@ Record AsShown(const RecordBytes& bytes, ConflictRule rule) {
 
 bool HasValue(const Record& record, const std::string& text) {
   return std::ranges::count(record.versions, text, &Version::value) > 0;
+}
+
+uint64_t OldestValueOf(const Record& record) {
+  uint64_t oldest = UINT64_MAX;
+  for (const Version& version : record.versions) oldest = std::min(oldest, version.dot.counter);
+  return oldest;
 }
 
 RowKeyParts PartsOf(const std::string& row_key) {
@@ -66,6 +70,12 @@ std::vector<std::string> Ledger::RowKeys() const {
   return row_keys;
 }
 
+std::optional<Micros> Ledger::LastHandled(NodeId node, const std::string& row_key) const {
+  const auto entry = entries_.find(row_key);
+  if (entry == entries_.end() || !entry->second.handled_at.contains(node)) return std::nullopt;
+  return entry->second.handled_at.at(node);
+}
+
 void Ledger::Asked(const Call& call) {
   Entry* const entry = std::holds_alternative<GetCall>(call) ? nullptr : EntryOf(call);
   if (entry == nullptr) return;
@@ -86,6 +96,7 @@ void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const R
   const auto found = entries_.find(row_key);
   if (found == entries_.end()) return;
   Entry& entry = found->second;
+  entry.handled_at[node.id()] = world_.now();
   const Record record = AsShown(bytes, entry.rule);
   const bool minted = std::ranges::any_of(record.seen.entries(), [&](const VersionVector::Entry& each) {
     return (each.actor.node == node.id().value || each.actor == kRegisterActor) &&
@@ -97,12 +108,12 @@ void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const R
   }
   if (!minted) return;
   entry.writes.Join(record.seen);
-  if (entry.rule != ConflictRule::kLinearizable) Written(entry, record);
+  if (entry.rule != ConflictRule::kLinearizable) Written(node.id(), entry, record);
 }
 
 // A coordinator has made `record` of a put or a delete. `history` judges whether its client had seen what it
 // replaces.
-void Ledger::Written(Entry& entry, const Record& record) {
+void Ledger::Written(NodeId writer, Entry& entry, const Record& record) {
   for (auto& [text, value] : entry.values) {
     if (value.replaced || value.dots.empty()) continue;
     if (entry.rule == ConflictRule::kLastWriteWins) {
@@ -116,7 +127,7 @@ void Ledger::Written(Entry& entry, const Record& record) {
         std::ranges::count(record.superseded, value.write_id, &SupersededWrite::write_id) == 0)
       continue;
     value.replaced = entry.may_replace;
-    if (value.harmed_silently) value.may_vanish = Excuse::kForgetfulWriter;
+    if (value.forgetful_writers.contains(writer)) value.may_vanish = Excuse::kForgetfulWriter;
   }
 }
 
@@ -127,8 +138,7 @@ void Ledger::Answered(const Call& call, const CallResult& result) {
   if (const auto* put = std::get_if<PutCall>(&call)) {
     Value& value = entry->values[put->value];
     value.acknowledged = true;
-    if (value.must_stay() && value.holders.empty() && !FindHolders(*entry, put->value, value) &&
-        value.harmed_at)
+    if (value.must_stay() && value.holders.empty() && !FindHolders(*entry, put->value, value) && value.harm)
       value.may_vanish = Excuse::kEveryCopyLost;
     return;
   }
@@ -137,7 +147,11 @@ void Ledger::Answered(const Call& call, const CallResult& result) {
     if (value.deleted || value.dots.empty()) continue;
     value.deleted = entry->rule == ConflictRule::kLinearizable ? value.acknowledged && value.replaced
                                                                : after.seen.Covers(value.dots.front());
-    if (value.deleted && cluster_.ever_lost()) LookForDelete(*entry, text, value);
+    if (!value.deleted) continue;
+    value.deleted_dots = {value.dots.front()};
+    std::copy_if(value.dots.begin() + 1, value.dots.end(), std::back_inserter(value.deleted_dots),
+                 [&](const Dot& dot) { return after.seen.Covers(dot); });
+    if (cluster_.ever_lost()) LookForDelete(*entry, text, value);
   }
 }
 
@@ -147,21 +161,20 @@ void Ledger::JudgeGet(Entry& entry, const GetResult& got) {
   for (auto& [text, value] : entry.values) {
     const bool shown = std::ranges::count(got.values, text, &ReadValue::value) > 0;
     value.settled = value.settled || (calm && shown);
+    if (calm) LookForRepair(entry, text, value);
+    if (calm && !shown && value.may_return) ForgetLostDelete(entry, value);
     const bool broken = shown ? calm && value.deleted : value.must_stay() && (calm || value.settled);
-    if (!broken) continue;
+    if (!broken || (!calm && MayBeHidden(value))) continue;
     std::optional<Excuse> excuse = shown ? value.may_return : value.may_vanish;
-    if (!excuse && shown && value.dots.size() > 1 && entry.rule != ConflictRule::kLinearizable)
+    if (!excuse && shown && value.dots != value.deleted_dots && entry.rule != ConflictRule::kLinearizable)
       excuse = Excuse::kRetriedPut;
     if (!excuse) {
       return world_.Violated(
           std::string(shown ? "rule 2: a get shows the deleted " : "rule 1: a get lacks the acknowledged ") +
-          text + " of " + DescribeRowKey(entry.row_key) + (calm ? "" : ", before the calm"));
+          text + " of " + DescribeRowKey(entry.row_key) + (calm ? "" : ", before the calm") +
+          Whereabouts(entry, value));
     }
-    const auto index = static_cast<size_t>(*excuse);
-    if (std::exchange(entry.excused, true)) continue;
-    ++world_.verdicts().excused[index];
-    world_.Trace("ledger",
-                 [&] { return "excuses " + DescribeRowKey(entry.row_key) + ": " + kExcuseNames[index]; });
+    CountExcuse(entry, *excuse);
   }
 }
 
@@ -185,22 +198,33 @@ bool Ledger::FindHolders(const Entry& entry, const std::string& text, Value& val
   for (SimNode* node : cluster_.Living()) {
     if (Holds(*node, entry, text)) holders.insert(node->id());
   }
-  if (!std::ranges::includes(holders, value.holders)) {
-    value.harmed_at = world_.now();
-    value.harmed_silently = value.harmed_silently || silently;
+  for (const NodeId node : std::exchange(value.holders, {})) {
+    if (!holders.contains(node)) NoteLost(node, value, silently);
   }
-  value.holders = std::move(holders);
+  for (const NodeId node : holders) NoteHeld(node, entry, value);
   return !value.holders.empty();
 }
 
 void Ledger::Look(bool silently) {
+  if (world_.recoveries()) cluster_.view();  // Their gets are judged by the replicas of this moment.
   for (auto& [row_key, entry] : entries_) {
     for (auto& [text, value] : entry.values) {
       if (value.deleted && !value.may_return) LookForDelete(entry, text, value);
-      if (value.replaced || value.holders.empty()) continue;
-      if (!FindHolders(entry, text, value, silently)) value.may_vanish = Excuse::kEveryCopyLost;
+      // An older copy of a disk may bring a lost value back.
+      if (value.replaced || (value.holders.empty() && !value.may_vanish)) continue;
+      if (!FindHolders(entry, text, value, silently) && !value.may_vanish)
+        value.may_vanish = Excuse::kEveryCopyLost;
+      if (value.harm) LookAtReplicas(entry, value);
     }
   }
+}
+
+bool Ledger::HasTombstone(SimNode& node, const Entry& entry, const std::string& text, const Value& value) {
+  return std::ranges::any_of(RecordsOn(node, entry), [&](const RecordBytes& bytes) {
+    const Record record = AsShown(bytes, entry.rule);
+    const auto is_covered = [&](const Dot& dot) { return record.seen.Covers(dot); };
+    return std::ranges::all_of(value.deleted_dots, is_covered) && !HasValue(record, text);
+  });
 }
 
 // Once a tombstone is collected, the delete lives on as the missing row of a full replica.
@@ -212,10 +236,7 @@ void Ledger::LookForDelete(const Entry& entry, const std::string& text, Value& v
   const ReplicaSet replicas = ReplicaSet::Of(complete, *keyspace, Token{parts.token});
   bool on_suspect_store = false;
   for (SimNode* node : cluster_.Living()) {
-    const bool has_tombstone = std::ranges::any_of(RecordsOn(*node, entry), [&](const RecordBytes& bytes) {
-      const Record record = AsShown(bytes, entry.rule);
-      return record.seen.Covers(value.dots.front()) && !HasValue(record, text);
-    });
+    const bool has_tombstone = HasTombstone(*node, entry, text, value);
     const bool full = cluster_.IsFull(node->id());
     if (has_tombstone && full) return;
     if (value.collected && full && replicas.SlotOf(node->id()) >= 0 && node->CanRead(entry.row_key) &&
@@ -234,8 +255,12 @@ void Ledger::RowDurable(SimNode& node, const RowCommit& change) {
   const Record after = AsShown(change.after, entry.rule);
   for (const Version& version : after.versions) {
     Value& value = entry.values[version.value];
-    if (cluster_.IsGone(node.id())) value.harmed_at = world_.now();
-    if (!cluster_.IsGone(node.id())) value.holders.insert(node.id());
+    if (cluster_.IsGone(node.id())) {
+      NoteLost(node.id(), value, /*silently=*/false);
+    } else {
+      NoteHeld(node.id(), entry, value);
+      LookForRepair(entry, version.value, value);
+    }
   }
   if (change.cause == RowCause::kCollected) {
     for (auto& [text, value] : entry.values)
@@ -245,43 +270,31 @@ void Ledger::RowDurable(SimNode& node, const RowCommit& change) {
   for (const Version& version : before.versions) {
     Value& value = entry.values[version.value];
     if (value.replaced || HasValue(after, version.value) || cluster_.IsGone(node.id())) continue;
-    if (!Holds(node, entry, version.value)) Erased(node, entry, version.value, value, change.cause);
+    if (!Holds(node, entry, version.value))
+      Erased(node, entry, version.value, value, {change.cause, OldestValueOf(before)});
   }
 }
 
 void Ledger::Dismissed(SimNode& node) {
   for (auto& [row_key, entry] : entries_) {
     for (auto& [text, value] : entry.values) {
-      if (!value.replaced && value.holders.contains(node.id()))
-        Erased(node, entry, text, value, RowCause::kHandedOver);
+      if (value.replaced || !value.holders.contains(node.id())) continue;
+      const uint64_t oldest = OldestValueOf(AsShown(node.Durable(row_key), entry.rule));
+      Erased(node, entry, text, value, {RowCause::kHandedOver, oldest});
     }
   }
 }
 
 void Ledger::Erased(SimNode& node, const Entry& entry, const std::string& text, Value& value,
-                    RowCause cause) {
+                    const Erasure& erasure) {
   value.holders.erase(node.id());
   if (FindHolders(entry, text, value) || value.may_vanish) return;
   if (cluster_.view().Keyspace(PartsOf(entry.row_key).keyspace) == nullptr) return;  // it was dropped
-  value.may_vanish = ExcuseFor(node, entry, value, cause);
+  value.may_vanish = ExcuseFor(node, entry, value, erasure);
   if (value.may_vanish || !value.acknowledged) return;
   world_.Violated("rule 1: " + node.name() + " has erased the last copy of " + text + " of " +
-                  DescribeRowKey(entry.row_key) + ", as " + Describe(cause));
-}
-
-std::optional<Excuse> Ledger::ExcuseFor(SimNode& node, const Entry& entry, const Value& value,
-                                        RowCause cause) {
-  if (!Erases(cause))
-    return cluster_.invariants().IsSpoiled(entry.row_key) ? std::optional(Excuse::kForgetfulWriter)
-                                                          : std::nullopt;
-  if (cause == RowCause::kCollected || !value.harmed_at) return std::nullopt;
-  const bool was_confirmed = cause == RowCause::kHandedOver || cause == RowCause::kDelivered;
-  if (was_confirmed && (value.harmed_silently || world_.now() - *value.harmed_at < TimeToNotice(world_)))
-    return Excuse::kConfirmedThenLost;
-  if (cluster_.WasDamaged(node.id())) return Excuse::kOnlyOnSuspectStore;
-  if (cluster_.CompleteView().ring.IndexOf(node.id()) < 0 && cluster_.WasAway(node.id()))
-    return Excuse::kHandedOverLate;
-  return std::nullopt;
+                  DescribeRowKey(entry.row_key) + ", as " + Describe(erasure.cause) +
+                  Whereabouts(entry, value));
 }
 
 }  // namespace gyre::sim

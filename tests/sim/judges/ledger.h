@@ -1,11 +1,11 @@
 // The ledger judges each key by two rules, from the calls of clients and from what is on the disks:
 //
 // 1. Take an acknowledged value that was not replaced, deleted, expired or dropped. While a living node that
-// is
-//    not given up holds it, no step of Gyre erases its last copy. After the calm a get returns it.
+//    is not given up holds it, no step of Gyre erases its last copy. After the calm a get returns it.
 // 2. A value whose delete was acknowledged, and survives on such a node, never returns.
 //
-// An excuse names one value of one key, and one cause. Linearizable keys are judged here only if they rest.
+// An excuse names one value of one key, and one cause of docs/design/deletes.md. It ends when the harm is
+// repaired. Linearizable keys are judged here only if they rest.
 #pragma once
 
 #include <map>
@@ -33,7 +33,12 @@ class Ledger {
   void Dismissed(SimNode& node);
   // A fault has taken copies. `silently`: no node can know.
   void Look(bool silently = false);
+  // A store is full again.
+  void LookForRepairs();
+  void TurnEnded(const SimNode& node);
 
+  // When the node last stored or sent a record of that row.
+  std::optional<Micros> LastHandled(NodeId node, const std::string& row_key) const;
   std::vector<std::string> RowKeys() const;
 
   // What gets of all replicas are held to from now on.
@@ -45,6 +50,16 @@ class Ledger {
   void Expect(Reads reads) { reads_ = reads; }
 
  private:
+  struct LostCopy {
+    Micros at;
+    bool silently = false;
+  };
+  // What faults have done to a value since all its replicas last held it.
+  struct Harm {
+    std::map<NodeId, LostCopy> lost;          // A node's entry ends when it holds the value again.
+    bool off_replicas = false;                // Too few full replicas have kept it for a get to meet one.
+    std::optional<uint64_t> silent_at_fence;  // A later rebalance may copy a silent loss to the new replicas.
+  };
   struct Value {
     std::vector<Dot> dots;  // of its attempts
     WriteId write_id;
@@ -54,8 +69,10 @@ class Ledger {
     bool collected = false;  // some node has erased the last trace of that delete
     bool settled = false;    // a get in a calm has shown it
     std::set<NodeId> holders;
-    std::optional<Micros> harmed_at;  // when a fault last took a copy
-    bool harmed_silently = false;
+    std::vector<Dot> deleted_dots;  // The attempts that the delete has covered.
+    std::optional<Harm> harm;
+    std::set<NodeId> forgetful_writers;  // They wrote it, and have lost it silently.
+    Micros hidden_until;                 // A get that began before the repair may be answered until then.
     std::optional<Excuse> may_vanish;
     std::optional<Excuse> may_return;
     bool must_stay() const { return acknowledged && !replaced; }
@@ -66,22 +83,46 @@ class Ledger {
     std::map<std::string, Value> values;
     VersionVector writes;      // all that were minted for it
     bool may_replace = false;  // a client has asked for more than a sibling
-    bool excused = false;
+    std::optional<Excuse> excused;
+    std::map<NodeId, Micros> handled_at;
+  };
+
+  struct Erasure {
+    RowCause cause = RowCause::kHandedOver;
+    uint64_t oldest =
+        0;  // The lowest counter of the record's values. An old sibling has it refused as a whole.
   };
 
   Entry* EntryOf(const Call& call);
-  void Written(Entry& entry, const Record& record);
+  void Written(NodeId writer, Entry& entry, const Record& record);
   void JudgeGet(Entry& entry, const GetResult& got);
   std::vector<RecordBytes> RecordsOn(SimNode& node, const Entry& entry);
   bool Holds(SimNode& node, const Entry& entry, const std::string& text);
   bool FindHolders(const Entry& entry, const std::string& text, Value& value, bool silently = false);
   void LookForDelete(const Entry& entry, const std::string& text, Value& value);
-  void Erased(SimNode& node, const Entry& entry, const std::string& text, Value& value, RowCause cause);
-  std::optional<Excuse> ExcuseFor(SimNode& node, const Entry& entry, const Value& value, RowCause cause);
+  bool HasTombstone(SimNode& node, const Entry& entry, const std::string& text, const Value& value);
+  void Erased(SimNode& node, const Entry& entry, const std::string& text, Value& value,
+              const Erasure& erasure);
+
+  // Where excuses begin and end: ledger_excuses.cc.
+  std::vector<SimNode*> ReplicasIn(const View& view, const Entry& entry);
+  void NoteLost(NodeId node, Value& value, bool silently);
+  static void NoteHeld(NodeId node, const Entry& entry, Value& value);
+  void LookAtReplicas(const Entry& entry, Value& value);
+  void LookForRepair(const Entry& entry, const std::string& text, Value& value);
+  void ForgetLostDelete(const Entry& entry, Value& value);
+  bool MayBeHidden(const Value& value) const;
+  bool ReceiverLostIt(const SimNode& sender, const Entry& entry, const Harm& harm);
+  std::optional<Excuse> ExcuseFor(SimNode& node, const Entry& entry, const Value& value,
+                                  const Erasure& erasure);
+  std::string Whereabouts(const Entry& entry, const Value& value);
+  void CountExcuse(Entry& entry, Excuse excuse);
 
   World& world_;
   Cluster& cluster_;
   std::map<std::string, Entry, std::less<>> entries_;  // by row key
+  uint64_t highest_cut_ = 0;                           // No node has ever held a higher stable cut.
+  std::map<NodeId, uint64_t> synced_fence_;  // The last rebalance for which each node has had all its rows.
   Reads reads_ = Reads::kNothing;
 };
 

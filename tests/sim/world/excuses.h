@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
 
 namespace gyre::sim {
 
@@ -25,7 +26,10 @@ inline constexpr std::array kExcuseNames = {"every copy lost",
                                             "written by a node that forgot",
                                             "put retried past its delete"};
 
-// Keys, each under its first excuse.
+// Whether the value or its delete still lay on the disk of a living node.
+inline bool LayOnLivingDisk(Excuse excuse) { return excuse > Excuse::kEveryDeleteLost; }
+
+// Keys, each under its first excuse. One of a living disk goes before the two others.
 struct Verdicts {
   uint64_t keys = 0;
   std::array<uint64_t, kExcuseNames.size()> excused = {};
@@ -33,6 +37,18 @@ struct Verdicts {
   void Add(const Verdicts& other) {
     keys += other.keys;
     for (size_t i = 0; i < excused.size(); ++i) excused[i] += other.excused[i];
+  }
+
+  // The total of the excused keys that lay on a living disk, or of the others, and then each cause.
+  std::string Excused(bool on_living_disk) const {
+    uint64_t total = 0;
+    std::string causes;
+    for (size_t i = 0; i < excused.size(); ++i) {
+      if (LayOnLivingDisk(static_cast<Excuse>(i)) != on_living_disk) continue;
+      total += excused[i];
+      causes.append(causes.empty() ? "" : ", ").append(std::to_string(excused[i]) + " " + kExcuseNames[i]);
+    }
+    return std::to_string(total) + " (" + causes + ")";
   }
 };
 
