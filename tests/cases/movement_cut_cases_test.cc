@@ -150,6 +150,35 @@ TEST(CasesE, AMemberWhoseStableCutIsAheadGetsByComparingWhatItsSourcePassedOver)
   m.ExpectAllReadable({3});
 }
 
+// A source that has just refilled or joined may not hold the cut of all yet. Here no answer to node 3 names a
+// cut. If the sources skip their rows, node 3 gets them by comparing.
+TEST(CasesE, ANewReplicaTakesOldRowsFromASourceWithoutACut) {
+  for (const bool skipped : {false, true}) {
+    SCOPED_TRACE(skipped ? "by comparing" : "in pages");
+    Moving m(4, 4, 40);
+    ScriptedCluster& c = m.cluster;
+    c.Delete(0, {.key = "last", .w = kAll});
+    ASSERT_TRUE(c.RunUntilCollected());
+    ASSERT_LT(c.RowsOnDisk(3), 40u);
+    c.SetFilter([&](size_t from, size_t to, Message message) {
+      if (to != 3) return true;
+      if (auto* const page = std::get_if<peer::FetchPageReply>(&message.body)) {
+        if (skipped) *page = {.complete = true, .skipped = true};
+        page->cut = 0;
+      } else if (auto* const rows = std::get_if<peer::CompareRowsReply>(&message.body)) {
+        rows->cut = 0;
+      } else {
+        return !std::holds_alternative<peer::StoreRow>(message.body);
+      }
+      c.node(3).Push(FromPeer{c.node(from).id(), c.core(from).mark(), std::move(message)});
+      return false;
+    });
+    c.BeginMove(c.WithMembers({1, 2, 3}));
+    ASSERT_TRUE(c.RunUntil([&] { return !c.moving(); }));
+    EXPECT_EQ(c.RowsOnDisk(3), 40u);
+  }
+}
+
 // Tombstones go away after a movement as before one.
 TEST(CasesE, TheStableCutRisesAgainWhenDataHasMoved) {
   Moving m(4, 3, 100);

@@ -324,6 +324,25 @@ TEST(SetBackDisk, APutThroughItDoesNotBuildOnALostWrite) {
   EXPECT_EQ(c.Values(0, "cart"), Texts({"milk", "rice", "salt"}));
 }
 
+// The other replicas have no row any more. "milk" must not stay as a sibling of the new value.
+TEST(SetBackDisk, APutThroughItDoesNotBuildOnADeletedValue) {
+  ScriptedCluster c;
+  const std::string empty = c.Put(0, {.key = "cart", .value = "", .w = kAll});
+  c.Put(0, {.key = "cart", .value = "milk", .w = kAll, .context = empty});
+  const sim::SimNode::Copy copy = c.node(2).CopyDisk();
+  DeleteAndCollect(c, "cart");
+  c.SetFilter([](size_t, size_t, const Message& message) {
+    return !std::holds_alternative<peer::CompareRows>(message.body);
+  });
+  StartToRefill(c, 2, copy);
+  c.Run(Seconds(2));
+  ASSERT_EQ(c.OnDisk(2, "cart").versions.at(0).value, "milk");
+  c.Put(2, {.key = "cart", .value = "rice", .w = kAll, .context = empty});
+  c.SetFilter(nullptr);
+  c.Quiesce();
+  EXPECT_EQ(c.Values(0, "cart"), Texts({"rice"}));
+}
+
 // A replica without a cut, such as one that has just joined, would take the deleted value.
 TEST(SetBackDisk, DoesNotDeliverItsOldHints) {
   ScriptedCluster c({.nodes = 4});

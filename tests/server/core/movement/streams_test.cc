@@ -93,6 +93,19 @@ TEST_F(StreamsTest, OnlyAReplicaWithTheHighestCutIsAsked) {
   EXPECT_EQ(asked[0].to, kC);
 }
 
+// The row is refused, because its tombstone may have been collected meanwhile. But it may just as well be
+// live.
+TEST_F(StreamsTest, APageThatTheCutOfAllHasOvertakenDoesNotCountAsFetched) {
+  Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
+  const Outbox::Send asked = Sent().at(0);
+  Answer(kB, 2, peer::CutState{.wall_ms = kWallMs, .cut = 300, .all = 300});
+  const Row row = {KeyIn(asked), Encoded(RecordOf("v", kB, 7))};
+  Answer(kC, asked.message.op, peer::FetchPageReply{.rows = {row}, .complete = true, .cut = 200});
+  Commit();
+  ASSERT_FALSE(disk.contains(row.row_key));
+  for (const MoveTask& task : node->refill().tasks()) EXPECT_EQ(task.progress.keys, 0U);
+}
+
 TEST_F(StreamsTest, PagesGrowOnAQuickLinkAndShrinkOnASlowOne) {
   Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
   Outbox::Send asked = Sent().at(0);

@@ -9,6 +9,14 @@ bool Holds(const peer::Slice& slice, Token token) {
          token.value - slice.begin.value - 1 < slice.end.value - slice.begin.value;
 }
 
+peer::CompareSumsReply DiffersAt(Token token, const peer::CompareSums& sums) {
+  peer::CompareSumsReply reply;
+  for (uint32_t i = 0; i < sums.slices.size(); ++i) {
+    if (Holds(sums.slices[i], token)) reply.unequal.push_back(i);
+  }
+  return reply;
+}
+
 // A, which compares with B and C, before a round for a cut that all have confirmed.
 struct ExchangeProof : ComparingNodeTest {
   void SetUp() override {
@@ -44,11 +52,7 @@ struct ExchangeProof : ComparingNodeTest {
       Compare([&](const Outbox::Send& send) {
         const OpId op = send.message.op;
         if (const auto* sums = std::get_if<peer::CompareSums>(&send.message.body)) {
-          peer::CompareSumsReply reply;
-          for (uint32_t i = 0; i < sums->slices.size(); ++i) {
-            if (send.to == kB && Holds(sums->slices[i], TokenOf("k"))) reply.unequal.push_back(i);
-          }
-          Answer(send.to, op, std::move(reply));
+          Answer(send.to, op, send.to == kB ? DiffersAt(TokenOf("k"), *sums) : peer::CompareSumsReply{});
         } else if (const auto* rows = std::get_if<peer::CompareRows>(&send.message.body)) {
           Answer(send.to, op, peer::CompareRowsReply{.covered_to = rows->end, .wanted = {RowKeyOf("k")}});
         } else if (std::holds_alternative<peer::StoreRow>(send.message.body)) {
@@ -74,11 +78,8 @@ TEST_F(ExchangeProof, AnAnswerThatCoversNothingIsNotAskedForAgain) {
   for (int look = 0; look < 2; ++look) {
     Compare([&](const Outbox::Send& send) {
       if (const auto* sums = std::get_if<peer::CompareSums>(&send.message.body)) {
-        peer::CompareSumsReply reply;
-        for (uint32_t i = 0; i < sums->slices.size(); ++i) {
-          if (send.to == kB && Holds(sums->slices[i], TokenOf("k"))) reply.unequal.push_back(i);
-        }
-        Answer(send.to, send.message.op, std::move(reply));
+        Answer(send.to, send.message.op,
+               send.to == kB ? DiffersAt(TokenOf("k"), *sums) : peer::CompareSumsReply{});
       } else if (const auto* rows = std::get_if<peer::CompareRows>(&send.message.body)) {
         ASSERT_LT(++asked, 3);
         Answer(send.to, send.message.op, peer::CompareRowsReply{.covered_to = rows->after + '\0'});
@@ -87,6 +88,36 @@ TEST_F(ExchangeProof, AnAnswerThatCoversNothingIsNotAskedForAgain) {
     if (look == 0) TickAfter(Millis(500));  // it looks twice at what is not equal
   }
   EXPECT_EQ(asked, 1);
+}
+
+// B holds no cut yet, and offers a tombstone that A has collected. A refuses it, and lacks nothing.
+TEST_F(ExchangeProof, ARepairOnDemandIsNotRepeatedForACollectedTombstone) {
+  cuts = {.confirmed = 1000, .cut = 1000, .all = 1000};
+  Restart(std::nullopt);
+  TickAfter(Seconds(6));
+  CompareAllEqual();
+  Record tombstone;
+  tombstone.seen.Add({{kB.value, 1}, 900});
+  const Row row = {RowKeyOf("gone"), Encoded(tombstone)};
+  const Token token = TokenOf("gone");
+  Step(RepairNow{Ticket{++tickets}, now.steady + Seconds(9), TokenRange{Token{token.value - 1}, token}});
+  int offers = 0;
+  for (int turn = 0; turn < 100 && out.replies.empty(); ++turn) {
+    TickAfter(Millis(100));
+    Compare([&](const Outbox::Send& send) {
+      const OpId op = send.message.op;
+      if (const auto* sums = std::get_if<peer::CompareSums>(&send.message.body)) {
+        Answer(send.to, op, send.to == kB ? DiffersAt(token, *sums) : peer::CompareSumsReply{});
+      } else if (const auto* rows = std::get_if<peer::CompareRows>(&send.message.body)) {
+        ++offers;
+        Answer(kB, op, peer::CompareRowsReply{.covered_to = rows->end, .rows = {row}});
+      } else if (std::holds_alternative<peer::StoreRow>(send.message.body)) {
+        Answer(kB, op, peer::StoreReply{});
+      }
+    });
+  }
+  EXPECT_EQ(Reply().status, absl::OkStatus());
+  EXPECT_EQ(offers, 1);
 }
 
 TEST_F(ExchangeProof, WhenAllIsEqual) {

@@ -269,6 +269,16 @@ TEST_F(StableCutTest, ANodeThatLostItsStoreMintsNothingBeforeItHasHeardWhatWasPr
   EXPECT_GT(OnDisk("k").seen.Max(), confirmed);
 }
 
+// A has heard of the cut 2000 during a refill, and has restarted before it took that cut.
+TEST_F(StableCutTest, OnlyACutFromAfterItsRefillShowsThatANodeIsAnOlderCopy) {
+  for (const uint64_t all : {2000U, 2001U}) {
+    cuts = {.cut = 1000, .all = 1000, .excused = 2000};
+    Restart(std::nullopt);
+    Say(kB, {.cut = all, .all = all});
+    EXPECT_EQ(node->steps().older_copy, all > 2000) << all;
+  }
+}
+
 TEST_F(StableCutTest, WhereAllLostTheirStoresItMintsOnceAllHaveSaidSo) {
   filling = true;
   Restart(std::nullopt);

@@ -1,0 +1,81 @@
+// Rows on a node that is no longer their replica: last copies survive, and deleted values do not.
+#include <gtest/gtest.h>
+
+#include "tests/cases/scripted_cluster.h"
+
+namespace gyre::cases {
+namespace {
+
+// Node 0 is the only member. Its keys have N = 1, and lie below the stable cut.
+struct LeftoverRows : testing::Test {
+  static constexpr int kKeys = 40;
+  LeftoverRows() {
+    for (int i = 0; i < kKeys; ++i) cluster.Put(0, {.keyspace = "one", .key = KeyOf(i), .value = "v"});
+    const uint64_t written = cluster.core(0).replica().clock().last_counter();
+    EXPECT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(0) > written; }));
+  }
+  // Ends before the old replicas have handed over their rows.
+  void Move(const std::vector<size_t>& members) {
+    cluster.BeginMove(cluster.WithMembers(members));
+    EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.moving(); }));
+  }
+  void LoseTheDiskOfNode1() {
+    EXPECT_GT(cluster.RowsOnDisk(1), 0u);
+    cluster.Kill(1);
+    cluster.node(1).LoseDisk();
+    cluster.Start(1);
+    EXPECT_TRUE(cluster.RunUntil([&] { return !cluster.core(1).replica().filling(); }));
+    EXPECT_EQ(cluster.RowsOnDisk(1), 0u);
+  }
+  int KeysAtTheEnd() {
+    EXPECT_TRUE(cluster.RunUntilMoved());
+    int keys = 0;
+    for (int i = 0; i < kKeys; ++i) {
+      if (!cluster.Get(0, {.keyspace = "one", .key = KeyOf(i)}).values.empty()) ++keys;
+    }
+    return keys;
+  }
+
+  ScriptedCluster cluster{{.nodes = 3, .members = 1, .keyspaces = {{.name = "one", .n = 1}}}};
+};
+
+TEST_F(LeftoverRows, AreTakenByANewReplicaThatHasLostThem) {
+  Move({0, 1});
+  LoseTheDiskOfNode1();
+  EXPECT_EQ(KeysAtTheEnd(), kKeys);
+}
+
+TEST_F(LeftoverRows, StayWhenTheirRangeReturns) {
+  Move({0, 1});
+  LoseTheDiskOfNode1();
+  Move({0});
+  EXPECT_EQ(KeysAtTheEnd(), kKeys);
+}
+
+TEST_F(LeftoverRows, AreHandedOverByTheNewcomerOfAnAbortedRebalance) {
+  Move({0, 1});
+  ASSERT_TRUE(cluster.RunUntilMoved());
+  cluster.BeginMove(cluster.WithMembers({2}));
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.RowsOnDisk(2) == size_t{kKeys}; }));
+  cluster.AbortMove();
+  LoseTheDiskOfNode1();
+  EXPECT_EQ(KeysAtTheEnd(), kKeys);
+}
+
+// Node 1 returns to fewer ranges than it had, so some of its old rows lie outside of them.
+TEST_F(LeftoverRows, ThatHaveMissedTheirDeletesAreErasedWhenTheNodeJoinsAgain) {
+  Move({0, 1});
+  Move({0});
+  cluster.Kill(1);
+  ASSERT_GT(cluster.RowsOnDisk(1), 0u);
+  for (int i = 0; i < kKeys; ++i) cluster.Delete(0, {.keyspace = "one", .key = KeyOf(i)});
+  ASSERT_TRUE(cluster.RunUntilCollected());
+  Layout next = cluster.WithMembers({0, 1});
+  next.members.back().tokens.resize(1);
+  cluster.BeginMove(next);
+  cluster.Start(1);
+  EXPECT_EQ(KeysAtTheEnd(), 0);
+}
+
+}  // namespace
+}  // namespace gyre::cases
