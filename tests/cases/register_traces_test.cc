@@ -152,6 +152,17 @@ TEST_F(RegisterTraces, OneClockThatJumpsEndsNoLockAndClosesNoKey) {
   EXPECT_LT(Put(a, "x"), FirstVersionOf(BallotIn(1)));
 }
 
+// A follows a step that lasts, so only the other clocks show that it is wrong.
+TEST_F(RegisterTraces, OneClockThatStaysAheadEndsNoLockAndClosesNoKey) {
+  PutCall lock = PutOf("mine");
+  lock.ttl_ms = 600'000;
+  cluster.Put(a, lock);
+  cluster.node(a).JumpWallClock(3'600'000);
+  cluster.Run(StepFilter::kLasting + Seconds(5));
+  EXPECT_EQ(Get(a), "mine");
+  EXPECT_LT(Put(a, "x"), FirstVersionOf(BallotIn(1)));
+}
+
 TEST_F(RegisterTraces, OfTwoClocksTheOneThatJumpedIsWrong) {
   cluster.Kill(c);
   cluster.Run(Seconds(100));

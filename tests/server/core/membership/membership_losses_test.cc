@@ -73,6 +73,20 @@ TEST(GiveUp, KeepsRingAndVotersAndTheStepsOfAMove) {
   EXPECT_EQ(c.layout().given_up, NodesOf({2}));
 }
 
+// With N = 1, the keys that move to node 3 would be left without any replica.
+TEST(GiveUp, OfTheOnlyNewReplicaOfARangeAbortsTheRebalance) {
+  Losing c;
+  ASSERT_TRUE(c.Apply(0, LayoutChange::Create{{.name = "single", .n = 1, .r = {}, .w = {}}}).ok());
+  ASSERT_TRUE(c.Settles());
+  c.node(3).lane_up_to = MoveStep::kAck;
+  ASSERT_TRUE(c.Apply(0, Losing::Adding(3)).ok());
+  c.Run(Seconds(1));
+  c.Die({3});
+  ASSERT_TRUE(c.GiveUp(0, {3}).ok());
+  EXPECT_TRUE(c.Settles());
+  EXPECT_EQ(MembersOf(c.layout()), NodesOf({0, 1, 2}));
+}
+
 TEST(GiveUp, NeedsAMajorityToBeLeft) {
   Losing c;
   EXPECT_EQ(c.GiveUp(0, {1, 2}).code(), absl::StatusCode::kFailedPrecondition);

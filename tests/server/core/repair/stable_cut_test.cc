@@ -116,6 +116,18 @@ TEST_F(StableCutTest, AnOperationThatBeganBeforeIsAwaited) {
   EXPECT_EQ(Held().confirmed, kNow);
 }
 
+// The put is newer than the cut, but its record may carry an older sibling.
+TEST_F(StableCutTest, AnOperationThatBeganWhenItWasAlreadyReadyIsAwaitedToo) {
+  Run(Seconds(4));
+  ASSERT_GT(cut_said.ready, kNow);
+  Call(PutCall{.key = "k", .value = "v"}, Seconds(3));  // nobody confirms it
+  BothSay({.ready = kNow});
+  Run(Seconds(2));
+  EXPECT_EQ(Held().confirmed, 0u);
+  Run(Seconds(3));
+  EXPECT_EQ(Held().confirmed, kNow);
+}
+
 TEST_F(StableCutTest, ItIsNotReadyForTheTimeOfAWriteUnderWay) {
   Call(PutCall{.key = "k", .value = "v"}, Seconds(6));  // nobody confirms it
   Run(Seconds(5));
