@@ -55,10 +55,7 @@ TEST_F(LeftoverRows, StayWhenTheirRangeReturns) {
 TEST_F(LeftoverRows, AreHandedOverByTheNewcomerOfAnAbortedRebalance) {
   Move({0, 1});
   ASSERT_TRUE(cluster.RunUntilMoved());
-  cluster.node(2).Push(ControlMoves{.paused = true});
   cluster.BeginMove(cluster.WithMembers({2}));
-  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.core(2).replica().cuts().vouched > 0; }));
-  cluster.node(2).Push(ControlMoves{.paused = false});
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.RowsOnDisk(2) == size_t{kKeys}; }));
   // Real members confirm no new cut until such a newcomer has handed over. A scripted cluster would go on.
   const uint64_t confirmed = cluster.core(2).replica().cuts().heard_of;

@@ -255,6 +255,8 @@ void StableCut::LayoutsChanged(const Turn& turn) {
                      turn.view()->ring.IndexOf(turn.self) >= 0;
   if (joins) parts_.replica.holdings().DoubtMintFloor();
   Holdings& holdings = parts_.replica.holdings();
+  // A newcomer whose join is aborted can hand over only what it has vouched for by then.
+  if (holdings.strays() == Strays::kSound && sent_.vouched < std::max(sent_.cut, sent_.all)) Persist(turn);
   const bool another_move = std::exchange(fence_, turn.view()->layout.fence) != turn.view()->layout.fence;
   if (turn.layouts.Joins(turn.self)) {
     // Without an excuse on its disk it has never been a member, and has nothing to keep.
