@@ -299,7 +299,6 @@ void RunningNode::Removed(const std::string& why) {
 
 absl::Status RunningNode::Serve() {
   Reload(config_);
-  const Now now = clock_.Read();
   NodeConfig node = {.self = identity_.node(), .limits = LimitsOf(config_), .filling = opened_.filling};
   std::optional<ActorState> actor;
   if (absl::Status status = LoadFacts(*engine_, node, actor); !status.ok()) return status;

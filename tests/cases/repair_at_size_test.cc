@@ -105,6 +105,7 @@ TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyAtTheSecondComparisonIsLeftToALa
   for (const int row : {0, 14'000}) write(1, row);
   std::set<OpId> about_blocks;
   int unequal_answers = 0;
+  uint64_t listed_at_third = 0;
   cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
     const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
     if (sums != nullptr && to == 2) return Links::IsProbe(message.op);
@@ -112,12 +113,13 @@ TEST_F(RepairOfAPartition, ABlockThatDiffersOnlyAtTheSecondComparisonIsLeftToALa
     const auto* const reply = std::get_if<peer::CompareSumsReply>(&message.body);
     if (from != 1 || reply == nullptr || reply->unequal.empty() || !about_blocks.contains(message.op))
       return true;
-    if (++unequal_answers > 1) return true;
+    if (++unequal_answers == 3) listed_at_third = RowsListed(cluster);
+    if (unequal_answers > 1) return true;
     for (const int row : {0, 7'000, 14'000}) write(0, row);
     return true;
   });
-  ASSERT_TRUE(cluster.RunUntil([&] { return unequal_answers == 3; }));
-  EXPECT_EQ(RowsListed(cluster), listed_before);
+  ASSERT_TRUE(cluster.RunUntil([&] { return unequal_answers >= 3; }));
+  EXPECT_EQ(listed_at_third, listed_before);
   EXPECT_TRUE(
       cluster.RunUntil([&] { return SumOfNode(cluster, 0, orders) == SumOfNode(cluster, 1, orders); }));
 }

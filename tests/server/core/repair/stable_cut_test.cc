@@ -128,6 +128,16 @@ TEST_F(StableCutTest, AnOperationThatBeganWhenItWasAlreadyReadyIsAwaitedToo) {
   EXPECT_EQ(Held().confirmed, kNow);
 }
 
+// The lease shows that it has just run, but that was with the same clock.
+TEST_F(StableCutTest, AStartFarAfterItsLastCutGivesItsClockTimeToBeCorrected) {
+  cuts = {.confirmed = kNow - CounterOfMillis(3'600'000)};
+  Restart(ActorState{.leased_counter = kNow});
+  Run(Seconds(34));
+  EXPECT_EQ(cut_said.ready, 0u);
+  Run(Seconds(4));
+  EXPECT_GT(cut_said.ready, kNow);
+}
+
 TEST_F(StableCutTest, ItIsNotReadyForTheTimeOfAWriteUnderWay) {
   Call(PutCall{.key = "k", .value = "v"}, Seconds(6));  // nobody confirms it
   Run(Seconds(5));
