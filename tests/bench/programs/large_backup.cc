@@ -1,6 +1,7 @@
 // Makes a repository with the manifest of a large backup. Its packs are sparse files without rows.
 //
 // Usage: large_backup DIR TERABYTES NODES
+#include <absl/time/clock.h>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
@@ -32,11 +33,12 @@ absl::Status MakeLargeBackup(const std::filesystem::path& path, double terabytes
   const uint64_t of_range = static_cast<uint64_t>(terabytes * 1e12) / kChunkBytes / ranges + 1;
   const uint64_t tokens = (UINT64_MAX - 1) / (ranges * of_range);
   const std::unique_ptr<ObjectStore> store = OpenRepository(path, /*create=*/true).value();
-  Manifest manifest = Manifest::Begin(*store, {.manifest = RandomId(),
-                                               .cluster_id = 1,
-                                               .made_at_ms = NowMs(),
-                                               .chunk_rows = 1024,
-                                               .keyspaces = {{{.id = 1, .name = "default"}}}});
+  Manifest manifest =
+      Manifest::Begin(*store, {.manifest = RandomId(),
+                               .cluster_id = 1,
+                               .made_at_ms = static_cast<uint64_t>(absl::ToUnixMillis(absl::Now())),
+                               .chunk_rows = 1024,
+                               .keyspaces = {{{.id = 1, .name = "default"}}}});
   const std::unique_ptr<Lease> lease = Lease::Take(*store, manifest.generation.manifest).value();
   for (uint64_t nth = 0; nth < ranges * of_range; nth += kChunksOfPack) {
     const std::filesystem::path pack = path / PackName(NthChunk(nth, tokens).pack);

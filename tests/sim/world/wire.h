@@ -11,7 +11,7 @@
 namespace gyre::sim {
 
 // About what the message takes on a real link.
-inline uint64_t WireBytes(const Message& message) {
+inline uint64_t RoughBytes(const Message& message) {
   constexpr uint64_t kSmall = 32;
   const auto payload = [](const auto& body) -> uint64_t {
     uint64_t bytes = 0;
@@ -39,7 +39,7 @@ struct Wire {
   Micros Carry(Micros now, const std::vector<Message>& batch) {
     if (bytes_per_second == 0) return delay;
     uint64_t bytes = 0;
-    for (const Message& message : batch) bytes += WireBytes(message);
+    for (const Message& message : batch) bytes += RoughBytes(message);
     bytes_carried += bytes;
     free_at = std::max(free_at, now) + TimeAtRate(bytes, bytes_per_second);
     return free_at - now + delay;
