@@ -101,7 +101,7 @@ absl::StatusOr<bool> ClaimStore(Engine& engine, Identity& identity) {
   const absl::StatusOr<std::string> owner = engine.Get(Table::kMeta, kMetaOwner);
   if (owner.ok()) {
     if (absl::Status status = CheckOwner(*owner, identity.store_dir(), identity); !status.ok()) return status;
-    const absl::Status filling = engine.Get(Table::kMeta, kMetaFilling).status();
+    absl::Status filling = engine.Get(Table::kMeta, kMetaFilling).status();
     if (!filling.ok() && !absl::IsNotFound(filling)) return filling;  // unknown is not "full"
     return filling.ok();
   }
@@ -438,7 +438,7 @@ std::string ObstacleToRebuild(const NodeStore& store, const DiskRoom& room, uint
 }
 
 absl::Status RemoveSetAside(const Identity& identity) {
-  const absl::Status status = RenameIn(identity.data_dir(), kDamaged, kDiscarded);
+  absl::Status status = RenameIn(identity.data_dir(), kDamaged, kDiscarded);
   if (!status.ok()) return status;
   return Remove(identity, kDiscarded);
 }

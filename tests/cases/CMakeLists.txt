@@ -5,4 +5,4 @@ target_link_libraries(gyre_scripted_cluster PUBLIC gyre_sim_world GTest::gtest)
 gyre_without_exceptions(gyre_scripted_cluster)
 gyre_cold(gyre_scripted_cluster)
 
-gyre_tests(cases NEEDS gyre_scripted_cluster)
+gyre_tests(cases DEEP NEEDS gyre_scripted_cluster)

@@ -174,8 +174,10 @@ TEST(CasesB, Case23_ACausalOverwriteWinsWhateverTheClocks) {
 // What one far counter touches is this key alone: the node's other writes follow the clock.
 TEST(CasesB, Case23_AWriteOverAFarCounterDoesNotSpreadIt) {
   ScriptedCluster cluster;
-  cluster.node(0).WakeLater(kDayMs);
-  cluster.Put(0, {.key = "far", .value = "A", .w = kAll});
+  Record record;
+  ApplyPut(record, {.dot = {{99, 1}, CounterOfMillis(cluster.node(0).Time().wall_ms + kDayMs)}, .value = "A"},
+           nullptr);
+  for (size_t node = 0; node < 3; ++node) cluster.Inject(node, cluster.RowKeyOf("far"), record);
   const GetResult seen = cluster.Get(1, {.key = "far"});
   cluster.Put(1, {.key = "far", .value = "B", .context = seen.context});
   cluster.Put(1, {.key = "other", .value = "now"});

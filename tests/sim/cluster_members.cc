@@ -267,12 +267,10 @@ void Cluster::LeavesNoMore(size_t index) {
   if (leaving_.erase(index) > 0) away_(nodes_[index]->id(), false);
 }
 
-// An abort is refused once reads have switched. Storms with watchers try more often and sooner, to have
-// enough aborts. The others keep their draws, on which regressions.txt rests.
+// An abort is refused once reads have switched, so most attempts come early.
 void Cluster::MaybeAbortSoon() {
-  if (!world_.random().Chance(world_.watchers() ? 0.85 : 0.7)) return;
-  const Micros within = world_.watchers() ? Millis(300) : Seconds(1);
-  world_.In(world_.random().Skewed({0}, within), [this] { AbortMove(5); });
+  if (!world_.random().Chance(0.85)) return;
+  world_.In(world_.random().Skewed({0}, Millis(300)), [this] { AbortMove(5); });
 }
 
 void Cluster::AbortMove(int attempts) {
