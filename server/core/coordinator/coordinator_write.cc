@@ -7,7 +7,7 @@
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/coordinator_ops.h"
-#include "server/core/coordinator/restored.h"
+#include "server/core/replica/restored.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 

@@ -4,7 +4,7 @@
 //
 // Each write that this node has stamped up to T has reached a replica, or has failed. A restore stamps its
 // values just above what members have confirmed, and must be able to find all older writes on the replicas
-// (coordinator/restored.h).
+// (replica/restored.h).
 //
 // Not thread-safe.
 #pragma once

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "server/core/coordinator/restored.h"
 #include "server/core/layout/replica_set.h"
+#include "server/core/replica/restored.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"

@@ -1,5 +1,5 @@
 // What a value from a backup does to a record.
-#include "server/core/coordinator/restored.h"
+#include "server/core/replica/restored.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
