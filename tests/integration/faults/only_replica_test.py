@@ -25,7 +25,9 @@ class OnlyReplica(RottingTest):
         self.cluster.create_keyspace("single", n=1, conflict="linearizable")
         for keyspace in ("default", "single"):
             calls = [{"put": kv_pb2.PutRequest(keyspace=keyspace, key=key_of(i), value=value_of(i))} for i in range(KEYS)]
-            self.assertEqual({reply.code for reply in self.sick.session(calls, timeout_ms=30_000)}, {0})
+            # A rotten byte in the log costs its whole batch, so no batch may hold a whole keyspace.
+            for first in range(0, KEYS, 20):
+                self.assertEqual({reply.code for reply in self.sick.session(calls[first:first + 20], timeout_ms=30_000)}, {0})
         self.backup = self.enterContext(tempfile.TemporaryDirectory())
         said(self.cluster, "cluster", "backup", self.backup)
 
