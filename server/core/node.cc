@@ -227,6 +227,7 @@ void Node::NoticeFull(const Turn& turn) {
   if (std::optional<KeySpans> full = exchange_.refill().TakeFullRanges())
     replica_.holdings().SetFullRanges(*std::move(full));
   if (!exchange_.refill().complete()) return;
+  if (layouts_.OthersHandOverAllTo(config_.self)) return replica_.holdings().AwaitHandover();
   turn.out.filled = true;
   replica_.holdings().Filled();
   acceptor_.Filled(turn);

@@ -83,6 +83,10 @@ struct Layouts {
     return !GaveUp(node) && (HasMember(node) || std::ranges::binary_search(view->layout.removed, node) ||
                              std::ranges::binary_search(turned_back, node));
   }
+  // It answers all reads as the only member, while former members still have rows to offer it.
+  bool OthersHandOverAllTo(NodeId node) const {
+    return cut_rests() && !reads_other && view->layout.members.size() == 1 && view->ring.IndexOf(node) >= 0;
+  }
   // A member of either.
   bool HasMember(NodeId node) const {
     return view->ring.IndexOf(node) >= 0 || (other != nullptr && other->ring.IndexOf(node) >= 0);

@@ -5,7 +5,7 @@
 // place it takes has confirmed before, and one pass over that replica's rows finds it: no count of
 // confirmations by the new layout rests on the new replica alone for anything older. Where that replica is
 // dead, fills, or has not acked, or where the number of replicas falls, nobody's place is taken: then it
-// compares with every other replica of before (an errand of Exchange), after it fetched what it can from one
+// compares with every other replica of before (a repair on demand), after it fetched what it can from one
 // of them.
 //
 // The rows come by streams (streams.h). The place up to which they are durable is durable, too, and a later

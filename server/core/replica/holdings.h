@@ -57,9 +57,17 @@ class Holdings {
   bool filling() const { return filling_; }
   void Filled() {
     assert(filling_);
-    filling_ = false;
+    filling_ = awaits_handover_ = false;
     full_ranges_ = {};
     ++changes_;
+  }
+  // The last stage of a refill, for a cluster's only member. A, B and C shrink to A, which then loses its
+  // disk. A has no replica to compare with, but B and C are about to offer it their rows. Until they have, A
+  // answers no reads. It takes those rows as a full replica does, or B and C would wait for it in turn.
+  bool awaits_handover() const { return awaits_handover_; }
+  void AwaitHandover() {
+    assert(filling_);
+    if (!std::exchange(awaits_handover_, true)) ++changes_;
   }
   // A range gained in a rebalance serves no reads until its rows have arrived (movement.h). Before `ready` it
   // takes no writes either, because rows from an earlier layout must be erased first.
@@ -92,7 +100,9 @@ class Holdings {
   Strays strays() const { return strays_; }
   void SetStrays(Strays strays) { strays_ = filling_ ? Strays::kSuspect : strays; }
   // The row may hold a value whose tombstone is gone.
-  bool doubts(std::string_view row_key) const { return strays_ != Strays::kSound && filling(row_key); }
+  bool doubts(std::string_view row_key) const {
+    return strays_ != Strays::kSound && filling(row_key) && !awaits_handover_;
+  }
   // From here on rows that no layout gives this node are refused: they are being dropped.
   void SetDropping(bool dropping) { dropping_ = dropping; }
   bool dropping() const { return dropping_; }
@@ -183,6 +193,7 @@ class Holdings {
   uint64_t CutOfReplicas(const Turn& turn, std::string_view row_key) const;
 
   bool filling_;
+  bool awaits_handover_ = false;
   KeySpans full_ranges_;
   Orphans orphans_;
   KeySpans gaining_;

@@ -54,6 +54,35 @@ TEST(BelowNTest, AMemberThatLosesItsDiskMeanwhileComparesAgain) {
   b.ExpectSwitchOnlyWithAllRowsAt(0);
 }
 
+void ExpectNoReadUntilTheOthersHaveHandedOver(bool retired) {
+  BelowN b;
+  b.cluster.BeginMove(b.cluster.WithMembers({0}));
+  ASSERT_TRUE(b.cluster.RunUntil([&] {
+    const Layouts& layouts = b.cluster.core(0).layouts();
+    return layouts.view->layout.members.size() == 1 && !(retired ? layouts.moving() : layouts.reads_other);
+  }));
+  b.Mute(0);
+  b.LoseDisk(0);
+  for (int start = 0; start < 2; ++start) {
+    b.cluster.Run(Seconds(10));
+    EXPECT_EQ(b.cluster.Ask(0, GetCall{.key = KeyOf(0)}).status.code(), absl::StatusCode::kUnavailable);
+    EXPECT_EQ(b.cluster.Ask(0, DeleteCall{.key = KeyOf(0)}).status.code(), absl::StatusCode::kUnavailable);
+    b.cluster.Kill(0);
+    b.cluster.Start(0);
+  }
+  b.cluster.SetFilter([](size_t, size_t, const Message&) { return true; });
+  ASSERT_TRUE(b.cluster.RunUntilMoved());
+  EXPECT_EQ(b.cluster.ScanAll(0).size(), size_t{BelowN::kKeys});
+}
+
+TEST(BelowNTest, TheLastMemberLosesItsDiskAfterReadsHaveSwitched) {
+  ExpectNoReadUntilTheOthersHaveHandedOver(/*retired=*/false);
+}
+
+TEST(BelowNTest, TheLastMemberLosesItsDiskAfterTheOldLayoutHasRetired) {
+  ExpectNoReadUntilTheOthersHaveHandedOver(/*retired=*/true);
+}
+
 // Any one of the three may lack a write that the other two have acknowledged.
 TEST(BelowNTest, ANewcomerInThePlaceOfThreeComparesWithEach) {
   BelowN b;

@@ -14,8 +14,9 @@ std::vector<Row> LastingRows(const Turn& turn, const Holdings& holdings, std::ve
 void RepairResponder::AnswerSums(const Turn& turn, const SumsRead& read, bool streamed_to) const {
   if (!read.request.asked) return;
   const std::vector<RowHash>& theirs = *read.request.asked;
-  peer::CompareSumsReply reply = {
-      .filling = holdings_.filling(), .knows_blocks = true, .streamed_to = streamed_to};
+  peer::CompareSumsReply reply = {.filling = holdings_.filling() && !holdings_.awaits_handover(),
+                                  .knows_blocks = true,
+                                  .streamed_to = streamed_to};
   for (size_t i = 0; i < read.sums.size(); ++i) {
     const bool dirty = !read.sums[i] || streamed_to;
     reply.in_doubt = reply.in_doubt || dirty;
