@@ -145,13 +145,16 @@ void Cluster::RotBlock(SimNode& node) {
 
 void Cluster::AcceptDamage(NodeId damaged) { controls_[IndexOf(damaged)]->AcceptDamage(); }
 
-// A rebuild costs the node its vote. That counts as a loss only if the node could not know of another one, or
-// if a recovery has asked for it. Rows that were erased long ago may be back in the new store.
+// A rebuild costs the node its vote. That counts as a loss only if the node could not know of another one, if
+// a recovery has asked for it, or if a second node is damaged, because one of the two has to go first.
+// Rows that were erased long ago may be back in the new store.
 void Cluster::Rebuilds(SimNode& node, bool awaited) {
   const size_t index = IndexOf(node.id());
   world_.In({0}, [this, &node, index, awaited] {
     if (!node.alive() || !node.rotten() || gone_[index]) return;
-    if (stores_lost_ == 0 || awaited || world_.now() - last_loss_at_ < Seconds(4)) ++stores_lost_;
+    const bool goes_first = std::ranges::count_if(Living(), &SimNode::rotten) > 1;
+    if (stores_lost_ == 0 || awaited || goes_first || world_.now() - last_loss_at_ < Seconds(4))
+      ++stores_lost_;
     if (!copies_[index].empty()) node.Unearth(copies_[index].back());
     EndCopies(index);
     const bool accepted = Control(node).damage_accepted();

@@ -64,6 +64,8 @@ void Dropper::Tick(const Turn& turn) {
     return Later(turn, kDiskPause);
   if (!clear_.empty()) return EraseNext(turn, clear_.back());
   if (done_) return;
+  // The replicas refuse the rows of a dropped keyspace, so the offer would never end.
+  if (leftover_ && !leftover_->erasing && turn.layouts.HasDropped(leftover_->keyspace)) SpanErased(turn);
   if (leftover_) {
     if (!leftover_->erasing) return Offer(turn);
     return EraseNext(turn, leftover_->span);
