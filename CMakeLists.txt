@@ -19,10 +19,10 @@ endif()
 gyre_folder(ring      ring                  NEEDS absl::status absl::statusor PkgConfig::xxhash)
 gyre_protocol(kv      proto/kv.proto)
 gyre_protocol(proto   proto/admin.proto     NEEDS gyre_kv)
-gyre_folder(tls       proto/tls             NEEDS absl::status absl::statusor OpenSSL::Crypto)
-gyre_folder(typed     proto/typed           NEEDS absl::status absl::statusor)
+gyre_folder(tls       proto/support/tls     NEEDS absl::status absl::statusor OpenSSL::Crypto)
+gyre_folder(input     proto/support/input   NEEDS absl::status absl::statusor)
 gyre_folder(client    client                WITH base transport watch calls admin testing
-                                            NEEDS gyre_proto gyre_tls gyre_typed gyre_ring absl::flat_hash_set absl::synchronization)
+                                            NEEDS gyre_proto gyre_tls gyre_input gyre_ring absl::flat_hash_set absl::synchronization)
 set_target_properties(gyre_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 include(deploy/cmake/sdk.cmake)
 if(NOT GYRE_BUILD_SERVER)
@@ -42,7 +42,7 @@ gyre_folder(core      server/core DEEP      NEEDS gyre_balance gyre_format absl:
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
 gyre_protocol(health  proto/health.proto)
 gyre_protocol(peer    proto/peer.proto      NEEDS gyre_proto gyre_health)
-gyre_folder(http      proto/http            NEEDS absl::statusor absl::synchronization httplib::httplib Threads::Threads)
+gyre_folder(http      proto/support/http    NEEDS absl::statusor absl::synchronization httplib::httplib Threads::Threads)
 gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto nlohmann_json::nlohmann_json)
 gyre_embed(gyre_console server/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
@@ -51,7 +51,7 @@ gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_proto gyre_pee
 # A test links its own version of this file.
 set_source_files_properties(server/rpc/peer/peer_format.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 gyre_folder(server    server                WITH settings datadir observe
-                                            NEEDS gyre_rpc gyre_proto gyre_typed spdlog::spdlog tomlplusplus::tomlplusplus
+                                            NEEDS gyre_rpc gyre_proto gyre_input spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console)
 gyre_folder(dynamodb_format client/dynamodb/format NEEDS absl::strings)
 gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_format gyre_files gyre_dynamodb_format absl::btree CURL::libcurl

@@ -10,7 +10,7 @@
 #include <sys/random.h>
 #include <utility>
 
-#include "proto/queued_log.h"
+#include "proto/support/queued_log.h"
 #include "server/console/console.h"
 #include "server/core/node_config.h"
 #include "server/datadir/identity.h"

@@ -1,5 +1,5 @@
 // The server `gyred`. This file is compiled by itself, so it includes no large header.
-#include "proto/standard_files.h"
+#include "proto/support/standard_files.h"
 #include "server/lane/allocator.h"
 #include "server/process.h"
 

@@ -12,8 +12,8 @@
 #include <unistd.h>
 #include <vector>
 
-#include "proto/queued_log.h"
-#include "proto/service_manager.h"
+#include "proto/support/queued_log.h"
+#include "proto/support/service_manager.h"
 #include "server/datadir/files.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/node_store.h"

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "gyre/types.h"
-#include "proto/tls/kept_certificate.h"
+#include "proto/support/tls/kept_certificate.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -4,7 +4,7 @@
 #include <absl/strings/escaping.h>
 #include <algorithm>
 
-#include "proto/typed/host_port.h"
+#include "proto/support/input/host_port.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

@@ -7,7 +7,7 @@
 #include "client/cli/lock/guard.h"
 #include "client/cli/run.h"
 #include "proto/grpc_log.h"
-#include "proto/standard_files.h"
+#include "proto/support/standard_files.h"
 
 // jemalloc's settings, read by it at start: large pages, for page faults are dear on virtual machines.
 extern "C" const char* malloc_conf;

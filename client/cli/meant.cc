@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "proto/typed/nearest.h"
+#include "proto/support/input/nearest.h"
 
 namespace gyre::cli {
 namespace {

@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 #include "client/base/endpoint.h"
-#include "proto/typed/file_kind.h"
-#include "proto/typed/toml_text.h"
+#include "proto/support/input/file_kind.h"
+#include "proto/support/input/toml_text.h"
 #include "storage/files/replace.h"
 #include "storage/time/steady_now.h"
 

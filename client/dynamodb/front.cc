@@ -12,7 +12,7 @@
 
 #include "client/dynamodb/http/cors.h"
 #include "client/dynamodb/http/signature.h"
-#include "proto/queued_log.h"
+#include "proto/support/queued_log.h"
 
 namespace gyre::dynamodb {
 namespace {

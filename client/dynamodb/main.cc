@@ -11,9 +11,9 @@
 #include "client/dynamodb/front.h"
 #include "client/dynamodb/jobs/stream_life.h"
 #include "gyre/version.h"
-#include "proto/queued_log.h"
-#include "proto/service_manager.h"
-#include "proto/standard_files.h"
+#include "proto/support/queued_log.h"
+#include "proto/support/service_manager.h"
+#include "proto/support/standard_files.h"
 
 // jemalloc reads this. By default it keeps the address space that large requests once took, in several arenas
 // for each core. Under a limit on that space, a few such requests would end the front.

@@ -63,7 +63,7 @@ gyre_piece(request server/entry/ server/rpc/kv/ "server/rpc/base/(access|convert
                    "server/rpc/peer/(convert|frame|peer)" "server/security/(permissions|principal)"
                    server/lane_network "server/observe/(call_meter|metrics)")
 gyre_piece(process server/rpc/ server/security/ server/settings/ server/datadir/ server/observe/ "server/[^/]+$")
-gyre_piece(common  "ring/[^/]+$" proto/tls/ proto/typed/)
+gyre_piece(common  "ring/[^/]+$" proto/support/tls/ proto/support/input/)
 gyre_piece(formats storage/causal/ storage/format/ storage/files/)
 
 gyre_without_exceptions(gyre_node_piece)

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/http/listener.h"
+#include "proto/support/http/listener.h"
 
 namespace gyre {
 

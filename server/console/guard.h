@@ -4,7 +4,7 @@
 #include <absl/status/statusor.h>
 #include <string>
 
-#include "proto/http/listener.h"
+#include "proto/support/http/listener.h"
 
 namespace gyre {
 

@@ -16,7 +16,7 @@
 #include <toml++/toml.h>
 #include <unistd.h>
 
-#include "proto/typed/toml_text.h"
+#include "proto/support/input/toml_text.h"
 #include "server/datadir/files.h"
 #include "storage/causal/actor_clock.h"
 #include "storage/files/replace.h"

@@ -6,7 +6,7 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include "proto/typed/host_port.h"
+#include "proto/support/input/host_port.h"
 
 namespace gyre {
 namespace {

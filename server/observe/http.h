@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "proto/http/listener.h"
+#include "proto/support/http/listener.h"
 
 namespace gyre {
 

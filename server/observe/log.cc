@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "proto/grpc_log.h"
-#include "proto/queued_log.h"
+#include "proto/support/queued_log.h"
 
 namespace gyre {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/service_manager.h"
+#include "proto/support/service_manager.h"
 #include "server/lane/thread_name.h"
 
 namespace gyre {

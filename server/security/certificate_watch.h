@@ -11,7 +11,7 @@
 #include <memory>
 #include <thread>
 
-#include "proto/tls/kept_certificate.h"
+#include "proto/support/tls/kept_certificate.h"
 #include "ring/token.h"
 #include "server/security/expiry_reminder.h"
 

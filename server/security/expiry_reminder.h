@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/tls/certificate.h"
+#include "proto/support/tls/certificate.h"
 
 namespace gyre {
 

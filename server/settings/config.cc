@@ -10,9 +10,9 @@
 #include <sstream>
 #include <toml++/toml.h>
 
-#include "proto/typed/file_kind.h"
-#include "proto/typed/host_port.h"
-#include "proto/typed/toml_text.h"
+#include "proto/support/input/file_kind.h"
+#include "proto/support/input/host_port.h"
+#include "proto/support/input/toml_text.h"
 #include "server/security/permissions.h"
 #include "server/settings/settings.h"
 

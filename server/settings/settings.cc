@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "proto/typed/host_port.h"
-#include "proto/typed/nearest.h"
+#include "proto/support/input/host_port.h"
+#include "proto/support/input/nearest.h"
 
 namespace gyre {
 namespace {

@@ -6,7 +6,7 @@
 #include "gyre/admin.h"
 #include "gyre/client.h"
 #include "tests/client/fake_kv.h"
-#include "tests/proto/tls/issued.h"
+#include "tests/proto/support/tls/issued.h"
 
 namespace gyre {
 namespace {

@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "proto/typed/host_port.h"
+#include "proto/support/input/host_port.h"
 #include "server/settings/config.h"
 #include "tests/fuzz/fuzz.h"
 

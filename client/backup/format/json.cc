@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/backup/format/names.h"
-#include "proto/typed/file_kind.h"
+#include "proto/support/input/file_kind.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::backup {

@@ -6,7 +6,7 @@
 
 #include "client/cli/base/text.h"
 #include "client/cli/data/json_text.h"
-#include "proto/typed/file_kind.h"
+#include "proto/support/input/file_kind.h"
 
 namespace gyre::cli {
 namespace {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "client/cli/base/input.h"
-#include "proto/typed/file_kind.h"
+#include "proto/support/input/file_kind.h"
 
 namespace gyre::cli {
 namespace {

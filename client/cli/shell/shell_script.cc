@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "client/cli/base/input.h"
-#include "proto/typed/file_kind.h"
+#include "proto/support/input/file_kind.h"
 
 namespace gyre::cli {
 namespace {

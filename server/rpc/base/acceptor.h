@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "proto/accept_failures.h"
+#include "proto/support/accept_failures.h"
 
 namespace gyre {
 

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 #include <thread>
 
-#include "tests/proto/tls/issued.h"
+#include "tests/proto/support/tls/issued.h"
 
 namespace gyre {
 namespace {

@@ -1,11 +1,11 @@
 // What is no certificate that could be used is refused with the file and the reason.
-#include "proto/tls/certificate.h"
+#include "proto/support/tls/certificate.h"
 
 #include <ctime>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/proto/tls/issued.h"
+#include "tests/proto/support/tls/issued.h"
 
 namespace gyre {
 namespace {

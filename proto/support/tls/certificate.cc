@@ -1,5 +1,5 @@
 // Reads PEM files and checks them with OpenSSL.
-#include "proto/tls/certificate.h"
+#include "proto/support/tls/certificate.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,5 +1,5 @@
 // Takes addresses apart.
-#include "proto/typed/host_port.h"
+#include "proto/support/input/host_port.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,5 +1,5 @@
 // Names that were meant.
-#include "proto/typed/nearest.h"
+#include "proto/support/input/nearest.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What is an address, for nodes and for clients.
-#include "proto/typed/host_port.h"
+#include "proto/support/input/host_port.h"
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <unistd.h>
 
-#include "proto/tls/certificate.h"
+#include "proto/support/tls/certificate.h"
 
 namespace gyre {
 

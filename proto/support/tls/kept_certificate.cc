@@ -1,5 +1,5 @@
 // Compares what the files hold with what is in use.
-#include "proto/tls/kept_certificate.h"
+#include "proto/support/tls/kept_certificate.h"
 
 #include <utility>
 

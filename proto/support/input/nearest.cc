@@ -1,5 +1,5 @@
 // Counts what must be changed to make one name of another.
-#include "proto/typed/nearest.h"
+#include "proto/support/input/nearest.h"
 
 #include <algorithm>
 #include <cstddef>

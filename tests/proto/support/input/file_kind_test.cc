@@ -1,5 +1,5 @@
 // Files that are no UTF-8 text are named as what they are.
-#include "proto/typed/file_kind.h"
+#include "proto/support/input/file_kind.h"
 
 #include <gtest/gtest.h>
 

@@ -12,7 +12,7 @@
 #include <memory>
 #include <optional>
 
-#include "proto/tls/certificate.h"
+#include "proto/support/tls/certificate.h"
 
 namespace gyre {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <sys/socket.h>
 
-#include "proto/http/httplib_versions.h"
+#include "proto/support/http/httplib_versions.h"
 
 namespace gyre {
 

@@ -1,5 +1,5 @@
 // Texts that the parser would not live through, and messages that say what to do.
-#include "proto/typed/toml_text.h"
+#include "proto/support/input/toml_text.h"
 
 #include <gtest/gtest.h>
 

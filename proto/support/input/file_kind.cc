@@ -1,5 +1,5 @@
 // Signatures and byte order marks.
-#include "proto/typed/file_kind.h"
+#include "proto/support/input/file_kind.h"
 
 #include <array>
 

@@ -1,5 +1,5 @@
 // cpp-httplib with a bounded pool of threads, and one request a connection.
-#include "proto/http/listener.h"
+#include "proto/support/http/listener.h"
 
 #include <absl/synchronization/mutex.h>
 #include <atomic>
@@ -16,9 +16,9 @@
 #include <utility>
 #include <vector>
 
-#include "proto/accept_failures.h"
-#include "proto/http/http_stream.h"
-#include "proto/http/httplib_versions.h"
+#include "proto/support/accept_failures.h"
+#include "proto/support/http/http_stream.h"
+#include "proto/support/http/httplib_versions.h"
 
 namespace gyre {
 namespace {

@@ -1,5 +1,5 @@
 // Counts dots, and knows the usual mistakes.
-#include "proto/typed/toml_text.h"
+#include "proto/support/input/toml_text.h"
 
 namespace gyre {
 
