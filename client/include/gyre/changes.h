@@ -1,4 +1,4 @@
-// Changes of a cluster's members, as AdminClient plans them, follows them and is told of them.
+// Membership changes: the types with which AdminClient plans, applies and follows them.
 #pragma once
 
 #include <cstdint>
@@ -9,18 +9,17 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
-/// What is to change about members and replicas. A node is named by its id, or by the beginning of it that no
-/// other node has.
+/// What is to change about members and replicas. A node is named by its id, or by a unique prefix of the id.
 struct ClusterChanges {
-  /// A member that leaves, and who takes its place.
+  /// A member that leaves, and the node that replaces it.
   struct Replace {
     std::string old = {};
-    std::string by = {};  ///< takes over its tokens
+    std::string by = {};  ///< the new node, which takes over the tokens of `old`
     bool operator==(const Replace&) const = default;
   };
   /// A number for a node or keyspace.
   struct Number {
-    std::string name = {};  ///< of a node, or of a keyspace
+    std::string name = {};  ///< the node or the keyspace
     uint32_t number = 0;
     bool operator==(const Number&) const = default;
   };
@@ -30,7 +29,8 @@ struct ClusterChanges {
     std::string zone = {};
     bool operator==(const Zone&) const = default;
   };
-  std::vector<std::string> add = {};  ///< announced nodes; zone and weight are what they say of themselves
+  /// Running nodes that are not members yet; each joins with its configured zone and weight.
+  std::vector<std::string> add = {};
   std::vector<std::string> remove = {};
   std::vector<Replace> replace = {};
   std::vector<Number> weight = {};
@@ -44,11 +44,11 @@ struct PlannedMove {
   std::string from = {};
   std::string to = {};
   uint64_t ranges = 0;
-  uint64_t keys = 0;   ///< estimates
-  uint64_t bytes = 0;  ///< of keys and records, as they travel
+  uint64_t keys = 0;   ///< an estimate
+  uint64_t bytes = 0;  ///< size of the keys and records, as sent between nodes
   bool operator==(const PlannedMove&) const = default;
 };
-/// The largest share of a node over the one that its weight asks for; 1 is even.
+/// Imbalance: the highest ratio of a member's share to the share that its weight calls for. 1 is even.
 struct ShareBalance {
   double owned = 0;
   double replicated = 0;
@@ -56,15 +56,15 @@ struct ShareBalance {
 };
 /// A change, and what it would move.
 struct ClusterPlan {
-  uint64_t base_epoch = 0;  ///< the layout it is for
+  uint64_t base_epoch = 0;  ///< the epoch of the layout that the plan starts from
   uint64_t base_digest = 0;
   uint64_t hash = 0;
-  ClusterChanges changes = {};  ///< with whole ids
+  ClusterChanges changes = {};  ///< the requested changes, with full node ids
   std::vector<PlannedMove> moves = {};
   ShareBalance before = {};
   ShareBalance after = {};
   std::vector<std::string> warnings = {};
-  std::vector<std::string> loss = {};  ///< what may be lost; if there is any it can only be applied by force
+  std::vector<std::string> loss = {};  ///< data that may be lost; unless this is empty, Apply needs `force`
   /// Why the rebalance would stand still, and what would work. Apply refuses while there is any.
   std::vector<std::string> obstacles = {};
   bool operator==(const ClusterPlan&) const = default;
@@ -86,14 +86,14 @@ struct RangeMove {
 /// What one node fetches.
 struct NodeMoves {
   std::string node = {};
-  uint64_t layout_epoch = 0;      ///< the newest that the node knows
+  uint64_t layout_epoch = 0;      ///< the newest layout that the node knows
   uint32_t active_layouts = 0;    ///< 2 while data moves
-  bool going_back = false;        ///< the newest layout aborts the movement before
-  bool finished = false;          ///< no data moves, and all members are voters: they may be changed again
-  bool paused = false;            ///< this node
-  uint64_t bytes_per_second = 0;  ///< that it fetches at most; 16 GiB: no bound is set
+  bool going_back = false;        ///< an aborted rebalance is being rolled back
+  bool finished = false;          ///< no data moves and all members are voters, so the next change may start
+  bool paused = false;            ///< this node's transfers are paused
+  uint64_t bytes_per_second = 0;  ///< this node's rate limit for fetching; 16 GiB means no limit
   std::vector<RangeMove> moves = {};
-  std::string waits_for = {};  ///< as ClusterInfo::rebalance_waits_for
+  std::string waits_for = {};  ///< see ClusterInfo::rebalance_waits_for
 };
 /// What is to change about how a node fetches.
 struct MovesControl {
@@ -101,15 +101,16 @@ struct MovesControl {
   std::optional<uint64_t> bytes_per_second = {};
 };
 
-/// What giving nodes up, or a take-over, would do or has done.
+/// The effect, or expected effect, of declaring nodes dead (GiveUp) or of a take-over.
 struct GiveUpResult {
-  std::vector<std::string> given_up = {};  ///< whole ids
-  std::vector<std::string> kept = {};      ///< of a take-over, whole ids
+  std::vector<std::string> given_up = {};  ///< full ids of the nodes that are declared dead
+  std::vector<std::string> kept = {};      ///< full ids of the nodes that a take-over keeps
   /// Sentences: which acknowledged writes may be lost. Empty: none that reached its keyspace's quorum.
   std::vector<std::string> loss = {};
   std::vector<std::string> warnings = {};  ///< sentences: what else to know before deciding
-  uint64_t layout_epoch = 0;               ///< once applied, of the layout that records it
-  uint64_t cluster_id = 0;                 ///< once applied, the id that the cluster has from now on
+  /// Once applied, the epoch of the layout that records the decision.
+  uint64_t layout_epoch = 0;
+  uint64_t cluster_id = 0;  ///< once applied, the id that the cluster has from now on
 };
 
 }  // namespace sdk_v1

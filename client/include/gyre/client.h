@@ -24,28 +24,27 @@ inline namespace sdk_v1 {
 
 class Connection;
 
-/// Of a client, for all its calls.
+/// Settings for a Client and all its calls.
 struct Options {
   /// HOST:PORT of any nodes; the others are discovered. At least one.
   std::vector<std::string> endpoints = {};
-  std::string keyspace = "default";                 ///< for calls that name none
-  std::chrono::milliseconds timeout{5000};          ///< for calls that name none; at most an hour
+  std::string keyspace = "default";                 ///< used by calls that set none
+  std::chrono::milliseconds timeout{5000};          ///< used by calls that set none; at most an hour
   std::chrono::milliseconds connect_timeout{1000};  ///< for reaching one node, before the next is tried
-  std::optional<TlsFiles> tls = {};  ///< unset: without encryption, and nobody proves who it is
-  /// Read your writes: a get of a key sees what this client and its copies last read of it and wrote to it
-  /// since (the last eight writes), whichever replicas answer; UNAVAILABLE where no replica that can be
-  /// reached has that. It is remembered for the 65,536 keys that were used last; for others holds what their
-  /// r and w promise.
+  std::optional<TlsFiles> tls = {};                 ///< unset: no encryption and no authentication
+  /// Read your writes: whichever replicas answer, a get is at least as new as the last read of that key by
+  /// this client or its copies, and as their last eight writes since. It fails with UNAVAILABLE if no
+  /// reachable replica is that new. The client tracks the 65,536 most recently used keys. For other keys,
+  /// only the guarantees of R and W apply.
   bool read_your_writes = false;
-  /// Hedging: a get that has no answer after so long is sent to a second node too, and the first answer
-  /// counts. It cuts the slowest reads short at the price of more of them. 0, the default: never. Writes are
-  /// never hedged.
+  /// Hedging: a get that has no answer after this delay is sent to a second node too, and the first answer
+  /// counts. This lowers tail latency, but adds reads. 0, the default: never. Writes are never hedged.
   std::chrono::milliseconds hedge_after{0};
-  /// At most so many hedges for each get, on average, so that a cluster that is slow as a whole is not asked
-  /// twice as much; above 0, at most 1.
+  /// The largest fraction of gets that may be hedged: above 0, at most 1. It keeps hedging from doubling the
+  /// load on a cluster that is slow as a whole.
   double hedge_budget = .05;
-  std::shared_ptr<Observer> observer =
-      {};  ///< is told of each call and attempt; kept until the last has ended
+  /// Receives an event for each call and attempt. The client keeps it until the last call has ended.
+  std::shared_ptr<Observer> observer = {};
 };
 
 /// True when a write with this status may or may not have happened, or may still happen.
@@ -54,20 +53,21 @@ GYRE_EXPORT bool OutcomeUnknown(const absl::Status& write_status);
 /// The nodes (HOST:PORT) that a call with this status was sent to, in that order, the last eight at most.
 GYRE_EXPORT std::vector<std::string> NodesAsked(const absl::Status& status);
 
-/// How many replicas answered the call with this status, and how many had to, as its coordinator told it of
-/// the last attempt. Nothing where they were not too few, or where no coordinator told: it is an older one,
-/// or was lost itself.
+/// How many replicas answered the last attempt of the failed call, and how many were needed. Returns nullopt
+/// if the call failed for another reason, or if the coordinator did not report the counts because it runs an
+/// old release or never answered.
 GYRE_EXPORT std::optional<Acknowledgements> AcknowledgementsOf(const absl::Status& status);
 
-/// Why the call with this status failed, as far as its node told.
+/// Why the call with this status failed, if the node gave a reason.
 GYRE_EXPORT Reason ReasonOf(const absl::Status& status);
 
-/// Of a write whose condition did not hold: the version that the key had, 0 when it was absent. Else nothing.
+/// For a write whose condition failed: the key's version, or 0 if the key was absent. Returns nullopt for any
+/// other status.
 GYRE_EXPORT std::optional<uint64_t> VersionFound(const absl::Status& status);
 
-/// Of a write whose condition did not hold, with `tell_value_found`, and of an add that would have passed a
-/// bound: what a get would have returned just then. Nothing for any other status, and nothing if a node of
-/// 0.2 answered or the node was short of memory; then get the key.
+/// The key's value just after a refused write. It is set for a failed condition with `tell_value_found`, and
+/// for an add that would have passed a bound. Returns nullopt for any other status, and if the node runs 0.2
+/// or was short of memory; then get the key.
 ///
 /// The result has no values if the key is absent. Status::ToString prints the value, so log `message()`.
 GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
@@ -81,9 +81,9 @@ GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 /// threads, and must not block. They may start asynchronous calls. A blocking call, also of AdminClient,
 /// fails there at once with FAILED_PRECONDITION, and sends nothing.
 ///
-/// **Exceptions.** One that leaves a callback ends the program by std::terminate, as one that leaves a thread
-/// does. The resolver of Update and the visitors of Scan, Range and Watch run on the caller's thread, and
-/// their exceptions reach the caller.
+/// **Exceptions.** An exception that escapes a callback ends the program by std::terminate. The resolver of
+/// Update and the visitors of Scan, Range and Watch run on the caller's thread, and their exceptions reach
+/// the caller.
 ///
 /// **Ownership.** A Client is a handle; copies share one connection. When the last is destroyed, calls still
 /// outstanding are answered with CANCELLED (a write that may have been sent: UNKNOWN), within two seconds.
@@ -95,21 +95,21 @@ GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 ///
 /// **Errors.** An absl::Status with the code of the protocol:
 /// - INVALID_ARGUMENT: the request is wrong, or its keyspace does not exist; nothing changed.
-/// - RESOURCE_EXHAUSTED: a limit, here or at the server; nothing changed.
-/// - UNAVAILABLE: no node, or too few replicas, reached; certainly without effect.
+/// - RESOURCE_EXHAUSTED: a limit of the client or the server was reached; nothing changed.
+/// - UNAVAILABLE: no node, or too few replicas, could be reached; nothing changed.
 /// - ABORTED: a condition does not hold; nothing changed. See VersionFound and ValueFound.
 /// - CANCELLED: by a stop token, or the client was destroyed. Nothing changed, except that DeleteRange may
 ///   have deleted some keys.
 /// - UNKNOWN, DEADLINE_EXCEEDED: for a write, OutcomeUnknown(status) is true.
 ///
-/// A key that is not there is no error: GetResult::found() is false. NodesAsked and AcknowledgementsOf say
-/// more of an error than its code.
+/// A key that is not there is no error: GetResult::found() is false. NodesAsked and AcknowledgementsOf give
+/// details of an error.
 ///
 /// **Time.** A call is answered no later than a second after its timeout. Calls that are safe to repeat are
-/// retried until then; a put is safe because it carries an id by which the servers know it again.
+/// retried until then; a put is safe because it carries an id by which the servers recognise a retry.
 class GYRE_EXPORT Client {
  public:
-  /// Takes the answer of an asynchronous call.
+  /// Receives the result of an asynchronous call.
   template <typename Result>
   using Callback = std::function<void(absl::StatusOr<Result>)>;
   /// Makes the value that replaces `values` (none: not found; several: siblings), or nullopt to delete the
@@ -118,28 +118,30 @@ class GYRE_EXPORT Client {
   using Resolver =
       std::function<absl::StatusOr<std::optional<std::string>>(const std::vector<std::string>& values)>;
 
-  /// Checks `options` (INVALID_ARGUMENT; of `tls`, UNAUTHENTICATED) and returns at once: nodes are connected
-  /// to when first needed.
+  /// Checks `options` and returns at once; connections are opened when first needed. Fails with
+  /// UNAUTHENTICATED for unusable `tls` files, and with INVALID_ARGUMENT for other wrong options.
   static absl::StatusOr<Client> Connect(Options options);
   /// A client over a connection of your own, such as a mock. `endpoints`, `connect_timeout` and `tls` of
   /// `options` are not used.
   Client(std::shared_ptr<Connection> connection, const Options& options);
 
-  /// Without a context a put overwrites what its coordinator holds; a concurrent write stays as a sibling.
-  /// All clients of a machine write a key through the same coordinator while that is well. One that writes
-  /// just after another machine did, and must replace that, gives a context.
+  /// Writes a value. Without a context, it replaces the versions that the coordinator holds, and a concurrent
+  /// write stays as a sibling. All clients on one machine use the same coordinator for a key while that node
+  /// is healthy. To be sure of replacing what another machine has just written, pass a context.
   absl::StatusOr<PutResult> Put(std::string key, std::string value, const PutOptions& options = {});
-  /// All siblings of the key, and their context; not found is no error.
+  /// Reads all siblings of the key, and their context. A missing key is not an error.
   absl::StatusOr<GetResult> Get(std::string key, const GetOptions& options = {});
-  /// Without a context what a quorum finds is deleted; a concurrent write stays.
+  /// Deletes a key. Without a context, it deletes the versions that a quorum read finds. A concurrent write
+  /// survives.
   absl::StatusOr<DeleteResult> Delete(std::string key, const DeleteOptions& options = {});
-  /// Adds to a decimal number of 64 bits in a linearizable keyspace, once, also when it is retried. An absent
-  /// key is 0. FAILED_PRECONDITION when the value is no such number, OUT_OF_RANGE when the sum is none.
+  /// Adds `delta` to a counter in a linearizable keyspace. A retry never adds twice. A counter is a signed
+  /// 64-bit integer in decimal, and an absent key counts as 0. Fails with FAILED_PRECONDITION if the value is
+  /// not such a number, and with OUT_OF_RANGE on overflow.
   absl::StatusOr<PutResult> Add(std::string key, int64_t delta, const AddOptions& options = {});
   /// Gets each of `keys`, many at a time. Element i of the result is what Get would return for key i.
   ///
   /// At most 1,024 calls and about 16 MiB are under way at once. A key that was not sent gets CANCELLED after
-  /// `stop`, and UNAVAILABLE once no node has answered any call well for two timeouts. A context is of one
+  /// `stop`, and UNAVAILABLE once the cluster has been unavailable for two timeouts. A context belongs to one
   /// key, so with one in `options` each key gets INVALID_ARGUMENT.
   [[nodiscard]] std::vector<absl::StatusOr<GetResult>> GetMany(const std::vector<std::string>& keys,
                                                                const GetOptions& options = {},
@@ -149,21 +151,20 @@ class GYRE_EXPORT Client {
   [[nodiscard]] std::vector<absl::StatusOr<PutResult>> PutMany(const std::vector<PutEntry>& entries,
                                                                const PutOptions& options = {},
                                                                const std::stop_token& stop = {});
-  /// Deletes each of `keys` as Delete does, many at a time, and not atomically: after an error, of which the
-  /// first is returned, some are deleted. A context is of one key, so that one in `options` is
-  /// INVALID_ARGUMENT.
+  /// Deletes each of `keys` as Delete does, many at a time. It is not atomic: it returns the first error, and
+  /// some keys may be deleted by then. A context belongs to one key, so one in `options` is INVALID_ARGUMENT.
   absl::Status DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options = {});
   /// Deletes every key that begins with `prefix`, as a scan finds it: what others write meanwhile stays.
   /// Returns how many it deleted. After an error some are deleted, and it may be called again. An empty
-  /// prefix is INVALID_ARGUMENT: who wants to be rid of all keys drops the keyspace.
+  /// prefix is INVALID_ARGUMENT: to delete all keys, drop the keyspace.
   absl::StatusOr<uint64_t> DeletePrefix(const std::string& prefix, const DeleteOptions& options = {});
   /// Calls `visit` for every row, in the order of the keys' tokens, until it returns false. OK means that all
   /// rows were visited or `visit` ended it; after an error some rows may have been visited.
   absl::Status Scan(const ScanOptions& options, const std::function<bool(const ScanRow&)>& visit);
-  /// As Scan, for keys of one partition in their order; it costs what it returns, and the tombstones in
-  /// between. With R + W > N it has every write that primary replicas acknowledged before. It is no snapshot:
-  /// each page of up to 1,000 rows is of a moment of its own. INVALID_ARGUMENT where the bounds name no
-  /// partition.
+  /// Like Scan, but visits keys of one partition in key order. Its cost grows with the rows returned and the
+  /// tombstones between them. With R + W > N it sees every write that primary replicas acknowledged earlier.
+  /// It is not a snapshot: each page of up to 1,000 rows is read at a different time. Fails with
+  /// INVALID_ARGUMENT if the bounds name no partition.
   absl::Status Range(const RangeOptions& options, const std::function<bool(const ScanRow&)>& visit);
   /// The rows that Scan visits, for a loop. Nothing is read before the loop begins.
   [[nodiscard]] RowStream Rows(const ScanOptions& options);
@@ -173,9 +174,10 @@ class GYRE_EXPORT Client {
   absl::StatusOr<uint64_t> DeleteRange(const RangeOptions& which, const DeleteOptions& options = {});
   /// Reads the key, lets `resolve` make one value of what is there, and writes that with the context of the
   /// read. A concurrent write is never lost: it stays as a sibling, which the next Update is given. The read
-  /// is retried, the write as any put; nothing is when the outcome of the write is unknown, as `resolve`
-  /// might then count twice. The value keeps its expiry, unless `options` or the keyspace give a ttl.
-  /// `resolve` runs on the calling thread, and may make other calls. If it throws, nothing is written.
+  /// and the write are retried like any get and put. If the write's outcome stays unknown, the update does
+  /// not start over, because that could apply the change twice. The value keeps its expiry, unless `options`
+  /// or the keyspace give a ttl. `resolve` runs on the calling thread, and may make other calls. If it
+  /// throws, nothing is written.
   ///
   /// In a linearizable keyspace it is atomic: when another write came between, it reads and calls `resolve`
   /// again, until the timeout; then ABORTED.
@@ -185,8 +187,8 @@ class GYRE_EXPORT Client {
   /// more.
   ///
   /// It runs until `take` returns false (OK), or until `stop` (CANCELLED). `take` runs on the calling thread,
-  /// and may block and make other calls. Once a node has answered, the watch outlasts every outage, and tells
-  /// a reset if it may have missed a change. It fails with:
+  /// and may block and make other calls. Once a node has answered, the watch outlasts every outage, and sends
+  /// a kReset event if it may have missed a change. It fails with:
   /// - UNAVAILABLE, DEADLINE_EXCEEDED: no node answered at its start, for about the client's timeout.
   /// - INVALID_ARGUMENT: the options are wrong, or the keyspace does not exist or was dropped.
   /// - PERMISSION_DENIED, UNAUTHENTICATED: it needs the permissions to scan and to read, all the time.
@@ -194,41 +196,42 @@ class GYRE_EXPORT Client {
   /// - RESOURCE_EXHAUSTED: a node has too many watchers, or this one keeps falling behind the writes.
   absl::Status Watch(const WatchOptions& options, const std::function<bool(const WatchEvent&)>& take);
 
-  /// As Put, answered by a callback exactly once, possibly before the call returns.
+  /// Starts a Put. Calls `done` exactly once, possibly before it returns.
   void AsyncPut(std::string key, std::string value, const PutOptions& options, Callback<PutResult> done);
-  /// As Get.
+  /// Starts a Get. Calls `done` exactly once, possibly before it returns.
   void AsyncGet(std::string key, const GetOptions& options, Callback<GetResult> done);
-  /// As Delete.
+  /// Starts a Delete. Calls `done` exactly once, possibly before it returns.
   void AsyncDelete(std::string key, const DeleteOptions& options, Callback<DeleteResult> done);
-  /// As Add.
+  /// Starts an Add. Calls `done` exactly once, possibly before it returns.
   void AsyncAdd(std::string key, int64_t delta, const AddOptions& options, Callback<PutResult> done);
-  /// One page. `cursor` is the next_cursor of the page before; empty: from the start.
+  /// Fetches one page of a scan. `cursor` is the next_cursor of the page before; empty: from the start.
   void AsyncScan(const ScanOptions& options, std::string cursor, Callback<ScanPage> done);
-  /// The same of a range: at most `limit` rows and 1,000, and maybe fewer although there are more.
+  /// Fetches one page of a range, like AsyncScan. It has at most `limit` rows and at most 1,000. A shorter
+  /// page need not be the last.
   void AsyncRange(const RangeOptions& options, std::string cursor, Callback<ScanPage> done);
-  /// As Update, but `resolve` runs as a callback does. If it throws, `done` is told INTERNAL.
+  /// As Update, but `resolve` runs as a callback does. If it throws, `done` receives INTERNAL.
   void AsyncUpdate(std::string key, Resolver resolve, const UpdateOptions& options,
                    std::function<void(absl::Status)> done);
 
-  /// As AsyncPut, answered by a future. Dropping the future does not end the call. Never wait for one within
-  /// a callback: that thread may be the one that would deliver the answer.
+  /// Starts a Put, and returns a future for its result. Dropping the future does not end the call. Never wait
+  /// for one within a callback: that thread may be the one that would deliver the answer.
   std::future<absl::StatusOr<PutResult>> StartPut(std::string key, std::string value,
                                                   const PutOptions& options = {});
-  /// As AsyncGet.
+  /// Starts a Get, and returns a future; see StartPut.
   std::future<absl::StatusOr<GetResult>> StartGet(std::string key, const GetOptions& options = {});
-  /// As AsyncDelete.
+  /// Starts a Delete, and returns a future; see StartPut.
   std::future<absl::StatusOr<DeleteResult>> StartDelete(std::string key, const DeleteOptions& options = {});
-  /// As AsyncAdd.
+  /// Starts an Add, and returns a future; see StartPut.
   std::future<absl::StatusOr<PutResult>> StartAdd(std::string key, int64_t delta,
                                                   const AddOptions& options = {});
-  /// As AsyncUpdate.
+  /// Starts an AsyncUpdate, and returns a future; see StartPut.
   std::future<absl::Status> StartUpdate(std::string key, Resolver resolve, const UpdateOptions& options = {});
 
   /// Waits until the calls that this client and its copies have under way are answered, and their callbacks
   /// have returned. It also waits for calls that those callbacks start, but not for other later ones. OK does
   /// not mean that they succeeded. DEADLINE_EXCEEDED says how many are left; they go on.
   absl::Status Flush(std::chrono::steady_clock::time_point deadline);
-  /// The same, for at most so long.
+  /// Flush with a timeout instead of a deadline.
   absl::Status Flush(std::chrono::milliseconds timeout);
 
   /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. It is the default until a node has

@@ -1,5 +1,4 @@
-// A Connection carries single attempts to nodes; retrying is above it (call.h), so that a mock of it can show
-// how.
+// A Connection sends single attempts to nodes. The Client does the retrying, so a mock can test retries.
 //
 // Threads: every method may be called from any thread at any time.
 #pragma once
@@ -22,13 +21,13 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
-/// Of the clock by which calls end.
+/// A time on the steady clock, which all deadlines use.
 using TimePoint = std::chrono::steady_clock::time_point;
 
 /// A node as the connection knows it. Small numbers, given in the order in which addresses become known.
 using PeerId = uint32_t;
 
-/// One put as nodes are asked it; its fields are those of PutOptions, as are those below of theirs.
+/// A put or an add, as it is sent to a node. PutOptions explains most fields.
 struct PutRequest {
   std::string keyspace = {};
   std::string key = {};
@@ -49,20 +48,20 @@ struct PutRequest {
   bool keep_expiry = false;
   uint64_t else_expires_at_ms = 0;
   bool tell_value_found = false;
-  std::optional<int64_t> lowest = {};  ///< these two of an add
+  std::optional<int64_t> lowest = {};  ///< see AddOptions::lowest
   std::optional<int64_t> highest = {};
   uint64_t not_after_ms = 0;
-  uint64_t begun_ms = 0;  ///< of a retry, as in kv.proto
+  uint64_t begun_ms = 0;  ///< for a retry, the earliest time of its first attempt; see kv.proto
 };
-/// One get.
+/// A get, as it is sent to a node; see GetOptions.
 struct GetRequest {
   std::string keyspace = {};
   std::string key = {};
   std::optional<Replicas> r = {};
   bool strict = false;
-  std::vector<std::string> contexts = {};  ///< the answer must have seen all that they have
+  std::vector<std::string> contexts = {};  ///< the result must be at least as new as each of these
 };
-/// One delete.
+/// A delete, as it is sent to a node; see DeleteOptions.
 struct DeleteRequest {
   std::string keyspace = {};
   std::string key = {};
@@ -70,7 +69,8 @@ struct DeleteRequest {
   bool strict = false;
   std::optional<std::string> context = {};
   std::optional<uint64_t> if_version = {};
-  std::string write_id = {};  ///< these three as of a put; linearizable keyspaces heed them
+  /// `write_id`, `retry` and `stamp_ms` are as in PutRequest. Only linearizable keyspaces use them.
+  std::string write_id = {};
   bool retry = false;
   uint64_t stamp_ms = 0;
   bool tell_value_found = false;
@@ -84,7 +84,7 @@ struct ScanRequest {
   uint32_t page_rows = 0;
   bool keys_only = false;
   std::optional<Replicas> r = {};
-  /// What a range has beside that.
+  /// The bounds and direction of a range; see RangeOptions.
   struct Range {
     std::string from = {};
     std::string to = {};
@@ -96,12 +96,12 @@ struct ScanRequest {
   uint64_t first_token = 0;
   uint64_t last_token = UINT64_MAX;
 };
-/// What a node is asked.
+/// Any request to a node.
 using Request = std::variant<PutRequest, GetRequest, DeleteRequest, ScanRequest>;
-/// What a node answers when it has no error to tell.
+/// A node's reply to a request that succeeded.
 using Reply = std::variant<std::monostate, PutResult, GetResult, DeleteResult, ScanPage>;
 
-/// One question of a watch. kv.proto explains its fields, and those of the reply.
+/// One long poll of a watch. kv.proto explains its fields, and those of the reply.
 struct ChangesRequest {
   std::string keyspace = {};
   std::string prefix = {};
@@ -133,15 +133,15 @@ struct ChangesReply {
   std::optional<Sources> sources = {};
 };
 
-/// `status`, which is an error, such that AcknowledgementsOf gives these: how a connection tells them.
+/// Returns the error `status` with replica counts attached, for AcknowledgementsOf to read.
 GYRE_EXPORT absl::Status WithAcknowledgements(absl::Status status, const Acknowledgements& acknowledgements);
 
-/// `status`, which is an error, such that ReasonOf gives this.
+/// Returns the error `status` with a reason attached, for ReasonOf to read.
 GYRE_EXPORT absl::Status WithReason(absl::Status status, Reason reason);
 
 /// How far an attempt got.
 enum class Fate : uint8_t {
-  kAnswered,  ///< the node answered: `status` is its word
+  kAnswered,  ///< the node answered, and `status` is its answer
   kNotSent,   ///< it certainly never reached the node
   kLost,      ///< it may have reached the node, and no answer came
 };
@@ -149,14 +149,15 @@ enum class Fate : uint8_t {
 struct AttemptResult {
   Fate fate = Fate::kAnswered;
   absl::Status status = {};
-  Reply reply = {};  ///< of the request's kind, when `status` is OK; with a refusal, the GetResult found
-  /// That a linearizable key itself has refused a write; kv.proto says what follows from it.
+  /// The result, if `status` is OK. With a refusal, it may be a GetResult with the key's current value.
+  Reply reply = {};
+  /// Details of a write that was refused in a linearizable keyspace; see Refusal in kv.proto.
   struct Refusal {
     uint64_t version = 0;
     uint64_t stamp_ms = 0;
   };
   std::optional<Refusal> refusal = {};
-  std::string slow_request = {};  ///< as in CallEvent
+  std::string slow_request = {};  ///< see CallEvent::slow_request
 };
 
 /// One call that attempts are made for. It lives while an attempt is outstanding.
@@ -165,23 +166,23 @@ class GYRE_EXPORT Exchange {
   virtual ~Exchange() = default;
   /// Must not change while an attempt is outstanding.
   virtual const Request& request() const = 0;
-  /// Takes the end of the attempt that is outstanding.
+  /// Receives the result of the outstanding attempt.
   virtual void Done(AttemptResult result) = 0;
 };
 
 /// Why a task runs.
 enum class Wake : uint8_t {
   kTime,     ///< its time has come
-  kStopped,  ///< it never will: the task must end what it is part of, and plan nothing more
+  kStopped,  ///< the connection has shut down: the task must end its call, and schedule nothing more
 };
 
 /// Carries single attempts to nodes; the Client retries above it. Every method may be called from any thread.
 class GYRE_EXPORT Connection {
  public:
-  /// Of one attempt.
+  /// Time limits for one attempt.
   struct SendOptions {
-    TimePoint deadline = {};                      ///< of this attempt, if its node is silent
-    std::chrono::milliseconds time_allowed = {};  ///< of the whole call, from now on; told to the node
+    TimePoint deadline = {};                      ///< when to abandon the attempt if the node is silent
+    std::chrono::milliseconds time_allowed = {};  ///< time left for the whole call; sent to the node
   };
 
   virtual ~Connection() = default;
@@ -195,12 +196,12 @@ class GYRE_EXPORT Connection {
   /// given longer, up to `time_allowed`. REQUIRES: `peer` came from Pick.
   virtual void Send(PeerId peer, std::shared_ptr<Exchange> exchange, SendOptions options) = 0;
 
-  /// The time by which deadlines are meant.
+  /// The current time, on the clock that deadlines use.
   virtual TimePoint Now() = 0;
   /// Runs `task` exactly once: at that time on a thread of the connection, or with kStopped at
   /// once after Shutdown.
   virtual void RunAt(TimePoint time, std::function<void(Wake)> task) = 0;
-  /// 64 bits that nobody can guess the equal of.
+  /// 64 random bits. Write ids are made of them, so they must differ between clients.
   virtual uint64_t Random() = 0;
   /// Answers what is outstanding with CANCELLED and ends the connection's threads, within two seconds. Later
   /// attempts are refused with CANCELLED. May be called more than once.
@@ -210,13 +211,14 @@ class GYRE_EXPORT Connection {
   virtual bool IsLinearizable(const std::string& /*keyspace*/) { return false; }
   /// The cluster's time in milliseconds since 1970, as far as it is known; 0: not at all.
   virtual uint64_t Stamp() { return 0; }
-  /// A node found a stamp wrong, and says this one instead.
+  /// Corrects Stamp after a node has rejected a write's timestamp and sent the cluster's time.
   virtual void CorrectStamp(uint64_t /*stamp_ms*/) {}
-  /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. Its default until a node has said.
+  /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. It is the default until a node has
+  /// answered.
   virtual std::chrono::milliseconds ClockDrift() { return std::chrono::seconds(2); }
-  /// At most what a node's clock showed at `time`, in milliseconds since 1970; 0: not known.
+  /// A lower bound on what a node's clock showed at `time`, in milliseconds since 1970; 0: not known.
   virtual uint64_t NodeTimeAt(TimePoint /*time*/) { return 0; }
-  /// Asks one question of a watch. Calls `done` exactly once, possibly before it returns; `done` does not
+  /// Sends one long poll of a watch. Calls `done` exactly once, possibly before it returns; `done` does not
   /// call the connection. Unless this is overridden, watches fail, and the waiters for a lock poll.
   virtual void AskChanges(const ChangesRequest& /*request*/,
                           const std::function<void(absl::StatusOr<ChangesReply>)>& done) {

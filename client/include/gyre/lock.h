@@ -17,9 +17,9 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
-/// Of one Lock::Acquire.
+/// Options for Lock::Acquire.
 struct LockOptions {
-  std::string keyspace = {};  ///< must be linearizable; empty: that of the client
+  std::string keyspace = {};  ///< must be linearizable; empty: the client's keyspace
   /// How long the key outlives a holder that has died; at most a day. A key may expire early by twice the
   /// nodes' limits.clock_drift_ms, so the holder can count only on the rest, its *safe time*. That must be at
   /// least a second: with the default drift, the ttl must be at least 5 s.
@@ -31,10 +31,10 @@ struct LockOptions {
   /// How long the holder needs to end its work, once Lock::lost tells it to. At most half of the safe time;
   /// unset: a quarter.
   std::optional<std::chrono::milliseconds> notice = {};
-  /// For people, and the start of the key's value; at most 256 bytes. Empty: the host name and the process
-  /// id.
+  /// A readable name for the holder, stored at the start of the key's value; at most 256 bytes. Empty: the
+  /// host name and the process id.
   std::string holder = {};
-  /// Is told once why Acquire has to wait, if it has to. It runs on the thread of Acquire.
+  /// Called once with the reason, if Acquire has to wait. It runs on the thread of Acquire.
   std::function<void(const absl::Status&)> on_wait = {};
 };
 
@@ -50,9 +50,9 @@ struct LockOptions {
 /// The token is also the only guard after a machine was suspended: its steady clock stood still, so `held()`
 /// can be true for some seconds after it wakes.
 ///
-/// Waiters are served in the order in which they came. They stand in line in a second key, whose name is the
-/// lock's behind ".gyre-waiters:". The last try of a `wait`, and so a `wait` of 0, takes a free lock
-/// whoever waits. It is not reentrant: a second Acquire waits for the first.
+/// Waiters are served in the order in which they came. The queue is kept in a second key: ".gyre-waiters:"
+/// followed by the lock's key. The last try of a `wait`, and so a `wait` of 0, takes a free lock even if
+/// others are queued. It is not reentrant: a second Acquire waits for the first.
 ///
 /// Threads: every method may be called from any thread. Ownership: it keeps a copy of the client. A lock that
 /// was moved from may only be destroyed or assigned to.
@@ -77,8 +77,8 @@ class GYRE_EXPORT Lock {
   uint64_t token() const;
   /// True while at least `notice` of the safe time is left. Once it is false, it stays false.
   bool held() const;
-  /// Is stopped when `held()` turns false: renewals have failed for too long, the key was changed by somebody
-  /// else, or the lock was released. A std::stop_callback on it runs as a callback does.
+  /// A token that is stopped when `held()` turns false: renewals have failed for too long, the key was
+  /// changed by somebody else, or the lock was released. A std::stop_callback on it runs as a callback does.
   std::stop_token lost() const;
   /// No other Acquire succeeds before this time, unless somebody deletes the key. Each renewal moves it on.
   std::chrono::steady_clock::time_point safe_until() const;

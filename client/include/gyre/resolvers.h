@@ -15,12 +15,12 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
-/// Between a type and the bytes that are stored. Both functions are called from any thread.
+/// Converts between a type and the bytes that are stored. Both functions are called from any thread.
 template <typename T>
 struct Codec {
-  /// An error for bytes that are none of a T: an Update then ends with it, and writes nothing.
+  /// Parses stored bytes. If it returns an error, an Update fails with that error and writes nothing.
   std::function<absl::StatusOr<T>(std::string_view)> decode = {};
-  /// What decode makes the same value of.
+  /// Serialises a value; the inverse of `decode`.
   std::function<std::string(const T&)> encode = {};
 };
 

@@ -17,7 +17,7 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
-/// What Client::Rows returns. It can be gone through once, and holds one page at a time.
+/// What Client::Rows returns. It can be iterated once, and holds one page at a time.
 ///
 ///     for (const absl::StatusOr<gyre::ScanRow>& row : client.Rows(gyre::RangeOptions{.prefix = "ada/"})) {
 ///       if (!row.ok()) return row.status();
@@ -44,7 +44,7 @@ class GYRE_EXPORT RowStream {
       stream_->Next();
       return *this;
     }
-    /// The same.
+    /// Advances like the prefix form.
     void operator++(int) { ++*this; }
     bool operator==(std::default_sentinel_t) const { return !stream_->current_; }
 
@@ -54,7 +54,7 @@ class GYRE_EXPORT RowStream {
     RowStream* stream_;
   };
 
-  /// Reads the first page. Called again, it returns the place that the loop has reached.
+  /// Reads the first page. Called again, it returns the position that the loop has reached.
   Iterator begin();
   /// An iterator equals this after the last row, or after an error.
   static std::default_sentinel_t end() { return {}; }

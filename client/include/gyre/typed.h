@@ -21,13 +21,14 @@ template <typename T>
 struct TypedResult {
   std::optional<T> value = {};  ///< unset: not found
   std::string context = {};     ///< for a put that replaces what was read
-  uint64_t version = 0;         ///< in a linearizable keyspace
+  uint64_t version = 0;         ///< set only in a linearizable keyspace
 };
 
 /// A Client for values of type T.
 ///
-///     gyre::TypedClient<Cart> carts(client, codec, [](Cart all, Cart more) { return all.merge(more), all;
-///     }); absl::StatusOr<gyre::TypedResult<Cart>> cart = carts.Get("cart:7");
+///     const auto merge = [](Cart all, Cart more) { return all.merge(more), all; };
+///     gyre::TypedClient<Cart> carts(client, codec, merge);
+///     absl::StatusOr<gyre::TypedResult<Cart>> cart = carts.Get("cart:7");
 ///
 /// Errors are those of Client, and those of the codec. Threads: as Client, so the codec and `merge` may run
 /// on several at once. Ownership: it keeps a copy of the client.
@@ -68,7 +69,7 @@ class TypedClient {
     return client_.Update(std::move(key), resolve, options);
   }
 
-  /// What Get makes of a result that came in another way, such as from Client::GetMany or ValueFound.
+  /// Decodes and merges a result from another source, such as Client::GetMany or ValueFound.
   absl::StatusOr<TypedResult<T>> Decode(absl::StatusOr<GetResult> found) const {
     if (!found.ok()) return found.status();
     std::vector<std::string> siblings;

@@ -13,31 +13,31 @@ namespace gyre {
 inline namespace sdk_v1 {
 
 /// Mutual TLS: paths of PEM files. The certificate carries the URI gyre:client:NAME or gyre:admin:NAME among
-/// its subject alternative names. They are read again for each new connection, and may be replaced one after
-/// the other: until they fit together, what was used before stays in use.
+/// its subject alternative names. The files are read again for each new connection. You may replace them one
+/// at a time: until the new files match each other, the previous ones stay in use.
 struct TlsFiles {
-  std::string ca = {};           ///< of the authorities that vouch for the nodes; each may be an intermediate
-  std::string certificate = {};  ///< and intermediates
-  std::string key = {};          ///< without a password
+  std::string ca = {};           ///< the CAs that sign the nodes' certificates; each may be an intermediate
+  std::string certificate = {};  ///< the client's certificate, followed by any intermediates
+  std::string key = {};          ///< the client's private key, not encrypted
 };
 
-/// How many replicas must answer a call. Whether a number suits the keyspace is for the server to judge.
+/// How many replicas must answer a call. The server checks that the number suits the keyspace.
 class Replicas {
  public:
-  /// A number, or what the keyspace makes one of.
+  /// A fixed count, or a level that depends on the keyspace's N.
   enum class Kind : uint8_t { kCount, kOne, kQuorum, kAll };
 
-  /// Any one of them.
+  /// Any one replica.
   static constexpr Replicas One() { return Replicas(Kind::kOne, 0); }
-  static constexpr Replicas Quorum() { return Replicas(Kind::kQuorum, 0); }  ///< more than half
-  /// Each of them.
+  static constexpr Replicas Quorum() { return Replicas(Kind::kQuorum, 0); }  ///< more than half of N
+  /// All N replicas.
   static constexpr Replicas All() { return Replicas(Kind::kAll, 0); }
-  /// So many of them.
+  /// A fixed number of replicas, from 1 to N.
   static constexpr Replicas Count(int64_t count) { return Replicas(Kind::kCount, count); }
 
-  /// Which of these it is.
+  /// Whether this is a count or a named level.
   constexpr Kind kind() const { return kind_; }
-  constexpr int64_t count() const { return count_; }  ///< of a kCount; else 0
+  constexpr int64_t count() const { return count_; }  ///< 0 unless kind() is kCount
   bool operator==(const Replicas&) const = default;
 
  private:
@@ -46,19 +46,21 @@ class Replicas {
   int64_t count_;
 };
 
-/// Of one put, as those below are of other calls. What is unset is what the client's Options say, else what
-/// the keyspace says.
+/// Options for Client::Put. In the options of every call, an unset field takes its value from the client's
+/// Options, or else from the keyspace.
 struct PutOptions {
   std::string keyspace = {};
   std::optional<Replicas> w = {};
   bool strict = false;  ///< only primary replicas count toward w
-  std::optional<std::string> context =
-      {};  ///< of an earlier read or write of this key: what it saw is replaced
+  /// The context from an earlier read or write of this key. The put replaces the versions that it covers.
+  std::optional<std::string> context = {};
   std::optional<std::chrono::milliseconds> ttl = {};  ///< one second to a hundred years
-  /// Instead of ttl: milliseconds since 1970, at most a hundred years ahead; 0: never, whatever the keyspace
-  /// says. A number that is plainly in seconds (from 10^9 to 10^11) is INVALID_ARGUMENT.
+  /// An alternative to `ttl`: the expiry time in milliseconds since 1970, at most a hundred years ahead; 0:
+  /// never, whatever the keyspace says. A number that is plainly in seconds (from 10^9 to 10^11) is
+  /// INVALID_ARGUMENT.
   std::optional<uint64_t> expires_at_ms = {};
-  /// By which the nodes know the put again when it is retried: 16 bytes, not all zero. Empty: made at random.
+  /// The idempotency token, by which nodes recognise a retry of this put: 16 bytes, not all zero. Empty: the
+  /// client picks a random one.
   ///
   /// A program that must not repeat a put after its own crash saves a write id and the time of day before it
   /// sends the put. After the crash it makes the put again with `write_id`, `may_have_been_sent` and
@@ -66,26 +68,30 @@ struct PutOptions {
   /// forgotten. Without `first_sent_at_ms`, a put that they have forgotten happens again
   /// (docs/using/consistency.md, "Retries").
   std::string write_id = {};
-  bool may_have_been_sent = false;  ///< see write_id
+  bool may_have_been_sent = false;  ///< an earlier process may have sent this put; see write_id
   std::optional<std::chrono::milliseconds> timeout = {};
-  bool beyond_partition_limit =
-      false;  ///< a new key is taken by a full partition: for restoring what was there
-  /// Conditions, in linearizable keyspaces, where a context is one, too: at most one of the three. ABORTED
-  /// when it does not hold.
+  bool beyond_partition_limit = false;  ///< accept a new key even if its partition is full; for restores
+  /// Put only if the key does not exist; otherwise fail with ABORTED. Needs a linearizable keyspace, where
+  /// `if_version` and `context` are conditions, too. Set at most one of the three.
   bool if_absent = false;
-  std::optional<uint64_t> if_version = {};  ///< 0: if absent
-  uint64_t version_above = 0;  ///< the new version is above this one, of another cluster: for restoring
-  /// Milliseconds since 1970, no later than the first attempt; see write_id. Used with `may_have_been_sent`.
+  std::optional<uint64_t> if_version = {};  ///< put only if the key has this version; 0: only if it is absent
+  /// Makes the new version greater than this, so that versions keep rising after a restore into another
+  /// cluster.
+  uint64_t version_above = 0;
+  /// A time at or before the put's first attempt, in milliseconds since 1970; see write_id. Used with
+  /// `may_have_been_sent`.
   uint64_t first_sent_at_ms = 0;
-  /// The value expires when the one that is there does; of siblings the latest. Where there is none, the
+  /// Keeps the expiry of the current value; with siblings, the latest expiry. If the key has no value, the
   /// other options and the keyspace decide. Outside linearizable keyspaces it costs a read. Needs 0.3 on all
   /// nodes.
   bool keep_expiry = false;
-  /// As expires_at_ms, if neither these options nor the keyspace give an expiry. A node of 0.2 ignores it.
+  /// The expiry time to use if neither these options nor the keyspace set one, in the format of
+  /// `expires_at_ms`. A node of 0.2 ignores it.
   uint64_t else_expires_at_ms = 0;
-  /// If the condition does not hold, ValueFound(status) has what the key holds. Needs the permission to read.
+  /// If the condition does not hold, ValueFound(status) returns the key's current value. Needs the permission
+  /// to read.
   bool tell_value_found = false;
-  /// One more condition, in linearizable keyspaces: the put is ABORTED, with Reason::kTooLate, if the
+  /// A deadline for the write, in linearizable keyspaces: the put is ABORTED, with Reason::kTooLate, if the
   /// cluster's time is past this. Count it from GetResult::now_ms, not from this machine's clock. 0: none.
   /// Needs 0.3 on all nodes.
   uint64_t not_after_ms = 0;
@@ -94,144 +100,152 @@ struct PutOptions {
 struct PutEntry {
   std::string key = {};
   std::string value = {};
-  std::optional<std::string> context = {};  ///< as in PutOptions
+  std::optional<std::string> context = {};  ///< see PutOptions::context
 };
-/// Of one get.
+/// Options for Client::Get.
 struct GetOptions {
   std::string keyspace = {};
   std::optional<Replicas> r = {};
-  bool strict = false;
-  /// Of an earlier read or write of this key, by anybody: the answer has seen all that it has. UNAVAILABLE
-  /// when no replica that can be reached has.
+  bool strict = false;  ///< count only primary replicas, not fallback nodes
+  /// A context from an earlier read or write of this key, by any client. The result is at least as new as
+  /// this context. The get fails with UNAVAILABLE if no reachable replica is that new.
   std::optional<std::string> context = {};
   std::optional<std::chrono::milliseconds> timeout = {};
 };
-/// Of one delete.
+/// Options for Client::Delete.
 struct DeleteOptions {
   std::string keyspace = {};
   std::optional<Replicas> w = {};
-  bool strict = false;
-  std::optional<std::string> context = {};  ///< unset: what a quorum finds is deleted
+  bool strict = false;  ///< count only primary replicas, not fallback nodes
+  /// Deletes the versions that this context covers. Unset: those that a quorum read finds.
+  std::optional<std::string> context = {};
   std::optional<std::chrono::milliseconds> timeout = {};
-  std::optional<uint64_t> if_version = {};  ///< as of a put
-  bool tell_value_found = false;            ///< as of a put
-  uint64_t not_after_ms = 0;                ///< as of a put
+  std::optional<uint64_t> if_version = {};  ///< see PutOptions::if_version
+  bool tell_value_found = false;            ///< see PutOptions::tell_value_found
+  uint64_t not_after_ms = 0;                ///< see PutOptions::not_after_ms
 };
 
-/// Of one add.
+/// Options for Client::Add.
 struct AddOptions {
   std::string keyspace = {};
-  std::optional<std::chrono::milliseconds> ttl =
-      {};  ///< of a key that it makes; one that is there keeps its expiry
+  /// Used only if the add creates the key; an existing key keeps its expiry.
+  std::optional<std::chrono::milliseconds> ttl = {};
   std::optional<std::chrono::milliseconds> timeout = {};
-  /// The sum may equal these bounds. If it would be beyond one, the add ends with ABORTED and changes
-  /// nothing; ValueFound(status) then has the counter. Needs 0.3 on all nodes.
+  /// `lowest` and `highest` are inclusive bounds for the new value. If it would pass one, the add ends with
+  /// ABORTED and changes nothing; ValueFound(status) then has the counter. Needs 0.3 on all nodes.
   std::optional<int64_t> lowest = {};
   std::optional<int64_t> highest = {};
 };
-/// Of one scan.
+/// Options for Client::Scan.
 struct ScanOptions {
   std::string keyspace = {};
   std::string prefix = {};  ///< only keys that begin with it
   uint32_t page_rows = 0;   ///< rows fetched at a time, up to 1,000; 0: the server's choice
-  bool keys_only = false;   ///< values come without their bytes
+  bool keys_only = false;   ///< leave Value::bytes empty
   std::optional<Replicas> r = {};
-  std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
-  /// Ends it with CANCELLED, also while it waits for a page. An asynchronous call looks at it only at its
-  /// start.
+  std::optional<std::chrono::milliseconds> timeout = {};  ///< applies to each page
+  /// Cancels the call, even while it waits for a page. An asynchronous call checks the token only when it
+  /// starts.
   std::stop_token stop = {};
-  /// In a linearizable keyspace a page may show a write that is under way, and that is never decided. With
-  /// this option each such key is read again by a get, so every row is decided. It needs the permission to
-  /// read, and a page may take two timeouts. Needs 0.3 on all nodes.
+  /// In a linearizable keyspace a page may show a write that is in flight and never commits. With this option
+  /// each such key is read again by a get, so every row is committed. It needs the permission to read, and a
+  /// page may take two timeouts. Needs 0.3 on all nodes.
   bool settled = false;
-  /// The scan begins behind the place of this key, which need not exist. This and the tokens need a node of
-  /// 0.3, and a prefix that names no partition.
+  /// Starts the scan after this key's position in token order. The key need not exist. `after_key`,
+  /// `first_token` and `last_token` need release 0.3, and a prefix that names no partition.
   std::string after_key = {};
-  /// Only keys whose tokens are within these two, both inclusive. Equal shares of the 2^64 tokens divide a
-  /// scan among several workers.
+  /// Only keys whose tokens are from `first_token` to `last_token`, both inclusive. Equal shares of the 2^64
+  /// tokens divide a scan among several workers.
   uint64_t first_token = 0;
   uint64_t last_token = UINT64_MAX;  ///< see first_token
 };
-/// Of one range: the keys of one partition that meet all three bounds, of which an empty one is none.
-/// `prefix`, or else `from`, must begin with the name of the partition. Keys are compared by their bytes.
+/// Options for Client::Range. It returns the keys of one partition that satisfy `prefix`, `from` and `to`. An
+/// empty bound is ignored. `prefix`, or else `from`, must begin with the name of the partition. Keys are
+/// compared by their bytes.
 struct RangeOptions {
   std::string keyspace = {};
   std::string prefix = {};
-  std::string from = {};   ///< the lowest key, also in reverse
-  std::string to = {};     ///< all keys are below it
-  uint64_t limit = 0;      ///< at most so many rows; 0: all
+  std::string from = {};   ///< inclusive lower bound, also with `reverse`
+  std::string to = {};     ///< exclusive upper bound
+  uint64_t limit = 0;      ///< the most rows to return; 0: no limit
   bool reverse = false;    ///< the highest key first
-  bool keys_only = false;  ///< values come without their bytes
+  bool keys_only = false;  ///< leave Value::bytes empty
   std::optional<Replicas> r = {};
-  std::optional<std::chrono::milliseconds> timeout = {};  ///< of each page
-  /// Ends it with CANCELLED, also while it waits for a page. An asynchronous call looks at it only at its
-  /// start.
+  std::optional<std::chrono::milliseconds> timeout = {};  ///< applies to each page
+  /// Cancels the call, even while it waits for a page. An asynchronous call checks the token only when it
+  /// starts.
   std::stop_token stop = {};
-  bool settled = false;  ///< as of a scan
+  bool settled = false;  ///< see ScanOptions::settled
 };
-/// Of one update.
+/// Options for Client::Update.
 struct UpdateOptions {
   std::string keyspace = {};
   std::optional<Replicas> r = {};
   std::optional<Replicas> w = {};
-  bool strict = false;
-  /// Unset: that of the keyspace; if it has none, the value keeps its expiry.
+  bool strict = false;  ///< count only primary replicas, not fallback nodes
+  /// The new value's time to live. Unset: the keyspace's; if it has none, the value keeps its expiry.
   std::optional<std::chrono::milliseconds> ttl = {};
-  std::optional<std::chrono::milliseconds> timeout = {};  ///< of the read and of the write, each
-  /// Ends it with CANCELLED, and then nothing was written. A write that was sent already is waited for.
+  std::optional<std::chrono::milliseconds> timeout = {};  ///< applies to the read and the write separately
+  /// Cancels the update. CANCELLED means that nothing was written: if the write was already sent, the update
+  /// waits for its result.
   std::stop_token stop = {};
 };
 
 /// Why a call failed, where a program needs to know more than the code.
 enum class Reason : uint8_t {
-  kUntold,          ///< any other, and all that a node of 0.2 answers
+  kUntold,          ///< no reason was given; nodes of 0.2 never give one
   kNoSuchKeyspace,  ///< with INVALID_ARGUMENT
   kPartitionFull,   ///< with RESOURCE_EXHAUSTED
   kTooLate,         ///< with ABORTED: `not_after_ms` has passed
 };
 
-/// Of a call that failed for want of replicas: how many answered, and how many had to.
+/// For a call that reached too few replicas: how many answered, and how many were needed.
 struct Acknowledgements {
-  uint32_t got = 0;     ///< of a write: replicas that hold it durably, and maybe more by now; not begun: 0
-  uint32_t needed = 0;  ///< what w or r made of it, or of the read that some writes begin with
+  /// Replicas that answered. For a write, those that had stored it durably; more may have by now. 0 if the
+  /// write was not started.
+  uint32_t got = 0;
+  uint32_t needed = 0;  ///< the call's W or R, or the quorum of the read that some writes start with
   bool operator==(const Acknowledgements&) const = default;
 };
 
-/// What a put or an add did. A context is opaque bytes: keep it, and give it back with the write that builds
-/// on what was seen.
+/// The result of a put or an add. `context` is opaque: pass it to the next write of this key, so that the
+/// next write replaces this one.
 struct PutResult {
   std::string context = {};
   uint32_t acks = 0;       ///< replicas that hold the write durably, fallbacks included
-  uint32_t fallbacks = 0;  ///< how many of those are fallbacks
-  uint64_t version = 0;    ///< in a linearizable keyspace: above all that the key ever had, a fencing number
-  int64_t sum = 0;         ///< of an add
+  uint32_t fallbacks = 0;  ///< how many of `acks` came from fallback nodes
+  /// In a linearizable keyspace: greater than every earlier version of the key, so it can be a fencing token.
+  uint64_t version = 0;
+  int64_t sum = 0;  ///< after an add, the counter's new value
   /// When the value expires, in milliseconds since 1970; 0: never. Unset if a node of 0.2 answered, or if the
   /// call was retried and its value has been replaced since.
   std::optional<uint64_t> expires_at_ms = {};
 };
-/// What a delete did.
+/// The result of a delete. Its fields mean the same as in PutResult.
 struct DeleteResult {
   std::string context = {};
   uint32_t acks = 0;
   uint32_t fallbacks = 0;
-  uint64_t version = 0;  ///< as of a put
-  /// The key had no value. Not told by nodes of 0.2, nor with a context unless the keyspace is linearizable.
+  uint64_t version = 0;  ///< see PutResult::version
+  /// The key had no value. Always false from nodes of 0.2, and for a delete with a context in a keyspace that
+  /// is not linearizable.
   bool was_absent = false;
 };
 /// One version of a key.
 struct Value {
   std::string bytes = {};
-  std::string dot = {};        ///< names the write, for people
+  std::string dot = {};        ///< identifies the write that made this value; for display only
   uint64_t expires_at_ms = 0;  ///< milliseconds since 1970; 0: never
-  uint64_t version = 0;        ///< in a linearizable keyspace
+  uint64_t version = 0;        ///< set only in a linearizable keyspace
 };
 /// What a get found.
 struct GetResult {
-  std::vector<Value> values =
-      {};                    ///< empty: not found. Several: siblings, to be resolved by a put with `context`
-  std::string context = {};  ///< also when nothing was found
-  uint64_t now_ms =
-      0;  ///< in a linearizable keyspace: the cluster's time at the reply, since 1970. 0 from a node of 0.2
+  /// Empty: not found. Several: siblings, to be resolved by a put with `context`.
+  std::vector<Value> values = {};
+  std::string context = {};  ///< pass it to a write to replace these values; set even if there are none
+  /// In a linearizable keyspace: the cluster's time at the reply, in milliseconds since 1970. 0 from a node
+  /// of 0.2.
+  uint64_t now_ms = 0;
   /// False when there is no such key, also after a delete or an expiry.
   bool found() const { return !values.empty(); }
   /// In a linearizable keyspace, for `if_version`; 0 when not found.
@@ -244,7 +258,7 @@ struct ScanRow {
   std::string context = {};
   bool unsettled = false;  ///< between a Connection and its Client only: the key has to be read again
 };
-/// Some keys of a scan, and where it goes on.
+/// One page of a scan, and the cursor for the next page.
 struct ScanPage {
   std::vector<ScanRow> rows = {};  ///< may be empty although the scan is not at its end
   std::string next_cursor = {};    ///< empty: the scan is complete

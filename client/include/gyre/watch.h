@@ -1,4 +1,4 @@
-// What Client::Watch takes, and what it tells.
+// The options and events of Client::Watch.
 #pragma once
 
 #include <cstdint>
@@ -11,27 +11,27 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
-/// Of one watch. With neither `key` nor `prefix`, it watches the whole keyspace.
+/// Options for Client::Watch. With neither `key` nor `prefix`, it watches the whole keyspace.
 struct WatchOptions {
-  std::string keyspace = {};            ///< empty: that of the client
+  std::string keyspace = {};            ///< empty: the client's keyspace
   std::optional<std::string> key = {};  ///< only this key
   std::string prefix = {};              ///< or only the keys that begin with this
-  bool from_now = false;                ///< it begins with kStarted, and not with a reset
-  std::stop_token stop = {};            ///< ends it with CANCELLED
+  bool from_now = false;                ///< skip the initial listing: begin with kStarted, not kReset
+  std::stop_token stop = {};            ///< ends the watch with CANCELLED
 };
 
-/// One thing that a watch tells.
+/// One event of a watch.
 struct WatchEvent {
   /// What has happened.
   enum class Kind : uint8_t {
     kKey,      ///< `key` has this `state` now
     kReset,    ///< the program's copy may be outdated; all keys follow, and then kListed or another kReset
-    kListed,   ///< a key that was not told since the last kReset is gone
-    kStarted,  ///< only with `from_now`, as the first event: changes are told from here on
+    kListed,   ///< the listing is complete: a key that was not reported since the last kReset is gone
+    kStarted,  ///< only with `from_now`, as the first event: changes are reported from here on
   };
   Kind kind = Kind::kKey;
-  std::string key = {};  ///< of kKey
-  GetResult state = {};  ///< of kKey; it has no values if the key was deleted
+  std::string key = {};  ///< set for kKey
+  GetResult state = {};  ///< set for kKey; it has no values if the key was deleted
 };
 
 }  // namespace sdk_v1

@@ -22,9 +22,8 @@ namespace mocks {
 ///     EXPECT_CALL(*connection, Send).WillOnce(gyre::mocks::Answer(gyre::PutResult{.acks = 2}));
 ///     gyre::Client client(connection, {});
 ///
-/// Where nothing else is expected there is one node, number 0, which cannot be reached; time stands at the
-/// clock's, and what is to run later runs at once, at the time that it asked for. So a test of retries waits
-/// for nothing.
+/// By default there is one node, number 0, which cannot be reached. The clock stands still, except that a
+/// scheduled task runs at once and moves the clock to its time. So a test of retries never waits.
 ///
 /// Threads: as GoogleMock.
 class MockConnection : public Connection {
@@ -56,7 +55,7 @@ class MockConnection : public Connection {
   TimePoint now_ = std::chrono::steady_clock::now();
 };
 
-/// What Send does when the node answers with `reply`, such as a PutResult.
+/// An action for Send: the node answers with `reply`, such as a PutResult.
 inline auto Answer(Reply reply) {
   return
       [reply = std::move(reply)](PeerId, const std::shared_ptr<Exchange>& exchange, Connection::SendOptions) {
@@ -64,7 +63,7 @@ inline auto Answer(Reply reply) {
       };
 }
 
-/// What Send does when the attempt ends so: the node's word, or the connection's.
+/// An action for Send: the attempt fails with this fate and status.
 inline auto Fail(Fate fate, absl::Status status) {
   return [fate, status = std::move(status)](PeerId, const std::shared_ptr<Exchange>& exchange,
                                             Connection::SendOptions) {

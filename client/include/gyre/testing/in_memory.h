@@ -24,8 +24,8 @@ enum class Fault : uint8_t {
   kAnswerLost,      ///< the connection breaks after it was carried out
 };
 
-/// What real nodes do for a client, as one process sees it: siblings, conditions, counters, scans, ranges,
-/// watches and expiry. One contract test holds both to the same results.
+/// A fake cluster within one process. It supports siblings, conditions, counters, scans, ranges, watches and
+/// expiry. One contract test holds it and real nodes to the same results.
 ///
 ///     gyre::testing::InMemory cluster;
 ///     gyre::Client client = cluster.Connect();
@@ -51,12 +51,12 @@ class GYRE_EXPORT InMemory {
     std::string partition_until = {};
     uint32_t partition_bytes = 0;
   };
-  static constexpr uint64_t kAlways = UINT64_MAX;  ///< attempts, for Fail
+  static constexpr uint64_t kAlways = UINT64_MAX;  ///< makes Fail apply to every attempt
 
-  /// It has the keyspace "default", with siblings.
+  /// Starts with the keyspace "default", with siblings.
   InMemory();
 
-  /// ALREADY_EXISTS; INVALID_ARGUMENT and RESOURCE_EXHAUSTED where nodes would say so.
+  /// Creates a keyspace. Fails with ALREADY_EXISTS, INVALID_ARGUMENT or RESOURCE_EXHAUSTED, as real nodes do.
   absl::Status CreateKeyspace(const Keyspace& keyspace);
 
   /// A client with a connection of its own. `options` need no endpoints.
@@ -64,15 +64,15 @@ class GYRE_EXPORT InMemory {
 
   /// The time by which values expire, in milliseconds since 1970. It starts at the time of day.
   uint64_t now_ms() const;
-  /// Moves that time on. What the clients had planned for the meantime runs first, in order and on this
-  /// thread: so a Lock is renewed as it would have been.
+  /// Advances now_ms. The clients' timers that fall due run first, in order and on this thread: so a Lock is
+  /// renewed as it would have been.
   void Advance(std::chrono::milliseconds time);
 
   /// The next `attempts` meet this fault, counting only those that `which` accepts (unset: all). It replaces
-  /// the fault that was asked for before. `which` must not call this cluster or its clients.
-  /// The questions of a watch are no attempts: they meet a fault only with kAlways and without `which`.
+  /// the fault that was asked for before. `which` must not call this cluster or its clients. The long polls
+  /// of a watch do not count as attempts: they meet a fault only with kAlways and without `which`.
   void Fail(Fault fault, uint64_t attempts = kAlways, std::function<bool(const Request&)> which = {});
-  /// No more faults.
+  /// Removes the fault that Fail has set.
   void Mend();
 
  private:
