@@ -23,11 +23,6 @@ add_custom_command(
   VERBATIM)
 add_custom_target(integration_stubs ALL DEPENDS ${made})
 
-# A node of before the newest format of links, for upgrade_test.py. What it has itself is not taken from the library.
-add_executable(gyred_older ${PROJECT_SOURCE_DIR}/server/main.cc programs/older/peer_format.cc)
-target_link_libraries(gyred_older PRIVATE gyre_server ${GYRE_ALLOCATOR})
-gyre_build_fast(gyred_older)
-
 # The answers of a thousand nodes, for console_test.py and tests/bench/console.
 add_executable(large_cluster programs/large/main.cc)
 target_link_libraries(large_cluster PRIVATE gyre_server ${GYRE_ALLOCATOR})
@@ -73,7 +68,7 @@ foreach(test ${tests})
   string(REGEX REPLACE "_test$" "" subject ${name})
   add_test(NAME integration_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/launch ${GYRE_PYTHON} -B ${test} --verbose)
   set_tests_properties(integration_${name} PROPERTIES
-    ENVIRONMENT "GYRED=${PROJECT_BINARY_DIR}/gyred;GYRED_OLDER=$<TARGET_FILE:gyred_older>;GYRE=${PROJECT_BINARY_DIR}/gyre;TEST_STUBS=${stubs};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness"
+    ENVIRONMENT "GYRED=${PROJECT_BINARY_DIR}/gyred;GYRE=${PROJECT_BINARY_DIR}/gyre;TEST_STUBS=${stubs};PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/harness"
     RESOURCE_GROUPS ports:1
     COST 1000  # they begin first, and the others run beside them
     SKIP_RETURN_CODE 77

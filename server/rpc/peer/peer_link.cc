@@ -7,6 +7,7 @@
 
 #include "server/rpc/base/channel.h"
 #include "server/rpc/peer/convert_peer.h"
+#include "server/rpc/peer/peer_format.h"
 
 namespace gyre {
 
@@ -69,7 +70,7 @@ void PeerLink::AddFrame(LayoutMark layout) {
   frame.set_layout_epoch(layout.epoch);
   frame.set_fence(layout.fence);
   frame.set_reads_other(layout.reads_other);
-  frame.set_format(kPeerFormatOldest);
+  frame.set_format(kPeerFormat);
 }
 
 std::vector<Message> PeerLink::Send(LayoutMark layout, std::vector<Message> batch) {
@@ -99,7 +100,7 @@ std::vector<Message> PeerLink::Send(LayoutMark layout, std::vector<Message> batc
     outgoing_.back().bytes += bytes;
     waiting_bytes_ += bytes;
     FrameWriter& frame = outgoing_.back().frame;
-    if (format_ >= kPeerFormatWithStored && IsPlainConfirmation(message)) {
+    if (IsPlainConfirmation(message)) {
       frame.head().add_stored(message.op);
     } else {
       frame.Add(std::move(message));
@@ -128,10 +129,8 @@ void PeerLink::OnWriteDone(bool ok) {
 
 // The first read brings the welcome. Later ones bring it again (link_beats.h), or end with the stream.
 void PeerLink::OnReadDone(bool ok) {
-  const uint32_t theirs = std::max<uint32_t>(welcome_.format(), 1);
-  const bool welcome = ok && welcome_.node() == ends_.peer.value && theirs >= kPeerFormatOldest &&
+  const bool welcome = ok && welcome_.node() == ends_.peer.value && welcome_.format() >= kPeerFormat &&
                        (up() || world_.access.Answers(context_, ends_.peer));
-  if (welcome) format_ = std::min(theirs, PeerFormatNewest());
   if (welcome && !up_.exchange(true, std::memory_order_acq_rel)) changed_();
   absl::MutexLock lock(&mutex_);
   if (!welcome) return Close();

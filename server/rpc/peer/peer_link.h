@@ -21,7 +21,6 @@
 #include "server/rpc/base/access.h"
 #include "server/rpc/base/credentials.h"
 #include "server/rpc/peer/frame_writer.h"
-#include "server/rpc/peer/peer_format.h"
 
 namespace gyre {
 
@@ -93,7 +92,6 @@ class PeerLink : public grpc::ClientBidiReactor<grpc::ByteBuffer, v1::LinkWelcom
   std::optional<grpc::TemplatedGenericStub<grpc::ByteBuffer, v1::LinkWelcome>> stub_;
   v1::LinkWelcome welcome_;
   std::atomic<bool> up_ = false;
-  std::atomic<uint32_t> format_ = kPeerFormatOldest;  // that both ends speak
   absl::Notification ended_;
 
   mutable absl::Mutex mutex_;

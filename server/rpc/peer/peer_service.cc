@@ -54,11 +54,10 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     if (NodeId{frame_->from()} != from_ || frame_->cluster_id() != cluster_id_) {
       return End(Refused(absl::FailedPreconditionError("a frame speaks for another node than its link")));
     }
-    const int stored_max = PeerFormatNewest() < kPeerFormatWithStored ? 0 : kStoredMax;
-    if (frame_->stored_size() > stored_max) {
+    if (frame_->stored_size() > kStoredMax) {
       return End(Refused(absl::InvalidArgumentError("a frame has " + std::to_string(frame_->stored_size()) +
                                                     " confirmations; this node takes " +
-                                                    std::to_string(stored_max))));
+                                                    std::to_string(kStoredMax))));
     }
     Deliver();
     Read();
@@ -121,10 +120,10 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     if (frame_->cluster_id() != view->layout.cluster_id) {
       return OtherCluster(from, frame_->cluster_id(), *view);
     }
-    if (frame_->format() == 0 || frame_->format() > PeerFormatNewest()) {
+    if (frame_->format() == 0 || frame_->format() > kPeerFormat) {
       return absl::FailedPreconditionError(
           "the peer speaks formats from " + std::to_string(frame_->format()) + " on, this node up to " +
-          std::to_string(PeerFormatNewest()) + ": upgrade this node, to a version between theirs first");
+          std::to_string(kPeerFormat) + ": upgrade this node, to a version between theirs first");
     }
     if (layouts.GaveUp(from)) {
       return absl::FailedPreconditionError("node " + ToString(from) + " was given up, and never joins again");
@@ -145,7 +144,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     if (frame_->rare_beats()) beats_apart_ = kRareKeepaliveMs / kKeepaliveMs;
     cluster_id_ = frame_->cluster_id();
     welcome_.set_node(backend_.self.value);
-    welcome_.set_format(PeerFormatNewest());
+    welcome_.set_format(kPeerFormat);
     return absl::OkStatus();
   }
 

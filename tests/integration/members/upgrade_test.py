@@ -1,4 +1,4 @@
-"""Nodes are upgraded one after the other, and may go back: versions that speak different formats serve together."""
+"""Nodes are upgraded one after the other, and may go back: neighbouring releases serve together."""
 
 import os
 import unittest
@@ -7,11 +7,12 @@ from cluster import GYRED, Cluster, Node, free_ports, kv_pb2, wait_until
 from losing import status
 from moving import id_of
 
-OLDER = os.environ["GYRED_OLDER"]
+OLDER = os.environ.get("GYRED_RELEASED", "")
 REFUSED = "gyre_peer_messages_refused_total"
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
 
 
+@unittest.skipUnless(OLDER, "the gyred of the last release is not there")
 class Upgrade(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(3)
