@@ -48,13 +48,12 @@ gyre_embed(gyre_console server/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(entry     server/entry          NEEDS gyre_lane gyre_security)
 gyre_folder(rpc       server/rpc DEEP       NEEDS gyre_entry gyre_proto gyre_peer gRPC::grpc++_reflection spdlog::spdlog)
-# A test links its own version of this file.
-set_source_files_properties(server/rpc/peer/peer_format.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 gyre_folder(server    server                WITH settings datadir observe
                                             NEEDS gyre_rpc gyre_proto gyre_input spdlog::spdlog tomlplusplus::tomlplusplus
                                                   prometheus-cpp::core gyre_http gyre_console)
-gyre_folder(dynamodb_format client/dynamodb/format NEEDS absl::strings)
-gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_format gyre_files gyre_dynamodb_format absl::btree CURL::libcurl
+gyre_folder(aws       client/aws            NEEDS gyre_format)
+gyre_folder(dynamodb_format client/dynamodb/format NEEDS gyre_format absl::strings)
+gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_aws gyre_format gyre_files gyre_dynamodb_format absl::btree CURL::libcurl
                                                   PkgConfig::pugixml PkgConfig::sqlite3 nlohmann_json::nlohmann_json)
 gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console CLI11::CLI11)
@@ -76,10 +75,10 @@ gyre_link_first(gyred gyre_node_piece gyre_request_piece gyre_storage gyre_forma
 gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
 if(GYRE_BUILD_DYNAMODB)
-  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS gyre_dynamodb_format Boost::headers absl::flat_hash_set OpenSSL::Crypto)
+  gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS gyre_dynamodb_format Boost::headers absl::flat_hash_set)
   gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs NEEDS gyre_dynamodb_item gyre_client absl::synchronization)
   gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
-  gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api OpenSSL::SSL ZLIB::ZLIB)
+  gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api gyre_aws OpenSSL::SSL ZLIB::ZLIB)
   gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog CLI11::CLI11)
   gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb gyre_steady_waits ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_dynamodb_rows gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)

@@ -54,8 +54,10 @@ class ByteReader {
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
   bool ok() const { return ok_; }
   bool AtEnd() const { return ok_ && rest_.empty(); }
+  bool has_more() const { return ok_ && !rest_.empty(); }
   size_t left() const { return rest_.size(); }
   bool Fail() { return ok_ = false; }
+  bool Expect(bool holds) { return ok_ = ok_ && holds; }  // fails unless `holds`; returns ok()
 
   // 0, empty or nothing when the bytes run out. Here, not in bytes.cc: every record that passes is read by
   // these, and a call for each byte was a twentieth of what a lane does.
@@ -76,6 +78,7 @@ class ByteReader {
     return bytes;
   }
   std::string_view LengthPrefixed() { return Bytes(Varint()); }
+  std::string_view Rest() { return Bytes(left()); }
   uint64_t Counter();  // fails unless it is in [1, kCounterMax]
   // A number of items of at least `item_bytes_min` each: fails when so many cannot follow.
   size_t Count(size_t item_bytes_min);

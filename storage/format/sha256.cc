@@ -1,7 +1,8 @@
 // SHA-256 by OpenSSL, and hexadecimal digits.
 #include "storage/format/sha256.h"
 
-#include <cassert>
+#include <cstdio>
+#include <cstdlib>
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 
@@ -13,9 +14,12 @@ std::string Sha256(std::string_view bytes) {
   std::string hash(kSha256Bytes, '\0');
   // SHA256() would look the algorithm up for each call, which costs more than hashing a short text.
   static const EVP_MD* const algorithm = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-  [[maybe_unused]] const int done = EVP_Digest(
-      bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(hash.data()), nullptr, algorithm, nullptr);
-  assert(done == 1);
+  const int done = EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(hash.data()),
+                              nullptr, algorithm, nullptr);
+  if (done != 1) {  // not an assert: with a hash of zeros, any signature could be forged
+    std::fputs("cannot compute SHA-256; check the OpenSSL configuration\n", stderr);
+    std::abort();
+  }
   return hash;
 }
 

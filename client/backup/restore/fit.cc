@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <string>
 
+#include "ring/rules.h"
+
 namespace gyre::backup {
 namespace {
 
@@ -41,11 +43,11 @@ absl::Status CheckKeyspaces(const Generation& generation, const ClusterInfo& clu
     }
   }
   const size_t together = cluster.keyspaces.size() + others;
-  if (together > kKeyspacesMax) {
+  if (together > rules::kKeyspacesMax) {
     AddCause(causes, "the cluster has " + std::to_string(cluster.keyspaces.size()) +
                          " keyspaces and the backup " + std::to_string(others) + " more, " +
                          std::to_string(together) + " together, and no cluster has more than " +
-                         std::to_string(kKeyspacesMax));
+                         std::to_string(rules::kKeyspacesMax));
   }
   return DoesNotFit(causes,
                     "give the keyspace a name that is not in use, with --only KEYSPACE --as NEW, or restore "

@@ -12,8 +12,6 @@
 
 namespace gyre::backup {
 
-constexpr size_t kKeyspacesMax = 256;  // of a cluster
-
 // Their number, and the rule by which each treats conflicts.
 absl::Status CheckKeyspaces(const Generation& generation, const ClusterInfo& cluster);
 

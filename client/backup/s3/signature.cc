@@ -1,26 +1,13 @@
-// The canonical request and its signature; the HMAC is OpenSSL's.
+// Puts an S3 request into canonical form.
 #include "client/backup/s3/signature.h"
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_split.h>
-#include <openssl/hmac.h>
+#include <utility>
 
-#include "storage/format/sha256.h"
+#include "client/aws/sigv4.h"
 
 namespace gyre::backup::s3 {
-namespace {
-
-constexpr char kAlgorithm[] = "AWS4-HMAC-SHA256";
-
-std::string Hmac(const std::string& key, absl::string_view text) {
-  std::string mac(kSha256Bytes, '\0');
-  HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-       reinterpret_cast<const unsigned char*>(text.data()), text.size(),
-       reinterpret_cast<unsigned char*>(mac.data()), nullptr);
-  return mac;
-}
-
-}  // namespace
 
 Headers Sign(const std::string& method, const std::string& url, Headers headers, const Settings& settings,
              absl::Time now) {
@@ -33,22 +20,24 @@ Headers Sign(const std::string& method, const std::string& url, Headers headers,
   headers["x-amz-date"] = time;
   if (!settings.keys.token.empty()) headers["x-amz-security-token"] = settings.keys.token;
 
-  std::string canonical = absl::StrCat(method, "\n", path, "\n", query, "\n");
+  std::string lines;
   std::string names;
   for (const auto& [name, value] : headers) {
-    absl::StrAppend(&canonical, name, ":", value, "\n");
+    absl::StrAppend(&lines, name, ":", value, "\n");
     absl::StrAppend(&names, names.empty() ? "" : ";", name);
   }
-  absl::StrAppend(&canonical, "\n", names, "\n", headers.at("x-amz-content-sha256"));
 
   const std::string scope =
       absl::StrCat(time.substr(0, time.find('T')), "/", settings.region, "/s3/aws4_request");
-  std::string key = "AWS4" + settings.keys.secret;
-  for (const absl::string_view part : absl::StrSplit(scope, '/')) key = Hmac(key, part);
-  const std::string signature =
-      Hmac(key, absl::StrCat(kAlgorithm, "\n", time, "\n", scope, "\n", Sha256Hex(canonical)));
-  headers["authorization"] = absl::StrCat(kAlgorithm, " Credential=", settings.keys.id, "/", scope,
-                                          ", SignedHeaders=", names, ", Signature=", ToHexDigits(signature));
+  const aws::SignedParts parts = {.method = method,
+                                  .path = path,
+                                  .query = query,
+                                  .headers = std::move(lines),
+                                  .header_names = names,
+                                  .body_sha256 = headers.at("x-amz-content-sha256"),
+                                  .time = time,
+                                  .scope = scope};
+  headers["authorization"] = aws::Authorization(parts, settings.keys.id, settings.keys.secret);
   return headers;
 }
 

@@ -7,6 +7,7 @@
 #include "client/dynamodb/api/stream_names.h"
 #include "client/dynamodb/item/phrases.h"
 #include "client/dynamodb/protocol/shard_reader.h"
+#include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -20,7 +21,7 @@ constexpr size_t kRecordBytesPerPage = 1 << 20;
 // silently skipping records.
 std::string Sealed(const Stream& stream, ShardIterator iterator) {
   iterator.seal.clear();
-  iterator.seal = HashOf(EncodeIterator(iterator) + stream.secret).substr(0, kSealBytes);
+  iterator.seal = Sha256(EncodeIterator(iterator) + stream.secret).substr(0, kSealBytes);
   return EncodeIterator(iterator);
 }
 

@@ -13,6 +13,7 @@
 #include "client/dynamodb/api/write_action.h"
 #include "client/dynamodb/item/phrases.h"
 #include "client/dynamodb/protocol/transaction.h"
+#include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -230,7 +231,7 @@ void TransactWriteItems(const CallRef& call, Fields& request) {
       throw Invalid("ClientRequestToken must have 1 to ", kTokenCharactersMax, " characters");
     std::string sorted;
     AppendSorted(request.Need("TransactItems"), sorted);
-    transact->request = {.token = std::string(*token), .hash = HashOf(sorted)};
+    transact->request = {.token = std::string(*token), .hash = Sha256(sorted)};
   }
   request.End();
   FindTablesAndRun(transact);

@@ -47,8 +47,11 @@ std::optional<ShardIterator> DecodeIterator(std::string_view text) {
     return std::nullopt;
   ByteReader in(bytes);
   in.Expect(in.Byte() == kIteratorFormat);
-  ShardIterator iterator = {
-      std::string(in.Bytes()), in.Byte(), {in.Count(), in.Count()}, in.Count(), std::string(in.Rest())};
+  ShardIterator iterator = {std::string(in.LengthPrefixed()),
+                            in.Byte(),
+                            {in.Varint(), in.Varint()},
+                            in.Varint(),
+                            std::string(in.Rest())};
   return in.Expect(EncodeIterator(iterator) == text) ? std::optional(std::move(iterator)) : std::nullopt;
 }
 

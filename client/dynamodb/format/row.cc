@@ -25,13 +25,13 @@ std::string EncodeLock(const ItemLock& lock) {
 
 ItemLock ReadLock(ByteReader& in) {
   ItemLock lock;
-  lock.owner.token = in.Take(LockOwner::kBytes);
-  lock.owner.attempt = in.Take(LockOwner::kBytes);
-  lock.old_side.expires_at_ms = in.Count();
-  lock.old_side.item = in.Bytes();
-  lock.new_side.expires_at_ms = in.Count();
-  const uint64_t length = in.Count();
-  lock.new_side.item = length == kAsOldSide ? lock.old_side.item : in.Take(length);
+  lock.owner.token = in.Bytes(LockOwner::kBytes);
+  lock.owner.attempt = in.Bytes(LockOwner::kBytes);
+  lock.old_side.expires_at_ms = in.Varint();
+  lock.old_side.item = in.LengthPrefixed();
+  lock.new_side.expires_at_ms = in.Varint();
+  const uint64_t length = in.Varint();
+  lock.new_side.item = length == kAsOldSide ? lock.old_side.item : in.Bytes(length);
   lock.padding = in.Rest().size();
   return lock;
 }
@@ -56,7 +56,7 @@ std::optional<Row> DecodeRow(std::string bytes) {
   if (const uint8_t format = in.Byte(); format == kLockFormat) {
     row.lock = ReadLock(in);
   } else if (in.Expect(format == kSlottedFormat)) {
-    SlotName slot = {std::string(in.Bytes()), in.Byte(), in.Count()};
+    SlotName slot = {std::string(in.LengthPrefixed()), in.Byte(), in.Varint()};
     if (slot.number != 0) row.slot = std::move(slot);
     row.item = in.Rest();
     in.Expect(row.item.empty() || row.item[0] == kBareItemFormat);

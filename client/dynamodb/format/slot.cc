@@ -41,14 +41,14 @@ std::string EncodeSlot(const Slot& slot) {
 std::optional<Slot> DecodeSlot(std::string_view bytes) {
   ByteReader in(bytes);
   in.Expect(in.Byte() == kSlotFormat);
-  Slot slot = {in.UpTo(Slot::State::kVoid), in.Count()};
+  Slot slot = {ReadEnum(in, Slot::State::kVoid), in.Varint()};
   if (slot.state != Slot::State::kVoid) {
-    slot.row_key = in.Bytes();
-    slot.version = in.Count();
-    slot.keys = in.Bytes();
-    slot.old_image = in.Bytes();
+    slot.row_key = in.LengthPrefixed();
+    slot.version = in.Varint();
+    slot.keys = in.LengthPrefixed();
+    slot.old_image = in.LengthPrefixed();
     while (in.has_more() && slot.records.size() < Slot::kRecordsMax)
-      slot.records.push_back({in.UpTo(Slot::Event::kExpire), std::string(in.Bytes())});
+      slot.records.push_back({ReadEnum(in, Slot::Event::kExpire), std::string(in.LengthPrefixed())});
   }
   return in.Expect(!in.has_more()) ? std::optional(std::move(slot)) : std::nullopt;
 }

@@ -36,12 +36,13 @@ std::optional<TransactionRecord> DecodeTransactionRecord(std::string_view key, s
   record.owner.token = absl::HexStringToBytes(std::string(key.substr(sizeof kRecordsPrefix - 1)));
   ByteReader in(value);
   in.Expect(in.Byte() == kRecordFormat && RecordKeyOf(record.owner) == key);
-  record.state = in.UpTo(TransactionRecord::State::kFinished);
-  record.owner.attempt = in.Take(LockOwner::kBytes);
-  record.begun_ms = in.Count();
-  record.request_hash = in.Take(TransactionRecord::kHashBytes);
+  record.state = ReadEnum(in, TransactionRecord::State::kFinished);
+  record.owner.attempt = in.Bytes(LockOwner::kBytes);
+  record.begun_ms = in.Varint();
+  record.request_hash = in.Bytes(TransactionRecord::kHashBytes);
   while (in.has_more())
-    record.targets.push_back({std::string(in.Bytes()), std::string(in.Bytes()), std::string(in.Bytes())});
+    record.targets.push_back({std::string(in.LengthPrefixed()), std::string(in.LengthPrefixed()),
+                              std::string(in.LengthPrefixed())});
   return in.ok() ? std::optional(std::move(record)) : std::nullopt;
 }
 

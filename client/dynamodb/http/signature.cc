@@ -1,70 +1,29 @@
-// The canonical request, and the chain of keyed hashes over it.
+// Parses the Authorization header, and puts the request into canonical form.
 #include "client/dynamodb/http/signature.h"
 
-#include <absl/strings/escaping.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 #include <absl/time/civil_time.h>
 #include <algorithm>
-#include <array>
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
 #include <set>
 #include <vector>
 
+#include "client/aws/sigv4.h"
 #include "client/dynamodb/item/error.h"
+#include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
 namespace {
 
-constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
 constexpr int64_t kSkewSecondsMax = int64_t{15} * 60;
 constexpr size_t kDayDigits = 8;
-
-// OpenSSL's one-shot functions look up the algorithm each time, which costs more than hashing a small
-// request.
-std::string Sha256(std::string_view first, std::string_view second = {}) {
-  static EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
-  thread_local const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> context(EVP_MD_CTX_new(),
-                                                                                EVP_MD_CTX_free);
-  std::string hash(32, '\0');
-  if (EVP_DigestInit_ex(context.get(), kSha256, nullptr) != 1 ||
-      EVP_DigestUpdate(context.get(), first.data(), first.size()) != 1 ||
-      EVP_DigestUpdate(context.get(), second.data(), second.size()) != 1 ||
-      EVP_DigestFinal_ex(context.get(), reinterpret_cast<unsigned char*>(hash.data()), nullptr) != 1) {
-    throw Error(Error::Kind::kUnavailable,
-                "the front cannot compute SHA-256; check its OpenSSL configuration");
-  }
-  return hash;
-}
-
-// RFC 2104.
-std::string Hmac(std::string_view key, std::string_view text) {
-  std::array<char, 64> pad = {};
-  std::ranges::copy(key.size() > pad.size() ? Sha256(key) : key, pad.begin());
-  for (char& byte : pad) byte ^= 0x36;
-  const std::string inner = Sha256({pad.data(), pad.size()}, text);
-  for (char& byte : pad) byte ^= 0x36 ^ 0x5c;
-  return Sha256({pad.data(), pad.size()}, inner);
-}
 
 std::vector<std::string_view> Split(std::string_view text, char separator) {
   std::vector<std::string_view> parts;
   for (const absl::string_view part : absl::StrSplit(Piece(text), separator))
     parts.emplace_back(part.data(), part.size());
   return parts;
-}
-
-// It is the same for a whole day, and takes four keyed hashes.
-const std::string& SigningKey(std::string_view secret, std::string_view scope) {
-  constexpr size_t kKeptMax = 1024;
-  thread_local std::map<std::string, std::string> kept;
-  if (kept.size() > kKeptMax) kept.clear();
-  std::string& key = kept[Join(secret, " ", scope)];
-  if (!key.empty()) return key;
-  std::string derived = Join("AWS4", secret);
-  for (const std::string_view part : Split(scope, '/')) derived = Hmac(derived, part);
-  return key = std::move(derived);
 }
 
 // The values of all headers of that name, with each run of white space as one space.
@@ -82,15 +41,19 @@ void AppendCanonicalHeader(const HttpRequest& request, std::string_view name, st
 }
 
 // REQUIRES: the target is "/".
-std::string SignatureOf(const HttpRequest& request, std::string_view signed_headers, std::string_view scope,
-                        std::string_view secret) {
-  std::string canonical = request.method + "\n/\n\n";
+aws::SignedParts SignedPartsOf(const HttpRequest& request, std::string_view signed_headers,
+                               std::string_view scope) {
+  std::string headers;
   for (const std::string_view name : Split(signed_headers, ';'))
-    AppendCanonicalHeader(request, name, canonical);
-  canonical += Join("\n", signed_headers, "\n", absl::BytesToHexString(Sha256(request.body)));
-  const std::string text = Join(kAlgorithm, "\n", request.Header("x-amz-date"), "\n", scope, "\n",
-                                absl::BytesToHexString(Sha256(canonical)));
-  return absl::BytesToHexString(Hmac(SigningKey(secret, scope), text));
+    AppendCanonicalHeader(request, name, headers);
+  return {.method = request.method,
+          .path = "/",
+          .query = "",
+          .headers = std::move(headers),
+          .header_names = signed_headers,
+          .body_sha256 = Sha256Hex(request.body),
+          .time = request.Header("x-amz-date"),
+          .scope = scope};
 }
 
 template <typename... Parts>
@@ -138,8 +101,8 @@ std::shared_ptr<const Grants> Authenticate(const HttpRequest& request, const Acc
   if (authorization.empty())
     throw Error(Error::Kind::kNoSignature,
                 "the request is not signed; give the client an access key and its secret");
-  if (!authorization.starts_with(kAlgorithm))
-    throw BadSignature("the request must be signed by ", kAlgorithm);
+  if (!authorization.starts_with(aws::kAlgorithm))
+    throw BadSignature("the request must be signed by ", aws::kAlgorithm);
   const std::string_view date = request.Header("x-amz-date");
   CheckTime(date, now_s);
 
@@ -163,8 +126,8 @@ std::shared_ptr<const Grants> Authenticate(const HttpRequest& request, const Acc
     throw BadSignature("SignedHeaders must be sorted, and must include host and x-amz-target");
 
   const std::string_view given = PartOf(authorization, "Signature=");
-  const std::string right =
-      SignatureOf(request, signed_headers, credential.substr(parts[0].size() + 1), key->second.secret);
+  const std::string right = aws::Signature(
+      SignedPartsOf(request, signed_headers, credential.substr(parts[0].size() + 1)), key->second.secret);
   if (given.size() != right.size() || CRYPTO_memcmp(given.data(), right.data(), right.size()) != 0)
     throw BadSignature(
         "the signature is wrong; check the secret, and that no proxy changes Host or another signed header");
@@ -177,8 +140,7 @@ std::string Sign(const HttpRequest& request, std::string_view access_key, std::s
   const std::string signed_headers = absl::StrJoin(names, ";");
   const std::string scope =
       Join(request.Header("x-amz-date").substr(0, kDayDigits), "/us-east-1/dynamodb/aws4_request");
-  return Join(kAlgorithm, " Credential=", access_key, "/", scope, ", SignedHeaders=", signed_headers,
-              ", Signature=", SignatureOf(request, signed_headers, scope, secret));
+  return aws::Authorization(SignedPartsOf(request, signed_headers, scope), access_key, secret);
 }
 
 }  // namespace gyre::dynamodb

@@ -1,13 +1,12 @@
 // From key attributes to the bytes of keys.
 #include "client/dynamodb/item/keys.h"
 
-#include <array>
-#include <openssl/sha.h>
 
 #include "client/dynamodb/item/error.h"
 #include "client/dynamodb/item/item_codec.h"
 #include "client/dynamodb/item/number.h"
 #include "client/dynamodb/item/value_json.h"
+#include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -79,13 +78,7 @@ std::optional<std::string> EntryPrefix(const KeySchema& index, const Item& item,
   if (partition == nullptr || (index.sort && sort == nullptr)) return std::nullopt;
   std::string prefix = PartitionPrefix(*partition);
   if (sort != nullptr) prefix += InGroups(sort->bytes);
-  return prefix.append(HashOf(row_key), 0, kHashBytes);
-}
-
-std::string HashOf(std::string_view bytes) {
-  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash;
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), hash.data());
-  return {hash.begin(), hash.end()};
+  return prefix.append(Sha256(row_key), 0, kHashBytes);
 }
 
 std::string BehindEntries(std::string prefix) {

@@ -48,9 +48,6 @@ std::optional<std::string> EntryPrefix(const KeySchema& index, const Item& item,
 // Sorts behind the hash and the tag of any entry.
 std::string BehindEntries(std::string prefix);
 
-// The 32 bytes of its SHA-256.
-std::string HashOf(std::string_view bytes);
-
 std::string MakeTag(uint64_t deadline_ms, uint64_t random);
 // REQUIRES: a tag ends `entry_key`.
 uint64_t DeadlineOfEntry(std::string_view entry_key);

@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "storage/format/sha256.h"
+
 namespace gyre::dynamodb {
 namespace {
 
@@ -36,7 +38,7 @@ class Transaction {
  public:
   Transaction(Tables tables, TransactionRequest request) : tables_(tables), is_get_(request.is_get) {
     record().owner.token = request.token.empty() ? RandomBytes(cluster_.random)
-                                                 : HashOf(request.token).substr(0, LockOwner::kBytes);
+                                                 : Sha256(request.token).substr(0, LockOwner::kBytes);
     record().request_hash = std::move(request.hash);
     record().request_hash.resize(TransactionRecord::kHashBytes);
     items_.reserve(request.actions.size());

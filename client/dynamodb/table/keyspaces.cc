@@ -5,10 +5,10 @@
 #include <set>
 #include <vector>
 
+#include "ring/rules.h"
+
 namespace gyre::dynamodb {
 namespace {
-
-constexpr size_t kKeyspacesMax = 256;  // of a cluster
 
 void CreateKeyspace(Cluster& cluster, KeyspaceInfo keyspace, uint32_t replicas) {
   keyspace.n = replicas;
@@ -114,10 +114,10 @@ void CheckRoomForKeyspaces(Cluster& cluster, Catalog& catalog, const Table& plan
   const size_t keyspaces = names.size() + OrThrow(cluster.hidden_keyspaces());
   const auto more = static_cast<size_t>(std::ranges::count_if(
       KeyspacesWanted(planned), [&](const std::string& name) { return !names.contains(name); }));
-  if (keyspaces + more <= kKeyspacesMax) return;
+  if (keyspaces + more <= rules::kKeyspacesMax) return;
   throw Error(Error::Kind::kLimitExceeded,
               Join("each table and each index takes a keyspace, and all streams share one. The cluster has ",
-                   keyspaces, " of at most ", kKeyspacesMax, ", and this needs ", more,
+                   keyspaces, " of at most ", rules::kKeyspacesMax, ", and this needs ", more,
                    "; delete a table or an index first"));
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "client/dynamodb/item/error.h"
+#include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
 
@@ -15,7 +16,7 @@ std::string StreamShape::label() const {
 }
 
 uint8_t StreamShape::ShardOf(std::string_view row_key) const {
-  const std::string hash = HashOf(row_key.substr(0, row_key.find(kEndOfPartition)));
+  const std::string hash = Sha256(row_key.substr(0, row_key.find(kEndOfPartition)));
   return static_cast<uint8_t>((static_cast<uint8_t>(hash[0]) * 256 + static_cast<uint8_t>(hash[1])) % shards);
 }
 
@@ -26,7 +27,7 @@ const Stream::Note* Stream::HorizonAt(uint64_t now_ms) const {
 }
 
 std::string StreamIdOf(std::string_view table_name, std::string_view label) {
-  return absl::BytesToHexString(HashOf(Join(table_name, "/", label)).substr(0, 8));
+  return absl::BytesToHexString(Sha256(Join(table_name, "/", label)).substr(0, 8));
 }
 
 }  // namespace gyre::dynamodb
