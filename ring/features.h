@@ -44,7 +44,7 @@ inline constexpr Feature kRecoveryPastDamage = {4, "a recovery past damage needs
 inline constexpr Feature kHandOverAfterAbort = {4, "a newcomer that hands over its rows after an abort needs",
                                                 "Upgrade it"};
 
-inline constexpr Feature kBackupHold = {4, "a backup of one moment needs", "Upgrade it"};
+inline constexpr Feature kBackupHold = {4, "a point-in-time backup needs", "Upgrade it"};
 
 // An older new replica begins rounds before the old replicas know its layout (movement/catch_up.h).
 inline constexpr Feature kVotesByRange = {4, "a vote without an answer from every member needs",

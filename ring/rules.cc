@@ -42,8 +42,8 @@ absl::Status CheckExpiresAt(uint64_t expires_ms, uint64_t now_ms) {
 absl::Status NamesNoPartition(const std::string& keyspace, const PartitionRule& rule) {
   if (!rule) {
     return Invalid("keyspace \"" + keyspace +
-                   "\" has no partitions, so its keys are in no order; scan it, or make "
-                   "one that has: gyre keyspace create NAME --partition-until /");
+                   "\" has no partitions, so its keys are not sorted; scan it, or create a keyspace with "
+                   "partitions: gyre keyspace create NAME --partition-until /");
   }
   return Invalid("prefix, or else from, must name a partition of keyspace \"" + keyspace + "\": " +
                  (rule.until.empty() ? "its length must be at least " + std::to_string(rule.bytes)
@@ -62,8 +62,8 @@ absl::Status CheckWithinPartition(const Scan& scan, std::string_view partition) 
   // It would mean all the rest of the partition, or nothing: no answer to a slip in what is to be deleted.
   if (scan.prefix.empty() && !scan.to.empty() && !scan.to.starts_with(partition)) {
     return Invalid(
-        "to is not in the partition of from, and a range is of one partition; without to, it goes to the end "
-        "of that");
+        "to is not in the partition of from, and a range cannot span partitions; omit the upper bound to "
+        "read the rest of the partition");
   }
   return absl::OkStatus();
 }

@@ -58,19 +58,19 @@ absl::Status ReadinessOf(const NodeNumbers& lane) {
   if (lane.steps.epoch == 0) return absl::UnavailableError("not in a cluster yet");
   if (!lane.confirmed) {
     return absl::UnavailableError(
-        "no other member has said yet that this process of the node still belongs to the cluster: it has "
-        "just "
-        "started, or another process of the same node runs");
+        "no other member has confirmed yet that this node still belongs to the cluster: it has just started, "
+        "or another process runs with the same node id");
   }
   // Whoever restarts nodes one after the other goes on with the next when this one is ready.
   if (lane.filling) {
     return absl::UnavailableError(
-        "this node fills its store, and answers no reads in a range until it has what the other replicas "
-        "have");
+        "this node refills its store, and answers no reads in a range until it has caught up with the other "
+        "replicas");
   }
   if (lane.closed)
     return absl::UnavailableError(
-        "this node has no vote in linearizable keyspaces, and is closed: see gyre cluster accept-loss");
+        "this node has no vote in linearizable keyspaces, because too many replicas have lost their stores: "
+        "see gyre cluster accept-loss");
   if (lane.abstains)
     return absl::UnavailableError("this node has no vote in linearizable keyspaces until it has caught up");
   return absl::OkStatus();

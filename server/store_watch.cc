@@ -21,8 +21,9 @@ bool StoreWatch::StoreIsLost() {
                                ": put back that directory, or start again without what only this node had");
     return true;
   }
-  spdlog::error("{}. This node goes out of service, and begins anew: it fills from the other replicas",
-                std::string(there.message()));
+  spdlog::error(
+      "{}. This node stops serving, restarts with an empty store, and refills from the other replicas",
+      std::string(there.message()));
   parts_.damage.Lost();
   return true;
 }
@@ -32,8 +33,8 @@ bool StoreWatch::WantsNewStart() {
   if (StoreIsLost()) return end_.ok();
   if (parts_.damage.behind()) {
     spdlog::info(
-        "this node begins anew, and fills from the other replicas: its store may lack what it confirmed, "
-        "because it is an older copy, or another process of this node ran meanwhile");
+        "this node restarts, and refills from the other replicas: its store may lack acknowledged writes, "
+        "because it is an older copy, or another process ran with the same node id");
     return true;
   }
   const absl::Status damage = parts_.damage.first();
@@ -51,12 +52,12 @@ bool StoreWatch::WantsNewStart() {
   if (parts_.damage.rebuild_barred()) {
     obstacle =
         "a rebuild cannot get past this damage: take a backup while this node still runs, then stop it, move "
-        "its directory store away or replace the disk, and start it again";
+        "the subdirectory store out of its data directory or replace the disk, and start it again";
   }
   parts_.damage.SetObstacle(obstacle);
   rebuilds_next_ = obstacle.empty() && surveyor_.HasFreshSurvey();
   if (notice_.HasRunOut(now.steady, rebuilds_next_, layouts)) {
-    spdlog::error("{}: this node goes out of service, rebuilds its store, and fills from any other replicas",
+    spdlog::error("{}: this node stops serving, rebuilds its store, and refills from any other replicas",
                   std::string(damage.message()));
     return true;
   }
@@ -87,11 +88,11 @@ void StoreWatch::LetGoOfSetAside() {
   if (absl::Status status = RemoveSetAside(parts_.identity); !status.ok()) {
     spdlog::warn("{}", std::string(status.message()));
   } else if (full) {
-    spdlog::info("this node is full again: the damaged store that was set aside is removed");
+    spdlog::info("this node has finished its refill: the damaged store that was set aside is removed");
   } else {
     spdlog::warn(
-        "the disk is full, so the damaged store that was set aside is removed early. The new store has what "
-        "could be read of it");
+        "the disk is full, so the damaged store that was set aside is removed early. The new store has all "
+        "its readable rows");
   }
 }
 

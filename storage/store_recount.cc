@@ -279,8 +279,8 @@ absl::Status Store::AddSpan(uint32_t keyspace, const MerkleTree& tree, TokenSpan
 
   const std::optional<RowHash> inner = tree.SumOfLeaves(whole);
   if (!inner) {
-    return absl::UnavailableError("Merkle sums of keyspace " + std::to_string(keyspace) +
-                                  " are still being recounted from its rows; ask again later");
+    return absl::UnavailableError("Merkle hashes of keyspace " + std::to_string(keyspace) +
+                                  " are still being recomputed from its rows; ask again later");
   }
   sum.inner += *inner;
   if (cut_first) AddEdge(keyspace, {.first = span.first, .last = span.first | kWithinLeaf}, sum);

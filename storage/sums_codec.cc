@@ -59,7 +59,7 @@ class LeafReader {
 
 absl::Status Garbled(const char* what, const char* why) {
   return absl::DataLossError(std::string(what) + " " + why +
-                             "; recount the leaves it is about from their rows");
+                             "; its Merkle leaves must be recomputed from their rows");
 }
 
 // OK when `bytes` carry their checksum and start with `format`, both of which are taken off.
@@ -112,7 +112,7 @@ std::string EncodeSumsNote(const SumsNote& note) {
 }
 
 absl::StatusOr<SumsNote> DecodeSumsNote(std::string_view bytes) {
-  constexpr char kWhat[] = "a note of changed Merkle sums";
+  constexpr char kWhat[] = "a log record of changed Merkle hashes";
   if (absl::Status status = Unwrap(kWhat, kNoteFormat, bytes); !status.ok()) return status;
   ByteReader in(bytes);
   SumsNote note;
@@ -154,7 +154,7 @@ std::string EncodeSumsSnapshot(const SumsPosition& position, const MerkleTree& t
 }
 
 absl::StatusOr<SumsSnapshot> DecodeSumsSnapshot(std::string_view bytes) {
-  constexpr char kWhat[] = "a snapshot of Merkle sums";
+  constexpr char kWhat[] = "a snapshot of Merkle hashes";
   if (absl::Status status = Unwrap(kWhat, kSnapshotFormat, bytes); !status.ok()) return status;
   ByteReader in(bytes);
   SumsSnapshot snapshot;

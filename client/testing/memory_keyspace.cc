@@ -45,11 +45,11 @@ absl::StatusOr<int64_t> SumOf(const PutRequest& add, const std::vector<Value>& s
     const std::string& text = siblings.front().bytes;
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
     if (error != std::errc() || end != text.data() + text.size())
-      return absl::FailedPreconditionError("the value of the key is no decimal number of 64 bits");
+      return absl::FailedPreconditionError("the value of the key is not a 64-bit decimal number");
   }
   int64_t sum = 0;
   if (__builtin_add_overflow(number, add.delta.value_or(0), &sum))
-    return absl::OutOfRangeError("the sum does not fit into a signed number of 64 bits");
+    return absl::OutOfRangeError("the sum does not fit into a signed 64-bit number");
   if (sum < add.lowest.value_or(sum) || sum > add.highest.value_or(sum))
     return absl::AbortedError(absl::StrCat("the sum would be out of its bounds: the counter is ", number));
   return sum;
@@ -135,11 +135,14 @@ std::optional<AttemptResult> MemoryKeyspace::Judge(const Write& write, std::opti
   if (absl::Status status = CheckReplicas("w", write.w, settings_); !status.ok())
     return AttemptResult{.status = status};
   if ((if_version || write.not_after_ms != 0) && !linearizable())
-    return Invalid("keyspace \"" + settings_.name + "\" knows no conditions");
+    return Invalid("keyspace \"" + settings_.name + "\" does not support conditional writes");
   if (write.context) {
     const absl::StatusOr<Seen> seen = SeenBy(write.key, *write.context);
     if (!seen.ok()) return AttemptResult{.status = seen.status()};
-    if (if_version) return Invalid("a context is a condition here; give it, or if_absent or if_version");
+    if (if_version)
+      return Invalid(
+          "a context is a condition in a linearizable keyspace; give only one of context, if_absent and "
+          "if_version");
     if (linearizable()) if_version = seen->up_to;
     if (settings_.conflict == InMemory::Conflict::kSiblings) replaced = *seen;
   }
@@ -175,7 +178,7 @@ uint64_t MemoryKeyspace::WritesBefore(uint64_t begun_ms) const {
 AttemptResult MemoryKeyspace::Answer(const PutRequest& put, uint64_t now_ms) {
   if (absl::Status status = CheckPut(put, now_ms); !status.ok()) return {.status = status};
   if ((put.delta || put.version_above != 0) && !linearizable())
-    return Invalid("keyspace \"" + settings_.name + "\" knows no conditions and no add");
+    return Invalid("keyspace \"" + settings_.name + "\" does not support conditional writes or add");
   Siblings siblings = Live(put.key, now_ms);
   // A retry replaces nothing that its first attempt may not have seen.
   Seen replaced = {put.retry && settings_.conflict == InMemory::Conflict::kSiblings

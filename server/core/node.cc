@@ -174,12 +174,11 @@ absl::Status Node::ServesClients() const {
   if (rolled_back())
     return absl::UnavailableError(
         "this node's store is an older copy, and is about to be refilled; ask another node");
-  return absl::UnavailableError(
-      layouts_.HasMember(config_.self)
-          ? "no other member has said yet that this process of the node still "
-            "belongs to the cluster: it has just started, or another one of the same "
-            "node runs; ask another node, or this one again in some seconds"
-          : "this node was removed from the cluster; ask another node");
+  return absl::UnavailableError(layouts_.HasMember(config_.self)
+                                    ? "no other member has confirmed yet that this node still belongs to the "
+                                      "cluster: it has just started, or another process runs with the same "
+                                      "node id; ask another node, or try again in a few seconds"
+                                    : "this node was removed from the cluster; ask another node");
 }
 
 LaneSteps Node::steps() const {

@@ -49,7 +49,7 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                    if (turn.now.steady > deadline)
                      return coordinator_.Refuse(
                          turn, origin,
-                         absl::UnavailableError("the call was not begun in time; nothing was changed"));
+                         absl::UnavailableError("the call could not start in time; nothing was changed"));
                    // Its keyspace may be new, or have new settings. That layout is on its way to us.
                    if (input.layout.epoch > epoch && ahead_.size() < kAheadMax)
                      return ahead_.push_back(std::move(input));

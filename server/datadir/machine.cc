@@ -77,13 +77,13 @@ Machine LookAtMachine(const std::string& data_dir) {
   if (const auto space = std::filesystem::space(data_dir, error); !error) machine.disk_bytes = space.capacity;
 
   const auto need = [&](bool known, const char* what) {
-    if (!known) machine.unknown.push_back(std::string("this node cannot learn ") + what);
+    if (!known) machine.unknown.push_back(std::string("this node cannot determine ") + what);
   };
   need(limits.readable,
-       "the limits of its control group, and goes by the whole machine. If it may use less, set "
+       "the limits of its cgroup, and assumes that it has the whole machine. If it may use less, set "
        "storage.memory in bytes");
   need(machine.memory_bytes != 0,
-       "how much memory it has, so any share comes to 16 MiB. Set storage.memory in bytes");
+       "how much memory it has, so any percentage comes to 16 MiB. Set storage.memory in bytes");
   need(machine.cores != 0, "how many processors it has, and compacts with one thread");
   need(machine.open_files != 0, "how many files it may open");
   need(machine.disk_bytes != 0, "the size of its disk. Set limits.hint_bytes in bytes");

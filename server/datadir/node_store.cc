@@ -114,8 +114,8 @@ absl::StatusOr<bool> ClaimStore(Engine& engine, Identity& identity) {
     if (!claim.ok()) return claim.status();
     claim->push_back(FactOfEmptyStore());
     spdlog::warn(
-        "the store in {} is new, but node {} belongs to a cluster: it fills from the other replicas, and "
-        "answers no reads until it has compared what it has with all of them",
+        "the store in {} is new, but node {} belongs to a cluster: it refills from the other replicas, and "
+        "answers no reads until it has caught up with all of them",
         identity.store_dir(), ToString(identity.node()));
   }
   if (absl::Status status = engine.Apply(*claim, Durability::kDisk, ""); !status.ok()) return status;
@@ -138,11 +138,11 @@ absl::Status FillAnew(Engine& engine, Identity& identity) {
 
 // The last word about a store of which too little can be read.
 absl::Status Unreadable(const std::string& path, const absl::Status& why) {
-  return absl::DataLossError("the store in " + path + " is damaged so that this node cannot start with it: " +
-                             std::string(why.message()) +
-                             "; move that directory away and start again: the node then fills from the other "
-                             "replicas. If it is the only node, move its whole data directory away instead, "
-                             "start it, and restore a backup");
+  return absl::DataLossError(
+      "the store in " + path +
+      " is so damaged that this node cannot start with it: " + std::string(why.message()) +
+      "; move that directory away and start again: the node then refills from the other replicas. If it is "
+      "the only node, move its whole data directory away instead, start it, and restore a backup");
 }
 
 // The damaged store's logs are copied, and then replayed into SST files. A damaged file's rows are written
@@ -181,7 +181,7 @@ absl::StatusOr<std::string> CheckRebuild(Engine& damaged, const std::string& pat
   if (!facts.ok()) return facts.status();
   const auto owner = facts->find(std::string(kMetaOwner));
   if (owner == facts->end()) {
-    return Unreadable(path, absl::DataLossError("whose it is cannot be read"));
+    return Unreadable(path, absl::DataLossError("its node id cannot be read"));
   }
   if (absl::Status status = CheckOwner(owner->second, path, identity); !status.ok()) return status;
   std::map<std::string, std::string> of_membership;
@@ -261,7 +261,7 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const
     if (cause == Cause::kDamageWasMet) return Remove(identity, kReading);
     return absl::DataLossError(
         "the store in " + from +
-        " is damaged so that this node cannot start with it, and it is not rebuilt, because " + no_room +
+        " is so damaged that this node cannot start with it, and it is not rebuilt, because " + no_room +
         ", and start again");
   };
   if (absl::Status status = Remove(identity, kNew); !status.ok()) return status;
@@ -289,7 +289,7 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const
     return refuse(no_room);
   }
   if (cause != Cause::kWasInterrupted) {
-    spdlog::error("{}: the store is set aside as {}, and a new one is made of what can be read of it",
+    spdlog::error("{}: the store is set aside as {}, and a new one is built from its readable rows",
                   std::string(damage.first().message()), PathOf(identity, kDamaged));
     if (absl::Status status = RenameIn(identity.data_dir(), kStore, kDamaged); !status.ok()) return status;
   }
@@ -301,14 +301,14 @@ absl::Status Rebuild(Cause cause, Identity& identity, StoreDamage& damage, const
   if (absl::Status status = RenameIn(identity.data_dir(), kNew, kStore); !status.ok()) return status;
   damage.Forget();
   spdlog::warn(
-      "the store in {} was rebuilt: {} rows and {} hints were read of the damaged one, and {} places of its "
-      "SST files were skipped{}.{}{}",
+      "the store in {} was rebuilt: {} rows and {} hints were recovered from the damaged one, and {} "
+      "unreadable parts of its SST files were skipped{}.{}{}",
       identity.store_dir(), salvaged->rows, salvaged->hints, salvaged->places,
       salvaged->places == 0 ? "" : " (the first: " + std::string(salvaged->first.message()) + ")",
-      survey->must_copy ? "" : " Its whole SST files were kept as they are.",
+      survey->must_copy ? "" : " Its intact SST files were kept as they are.",
       loses_rows ? ""
-                 : " This node fills from the other replicas, and answers no reads until it has compared "
-                   "what it has with all of them; " +
+                 : " This node refills from the other replicas, and answers no reads until it has caught up "
+                   "with all of them; " +
                        PathOf(identity, kDamaged) + " is kept until then");
   return absl::OkStatus();
 }
@@ -329,7 +329,7 @@ absl::Status ClearPlace(const Identity& identity) {
   if (!Exists(identity, kStore)) return absl::OkStatus();
   const std::string left = kLeft + std::to_string(identity.stores());
   if (absl::Status status = RenameIn(identity.data_dir(), kStore, left); !status.ok()) return status;
-  spdlog::warn("what was in the place of the lost store is now in {}; this node does not read it",
+  spdlog::warn("the directory found at the lost store's path was moved to {}; this node does not read it",
                PathOf(identity, left.c_str()));
   return absl::OkStatus();
 }
@@ -341,8 +341,8 @@ absl::Status KeepSetAside(const Identity& identity) {
   if (absl::Status status = RenameIn(identity.data_dir(), kDamaged, kept); !status.ok()) return status;
   spdlog::warn(
       "unreadable rows without a second replica are lost, and older values and deleted keys may have "
-      "reappeared: "
-      "restore a backup. The damaged store stays in {} until you remove it",
+      "reappeared: restore a backup. Keyspaces that have other replicas refill from them. The damaged store "
+      "stays in {} until you remove it",
       PathOf(identity, kept.c_str()));
   return absl::OkStatus();
 }
@@ -365,7 +365,7 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
     return status;
   };
   if (store.set_aside && !Exists(identity, kStore)) {
-    spdlog::warn("the store in {} was being rebuilt when this node ended; that is begun anew",
+    spdlog::warn("the store in {} was being rebuilt when this node stopped; the rebuild starts again",
                  identity.store_dir());
     if (absl::Status status = rebuild(Cause::kWasInterrupted); !status.ok()) return status;
   } else if (!store.set_aside && !damage.first().ok()) {
@@ -375,11 +375,11 @@ absl::StatusOr<NodeStore> OpenNodeStore(Identity& identity, StoreDamage& damage,
   if (absl::IsDataLoss(engine.status())) {
     damage.Met(engine.status());
     if (store.set_aside) {
-      return absl::DataLossError(
-          std::string(engine.status().message()) + ". It still fills after it was rebuilt from " +
-          PathOf(identity, kDamaged) +
-          ", so the disk may be failing: move the data directory to another disk, without "
-          "its directory store, and start again");
+      return absl::DataLossError(std::string(engine.status().message()) +
+                                 ". It is still refilling after it was rebuilt from " +
+                                 PathOf(identity, kDamaged) +
+                                 ", so the disk may be failing: move the data directory to another disk, "
+                                 "without its subdirectory store, and start again");
     }
     if (absl::Status status = rebuild(Cause::kDoesNotOpen); !status.ok()) return status;
     engine = OpenEngine(identity, damage, options);
@@ -430,7 +430,8 @@ DiskRoom RoomToRebuild(const Identity& identity, const SstSurvey& survey) {
 }
 
 std::string ObstacleToRebuild(const NodeStore& store, const DiskRoom& room, uint64_t wall_ms) {
-  if (store.set_aside) return "this node still fills after the store was rebuilt, so the disk may be failing";
+  if (store.set_aside)
+    return "this node is still refilling after the store was rebuilt, so the disk may be failing";
   if (wall_ms < store.rebuilt_ms + kRebuildEveryMs && store.rebuilt_ms < wall_ms + kRebuildEveryMs) {
     return "it was rebuilt less than an hour ago, so the disk may be failing";
   }

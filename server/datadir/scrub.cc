@@ -71,7 +71,7 @@ void Scrub::ReportDifference() {
   store_.damage.Met(absl::DataLossError(
       "the store in " + store_.directory + " is damaged: rows of the keyspace with the id " +
       std::to_string(verifying_.keyspace) +
-      " do not match their Merkle sums, and have to be compared with other replicas"));
+      " do not match their Merkle hashes, and have to be compared with other replicas"));
 }
 
 // Later files are left to the next scrub, or this one might never end. A file that goes meanwhile was read

@@ -125,7 +125,7 @@ bool Scrubber::BeginIfDue() {
     return false;
   }
   state_.place = ScrubPlace();
-  spdlog::info("this node begins a scrub: it recounts its Merkle sums, and reads all its files");
+  spdlog::info("this node begins a scrub: it recomputes its Merkle hashes, and reads all its files");
   return true;
 }
 
@@ -163,7 +163,7 @@ void Scrubber::Ended(const absl::Status& status) {
   state_.rests_since_ms = now.wall_ms;
   if (status.ok() && store_.damage.first().ok()) {
     state_.completed_ms = now.wall_ms;
-    spdlog::info("the scrub has ended, and found the store whole");
+    spdlog::info("the scrub has ended, and found no damage");
   }
   Save();
   Publish();

@@ -135,7 +135,7 @@ void ControlThread::Persist(const std::vector<MembershipOutbox::Persist>& persis
       return;
     }
     if (!std::exchange(said, true)) {
-      hooks_.warn("a decision about membership cannot be made durable and is tried again: " +
+      hooks_.warn("a decision about membership cannot be written to disk, and will be retried: " +
                   std::string(status.message()));
     }
     stopping_.WaitFor(kPersistAgain);

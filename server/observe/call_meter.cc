@@ -16,18 +16,16 @@ CallMeter::CallMeter(Metrics& metrics, const ClusterState& state) : metrics_(met
     seconds_[static_cast<size_t>(i)] =
         &metrics.AddHistogram("gyre_request_seconds", "Time from a call's arrival to its answer.",
                               LatencyBuckets(), {{"operation", kOperationNames[i]}});
-    successful_seconds_[static_cast<size_t>(i)] =
-        &metrics.AddHistogram("gyre_successful_request_seconds",
-                              "Time from a call's arrival to its answer, of calls that succeeded.",
-                              LatencyBuckets(), {{"operation", kOperationNames[i]}});
+    successful_seconds_[static_cast<size_t>(i)] = &metrics.AddHistogram(
+        "gyre_successful_request_seconds", "Time from a successful call's arrival to its answer.",
+        LatencyBuckets(), {{"operation", kOperationNames[i]}});
     Requests(static_cast<Operation>(i), absl::StatusCode::kOk,
              std::nullopt);  // so that it shows from the start
   }
   get_values_ = &metrics.AddHistogram(
-      "gyre_get_values", "Values that a get found, where it found any: more than one are siblings.",
-      kValueBounds);
+      "gyre_get_values", "Values per get that found its key; more than one means siblings.", kValueBounds);
   metrics.AddFamily(Metrics::Kind::kCounter, "gyre_keyspace_calls_total",
-                    "Calls answered, by their keyspace and what they were.",
+                    "Calls answered, by keyspace and operation.",
                     [this, &state] { return ByKeyspace(state.layouts()); });
 }
 
@@ -71,8 +69,7 @@ Counter& CallMeter::Requests(Operation operation, absl::StatusCode code,
   if (counter == nullptr) {
     counter = &metrics_.AddCounter(
         "gyre_requests_total",
-        "Calls answered, by what they were, how they ended, and how many replicas they asked for "
-        "(default: what the keyspace says).",
+        "Calls answered, by operation, status code and requested quorum (default: the keyspace's).",
         {{"operation", kOperationNames[static_cast<size_t>(operation)]},
          {"code", absl::StatusCodeToString(code)},
          {"quorum", kQuorumNames[asked]}});

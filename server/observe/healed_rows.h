@@ -22,10 +22,8 @@ class HealedRows {
     if (healed == logged_ || now < log_at_) return;
     log_at_ = now + Seconds(60);
     spdlog::error(
-        "this node lacked {} old rows without an error, and got them back from other replicas. It scrubs its "
-        "store to find more. "
-        "Check its disk. If the other replicas say this too, deleted rows have reappeared on the one that "
-        "does not",
+        "this node had silently lost {} old rows, and got them back from other replicas. It is scrubbing its "
+        "store to find more. Check its disk, and see docs/operating/disks.md",
         healed - std::exchange(logged_, healed));
   }
 

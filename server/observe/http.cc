@@ -51,7 +51,7 @@ class Server : public HttpServer {
       return {200, hooks_.metrics(), "text/plain; version=0.0.4; charset=utf-8"};
     if (hooks_.console) return hooks_.console(request);
     return {request.path == "/" ? 403 : 404,
-            "With TLS the cluster is shown to who has a certificate: gyre console\n"};
+            "With TLS on, the console needs a certificate. Open it with: gyre console\n"};
   }
 
   const std::function<absl::Status()> alive_;

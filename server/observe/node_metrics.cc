@@ -17,19 +17,18 @@ void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
   using Kind = Metrics::Kind;
   const auto from = [&](const char* place, uint64_t NodeNumbers::*reads) {
     metrics.AddCallback(Kind::kCounter, "gyre_row_reads_total",
-                        "Rows that were needed, by where they came from. block_cache includes memtables, and "
-                        "rows that a filter ruled out; disk includes the page cache.",
+                        "Row reads, by source. block_cache includes memtables, and rows that a filter ruled "
+                        "out; disk includes the page cache.",
                         [&lane = parts.lane, reads] { return static_cast<double>(lane.Read().*reads); },
                         {{"from", place}});
   };
   from("row_cache", &NodeNumbers::row_cache_hits);
   from("block_cache", &NodeNumbers::cached_reads);
   from("disk", &NodeNumbers::disk_reads);
-  metrics.AddCallback(Kind::kGauge, "gyre_row_reads_waiting",
-                      "Rows that wait for a reader, or are being read.",
+  metrics.AddCallback(Kind::kGauge, "gyre_row_reads_waiting", "Row reads that are queued or in progress.",
                       [&lane = parts.lane] { return static_cast<double>(lane.Read().disk_reads_waiting); });
   metrics.AddCallback(Kind::kCounter, "gyre_row_reads_refused_total",
-                      "Rows that were not read, because they had waited a second for their turn.",
+                      "Row reads refused after a second in the queue.",
                       [&disk = parts.disk] { return static_cast<double>(disk.reads_refused()); });
   metrics.AddCallback(
       Kind::kGauge, "gyre_store_cache_bytes", "Bytes in the block cache.",
@@ -59,120 +58,122 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   RpcCounters& rpc = parts.counters;
   const LaneStats& lane = parts.lane;
   count("gyre_session_calls_total", "Calls received on session streams.", rpc.session_calls);
-  count("gyre_unary_calls_total", "Calls received one by one.", rpc.unary_calls);
+  count("gyre_unary_calls_total", "Calls received as unary RPCs, outside sessions.", rpc.unary_calls);
   count("gyre_calls_failed_total", "Calls answered with an error.", rpc.calls_failed);
-  count("gyre_peer_frames_received_total", "Frames received from peers.", rpc.peer_frames_received);
+  count("gyre_peer_frames_received_total", "Message batches received from peers.", rpc.peer_frames_received);
   count("gyre_peer_messages_received_total", "Messages received from peers.", rpc.peer_messages_received);
   count("gyre_peer_messages_sent_total", "Messages sent to peers.", rpc.peer_messages_sent);
-  count("gyre_peer_messages_dropped_total", "Messages dropped because a link was down or full.",
-        rpc.peer_messages_dropped);
-  total("gyre_peer_messages_refused_total",
-        "Messages refused: garbled, of a foreign cluster or a stranger, or nonsense.",
+  count("gyre_peer_messages_dropped_total",
+        "Messages to peers dropped because the connection was down or congested.", rpc.peer_messages_dropped);
+  total("gyre_peer_messages_refused_total", "Peer messages refused: malformed, or not from a cluster member.",
         [&rpc, &lane] { return rpc.peer_messages_refused.load() + lane.Read().peer_messages_refused; });
-  count("gyre_peer_links_broken_total", "Links to peers that broke.", rpc.links_broken);
-  count("gyre_connections_refused_total", "Connections closed at once, at limits.connections.",
+  count("gyre_peer_links_broken_total", "Connections to peers that broke.", rpc.links_broken);
+  count("gyre_connections_refused_total", "Connections refused because limits.connections was reached.",
         rpc.connections_refused);
   count("gyre_calls_denied_total", "Calls refused because of the caller's certificate or permissions.",
         rpc.calls_denied);
-  gauge("gyre_sessions", "Session streams that are open.",
+  gauge("gyre_sessions", "Open client session streams.",
         [&rpc] { return rpc.sessions_open.load(std::memory_order_relaxed); });
 
-  gauge("gyre_calls_in_flight", "Calls that this node works on.",
-        [&lane] { return lane.Read().calls_in_flight; });
-  gauge("gyre_call_bytes", "Memory that calls of clients and their replies are charged for.",
+  gauge("gyre_calls_in_flight", "Client calls in progress.", [&lane] { return lane.Read().calls_in_flight; });
+  gauge("gyre_call_bytes", "Memory of client calls and replies, counted against limits.call_bytes.",
         [&admission = parts.admission] { return admission.used(); });
-  gauge("gyre_calls_waiting", "Calls that wait until others have let go of memory (limits.call_bytes).",
+  gauge("gyre_calls_waiting", "Calls waiting for memory (limits.call_bytes).",
         [&admission = parts.admission] { return admission.waiting(); });
-  total("gyre_calls_refused_total", "Calls refused for want of memory (limits.call_bytes).",
+  total("gyre_calls_refused_total", "Calls refused for lack of memory (limits.call_bytes).",
         [&admission = parts.admission] { return admission.refused(); });
-  gauge("gyre_lane_inputs_waiting", "Calls, messages and other inputs that wait for the lane.",
+  gauge("gyre_lane_inputs_waiting", "Calls, messages and other inputs queued for the event loop.",
         [&lanes = parts.lanes] { return lanes.inputs_waiting(); });
-  gauge("gyre_peer_waiting_bytes", "Bytes of messages to peers that wait for their links.",
+  gauge("gyre_peer_waiting_bytes", "Bytes queued for sending to peers.",
         [&links = parts.links] { return links.WaitingBytes(); });
-  gauge("gyre_filling", "1 while this node fills a store that was lost.",
+  gauge("gyre_filling", "1 while this node refills (bootstraps) its store from other replicas.",
         [&lane] { return lane.Read().filling ? 1 : 0; });
   gauge("gyre_consensus_abstains", "1 while this node has no vote in linearizable keyspaces.",
         [&lane] { return lane.Read().abstains ? 1 : 0; });
-  gauge("gyre_consensus_closed", "1 while it cannot get its vote without gyre cluster accept-loss.",
+  gauge("gyre_consensus_closed",
+        "1 while this node cannot vote on linearizable keys without gyre cluster accept-loss.",
         [&lane] { return lane.Read().closed ? 1 : 0; });
-  total("gyre_consensus_reads_total", "Rounds of linearizable keys that wrote nothing.",
+  total("gyre_consensus_reads_total", "Read-only Paxos rounds on linearizable keys.",
         [&lane] { return lane.Read().consensus.reads; });
-  total("gyre_consensus_decided_total", "Rounds of linearizable keys that were accepted.",
+  total("gyre_consensus_decided_total", "Accepted Paxos rounds on linearizable keys.",
         [&lane] { return lane.Read().consensus.decided; });
-  total("gyre_consensus_failed_total", "Rounds that were outbid, late or without a majority.",
+  total("gyre_consensus_failed_total",
+        "Paxos rounds on linearizable keys that were preempted, timed out or lacked a majority.",
         [&lane] { return lane.Read().consensus.failed; });
   gauge("gyre_stable_cut_seconds",
-        "Unix time up to which nobody can bring back what was deleted or superseded; 0: not known yet.",
+        "Garbage-collection watermark: Unix time up to which deleted or overwritten values cannot reappear; "
+        "0 if unknown.",
         [&lane] { return lane.Read().stable_cut_ms / 1000; });
-  gauge("gyre_stable_cut_blockers", "Members that hold the stable cut back.",
+  gauge("gyre_stable_cut_blockers",
+        "Members that tombstone garbage collection is waiting for; brief waits are normal.",
         [&lane] { return lane.Read().cut_blockers->size(); });
-  gauge("gyre_hints_held", "Hints that this node holds for others.",
+  gauge("gyre_hints_held", "Hints (missed writes) held for other nodes.",
         [&lane] { return lane.Read().hints_held; });
-  gauge("gyre_hints_held_bytes", "Bytes of these hints.", [&lane] {
+  gauge("gyre_hints_held_bytes", "Bytes of hints held for other nodes.", [&lane] {
     uint64_t bytes = 0;
     const NodeNumbers numbers = lane.Read();
     for (const auto& [node, hints] : *numbers.hints) bytes += hints.bytes;
     return bytes;
   });
-  total("gyre_hints_delivered_total", "Hints that were delivered, and erased.", [&lane] {
+  total("gyre_hints_delivered_total", "Hints delivered to other nodes.", [&lane] {
     uint64_t delivered = 0;
     const NodeNumbers numbers = lane.Read();
     for (const auto& [node, hints] : *numbers.hints) delivered += hints.delivered;
     return delivered;
   });
-  total("gyre_hints_refused_total", "Hints refused at the limit: anti-entropy does their work.",
+  total("gyre_hints_refused_total",
+        "Hints refused for lack of room (limits.hint_bytes); anti-entropy delivers those writes instead.",
         [&lane] { return lane.Read().hints_refused; });
-  gauge("gyre_watch_keyspaces", "Keyspaces whose changes this node lists for watchers.",
+  gauge("gyre_watch_keyspaces", "Keyspaces whose changes are recorded for watchers.",
         [&lane] { return lane.Read().watch.lists; });
-  gauge("gyre_watch_bytes", "Memory of the lists of changed keys; at most limits.watch_bytes.",
+  gauge("gyre_watch_bytes", "Memory of changes recorded for watchers; at most limits.watch_bytes.",
         [&lane] { return lane.Read().watch.bytes; });
-  gauge("gyre_watch_questions_waiting", "Questions of watchers that wait for a change; at most 1,024.",
+  gauge("gyre_watch_questions_waiting", "Watch long polls waiting for a change; at most 1,024.",
         [&lane] { return lane.Read().watch.waiting; });
-  total("gyre_watch_entries_total", "Changes of keys that were listed for watchers.",
+  total("gyre_watch_entries_total", "Key changes recorded for watchers.",
         [&lane] { return lane.Read().watch.entries; });
-  total("gyre_watch_questions_total", "Questions of watchers.",
+  total("gyre_watch_questions_total", "Watch long polls received.",
         [&lane] { return lane.Read().watch.questions; });
-  total("gyre_watch_questions_refused_total",
-        "Questions of watchers that were refused, because too many waited.",
+  total("gyre_watch_questions_refused_total", "Watch long polls refused because too many were waiting.",
         [&lane] { return lane.Read().watch.refused; });
-  total("gyre_watch_overruns_total",
-        "Times that a watcher had fallen behind by more than limits.watch_bytes.",
+  total("gyre_watch_overruns_total", "Times a watcher fell behind by more than limits.watch_bytes.",
         [&lane] { return lane.Read().watch.overruns; });
-  total("gyre_repair_rounds_total", "Rounds of anti-entropy that ended.",
+  total("gyre_repair_rounds_total", "Anti-entropy rounds finished.",
         [&lane] { return lane.Read().repair.rounds; });
-  total("gyre_repair_ranges_compared_total", "Ranges whose sums were compared with a peer's.",
+  total("gyre_repair_ranges_compared_total", "Token ranges that anti-entropy compared by Merkle hash.",
         [&lane] { return lane.Read().repair.ranges_compared; });
-  total("gyre_repair_records_compared_total", "Records compared by hash.",
+  total("gyre_repair_records_compared_total", "Records that anti-entropy compared by hash.",
         [&lane] { return lane.Read().repair.records_compared; });
-  total("gyre_repair_records_sent_total", "Records sent because a peer lacked them.",
+  total("gyre_repair_records_sent_total", "Records that anti-entropy sent to peers.",
         [&lane] { return lane.Read().repair.records_sent; });
-  total("gyre_repair_sent_bytes_total", "Bytes of these records.",
+  total("gyre_repair_sent_bytes_total", "Bytes of records that anti-entropy sent.",
         [&lane] { return lane.Read().repair.bytes_sent; });
-  total("gyre_repair_hash_sent_bytes_total", "Bytes of sums and row hashes sent.",
+  total("gyre_repair_hash_sent_bytes_total", "Bytes of Merkle and row hashes that anti-entropy sent.",
         [&lane] { return lane.Read().repair.hash_bytes; });
-  gauge("gyre_repair_unequal_ranges", "Pairs of range and peer that were not found equal when last compared.",
+  gauge("gyre_repair_unequal_ranges",
+        "Token ranges not found equal in their last anti-entropy comparison, counted per peer.",
         [&lane] { return lane.Read().unequal_ranges; });
 
-  total("gyre_move_keys_received_total", "Keys fetched because a layout gave them to this node.",
+  total("gyre_move_keys_received_total", "Keys received in rebalances.",
         [&lane] { return lane.Read().move_keys_received; });
-  total("gyre_move_received_bytes_total", "Bytes of these keys and their records.",
+  total("gyre_move_received_bytes_total", "Bytes of keys and records received in rebalances.",
         [&lane] { return lane.Read().move_bytes_received; });
-  total("gyre_refill_keys_received_total", "Keys fetched in bulk because this node's store was lost.",
+  total("gyre_refill_keys_received_total", "Keys received in bulk to refill a lost store.",
         [&lane] { return lane.Read().refill_keys_received; });
-  total("gyre_refill_received_bytes_total", "Bytes of these keys and their records.",
+  total("gyre_refill_received_bytes_total", "Bytes received in bulk to refill a lost store.",
         [&lane] { return lane.Read().refill_bytes_received; });
   gauge("gyre_headroom_bytes_per_second",
-        "How fast clients let this node rebalance, refill, deliver hints and back up; a row counts as 1 KiB "
-        "at least.",
+        "Rate limit for rebalances, refills, hint delivery and backups, adapted to client load; a row counts "
+        "as at least 1 KiB.",
         [&lane] { return lane.Read().headroom_bytes_per_second; });
-  gauge("gyre_move_ranges_left", "Ranges that this node has still to fetch.", [&lane] {
+  gauge("gyre_move_ranges_left", "Token ranges left to fetch in a rebalance.", [&lane] {
     return std::ranges::count_if(*lane.Read().moves, [](const MoveStats& m) {
       return !m.refill && m.state != MoveStats::State::kDone;
     });
   });
-  gauge("gyre_move_dropping", "1 while this node may hold rows that the layout gives to it no more.",
+  gauge("gyre_move_dropping", "1 until this node has cleaned up any rows that it no longer owns.",
         [&lane] { return lane.Read().dropping ? 1 : 0; });
-  gauge("gyre_moves_paused", "1 while an operator has paused what this node fetches.",
+  gauge("gyre_moves_paused", "1 while an operator has paused rebalancing to this node.",
         [&lane] { return lane.Read().moves_paused ? 1 : 0; });
 
   gauge("gyre_clock_offset_seconds",
@@ -187,18 +188,19 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "last-write-wins put reads its key first.",
         [&lane] { return static_cast<double>(lane.Read().timestamps_ahead_ms) / 1000; });
   total("gyre_records_from_the_future_total",
-        "Records taken with a counter further ahead of this node's clock than limits.clock_drift_ms.",
+        "Records accepted with a timestamp over limits.clock_drift_ms ahead of this node's clock.",
         [&lane] { return lane.Read().records_from_the_future; });
 
   CommitThread& disk = parts.disk;
   gauge("gyre_collectible_rows",
-        "Rows with a tombstone, a value that expires or a superseded write to remember.",
+        "Rows awaiting garbage collection of a tombstone, expiring value or superseded write.",
         [&disk] { return disk.collectible(); });
-  total("gyre_commit_batches_total", "Batches made durable, or tried.", [&disk] { return disk.batches(); });
-  total("gyre_commit_rows_total", "Rows in these batches.", [&disk] { return disk.rows(); });
-  total("gyre_commit_failures_total", "Batches that could not be made durable.",
+  total("gyre_commit_batches_total", "Write batches committed to the store, failures included.",
+        [&disk] { return disk.batches(); });
+  total("gyre_commit_rows_total", "Rows in the store's write batches.", [&disk] { return disk.rows(); });
+  total("gyre_commit_failures_total", "Write batches that the store failed to commit.",
         [&disk] { return disk.failures(); });
-  gauge("gyre_writes_refused", "1 while this node refuses writes, for its disk takes none; its log says why.",
+  gauge("gyre_writes_refused", "1 while this node refuses writes because of its disk; the log says why.",
         [&disk] { return disk.health().ok() ? 0 : 1; });
 
   Engine& engine = parts.engine;
@@ -206,12 +208,12 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&disk] { return disk.free_bytes(); });
   gauge("gyre_disk_size_bytes", "Size of the store's file system.", [&disk] { return disk.size_bytes(); });
   gauge("gyre_disk_is_low",
-        "1 while less than a tenth of it is free, and less than the store's size or 1 GiB.",
+        "1 while free disk space is below both 10% and the larger of 1 GiB and the store's size.",
         [&disk, &engine] {
           if (disk.free_bytes() >= disk.size_bytes() / 10) return 0;
           return disk.free_bytes() < std::max<uint64_t>(engine.EstimateSize().bytes, 1 << 30) ? 1 : 0;
         });
-  gauge("gyre_store_keys", "Rows on disk, an estimate, tombstones included.",
+  gauge("gyre_store_keys", "Estimated rows on disk, tombstones included.",
         [&engine] { return engine.EstimateSize().keys; });
   gauge("gyre_store_bytes", "Bytes of SST files, blob files and memtables.",
         [&engine] { return engine.EstimateSize().bytes; });
@@ -219,82 +221,77 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "Bytes of the data directory: the store with its logs, and stores that were set aside.",
         [&occupied = parts.occupied] { return occupied.bytes(); });
   AddReadMetrics(metrics, parts);
-  gauge("gyre_store_compaction_backlog_bytes",
-        "Bytes that compactions have still to rewrite; far behind, the store slows writes down.",
+  gauge("gyre_store_compaction_backlog_bytes", "Bytes awaiting compaction; a large backlog slows writes.",
         [&engine] { return engine.WriteBacklog().bytes; });
-  gauge("gyre_store_writes_slowed", "1 while the store slows writes down for its compactions.",
+  gauge("gyre_store_writes_slowed", "1 while the store throttles writes so compactions can catch up.",
         [&engine] { return engine.WriteBacklog().slowed ? 1 : 0; });
-  gauge("gyre_store_writes_stopped", "1 while the store holds writes up altogether.",
+  gauge("gyre_store_writes_stopped", "1 while the store stalls all writes.",
         [&engine] { return engine.WriteBacklog().stopped ? 1 : 0; });
   gauge("gyre_store_compactions_stopped",
-        "1 while tables pile up because one that they belong with cannot be read: reads get slower.",
+        "1 while an unreadable SST file blocks compactions; reads get slower.",
         [&engine] { return engine.WriteBacklog().left ? 1 : 0; });
-  total("gyre_store_damage_total", "Times that damage was met in the store, since the process started.",
+  total("gyre_store_damage_total", "Times corruption was detected in the store.",
         [&damage = parts.damage] { return damage.met(); });
   gauge("gyre_store_damaged", "1 from when damage is found until the store is rebuilt.",
         [&damage = parts.damage] { return damage.first().ok() ? 0 : 1; });
-  total("gyre_rows_healed_total",
-        "Rows that this node had lost without an error, and got back from other replicas.",
+  total("gyre_rows_healed_total", "Rows that this node silently lost, and recovered from other replicas.",
         [&damage = parts.damage] { return damage.healed(); });
   const Scrubber& scrubber = parts.scrubber;
   gauge("gyre_scrub_completed_timestamp_seconds",
-        "When a scrub last found the whole store sound; 0 if none has.",
+        "Unix time of the last scrub (full store check) that found no damage, or 0.",
         [&scrubber] { return scrubber.completed_ms() / 1000; });
-  gauge("gyre_scrub_overdue_seconds", "For how long a scrub has been due and has not ended.",
+  gauge("gyre_scrub_overdue_seconds", "How long a scrub (full store check) has been overdue.",
         [&scrubber] { return scrubber.overdue_ms() / 1000; });
-  total("gyre_scrub_bytes_total", "Files and rows that scrubs have read; a row counts as 1 KiB at least.",
+  total("gyre_scrub_bytes_total", "Bytes read by scrubs; a row counts as at least 1 KiB.",
         [&scrubber] { return scrubber.cost(); });
-  gauge("gyre_last_backup_timestamp_seconds",
-        "When the last complete backup of the cluster was taken; 0 if none was.",
+  gauge("gyre_last_backup_timestamp_seconds", "Unix time of the cluster's last complete backup, or 0.",
         [outlook = parts.outlook] { return LastBackupMs(outlook()) / 1000; });
 
   metrics
-      .AddGauge("gyre_build_info", "Always 1; its label says which version the node runs.",
+      .AddGauge("gyre_build_info", "Always 1; the label gives this node's version.",
                 {{"version", std::string(kGyredVersion)}})
       .Set(1);
 
   ClusterState& state = parts.state;
-  gauge("gyre_layout_epoch", "The epoch of the active layout; 0 before the cluster has formed.", [&state] {
-    const std::shared_ptr<const View> view = state.view();
-    return view ? view->layout.epoch : 0;
-  });
-  gauge("gyre_moving", "1 while the newest layout moves data.",
-        [&state] { return state.layouts().moving() ? 1 : 0; });
+  gauge("gyre_layout_epoch", "Version of the active cluster configuration; 0 before the cluster has formed.",
+        [&state] {
+          const std::shared_ptr<const View> view = state.view();
+          return view ? view->layout.epoch : 0;
+        });
+  gauge("gyre_moving", "1 during a rebalance.", [&state] { return state.layouts().moving() ? 1 : 0; });
   gauge("gyre_rebalance_blocked", "1 while a rebalance waits for a node that this node cannot reach.",
         [&state, outlook = parts.outlook] {
           // The recorder asks twice a second, and a diagnosis visits every member.
           if (state.standing().awaited.empty()) return 0;
           return RebalanceIsBlocked(outlook(), DiagnosisOf(outlook())) ? 1 : 0;
         });
-  gauge("gyre_layout_changes_blocked", "1 while too few voters can vote to change members or keyspaces.",
+  gauge("gyre_layout_changes_blocked", "1 while there is no quorum to change members or keyspaces.",
         [outlook = parts.outlook] { return DiagnosisOf(outlook()).layout_blocked.empty() ? 0 : 1; });
-  gauge("gyre_members_given_up", "Members that are given up, and have yet to be replaced or removed.",
-        [&state] {
-          const std::shared_ptr<const View> view = state.view();
-          return view ? view->layout.members.size() - RemainingOf(view->layout).size() : 0;
-        });
-  metrics.AddFamily(Metrics::Kind::kCounter, "gyre_thread_busy_seconds_total",
-                    "Processor time by thread. The lane and the commit thread are one each: at a rate of 1 "
-                    "they are the limit.",
-                    [times = ThreadTimes()]() mutable {
-                      Metrics::Samples samples;
-                      for (const auto& [thread, seconds] : times.Read())
-                        samples.push_back({{{"thread", thread}}, seconds});
-                      return samples;
-                    });
-  gauge("gyre_nodes_known", "Nodes that were heard of, this one included.",
+  gauge("gyre_members_given_up", "Members declared dead, and not yet replaced or removed.", [&state] {
+    const std::shared_ptr<const View> view = state.view();
+    return view ? view->layout.members.size() - RemainingOf(view->layout).size() : 0;
+  });
+  metrics.AddFamily(
+      Metrics::Kind::kCounter, "gyre_thread_busy_seconds_total",
+      "CPU time by thread. The event loop (lane) and the commit thread are saturated at a rate of 1.",
+      [times = ThreadTimes()]() mutable {
+        Metrics::Samples samples;
+        for (const auto& [thread, seconds] : times.Read()) samples.push_back({{{"thread", thread}}, seconds});
+        return samples;
+      });
+  gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });
   if (parts.certificate != nullptr) {
     gauge("gyre_certificate_expiry_seconds",
           "Unix time at which the certificate in use, or its authority, expires.",
           [certificate = parts.certificate] { return certificate->current()->facts.expires_s; });
     total("gyre_certificate_reload_failures_total",
-          "Certificates that were found in the files and refused; the one before stayed in use.",
+          "Failed certificate reloads; the previous certificate stays in use.",
           [certificate = parts.certificate] { return certificate->failures(); });
   }
   const auto peers = [&](const char* name, Liveness::State wanted) {
     metrics.AddCallback(Metrics::Kind::kGauge, "gyre_peers",
-                        "Other members, by what this node thinks of them.",
+                        "Other members, by their state as this node sees it.",
                         [&links = parts.links, wanted] { return static_cast<double>(links.Count(wanted)); },
                         {{"state", name}});
   };

@@ -22,20 +22,20 @@ PartitionWatch::PartitionWatch(Metrics& metrics, bool names_in_metrics) {
       return samples;
     };
     metrics.AddFamily(Metrics::Kind::kGauge, name, help, read);
-    metrics.AddCallback(Metrics::Kind::kGauge, name + "_max", "The highest " + name + "; 0: there is none.",
-                        [read] {
-                          double most = 0;
-                          for (const auto& [labels, value] : read()) most = std::max(most, value);
-                          return most;
-                        });
+    metrics.AddCallback(Metrics::Kind::kGauge, name + "_max", "The highest " + name + ", or 0.", [read] {
+      double most = 0;
+      for (const auto& [labels, value] : read()) most = std::max(most, value);
+      return most;
+    });
   };
   add("gyre_partition_rows", "Rows of the fullest large partitions, tombstones included.",
       &v1::PartitionStats::rows);
   add("gyre_partition_bytes", "Bytes of the fullest large partitions.", &v1::PartitionStats::bytes);
-  add("gyre_partition_fullness", "How near these are to a limit; from 1 on new keys are refused.",
+  add("gyre_partition_fullness",
+      "A large partition's size as a fraction of its limit; at 1 it refuses new keys.",
       &v1::PartitionStats::fullness);
   add("gyre_partition_calls_per_second",
-      "Of partitions that get 1,000 calls a second, and a quarter of this node's.",
+      "Call rate of hot partitions: at least 1,000 a second, and a quarter of this node's calls.",
       &v1::PartitionStats::calls_per_second);
 }
 

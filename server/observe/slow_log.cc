@@ -49,7 +49,7 @@ void LogSlow(const SlowRow& row) {
 SlowLog::SlowLog(Metrics& metrics) {
   for (int i = 0; i < kOperations; ++i) {
     slow_[static_cast<size_t>(i)] =
-        &metrics.AddCounter("gyre_slow_requests_total", "Calls that took longer than log.slow_request_ms.",
+        &metrics.AddCounter("gyre_slow_requests_total", "Calls slower than log.slow_request_ms.",
                             {{"operation", kOperationNames[i]}});
   }
   thread_ = std::thread([this] { Loop(); });
@@ -94,7 +94,8 @@ void SlowLog::Write(const SlowWork& work) {
 
 void SlowLog::SayLeftOut() {
   const uint64_t count = left_out_.exchange(0);
-  if (count > 0) LogWarning(std::to_string(count) + " more calls or parts of calls took long", {});
+  if (count > 0)
+    LogWarning(std::to_string(count) + " more slow calls or replica operations were not logged", {});
 }
 
 }  // namespace gyre

@@ -16,23 +16,22 @@ class StateLog {
     if (numbers.clock_is_off && !clock_was_off) {
       spdlog::warn(
           "this node's clock differs by {} ms from the median of the members' clocks, more than "
-          "limits.clock_drift_ms: other nodes coordinate its writes until it is set right",
+          "limits.clock_drift_ms: other nodes coordinate its writes until you correct the clock",
           numbers.clock_offset_ms);
     }
     if (!numbers.clock_is_off && clock_was_off) spdlog::info("this node's clock is right again");
     if (!std::exchange(cut_was_ahead_, numbers.cut_ahead_ms > 0) && numbers.cut_ahead_ms > 0) {
       spdlog::error(
           "the stable cut is {} s in the future: all clocks have been ahead, or they are behind now. Until "
-          "then "
-          "deleted keys stay on disk, and the time stands still in linearizable keyspaces, so no lock "
-          "expires. "
-          "Check the clocks, and see docs/operating/clocks.md",
+          "they reach this garbage-collection watermark, deleted keys stay on disk, and time stands still in "
+          "linearizable keyspaces, so no lock expires. Check the clocks, and see docs/operating/clocks.md",
           numbers.cut_ahead_ms / 1000);
     }
     if (!std::exchange(was_closed_, numbers.closed) && numbers.closed) {
       spdlog::error(
-          "linearizable keys are closed: too few of their replicas have their stores to tell what was "
-          "decided. Bring those back, or go on without: gyre cluster accept-loss");
+          "some linearizable keys are unavailable: too many of their replicas have lost their stores, so the "
+          "latest values are not known. Bring those stores back, or continue without them: gyre cluster "
+          "accept-loss");
     }
   }
 

@@ -77,11 +77,12 @@ void Watchdog::AddMetrics(Metrics& metrics) const {
     const Metrics::Labels labels = {{"thread", std::string(kWatchedThreads[i])}};
     metrics.AddCallback(
         Metrics::Kind::kGauge, "gyre_thread_stalled_seconds",
-        "For how long a thread has made no progress, whatever the cause; 0 up to two seconds.",
+        "Time since a thread last made progress; 0 up to two seconds.",
         [this, i] { return std::chrono::duration<double>(stalls()[i].time).count(); }, labels);
     metrics.AddCallback(
         Metrics::Kind::kGauge, "gyre_thread_hangs",
-        "1 while that has lasted for limits.thread_stall_ms and the disk is not the cause: /livez fails.",
+        "1 while a thread is stalled beyond limits.thread_stall_ms, not counting disk waits; /livez then "
+        "fails.",
         [this, i] { return stalls()[i].verdict == Stall::Verdict::kHangs ? 1.0 : 0.0; }, labels);
   }
 }
@@ -102,7 +103,7 @@ void Watchdog::Watch() {
     if (const absl::Status status = alive(); !status.ok()) EndProcess(std::string(status.message()));
     ending_for += StallDetector::kLookEvery;
     if (ending_for >= kCleanEndWithin)
-      EndProcess(fmt::format("it was told to end {} s ago", kCleanEndWithin.count()));
+      EndProcess(fmt::format("it was asked to stop {} s ago", kCleanEndWithin.count()));
   }
 }
 
@@ -138,7 +139,7 @@ void Watchdog::Publish(const PerWatchedThread<Stall>& stalls) {
 // Without destructors, which would wait for the thread that hangs. For the store this is a kill -9.
 void Watchdog::EndProcess(const std::string& why) {
   spdlog::error(
-      "this node ends without finishing its drain, because {}. Its store stays whole, and the next start "
+      "this node exits without finishing its drain, because {}. Its store stays intact, and the next start "
       "recovers as after a crash",
       why);
   spdlog::default_logger()->flush();

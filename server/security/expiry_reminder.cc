@@ -23,15 +23,15 @@ std::vector<std::string> ExpiryReminder::Due(const CertificateFacts& facts, int6
   if (ends == told_of_ && now_s < tell_after_s_) return {};
   std::vector<std::string> sentences;
   if (facts.authority_expires_s - now_s <= kAheadS) {
-    sentences.push_back(
-        Ends("the authority in " + files_.ca, facts.authority_expires_s, now_s,
-             "then none of its certificates is valid; let the file hold a new one, too, before "
-             "certificates of that replace those of the old one"));
+    sentences.push_back(Ends("the authority in " + files_.ca, facts.authority_expires_s, now_s,
+                             "from then on none of its certificates is valid. Add a new authority to that "
+                             "file first, and then replace the certificates"));
   }
   // One that lives as long as its authority is replaced with it.
   if (facts.expires_s < facts.authority_expires_s && facts.expires_s - now_s <= kAheadS) {
-    sentences.push_back(Ends("the certificate " + files_.certificate, facts.expires_s, now_s,
-                             "then nobody connects to this node; replace it, and its key, before"));
+    sentences.push_back(
+        Ends("the certificate " + files_.certificate, facts.expires_s, now_s,
+             "from then on nobody can connect to this node. Replace the certificate and its key"));
   }
   if (sentences.empty()) return {};
   told_of_ = ends;

@@ -71,7 +71,7 @@ std::string WhyNeverMatches(std::string_view text) {
   const std::string& keyspace = words.at(1);
   if (keyspace == kAll || IsKeyspaceName(WithoutStar(keyspace))) return "";
   return quoted + "no keyspace can be called " + keyspace +
-         " (1 to 64 letters, digits and any of . _ -; a * at the end stands for any rest)";
+         " (1 to 64 letters, digits and any of . _ -; a * at the end matches any suffix)";
 }
 
 bool Rights::May(Verb verb, std::string_view keyspace) const {
@@ -105,8 +105,8 @@ absl::StatusOr<Permissions> Permissions::Parse(std::span<const std::string> text
     const std::optional<uint8_t> verbs = words.size() == 3 ? ParseVerbs(words[2]) : std::nullopt;
     if (!verbs) {
       return absl::InvalidArgumentError("\"" + text +
-                                        "\" is no permission: write CLIENT KEYSPACE VERBS, the verbs read, "
-                                        "write, delete, scan and manage joined by +");
+                                        "\" is not a valid permission: write CLIENT KEYSPACE VERBS, the "
+                                        "verbs read, write, delete, scan and manage joined by +");
     }
     (words[0] == kAll ? permissions.all_ : permissions.clients_[words[0]]).Add(*verbs, words[1]);
   }

@@ -54,7 +54,8 @@ absl::StatusOr<Principal> PrincipalOf(std::span<const std::string_view> uris) {
   for (const std::string_view uri : uris) {
     if (!uri.starts_with(kScheme)) continue;
     if (!own.empty()) {
-      return absl::UnauthenticatedError("the certificate carries two URIs gyre:ROLE:NAME, and may have one");
+      return absl::UnauthenticatedError(
+          "the certificate carries two URIs gyre:ROLE:NAME, but may have only one");
     }
     own = uri;
   }
@@ -85,7 +86,7 @@ absl::Status Authorize(const Principal& principal, std::string_view path) {
     }
   }
   return absl::PermissionDeniedError(ToString(principal) + " may not call " + std::string(path) +
-                                     ": its certificate is of another role");
+                                     ": its certificate has another role");
 }
 
 }  // namespace gyre

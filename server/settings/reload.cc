@@ -32,7 +32,7 @@ absl::StatusOr<Reloaded> Reload(Invocation& running, std::span<const std::string
     std::error_code error;
     if (std::filesystem::file_size(file, error) == 0 || error)
       return absl::InvalidArgumentError(
-          file + " is empty, missing, or no regular file; write at least a comment there");
+          file + " is empty, missing, or not a regular file; write at least a comment there");
   }
   absl::StatusOr<Invocation> read = ReadConfig(arguments, environment);
   if (!read.ok()) return read.status();

@@ -199,8 +199,8 @@ std::string Expected(const Setting& setting) {
     case SettingKind::kBytes:
       return "a size from " + BytesText(setting.min) + " to " + BytesText(setting.max);
     case SettingKind::kMemory:
-      return "a size from " + BytesText(setting.min) + " to " + BytesText(setting.max) +
-             ", or a share of up to " + std::to_string(kPercentMax) + "%";
+      return "a size from " + BytesText(setting.min) + " to " + BytesText(setting.max) + ", or up to " +
+             std::to_string(kPercentMax) + "%";
     case SettingKind::kSwitch:
       return "true or false";
     case SettingKind::kChoice:

@@ -38,40 +38,40 @@ std::span<const Setting> Settings() {
   // A value of 8 MiB leaves room for its siblings' frames and vectors in a message of 16 MiB.
   static const std::vector<Setting> table = {
       Within("node.data_dir", kText, "gyre-data", 1, 4096,
-             "directory of this node's identity and store; made on first start",
+             "directory of this node's identity and store; created on first start",
              [](Config& c, const Value& v) { Take(v, c.node.data_dir); }),
       Within("node.zone", kText, "", 0, 64,
-             "nodes of one zone fail together; copies go to distinct zones while there are enough",
+             "failure domain, such as a rack; a key's replicas go to different zones where possible",
              [](Config& c, const Value& v) { Take(v, c.node.zone); }),
       Within("node.weight", kNumber, "1", 1, 1000,
              "share of the keys this node should own, relative to the others",
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
 
-      Plain("listen.client", kAddress, "127.0.0.1:7400", "where clients and operators are served",
+      Plain("listen.client", kAddress, "127.0.0.1:7400", "address for clients and operators",
             [](Config& c, const Value& v) { Take(v, c.listen.client); }),
-      Plain("listen.peer", kAddress, "127.0.0.1:7401", "where the other nodes are served",
+      Plain("listen.peer", kAddress, "127.0.0.1:7401", "address for other nodes",
             [](Config& c, const Value& v) { Take(v, c.listen.peer); }),
       Plain("listen.http", kAddress, "127.0.0.1:7402",
-            "where the console, /metrics, /livez and /readyz are served",
+            "address for the console, /metrics, /livez and /readyz",
             [](Config& c, const Value& v) { Take(v, c.listen.http); }),
       Plain("listen.advertise_client", kAddressOrNothing, "",
-            "where clients reach listen.client, if not by that address",
+            "address that clients connect to, if it differs from listen.client",
             [](Config& c, const Value& v) { Take(v, c.listen.advertise_client); }),
       Plain("listen.advertise_peer", kAddressOrNothing, "",
-            "where other nodes reach listen.peer, if not by that address",
+            "address that other nodes connect to, if it differs from listen.peer",
             [](Config& c, const Value& v) { Take(v, c.listen.advertise_peer); }),
       Plain("listen.reflection", kSwitch, "false",
-            "whether listen.client offers gRPC server reflection, by which tools like grpcurl find its calls",
+            "offer gRPC server reflection on listen.client, for tools like grpcurl",
             [](Config& c, const Value& v) { Take(v, c.listen.reflection); }),
 
       Within("cluster.seeds", kAddresses, "", 0, 64,
-             "peer addresses of some nodes of the cluster to find it by",
+             "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "how many nodes form the cluster when it is new; the same on each of them",
+             "number of nodes that form a new cluster; set the same on each",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
-            "whether nodes that are no members are added by themselves, one after the other, as if by a plan",
+            "add new nodes automatically, one at a time, without gyre cluster plan",
             [](Config& c, const Value& v) { Take(v, c.cluster.auto_join); }),
 
       Choice(
@@ -81,43 +81,44 @@ std::span<const Setting> Settings() {
             c.storage.durability = v.number == 0 ? Durability::kDisk : Durability::kMemory;
           }),
       Within("storage.memory", kMemory, "25%", 16 * kMiB, 1024 * kGiB,
-             "memory for the block cache, the memtables and the row cache; a share is of what the machine or "
-             "the control group allows",
+             "memory for the block cache, the memtables and the row cache; a percentage refers to the "
+             "machine's memory or the cgroup limit",
              [](Config& c, const Value& v) {
                c.storage.memory_bytes = static_cast<uint64_t>(v.number);
                c.storage.memory_share = v.share;
              }),
       Plain("storage.blob_files", kSwitch, "false",
-            "whether rows of 64 KiB and more are kept in blob files, which compactions do not rewrite",
+            "keep rows of 64 KiB and more in blob files, which compactions do not rewrite",
             [](Config& c, const Value& v) { Take(v, c.storage.blob_files); }),
       Within("storage.scrub_interval_ms", kMillis, "604800000", 0, 31'536'000'000,
-             "milliseconds from the end of one scrub, which reads the whole store, to the next; the default "
-             "is a week; 0 = no regular scrubs",
+             "pause between scrubs, which check the whole store for damage; the default is a week; 0 = no "
+             "regular scrubs",
              [](Config& c, const Value& v) { Take(v, c.storage.scrub_interval); }),
 
-      Within("limits.value_bytes", kBytes, "1MiB", kKiB, 8 * kMiB, "longest value",
+      Within("limits.value_bytes", kBytes, "1MiB", kKiB, 8 * kMiB, "maximum size of a value",
              [](Config& c, const Value& v) { Take(v, c.limits.value_bytes); }),
-      Within("limits.siblings", kNumber, "32", 1, 1024, "most siblings of one key",
+      Within("limits.siblings", kNumber, "32", 1, 1024,
+             "maximum number of siblings (concurrent values) per key",
              [](Config& c, const Value& v) { Take(v, c.limits.siblings); }),
       Within("limits.record_bytes", kBytes, "4MiB", 65 * kKiB, 12 * kMiB,
-             "largest record: all siblings of a key together",
+             "maximum size of all siblings of a key together",
              [](Config& c, const Value& v) { Take(v, c.limits.record_bytes); }),
       Within("limits.partition_rows", kNumber, "10000000", 1000, 10'000'000,
-             "keys with a value from which a partition takes no new keys",
+             "number of live keys at which a partition refuses new keys",
              [](Config& c, const Value& v) { Take(v, c.limits.partition_rows); }),
       Within("limits.partition_bytes", kBytes, "16GiB", kMiB, 16 * kGiB,
-             "bytes of keys and records from which a partition takes no new keys",
+             "size of keys and records at which a partition refuses new keys",
              [](Config& c, const Value& v) { Take(v, c.limits.partition_bytes); }),
       Within("limits.requests_in_flight", kNumber, "16384", 1, 1'000'000,
-             "requests worked on at a time; more are refused with RESOURCE_EXHAUSTED",
+             "maximum concurrent requests; more are refused with RESOURCE_EXHAUSTED",
              [](Config& c, const Value& v) { Take(v, c.limits.requests_in_flight); }),
       Within("limits.call_bytes", kBytes, "128MiB", 16 * kMiB, 1024 * kGiB,
-             "memory for calls of clients and their replies; more calls wait, and are refused with "
-             "RESOURCE_EXHAUSTED when they waited for half of their time",
+             "memory for client calls and replies; further calls wait, and fail with RESOURCE_EXHAUSTED "
+             "after half their timeout",
              [](Config& c, const Value& v) { Take(v, c.limits.call_bytes); }),
       Within("limits.hint_bytes", kMemory, "10%", 0, 1024 * kGiB,
-             "hints held for other nodes; a share is of the disk. Beyond, anti-entropy alone brings them "
-             "what they missed",
+             "space for hints (writes that other nodes missed); a percentage refers to the disk. Beyond it, "
+             "anti-entropy delivers those writes",
              [](Config& c, const Value& v) {
                c.limits.hint_bytes = static_cast<uint64_t>(v.number);
                c.limits.hint_share = v.share;
@@ -130,14 +131,14 @@ std::span<const Setting> Settings() {
              "its size free, up to 4GiB",
              [](Config& c, const Value& v) { Take(v, c.limits.disk_reserve_bytes); }),
       Within("limits.connections", kNumber, "10000", 16, 1'000'000,
-             "connections of clients, and as many of peers; more are closed at once",
+             "maximum client connections, and as many for peers; more are closed at once",
              [](Config& c, const Value& v) { Take(v, c.limits.connections); }),
       Within("limits.network_bytes", kBytes, "512MiB", 64 * kMiB, 1024 * kGiB,
-             "memory for what has arrived from clients or leaves to them, and as much for peers; connections "
-             "that would need more wait or are closed",
+             "memory for clients' network buffers, and as much for peers; beyond it connections wait or are "
+             "closed",
              [](Config& c, const Value& v) { Take(v, c.limits.network_bytes); }),
       Within("limits.clock_drift_ms", kMillis, "2000", 1000, 60'000,
-             "how far the clocks of two nodes may be apart, in milliseconds",
+             "maximum difference between two nodes' clocks, in milliseconds",
              [](Config& c, const Value& v) { Take(v, c.limits.clock_drift); }),
       Within("limits.thread_stall_ms", kMillis, "60000", 5000, 86'400'000,
              "milliseconds without progress after which a thread counts as hung and /livez fails; waits for "
@@ -145,32 +146,31 @@ std::span<const Setting> Settings() {
              [](Config& c, const Value& v) { Take(v, c.limits.thread_stall); }),
 
       Within("security.ca", kText, "", 0, 4096,
-             "file of the authorities (PEM) whose certificates are trusted; with it, certificate and key, "
-             "TLS is on for clients and peers alike",
+             "PEM file of the trusted certificate authorities; with security.certificate and security.key, "
+             "it turns on TLS for clients and peers",
              [](Config& c, const Value& v) { Take(v, c.security.ca); }),
       Within("security.certificate", kText, "", 0, 4096,
              "file of this node's certificate and intermediates (PEM), with the URI gyre:node:ID; read again "
              "when it changes",
              [](Config& c, const Value& v) { Take(v, c.security.certificate); }),
-      Within("security.key", kText, "", 0, 4096, "file of its key (PEM, without a password)",
+      Within("security.key", kText, "", 0, 4096, "PEM file of this node's private key, without a password",
              [](Config& c, const Value& v) { Take(v, c.security.key); }),
       Within("security.permissions", kTexts, "", 0, 4096,
              "what clients may do, each \"CLIENT KEYSPACE VERBS\": the verbs are read, write, delete, scan "
              "and manage, joined by +; * stands for all clients or keyspaces, and shop.* for all keyspaces "
-             "that begin so; with TLS, what is not listed is denied",
+             "with that prefix; with TLS, what is not listed is denied",
              [](Config& c, const Value& v) { Take(v, c.security.permissions); }),
       Plain("security.allow_insecure", kSwitch, "false",
-            "whether to listen without TLS where other machines reach it: whoever does may read and write "
+            "allow listening beyond loopback without TLS; anyone who can connect may then read and write "
             "everything",
             [](Config& c, const Value& v) { Take(v, c.security.allow_insecure); }),
 
-      Choice("log.level", "info", {"debug", "info", "warning", "error"}, "least severe line to log",
+      Choice("log.level", "info", {"debug", "info", "warning", "error"}, "lowest severity to log",
              [](Config& c, const Value& v) { Take(v, c.log.level); }),
-      Choice("log.format", "text", {"text", "json"}, "how the lines on stderr look",
+      Choice("log.format", "text", {"text", "json"}, "format of the log on stderr",
              [](Config& c, const Value& v) { Take(v, c.log.format); }),
       Within("log.slow_request_ms", kMillis, "500", 0, 60'000,
-             "log what took so many milliseconds or more: calls of clients, and a replica's part in them; 0 "
-             "= nothing",
+             "log client calls and replica operations that take at least this many milliseconds; 0 = off",
              [](Config& c, const Value& v) { Take(v, c.log.slow_request); }),
   };
   return table;

@@ -69,7 +69,7 @@ absl::StatusOr<std::vector<ChunkRow>> DecodeChunk(std::string_view bytes) {
     row.record = reader.LengthPrefixed();
     RowKeyParts parts;
     if (!reader.ok() || !ParseRowKey(row.row_key, parts) || row.row_key.size() > kRowKeyBytesMax) {
-      return Damaged("a row of it is not whole");
+      return Damaged("one of its rows is incomplete");
     }
     if (rows.empty()) first = parts;
     if (!rows.empty() && (row.row_key <= rows.back().row_key || parts.keyspace != first.keyspace)) {

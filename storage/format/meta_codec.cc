@@ -58,7 +58,7 @@ std::string EncodeCutMarks(const CutMarks& marks) {
 absl::StatusOr<CutMarks> DecodeCutMarks(std::string_view bytes) {
   if (!CheckAndStrip(bytes)) {
     return absl::DataLossError(
-        "The stored stable cut fails its checksum; wipe this node's data and let it fill from the others.");
+        "The stored stable cut fails its checksum; wipe this node's data and let it refill from the others.");
   }
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
@@ -71,7 +71,7 @@ absl::StatusOr<CutMarks> DecodeCutMarks(std::string_view bytes) {
   marks.cut = in.Fixed64();
   if (format != kCutMarksFormat || !in.AtEnd() || marks.cut > kCounterMax || marks.confirmed > kCounterMax) {
     return absl::DataLossError(
-        "The stored stable cut is malformed; wipe this node's data and let it fill from the others.");
+        "The stored stable cut is malformed; wipe this node's data and let it refill from the others.");
   }
   return marks;
 }

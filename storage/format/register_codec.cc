@@ -46,7 +46,8 @@ absl::StatusOr<std::optional<Register>> RegisterOf(const Record& record) {
   for (RememberedWrite& write : state.remembered) write = ReadRemembered(in);
   state.value = in.LengthPrefixed();
   if (!in.AtEnd() || state.version > kBallotMax) {
-    return absl::DataLossError("The row is no register; it must be repaired from another replica.");
+    return absl::DataLossError(
+        "The row is not a valid linearizable value; it must be repaired from another replica.");
   }
   return state;
 }
@@ -110,13 +111,12 @@ std::string EncodeVoterState(const VoterState& state) {
 
 absl::StatusOr<VoterState> DecodeVoterState(std::string_view bytes) {
   absl::Status garbled = absl::DataLossError(
-      "What is stored of this node's votes is garbled; remove its store and let it fill from the others.");
+      "This node's stored Paxos state is corrupt; remove its store and let it refill from the others.");
   if (!CheckAndStrip(bytes)) return garbled;
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
   if (format > kVoterStateFormat) {
-    return absl::UnimplementedError("What is stored of this node's votes has format " +
-                                    std::to_string(format) +
+    return absl::UnimplementedError("This node's stored Paxos state has format " + std::to_string(format) +
                                     ", which a later version wrote; start that version instead.");
   }
   const uint8_t forgot = in.Byte();

@@ -83,7 +83,7 @@ absl::Status ReadBlocks(const fs::path& path,
     more = visit(block, begin) && block.size() == kBlockBytes;
   }
   if (file.is_open() && !file.bad()) return absl::OkStatus();
-  return absl::UnavailableError("the log " + path.string() + " cannot be read");
+  return absl::UnavailableError("the write-ahead log " + path.string() + " cannot be read");
 }
 
 // Reads one log from its beginning to where something speaks for damage, or to its end.
@@ -124,9 +124,9 @@ absl::Status CheckLog(const fs::path& path) {
   const absl::Status status =
       ReadBlocks(path, [&](std::string_view block, size_t begin) { return check.Block(block, begin); });
   if (!status.ok() || !check.damaged()) return status;
-  return absl::DataLossError("the log " + path.string() + " is damaged at byte " +
+  return absl::DataLossError("the write-ahead log " + path.string() + " is damaged at byte " +
                              std::to_string(check.broken_at()) +
-                             ": there are whole batches behind, which must not be lost in silence");
+                             ": intact writes follow the damage, and would be lost if it were ignored");
 }
 
 // Writes a log.
@@ -190,7 +190,7 @@ absl::Status CopyBatches(const fs::path& from, const fs::path& to) {
   });
   if (!status.ok()) return status;
   if (file.flush()) return absl::OkStatus();
-  return absl::UnavailableError("the log " + to.string() + " cannot be written");
+  return absl::UnavailableError("the write-ahead log " + to.string() + " cannot be written");
 }
 
 // Of a small file; empty when it cannot be read.
@@ -266,7 +266,7 @@ absl::Status CheckManifest(const std::string& path) {
   if (!lacks_records && !check.wrong_length()) return absl::OkStatus();
   return absl::DataLossError("the list of SST files " + manifest.string() +
                              " is damaged or cut off at byte " + std::to_string(check.sound_bytes()) +
-                             ", so rows would be missing, or deleted ones be back");
+                             ", so rows would be missing, or deleted ones would reappear");
 }
 
 absl::Status CheckFiles(const std::string& path) {
@@ -282,13 +282,13 @@ absl::Status CheckFiles(const std::string& path) {
   }
   if (written.empty() || fs::exists(fs::path(path) / "CURRENT", error) || error) return absl::OkStatus();
   return absl::DataLossError("the store in " + path + " is damaged: there is " + written.filename().string() +
-                             ", but the file CURRENT, which leads to the list of its tables, is missing");
+                             ", but the file CURRENT, which points to the list of its SST files, is missing");
 }
 
 absl::Status LinkDamaged(const std::string& path, const std::string& scratch) {
   const auto failed = [&](const std::error_code& error) {
-    return absl::UnavailableError("what is left of the store in " + path + " cannot be laid out in " +
-                                  scratch + ": " + error.message());
+    return absl::UnavailableError("what is left of the store in " + path +
+                                  " cannot be prepared for recovery in " + scratch + ": " + error.message());
   };
   std::error_code error;
   fs::remove_all(scratch, error);

@@ -89,7 +89,7 @@ class Copy final : public Remains::Reader {
 
   bool GoOn() override {
     if (go_on_()) return true;
-    status_ = absl::CancelledError("the rebuilding of the store was told to end");
+    status_ = absl::CancelledError("the rebuild of the store was cancelled");
     return false;
   }
 

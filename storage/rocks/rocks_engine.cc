@@ -194,10 +194,10 @@ class Database final : public Engine {
     }
     if (status.ok() && next > last) return absl::OkStatus();
     if (status.ok() && log != nullptr) status = log->status();
-    return absl::DataLossError("the log of " + path_ + " has no unbroken way from batch " +
+    return absl::DataLossError("the log of " + path_ + " is incomplete from batch " +
                                std::to_string(sequence) + " to " + std::to_string(last) +
                                " (it ends before " + std::to_string(next) + ": " + status.ToString() +
-                               "); recount what its notes would have told");
+                               "); the Merkle hashes must be recomputed from the rows");
   }
 
   uint64_t LogPlace() override {
@@ -301,9 +301,9 @@ class Database final : public Engine {
       return opening_ == database_.opening_ && database_.opened_ != nullptr;
     }
     absl::Status LetGo() const {
-      return absl::AbortedError("the store in " + database_.path_ +
-                                " was opened anew after its disk was full, and what was read of it so far is "
-                                "of another moment; begin again");
+      return absl::AbortedError(
+          "the store in " + database_.path_ +
+          " was reopened after its disk was full, so the snapshot that was being read is gone; begin again");
     }
 
     Database& database_;

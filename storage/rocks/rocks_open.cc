@@ -209,7 +209,7 @@ std::string AdviceFor(const std::string& why, const std::string& path) {
   }
   if (is(EMFILE) || is(ENFILE))
     return "let this process open more files (ulimit -n, LimitNOFILE of a service)";
-  if (is(EROFS)) return "the file system is read-only, perhaps after an error: check it, and mount it anew";
+  if (is(EROFS)) return "the file system is read-only, perhaps after an error: check it, and mount it again";
   return "check the disk and its file system";
 }
 
@@ -320,7 +320,7 @@ absl::Status StatusOf(const rocksdb::Status& status, const std::string& path) {
   if (status.IsCorruption() ||
       status.IsPathNotFound()) {  // a file of it that is missing is no passing trouble
     return absl::DataLossError("the store in " + path + " is damaged: " + why +
-                               "; what cannot be read of it has to come from other replicas");
+                               "; its unreadable rows have to come from other replicas");
   }
   if (status.IsNoSpace() || status.subcode() == rocksdb::Status::SubCode::kSpaceLimit) {
     return absl::ResourceExhaustedError("the disk of " + path + " is full: " + why + "; free some space");
@@ -329,7 +329,8 @@ absl::Status StatusOf(const rocksdb::Status& status, const std::string& path) {
     return absl::UnavailableError("the data directory " + path + " is in use by another process: " + why +
                                   "; stop that process, or choose another directory");
   }
-  return absl::UnavailableError("the disk of " + path + " refuses: " + why + "; " + AdviceFor(why, path));
+  return absl::UnavailableError("the disk of " + path + " reports an error: " + why + "; " +
+                                AdviceFor(why, path));
 }
 
 }  // namespace gyre

@@ -35,7 +35,7 @@ TEST(CasesA, Case1_ADeleteOutlivesAReplicaThatMissedItAndWasAwayForLong) {
     DeleteCall call = {.key = "k"};
     if (with_context) call.context = cluster.Get(1, {.key = "k"}).context;
     cluster.Delete(1, call);
-    const StableCut::Blocker away = {cluster.node(2).id(), "it is away"};
+    const StableCut::Blocker away = {cluster.node(2).id(), "it is down"};
     for (int week = 0; week < 3; ++week) {
       cluster.PassWeeks(1);
       EXPECT_EQ(cluster.core(0).stable_cut().blockers(), std::vector{away});

@@ -67,7 +67,7 @@ TEST(CasesA, Case1_AHolderOfAnOldHintThatWasAwayForWeeksBringsNothingBack) {
   };
   for (int week = 0; week < 4; ++week) {
     cluster.PassWeeks(1);
-    expect_held_back("it is away");
+    expect_held_back("it is down");
     for (const size_t replica : {at.a, at.b, at.c}) EXPECT_EQ(cluster.CutOfAll(replica), cut);
   }
   cluster.SetFilter([&](size_t from, size_t, const Message& message) {

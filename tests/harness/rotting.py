@@ -13,7 +13,7 @@ from cluster import Cluster, admin_pb2, kv_pb2, wait_until
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
 ONE = kv_pb2.Replicas(name=kv_pb2.Replicas.ONE)
 FULL_SECONDS = 120.0
-OUT_OF_SERVICE = "goes out of service"
+OUT_OF_SERVICE = "stops serving"
 
 
 def key_of(i):

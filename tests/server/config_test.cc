@@ -161,8 +161,7 @@ TEST_F(ConfigTest, MemoryIsASizeOrAShare) {
             std::pair(uint64_t{32} << 20, 0.0));
   for (const std::string wrong :
        {"0", "1MiB", "0%", "91%", "-5%", "nan%", "%", "5%%", "0.25", "-1.5GiB", "1.5.0GiB", ".GiB"})
-    EXPECT_THAT(Error({"--storage.memory=" + wrong}),
-                HasSubstr("from 16MiB to 1024GiB, or a share of up to 90%"))
+    EXPECT_THAT(Error({"--storage.memory=" + wrong}), HasSubstr("from 16MiB to 1024GiB, or up to 90%"))
         << wrong;
 }
 
@@ -203,7 +202,7 @@ TEST_F(ConfigTest, OfPermissionsThatDoNothingAWarningNamesTheLine) {
               ElementsAre(HasSubstr(
                   "flag --security.permissions: security.permissions: without TLS they have no effect")));
   EXPECT_THAT(FileError("[security]\npermissions = [\n  \"a b read\",\n  \"a b reed\"]\n"),
-              HasSubstr("g.toml:4: security.permissions: \"a b reed\" is no permission"));
+              HasSubstr("g.toml:4: security.permissions: \"a b reed\" is not a valid permission"));
 }
 
 TEST_F(ConfigTest, WhatIsWrongInAFileIsNamedWithItsLine) {
@@ -227,7 +226,8 @@ TEST_F(ConfigTest, WhatIsWrongInAFileIsNamedWithItsLine) {
   EXPECT_EQ(FileError("[limits]\nfrobnication_level = 2\n"),
             "g.toml:2: there is no setting limits.frobnication_level");
   EXPECT_EQ(FileError("[limit]\n"), "g.toml:1: there is no section [limit]");
-  EXPECT_EQ(FileError("zone = \"a\"\n"), "g.toml:1: there is no setting zone; settings stand in a [section]");
+  EXPECT_EQ(FileError("zone = \"a\"\n"),
+            "g.toml:1: there is no setting zone; settings belong in a [section]");
   EXPECT_EQ(FileError("[storage]\ndurability = \"Disk\"\n"),
             "g.toml:2: storage.durability must be \"disk\" or \"memory\", not \"Disk\"");
   EXPECT_EQ(FileError("[limits]\nvalue_bytes = \"9MiB\"\n"),
@@ -285,8 +285,8 @@ TEST_F(ConfigTest, SettingsMustFitTogether) {
             "flag --security.key: security.key is set and security.ca is not: TLS needs security.ca, "
             "security.certificate and security.key");
   EXPECT_EQ(Error({"--security.permissions=a b read,a b reed"}),
-            "flag --security.permissions: security.permissions: \"a b reed\" is no permission: write CLIENT "
-            "KEYSPACE VERBS, the verbs read, write, delete, scan and manage joined by +");
+            "flag --security.permissions: security.permissions: \"a b reed\" is not a valid permission: "
+            "write CLIENT KEYSPACE VERBS, the verbs read, write, delete, scan and manage joined by +");
   EXPECT_EQ(FileError("[security]\npermissions = [\"a b read\", \"a b, read\"]\n"),
             "g.toml:2: security.permissions is written as a list of quoted texts, none of them empty or with "
             "a comma");

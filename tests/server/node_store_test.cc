@@ -262,8 +262,8 @@ TEST_F(NodeStoreTest, ConsentCountsOnlyWhileNothingElseIsInTheWay) {
   EXPECT_TRUE(damage_.Accept().ok());
   for (const char* const obstacle : {kAsksForConsent, ""}) damage_.SetObstacle(obstacle);
   EXPECT_TRUE(damage_.Accept().ok()) << "a retry";
-  damage_.SetObstacle("a member is away");
-  EXPECT_THAT(std::string(damage_.Accept().message()), HasSubstr("because a member is away"));
+  damage_.SetObstacle("a member is down");
+  EXPECT_THAT(std::string(damage_.Accept().message()), HasSubstr("because a member is down"));
   EXPECT_FALSE(damage_.accepted());
 }
 
@@ -423,7 +423,7 @@ TEST(ObstacleToRebuildTest, EachHasItsOwnWords) {
             "the disk has no room for a second store beside it, which may take 768 MiB: free some space");
   NodeStore filling;
   filling.set_aside = true;
-  EXPECT_THAT(ObstacleToRebuild(filling, kRoom, kNow), HasSubstr("still fills"));
+  EXPECT_THAT(ObstacleToRebuild(filling, kRoom, kNow), HasSubstr("is still refilling"));
   NodeStore rebuilt;
   for (const auto& [ago, allowed] : {std::pair(kHour - 1, false), {kHour, true}, {-kHour + 1, false}}) {
     rebuilt.rebuilt_ms = kNow - ago;

@@ -178,7 +178,7 @@ TEST_F(Scrubs, AWrongSumIsCorrectedOnlyWhenTheRebuildHasToWait) {
   };
   EXPECT_EQ(Verify().value().differences, 1u);
   EXPECT_FALSE(corrected());
-  damage_.SetObstacle("a member is away");
+  damage_.SetObstacle("a member is down");
   EXPECT_TRUE(Soon(corrected));
 }
 
@@ -187,7 +187,7 @@ TEST_F(Scrubs, HealedRowsBringOneScrubAnHour) {
   Restart([&] { damage_.Healed(1); });
   damage_.Healed(1);
   ASSERT_TRUE(Completes()) << "further rows do not begin it anew";
-  damage_.SetObstacle("a member is away");
+  damage_.SetObstacle("a member is down");
   LoseRow(4000);
   now_ms_ += 3'600'000;
   EXPECT_TRUE(FindsDamage());
@@ -209,8 +209,7 @@ TEST_F(Scrubs, HealedRowsAreLoggedOnceAMinuteAndCountedAcrossRebuilds) {
       std::make_shared<spdlog::logger>("test", std::make_shared<spdlog::sinks::ostream_sink_mt>(log)));
   HealedRows healed(damage_);
   for (int second = 0; second <= 61; ++second) healed.Look(static_cast<uint64_t>(second), Seconds(second));
-  EXPECT_THAT(log.str(),
-              testing::MatchesRegex("[^\n]*error[^\n]* lacked 1 [^\n]*\n[^\n]* lacked 60 [^\n]*\n"));
+  EXPECT_THAT(log.str(), testing::MatchesRegex("[^\n]*error[^\n]* lost 1 [^\n]*\n[^\n]* lost 60 [^\n]*\n"));
   HealedRows(damage_).Look(4, Seconds(62));
   spdlog::set_default_logger(usual);
   EXPECT_EQ(damage_.healed(), 65u);

@@ -70,7 +70,7 @@ TEST(SlowLog, AFloodIsCountedAndNotWritten) {
   EXPECT_EQ(metrics.Values().at("gyre_slow_requests_total{operation=\"put\"}"), 2 * kFlood + 1);
   // Two seconds may have begun while they were written.
   EXPECT_LE(log.lines(), 3u * SlowLog::kLinesPerSecond);
-  EXPECT_NE(log.text().find(" more calls or parts of calls took long"), std::string::npos);
+  EXPECT_NE(log.text().find(" more slow calls or replica operations were not logged"), std::string::npos);
 }
 
 TEST(LineBudget, IsFullAgainEachSecond) {

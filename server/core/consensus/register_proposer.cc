@@ -52,7 +52,7 @@ bool MayPass(absl::StatusCode refusal) { return refusal == peer::Vote::kOutbid |
 const char* WhyNoVote(const Turn& turn, NodeId node, absl::StatusCode code) {
   if (!turn.Up(node)) return " is down";
   return code == peer::Vote::kAbstains ? " has lost its store and not caught up"
-                                       : " has a disk that is full, behind or failing";
+                                       : " has a disk that is full, overloaded or failing";
 }
 
 std::optional<uint64_t> ExpiryMade(const RegisterCommand& command, const WriteOutcome& outcome,
@@ -65,8 +65,8 @@ std::optional<uint64_t> ExpiryMade(const RegisterCommand& command, const WriteOu
 absl::Status ClockIsUnchecked(const Turn& turn) {
   return absl::UnavailableError(
       "node " + ToString(turn.self) +
-      " cannot tell yet when values expire. Since its start it has not heard a majority of "
-      "members whose clocks agree. Start the members that are down, or set the clocks right");
+      " cannot tell yet when values expire. Since its start it has not heard from a majority of members "
+      "whose clocks agree. Start the members that are down, or correct the clocks");
 }
 
 }  // namespace
@@ -130,7 +130,8 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
   round.bar =
       std::max({round.bar, round.ballot, known, acceptor_.Bar(round.row_key), CounterOfMillis(NowMs(turn))});
   if (round.bar >= kBallotMax)
-    return GiveUp(round, absl::DataLossError("the key has the last ballot there is"));
+    return GiveUp(
+        round, absl::DataLossError("the key has reached the highest possible Paxos ballot; use another key"));
   round.ballot = BallotAbove(round.bar);
   assert(round.ballot > known);  // no ballot of this key is used twice
   Ask(turn, round, Stage::kPreparing, {.row_key = round.row_key, .ballot = round.ballot, .known = known});

@@ -51,14 +51,15 @@ Origin Origin::OfPeer(const FromPeer& input, const Call& call) {
 
 void Coordinator::Begin(const Turn& turn, Origin origin, Call&& call, Micros deadline) {
   if (turn.view() == nullptr) {
-    return Fail(
-        turn, origin,
-        absl::UnavailableError("this node has not joined a cluster yet: it still looks for the others"));
+    return Fail(turn, origin,
+                absl::UnavailableError(
+                    "this node has not joined a cluster yet: it is still looking for the other nodes"));
   }
   if (calls_in_flight() >= limits_.calls_in_flight) {
-    return Fail(turn, origin,
-                absl::ResourceExhaustedError("this node works on " + std::to_string(calls_in_flight()) +
-                                             " calls already, its limit; send more slowly"));
+    return Fail(
+        turn, origin,
+        absl::ResourceExhaustedError("this node is overloaded: it has " + std::to_string(calls_in_flight()) +
+                                     " calls in flight (limits.requests_in_flight); send more slowly"));
   }
   std::visit(Overloaded{[&](PutCall& put) { BeginWrite(turn, origin, std::move(put), deadline); },
                         [&](DeleteCall& del) { BeginWrite(turn, origin, std::move(del), deadline); },

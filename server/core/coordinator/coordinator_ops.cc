@@ -51,7 +51,7 @@ absl::Status ShutsDown() {
 }
 
 absl::Status WriteNotBegun(int need) {
-  return WithAcks(absl::UnavailableError("the write was not begun in time; nothing was changed. Try again"),
+  return WithAcks(absl::UnavailableError("the write could not start in time; nothing was changed. Try again"),
                   {0, need});
 }
 
@@ -66,9 +66,8 @@ absl::Status WriteLost(const Quorum& quorum) {
 
 absl::Status NotSeenYet() {
   return absl::UnavailableError(
-      "no replica that can be reached has seen what the context of this read has; ask again when more "
-      "replicas are up, "
-      "or read without it");
+      "no reachable replica is as new as the context of this read; try again when more replicas are up, or "
+      "read without the context");
 }
 
 absl::Status ReadTimedOut(const Quorum& quorum) {
@@ -157,11 +156,9 @@ Expiry ExpiryOf(const PutCall& call, const KeyspaceSpec& keyspace) {
 
 absl::Status PartitionIsFull() {
   const absl::Status full = absl::ResourceExhaustedError(
-      "the partition of this key is full (limits.partition_rows, limits.partition_bytes), "
-      "and takes no new keys; nothing was changed. Use another partition, or delete keys. "
-      "Deleted and expired keys fill it only at ten times these limits, while a member that is down keeps "
-      "them "
-      "from being collected");
+      "the partition of this key is full (limits.partition_rows, limits.partition_bytes), and takes no new "
+      "keys; nothing was changed. Use another partition, or delete keys. Deleted and expired keys can fill "
+      "it too, at ten times these limits, while a member that is down blocks garbage collection");
   return WithFailureReason(full, FailureReason::kPartitionFull);
 }
 
@@ -203,14 +200,13 @@ std::string DescribeMissing(const Turn& turn, const ReplicaSet& replicas, Quorum
   }
   if (reachable >= need) {
     return std::to_string(need) + " of " + size +
-           " replicas are needed, and too few of those that can be reached could answer: a node that fills a "
-           "lost store answers no reads until all replicas of the key were up, nor does one whose disk "
-           "fails" +
+           " replicas are needed, and too few of the reachable ones could answer: a node answers no reads if "
+           "its disk fails, or while it refills a lost store, which needs the key's other replicas to be up" +
            (missing.empty() ? std::string() : " (down: " + missing + ")");
   }
   return std::to_string(need) + " of " + size + " replicas are needed but only " + std::to_string(reachable) +
          " can be reached" +
-         (fallbacks > 0 ? ", and " + std::to_string(fallbacks) + " in their place" : std::string()) +
+         (fallbacks > 0 ? ", and " + std::to_string(fallbacks) + " fallback node(s)" : std::string()) +
          " (down: " + missing + ")";
 }
 

@@ -88,7 +88,7 @@ absl::Status Coordinator::PreparePage(const Turn& turn, PutPageOp& op) const {
     op.rows.push_back({std::move(row_key), nullptr});
   }
   op.replicas = ReplicaSet::OfMembers(*turn.view(), holders);
-  if (op.replicas.SlotOf(turn.self) < 0) return TakesNoPage("it is no replica of the keys");
+  if (op.replicas.SlotOf(turn.self) < 0) return TakesNoPage("it is not a replica of the keys");
   const int need = CountOf(keyspace.w, op.replicas.size());
   const auto up = std::ranges::count_if(op.replicas.ids(), [&](NodeId node) { return turn.Up(node); });
   if (need == 0 || up < need) return TakesNoPage("too few replicas are up");
@@ -190,7 +190,8 @@ void Coordinator::PageStored(const Turn& turn, NodeId from, OpId id, PutPageOp& 
 }
 
 void Coordinator::EndPage(const Turn& turn, OpId id, PutPageOp& op) {
-  if (!op.sent) return RefusePage(turn, id, op, TakesNoPage("its time is over, or the layout has changed"));
+  if (!op.sent)
+    return RefusePage(turn, id, op, TakesNoPage("the call has timed out, or the layout has changed"));
   if (op.quorum.verdict() == Verdict::kMet) {
     Reply(turn, op.origin, {.result = WriteResult{.acks = op.quorum.acks()}});
   } else {

@@ -97,8 +97,8 @@ void Coordinator::SettleRead(const Turn& turn, OpId id, ReadOp& op) {
   const Fanout& fanout = op.gather.fanout();
   if (fanout.verdict() == Verdict::kLost && op.refused_for_room) {
     Fail(turn, op.origin,
-         absl::ResourceExhaustedError("more rows wait on their way to this node than may; read fewer large "
-                                      "values at a time"));
+         absl::ResourceExhaustedError(
+             "the replicas' send queues to this node are full; read fewer large values at a time"));
     ops_.erase(id);
     return;
   }

@@ -25,7 +25,9 @@ template <typename Write>
 absl::StatusOr<std::optional<uint64_t>> ConditionOf(const Write& call, const KeyspaceSpec& keyspace) {
   if (!call.context) return call.if_version;
   if (call.if_version)
-    return absl::InvalidArgumentError("a context is a condition here; give it, or if_absent or if_version");
+    return absl::InvalidArgumentError(
+        "a context is a condition in a linearizable keyspace; give only one of context, if_absent and "
+        "if_version");
   const absl::StatusOr<CausalContext> context = DecodeContext(*call.context, keyspace.id, call.key);
   if (!context.ok()) return context.status();
   return context->Max();
@@ -65,7 +67,7 @@ absl::StatusOr<RegisterCommand> CommandOf(const PutCall& put, const Setting& in)
   if (put.version_above > FirstVersionOf(CounterOfMillis(in.now_ms + kVersionAheadMsMax))) {
     return absl::FailedPreconditionError(
         "version " + std::to_string(put.version_above) +
-        " is more than a minute ahead of this cluster's clocks; set them right, or wait");
+        " is more than a minute ahead of this cluster's clocks; correct them, or wait");
   }
   const absl::StatusOr<std::optional<uint64_t>> condition = ConditionOf(put, in.keyspace);
   if (!condition.ok()) return condition.status();
@@ -111,16 +113,15 @@ absl::Status StatusOf(const WriteOutcome& outcome, Operation operation) {
           "; nothing was changed");
     case WriteOutcome::Kind::kNoNumber:
       return absl::FailedPreconditionError(
-          "the value of the key is no decimal number of 64 bits, without spaces or a line end; nothing was "
-          "changed. Put one, or delete the "
-          "key");
+          "the value of the key is not a 64-bit decimal number, without spaces or a newline; nothing was "
+          "changed. Put a number, or delete the key");
     case WriteOutcome::Kind::kOverflow:
-      return absl::OutOfRangeError(
-          "the sum does not fit into a signed number of 64 bits; nothing was changed");
+      return absl::OutOfRangeError("the sum does not fit into a signed 64-bit number; nothing was changed");
     case WriteOutcome::Kind::kPartitionFull:
       return PartitionIsFull();
     case WriteOutcome::Kind::kForgotten:
-      return OutcomeUnknown("the key does not remember whether an earlier attempt of this write was done");
+      return OutcomeUnknown(
+          "the replicas no longer know whether an earlier attempt of this write was applied");
     case WriteOutcome::Kind::kWrongStamp:
       return absl::UnavailableError(
           "stamp_ms is too far from the cluster's time; nothing was changed. If no other attempt was sent, "

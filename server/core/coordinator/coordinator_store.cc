@@ -14,8 +14,8 @@ void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry&
   if (op.own_key != op.row_key && OldestCounter(*record) <= replica_.cuts().confirmed) {
     return FailWrite(
         turn, id,
-        absl::UnavailableError("no replica of the key can be reached, and the key holds a value too "
-                               "old for another node to keep; nothing was changed. Try again"));
+        absl::UnavailableError("no replica of the key can be reached, and the key holds a value too old for "
+                               "a fallback node to keep; nothing was changed. Try again"));
   }
   op.stage = WriteOp::Replicating{.sent = {record, Quorum(op.replicas.size(), op.need, op.need_other)},
                                   .context_after = std::move(context_after)};

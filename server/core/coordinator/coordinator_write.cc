@@ -30,8 +30,8 @@ std::optional<uint64_t> ExpiryToKeep(const Record& record, uint64_t now_ms) {
 
 absl::Status KnowsNoConditions(const KeyspaceSpec& keyspace) {
   return absl::InvalidArgumentError("keyspace \"" + keyspace.name +
-                                    "\" knows no conditions and no add; make one that does with: gyre "
-                                    "keyspace create NAME --conflict linearizable");
+                                    "\" does not support conditional writes or add; create one that does: "
+                                    "gyre keyspace create NAME --conflict linearizable");
 }
 
 absl::Status TakeContext(const std::optional<std::string>& encoded, WriteOp& op) {
@@ -92,8 +92,8 @@ void Coordinator::RouteWrite(const Turn& turn, Pool<Op>::Pointer made) {
     const NodeId to = op.replicas[best];
     if (origin.forwarded_by) {
       return Fail(turn, origin,
-                  absl::UnavailableError("the nodes disagree on who holds this key or on who is up, "
-                                         "which passes. Nothing was changed; try again"));
+                  absl::UnavailableError("the nodes disagree for the moment on which of them hold this key "
+                                         "or are up. Nothing was changed; try again"));
     }
     return std::visit([&](auto& call) { Forward(turn, origin, to, std::move(call), op.deadline); }, op.call);
   }
@@ -278,8 +278,8 @@ absl::Status Coordinator::CheckCanChange(const WriteOp& op, const Record& record
   if (AddsToFullPartition(op, record)) return PartitionIsFull();
   if (floor < kCounterMax) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "the key holds a write with the last counter there is, so that nothing can come after it; nothing was "
-      "changed");
+      "the key holds a write with the highest possible timestamp, so no write can follow it; nothing was "
+      "changed. Use another key");
 }
 
 void Coordinator::ChangeRow(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry& row, Record record) {
@@ -361,8 +361,8 @@ void Coordinator::StoreChanged(const Turn& turn, OpId id, WriteOp& op, RowTable:
     return FailWrite(
         turn, id,
         absl::ResourceExhaustedError(
-            "no replica of the key can be reached, and the node in their place holds all the "
-            "hints that it may (limits.hint_bytes), or has little disk left; nothing was changed"));
+            "no replica of the key can be reached, and the fallback node has no room for more hints "
+            "(limits.hint_bytes, or its disk); nothing was changed. Start the nodes that are down"));
   }
   Store(turn, id, op, row, std::move(bytes), EncodeContext(after, op.keyspace->id, op.key()));
 }

@@ -69,7 +69,7 @@ absl::Status CheckNoneIsCutOff(const std::vector<NodeId>& nodes, const ClusterSt
     return absl::FailedPreconditionError(
         NodeName(node) +
         " runs, and is not lost. Its link with the node that was asked is cut, or its disk stalls: gyre "
-        "cluster status says which. Mend that, or stop the node for good, and try again");
+        "cluster status says which. Fix that, or stop the node for good, and try again");
   }
   return absl::OkStatus();
 }

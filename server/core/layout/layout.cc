@@ -22,11 +22,11 @@ std::string Quoted(std::string_view name) { return std::string("'").append(name)
 absl::Status CheckCount(const std::string& field, const KeyspaceSpec& keyspace, const ReplicaCount& need) {
   // It would get lost on the wire, and with it the digest.
   if (need.how != ReplicaCount::How::kCount && need.count != 0)
-    return Invalid(field + ": a name of a count has no number beside it");
+    return Invalid(field + ": give either a name (one, quorum or all) or a number, not both");
   if (CountOf(need, keyspace.n) > 0) return absl::OkStatus();
   return Invalid(field + ": " + std::to_string(need.count) +
-                 " answers cannot be asked of n = " + std::to_string(keyspace.n) + " replicas of keyspace " +
-                 Quoted(keyspace.name) + "; name 1 to n, one, quorum or all");
+                 " is out of range for the n = " + std::to_string(keyspace.n) + " replicas of keyspace " +
+                 Quoted(keyspace.name) + "; choose 1 to n, one, quorum or all");
 }
 
 template <typename Items, typename Less>
@@ -66,16 +66,17 @@ bool AreNoMembers(const std::vector<NodeId>& nodes, const Layout& layout) {
 
 absl::Status CheckMovement(const Layout& layout) {
   if (layout.fence > layout.epoch || (layout.epoch == 1 && layout.fence != 0)) {
-    return Invalid("layout: its fence is above its epoch, or it moves data from nowhere");
+    return Invalid(
+        "layout: its last placement change is after its epoch, or it rebalances without a base layout");
   }
   if (layout.abort && (!layout.moves() || layout.epoch < 3)) {
-    return Invalid("layout: it goes back from a change that was none");
+    return Invalid("layout: it aborts a rebalance that does not exist");
   }
   if (layout.lost.size() > Ring::kMembersMax || !AreNoMembers(layout.lost, layout)) {
-    return Invalid("layout: who is given up is not sorted by id, or still a member");
+    return Invalid("layout: the given-up nodes are not sorted by id, or one is still a member");
   }
   if (layout.removed.size() > Layout::kRemovedMax || !AreNoMembers(layout.removed, layout)) {
-    return Invalid("layout: who left is not sorted by id, or a member again");
+    return Invalid("layout: the removed nodes are not sorted by id, or one is a member again");
   }
   return absl::OkStatus();
 }
@@ -88,12 +89,12 @@ absl::Status CheckLosses(const Layout& layout) {
   }
   if (layout.former_ids.size() > Layout::kFormerIdsMax || layout.Succeeds(layout.cluster_id) ||
       layout.Succeeds(0)) {
-    return Invalid("layout: its former cluster ids are too many, or one of them cannot be one");
+    return Invalid("layout: its former cluster ids are too many, or one of them is invalid");
   }
   const bool carries_on = layout.move_digest != 0;
   if (carries_on ? layout.fence == 0 || layout.begins_move()
                  : layout.move_base_digest != 0 || layout.keyspaces_changed) {
-    return Invalid("layout: it carries on a movement that no earlier layout began");
+    return Invalid("layout: it continues a rebalance that no earlier layout began");
   }
   return absl::OkStatus();
 }

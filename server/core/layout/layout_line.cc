@@ -33,11 +33,13 @@ bool KeepsPlacements(const Layout& base, const Layout& next) {
 absl::Status CheckMoving(const Layout& base, const Layout& next) {
   if (next.voters != base.voters) return InvalidLine("it moves data and has other voters than its base");
   if (next.abort) {
-    return base.moves() && !base.abort ? absl::OkStatus() : InvalidLine("it goes back from nothing");
+    return base.moves() && !base.abort ? absl::OkStatus()
+                                       : InvalidLine("it aborts a rebalance that does not exist");
   }
   if (!IsFinished(base)) return InvalidLine("the change before it is not finished");
-  if (!std::ranges::includes(next.removed, base.removed)) return InvalidLine("it forgets who left");
-  if (!std::ranges::includes(MembersOf(base), next.lost)) return InvalidLine("it gives up who is no member");
+  if (!std::ranges::includes(next.removed, base.removed)) return InvalidLine("it omits removed nodes");
+  if (!std::ranges::includes(MembersOf(base), next.lost))
+    return InvalidLine("it gives up a node that is not a member");
   return absl::OkStatus();
 }
 
@@ -62,7 +64,7 @@ absl::Status CheckSuccessor(const Layout& base, const Layout& next) {
     return InvalidLine("of another base");
   if (next.cluster_id != base.cluster_id || next.former_ids != base.former_ids)
     return InvalidLine("of another cluster");
-  if (!std::ranges::includes(next.given_up, base.given_up)) return InvalidLine("it forgets who was given up");
+  if (!std::ranges::includes(next.given_up, base.given_up)) return InvalidLine("it omits given-up nodes");
   if (next.keyspace_ids_used < base.keyspace_ids_used) return InvalidLine("it forgets which ids were used");
   if (next.begins_move()) return CheckMoving(base, next);
   if (next.moves()) {
@@ -70,12 +72,12 @@ absl::Status CheckSuccessor(const Layout& base, const Layout& next) {
         base.moves() && next == CarriedOnWithKeyspaces(base, next) && KeepsPlacements(base, next);
     return changes_keyspaces || next == GivenUp(base, next.given_up)
                ? absl::OkStatus()
-               : InvalidLine("it changes the movement that it carries on");
+               : InvalidLine("it changes the rebalance that it continues");
   }
   if (next.fence != base.fence) return InvalidLine("it forgets which layout moved data");
   if (next.voters != base.voters && next.voters != RemainingOf(next))
-    return InvalidLine("its voters are strangers");
-  if (!std::ranges::includes(next.removed, base.removed)) return InvalidLine("it forgets who left");
+    return InvalidLine("it has unknown voters");
+  if (!std::ranges::includes(next.removed, base.removed)) return InvalidLine("it omits removed nodes");
   return absl::OkStatus();
 }
 

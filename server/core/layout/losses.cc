@@ -76,21 +76,19 @@ Advice ToTakeOver(const Nodes& kept, const std::string& why) {
 }
 
 Advice ToGiveUp(const Nodes& nodes) {
-  return {
-      Advice::Kind::kGiveUp, nodes,
-      "The cluster waits for " + NodeNames(nodes) +
-          ": tombstones are kept, and a refill or a rebalance may stand still. Start what can be started. "
-          "Give up what is gone for good.",
-      "gyre cluster give-up" + Arguments(nodes)};
+  return {Advice::Kind::kGiveUp, nodes,
+          "The cluster waits for " + NodeNames(nodes) +
+              ": tombstones are kept, and a refill or a rebalance may stall. Start each node that is down. "
+              "If one is gone for good, give it up, which declares it dead.",
+          "gyre cluster give-up" + Arguments(nodes)};
 }
 
 Advice ToAcceptLoss(const Nodes& nodes) {
-  return {
-      Advice::Kind::kAcceptLoss, nodes,
-      "Linearizable keys on " + NodeNames(nodes) +
-          " are closed, because a majority of their replicas was lost. They can go on with the newest values "
-          "that are left.",
-      "gyre cluster accept-loss"};
+  return {Advice::Kind::kAcceptLoss, nodes,
+          "Linearizable keys on " + NodeNames(nodes) +
+              " are unavailable, because a majority of their replicas was lost. You can make them available "
+              "again with the newest values that are left.",
+          "gyre cluster accept-loss"};
 }
 
 Advice ToAcceptDamage(NodeId node, const std::string& version) {
@@ -307,10 +305,10 @@ absl::StatusOr<Farewell> PlanGiveUp(const Layouts& layouts, const Nodes& nodes,
     if (layout.GaveUp(node)) continue;
     if (!IsIn(participants, node) && IsIn(layouts.turned_back, node))
       return absl::InvalidArgumentError(
-          NodeName(node) + " is no member, because its join was aborted; to end the wait for it, stop it");
+          NodeName(node) + " is not a member, because its join was aborted; to end the wait for it, stop it");
     if (!IsIn(participants, node) && !IsIn(layout.removed, node)) {
       return absl::InvalidArgumentError(NodeName(node) +
-                                        " is no member, so nobody waits for it; see gyre cluster status");
+                                        " is not a member, so nobody waits for it; see gyre cluster status");
     }
     if (!IsUp(statistics, node)) continue;
     return absl::FailedPreconditionError(
@@ -340,7 +338,7 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
   for (const NodeId node : kept) {
     if (!IsIn(participants, node)) {
       return absl::InvalidArgumentError(
-          NodeName(node) + (layouts.GaveUp(node) ? " was given up" : " is no member") +
+          NodeName(node) + (layouts.GaveUp(node) ? " was given up" : " is not a member") +
           ", and cannot be kept; leave it out. New nodes follow a take-over by themselves");
     }
     if (IsUp(statistics, node)) continue;
@@ -350,7 +348,8 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
   const Nodes others = Those(participants, [&](NodeId node) { return !IsIn(kept, node); });
   if (const Nodes up = Those(others, [&](NodeId node) { return IsUp(statistics, node); }); !up.empty()) {
     return absl::FailedPreconditionError("a member that is up must be kept, and nothing was changed; add " +
-                                         NodeNames(up) + " to --keep, or stop what is not kept for good");
+                                         NodeNames(up) +
+                                         " to --keep, or permanently stop every node that is not kept");
   }
   Farewell farewell = FarewellTo(others, layouts, statistics);
   if (!others.empty()) {
@@ -405,8 +404,8 @@ std::vector<std::string> ObstaclesTo(const View& base, const View& next, const N
   if (missed.empty()) return obstacles;
   const bool all_leave =
       std::ranges::none_of(missed, [&](NodeId node) { return next.ring.IndexOf(node) >= 0; });
-  obstacles.push_back("the rebalance would stand still without " + NodeNames(missed) +
-                      ": start what can be started. For what is gone for good, " +
+  obstacles.push_back("the rebalance would stall without " + NodeNames(missed) +
+                      ": start each node that is down. If one is gone for good, " +
                       (all_leave ? "apply this plan with --force"
                                  : "run gyre cluster give-up" + Arguments(missed) +
                                        " and plan again, or name it in this plan by --remove or --replace "

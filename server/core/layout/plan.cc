@@ -64,7 +64,7 @@ class Changing {
   absl::Status CheckBase() {
     if (IsFinished(base_)) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        "the change before this one is just being finished: its nodes are not the voters yet; try again");
+        "the previous change is still finishing: its nodes are not the voters yet; try again");
   }
 
   absl::Status Leave() {
@@ -188,7 +188,7 @@ class Changing {
                                           " cannot be given up, as it does not leave: remove or replace it");
       }
       if (i > 0 && changes_.lost[i - 1] >= node) {
-        return absl::InvalidArgumentError("who is given up must be sorted by id, each node once");
+        return absl::InvalidArgumentError("the given-up nodes must be sorted by id, each node once");
       }
     }
     return absl::OkStatus();
@@ -218,7 +218,7 @@ class Changing {
   absl::Status TakeOut(NodeId node, const std::string& how) {
     if (std::ranges::find(base_.members, node, &Member::id) == base_.members.end()) {
       return absl::InvalidArgumentError(NodeName(node) + " cannot be " + how +
-                                        ", as it is no member; see gyre cluster status");
+                                        ", as it is not a member; see gyre cluster status");
     }
     if (leaving_.insert(node).second) return absl::OkStatus();
     return absl::InvalidArgumentError(NodeName(node) + " is to be removed or replaced twice; name it once");
@@ -244,8 +244,8 @@ class Changing {
     if (member != next_.members.end()) return &*member;
     return absl::InvalidArgumentError(what + ": " + NodeName(node) +
                                       (leaving_.contains(node)
-                                           ? " leaves by the same plan; change it or let it go, not both"
-                                           : " is no member; see gyre cluster status"));
+                                           ? " leaves by the same plan; change it or remove it, not both"
+                                           : " is not a member; see gyre cluster status"));
   }
 
   // How many tokens there will be, and how many of them are to be chosen: at most, and about.

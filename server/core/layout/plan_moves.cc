@@ -200,7 +200,7 @@ class Planning {
                           Many(static_cast<size_t>(std::llround(range.rows)), "key") + ", " +
                           "would be left with fewer than the " + Many(range.needed, "readable replica") +
                           " needed, as these are down or have lost their stores: " + Names(away) +
-                          "; by force, what only they hold is lost");
+                          "; with --force, data that only they hold is lost");
     }
   }
 
@@ -239,8 +239,8 @@ class Planning {
       plan.warnings.push_back(
           NodeName(node) + " is down: what it holds is fetched from the other replicas. What only it has, " +
           (hints == 0 ? "" : Many(hints, "hint") + " for others and ") +
-          "writes that it alone acknowledged, is lost unless it is started again within an "
-          "hour after this: it then hands that over, and ends");
+          "writes that it alone acknowledged, is lost unless it is started again within an hour after this: "
+          "it then hands that over, and exits");
     }
     for (const Member& member : next_.layout.members) {
       if (coming.contains(member.id)) continue;
@@ -253,21 +253,21 @@ class Planning {
             NodeName(member.id) +
             " is down and stays a member: old copies of moved rows are dropped only when it is back");
       } else if (!Readable(member.id)) {
-        plan.warnings.push_back(NodeName(member.id) +
-                                " has lost its store and is still filling: data moves only when it is full");
+        plan.warnings.push_back(
+            NodeName(member.id) +
+            " has lost its store and is still refilling: the rebalance waits until it has caught up");
       }
     }
     for (const NodeId node : uncounted_) {
       plan.warnings.push_back(NodeName(node) +
-                              " has not said how many keys it holds: estimates of what it gives " +
-                              "rest on the other nodes");
+                              " has not reported how many keys it holds: estimates of what it sends " +
+                              "are based on the other nodes");
     }
     for (const auto& [node, statistics] : statistics_) {
       if (!statistics.dropping || base_.ring.IndexOf(node) < 0 || GaveUp(node)) continue;
-      plan.warnings.push_back(
-          NodeName(node) +
-          " may still hold copies that a change before took from it: until it has looked for "
-          "them, and dropped them, estimates of keys and bytes may be too high");
+      plan.warnings.push_back(NodeName(node) +
+                              " may still hold copies that an earlier rebalance moved away: until it has "
+                              "cleaned them up, estimates of keys and bytes may be too high");
     }
   }
 
@@ -277,8 +277,7 @@ class Planning {
       const Member& is = next_.ring.members()[static_cast<size_t>(next_.ring.IndexOf(by.node))];
       if (is.zone != was.zone) {
         plan.warnings.push_back(NodeName(by.node) + " is in zone '" + is.zone + "', and " + NodeName(old) +
-                                ", which it replaces, in '" + was.zone +
-                                "': keys of other nodes change hands, too");
+                                ", which it replaces, in '" + was.zone + "': keys of other nodes move, too");
       }
       if (by.weight != is.weight) {
         plan.warnings.push_back(NodeName(by.node) + " says that its weight is " + std::to_string(by.weight) +

@@ -27,7 +27,7 @@ class RebuildRules {
     for (const NodeId node : RemainingOf(layouts_.view->layout)) {
       if (node == self_ || Of(node).up) continue;
       if (partners_.contains(node) || !OthersVouch())
-        return "a member is away, without which this node could not become full again: " + NodeName(node);
+        return "a member is down, and this node could not refill without it: " + NodeName(node);
     }
     if (Of(self_).filling) return "";  // with all neighbours up, nobody needs it
     for (const NodeId node : partners_) {
@@ -116,7 +116,7 @@ class RebuildRules {
   std::string WaitFor(const std::string& recovery, bool stops) const {
     if (!stops) return recovery;
     if (!HasRegisters(layouts_.view->layout)) return "";
-    return recovery + "; if that stands still, upgrade the other members to 0.4.0";
+    return recovery + "; if that stalls, upgrade the other members to 0.4.0";
   }
 
   const NodeId self_;

@@ -302,8 +302,8 @@ void Handoff::End(OpId op) {
 
 void Handoff::Await(const Turn& turn, const AwaitHints& asked) {
   if (waiting_.size() >= kWaitingMax) {
-    const absl::Status full =
-        absl::ResourceExhaustedError("too many wait for hints already; look without waiting");
+    const absl::Status full = absl::ResourceExhaustedError(
+        "too many requests are already waiting for hint delivery; ask again without waiting");
     turn.out.replies.push_back({asked.ticket, {.status = full}});
     return;
   }

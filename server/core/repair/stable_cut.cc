@@ -393,19 +393,19 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
   for (const NodeId node : members) {
     const peer::CutState* const said = state(node);
     if (!turn.Up(node)) {
-      blockers.push_back({node, "it is away"});
+      blockers.push_back({node, "it is down"});
     } else if (said == nullptr) {
-      blockers.push_back({node, "it has not been heard of yet"});
+      blockers.push_back({node, "it has not reported to this node yet"});
     } else if (said->filling) {
-      blockers.push_back({node, turn.layouts.moving() ? "it fetches what the newest layout gives it"
-                                                      : "it fills a store that was lost"});
+      blockers.push_back({node, turn.layouts.moving() ? "it is fetching its new ranges in a rebalance"
+                                                      : "it is refilling a lost store"});
     }
   }
   for (const NodeId node : turn.layouts.leaving) {
     blockers.push_back({node, turn.Up(node)
                                   ? "it has left, and hands over what only it has"
-                                  : "it was removed while it was away, and may come back for an hour "
-                                    "to hand over what only it has; gyre cluster give-up ends the wait"});
+                                  : "it was removed while it was down, and may come back for an hour to hand "
+                                    "over what only it has; gyre cluster give-up ends the wait"});
   }
   for (const NodeId node : turn.layouts.turned_back)
     blockers.push_back(

@@ -27,7 +27,7 @@ std::string EncodeOrphans(const Orphans& orphans) {
 
 absl::StatusOr<Orphans> DecodeOrphans(std::string_view bytes) {
   absl::Status garbled = absl::DataLossError(
-      "the stored list of orphaned ranges is garbled; restore the store, or wipe the node");
+      "the stored list of orphaned ranges is corrupt; restore the store, or wipe the node");
   if (!CheckAndStrip(bytes)) return garbled;
   ByteReader in(bytes);
   if (in.Byte() != kOrphansFormat) return garbled;

@@ -21,10 +21,10 @@ absl::StatusOr<const KeyspaceSpec*> WatchedKeyspace(const Turn& turn, const Chan
                                   "; fetch the topology again");
   }
   if (turn.view() == nullptr)
-    return absl::UnavailableError("this node has not joined a cluster yet; ask again in some seconds");
+    return absl::UnavailableError("this node has not joined a cluster yet; ask again in a few seconds");
   absl::StatusOr<const KeyspaceSpec*> keyspace = FindKeyspace(*turn.view(), call.keyspace);
   if (!keyspace.ok() && SourcesVersionOf(turn.layouts) < call.sources_version)
-    return absl::UnavailableError("this node has not heard of the keyspace yet; ask again in some seconds");
+    return absl::UnavailableError("this node does not know the keyspace yet; ask again in a few seconds");
   return keyspace;
 }
 
@@ -36,9 +36,10 @@ void ChangeFeed::Ask(const Turn& turn, Ticket ticket, ChangesCall call, Micros d
   if (!keyspace.ok()) return RefuseQuestion(turn, ticket, keyspace.status());
   const std::optional<ListPosition> position = DecodePosition(call.position);
   if (!position && !call.position.empty()) {
-    return RefuseQuestion(turn, ticket,
-                          absl::InvalidArgumentError(
-                              "position is not one that a node has told; leave it out to begin at the end"));
+    return RefuseQuestion(
+        turn, ticket,
+        absl::InvalidArgumentError(
+            "position is not one that a node has returned; leave it out to begin at the end"));
   }
   Question question = {ticket, (*keyspace)->id, std::move(call)};
   const ChangesCall& asked = question.call;

@@ -25,8 +25,8 @@ constexpr int kPauseMs = 100;  // between two looks at which connections have en
 
 absl::Status CannotListen(const std::string& address, const std::string& why) {
   return absl::UnavailableError("cannot listen on " + address + ": " + why +
-                                ". Is the port in use, or the address not of this machine? Change it or stop "
-                                "the other process");
+                                ". Is the port in use, or does the address belong to another machine? Change "
+                                "it or stop the other process");
 }
 
 // HOST and PORT of an address that config has checked.

@@ -54,8 +54,8 @@ absl::Status Access::SpeaksFor(const grpc::AuthContext& caller, NodeId node) con
   const absl::StatusOr<Principal> principal = Identify(caller);
   if (!principal.ok()) return principal.status();
   if (principal->role == Role::kNode && principal->node == node) return absl::OkStatus();
-  return absl::PermissionDeniedError("the certificate is of " + ToString(*principal) +
-                                     ", which says it is node " + ToString(node));
+  return absl::PermissionDeniedError("the certificate belongs to " + ToString(*principal) +
+                                     ", which claims to be node " + ToString(node));
 }
 
 bool Access::Answers(const grpc::ClientContext& context, NodeId node) const {

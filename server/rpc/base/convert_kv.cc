@@ -292,7 +292,7 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
     case v1::SessionRequest::CALL_NOT_SET:
       break;
   }
-  return absl::InvalidArgumentError("call is none that this server knows; it may be older than the client");
+  return absl::InvalidArgumentError("call is unknown to this server, which may be older than the client");
 }
 
 void FromCall(PutCall&& call, v1::PutRequest& request) {

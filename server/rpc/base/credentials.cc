@@ -132,7 +132,7 @@ class IsNode final : public ExternalCertificateVerifier {
       *status = ToGrpc(principal.status());
     } else if (principal->role != Role::kNode) {
       *status = {grpc::StatusCode::UNAUTHENTICATED,
-                 "it is of " + ToString(*principal) + ", which is no node"};
+                 "it belongs to " + ToString(*principal) + ", which is not a node"};
     }
     return true;
   }

@@ -28,7 +28,8 @@ inline grpc::Status ToGrpc(const absl::Status& status) {
 }
 
 inline absl::Status NotFormed() {
-  return absl::UnavailableError("this node has not joined a cluster yet: it still looks for the others");
+  return absl::UnavailableError(
+      "this node has not joined a cluster yet: it is still looking for the other nodes");
 }
 
 // What is left of a unary call's deadline: at least 1, or 0 if it has none.

@@ -113,7 +113,7 @@ void Session::Answered(std::vector<Outbox::Reply> replies) {
 
 absl::Status Session::TooManyReplies() {
   return absl::ResourceExhaustedError(
-      "this node holds all the replies that it may (limits.call_bytes) until their clients read them; read "
+      "this node's memory for calls (limits.call_bytes) is full of replies that clients have not read; read "
       "faster, or less at a time");
 }
 

@@ -31,7 +31,7 @@ RecordBytes ToRecord(std::string&& bytes) {
 absl::Status ToRows(google::protobuf::RepeatedPtrField<v1::Row>& from, std::vector<Row>& to) {
   to.reserve(static_cast<size_t>(from.size()));
   for (v1::Row& row : from) {
-    if (!GoodRowKey(row.row_key())) return Refused("a row key of a page is not one");
+    if (!GoodRowKey(row.row_key())) return Refused("a row key of a page is invalid");
     if (!to.empty() && row.row_key() <= to.back().row_key) return Refused("a page is not in order");
     if (row.record().empty()) return Refused("a row of a page has no record");
     to.push_back({std::move(*row.mutable_row_key()), ToRecord(std::move(*row.mutable_record()))});
@@ -81,7 +81,7 @@ absl::StatusOr<peer::CompareSums> ToCompareBlocks(const v1::CompareSums& from) {
 absl::StatusOr<peer::CompareSums> ToCompareSums(const v1::CompareSums& from) {
   if (from.blocks_size() > 0) return ToCompareBlocks(from);
   if (static_cast<size_t>(from.slices_size()) > peer::CompareSums::kSlicesMax) {
-    return Refused("too many sums to compare");
+    return Refused("too many Merkle hashes to compare");
   }
   peer::CompareSums to;
   to.slices.reserve(static_cast<size_t>(from.slices_size()));
@@ -126,7 +126,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       return message;
     case v1::PeerMessage::kStore: {
       v1::StoreRow& store = *from.mutable_store();
-      if (!GoodRowKey(store.row_key())) return Refused("the row key of a store is not one");
+      if (!GoodRowKey(store.row_key())) return Refused("the row key of a store is invalid");
       if (store.record().empty()) return Refused("a store has no record");
       message.body = peer::StoreRow{std::move(*store.mutable_row_key()),
                                     ToRecord(std::move(*store.mutable_record())),
@@ -151,7 +151,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                       from.store_reply().more()};
       return message;
     case v1::PeerMessage::kFetch: {
-      if (!GoodRowKey(from.fetch().row_key())) return Refused("the row key of a fetch is not one");
+      if (!GoodRowKey(from.fetch().row_key())) return Refused("the row key of a fetch is invalid");
       const bool marks = from.fetch().unmarked_write_id().empty();
       const absl::StatusOr<WriteId> write_id =
           ToWriteId(marks ? from.fetch().write_id() : from.fetch().unmarked_write_id());
@@ -233,7 +233,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                     state.kept_cut()}) > kCounterMax ||
           std::max({state.wall_ms(), state.steady_us() / 1000, state.echo_us() / 1000}) >
               MillisOfCounter(kCounterMax)) {
-        return Refused("a counter or a clock is beyond all time");
+        return Refused("a counter or a clock is out of range");
       }
       message.body = peer::CutState{.wall_ms = state.wall_ms(),
                                     .ready = state.ready(),
@@ -254,7 +254,7 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     case v1::PeerMessage::kPropose: {
       v1::Propose& asked = *from.mutable_propose();
       if (!GoodRowKey(asked.row_key()) || asked.ballot() > kBallotMax)
-        return Refused("a proposal has no row key, or a ballot beyond all time");
+        return Refused("a proposal has no row key, or a ballot out of range");
       message.body = peer::Propose{std::move(*asked.mutable_row_key()), asked.ballot(), asked.known(),
                                    ToRecord(std::move(*asked.mutable_record()))};
       return message;
@@ -267,7 +267,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
     }
     case v1::PeerMessage::kReach: {
       const v1::Reach& said = from.reach();
-      if (std::max(said.reach(), said.of_you()) > kBallotMax) return Refused("a reach is beyond all time");
+      if (std::max(said.reach(), said.of_you()) > kBallotMax)
+        return Refused("a promise bound is out of range");
       message.body = peer::Reach{said.reach(), said.of_you(), said.votes(), said.asks(), said.answers()};
       return message;
     }

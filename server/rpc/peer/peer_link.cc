@@ -24,7 +24,7 @@ std::optional<Message> RefusalOf(const Message& message) {
   if (!std::holds_alternative<peer::Forward>(message.body)) return std::nullopt;
   return Message{message.op,
                  peer::ForwardReply{{.status = absl::ResourceExhaustedError(
-                                         "too much waits on its way to the node that coordinates this key; "
+                                         "the send queue to the node that coordinates this key is full; "
                                          "nothing was done. Send fewer large values at a time")}}};
 }
 

@@ -71,9 +71,11 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
 std::string PeerLinks::Sentence(NodeId node, const Peer& peer) {
   const std::string name = "Node " + ToString(node) + " at " + peer.address;
   if (peer.state == Liveness::State::kUp) return name + " is up.";
-  if (peer.state == Liveness::State::kDown) return name + " is down: it is neither linked nor heard of.";
-  return name + (peer.suspected ? " is not heard of, although it is linked" : " is not linked any more") +
-         ": it is asked nothing until that has changed.";
+  if (peer.state == Liveness::State::kDown)
+    return name + " is down: there is no connection to it, and no heartbeat from it.";
+  return name +
+         (peer.suspected ? " is connected, but its heartbeats have stopped" : " is no longer connected") +
+         ": it gets no requests until it is back.";
 }
 
 PeerLinks::Peer& PeerLinks::PeerOf(NodeId node) {

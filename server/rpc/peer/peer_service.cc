@@ -18,7 +18,7 @@ namespace gyre {
 namespace {
 
 absl::Status OtherCluster(NodeId from, uint64_t cluster_id, const View& view) {
-  return absl::FailedPreconditionError("node " + ToString(from) + " is of cluster " +
+  return absl::FailedPreconditionError("node " + ToString(from) + " belongs to cluster " +
                                        ToString(Token{cluster_id}) + ", this is cluster " +
                                        ToString(Token{view.layout.cluster_id}));
 }
@@ -52,7 +52,8 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
       return Read();
     }
     if (NodeId{frame_->from()} != from_ || frame_->cluster_id() != cluster_id_) {
-      return End(Refused(absl::FailedPreconditionError("a frame speaks for another node than its link")));
+      return End(Refused(
+          absl::FailedPreconditionError("a frame names another sender than the node that opened the link")));
     }
     if (frame_->stored_size() > kStoredMax) {
       return End(Refused(absl::InvalidArgumentError("a frame has " + std::to_string(frame_->stored_size()) +
@@ -105,7 +106,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
 
   // gRPC tells a frame that it cannot parse and an end of the stream alike.
   static absl::Status NotIntroduced() {
-    return absl::InvalidArgumentError("the link ended before its first frame, or that was garbled");
+    return absl::InvalidArgumentError("the link ended before its first frame, or that frame was malformed");
   }
 
   // Who speaks, and whether it may.
@@ -138,7 +139,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     const bool member = layouts.HasMember(from);
     const bool leaver = !member && layouts.MayLink(from) && info != known->end();
     if ((!member && !leaver) || from == backend_.self) {
-      return absl::FailedPreconditionError("node " + ToString(from) + " is no other member of this cluster");
+      return absl::FailedPreconditionError("node " + ToString(from) + " is not a peer in this cluster");
     }
     from_ = from;
     if (frame_->rare_beats()) beats_apart_ = kRareKeepaliveMs / kKeepaliveMs;

@@ -40,8 +40,8 @@ void Teller::WarnOfRefusal(const Telling& telling) {
   if (now < warn_at_) return;
   warn_at_ = now + std::chrono::minutes(1);
   spdlog::warn(
-      "The node at {} refuses this one: {}; check the seeds of both, or remove the data directory of the one "
-      "that is wrong here.",
+      "The node at {} refuses this one: {}; check the seeds of both, or remove the data directory of the "
+      "node that is in the wrong cluster.",
       telling.address, BoundedMessage(telling.status.error_message()));
 }
 

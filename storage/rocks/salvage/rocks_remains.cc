@@ -258,7 +258,7 @@ class RocksRemains final : public DamagedStore {
     if (survey.must_copy) return Findings();
     Findings found;
     for (const rocksdb::LiveFileMetaData& file : LiveFiles()) {
-      if (!go_on()) return absl::CancelledError("the rebuilding of the store was told to end");
+      if (!go_on()) return absl::CancelledError("the rebuild of the store was cancelled");
       const std::string path = PathOf(file);
       std::error_code error;
       const bool has_its_size = std::filesystem::file_size(path, error) == file.size;
@@ -300,7 +300,7 @@ class RocksRemains final : public DamagedStore {
   // with these keys are whole, so a look-up that meets damage has found nothing in those.
   absl::Status EraseAgain(const std::vector<std::string>& keys, Engine& fresh,
                           absl::FunctionRef<bool()> go_on) const {
-    if (!go_on()) return absl::CancelledError("the rebuilding of the store was told to end");
+    if (!go_on()) return absl::CancelledError("the rebuild of the store was cancelled");
     std::vector<EngineWrite> erasures;
     for (const std::string& key : keys) {
       absl::Status found = engine_->Get(Table::kRows, key).status();
@@ -400,7 +400,7 @@ absl::StatusOr<std::unique_ptr<DamagedStore>> RocksEngine::OpenDamaged(const std
                                                                        const RocksOptions& options) {
   if (!std::filesystem::exists(path + "/CURRENT")) {
     return absl::DataLossError("in " + path +
-                               " the file CURRENT is missing, which leads to the list of its tables");
+                               " the file CURRENT is missing, which points to the list of its SST files");
   }
   // A rebuild would leave out the files that are not listed, and they may hold the last copy of a row.
   if (absl::Status status = CheckManifest(path); !status.ok()) return status;

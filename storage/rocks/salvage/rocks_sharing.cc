@@ -65,7 +65,7 @@ absl::StatusOr<SstSurvey> SurveySstFiles(const std::string& path, absl::Function
     uint64_t whole_bytes = 0;
     for (const auto& [name, bytes] : SizesOfFiles(path, ".sst")) {
       if (survey.whole.contains(name)) continue;
-      if (!go_on()) return absl::CancelledError("the survey of the store was told to end");
+      if (!go_on()) return absl::CancelledError("the search for damaged SST files was cancelled");
       if (!IsWholeSst(fs::path(path) / name)) continue;
       survey.whole.insert(name);
       whole_bytes += bytes;

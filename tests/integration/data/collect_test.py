@@ -71,7 +71,7 @@ class CollectTest(ClusterTest):
         self.delete_keys(w=QUORUM)
         wait_until("the member that is away is named",
                    lambda: [blocker["why"] for blocker in self.status()["stable_cut"]["blocked_by"]]
-                   == ["it is away"])
+                   == ["it is down"])
         before = self.collectible()
         wait_until("the cut is older than it takes to rise",
                    lambda: (self.status()["stable_cut"]["lag_seconds"] or 0) > 25, seconds=RISES_SECONDS)

@@ -42,7 +42,7 @@ class Linearizable(ClusterTest):
         self.gyre("put word x")
         self.assertEqual([self.gyre(f"add n {delta}")["value"] for delta in ("5", "-2", "")], [5, 3, 4])
         for command, code, words in [
-                ("add word", 1, "no decimal number"), (f"add n {2**63 - 1}", 2, "does not fit"), ("add n 1.5", 2, "whole number"),
+                ("add word", 1, "64-bit decimal"), (f"add n {2**63 - 1}", 2, "does not fit"), ("add n 1.5", 2, "whole number"),
                 ("get n -r one", 2, "majority"), ("put n 1 -w all", 2, "majority"), ("delete a b --if-version 1", 2, "one key"),
                 ("put n 1 --if-absent --if-version 1", 2, "excludes"), ("keyspace set names --w one", 2, "majority"),
                 ("keyspace create five --conflict linearizable --n 5", 1, "a member for each"),

@@ -80,7 +80,7 @@ class Partitions(ClusterTest):
             damage()
             self.cluster.start()
         self.cluster.cli("node", "verify")
-        wait_until("it is rebuilt", lambda: "full again" in rotten.log(), 120)
+        wait_until("it is rebuilt", lambda: "has finished its refill" in rotten.log(), 120)
         self.assertEqual(self.gyre("node", "verify")["rows"], 3 * sum(whole))
 
         backup = os.path.join(self.cluster.directory, "backup")

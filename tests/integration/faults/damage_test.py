@@ -110,7 +110,7 @@ class Damage(RottingTest):
         (erasures,) = [path for path in flushed if b"namerows" in pathlib.Path(path).read_bytes()]
         os.remove(erasures)
         sick.start()
-        wait_until("it has rebuilt its store", lambda: "whole SST files were kept" in sick.log())
+        wait_until("it has rebuilt its store", lambda: "intact SST files were kept" in sick.log())
         if released:
             sick.close()
             sick.program = released

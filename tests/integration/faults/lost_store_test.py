@@ -43,7 +43,7 @@ class LostStore(RottingTest):
         wait_until("writes are under way", lambda: writer.next > KEYS + 50)
         how(sick)
         with timed("a node notices that its store is gone", 5):
-            sick.wait_logged("begins anew")
+            sick.wait_logged("restarts with an empty store")
         wait_until("it serves again", lambda: self.filling(sick) is not None)
         self.wait_full(sick)
         writer.end.set()

@@ -68,7 +68,7 @@ class OnlyReplica(RottingTest):
         self.assertNotIn("AcceptDamageRequest", self.sick.log())
 
         said(self.cluster, *command, "--yes", nodes=[self.sick])
-        self.sick.wait_logged("until you remove it")
+        self.assertIn("Keyspaces that have other replicas refill from them", self.sick.wait_logged("until you remove it"))
         self.check_serves_the_rest_and_restores()
 
     def test_a_single_node_that_does_not_start_follows_its_error(self):

@@ -68,7 +68,7 @@ class PauseTest(ClusterTest):
         wait_until("the status is converged", lambda: self.cluster_status([paused])["converged"])
         paused.wait_logged(re.compile(r"This node did not run for [1-4]\d"))
         self.assertNotIn("is down", paused.log())
-        self.assertNotIn("is not heard of", paused.log())
+        self.assertNotIn("its heartbeats have stopped", paused.log())
         self.assertEqual(paused.metric("gyre_hints_held"), 0)
         self.assertEqual(paused.metric("gyre_hints_delivered_total"), 0)
         self.assertEqual(paused.metric("gyre_hints_refused_total"), dropped)

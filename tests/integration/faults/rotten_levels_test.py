@@ -38,7 +38,7 @@ class RottenLevels(RottingTest):
             kept_until_full.append(os.path.exists(store(node, "store.damaged")) or self.filling(node) is False)
         self.assertEqual(kept_until_full, [True] * 3)
         for node in self.nodes:
-            node.wait_logged("whole SST files were kept")
+            node.wait_logged("intact SST files were kept")
         self.wait_full(*self.nodes)
         self.check_all_equal(self.KEYS)
 

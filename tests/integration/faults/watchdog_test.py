@@ -128,7 +128,7 @@ class Watchdog(unittest.TestCase):
                     self.node.process.terminate()
                     self.wait_for("it ends", lambda: "State:\tZ" in (task / "status").read_text())
                 self.assertEqual(self.node.process.wait(10), 1)
-                self.assertIn(f"ends without finishing its drain, because the {name} thread has made no progress", self.node.log_tail(1))
+                self.assertIn(f"exits without finishing its drain, because the {name} thread has made no progress", self.node.log_tail(1))
                 self.cluster.start()
                 self.assertEqual(self.node.values(name.encode()), [b"acknowledged"])
 
@@ -169,7 +169,7 @@ class Watchdog(unittest.TestCase):
         self.start(f"{disk.place}/data")
         disk.fail()
         self.make_the_control_thread_wait_for_the_commit_thread()
-        self.wait_for("the control thread retries", lambda: "cannot be made durable and is tried again" in self.node.log())
+        self.wait_for("the control thread retries", lambda: "cannot be written to disk, and will be retried" in self.node.log())
         self.wait_for_keep_alives(2 * LIMIT_SECONDS + 4)
         self.assertNotIn(HANGS, self.told)
         self.assertNotIn("no progress", self.node.log())

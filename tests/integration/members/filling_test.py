@@ -41,8 +41,8 @@ class Filling(ClusterTest):
         self.cluster.wait_connected(nodes=[self.nodes[0], lost])
         self.assertTrue(self.filling(lost))
         # Whoever restarts one node after the other would stop the next one now.
-        self.assertEqual(lost.http("/readyz"), (503, "this node fills its store, and answers no reads in a range until it has what the "
-                                                     "other replicas have\n"))
+        self.assertEqual(lost.http("/readyz"), (503, "this node refills its store, and answers no reads in a range until it has "
+                                                     "caught up with the other replicas\n"))
         self.assertEqual(lost.http("/livez"), (200, "ok\n"))
         self.assertEqual(lost.health(), "NOT_SERVING")
         wait_until("the status tells that it is filling",

@@ -38,7 +38,7 @@ class Twin(ClusterTest):
             node.peer.Tell(peer_pb2.ControlMessage(**{"from": 0x77}, from_address="127.0.0.1:2", format=1,
                                                    hello=peer_pb2.Hello(known=known)), timeout=10)
         lost.start()
-        wait_until("it is believed", lambda: "begins anew" in lost.log(), 20)
+        wait_until("it is believed", lambda: "this node restarts" in lost.log(), 20)
         lost.wait_ready(60)
         self.cluster.wait_connected()
         self.check_all(b"before")

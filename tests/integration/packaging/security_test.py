@@ -232,7 +232,7 @@ class WhoMayWhat(SecureTest):
 
         self.assertEqual(len({welcome.node for welcome in link(iter([frame(speaker.id)]), timeout=CALL_SECONDS)}), 1)
         tell(message(speaker.id), timeout=CALL_SECONDS)
-        words = f"the certificate is of node {speaker.id}, which says it is node {other.id}"
+        words = f"the certificate belongs to node {speaker.id}, which claims to be node {other.id}"
         self.assert_status(DENIED, words, lambda: list(link(iter([frame(other.id)]), timeout=CALL_SECONDS)))
         self.assert_status(DENIED, words, tell, message(other.id), timeout=CALL_SECONDS)
 

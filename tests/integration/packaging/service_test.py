@@ -89,7 +89,7 @@ class Service(unittest.TestCase):
         sizes = wait_until("the sizes are logged", lambda: re.search("the store has .*", node.log()))[0]
         quarter = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 22
         self.assertAlmostEqual(sum(map(int, re.findall(r"(\d+) MiB", sizes))), quarter, delta=3)
-        node.wait_logged("cannot learn the limits of its control group")
+        node.wait_logged("cannot determine the limits of its cgroup")
 
     def test_the_front_keeps_its_certificate_when_an_expired_one_comes(self):
         authority = Authority()

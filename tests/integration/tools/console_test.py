@@ -101,7 +101,7 @@ class InABrowser(unittest.TestCase):
             self.browser.sees(*said, seconds=SECONDS)
         second.put(b"missed", b"v")
         self.inspect("killed-hints", "hints", "Hints owed 1")
-        self.inspect("killed-deletes", "deletes", "it is away")
+        self.inspect("killed-deletes", "deletes", "it is down")
         self.inspect("killed", "overview", "2 of 3")
         self.browser.find(".command button")[0].send_keys("\n")
         self.browser.sees("Copied")
@@ -194,7 +194,7 @@ class InABrowser(unittest.TestCase):
         self.names(f"Node {add_node(cluster).address} waits to be added", "gyre cluster plan --add")
         self.inspect("movement-before", "movement", "No data moves")
         cluster.cli("cluster", "moves", "rate", "51200")
-        self.assertNotIn("has not said", self.follow(cluster, "gyre cluster plan"))
+        self.assertNotIn("has not reported", self.follow(cluster, "gyre cluster plan"))
         self.follow(cluster, "gyre cluster apply", without="--wait")
         self.names("Data moves:", "A plan was applied", "gyre cluster moves pause")
         self.inspect("movement", "movement", "about 5 min left")  # 15,000 rows, each of which counts as 1 KiB

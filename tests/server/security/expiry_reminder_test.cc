@@ -28,8 +28,8 @@ TEST_F(ExpiryReminderTest, ACertificateIsToldOfOnceADayFromThirtyDaysBefore) {
   const CertificateFacts facts = Ending(kEnd, kEnd + 1000 * kDay);
   EXPECT_THAT(reminder.Due(facts, kEnd - 30 * kDay - 1), IsEmpty());
   EXPECT_THAT(reminder.Due(facts, kEnd - 30 * kDay),
-              ElementsAre("the certificate node.pem expires in 30 days, at 2027-01-15T08:00:00Z: then nobody "
-                          "connects to this node; replace it, and its key, before"));
+              ElementsAre("the certificate node.pem expires in 30 days, at 2027-01-15T08:00:00Z: from then "
+                          "on nobody can connect to this node. Replace the certificate and its key"));
   EXPECT_THAT(reminder.Due(facts, kEnd - 29 * kDay - 1), IsEmpty());
   EXPECT_THAT(reminder.Due(facts, kEnd - 29 * kDay), ElementsAre(HasSubstr("in 29 days")));
   EXPECT_THAT(reminder.Due(facts, kEnd + 1),

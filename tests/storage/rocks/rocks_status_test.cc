@@ -23,7 +23,7 @@ std::string Told(const std::string& what, int error, const std::string& path) {
 TEST(StatusOf, APathMayHoldAnyWord) {
   const std::string told =
       Told("While appending to file: /mnt/block1/While lock file: /000012.log", EIO, "/mnt/block1");
-  EXPECT_THAT(told, HasSubstr("the disk of /mnt/block1 refuses: "));
+  EXPECT_THAT(told, HasSubstr("the disk of /mnt/block1 reports an error: "));
   EXPECT_THAT(told, HasSubstr("check the disk and its file system"));
   EXPECT_THAT(told, Not(HasSubstr("another process")));
   EXPECT_THAT(Told("While lock file: /mnt/disk1/LOCK", EAGAIN, "/mnt/disk1"),

@@ -145,7 +145,7 @@ TEST(PlanGiveUp, RefusesWithWhatToDoInstead) {
     return std::string(PlanGiveUp(three, nodes, statistics).status().message());
   };
   EXPECT_THAT(why({C}, OnlyUp({A, B, C})), HasSubstr("is up"));
-  EXPECT_THAT(why({X}, OnlyUp({A, B, C})), HasSubstr("is no member"));
+  EXPECT_THAT(why({X}, OnlyUp({A, B, C})), HasSubstr("is not a member"));
   EXPECT_THAT(why({B, C}, OnlyUp({A})), HasSubstr("gyre cluster take-over --keep 0000000000000001"));
   ClusterStatistics mixed = OnlyUp({A, B});
   mixed[B].version = "0.3.0";
@@ -179,7 +179,7 @@ TEST(Obstacles, ShrinkingBelowNNeedsTheMembersThatStay) {
   const auto three = *MakeView(FirstOf({A, B, C}));
   EXPECT_THAT(MakePlan(*three, Removing(C), OnlyUp({A, B}))->obstacles, IsEmpty());
   EXPECT_THAT(MakePlan(*three, Removing(C), OnlyUp({A, C}))->obstacles,
-              ElementsAre(HasSubstr("would stand still without node 0000000000000002")));
+              ElementsAre(HasSubstr("would stall without node 0000000000000002")));
 }
 
 TEST(Obstacles, ShrinkingBelowNBesideAnOlderNodeWaitsForARefill) {

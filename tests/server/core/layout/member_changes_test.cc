@@ -111,11 +111,11 @@ TEST(WithMembers, Refuses) {
   EXPECT_THAT(refused([](auto& c) { c.add = {{X, "", 1}}; }), HasSubstr("was a member once"));
   EXPECT_THAT(refused([](auto& c) { c.add = {{NodeId{}, "", 1}}; }), HasSubstr("names no node"));
   EXPECT_THAT(refused([](auto& c) { c.add = {{E, "", 1}, {E, "", 1}}; }), HasSubstr("twice"));
-  EXPECT_THAT(refused([](auto& c) { c.remove = {E}; }), HasSubstr("is no member"));
+  EXPECT_THAT(refused([](auto& c) { c.remove = {E}; }), HasSubstr("is not a member"));
   EXPECT_THAT(refused([](auto& c) { c.remove = {A, A}; }), HasSubstr("twice"));
   EXPECT_THAT(refused([](auto& c) { c.remove = {A, B, C, D}; }), HasSubstr("last node"));
   EXPECT_THAT(refused([](auto& c) { c.replace = {{A, {B, "", 1}}}; }), HasSubstr("cannot be added"));
-  EXPECT_THAT(refused([](auto& c) { c.replace = {{X, {E, "", 1}}}; }), HasSubstr("is no member"));
+  EXPECT_THAT(refused([](auto& c) { c.replace = {{X, {E, "", 1}}}; }), HasSubstr("is not a member"));
   EXPECT_THAT(refused([](auto& c) {
                 c.remove = {A};
                 c.replace = {{A, {E, "", 1}}};
@@ -134,7 +134,7 @@ TEST(WithMembers, Refuses) {
   EXPECT_THAT(refused([](auto& c) { c.weight[A] = 0; }), HasSubstr("weight: " + a));
   EXPECT_THAT(refused([](auto& c) { c.weight[A] = 1001; }), HasSubstr("1 to 1000"));
   EXPECT_THAT(refused([](auto& c) { c.add = {{E, "", 0}}; }), HasSubstr("weight 0"));
-  EXPECT_THAT(refused([](auto& c) { c.weight[E] = 2; }), HasSubstr("is no member"));
+  EXPECT_THAT(refused([](auto& c) { c.weight[E] = 2; }), HasSubstr("is not a member"));
   EXPECT_THAT(refused([](auto& c) { c.zone[A] = std::string(65, 'z'); }), HasSubstr("zone: "));
   EXPECT_THAT(refused([](auto& c) { c.tokens[A] = 0; }), HasSubstr("tokens: " + a));
   EXPECT_THAT(refused([](auto& c) { c.tokens[A] = 4097; }), HasSubstr("1 to 4096"));

@@ -143,7 +143,7 @@ TEST(Plan, EstimatesWhatOneWhoSaysNothingHolds) {
     EXPECT_NEAR(static_cast<double>(known.moves[i].rows.rows),
                 static_cast<double>(unknown.moves[i].rows.rows), 10);
   }
-  EXPECT_THAT(unknown.warnings, ElementsAre(HasSubstr("has not said how many keys")));
+  EXPECT_THAT(unknown.warnings, ElementsAre(HasSubstr("has not reported how many keys")));
   const Plan none = *MakePlan(*base, Adding(E), {});
   EXPECT_EQ(none.moves[0].rows, RowTotals{});
 }
@@ -187,7 +187,7 @@ TEST(Plan, WarnsOfWhatFallsShort) {
   statistics[A].dropping = true;
   statistics[X].dropping = true;  // no member: nothing is estimated by it
   EXPECT_THAT(MakePlan(*base, Adding(X), statistics)->warnings,
-              ElementsAre(HasSubstr("is down and stays"), HasSubstr("still filling"),
+              ElementsAre(HasSubstr("is down and stays"), HasSubstr("still refilling"),
                           HasSubstr("may still hold copies")));
   statistics.erase(X);
   EXPECT_THAT(MakePlan(*base, Adding(X), statistics)->obstacles,

@@ -35,7 +35,7 @@ TEST_F(Rebuilds, NeedAClusterToFillFrom) {
   EXPECT_EQ(ObstacleOf(A), "");
   EXPECT_THAT(ClusterObstacleToRebuild(A, {}, said), HasSubstr("no cluster"));
   said[C].up = false;
-  EXPECT_THAT(ObstacleOf(A), HasSubstr("a member is away"));
+  EXPECT_THAT(ObstacleOf(A), HasSubstr("a member is down"));
 }
 
 TEST_F(Rebuilds, NeedConsentWithoutASecondReplica) {
@@ -51,7 +51,7 @@ TEST_F(Rebuilds, NeedConsentWithoutASecondReplica) {
 TEST_F(Rebuilds, AskForConsentLastAndPassNoOtherObstacleWithIt) {
   layout.keyspaces[0].n = 1;
   said[C].up = false;
-  for (const bool consent : {false, true}) EXPECT_THAT(ObstacleOf(A, consent), HasSubstr("a member is away"));
+  for (const bool consent : {false, true}) EXPECT_THAT(ObstacleOf(A, consent), HasSubstr("a member is down"));
 }
 
 TEST_F(Rebuilds, NeedConsentUntilTheSecondReplicaHasItsRows) {

@@ -86,7 +86,7 @@ TEST_F(StableCutTest, AMemberThatIsAwayIsNamed) {
   BothSay({.ready = kNow});
   Step(PeerDown{kC});
   Run(Seconds(2));
-  const StableCut::Blocker expected = {kC, "it is away"};
+  const StableCut::Blocker expected = {kC, "it is down"};
   EXPECT_EQ(node->stable_cut().blockers(), std::vector{expected});
 }
 
