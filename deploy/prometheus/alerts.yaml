@@ -15,8 +15,8 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "a member takes {{ $value }} other members for down"
-          action: "gyre cluster status says which. Writes go on; deletes are not collected until it is back or given up."
+          summary: "a member sees {{ $value }} other members as down"
+          action: "gyre cluster status says which. Writes continue, but deleted data stays on disk until they are back or declared dead."
       - alert: GyreSeveralPeersDown
         expr: max by (job) (gyre_peers{state="down"}) > 1
         for: 30s
@@ -29,21 +29,21 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "members and keyspaces cannot be changed, because too few voters can vote"
-          action: "Start the members that are down. If they are gone for good, gyre cluster status names the way out."
+          summary: "members and keyspaces cannot be changed, because there is no quorum"
+          action: "Start the members that are down. If they are gone for good, gyre cluster status says what to do."
       - alert: GyreRebalanceBlocked
         expr: max by (job) (gyre_rebalance_blocked) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "a rebalance waits for a node that is down"
-          action: "gyre cluster status says which. Start it, or give it up if it is gone for good."
+          action: "gyre cluster status says which. Start it. If it is gone for good, declare it dead: gyre cluster give-up."
       - alert: GyreMembersGivenUp
         expr: max by (job) (gyre_members_given_up) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} members were given up and still have tokens: their keys lack a replica"
+          summary: "{{ $value }} members were declared dead and are not replaced yet: their keys lack a replica"
           action: "gyre cluster status names the plan that replaces them."
       - alert: GyreVersionsDiffer
         # Nodes before 0.3.0 have no gyre_build_info, and count as one more version.
@@ -53,13 +53,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the nodes have run {{ $value }} different versions for a day"
-          action: "gyre cluster status shows each node's. Finish the upgrade: some commands are refused until all run the new one."
+          action: "gyre cluster status shows each node's version. Finish the upgrade: some commands are refused until all run the new one."
       - alert: GyreStoreDamaged
         expr: increase(gyre_store_damage_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} met damage in its store"
-          action: "It rebuilds the store by itself. If it comes again, replace the disk."
+          summary: "{{ $labels.instance }} found damage in its store"
+          action: "It rebuilds the store by itself. If this happens again, replace the disk."
       - alert: GyreStoreStaysDamaged
         expr: gyre_store_damaged == 1
         for: 6h
@@ -71,14 +71,14 @@ groups:
         expr: increase(gyre_rows_healed_total[1d]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} had lost rows without an error, and got them back from other replicas"
+          summary: "{{ $labels.instance }} had silently lost rows, and got them back from other replicas"
           action: "It scrubs its store by itself. Run gyre node verify for the others, and check the disks."
       - alert: GyreScrubOverdue
         expr: gyre_scrub_overdue_seconds > 7 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has not ended a scrub that was due a week ago"
-          action: "Rot may go unnoticed. See its log, and whether clients leave it room: gyre_headroom_bytes_per_second."
+          summary: "{{ $labels.instance }} has not finished a scrub that was due a week ago"
+          action: "Disk corruption may go unnoticed. See its log, and whether client load throttles the scrub: gyre_headroom_bytes_per_second."
       - alert: GyreBackupOverdue
         expr: time() - max by (job) (gyre_last_backup_timestamp_seconds > 0) > 36 * 3600
         for: 10m
@@ -91,8 +91,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has been filling a lost store for an hour and answers no reads"
-          action: "It needs all members: is one away? See gyre cluster status."
+          summary: "{{ $labels.instance }} has been refilling a lost store for an hour and answers no reads"
+          action: "A refill waits for replicas that are down. See gyre cluster status."
       - alert: GyreKeysClosed
         expr: gyre_consensus_closed == 1
         labels: {severity: critical}
@@ -110,8 +110,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} refuses writes, for its disk takes none"
-          action: "gyre cluster status says why. Others keep for it what it misses, up to their limits.hint_bytes."
+          summary: "{{ $labels.instance }} refuses writes because of its disk"
+          action: "gyre cluster status says why. Other nodes keep hints of the writes that it misses, up to their limits.hint_bytes."
       - alert: GyreThreadStalled
         expr: gyre_thread_stalled_seconds >= 60
         labels: {severity: critical}
@@ -123,80 +123,80 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} runs out"
+          summary: "the disk of {{ $labels.instance }} is almost full"
           action: "Make space, or add a node. At limits.disk_reserve_bytes it refuses writes."
       - alert: GyrePartitionFull
         expr: gyre_partition_fullness_max >= 0.8
         labels: {severity: warning}
         annotations:
           summary: "a partition on {{ $labels.instance }} is near its limit, where new keys are refused"
-          action: "gyre node stats names it. Delete keys of it, or have the application begin another."
+          action: "gyre node stats names it. Delete some of its keys, or have the application use another partition."
       - alert: GyreSlowRequests
         expr: sum by (job, instance) (rate(gyre_slow_requests_total[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} answers calls that take longer than its log.slow_request_ms"
-          action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/operating/monitoring.md, A slow request."
+          action: "Its log lists the calls, and a slow replica logs them too. See docs/operating/monitoring.md, A slow request."
       - alert: GyreStoreFallsBehind
         expr: gyre_store_writes_slowed == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the store of {{ $labels.instance }} slows writes down, for its compactions cannot follow"
+          summary: "the store of {{ $labels.instance }} throttles writes, because its compactions cannot keep up"
           action: "Its disk or its processors are too slow for the load: add nodes, or send less."
       - alert: GyreHintsRefused
         expr: increase(gyre_hints_refused_total[10m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses hints: its limits.hint_bytes is reached"
-          action: "A member has been away for long: bring it back or replace it. Anti-entropy does the work of the hints."
+          action: "A member has been down for a long time: bring it back or replace it. Anti-entropy will deliver the writes that it missed."
       - alert: GyreReplicasDiffer
         expr: gyre_repair_unequal_ranges > 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} ranges of {{ $labels.instance }} have differed from a peer's for an hour"
-          action: "Damage on one side cannot be compared: gyre node verify, and the nodes' logs."
+          action: "A damaged store can block repair. Run gyre node verify, and read the nodes' logs."
       - alert: GyreDeletesNotCollected
         expr: time() - gyre_stable_cut_seconds > 3600  # also while it is not known, as after a start
         for: 23h
         labels: {severity: warning}
         annotations:
-          summary: "deleted data has not left the disks for a day"
-          action: "gyre cluster status names who holds it back: bring it back, or give it up."
+          summary: "deleted data has not been garbage-collected for a day"
+          action: "gyre cluster status names the node that blocks it. Bring that node back, or declare it dead: gyre cluster give-up."
       - alert: GyreClockOff
         expr: gyre_clock_is_off == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "the clock of {{ $labels.instance }} is too far from the others'; they coordinate its writes"
-          action: "Set the clock right; see gyre_clock_offset_seconds."
+          action: "Correct the clock; see gyre_clock_offset_seconds."
       - alert: GyreCertificateExpires
         expr: gyre_certificate_expiry_seconds - time() < 30 * 86400
         labels: {severity: warning}
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires in {{ $value | humanizeDuration }}"
-          action: "Its log says which of both. Replace it without a restart: docs/operating/security.md, Rotate certificates."
+          action: "Its log says which of the two. Replace it without a restart: docs/operating/security.md, Rotate certificates."
       - alert: GyreCertificateExpiresSoon
         expr: gyre_certificate_expiry_seconds - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires within three days"
-          action: "Then nobody can connect to it: docs/operating/security.md, Rotate certificates."
+          action: "Replace it now, or nobody will be able to connect to the node: docs/operating/security.md, Rotate certificates."
       - alert: GyreCertificateRefused
         expr: increase(gyre_certificate_reload_failures_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused new certificate files, and goes on with those of before"
-          action: "Its log says why. With such files it would not start again."
+          summary: "{{ $labels.instance }} refused new certificate files, and still uses the previous ones"
+          action: "Its log says why. Fix the files before the next restart, or the node will not start."
       - alert: GyreMovementStalled
         expr: gyre_move_ranges_left > 0 and rate(gyre_move_keys_received_total[30m]) == 0 and gyre_moves_paused == 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} ranges to fetch and has fetched nothing for half an hour"
-          action: "gyre cluster moves; is a member away?"
+          action: "See gyre cluster moves, and start any member that is down."
       - alert: GyreCallsFail
         expr: >-
           rate(gyre_calls_failed_total[5m])
@@ -211,5 +211,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the nodes have not agreed on one layout for five minutes"
-          action: "A node cannot reach the others: see gyre cluster status at each."
+          summary: "the nodes have not agreed on one cluster configuration for five minutes"
+          action: "A node cannot reach the others: run gyre cluster status against each node."

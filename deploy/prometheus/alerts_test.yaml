@@ -23,15 +23,15 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "the certificate of a, or its authority, expires in 29d 23h 55m 0s"
-              action: "Its log says which of both. Replace it without a restart: docs/operating/security.md, Rotate certificates."
+              action: "Its log says which of the two. Replace it without a restart: docs/operating/security.md, Rotate certificates."
       - {eval_time: 2m, alertname: GyrePeersDown, exp_alerts: []}
       - eval_time: 4m
         alertname: GyrePeersDown
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning}
             exp_annotations:
-              summary: "a member takes 1 other members for down"
-              action: "gyre cluster status says which. Writes go on; deletes are not collected until it is back or given up."
+              summary: "a member sees 1 other members as down"
+              action: "gyre cluster status says which. Writes continue, but deleted data stays on disk until they are back or declared dead."
       - {eval_time: 4m, alertname: GyreSeveralPeersDown, exp_alerts: []}
       - {eval_time: 2m, alertname: GyreWritesRefused, exp_alerts: []}
       - eval_time: 5m
@@ -39,8 +39,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, instance: a, severity: critical}
             exp_annotations:
-              summary: "a refuses writes, for its disk takes none"
-              action: "gyre cluster status says why. Others keep for it what it misses, up to their limits.hint_bytes."
+              summary: "a refuses writes because of its disk"
+              action: "gyre cluster status says why. Other nodes keep hints of the writes that it misses, up to their limits.hint_bytes."
       - eval_time: 5m
         alertname: GyreCommitFailures
         exp_alerts:
@@ -55,14 +55,14 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "a answers calls that take longer than its log.slow_request_ms"
-              action: "Its log says which, and the logs of the replicas whose part in them was slow: docs/operating/monitoring.md, A slow request."
+              action: "Its log lists the calls, and a slow replica logs them too. See docs/operating/monitoring.md, A slow request."
       - {eval_time: 5m, alertname: GyreStoreFallsBehind, exp_alerts: []}
       - eval_time: 9m
         alertname: GyreStoreFallsBehind
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning, instance: b}
             exp_annotations:
-              summary: "the store of b slows writes down, for its compactions cannot follow"
+              summary: "the store of b throttles writes, because its compactions cannot keep up"
               action: "Its disk or its processors are too slow for the load: add nodes, or send less."
       - {eval_time: 5m, alertname: GyreLayoutsDiffer, exp_alerts: []}
       - eval_time: 9m
@@ -70,8 +70,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning}
             exp_annotations:
-              summary: "the nodes have not agreed on one layout for five minutes"
-              action: "A node cannot reach the others: see gyre cluster status at each."
+              summary: "the nodes have not agreed on one cluster configuration for five minutes"
+              action: "A node cannot reach the others: run gyre cluster status against each node."
   - interval: 30s
     input_series:
       - {series: 'gyre_disk_is_low{job="gyre", instance="a"}', values: "0x4 1x30"}
@@ -82,7 +82,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
-              summary: "the disk of a runs out"
+              summary: "the disk of a is almost full"
               action: "Make space, or add a node. At limits.disk_reserve_bytes it refuses writes."
   - interval: 30s
     input_series:
@@ -95,7 +95,7 @@ tests:
           - exp_labels: {job: gyre, severity: critical, instance: a}
             exp_annotations:
               summary: "the certificate of a, or its authority, expires within three days"
-              action: "Then nobody can connect to it: docs/operating/security.md, Rotate certificates."
+              action: "Replace it now, or nobody will be able to connect to the node: docs/operating/security.md, Rotate certificates."
   - interval: 30s
     input_series:
       - {series: 'gyre_certificate_reload_failures_total{job="gyre", instance="a"}', values: "0x12 1x30"}
@@ -106,8 +106,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
-              summary: "a refused new certificate files, and goes on with those of before"
-              action: "Its log says why. With such files it would not start again."
+              summary: "a refused new certificate files, and still uses the previous ones"
+              action: "Its log says why. Fix the files before the next restart, or the node will not start."
   - interval: 30s
     input_series:
       - {series: 'gyre_thread_stalled_seconds{job="gyre", instance="a", thread="commit"}', values: "0 30 60"}
@@ -131,7 +131,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "a partition on a is near its limit, where new keys are refused"
-              action: "gyre node stats names it. Delete keys of it, or have the application begin another."
+              action: "gyre node stats names it. Delete some of its keys, or have the application use another partition."
   - interval: 1m
     input_series:
       - {series: 'gyre_layout_changes_blocked{job="gyre", instance="a"}', values: "0 1x9 0x40"}
@@ -146,8 +146,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, severity: critical}
             exp_annotations:
-              summary: "members and keyspaces cannot be changed, because too few voters can vote"
-              action: "Start the members that are down. If they are gone for good, gyre cluster status names the way out."
+              summary: "members and keyspaces cannot be changed, because there is no quorum"
+              action: "Start the members that are down. If they are gone for good, gyre cluster status says what to do."
       - {eval_time: 12m, alertname: GyreLayoutChangesBlocked, exp_alerts: []}
       - {eval_time: 5m, alertname: GyreRebalanceBlocked, exp_alerts: []}
       - eval_time: 7m
@@ -156,14 +156,14 @@ tests:
           - exp_labels: {job: gyre, severity: warning}
             exp_annotations:
               summary: "a rebalance waits for a node that is down"
-              action: "gyre cluster status says which. Start it, or give it up if it is gone for good."
+              action: "gyre cluster status says which. Start it. If it is gone for good, declare it dead: gyre cluster give-up."
       - {eval_time: 40m, alertname: GyreMembersGivenUp, exp_alerts: []}
       - eval_time: 42m
         alertname: GyreMembersGivenUp
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning}
             exp_annotations:
-              summary: "2 members were given up and still have tokens: their keys lack a replica"
+              summary: "2 members were declared dead and are not replaced yet: their keys lack a replica"
               action: "gyre cluster status names the plan that replaces them."
   - interval: 5m
     input_series:
@@ -181,7 +181,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning}
             exp_annotations:
               summary: "the nodes have run 3 different versions for a day"
-              action: "gyre cluster status shows each node's. Finish the upgrade: some commands are refused until all run the new one."
+              action: "gyre cluster status shows each node's version. Finish the upgrade: some commands are refused until all run the new one."
   - interval: 5m
     input_series:
       - {series: 'gyre_store_damaged{job="gyre", instance="a"}', values: "1x90"}
@@ -202,7 +202,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, instance: a, severity: warning}
             exp_annotations:
-              summary: "a had lost rows without an error, and got them back from other replicas"
+              summary: "a had silently lost rows, and got them back from other replicas"
               action: "It scrubs its store by itself. Run gyre node verify for the others, and check the disks."
       - {eval_time: 5h, alertname: GyreScrubOverdue, exp_alerts: []}
       - eval_time: 7h
@@ -210,8 +210,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, instance: a, severity: warning}
             exp_annotations:
-              summary: "a has not ended a scrub that was due a week ago"
-              action: "Rot may go unnoticed. See its log, and whether clients leave it room: gyre_headroom_bytes_per_second."
+              summary: "a has not finished a scrub that was due a week ago"
+              action: "Disk corruption may go unnoticed. See its log, and whether client load throttles the scrub: gyre_headroom_bytes_per_second."
   - interval: 5m
     input_series:
       - {series: 'gyre_last_backup_timestamp_seconds{job="gyre", instance="a"}', values: "7200x480"}
@@ -238,5 +238,5 @@ tests:
         exp_alerts:
           - exp_labels: {job: gyre, instance: stuck, severity: warning}
             exp_annotations:
-              summary: "deleted data has not left the disks for a day"
-              action: "gyre cluster status names who holds it back: bring it back, or give it up."
+              summary: "deleted data has not been garbage-collected for a day"
+              action: "gyre cluster status names the node that blocks it. Bring that node back, or declare it dead: gyre cluster give-up."

@@ -1,4 +1,4 @@
-# Alerts for DynamoDB fronts. Scrape /metrics of every front as job "gyre-dynamodb".
+# Alerts for DynamoDB gateways. Scrape /metrics of every gateway as job "gyre-dynamodb".
 groups:
   - name: gyre-dynamodb
     rules:
@@ -8,7 +8,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer scrapes"
-          action: "Look at its log and machine. Other fronts serve the same tables."
+          action: "Look at its log and machine. Other gateways serve the same tables."
       - alert: GyreFrontUnhealthy
         expr: gyre_dynamodb_healthy == 0
         for: 1m
@@ -24,7 +24,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} fails or throttles more than one request in twenty"
-          action: "See gyre cluster status. For throttling, add a front or raise --memory-mib."
+          action: "See gyre cluster status. For throttling, add a gateway or raise --memory-mib."
       - alert: GyreFrontJobsFail
         expr: increase(gyre_dynamodb_job_failures_total[5m]) > 0
         for: 15m
@@ -38,7 +38,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} still uses its earlier access keys or certificate"
-          action: "Its log says what is wrong with the file. Mend it before the next restart."
+          action: "Its log says what is wrong with the file. Fix it before the next restart."
       - alert: GyreFrontCertificateExpires
         expr: (gyre_dynamodb_certificate_expiry_seconds > 0) - time() < 14 * 86400
         for: 5m

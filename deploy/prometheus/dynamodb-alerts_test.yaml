@@ -18,7 +18,7 @@ tests:
           - exp_labels: {job: gyre-dynamodb, instance: a, severity: warning}
             exp_annotations:
               summary: "a does not answer scrapes"
-              action: "Look at its log and machine. Other fronts serve the same tables."
+              action: "Look at its log and machine. Other gateways serve the same tables."
       - {eval_time: 10m, alertname: GyreFrontUnhealthy, exp_alerts: []}
       - eval_time: 40m
         alertname: GyreFrontUnhealthy
@@ -34,7 +34,7 @@ tests:
           - exp_labels: {job: gyre-dynamodb, instance: a, severity: warning}
             exp_annotations:
               summary: "a fails or throttles more than one request in twenty"
-              action: "See gyre cluster status. For throttling, add a front or raise --memory-mib."
+              action: "See gyre cluster status. For throttling, add a gateway or raise --memory-mib."
       - {eval_time: 10m, alertname: GyreFrontJobsFail, exp_alerts: []}
       - eval_time: 40m
         alertname: GyreFrontJobsFail
@@ -50,7 +50,7 @@ tests:
           - exp_labels: {job: gyre-dynamodb, instance: a, severity: warning}
             exp_annotations:
               summary: "a still uses its earlier access keys or certificate"
-              action: "Its log says what is wrong with the file. Mend it before the next restart."
+              action: "Its log says what is wrong with the file. Fix it before the next restart."
       - {eval_time: 10m, alertname: GyreFrontCertificateExpires, exp_alerts: []}
       - eval_time: 40m
         alertname: GyreFrontCertificateExpires
