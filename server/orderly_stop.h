@@ -1,9 +1,8 @@
 // The first stage of a node's stop, in which it still serves. docs/design/restarts.md has all stages.
 //
 // A node stops whenever it is told to. Whether it may stop now is for the operator to ask first:
-// - A member may stop if no data moves, and every key keeps its read and its write quorum among the other
-//   members that are fit. One is fit if it is up and linked, has a whole and sound store, takes writes, has
-//   its vote in linearizable keyspaces, and is owed no hints. `gyre cluster can-restart` checks that.
+// - For a member, `gyre cluster can-restart` answers that, also during a rebalance. The rule is in
+//   client/cli/cluster/can_restart_command.cc.
 // - A node that was removed may stop once it has handed over all that it had (departure.h).
 #pragma once
 
