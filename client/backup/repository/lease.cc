@@ -46,14 +46,18 @@ LeaseHolder HolderOf(const std::string& lease) {
   return is_gyre && holder != getpid() ? LeaseHolder::kRuns : LeaseHolder::kUnknown;
 }
 
-// The time that the storage gives to a new object, or `own` if it takes none. That object is a sign of life
-// without a lease, so a later prune removes it if this one is killed.
-absl::StatusOr<absl::Time> TimeOfStorage(ObjectStore& store, absl::Time own) {
+// The time that the storage gives to a new object. That is the very clock which dates the leases, whereas
+// ObjectStore::Now may come from a proxy, so Now serves only where nothing can be written. If that fails too,
+// the result is the infinite past, at which no lease has expired.
+//
+// The new object is a sign of life without a lease, so a later prune removes it if this one is killed.
+absl::StatusOr<absl::Time> TimeOfStorage(ObjectStore& store) {
   const std::string name = kLeases + HexOf(0) + "-" + HexOf(RandomId()) + kBeatSuffix;
+  absl::Time time = absl::InfinitePast();
   absl::Status status = store.Replace(name, "");
-  if (absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status)) return own;
+  if (absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status))
+    return store.Now().value_or(time);
   if (!status.ok()) return status;
-  absl::Time time = own;
   status = store.List(kLeases, [&](const ObjectInfo& object) {
     if (object.name == name) time = object.written;
     return true;
@@ -113,7 +117,7 @@ absl::StatusOr<std::set<uint64_t>> LeasedManifests(ObjectStore& store, absl::Tim
     return absl::AbsDuration(now - each.second.alive_at) >= kDeadAfter;
   };
   if (std::ranges::any_of(leases, is_far)) {
-    const absl::StatusOr<absl::Time> time = TimeOfStorage(store, now);
+    const absl::StatusOr<absl::Time> time = TimeOfStorage(store);
     if (!time.ok()) return time.status();
     now = *time;
   }

@@ -35,6 +35,7 @@ class Lease {
 
 enum class DeadLeases : uint8_t { kIgnore, kEnd };
 // The manifests that running commands use. Whoever goes on to remove anything must end the dead leases.
+// `now` is this machine's time. It only decides whether the storage's clock needs to be read.
 absl::StatusOr<std::set<uint64_t>> LeasedManifests(ObjectStore& store, absl::Time now, DeadLeases dead);
 
 }  // namespace gyre::backup

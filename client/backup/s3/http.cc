@@ -165,6 +165,7 @@ Reply Perform(CURL* curl, Transfer& transfer) {
           .body = std::move(transfer.received),
           .content_range = ReplyHeader(curl, "Content-Range"),
           .bucket_region = ReplyHeader(curl, "x-amz-bucket-region"),
+          .date = ReplyHeader(curl, "Date"),
           .breakdown = BreakdownOf(code),
           .reason = code == CURLE_ABORTED_BY_CALLBACK ? "stalled for " + absl::FormatDuration(transfer.stall)
                                                       : curl_easy_strerror(code)};

@@ -32,6 +32,7 @@ struct Reply {
   std::string body = {};
   std::string content_range = {};
   std::string bucket_region = {};
+  std::string date = {};
   Breakdown breakdown = Breakdown::kNone;
   std::string reason = {};  // for the breakdown; never text of the service
 

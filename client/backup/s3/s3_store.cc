@@ -90,6 +90,17 @@ class BucketStore final : public ObjectStore {
         ": the listing does not end; check that the service supports ListObjectsV2");
   }
 
+  absl::StatusOr<absl::Time> Now() override {
+    std::map<std::string, std::string> query = {{"list-type", "2"}, {"max-keys", "1"}};
+    if (!location_.prefix.empty()) query["prefix"] = location_.prefix;  // a policy may allow no other
+    const auto reply = service_.Call("list " + UrlOf(""), {.target = PathAndQuery("", query)},
+                                     [](const Reply&) { return true; });
+    if (!reply.ok()) return reply.status();
+    absl::Time time;
+    if (absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", reply->date, &time, nullptr)) return time;
+    return absl::FailedPreconditionError("the replies of " + location() + " have no valid Date header");
+  }
+
  private:
   std::string UrlOf(const std::string& name) const {
     return "s3://" + location_.bucket + "/" + location_.prefix + name;

@@ -76,6 +76,7 @@ class DirectoryStore final : public ObjectStore {
   }
   absl::Status Remove(const std::string& name) override;
   absl::Status List(const std::string& folder, absl::FunctionRef<bool(const ObjectInfo&)> visit) override;
+  absl::StatusOr<absl::Time> Now() override;
 
  private:
   absl::StatusOr<Fd> OpenFolderOf(const std::string& name, bool create) const;
@@ -187,6 +188,13 @@ absl::Status DirectoryStore::List(const std::string& folder,
     if (errno != 0) return Failed("list", PathOf(here));
   }
   return absl::OkStatus();
+}
+
+// Touching the directory needs no new block or inode. On NFS, the server supplies the time.
+absl::StatusOr<absl::Time> DirectoryStore::Now() {
+  struct stat about = {};
+  if (futimens(root_.get(), nullptr) != 0 || fstat(root_.get(), &about) != 0) return Failed("touch", path_);
+  return absl::TimeFromTimespec(about.st_mtim);
 }
 
 }  // namespace

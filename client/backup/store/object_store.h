@@ -46,6 +46,9 @@ class ObjectStore {
   // Visits the objects below `folder`, at any depth and in any order, until `visit` returns false. `folder`
   // ends with '/', or is empty for all. Names are whole, and those that others made can be anything.
   virtual absl::Status List(const std::string& folder, absl::FunctionRef<bool(const ObjectInfo&)> visit) = 0;
+  // The storage's clock, read without storing anything, so it works when the storage is full. It may be a
+  // second behind. FAILED_PRECONDITION if the storage does not show it.
+  virtual absl::StatusOr<absl::Time> Now() = 0;
 };
 
 }  // namespace gyre::backup

@@ -43,6 +43,15 @@ TEST_F(DirectoryTest, KeepsObjects) {
   EXPECT_TRUE(fs::is_empty(path_));
 }
 
+TEST_F(DirectoryTest, ShowsItsClockWithoutStoringAnything) {
+  fs::last_write_time(path_, fs::last_write_time(path_) - std::chrono::hours(24));
+  const absl::Time before = absl::Now();
+  const absl::Time now = store_->Now().value();
+  EXPECT_GE(now, before - absl::Seconds(2));  // file times are coarse
+  EXPECT_LE(now, absl::Now());
+  EXPECT_TRUE(fs::is_empty(path_));
+}
+
 TEST_F(DirectoryTest, NothingLeadsOutOfIt) {
   fs::create_directories(world_ / "outside");
   std::ofstream(world_ / "outside/file") << "secret";

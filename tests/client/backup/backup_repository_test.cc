@@ -320,6 +320,25 @@ TEST(BackupRepository, LeasesAgeByTheClockOfTheStorage) {
   }
 }
 
+TEST(BackupRepository, APruneOfFullStorageEndsOnlyDeadLeases) {
+  for (const absl::Status& refusal :
+       {absl::ResourceExhaustedError("full"), absl::PermissionDeniedError("may only remove")}) {
+    MemoryStore store = TwoGenerationsAndARemnant();
+    const auto lease = Lease::Take(store, 5).value();
+    store.refusal = refusal;
+    for (const bool shows_clock : {false, true}) {
+      store.shows_clock = shows_clock;
+      EXPECT_EQ(KeepOne(store, kAYear).value().freed_bytes, 0U);
+      EXPECT_EQ(lease->Check(), absl::OkStatus());
+    }
+    store.ahead = absl::Hours(2);
+    EXPECT_EQ(KeepOne(store, kAYear).value().postponed, "");
+    EXPECT_TRUE(absl::IsAborted(lease->Check()));
+    EXPECT_THAT(Letters(store), ElementsAre("cd"));
+    EXPECT_EQ(ChunksStored(store), 2U);
+  }
+}
+
 // A local directory has the clock of its machine.
 TEST(BackupRepository, ALeaseOfThisMachineLastsAsLongAsItsProcess) {
   const pid_t holder = fork();

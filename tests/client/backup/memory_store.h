@@ -22,6 +22,8 @@ class MemoryStore : public ObjectStore {
   std::function<absl::Status()> before = absl::OkStatus;
   bool before_reads = true;
   absl::Duration ahead;  // is added to the time of each object that this copy writes
+  absl::Status refusal;  // if it is an error, every write fails with it
+  bool shows_clock = true;
 
   MemoryStore() = default;
   MemoryStore(const MemoryStore& other) : shared_(other.shared_) {}
@@ -43,6 +45,7 @@ class MemoryStore : public ObjectStore {
     return bytes;
   }
   absl::Status Create(const std::string& name, std::string_view content) override {
+    if (!refusal.ok()) return refusal;
     return Request([&] {
       const bool is_ours =
           objects().insert({name, {std::string(content), absl::Now() + ahead}}).first->second.content ==
@@ -51,6 +54,7 @@ class MemoryStore : public ObjectStore {
     });
   }
   absl::Status Replace(const std::string& name, std::string_view content) override {
+    if (!refusal.ok()) return refusal;
     return Request([&] {
       objects()[name] = {std::string(content), absl::Now() + ahead};
       return absl::OkStatus();
@@ -69,6 +73,10 @@ class MemoryStore : public ObjectStore {
       }
       return absl::OkStatus();
     });
+  }
+  absl::StatusOr<absl::Time> Now() override {
+    if (!shows_clock) return absl::FailedPreconditionError("no clock");
+    return absl::Now() + ahead;
   }
 
  private:

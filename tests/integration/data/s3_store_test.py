@@ -138,6 +138,11 @@ class AgainstScripts(StoreTest):
         page = b"<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>t</NextContinuationToken></ListBucketResult>"
         self.play([reply(200, page)] * 2, "list=", fails=("does not end",))
 
+    def test_the_time_is_that_of_the_service(self):
+        dated = reply(200, headers=[("Date", "Sun, 09 Sep 2001 01:46:40 GMT")])
+        self.assertEqual(self.play([dated], "now"), ["1000000000"])
+        self.play([reply(200)], "now", fails=("FAILED_PRECONDITION", "Date header"))
+
     def test_a_name_cannot_lead_out_of_its_folder(self):
         self.play([], "remove=a/../b", fails=("FAILED_PRECONDITION", "'..'"))
 

@@ -4,6 +4,7 @@
 //   fill=COUNT                     creates and reads that many objects, in 16 threads
 //   create=NAME, remove=NAME       an object that holds its name
 //   read=NAME, list=FOLDER         print an object from its second byte on, and names
+//   now                            prints the storage's time, in seconds since 1970
 #include <absl/time/clock.h>
 #include <cstdlib>
 #include <iostream>
@@ -49,6 +50,12 @@ Sizes List(ObjectStore& store, const std::string& folder) {
   return sizes;
 }
 
+absl::Time Now(ObjectStore& store) {
+  const auto now = store.Now();
+  Must(now.status());
+  return *now;
+}
+
 void CheckRanges(ObjectStore& store) {
   Check(absl::IsNotFound(store.Read("a/digits", 0, 1).status()), "an absent object is not found");
   Must(store.Create("a/digits", "0123456789"));
@@ -79,6 +86,7 @@ void CheckContract(ObjectStore& store) {
   CheckRanges(store);
   CheckWrites(store);
   Check(List(store, "a/") == Sizes{{"a/b/empty", 0}, {"a/digits", 10}}, "a folder is listed at any depth");
+  Check(absl::AbsDuration(absl::Now() - Now(store)) < absl::Hours(1), "the storage shows its clock");
   int visits = 0;
   Must(store.List("", [&](const ObjectInfo&) { return ++visits < 2; }));
   Check(visits == 2, "a listing stops when told to");
@@ -107,6 +115,10 @@ void Step(ObjectStore& store, const std::string& step) {
   if (step.starts_with("remove=")) return Must(store.Remove(argument));
   if (step.starts_with("read=")) {
     std::cout << Read(store, argument, 1) << "\n";
+    return;
+  }
+  if (step == "now") {
+    std::cout << absl::ToUnixSeconds(Now(store)) << "\n";
     return;
   }
   Check(step.starts_with("list="), "there is no such step");
