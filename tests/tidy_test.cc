@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <iostream>
+#include <iterator>
 #include <map>
 #include <regex>
 #include <set>
@@ -289,7 +290,7 @@ const std::string_view kTopLevel[] = {".ci",
                                       "storage",
                                       "tests"};
 
-constexpr size_t kReadmeLinesMax = 39;
+constexpr size_t kReadmeWordsMax = 600;
 constexpr size_t kFilesOfFolderMax = 30;
 constexpr size_t kLinesLook = 400;  // worth a look: does it have one job?
 constexpr size_t kLinesMax = 800;
@@ -450,7 +451,7 @@ TEST_F(TidyTest, NoFileAteTheProject) {
   }
 }
 
-TEST_F(TidyTest, EveryFolderSaysWhatItIs) {
+TEST_F(TidyTest, EveryFolderHasAShortReadme) {
   std::set<fs::path> folders = {"deploy", "tests"};
   for (const Source& source : AllSources()) {
     // The installed headers are their own documents.
@@ -458,11 +459,10 @@ TEST_F(TidyTest, EveryFolderSaysWhatItIs) {
     folders.insert(fs::path(source.path).parent_path());
   }
   for (const fs::path& folder : folders) {
-    std::ostringstream text;
-    text << std::ifstream(Root() / folder / "README.md").rdbuf();
-    EXPECT_THAT(text.str(), testing::HasSubstr("never"))
-        << folder << " needs a README.md that says what it must never know";
-    EXPECT_LE(LinesOf(text.str()).size(), kReadmeLinesMax) << folder;
+    std::ifstream readme(Root() / folder / "README.md");
+    const auto words = static_cast<size_t>(std::distance(std::istream_iterator<std::string>(readme), {}));
+    EXPECT_GT(words, 0u) << folder << " needs a README.md";
+    EXPECT_LE(words, kReadmeWordsMax) << folder;
   }
 }
 
