@@ -46,7 +46,8 @@ absl::Status GrpcMayBeUsed() {
   Forks();  // counts from here on
   if (!grpc_lost) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      std::string("this process was forked while a client was alive, and gRPC cannot begin anew in it") +
+      std::string(
+          "this process was forked while a client was alive, and gRPC cannot be restarted in the child") +
       kInstead);
 }
 

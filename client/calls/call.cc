@@ -26,8 +26,8 @@ std::string NewWriteId(Connection& connection) {
 
 absl::Status WrongFirstSentAt(uint64_t now_ms) {
   return absl::UnknownError(
-      "outcome unknown: the key refuses the first_sent_at_ms of this put, so it cannot tell what became of "
-      "other attempts. The cluster's time is " +
+      "outcome unknown: the first_sent_at_ms of this put is too old or too new, so the nodes cannot tell "
+      "whether an earlier attempt took effect. The cluster's time is " +
       std::to_string(now_ms) + " ms; check this machine's clock");
 }
 
@@ -82,10 +82,9 @@ void Call::Done(AttemptResult result) {
   if (result.fate == Fate::kAnswered && result.status.ok()) return Conclude(std::move(result.reply));
   if (result.refusal && !absl::IsUnavailable(result.status)) {  // the last word on all attempts
     if (absl::IsAborted(result.status) && resumed_without_stamp_) {
-      return End(
-          absl::UnknownError("outcome unknown: the condition does not hold now, but an earlier attempt of "
-                             "this put may be the cause. "
-                             "Read the key; with first_sent_at_ms the key could tell"));
+      return End(absl::UnknownError(
+          "outcome unknown: the condition does not hold now, but an earlier attempt of this put may be the "
+          "cause. Read the key; set first_sent_at_ms next time, so that the nodes can tell"));
     }
     if (absl::IsAborted(result.status))
       result.status.SetPayload(kVersionPayload, absl::Cord(std::to_string(result.refusal->version)));

@@ -65,7 +65,7 @@ absl::StatusOr<uint64_t> DeleteFound(Client& client, const DeleteOptions& option
 
 absl::Status Client::DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options) {
   if (options.context || options.if_version)
-    return absl::InvalidArgumentError("a context or version is of one key: give it to Delete");
+    return absl::InvalidArgumentError("a context or version belongs to one key: give it to Delete");
   if (absl::Status status = MayBlock(); !status.ok()) return status;
   UnderWay under_way;
   for (const std::string& key : keys) {

@@ -221,7 +221,7 @@ class Lock::Holding : public std::enable_shared_from_this<Holding> {
     if (!put.ok()) return put.status();
     waiter.line.Leave(/*taken=*/true);  // it may be slow, so it comes before this check
     if (connection_->Now() >= begun + safe_time_ / 2)
-      return absl::UnavailableError("the put of the lock took too long");
+      return absl::UnavailableError("writing the lock's key took too long");
     token_ = put->version;
     {
       const std::lock_guard lock(mutex_);

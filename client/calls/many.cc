@@ -180,7 +180,7 @@ std::vector<absl::StatusOr<GetResult>> Client::GetMany(const std::vector<std::st
   CallWindow window({keys.size(), item, start, /*reads=*/true}, *handle_->connection,
                     options.timeout.value_or(timeout_), stop);
   RunWindow(window,
-            options.context ? absl::InvalidArgumentError("a context is of one key: give it to Get")
+            options.context ? absl::InvalidArgumentError("a context belongs to one key: give it to Get")
                             : absl::OkStatus(),
             results);
   return results;
@@ -206,8 +206,8 @@ std::vector<absl::StatusOr<PutResult>> Client::PutMany(const std::vector<PutEntr
                     stop);
   const bool of_one_key = options.context || options.if_version || !options.write_id.empty();
   RunWindow(window,
-            of_one_key ? absl::InvalidArgumentError("a context, version or write id is of one key: give the "
-                                                    "context in its PutEntry, and the others to Put")
+            of_one_key ? absl::InvalidArgumentError("a context, version or write id belongs to one key: give "
+                                                    "the context in its PutEntry, and the others to Put")
                        : absl::OkStatus(),
             results);
   return results;

@@ -84,7 +84,7 @@ Front::Front(Flags flags, Cluster cluster)
 
 absl::Status Front::Start() {
   const Error no_room(Error::Kind::kThrottled,
-                      "this front has no memory for more requests and replies (--memory-mib); nothing was "
+                      "this gateway has no memory for more requests and replies (--memory-mib); nothing was "
                       "changed. Send fewer at a time");
   absl::StatusOr<std::unique_ptr<HttpServer>> server = HttpServer::Bind(
       {.host = flags_.host,
@@ -170,7 +170,7 @@ bool Front::Tend() {
   }
   problems_ = report.problems;
   const std::lock_guard lock(mutex_);
-  if (!failure && !unhealthy_.empty()) spdlog::info("the cluster answers, and the front is healthy");
+  if (!failure && !unhealthy_.empty()) spdlog::info("the cluster answers, and the gateway is healthy");
   // Anybody may ask for the health, so the cluster's own words stay in the log.
   unhealthy_ = failure ? "it cannot read the catalog of tables; its log says why" : "";
   return report.in_a_hurry;
@@ -190,7 +190,7 @@ void Front::Handle(HttpRequest request, std::function<void(HttpResponse)> respon
     if (request.method == "OPTIONS") return respond(PlainText(200, ""));
   } else if (request.method == "OPTIONS" && !request.Header("origin").empty()) {
     return respond(
-        PlainText(403, "pages of this origin may not call the front; list it in --cors-origins\n"));
+        PlainText(403, "pages of this origin may not call the gateway; list it in --cors-origins\n"));
   }
   if (request.method != "POST" || request.target != "/")
     return respond(
@@ -236,31 +236,36 @@ std::string Front::Metrics() const {
     metrics.push_back({Join("gyre_dynamodb_", name), help, type, {{.counter = {number}, .gauge = {number}}}});
   };
   add("connections", "Connections that are open.", http.connections);
-  add("buffer_bytes", "Memory of requests that arrive or wait, and of replies that leave.",
+  add("buffer_bytes",
+      "Bytes of memory held by requests that are arriving or waiting, and by replies that are being sent.",
       http.buffer_bytes);
   add("http_refusals_total",
-      "Connections beyond the limit, and requests that were malformed, too large or found no memory.",
+      "Connections refused at the --connections limit, failed TLS handshakes, and requests refused as "
+      "malformed, as too large or for lack of memory.",
       http.refused);
   add("http_timeouts_total", "Connections that were closed because their client was too slow.",
       http.timed_out);
-  add("write_conflicts_total", "Writes that began again because another writer had changed the item.",
+  add("write_conflicts_total", "Writes that were retried because another writer had changed the item.",
       counts.write_conflicts);
-  add("transaction_attempts_total", "Attempts of transactions. A conflict makes one begin again.",
+  add("transaction_attempts_total", "Transaction attempts, including retries after conflicts.",
       counts.transaction_attempts);
-  add("transactions_recovered_total", "Transactions that this front ended, because their own seemed dead.",
+  add("transactions_recovered_total",
+      "Transactions that this gateway finished or aborted, because the gateway that began them seemed dead.",
       counts.transactions_recovered);
-  add("stream_records_total", "Records that this front has added to streams.", counts.stream_records);
-  add("stream_slots_voided_total", "Unfinished writes that a reader of a stream has given up.",
+  add("stream_records_total", "Records that this gateway has added to streams.", counts.stream_records);
+  add("stream_slots_voided_total",
+      "Unfinished writes that a stream reader has cancelled, so that it could read past them.",
       counts.stream_slots_voided);
   add("tables_pending",
-      "Tables that wait for keyspaces, for an index to fill, or for a change of expiry or stream.",
+      "Tables that wait for keyspaces, for an index backfill, or for a change of expiry or stream.",
       tables_pending_);
-  add("healthy", "1 while the front can read its catalog of tables from the cluster.",
+  add("healthy", "1 while the gateway can read its catalog of tables from the cluster.",
       catalog_is_open_ ? 1 : 0);
   add("files_refused",
       "1 while the file of access keys or the certificate is faulty, and the earlier one is in use.",
       files_refused_ ? 1 : 0);
-  add("certificate_expiry_seconds", "When the HTTPS certificate in use expires, since 1970; 0 without HTTPS.",
+  add("certificate_expiry_seconds",
+      "When the HTTPS certificate in use expires, in seconds since 1970; 0 without HTTPS.",
       http.certificate_expiry);
   add("log_lines_dropped_total", "Lines of the log that were dropped, because stderr did not take them.",
       QueuedLog::Get()->dropped());

@@ -116,7 +116,7 @@ absl::StatusOr<MemoryKeyspace::Seen> MemoryKeyspace::SeenBy(const std::string& k
       ContextOf(key, seen) == context) {
     return seen;
   }
-  return absl::InvalidArgumentError("context is not one of this key");
+  return absl::InvalidArgumentError("context does not belong to this key");
 }
 
 AttemptResult MemoryKeyspace::Refused(absl::Status why, const std::string& key, const Siblings& siblings,

@@ -388,7 +388,8 @@ void GrpcConnection::AskForSources(const ChangesRequest& request, std::vector<Pe
     if (self == nullptr) return answered(absl::CancelledError("the client was destroyed"));
     if (!status.ok()) return answered(NotReached(peer->address(), self->options_.credentials, status));
     if (!self->OnTopology(peer->id(), topology))
-      return answered(absl::UnavailableError("node " + peer->address() + " was given up by its cluster"));
+      return answered(
+          absl::UnavailableError("node " + peer->address() + " was declared dead by its cluster"));
     peer->AskChanges(request, answered);
   });
 }

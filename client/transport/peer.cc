@@ -42,8 +42,8 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseco
 
 absl::Status Disowned(const std::string& address) {
   return absl::UnavailableError("node " + address +
-                                " was given up by its cluster, and is sent no calls: stop it for good, and "
-                                "take it out of the endpoints");
+                                " was declared dead by its cluster, and is sent no calls: stop it for good, "
+                                "and take it out of the endpoints");
 }
 
 void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl::Status& status) {
@@ -184,9 +184,9 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
   for (auto& [exchange, reply] : answered) exchange->Done(FromWire(*reply));
   if (shed.empty()) return;
   Fail(shed, Fate::kNotSent,
-       absl::ResourceExhaustedError("the call waited for half of its time behind other large ones for node " +
-                                    address_ +
-                                    ", and was not sent: make fewer at a time, or allow them longer"));
+       absl::ResourceExhaustedError(
+           "the call spent half of its timeout queued behind other large calls for node " + address_ +
+           ", and was not sent: make fewer at a time, or raise the timeout"));
 }
 
 void Peer::OnBroken(uint64_t stream) {

@@ -201,7 +201,7 @@ absl::Status CheckLength(const Request& request) {
   return absl::InvalidArgumentError(
       "the request has " + std::to_string(bytes) + " bytes with its key, value and context; the limit is " +
       std::to_string(kRequestBytesMax) +
-      ", and that of a value what limits.value_bytes of the nodes says: 1 MiB by default, 8 MiB at most");
+      ", and a value is limited by the nodes' limits.value_bytes: 1 MiB by default, 8 MiB at most");
 }
 
 bool RefusedAsTooLong(const Request& request, std::string_view error) {

@@ -89,7 +89,8 @@ class Front:
 
     def __enter__(self):
         self.start()
-        wait_until("the front is healthy", lambda: self.check_running() or "the front is healthy" in self.log_path.read_text())
+        # Releases before 0.5 call it the front.
+        wait_until("the gateway is healthy", lambda: self.check_running() or " is healthy" in self.log_path.read_text())
         return self
 
     def __exit__(self, *_):

@@ -39,7 +39,7 @@ Replicas TakeReplicas(const Json& object, const char* name) {
   if (json == "one") return Replicas::One();
   if (json == "all") return Replicas::All();
   if (json == "quorum") return Replicas::Quorum();
-  throw Wrong{std::string("\"") + name + "\" is no number of replicas"};
+  throw Wrong{std::string("\"") + name + "\" is not a number of replicas"};
 }
 
 Json KeyspaceJson(const SavedKeyspace& keyspace) {
@@ -95,7 +95,8 @@ Generation TakeHead(const Json& json, bool old) {
   head.held = Take<bool>(json, "held");
   head.nodes = Take<std::vector<std::string>>(json, "nodes");
   head.parts = Take<std::vector<std::string>>(json, "parts");
-  if (head.parts.size() != head.nodes.size() + 1) throw Wrong{"its parts are not those of its nodes"};
+  if (head.parts.size() != head.nodes.size() + 1)
+    throw Wrong{"its list of parts does not match its list of nodes"};
   head.left_out = Take<std::vector<std::string>>(json, "left_out");
   head.bytes = Take<uint64_t>(json, "bytes");
   head.added_bytes = Take<uint64_t>(json, "added_bytes");
@@ -108,7 +109,7 @@ absl::StatusOr<Generation> DecodeHead(std::string_view line, bool old) {
     const Json json = ParseObject(line);
     const auto format = Take<uint64_t>(json, "format");
     if (old ? format == 1 || format == 2 : format == kBackupFormat) return TakeHead(json, old);
-    if (old || format < kBackupFormat) throw Wrong{"no release writes its format"};
+    if (old || format < kBackupFormat) throw Wrong{"its format number is not one that any release writes"};
     return absl::UnimplementedError("has format " + std::to_string(format) +
                                     ", which a later version wrote; use that version");
   } catch (const Wrong& wrong) {

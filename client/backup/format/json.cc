@@ -48,7 +48,7 @@ class Builder {
   bool number_unsigned(uint64_t value) { return Add(value); }
   bool number_float(double value, const std::string& /*text*/) { return Add(value); }
   bool string(std::string& value) { return Add(std::move(value)); }
-  bool binary(Json::binary_t& /*value*/) { return Fail("bytes are no JSON"); }
+  bool binary(Json::binary_t& /*value*/) { return Fail("binary data is not JSON"); }
   bool start_object(size_t /*members*/) { return Open(Json::object()); }
   bool start_array(size_t /*elements*/) { return Open(Json::array()); }
   bool end_array() { return Close(); }
@@ -154,7 +154,7 @@ Json ParseObject(std::string_view text) {
   constexpr size_t kDepthMax = 8;
   auto json = ParseJson(text, {.bytes = text.size(), .depth = kDepthMax, .values = text.size()});
   if (!json.ok()) throw Wrong{std::string(json.status().message())};
-  if (!json->is_object()) throw Wrong{"a line is no JSON object"};
+  if (!json->is_object()) throw Wrong{"a line is not a JSON object"};
   return *std::move(json);
 }
 

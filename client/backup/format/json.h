@@ -46,7 +46,7 @@ T Take(const Json& object, const char* name) {
   try {
     return found->get<T>();
   } catch (const Json::exception&) {
-    throw Wrong{std::string("\"") + name + "\" is of the wrong kind"};
+    throw Wrong{std::string("\"") + name + "\" has the wrong type"};
   }
 }
 

@@ -81,7 +81,7 @@ ChunkRef TakeOldChunk(const std::string& text) {
   if (words.size() != 5 || !FromHexDigits(words[1], chunk.sha256) || chunk.sha256.size() != kSha256Bytes ||
       !absl::SimpleAtoi(words[2], &chunk.rows) || !absl::SimpleAtoi(words[3], &chunk.bytes) ||
       chunk.bytes == 0 || chunk.bytes > kChunkBytesMax) {
-    throw Wrong{"a chunk is not its SHA-256, rows and bytes"};
+    throw Wrong{"a chunk's line lacks a valid SHA-256, row count or size"};
   }
   return chunk;
 }

@@ -17,7 +17,7 @@ ChunkCache::Loaded Unpack(const ChunkRef& chunk, absl::StatusOr<std::string> con
   const Stretch stretch = {PositionOf(rows->front().row_key), PositionOf(rows->back().row_key)};
   if (rows->size() != chunk.rows || stretch != chunk.stretch())
     return absl::DataLossError("the chunk " + ToHexDigits(chunk.sha256) +
-                               " has other rows than its manifest says");
+                               " does not have the rows that its manifest lists");
   loaded->rows = *std::move(rows);
   return loaded;
 }

@@ -35,8 +35,9 @@ absl::Status CheckIsRepository(ObjectStore& store) {
     if (!status.ok() || ours) return status;
   }
   if (stranger.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(store.location() + " holds other things than a backup (" + stranger +
-                                       "); name a place that has backups, or is empty or new");
+  return absl::FailedPreconditionError(store.location() + " holds files that are not part of a backup (" +
+                                       stranger +
+                                       "); choose a location that has backups, or is empty or new");
 }
 
 absl::StatusOr<Generation> ReadHeadOrSpare(ObjectStore& store, uint64_t number) {
@@ -73,7 +74,8 @@ absl::StatusOr<Generation> ReadHead(ObjectStore& store, uint64_t number, const c
   const absl::StatusOr<std::string> text = store.Read(name, 0, kPartBytesMax);
   if (!text.ok()) return text.status();
   absl::StatusOr<Generation> head = DecodeGeneration(*text);
-  if (head.ok()) return head->number == number ? head : DamageOf(store, name, "is of another generation");
+  if (head.ok())
+    return head->number == number ? head : DamageOf(store, name, "belongs to another generation");
   return absl::Status(head.status().code(),
                       store.location() + "/" + name + " " + std::string(head.status().message()));
 }
@@ -114,7 +116,8 @@ absl::Status NoSuchGeneration(const ObjectStore& store, uint64_t number) {
 
 absl::Status NoGenerationYet(const ObjectStore& store) {
   return absl::FailedPreconditionError(
-      store.location() + " has no complete backup; let gyre cluster backup end, or name another place");
+      store.location() +
+      " has no complete backup; let gyre cluster backup finish, or choose another location");
 }
 
 absl::StatusOr<std::string> ReadPart(ObjectStore& store, const std::string& name) {

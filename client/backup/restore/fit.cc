@@ -35,11 +35,11 @@ absl::Status CheckKeyspaces(const Generation& generation, const ClusterInfo& clu
     if (there == nullptr) {
       ++others;
     } else if (there->conflict != wanted.conflict) {
-      AddCause(causes, "keyspace " + wanted.name + " treats conflicts by " + there->conflict +
-                           ", and in the backup by " + wanted.conflict);
+      AddCause(causes, "keyspace " + wanted.name + " has the conflict mode " + there->conflict +
+                           ", but in the backup it has " + wanted.conflict);
     } else if (there->partition_until != wanted.partition_until ||
                there->partition_bytes != wanted.partition_bytes) {
-      AddCause(causes, "keyspace " + wanted.name + " has another rule of partitions than in the backup");
+      AddCause(causes, "keyspace " + wanted.name + " is partitioned differently in the backup");
     }
   }
   const size_t together = cluster.keyspaces.size() + others;
@@ -72,7 +72,7 @@ absl::Status CheckMembers(const Generation& generation, const std::set<uint32_t>
     AddCause(causes, "a write into keyspace " + wanted.name + " needs " + std::to_string(w->count()) +
                          " nodes (w), and the cluster has " + std::to_string(living));
   }
-  return DoesNotFit(causes, "add nodes, or make those keyspaces before, with another w or n");
+  return DoesNotFit(causes, "add nodes, or create those keyspaces first, with a lower w or n");
 }
 
 }  // namespace gyre::backup

@@ -20,7 +20,7 @@ absl::Status AwaitLayout(const ClusterAccess& access, uint64_t epoch) {
       if (!node.member || node.state != "up") return absl::OkStatus();
       const absl::StatusOr<ClusterInfo> seen = access.AdminOf(node).ClusterStatus();
       if (seen.ok() && seen->layout_epoch >= epoch) return absl::OkStatus();
-      return absl::UnavailableError("not all nodes have heard of the new keyspaces yet; try again");
+      return absl::UnavailableError("the new keyspaces have not reached all nodes yet; try again");
     });
     if (status.ok() || SteadyNow() > give_up) return status;
   }

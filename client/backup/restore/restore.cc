@@ -174,7 +174,7 @@ void Restoring::Warn() const {
   const Generation& generation = manifest_.generation;
   const Selection& selection = options_.selection;
   if (!selection.generation && !selection.at_ms && generation.number != history_.generations.back().number)
-    options_.warn("the last to have that is " + NameOf(generation) + ", of " +
+    options_.warn("the newest backup with the selected data is " + NameOf(generation) + ", of " +
                   TimeText(generation.made_at_ms));
   // A keyspace or a table that was dropped has often been created again, and is empty in the newest
   // generation.
@@ -185,13 +185,16 @@ void Restoring::Warn() const {
     if (selection.generation || number >= generation.number || std::ranges::none_of(names, is_selected))
       continue;
     options_.warn("this is " + NameOf(generation) +
-                  ". What was dropped or lost under that name is in --generation " + std::to_string(number));
+                  ". An earlier keyspace or table of the same name was dropped or lost; to restore that one, "
+                  "use --generation " +
+                  std::to_string(number));
   }
   if (table_ && !HasAllEntries())
-    options_.warn("the table's indexes refuse queries until a front has compared them with the items");
+    options_.warn("the table's indexes refuse queries until a gateway has compared them with the items");
   if (!generation.held && std::ranges::any_of(generation.keyspaces, &SavedKeyspace::linearizable))
-    options_.warn(NameOf(generation) +
-                  " is not of one moment: it may have a write, and lack an earlier one to another key");
+    options_.warn(
+        NameOf(generation) +
+        " is not a point-in-time backup: it may have a write, and lack an earlier one to another key");
   for (const SavedKeyspace& keyspace : generation.keyspaces) {
     if (keyspace.whole) continue;
     options_.warn(NameOf(generation) + " may lack keys of " + keyspace.name +
@@ -225,13 +228,13 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
                     interrupted->overwrite == options_.overwrite;
   if (result_.resumed && options_.overwrite) {
     options_.warn(
-        "this goes on after an interruption, and overwrites no key a second time. If such keys have changed "
-        "since, run it once more");
+        "resuming an interrupted restore, which overwrites no key a second time. If restored keys have "
+        "changed since, run it once more");
   }
   Place place = result_.resumed ? *interrupted : NewPlace(manifest_.identity, options_.overwrite);
   if (!bookmark.Save(place))
     options_.warn(
-        "the place of this restore cannot be saved. If it is interrupted, repeat it with --overwrite");
+        "the checkpoint of this restore cannot be saved. If it is interrupted, repeat it with --overwrite");
   if (status = MakeKeyspaces(options_.cluster, with_catalog().keyspaces); !status.ok()) return status;
   MergedRows rows(manifest_, on_damage_);
   const auto show = [&] { options_.progress("writing", rows.rows_read(), totals_.rows); };
@@ -254,7 +257,7 @@ absl::Status Restoring::Explained(const absl::Status& status) const {
   }
   if (place_) {
     return WithAdvice(status, "; " + std::to_string(place_->written) +
-                                  " keys or more were written, and the same command goes on there");
+                                  " keys or more were written, and the same command resumes the restore");
   }
   if (!absl::IsDataLoss(status) || result_.skipped.empty() || options_.skip_damaged) return status;
   return WithAdvice(status,

@@ -87,8 +87,8 @@ absl::StatusOr<std::optional<SavedTable>> SavedTable::Find(const Manifest& manif
     table.catalog_ = *manifest.generation.Keyspace(kCatalogKeyspace);
     table.description_ = ParseObject(*text);
     if (Take<uint64_t>(table.description_, "format") > 2)
-      return absl::UnimplementedError("a later gyre-dynamodb has described the table " + name +
-                                      "; use its gyre");
+      return absl::UnimplementedError("a newer gyre-dynamodb wrote the description of the table " + name +
+                                      "; restore it with the gyre of that release");
     if (!table.Adopt(manifest, as)) return std::nullopt;
     return table;
   } catch (const Wrong& wrong) {

@@ -47,7 +47,7 @@ absl::Status Failed(const std::string& what, const std::string& path, int error 
   if (error == ELOOP || error == ENOTDIR) {
     return absl::FailedPreconditionError(
         path +
-        " is a symbolic link, or lies behind one or behind a file. Links in a backup are not followed");
+        " is a symbolic link, or one of its parents is a link or a file. Links in a backup are not followed");
   }
   if (error == ENOSPC || error == EDQUOT)
     return absl::ResourceExhaustedError(cannot + "; free some space, as with gyre backups prune");
@@ -113,7 +113,7 @@ absl::StatusOr<std::string> DirectoryStore::Read(const std::string& name, uint64
   const Fd file(openat(folder->get(), FileOf(name).c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK));
   struct stat about = {};
   if (file.get() < 0 || fstat(file.get(), &about) != 0) return Failed("read", PathOf(name));
-  if (!S_ISREG(about.st_mode)) return absl::FailedPreconditionError(PathOf(name) + " is no regular file");
+  if (!S_ISREG(about.st_mode)) return absl::FailedPreconditionError(PathOf(name) + " is not a regular file");
   const auto size = static_cast<uint64_t>(about.st_size);
   std::string content(std::min(bytes_max, size - std::min(size, offset)), '\0');
   size_t done = 0;
@@ -204,7 +204,7 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenDirectory(const std::string& pa
   const bool made = create && mkdir(path.c_str(), kDirectoryMode) == 0;
   if (create && !made && errno != EEXIST) return Failed("make", path);
   Fd root(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (root.get() < 0 && errno == ENOTDIR) return absl::FailedPreconditionError(path + " is no directory");
+  if (root.get() < 0 && errno == ENOTDIR) return absl::FailedPreconditionError(path + " is not a directory");
   if (root.get() < 0) return Failed("open", path);
   if (made) fsync(Fd(openat(root.get(), "..", kAsFolder)).get());  // where the parent may be read
   if (flock(root.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {

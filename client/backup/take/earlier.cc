@@ -65,7 +65,7 @@ class Earlier {
   absl::Status JudgePacks(const Manifest& manifest, absl::Time written) {
     uint64_t bytes = 0;
     const absl::StatusOr<ChunkTotals> walked = WalkChunks(manifest, note_, [&](const ChunkRef& chunk) {
-      options_.progress("checking what is there", bytes += chunk.bytes, manifest.generation.bytes);
+      options_.progress("checking earlier backups", bytes += chunk.bytes, manifest.generation.bytes);
       ++used_[chunk.pack].chunks;
       used_[chunk.pack].bytes += chunk.bytes;
       if (!IsUsable(chunk)) return Reject(chunk);

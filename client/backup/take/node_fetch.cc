@@ -81,7 +81,7 @@ class NodeFetch {
     absl::StatusOr<ChunkRef> chunk =
         DescribeChunk(sent.content, head_.keyspaces, into_.manifest.generation.made_at_ms);
     if (chunk.ok() && chunk->sha256 != sent.sha256)
-      chunk = absl::DataLossError("a chunk changed on its way; take the backup again");
+      chunk = absl::DataLossError("a chunk was corrupted in transit; take the backup again");
     if (!chunk.ok()) return AboutNode(head_.node, chunk.status());
     chunk->pack = packs_.pack();
     chunk->offset = packs_.offset();

@@ -49,9 +49,10 @@ absl::StatusOr<Moment> NewMoment(const ClusterInfo& cluster, const TakeOptions& 
     const bool is_read = !node.given_up && !options.without.contains(node.id);
     (is_read ? moment.nodes : moment.left_out).insert(node.id);
     if (!is_read || !node.closed) continue;
-    return absl::FailedPreconditionError("node " + node.id +
-                                         " is closed: linearizable keys may lack writes that the last backup "
-                                         "has. Keep that one, and see gyre cluster accept-loss");
+    return absl::FailedPreconditionError(
+        "node " + node.id +
+        " is closed, because too many replicas have lost their stores: linearizable keys may lack writes "
+        "that the last backup has. Keep that backup, and see gyre cluster accept-loss");
   }
   if (moment.nodes.empty()) return absl::InvalidArgumentError("there is no member left to take a backup of");
   return moment;
@@ -105,8 +106,8 @@ bool Snapshots::LeaveOut(const std::set<std::string>& broken) {
 
 absl::StatusOr<NodeStreams> Snapshots::Renew(const std::set<std::string>& broken) {
   if (++renewals_ <= kRenewalsMax) return Repeat(broken, options_.wait.value_or(kRestartWithin));
-  return absl::UnavailableError("members keep going away while they are read, last node " + *broken.begin() +
-                                "; see its log. The next backup keeps what was fetched");
+  return absl::UnavailableError("members keep failing during the backup, most recently node " +
+                                *broken.begin() + "; see its log. The next backup keeps what was fetched");
 }
 
 absl::StatusOr<NodeStreams> Snapshots::Repeat(const std::set<std::string>& broken,

@@ -176,11 +176,11 @@ Api::Api(Tables tables, std::function<void(std::function<void()>)> run_blocking,
       of_tables_(kBlockingWorkBytes),
       requests_(prometheus::BuildCounter()
                     .Name("gyre_dynamodb_requests_total")
-                    .Help("Requests that were answered, by operation and by OK or the type of the error.")
+                    .Help("Requests answered, by operation and by result: OK or the type of the error.")
                     .Register(metrics_)),
       seconds_(prometheus::BuildHistogram()
                    .Name("gyre_dynamodb_request_seconds")
-                   .Help("From the arrival of a whole request to its reply.")
+                   .Help("Time from receiving a complete request to its reply, in seconds.")
                    .Register(metrics_)) {}
 
 void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
@@ -189,8 +189,8 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
   const std::string_view counted_as = served == std::end(kServed) ? "other" : served->name;
   const bool blocks = served != std::end(kServed) && served->kind == Served::Kind::kBlocking;
   if (served == std::end(kServed) || (blocks && request.body.size() > kBlockingBodyBytesMax)) {
-    const Error refusal =
-        blocks ? Invalid("a request about a table may have 256 KB") : Unsupported(request.operation);
+    const Error refusal = blocks ? Invalid("a request that manages a table may have at most 256 KB")
+                                 : Unsupported(request.operation);
     Count(counted_as, refusal, {});
     return done(ReplyOf(refusal));
   }
@@ -213,8 +213,8 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
   std::function<void()> begin = [call = std::move(call), arrived] {
     if (std::chrono::steady_clock::now() - arrived < kWaitToBeginMax) return call->Run();
     call->Fail({Error::Kind::kThrottled,
-                "this front had no room for the request within five seconds; nothing was changed. Send fewer "
-                "at a time, or run more fronts"});
+                "this gateway had no room for the request within five seconds; nothing was changed. Send "
+                "fewer at a time, or run more gateways"});
   };
   if (blocks) begin = [this, begin] { run_blocking_(begin); };
   turnstile.Enter(bytes, std::move(begin));

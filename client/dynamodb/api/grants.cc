@@ -34,7 +34,7 @@ void Grants::Check(Verb verb, std::string_view table, std::string_view why) cons
   throw Error(
       Error::Kind::kAccessDenied,
       Join("this access key may not ", named == std::end(kVerbNames) ? "use" : named->first, " the table ",
-           Quoted(table), why, "; an operator can allow it in the front's file of access keys"));
+           Quoted(table), why, "; an operator can allow it in the gateway's file of access keys"));
 }
 
 uint8_t ParseVerbs(std::string_view text) {

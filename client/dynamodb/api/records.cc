@@ -27,7 +27,7 @@ std::string Sealed(const Stream& stream, ShardIterator iterator) {
 
 Error NoIterator() {
   return Invalid(
-      "ShardIterator is not one that a front of this cluster has made; get one from GetShardIterator");
+      "ShardIterator is not one that a gateway of this cluster has made; get one from GetShardIterator");
 }
 
 uint8_t ShardNamed(const Stream& stream, std::string_view id) {

@@ -99,7 +99,7 @@ std::string PlaceOfStart(const Table& table, const Index* index, const Item& sta
     return Invalid("the starting key (ExclusiveStartKey) must be a LastEvaluatedKey, but ", why);
   };
   if (PlaceOfItem(table, index, start).names.size() != start.names.size())
-    throw unfit("it has attributes that are no keys");
+    throw unfit("it has attributes that are not keys");
   std::string row_key;
   if (const Failure failure = Caught([&] {
         row_key = RowKeyOfItem(table.keys, start);
@@ -127,7 +127,7 @@ PartitionSpan SpanOfQuery(const Table& table, const Index* index, const Conditio
   for (const KeyTest& test : tests) {
     if (!keys.Has(test.attribute))
       throw Invalid("the key condition names ", Quoted(test.attribute),
-                    ", which is no key here; use a filter for it");
+                    ", which is not a key here; use a filter for it");
   }
   PartitionSpan span = {.prefix = PartitionPrefix(*partition->values.front()), .reverse = reverse};
   if (const KeyTest* const sort = keys.sort ? TestOf(tests, keys, *keys.sort) : nullptr)

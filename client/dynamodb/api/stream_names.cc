@@ -21,7 +21,8 @@ StreamArn ParseStreamArn(std::string_view arn, std::string_view parameter) {
   const std::string_view resource = table == arn.npos ? "" : arn.substr(table + kTable.size());
   const size_t stream = resource.find(kStream);
   if (!arn.starts_with("arn:") || stream == arn.npos)
-    throw Invalid(parameter, " is ", Quoted(arn), ", which is no ARN of a stream; ListStreams shows those");
+    throw Invalid(parameter, " is ", Quoted(arn),
+                  ", which is not the ARN of a stream; ListStreams shows those");
   return {CheckedName(resource.substr(0, stream), Join("the table of ", parameter)),
           std::string(resource.substr(stream + kStream.size()))};
 }

@@ -31,7 +31,7 @@ absl::StatusOr<AccessKeys> ParseAccessKeys(std::string_view text) {
       return wrong("an access key may have letters, digits and any of _ - .");
     const std::string& tables = words[2];
     if (!std::all_of(tables.begin(), tables.end() - (tables.ends_with('*') ? 1 : 0), is_plain))
-      return wrong("TABLES must be the name of a table, or the beginning of names and a *");
+      return wrong("TABLES must be the name of a table, or a prefix followed by *");
     const uint8_t verbs = ParseVerbs(words[3]);
     if (verbs == 0) return wrong("VERBS must be some of read, write, delete, scan and manage, joined by +");
     const AccessKey& key =

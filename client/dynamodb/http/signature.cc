@@ -87,10 +87,10 @@ void CheckTime(std::string_view date, int64_t now_s) {
                         absl::CivilSecond(1970) - now_s;
   if (ahead < -kSkewSecondsMax)
     throw BadSignature("Signature expired: it is ", -ahead,
-                       " seconds old, and may be 900; check the clocks of client and front");
+                       " seconds old, and the limit is 900; check the clocks of client and gateway");
   if (ahead > kSkewSecondsMax)
     throw BadSignature("Signature not yet current: it is ", ahead,
-                       " seconds ahead, and may be 900; check the clocks of client and front");
+                       " seconds ahead, and the limit is 900; check the clocks of client and gateway");
 }
 
 }  // namespace
@@ -115,7 +115,7 @@ std::shared_ptr<const Grants> Authenticate(const HttpRequest& request, const Acc
   const auto key = keys.find(parts[0]);
   if (key == keys.end())
     throw Error(Error::Kind::kUnknownKey,
-                "the access key is unknown; an operator can add it to the front's file of access keys");
+                "the access key is unknown; an operator can add it to the gateway's file of access keys");
 
   // Each once and in order, so that a long header cannot be hashed thousands of times. An operation that is
   // not signed could be swapped for another.

@@ -33,7 +33,7 @@ class ItemReader {
     if (Take(1)[0] != kItemFormat) {
       throw Error(
           Error::Kind::kInternal,
-          "a row of the table has an unknown format. A later gyre-dynamodb wrote it, or another program did");
+          "a row of the table has an unknown format. A newer gyre-dynamodb wrote it, or another program did");
     }
     StoredItem stored;
     for (size_t tags = Count(); tags > 0; --tags)

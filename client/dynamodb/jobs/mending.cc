@@ -44,8 +44,8 @@ Findings Examine(const ItemPlace& place, const FoundRow& found) {
 
 Error WalkWaits(const ItemPlace& place) {
   return {Error::Kind::kInternal,
-          Join("the walk waits at a row that this front cannot read. If a later gyre-dynamodb wrote it, "
-               "upgrade this one. If another program did, remove it: gyre -k ",
+          Join("the background scan of the table is stuck at a row that this gateway cannot read. If a newer "
+               "gyre-dynamodb wrote it, upgrade this one. If another program did, remove it: gyre -k ",
                place.table->keyspace(), " delete --key-base64 ", absl::Base64Escape(place.row_key))};
 }
 

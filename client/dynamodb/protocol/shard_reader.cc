@@ -32,11 +32,11 @@ ShardPosition ShardReader::Horizon() const {
 void ShardReader::CheckHolds(ShardPosition position) const {
   if (position < Horizon())
     throw Error(Error::Kind::kTrimmed,
-                "this position is over 24 hours old, so records behind it may be gone. Take a LATEST "
+                "this position is over 24 hours old, so records after it may be gone. Take a LATEST "
                 "iterator, and scan the table again");
   if (position.slot > counter_.last_slot + 1)
     throw Invalid("this shard has not reached the sequence number ", SequenceNumberOf(position),
-                  ". It is of another shard, or the cluster was restored from a backup since");
+                  ". It belongs to another shard, or the cluster was restored from a backup since");
 }
 
 bool ShardReader::IsOverdue(const FoundSlot& found) const {

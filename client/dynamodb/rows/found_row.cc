@@ -11,7 +11,7 @@ FoundRow RowIn(std::vector<sdk_v1::Value> values) {
   if (!row)
     throw Error(
         Error::Kind::kInternal,
-        "a row of the table has an unknown format. A later gyre-dynamodb wrote it, or another program did");
+        "a row of the table has an unknown format. A newer gyre-dynamodb wrote it, or another program did");
   return {*std::move(row), values.front().version, values.front().expires_at_ms};
 }
 

@@ -159,8 +159,8 @@ class PageReader {
         items_ > 0 && took > (std::holds_alternative<RingSpan>(request_.span) ? kScanPageTime : kPageTimeMax);
     if (more_ || took <= kPageTimeMax) return;
     throw Error(Error::Kind::kUnavailable,
-                "30 seconds of reading found only what deleted items have left. That is removed once all "
-                "nodes are up, and in an index by gyre-dynamodb --mend-indexes; see gyre cluster status");
+                "30 seconds of reading found only the remains of deleted items. They are removed once all "
+                "nodes are up, and from an index by gyre-dynamodb --mend-indexes; see gyre cluster status");
   }
 
   const Tables tables_;

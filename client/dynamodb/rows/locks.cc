@@ -58,7 +58,7 @@ Task<std::optional<FoundRecord>> ReadRecord(Cluster& cluster, const LockOwner& o
   std::optional<TransactionRecord> record = DecodeTransactionRecord(key, row.values.front().bytes);
   if (!record)
     throw Error(Error::Kind::kInternal, Join("the record ", key,
-                                             " of a transaction has an unknown format. A later gyre-dynamodb "
+                                             " of a transaction has an unknown format. A newer gyre-dynamodb "
                                              "wrote it, or another program did"));
   FoundRecord found = {*std::move(record), row.version()};
   found.age_ms = row.now_ms - std::min(row.now_ms, found.record.begun_ms);

@@ -12,7 +12,7 @@ FoundSlot SlotIn(SlotName name, const std::vector<sdk_v1::Value>& values) {
     throw Error(
         Error::Kind::kInternal,
         Join("slot ", name.number,
-             " of the stream has an unknown format. A later gyre-dynamodb wrote it, or another program did"));
+             " of the stream has an unknown format. A newer gyre-dynamodb wrote it, or another program did"));
   return {std::move(name), std::move(slot), values.front().version};
 }
 

@@ -55,7 +55,7 @@ Task<> PauseAtRandom(Cluster& cluster) {
 uint64_t TimeOf(const GetResult& row) {
   if (row.now_ms != 0) return row.now_ms;
   throw Error(Error::Kind::kUnavailable,
-              "the cluster does not tell its time; nothing was changed. A node has just started, or the "
+              "the cluster does not report its time; nothing was changed. A node has just started, or the "
               "clocks of the nodes disagree, or a node runs 0.2");
 }
 

@@ -25,7 +25,7 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
       break;
   }
   if (absl::IsPermissionDenied(status))
-    return {kAccessDenied, "The cluster does not allow the front to do this; nothing was changed." + said};
+    return {kAccessDenied, "The cluster does not allow the gateway to do this; nothing was changed." + said};
   if (absl::IsInvalidArgument(status))
     return {kValidation, "The cluster refuses this request; nothing was changed." + said};
   if (absl::IsResourceExhausted(status))

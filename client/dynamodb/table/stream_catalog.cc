@@ -23,7 +23,7 @@ Task<ShardCounter> ReadCounter(Cluster& cluster, const StreamShape& stream, uint
   if (row.found() && !absl::SimpleAtoi(row.values.front().bytes, &counter.last_slot))
     throw Error(Error::Kind::kInternal,
                 Join("the key ", key, " of ", kStreamsKeyspace,
-                     " is no number. Another program may have written to that keyspace"));
+                     " is not a number. Another program may have written to that keyspace"));
   co_return counter;
 }
 
@@ -72,7 +72,7 @@ Task<StreamRef> StreamCatalog::Read(std::string id) {
     co_await AddNote(id);  // no front has run for a day
   }
   throw Error(Error::Kind::kThrottled,
-              "other fronts keep changing the description of this stream; send the request again");
+              "other gateways keep changing the description of this stream; send the request again");
 }
 
 Task<> StreamCatalog::AddNote(std::string id) {

@@ -65,7 +65,7 @@ Index IndexOf(const json::value& stored) {
 
 void CheckFormat(const json::value& stored, uint64_t last_known) {
   if (NumberAt(stored, "format") > last_known)
-    throw Invalid("a later gyre-dynamodb has written it; upgrade this one");
+    throw Invalid("a newer gyre-dynamodb has written it; upgrade this one");
 }
 
 json::object ShapeToJson(const StreamShape& shape) {

@@ -57,8 +57,9 @@ TEST(FitTest, AllKeyspacesWithAnotherRuleAreNamed) {
   saved.keyspaces = Saved({Keyspace("carts"), Keyspace("views", "last-write-wins"), Keyspace("new")});
   cluster.keyspaces = {Keyspace("carts", "last-write-wins"), Keyspace("views")};
   const std::string said = Said(CheckKeyspaces(saved, cluster));
-  EXPECT_THAT(said, HasSubstr("carts treats conflicts by last-write-wins, and in the backup by siblings"));
-  EXPECT_THAT(said, HasSubstr("views treats conflicts by siblings"));
+  EXPECT_THAT(said,
+              HasSubstr("carts has the conflict mode last-write-wins, but in the backup it has siblings"));
+  EXPECT_THAT(said, HasSubstr("views has the conflict mode siblings"));
 }
 
 TEST(FitTest, AWriteAsksForNoMoreNodesThanThereAre) {

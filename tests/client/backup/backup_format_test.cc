@@ -134,7 +134,7 @@ TEST(BackupFormat, AnOldManifestMustBeOfTheRightKindAndLeadNowhereElse) {
   for (const std::string& bad : {std::string("../../etc/passwd"), std::string("/etc/passwd"), name.substr(2),
                                  "../" + name.substr(3), name + "/x", std::string()}) {
     EXPECT_THAT(MessageOf(ReadOldBackup(store, Forged(text, name, bad)).status()),
-                testing::HasSubstr("is not its SHA-256"));
+                testing::HasSubstr("lacks a valid SHA-256"));
   }
   const std::pair<const char*, std::string> kWrong[] = {
       {"\"format\":1", "\"format\":\"1\""},

@@ -176,7 +176,7 @@ class History(ClusterTest):
         self.repository.backup(self.cluster)
         self.assertEqual(self.repository.restore(self.cluster)["warnings"], [])
         self.repository.backup(self.cluster, "--no-hold")
-        self.assertIn("not of one moment", self.repository.restore(self.cluster)["warnings"][0])
+        self.assertIn("not a point-in-time backup", self.repository.restore(self.cluster)["warnings"][0])
         self.assertEqual([each["held"] for each in self.repository.must("list")["generations"]], [False, True, True, False])
 
     @unittest.skipUnless("GYRED_RELEASED" in os.environ, "the gyred of the last release is not there")

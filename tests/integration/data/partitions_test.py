@@ -89,7 +89,7 @@ class Partitions(ClusterTest):
         self.assertEqual(self.gyre("cluster", "backup", backup)["keys"], sum(whole))
         other = self.enterContext(Cluster(1, LIMITS))
         other.create_keyspace("orders", n=3)
-        self.assert_exit(1, other.cli("cluster", "restore", backup), "another rule of partitions")
+        self.assert_exit(1, other.cli("cluster", "restore", backup), "is partitioned differently")
         other.drop_keyspace("orders")
         self.gyre("cluster", "restore", backup, cluster=other)
         self.assertEqual(self.counts(3, cluster=other), whole)

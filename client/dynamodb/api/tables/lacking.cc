@@ -13,7 +13,7 @@ constexpr size_t kKeyIdBytesMax = 2048;
 
 void CheckMayHaveNoEffect(const Call& call, std::string_view lack) {
   if (!call.policy().stores_settings_without_effect)
-    throw Invalid(lack, ". Leave the setting out, or start the front with --store-settings-without-effect");
+    throw Invalid(lack, ". Leave the setting out, or start the gateway with --store-settings-without-effect");
 }
 
 void ReplyWithRecovery(Call& call, const Table& table) {

@@ -38,7 +38,7 @@ bool AsksForChildren(Fields& request) {
   filter.Need("Type");
   filter.Choice("Type", {"CHILD_SHARDS"});
   if (const std::string_view id = filter.NeedText("ShardId"); !id.starts_with("shardId-"))
-    throw Invalid("ShardFilter.ShardId is ", Quoted(id), ", which is no id of a shard");
+    throw Invalid("ShardFilter.ShardId is ", Quoted(id), ", which is not a shard id");
   filter.End();
   return true;
 }

@@ -73,7 +73,7 @@ void CreateTable(const CallRef& call, Fields& request) {
   request.End();
   if (definitions != DefinitionsOf(table))
     throw Invalid(
-        "AttributeDefinitions has attributes that are no keys of the table or its indexes; leave them out");
+        "AttributeDefinitions has attributes that are not keys of the table or its indexes; leave them out");
   CheckBilling(table);
   Catalog& catalog = call->tables().catalog;
   table.created_ms = catalog.NowMs();
