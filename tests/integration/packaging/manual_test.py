@@ -13,6 +13,8 @@ from pages import BLOCK, ROOT, GeneratedPages, manual, read
 
 GENERATED = re.compile("<!-- generated -->.*<!-- end -->", re.DOTALL)
 FOLDERS = ["client", "proto", "ring", "server", "storage"]
+# The boxes of the picture. Each source belongs to the deepest one that contains it.
+BOXES = [*FOLDERS, "server/console", "server/core", "server/entry", "server/lane", "server/rpc", "server/security"]
 PAGES = [*ROOT.glob("*.md"), *(page for folder in [*FOLDERS, "deploy", "docs", "tests"] for page in (ROOT / folder).rglob("*.md"))]
 
 
@@ -28,13 +30,23 @@ def folder_of(path):
     return "client/include" if path.startswith(("gyre/", "client/include/")) else os.path.dirname(path)
 
 
-def include_graph():
-    """As Mermaid, without the arrows that follow from others. Raises where one leads upwards: that makes a cycle."""
+def box_of(path):
+    return max((box for box in BOXES if f"{folder_of(path)}/".startswith(box + "/")), key=len)
+
+
+def includes_by(group_of):
+    """For each group of source files, the other groups that it includes."""
     includes = {}
     for source in (path for folder in FOLDERS for path in (ROOT / folder).rglob("*") if path.suffix in (".h", ".cc")):
-        own = folder_of(str(source.relative_to(ROOT)))
+        own = group_of(str(source.relative_to(ROOT)))
         named = re.findall(r'^#include (?:"|<(?=gyre/))([^">]+)', read(source), re.MULTILINE)
-        includes.setdefault(own, set()).update(set(map(folder_of, named)) - {own})
+        includes.setdefault(own, set()).update(set(map(group_of, named)) - {own})
+    return includes
+
+
+def include_graph():
+    """As Mermaid, without the arrows that follow from others. Raises where one leads upwards: that makes a cycle."""
+    includes = includes_by(box_of)
     below = {}
     for folder in graphlib.TopologicalSorter(includes).static_order():
         below[folder] = includes[folder].union(*(below[each] for each in includes[folder]))
@@ -57,6 +69,9 @@ def settings_table():
 class Manual(GeneratedPages):
     def test_the_picture_is_the_include_graph(self):
         self.assert_made("docs/architecture.md", include_graph())
+
+    def test_no_folders_include_each_other(self):
+        graphlib.TopologicalSorter(includes_by(folder_of)).prepare()  # raises CycleError, which names them
 
     def test_the_settings_are_those_of_gyred(self):
         self.assert_made("docs/operating/configuration.md", settings_table())
@@ -85,14 +100,17 @@ class Manual(GeneratedPages):
             self.assertIn(f"\n## {runbook}\n", operations)
 
     def test_pages_are_short(self):
-        self.assertEqual([page for page in PAGES if GENERATED.sub("", read(page)).count("\n") > 350], [])
+        beside_code = [page for page in PAGES if ROOT / "docs" not in page.parents]
+        self.assertEqual([page for page in beside_code if read(page).count("\n") > 350], [])
         self.assertEqual([page for page in ROOT.glob("docs/**/*.md") if len(GENERATED.sub("", read(page)).split()) > 3000], [])
-        of_folders = [page for page in PAGES if page.name == "README.md" and page.parent != ROOT]
+        of_folders = [page for page in beside_code if page.name == "README.md" and page.parent != ROOT]
         self.assertEqual([page for page in of_folders if read(page).count("\n") >= 40], [])
         self.assertLess(read("README.md").count("\n"), 120)
 
-    def test_the_readme_leads_to_every_page(self):
-        self.assertEqual([page for page in manual()[1:] if f"]({page})" not in read("README.md")], [])
+    def test_the_index_leads_to_every_page(self):
+        self.assertIn("](docs/README.md)", read("README.md"))
+        pages = {page.removeprefix("docs/") for page in manual()} - {"README.md"}
+        self.assertEqual([page for page in pages if f"]({page})" not in read("docs/README.md")], [])
 
 
 if __name__ == "__main__":
