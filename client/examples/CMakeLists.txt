@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(gyre_examples LANGUAGES CXX)
 find_package(gyre 0.4 REQUIRED)
-foreach(example first_steps fresh_settings leader_election pipeline prometheus rate_limiter session_store shopping_cart)
+foreach(example first_steps fresh_settings hello leader_election pipeline prometheus rate_limiter session_store shopping_cart)
   add_executable(${example} ${example}.cc)
   target_link_libraries(${example} PRIVATE gyre::client)
 endforeach()

@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import tempfile
+import textwrap
 import typing
 import unittest
 
@@ -153,7 +154,7 @@ class Code(unittest.TestCase):
         """In a shell without pipefail. A `gyre` that takes a lock fails here, and so does each other store's program."""
         failing = "".join(f"{name}() {{ return 1; }}; " for name in ("redis-cli", "etcdctl", "consul"))
         stubs = failing + 'gyre() { [ "$1" = import ]; }; jq() { :; }\n'
-        locks = [command for command, _ in commands(read("docs/using/linearizable.md")) if "put lock" in command]
+        locks = [command for command, _ in commands(read("docs/using/locks.md")) if "put lock" in command]
         self.assertEqual(len(locks), 2)
         for recipe in [*blocks(read("docs/using/import.md"), "sh"), *locks]:
             with self.subTest(recipe=recipe), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
@@ -161,6 +162,10 @@ class Code(unittest.TestCase):
 
     def test_the_example_is_the_one_that_is_tested(self):
         self.assertEqual(blocks(read("docs/using/client.md"), "cpp")[0], read("client/examples/first_steps.cc"))
+
+    def test_the_code_of_the_readme_is_that_of_an_example(self):
+        code, = blocks(read("README.md"), "cpp")
+        self.assertIn(textwrap.indent(code, "  "), read("client/examples/hello.cc"))
 
     def test_no_block_hides_from_these_tests(self):
         self.assertEqual([page for page in manual() if blocks(read(page), "", "bash", "shell")], [])
