@@ -1,6 +1,8 @@
 // Sets up spdlog: lines on stderr, as text or JSON.
 #include "server/observe/log.h"
 
+#include <absl/synchronization/mutex.h>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <spdlog/pattern_formatter.h>
@@ -10,6 +12,7 @@
 
 #include "proto/grpc_log.h"
 #include "proto/support/queued_log.h"
+#include "ring/node_names.h"
 
 namespace gyre {
 namespace {
@@ -74,6 +77,58 @@ class FieldsFlag : public spdlog::custom_flag_formatter {
   std::unique_ptr<custom_flag_formatter> clone() const override { return std::make_unique<FieldsFlag>(); }
 };
 
+// Names are added here, so that the code which writes the sentences need not know them.
+class LoggedNames {
+ public:
+  static LoggedNames& Get() {
+    static auto* const names = new LoggedNames;  // threads may still log while the process exits
+    return *names;
+  }
+
+  void Set(NodeId node, const std::string& name) {
+    const absl::MutexLock lock(&mutex_);
+    if (names_.size() >= kNamesMax) names_.clear();  // each round of gossip sets the current ones again
+    names_[node] = name;
+  }
+
+  std::string AddTo(std::string_view sentence) {
+    return ReplaceNodeIds(sentence, [this](const std::string& id) {
+      const absl::MutexLock lock(&mutex_);
+      NodeId node;
+      const auto found = ParseNodeId(id, node) ? names_.find(node) : names_.end();
+      return found == names_.end() ? id : id + " (" + found->second + ")";
+    });
+  }
+
+ private:
+  static constexpr size_t kNamesMax = 4 * Ring::kMembersMax;
+
+  absl::Mutex mutex_;
+  std::map<NodeId, std::string> names_ ABSL_GUARDED_BY(mutex_);
+};
+
+class NamingFormatter : public spdlog::formatter {
+ public:
+  explicit NamingFormatter(std::unique_ptr<spdlog::formatter> next) : next_(std::move(next)) {}
+
+  void format(const spdlog::details::log_msg& entry, spdlog::memory_buf_t& out) override {
+    const std::string_view plain(entry.payload.data(), entry.payload.size());
+    // Advice comes last, and its command must stay fit to be pasted.
+    const size_t command = std::min({plain.find("gyre cluster "), plain.find("gyre node "), plain.size()});
+    const std::string sentence =
+        LoggedNames::Get().AddTo(plain.substr(0, command)).append(plain.substr(command));
+    spdlog::details::log_msg named = entry;
+    named.payload = sentence;
+    next_->format(named, out);
+  }
+  std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<NamingFormatter>(next_->clone());
+  }
+
+ private:
+  const std::unique_ptr<spdlog::formatter> next_;
+};
+
 }  // namespace
 
 void SetUpLog(LogLevel level, LogFormat format) {
@@ -85,13 +140,17 @@ void SetUpLog(LogLevel level, LogFormat format) {
 void ChangeLog(LogLevel level, LogFormat format) {
   spdlog::logger* const logger = spdlog::default_logger_raw();
   if (format == LogFormat::kJson) {
-    logger->set_formatter(std::make_unique<JsonFormatter>());
+    logger->set_formatter(std::make_unique<NamingFormatter>(std::make_unique<JsonFormatter>()));
   } else {
     auto formatter = std::make_unique<spdlog::pattern_formatter>(spdlog::pattern_time_type::utc);
     formatter->add_flag<FieldsFlag>('*').set_pattern(std::string(kTimePattern) + " %-7l %v%*");
-    logger->set_formatter(std::move(formatter));
+    logger->set_formatter(std::make_unique<NamingFormatter>(std::move(formatter)));
   }
   logger->set_level(LevelOf(level));
+}
+
+void NameNodeInLog(NodeId node, const std::string& name) {
+  if (!name.empty()) LoggedNames::Get().Set(node, name);
 }
 
 void LogWarning(const std::string& sentence, const std::vector<LogField>& fields) {

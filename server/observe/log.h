@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "ring/ring.h"
 #include "server/settings/config.h"
 
 namespace gyre {
@@ -19,6 +20,10 @@ namespace gyre {
 void SetUpLog(LogLevel level, LogFormat format);
 // The same for a log that is in use. Any thread.
 void ChangeLog(LogLevel level, LogFormat format);
+
+// From now on, each sentence that has this node's id shows it as "ID (NAME)". Ignores an empty name. Any
+// thread.
+void NameNodeInLog(NodeId node, const std::string& name);
 
 // What a line says beside its sentence, for programs: name="value" behind the sentence, in JSON a member.
 // Names are letters and '_', and none of time, level and message.

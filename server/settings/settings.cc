@@ -10,6 +10,7 @@
 
 #include "proto/support/input/host_port.h"
 #include "proto/support/input/nearest.h"
+#include "ring/node_names.h"
 
 namespace gyre {
 namespace {
@@ -76,6 +77,9 @@ std::optional<SettingValue> Understand(const Setting& setting, std::string_view 
       if (!within(static_cast<int64_t>(text.size()))) return std::nullopt;
       if (std::any_of(text.begin(), text.end(), [](unsigned char c) { return std::iscntrl(c); }))
         return std::nullopt;
+      return value;
+    case SettingKind::kNodeNameOrNothing:
+      if (!text.empty() && !IsNodeName(text)) return std::nullopt;
       return value;
     case SettingKind::kAddress:
       if (!IsAddress(text)) return std::nullopt;
@@ -189,6 +193,9 @@ std::string Expected(const Setting& setting) {
     case SettingKind::kAddress:
     case SettingKind::kAddressOrNothing:
       return "an address HOST:PORT";
+    case SettingKind::kNodeNameOrNothing:
+      return "up to " + std::to_string(kNodeNameBytesMax) +
+             " letters, digits and \"-_.\", beginning with a letter or digit";
     case SettingKind::kAddresses:
       return "a list of at most " + std::to_string(setting.max) + " addresses HOST:PORT";
     case SettingKind::kTexts:

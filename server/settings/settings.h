@@ -32,6 +32,7 @@ enum class SettingKind : uint8_t {
   kText,     // min..max: its length in bytes
   kAddress,  // HOST:PORT
   kAddressOrNothing,
+  kNodeNameOrNothing,
   kAddresses,  // min..max: how many
   kTexts,      // the same, of any texts without commas and control characters (TidyTexts)
   kNumber,

@@ -1,7 +1,9 @@
 // The settings of gyred: names, limits, what they are initially, and what they are for.
+#include <sys/utsname.h>
 #include <utility>
 #include <vector>
 
+#include "ring/node_names.h"
 #include "server/settings/settings.h"
 
 namespace gyre {
@@ -30,6 +32,11 @@ void Take(const SettingValue& value, Number& field) {
   field = static_cast<Number>(value.number);
 }
 
+std::string NameOfThisHost() {
+  utsname system = {};
+  return uname(&system) == 0 ? NodeNameForHost(system.nodename) : "";
+}
+
 }  // namespace
 
 std::span<const Setting> Settings() {
@@ -40,6 +47,9 @@ std::span<const Setting> Settings() {
       Within("node.data_dir", kText, "gyre-data", 1, 4096,
              "directory of this node's identity and store; created on first start",
              [](Config& c, const Value& v) { Take(v, c.node.data_dir); }),
+      Plain("node.name", kNodeNameOrNothing, "",
+            "what the status, logs and commands call this node; if empty, the host's name",
+            [](Config& c, const Value& v) { c.node.name = v.text.empty() ? NameOfThisHost() : v.text; }),
       Within("node.zone", kText, "", 0, 64,
              "failure domain, such as a rack; a key's replicas go to different zones where possible",
              [](Config& c, const Value& v) { Take(v, c.node.zone); }),

@@ -1,4 +1,4 @@
-// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.4.
+// The sizes of the SDK's public types, which are built into every program that links libgyre.so.0.5.
 //
 // Once that is released, a change here needs a new GYRE_SOVERSION (deploy/cmake/sdk.cmake). So does one of
 // the order of fields or of virtual functions, which no size shows.
@@ -14,10 +14,10 @@ namespace {
 
 TEST(Abi, PublicTypesKeepTheirSizes) {
   if (sizeof(std::string) != 32) GTEST_SKIP() << "the sizes are those of libstdc++ with 64 bits";
-  EXPECT_EQ(sizeof(NodeStatus), 472u);
+  EXPECT_EQ(sizeof(NodeStatus), 504u);
   EXPECT_EQ(sizeof(KeyspaceInfo), 200u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
-  EXPECT_EQ(sizeof(Leaver), 480u);
+  EXPECT_EQ(sizeof(Leaver), 512u);
   EXPECT_EQ(sizeof(ClusterInfo), 400u);
   EXPECT_EQ(sizeof(Advice), 120u);
   EXPECT_EQ(sizeof(GiveUpResult), 112u);

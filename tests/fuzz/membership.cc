@@ -27,6 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   fuzz::Canonical(input, DecodeAbstention, EncodeAbstention);
   fuzz::Canonical(input, DecodeLeavers, EncodeLeavers);
   fuzz::Canonical(input, DecodeVersions, EncodeVersions);
+  fuzz::Canonical(input, DecodeNames, EncodeNames);
   fuzz::Canonical(input, DecodeRound, EncodeRound);
   return 0;
 }

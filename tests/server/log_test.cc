@@ -36,6 +36,16 @@ TEST(Log, FieldsAreMembersOfTheJson) {
   EXPECT_EQ(json.size(), 5u);
 }
 
+TEST(Log, ANameFollowsTheIdExceptInACommand) {
+  NameNodeInLog(NodeId{0xa616ad2500000001}, "ant");
+  for (const LogFormat format : {LogFormat::kText, LogFormat::kJson}) {
+    const std::string line =
+        Said(format, [] { spdlog::info("node a616ad2500000001: gyre cluster give-up a616ad2500000001"); });
+    EXPECT_NE(line.find("node a616ad2500000001 (ant): gyre cluster give-up a616ad2500000001"), line.npos);
+    EXPECT_EQ(line.find("(ant)"), line.rfind("(ant)")) << line;
+  }
+}
+
 TEST(Log, OtherLinesHaveNoFields) {
   const auto plain = [] {
     LogWarning("first", kFields);

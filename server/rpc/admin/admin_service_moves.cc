@@ -195,7 +195,7 @@ absl::StatusOr<LayoutChange::Members> AdminService::PlannedAnew(const Layouts& l
   if (!plan.ok()) return plan.status();
   if (plan->hash != request.hash()) {
     return absl::FailedPreconditionError(
-        "the changes do not lead here to what was planned: a new node says something else of its zone or "
+        "this node computes a different plan: either a new node has another zone or "
         "weight by now, or the plan was made by a node of another version, which may choose other tokens; "
         "nothing was applied; plan again and apply that at the same node (--endpoints)");
   }

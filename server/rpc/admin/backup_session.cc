@@ -170,7 +170,7 @@ void BackupSession::FillComplete(const View& view, v1::BackupHead& head) const {
 
 absl::Status BackupSession::AddKnown(const v1::BackupRequest::Known& known) {
   for (const std::string& sha256 : known.sha256()) {
-    if (sha256.size() != kSha256Bytes) return absl::InvalidArgumentError("a SHA-256 has not 32 bytes");
+    if (sha256.size() != kSha256Bytes) return absl::InvalidArgumentError("a SHA-256 must have 32 bytes");
     // Beyond the limit chunks are sent again, which costs time and nothing else.
     if (known_.size() < kKnownMax) known_.insert(sha256);
   }

@@ -29,7 +29,7 @@ class Resolver {
     }
     if (const auto second = std::next(first); second != ids_.end() && second->starts_with(name)) {
       return Invalid("the node '" + name + "' could be " + *first + " or " + *second +
-                     ": name more of its id");
+                     ": give more of its id");
     }
     NodeId id;
     ParseNodeId(*first, id);

@@ -79,7 +79,8 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .cut_from = ToSomeNodes(from.facts().cut_from()),
                     .awaited_rebuilds = ToSomeNodes(from.facts().awaited_rebuilds()),
                     .rebuilds_next = from.facts().rebuilds_next(),
-                    .last_backup_ms = from.facts().last_backup_ms()}};
+                    .last_backup_ms = from.facts().last_backup_ms()},
+          .name = from.name()};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -91,6 +92,7 @@ void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
   to.set_generation(from.generation);
   to.set_heartbeat(from.heartbeat);
   FromFacts(from.facts, *to.mutable_facts());
+  to.set_name(from.name);
 }
 
 // Unknown steps are of a version that comes later: the highest that this one knows is true of them, too.

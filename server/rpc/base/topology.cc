@@ -53,6 +53,7 @@ void FillNode(const Outlook& outlook, NodeId id, const NodeInfoValue* info, v1::
   node.set_state(StateOf(liveness.state));
   node.set_state_ms(static_cast<uint64_t>(liveness.lasting.value / 1000));
   if (info == nullptr) return;
+  node.set_name(info->name);
   node.set_address(info->address);
   node.set_peer_address(info->peer_address);
   node.set_zone(info->zone);
@@ -69,6 +70,7 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, TopologyDetail
     const NodeInfoValue* info = Find(*known, id);
     v1::Node& node = *topology.add_nodes();
     FillNode(outlook, id, info, node);
+    if (detail == TopologyDetail::kWithoutCounts) node.clear_name();
     if (info != nullptr)
       FromFacts(info->facts, *node.mutable_facts(), /*with_rows=*/detail == TopologyDetail::kAll);
     if (std::string stall = LivenessOf(outlook, id).disk_stall; !stall.empty())
@@ -132,6 +134,7 @@ void KeepWhatIsPermitted(const Rights& rights, v1::Topology& topology) {
     *topology.add_keyspaces() = keyspace;
   }
   for (v1::Node& node : *topology.mutable_nodes()) {
+    node.clear_name();
     // Copied one by one, so that a new fact is hidden until somebody decides otherwise.
     v1::NodeFacts& shown = *node.mutable_facts();
     const v1::NodeFacts all = std::exchange(shown, {});

@@ -6,7 +6,7 @@
 
 namespace gyre {
 
-// Each leaves out more than the one before.
+// Each leaves out more than the one before. kWithoutCounts, which every client polls, also lacks the names.
 enum class TopologyDetail : uint8_t { kAll, kWithoutCounts, kWithoutTokens };
 
 // Members in the order of the ring's, then those that leave while data moves, then announced nodes that are

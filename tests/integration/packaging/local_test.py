@@ -137,8 +137,11 @@ class Local(unittest.TestCase):
 
     def test_a_node_that_was_replaced_stays_off(self):
         self.up()
-        self.local("kill", "2")
-        self.local("add")
+        self.local("kill", "node-2")
+        self.assertIn(" cluster plan --add node-4 ", self.local("add"))
+        nodes = json.loads(self.gyre("-o", "json", "cluster", "ring"))["members"]
+        self.assertEqual({node["name"]: node["address"] for node in nodes},
+                         {f"node-{i + 1}": f"127.0.0.1:{self.port + 10 * i}" for i in range(3)})
         plan = os.path.join(self.directory, "plan.json")
         self.gyre("cluster", "plan", "--replace", f"127.0.0.1:{self.port + 10}=127.0.0.1:{self.port + 30}", "--out", plan)
         self.gyre("cluster", "apply", plan, "--wait")

@@ -28,6 +28,7 @@ TEST(WireSizes, ABriefTopologyKeepsTheTokensWithin100KB) {
   std::vector<FirstMember> members;
   for (uint64_t id = 1; id <= 300; ++id) {
     known[NodeId{id}] = LargeNode(id);
+    known[NodeId{id}].name = std::string(64, 'n');
     members.push_back({NodeId{id}, known[NodeId{id}].zone});
   }
   Layout layout = FirstLayout(members);

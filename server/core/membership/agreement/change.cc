@@ -88,9 +88,10 @@ struct Applier {
   }
   absl::StatusOr<Layout> operator()(const LayoutChange::Abort& abort) const {
     if (base.other == nullptr) {
-      return absl::FailedPreconditionError("no data moves: there is nothing to go back from");
+      return absl::FailedPreconditionError("no data moves: there is no rebalance to abort");
     }
-    if (newest.abort) return absl::FailedPreconditionError("it goes back already: " + base.progress);
+    if (newest.abort)
+      return absl::FailedPreconditionError("the rebalance is already being aborted: " + base.progress);
     if (AbortStrands(*base.other, base.newest) && !Strands(*base.other, base.newest, newest.given_up)) {
       return absl::FailedPreconditionError(
           "all old replicas of some keys are given up, so only the new ones can have their rows; nothing was "

@@ -195,9 +195,8 @@ void Succession::PersistSteps(MembershipOutbox& out) const {
 
 void Succession::Retired(MembershipOutbox& out) const {
   PersistOther(out);
-  out.log.push_back("The layout before that of epoch " + std::to_string(known_.epoch()) +
-                    " has retired: the data that was to move has moved" +
-                    (known_.view()->layout.abort ? " back." : "."));
+  out.log.push_back("The layout before epoch " + std::to_string(known_.epoch()) +
+                    " has retired: all data has moved" + (known_.view()->layout.abort ? " back." : "."));
 }
 
 }  // namespace gyre

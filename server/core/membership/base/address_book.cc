@@ -6,6 +6,8 @@
 #include <tuple>
 #include <utility>
 
+#include "ring/node_names.h"
+
 namespace gyre {
 namespace {
 
@@ -72,6 +74,13 @@ void AddressBook::RememberVersion(NodeId node, const std::string& version) {
   changed_ = true;
 }
 
+void AddressBook::RememberName(NodeId node, const std::string& name) {
+  const auto known = nodes_.find(node);
+  if (node == self_ || known == nodes_.end() || !known->second.name.empty() || !IsNodeName(name)) return;
+  known->second.name = name;
+  changed_ = true;
+}
+
 // Makes `info` the only one at its peer address. False when somebody else has the better claim to it.
 bool AddressBook::ClearAddress(const NodeInfoValue& info) {
   const auto at_address = [&](const auto& entry) {
@@ -91,9 +100,12 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
   if (!IsUsable(info) || info.id == self_) return;
   RememberVersion(info.id, info.facts.version);
   const auto known = nodes_.find(info.id);
+  // Nodes of 0.4 pass on entries without their names. A name holds for one process, so any entry of that
+  // process may supply it, and none of another may: the node may have been renamed.
+  const bool same_process = known != nodes_.end() && known->second.generation == info.generation;
+  if (same_process) RememberName(info.id, info.name);
   // The last word of a member that is down may come first without its counts, and then with them.
-  if (known != nodes_.end() && known->second.generation == info.generation &&
-      known->second.facts.rows.empty() && !info.facts.rows.empty()) {
+  if (same_process && known->second.facts.rows.empty() && !info.facts.rows.empty()) {
     known->second.facts.rows = info.facts.rows;
     known->second.facts.partitions = info.facts.partitions;
   }
@@ -104,6 +116,8 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
   // After a restart, a node of 0.3 tells of the others without their versions.
   std::string version = info.facts.version.empty() ? entry->second.facts.version : info.facts.version;
   changed_ |= version != entry->second.facts.version;
+  std::string name = IsNodeName(info.name) ? info.name : same_process ? entry->second.name : "";
+  changed_ |= name != entry->second.name;
   if (StateOf(entry->second) != StateOf(info)) news_[info.id] = kNewsRounds;
   NodeFactsValue before = std::exchange(entry->second, info).facts;
   if (stale_counts && !before.rows.empty()) {
@@ -111,6 +125,7 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
     entry->second.facts.partitions = std::move(before.partitions);
   }
   entry->second.facts.version = std::move(version);
+  entry->second.name = std::move(name);
   heard_[info.id] = now;
 }
 

@@ -29,6 +29,8 @@ class AddressBook {
   // Takes `version` for another node that is in the book without one. So a member that is too old
   // (ring/features.h) gets no link after a restart of this node, even before its first hello.
   void RememberVersion(NodeId node, const std::string& version);
+  // The same for a name, if it is valid. So a dead node keeps its name when the others restart.
+  void RememberName(NodeId node, const std::string& name);
 
   // Takes what was said of a node, if it is news. What others say of this node is ignored. With `forming`, a
   // peer address belongs to one node only, to the one started last: else a node that was given a new data

@@ -30,7 +30,8 @@ enum class Kind : uint8_t {
   kAbstention,
   kLeavers,
   kTakeOver,
-  kVersions
+  kVersions,
+  kNames
 };
 constexpr size_t kStepBytes = 8 + 1;                     // node, step
 constexpr size_t kLeaverBytes = 8 + 1;                   // node, done
@@ -138,6 +139,32 @@ AcceptorState ReadAcceptor(ByteReader& in) {
   return state;
 }
 
+using TextsByNode = std::map<NodeId, std::string>;
+
+std::string EncodeTexts(Kind kind, const TextsByNode& texts) {
+  return Encode(kind, [&](ByteWriter& out) {
+    out.Varint(texts.size());
+    for (const auto& [node, text] : texts) {
+      out.Fixed64(node.value);
+      out.LengthPrefixed(text);
+    }
+  });
+}
+
+TextsByNode ReadTexts(ByteReader& in) {
+  TextsByNode texts;
+  const size_t count = in.Count(8 + 1);
+  if (count > AddressBook::kEntriesMax) in.Fail();
+  for (size_t i = 0; i < count && in.ok(); ++i) {
+    const NodeId node{in.Fixed64()};
+    const std::string_view text = in.LengthPrefixed();
+    if (!node || (i > 0 && texts.rbegin()->first >= node)) in.Fail();
+    if (text.size() > NodeInfoValue::kTextBytesMax) in.Fail();
+    texts.emplace(node, text);
+  }
+  return texts;
+}
+
 }  // namespace
 
 std::string EncodeLayout(const Layout& layout) {
@@ -190,30 +217,19 @@ absl::StatusOr<std::vector<NodeInfoValue>> DecodeNodes(std::string_view bytes) {
 }
 
 std::string EncodeVersions(const std::map<NodeId, std::string>& versions) {
-  return Encode(Kind::kVersions, [&](ByteWriter& out) {
-    out.Varint(versions.size());
-    for (const auto& [node, version] : versions) {
-      out.Fixed64(node.value);
-      out.LengthPrefixed(version);
-    }
-  });
+  return EncodeTexts(Kind::kVersions, versions);
 }
 
 absl::StatusOr<std::map<NodeId, std::string>> DecodeVersions(std::string_view bytes) {
-  using ByNode = std::map<NodeId, std::string>;
-  return Decode<ByNode>(Kind::kVersions, "the stored list of versions", bytes, [](ByteReader& in) {
-    ByNode versions;
-    const size_t count = in.Count(8 + 1);
-    if (count > AddressBook::kEntriesMax) in.Fail();
-    for (size_t i = 0; i < count && in.ok(); ++i) {
-      const NodeId node{in.Fixed64()};
-      const std::string_view version = in.LengthPrefixed();
-      if (!node || (i > 0 && versions.rbegin()->first >= node)) in.Fail();
-      if (version.size() > NodeInfoValue::kTextBytesMax) in.Fail();
-      versions.emplace(node, version);
-    }
-    return versions;
-  });
+  return Decode<TextsByNode>(Kind::kVersions, "the stored list of versions", bytes, ReadTexts);
+}
+
+std::string EncodeNames(const std::map<NodeId, std::string>& names) {
+  return EncodeTexts(Kind::kNames, names);
+}
+
+absl::StatusOr<std::map<NodeId, std::string>> DecodeNames(std::string_view bytes) {
+  return Decode<TextsByNode>(Kind::kNames, "the stored list of names", bytes, ReadTexts);
 }
 
 std::string EncodeOther(const StoredOther& other) {

@@ -36,6 +36,9 @@ absl::StatusOr<std::vector<NodeInfoValue>> DecodeNodes(std::string_view bytes);
 // The version that each node had last. Apart from the list of nodes, so that 0.3 still reads that.
 std::string EncodeVersions(const std::map<NodeId, std::string>& versions);
 absl::StatusOr<std::map<NodeId, std::string>> DecodeVersions(std::string_view bytes);
+// The name that each node had last. It has a key of its own, too, which 0.4 ignores.
+std::string EncodeNames(const std::map<NodeId, std::string>& names);
+absl::StatusOr<std::map<NodeId, std::string>> DecodeNames(std::string_view bytes);
 
 // The layout that is active during the movement which the layout of `epoch` began, if one still is.
 struct StoredOther {

@@ -64,6 +64,7 @@ struct NodeInfoValue {
   uint64_t generation = 0;  // wall milliseconds of its start, or more: the later one is right
   uint64_t heartbeat = 0;
   NodeFactsValue facts;
+  std::string name = {};  // for people, as IsNodeName allows; empty: not known
   bool operator==(const NodeInfoValue&) const = default;
 };
 

@@ -39,6 +39,10 @@ absl::Status Gossip::Load(const Persisted& persisted) {
         for (const auto& [node, version] : versions) known_.book.RememberVersion(node, version);
         return true;
       }));
+  status.Update(LoadOne(persisted, "names", DecodeNames, [&](const std::map<NodeId, std::string>& names) {
+    for (const auto& [node, name] : names) known_.book.RememberName(node, name);
+    return true;
+  }));
   return status;
 }
 
@@ -106,10 +110,14 @@ void Gossip::Round(Now now, bool answer_wanted, MembershipOutbox& out) {
 void Gossip::PersistBook(MembershipOutbox& out) const {
   std::vector<NodeInfoValue> nodes;
   std::map<NodeId, std::string> versions;
+  std::map<NodeId, std::string> names;
   for (const auto& [id, info] : known_.book.nodes()) {
     nodes.push_back(info);
     versions.emplace(id, info.facts.version);
+    if (!info.name.empty()) names.emplace(id, info.name);
   }
+  if (!names.empty())
+    out.persists.push_back({MembershipKey("names"), EncodeNames(names), /*decision=*/false});
   out.persists.push_back({MembershipKey("versions"), EncodeVersions(versions), /*decision=*/false});
   out.persists.push_back({MembershipKey("known"), EncodeNodes(nodes), /*decision=*/false});
 }
@@ -177,7 +185,7 @@ bool Gossip::IsCurrent(Now now, control::Peer from, const control::Hello& hello,
   const auto known = known_.book.nodes().find(from.id);
   if (known != known_.book.nodes().end() && known->second.generation > sender.generation) {
     post_.WarnOncePerMinute(now, from.id,
-                            "Dropped a message of an older process of node " + ToString(from.id) + " at " +
+                            "Dropped a message from an older process of node " + ToString(from.id) + " at " +
                                 from.address +
                                 ": if it goes on, two processes have the same data; stop one of them.",
                             out);

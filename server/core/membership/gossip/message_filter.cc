@@ -25,7 +25,7 @@ bool MessageFilter::Admit(Now now, const control::Message& message, MembershipOu
   if (known_.layouts().GaveUp(message.from)) {
     post_.WarnOncePerMinute(
         now, message.from,
-        "Dropped a message of node " + ToString(message.from) + " at " + message.from_address +
+        "Dropped a message from node " + ToString(message.from) + " at " + message.from_address +
             ", which was given up and still runs: stop it for good, and remove its data directory.",
         out);
     // It ends when it sees that. The lost side of a take-over only warns, because it might be the larger one.
@@ -54,7 +54,7 @@ bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, 
       post_.Send({message.from, message.from_address}, known_.Push(), out);
     return false;
   }
-  const std::string dropped = "Dropped a message of node " + ToString(message.from) + " at " +
+  const std::string dropped = "Dropped a message from node " + ToString(message.from) + " at " +
                               message.from_address + ": it belongs to cluster " +
                               ToString(Token{message.cluster_id});
   const auto* const push = std::get_if<control::LayoutPush>(&message.body);

@@ -83,7 +83,7 @@ std::string Departure::removed() const {
       known_.lane.too_old == 0
           ? ""
           : " (" + std::to_string(known_.lane.too_old) +
-                " records were not taken, for they are older than what the others remember of "
+                " records were not taken, because they are older than what the others remember of "
                 "deletes: they were replaced or deleted meanwhile, or never reached another node)";
   return "this node (" + ToString(known_.self()) + ") was removed from the cluster, as the layout of epoch " +
          std::to_string(known_.epoch()) + " says, has handed over what only it had" + too_old +
