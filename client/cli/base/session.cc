@@ -1,12 +1,15 @@
 // Output and errors of commands.
 #include "client/cli/base/session.h"
 
+#include <absl/strings/match.h>
+#include <absl/strings/str_split.h>
 #include <algorithm>
 #include <cstdio>
 #include <unistd.h>
 
 #include "client/cli/base/characters.h"
 #include "client/cli/base/text.h"
+#include "ring/node_names.h"
 
 namespace gyre::cli {
 namespace {
@@ -22,6 +25,17 @@ void Write(std::FILE* file, const std::string& bytes) {
   }
 }
 
+// Most commands have not asked for the status when they fail. The names are worth one short call.
+std::string ErrorWithNames(const Session& session, const std::string& message) {
+  constexpr std::chrono::milliseconds kTimeout{500};
+  if (isatty(STDERR_FILENO) != 1) return message;
+  if (!session.labels.empty()) return session.labels.InText(message);
+  const std::string marked = ReplaceNodeIds(message, [](const std::string&) { return "<id>"; });
+  if (!absl::StrContains(marked, "node <id>") && !absl::StrContains(marked, "nodes <id>")) return message;
+  const auto info = AdminClient(session.endpoints, kTimeout, session.tls).ClusterStatus();
+  return info.ok() ? NodeLabels(*info, session.wide).InText(message) : message;
+}
+
 }  // namespace
 
 std::string LineOf(const Json& document) {
@@ -31,6 +45,12 @@ std::string LineOf(const Json& document) {
 absl::StatusOr<Client> Session::Connect() const {
   const Options options{.endpoints = endpoints, .keyspace = keyspace, .timeout = timeout, .tls = tls};
   return memory == nullptr ? Client::Connect(options) : memory->clients.ClientWith(options);
+}
+
+absl::StatusOr<ClusterInfo> Session::ClusterStatus() const {
+  absl::StatusOr<ClusterInfo> info = Admin().ClusterStatus();
+  if (info.ok()) labels = NodeLabels(*info, wide);
+  return info;
 }
 
 void Session::Print(const Json& document) const { Write(stdout, LineOf(document)); }
@@ -52,10 +72,28 @@ void Session::Print(const Table& rows) const {
   }
 }
 
+void Session::PrintTable(TerminalTable table) const {
+  std::fputs(Rendered(std::move(table), {.wide = wide, .colour = colour}).c_str(), stdout);
+}
+
+void Session::PrintWrapped(const std::string& text, size_t indent, Colour lead) const {
+  if (!terminal) return Print(text);
+  std::string lines = Wrapped(Escaped(text, /*keeps_layout=*/false), indent);
+  if (const size_t colon = lines.find(':'); colour && colon != lines.npos)
+    lines.replace(0, colon, Coloured(lines.substr(0, colon), lead));
+  std::puts(lines.c_str());
+}
+
+void Session::Say(const std::string& text, size_t indent) const {
+  if (!terminal) return Print(text);
+  const std::vector<std::string> lines = absl::StrSplit(labels.InText(text), '\n');
+  for (const std::string& line : lines) PrintWrapped(line, indent);
+}
+
 void Session::PrintSentences(const std::string& title, const std::vector<std::string>& sentences) const {
   if (sentences.empty()) return;
   Print(title);
-  for (const std::string& sentence : sentences) Print("  " + sentence);
+  for (const std::string& sentence : sentences) Say("  " + sentence, 4);
 }
 
 void Session::PrintBytes(const std::string& bytes) const {
@@ -66,7 +104,7 @@ void Session::PrintBytes(const std::string& bytes) const {
 void Session::Note(const std::string& message) const {
   if (json) return;
   std::fflush(stdout);
-  Write(stderr, "gyre: " + message + "\n");
+  Write(stderr, "gyre: " + (isatty(STDERR_FILENO) == 1 ? labels.InText(message) : message) + "\n");
 }
 
 void Session::Fail(const absl::Status& status, Effect effect) {
@@ -84,7 +122,7 @@ void Session::Fail(ExitCode code, const std::string& name, const std::string& wh
   const uint64_t line = memory == nullptr ? 0 : memory->line;
   if (!json) {
     const std::string where = line == 0 ? "" : "line " + std::to_string(line) + ": ";
-    return Write(stderr, "gyre: " + where + message + " (" + name + ")\n");
+    return Write(stderr, "gyre: " + where + ErrorWithNames(*this, message) + " (" + name + ")\n");
   }
   Json error = {{"code", name}, {"message", message}};
   if (version) error["version"] = *version;

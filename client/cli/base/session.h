@@ -13,6 +13,8 @@
 #include "client/cli/base/completion.h"
 #include "client/cli/base/exit_code.h"
 #include "client/cli/base/memory.h"
+#include "client/cli/base/node_name.h"
+#include "client/cli/base/terminal.h"
 #include "gyre/admin.h"
 #include "gyre/client.h"
 
@@ -37,6 +39,10 @@ struct Session {
   std::chrono::milliseconds long_timeout = std::chrono::hours(12);
   std::optional<TlsFiles> tls;
   bool json = false;
+  bool terminal = StdoutIsTerminal();  // a person reads stdout; `json` goes first
+  bool colour = StdoutTakesColour();
+  bool wide = false;          // --wide: a terminal shows all columns, whole ids and all details
+  mutable NodeLabels labels;  // on a terminal, Say, Note and Fail show these in place of ids
   int exit_code = kDone;
   Memory* memory = nullptr;              // of the shell that runs the command; null: none does
   std::function<void()> export_globals;  // puts the global options into the environment, for further commands
@@ -45,6 +51,8 @@ struct Session {
   // are wrong.
   absl::StatusOr<Client> Connect() const;
   AdminClient Admin() const { return AdminClient(endpoints, timeout, tls); }
+  // Asks for the status, and remembers the nodes' names in `labels`. Only for the command's own thread.
+  absl::StatusOr<ClusterInfo> ClusterStatus() const;
   // Asks that node alone.
   AdminClient AdminOf(const std::string& address) const { return AdminClient({address}, timeout, tls); }
 
@@ -53,6 +61,12 @@ struct Session {
   void Print(const std::string& line) const;
   // With columns as wide as their widest cell, as a terminal shows it. REQUIRES: not empty.
   void Print(const Table& rows) const;
+  // Fitted to kTerminalColumns unless `wide`.
+  void PrintTable(TerminalTable table) const;
+  // Sentences: Wrapped on a terminal, one line in a pipe. `lead` colours them up to the first colon, if any.
+  void PrintWrapped(const std::string& text, size_t indent = 0, Colour lead = Colour::kNone) const;
+  // PrintWrapped for each line of `text`. A terminal gets the nodes' names in place of their ids.
+  void Say(const std::string& text, size_t indent = 0) const;
   // A title, and each sentence on a line below it; nothing where there is none.
   void PrintSentences(const std::string& title, const std::vector<std::string>& sentences) const;
   // The bytes as they are; then a newline where a person reads, and in a shell, whose next output would run
@@ -83,6 +97,7 @@ void AddImportCommand(CLI::App& app, Session& session);
 void AddBenchCommand(CLI::App& app, Session& session);
 void AddClusterCommands(CLI::App& app, Session& session);
 void AddStatusCommand(CLI::App& cluster, Session& session);  // of `gyre cluster`
+void AddRingCommand(CLI::App& cluster, Session& session);
 void AddPlanCommands(CLI::App& cluster, Session& session);
 void AddMovesCommand(CLI::App& cluster, Session& session);
 void AddCanRestartCommand(CLI::App& cluster, Session& session);

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
@@ -18,18 +19,6 @@ struct AcceptDamageFlags {
   std::string node;
   bool sure = false;
 };
-
-// A node that is leaving may still hold the only copy of a row, so it can be named like a member.
-absl::StatusOr<NodeStatus> MemberOrLeaver(ClusterInfo info, const std::string& name) {
-  for (const Leaver& leaver : info.leavers) {
-    if (std::ranges::count(info.nodes, leaver.node.id, &NodeStatus::id) == 0)
-      info.nodes.push_back(leaver.node);
-  }
-  for (NodeStatus& node : info.nodes) node.member = true;
-  const absl::StatusOr<std::string> id = MemberOf(info, name);
-  if (!id.ok()) return id.status();
-  return *std::ranges::find(info.nodes, *id, &NodeStatus::id);
-}
 
 // Only spares the operator a needless question. The node itself has the last word.
 absl::Status CheckHasDamageToAccept(const NodeStatus& node) {
@@ -59,16 +48,17 @@ std::vector<std::string> CostsOfAcceptingDamage(const ClusterInfo& info) {
 }
 
 void AcceptDamage(Session& session, const AcceptDamageFlags& flags) {
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  const absl::StatusOr<NodeStatus> node = MemberOrLeaver(*info, flags.node);
+  // A node that is leaving may still hold the only copy of a row.
+  const absl::StatusOr<NodeStatus> node = NodeMeant(WithLeaversAsNodes(*info), flags.node);
   if (const absl::Status status = node.ok() ? CheckHasDamageToAccept(*node) : node.status(); !status.ok())
     return session.Fail(status, Effect::kRead);
 
   const std::vector<std::string> costs = CostsOfAcceptingDamage(*info);
   const Json json = {{"applied", flags.sure}, {"node", node->id}, {"loss", costs}};
   if (!session.json) {
-    session.Print("node " + node->id + " at " + node->address + " is damaged: " + node->damage);
+    session.Say("node " + node->id + " at " + node->address + " is damaged: " + node->damage);
     session.PrintSentences("if it rebuilds its store", costs);
   } else if (!flags.sure) {
     session.Print(json);
@@ -78,21 +68,27 @@ void AcceptDamage(Session& session, const AcceptDamageFlags& flags) {
   if (const absl::Status status = session.AdminOf(node->address).AcceptDamage(node->id); !status.ok())
     return session.Fail(status, Effect::kWrite);
   if (session.json) return session.Print(json);
-  session.Print(
-      "node " + node->id +
-      " rebuilds its store, and keeps the damaged one as store.kept-NUMBER until you remove that.\n"
-      "When gyre cluster status says converged, gyre cluster restore brings back missing keys from a "
-      "backup.");
+  session.Say("node " + node->id +
+              " rebuilds its store, and keeps the damaged one as store.kept-NUMBER until you remove that.\n"
+              "When gyre cluster status says converged, gyre cluster restore brings back missing keys from a "
+              "backup.");
 }
 
 }  // namespace
 
 void AddAcceptDamageCommand(CLI::App& cluster, Session& session) {
   CLI::App* command = cluster.add_subcommand(
-      "accept-damage", "let a damaged node go on without the unreadable rows that no other node has");
+      "accept-damage", "Let a damaged node drop unreadable rows that no other node has");
   const auto flags = std::make_shared<AcceptDamageFlags>();
-  command->add_option("NODE", flags->node, "the damaged node")->required()->transform(NodeName());
-  command->add_flag("--yes", flags->sure, "do not ask");
+  command->add_option("NODE", flags->node, "The damaged node's name, id or address")
+      ->required()
+      ->transform(NodeName());
+  command->add_flag("--yes", flags->sure, "Do not ask for confirmation");
+  Explain(*command,
+          "A node normally repairs damage from the other replicas. If some keys have no other replica, it "
+          "waits for your consent. The command first shows what may be lost, and asks.",
+          {{"Go on, when gyre cluster status advises it", "gyre cluster accept-damage node-2 --yes",
+            Given::kDamage}});
   command->callback([&session, flags] { AcceptDamage(session, *flags); });
 }
 

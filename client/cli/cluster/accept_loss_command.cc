@@ -5,13 +5,14 @@
 #include <string>
 #include <vector>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/session.h"
 
 namespace gyre::cli {
 namespace {
 
 void AcceptLoss(Session& session, bool sure) {
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   std::vector<std::string> closed;
   for (const NodeStatus& node : info->nodes) {
@@ -29,17 +30,23 @@ void AcceptLoss(Session& session, bool sure) {
                              "Stop what relies on them, then repeat this with --yes");
   }
   if (session.json) return session.Print(Json{{"accepted", closed}});
-  session.Print(closed.empty() ? "no node is closed: there is no loss to accept"
-                               : "going on with what is left: " + names);
+  session.Say(closed.empty() ? "no node is closed: there is no loss to accept"
+                             : "going on with what is left: " + names);
 }
 
 }  // namespace
 
 void AddAcceptLossCommand(CLI::App& cluster, Session& session) {
-  CLI::App* command =
-      cluster.add_subcommand("accept-loss", "open linearizable keys of which too many stores were lost");
+  CLI::App* command = cluster.add_subcommand(
+      "accept-loss", "Reopen linearizable keys after most of their replicas were lost");
   const auto sure = std::make_shared<bool>(false);
-  command->add_flag("--yes", *sure, "do it; without, it only says what is at stake");
+  command->add_flag("--yes", *sure, "Go ahead, rather than only show what is at stake");
+  Explain(
+      *command,
+      "If most replicas of a linearizable key lose their disks, its latest value may be gone, so calls for "
+      "it fail. This command goes on with the values that are left. A lock may then have two holders, and a "
+      "counter may go back. First stop the programs that rely on them.",
+      {{"Go on, when gyre cluster status advises it", "gyre cluster accept-loss --yes", Given::kLostStores}});
   command->callback([&session, sure] { AcceptLoss(session, *sure); });
 }
 

@@ -8,8 +8,11 @@
 #include <algorithm>
 #include <memory>
 #include <set>
+#include <unistd.h>
+#include <utility>
 
 #include "client/admin/cluster_ring.h"
+#include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
@@ -160,7 +163,7 @@ void CanRestart(Session& session, const RestartQuestion& asked) {
   const std::vector<std::string>& except = asked.except;
   std::string told;
   for (;;) {
-    auto info = session.Admin().ClusterStatus();
+    auto info = session.ClusterStatus();
     NodeIds ids;
     std::vector<std::string> why;
     std::string choice;
@@ -182,8 +185,8 @@ void CanRestart(Session& session, const RestartQuestion& asked) {
     const std::string who = (ids.size() == 1 ? "node " : "nodes ") + absl::StrJoin(ids, ", ");
     if (why.empty()) {
       if (session.json) return session.Print(RestartAnswer(asked, ids, why));
-      return session.Print(who + " can be restarted: every key keeps its quorum" +
-                           (except.empty() ? "" : ", except in " + absl::StrJoin(except, ", ")));
+      return session.Say(who + " can be restarted: every key keeps its quorum" +
+                         (except.empty() ? "" : ", except in " + absl::StrJoin(except, ", ")));
     }
     if (!asked.wait || !choice.empty()) {
       if (session.json) {
@@ -197,10 +200,10 @@ void CanRestart(Session& session, const RestartQuestion& asked) {
       return session.Fail(kOtherFailure, "FAILED_PRECONDITION",
                           who + " should not be restarted now: " + absl::StrJoin(why, "; "));
     }
-    if (absl::StrJoin(why, "; ") != told)
-      std::fprintf(stderr, "gyre: waiting: %s\n",
-                   Escaped(absl::StrJoin(why, "; "), /*keeps_layout=*/true).c_str());
-    told = absl::StrJoin(why, "; ");
+    std::string reasons = absl::StrJoin(why, "; ");
+    if (isatty(STDERR_FILENO) == 1) reasons = session.labels.InText(reasons);
+    if (std::exchange(told, reasons) != reasons)
+      std::fprintf(stderr, "gyre: waiting: %s\n", Escaped(reasons, /*keeps_layout=*/true).c_str());
     Pause(kLookEvery);
   }
 }
@@ -208,20 +211,26 @@ void CanRestart(Session& session, const RestartQuestion& asked) {
 }  // namespace
 
 void AddCanRestartCommand(CLI::App& cluster, Session& session) {
-  CLI::App* command = cluster.add_subcommand(
-      "can-restart", "whether every key keeps its quorum without those nodes: exit 0, or 1 and why not");
+  CLI::App* command =
+      cluster.add_subcommand("can-restart", "Check that every key keeps its quorum while some nodes restart");
   const auto asked = std::make_shared<RestartQuestion>();
   CLI::Option* const nodes =
-      command
-          ->add_option("ID", asked->nodes, "of a node, its beginning, or HOST:PORT; several restart at once")
-          ->transform(NodeName());
-  command->add_option("--zone", asked->zone, "all members of this zone at once")->excludes(nodes);
-  command->add_flag("--wait", asked->wait,
-                    "until it is so, however long that takes; it ends if waiting cannot help");
-  command->add_option("--except", asked->except, "a keyspace whose calls may fail meanwhile; may be repeated")
+      command->add_option("NODE", asked->nodes, "The nodes that would stop together")->transform(NodeName());
+  command->add_option("--zone", asked->zone, "Check all members of this zone together")
+      ->type_name("ZONE")
+      ->excludes(nodes);
+  command->add_flag("--wait", asked->wait, "Wait until it is safe, unless waiting cannot help");
+  command->add_option("--except", asked->except, "Accept that calls to this keyspace may fail")
+      ->type_name("KEYSPACE")
       ->allow_extra_args(false);
+  Explain(*command,
+          std::string("It stops no node. The exit code is 0 if the restart is safe, and otherwise 1, with "
+                      "the reason.\n") +
+              kNodeHelp,
+          {{"Wait until node-2 may stop", "gyre cluster can-restart node-2 --wait"},
+           {"Wait until a whole zone may stop", "gyre cluster can-restart --zone b --wait"}});
   command->callback([&session, asked] {
-    if (asked->nodes.empty() && !asked->zone) throw CLI::RequiredError("ID or --zone");
+    if (asked->nodes.empty() && !asked->zone) throw CLI::RequiredError("NODE or --zone");
     CanRestart(session, *asked);
   });
 }

@@ -1,11 +1,11 @@
-// cluster ring, digests, hints, repair.
+// cluster digests, hints, repair.
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_cat.h>
 #include <algorithm>
-#include <cmath>
 #include <map>
 #include <memory>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
@@ -14,36 +14,6 @@
 
 namespace gyre::cli {
 namespace {
-
-constexpr double kRingCharacters = 40;  // of the whole ring
-
-void RingOf(Session& session) {
-  const auto info = session.Admin().ClusterStatus();
-  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  if (session.json) {
-    Json members = Json::array();
-    for (const NodeStatus& node : info->nodes) {
-      if (!node.member) continue;
-      Json tokens = Json::array();
-      for (const uint64_t token : node.tokens) tokens.push_back(ToHex(token));
-      members.push_back({{"id", node.id},
-                         {"address", node.address},
-                         {"zone", node.zone},
-                         {"weight", node.weight},
-                         {"owned", node.owned},
-                         {"given_up", node.given_up},
-                         {"tokens", tokens}});
-    }
-    return session.Print(Json{{"layout", info->layout_epoch}, {"members", members}});
-  }
-  Table rows = {{"NODE", "ADDRESS", "TOKENS", "OWNED", ""}};
-  for (const NodeStatus& node : info->nodes) {
-    if (!node.member) continue;
-    rows.push_back({node.id, node.address, std::to_string(node.tokens.size()), Percent(node.owned),
-                    std::string(static_cast<size_t>(std::lround(node.owned * kRingCharacters)), '#')});
-  }
-  session.Print(rows);
-}
 
 // The members that a command has to do without. In a large cluster there is often one.
 class MembersLeftOut {
@@ -75,10 +45,12 @@ class MembersLeftOut {
 };
 
 void Digests(Session& session) {
-  const auto info = session.Admin().ClusterStatus();
+  constexpr size_t kHashDigitsShown = 12;
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   Json all = Json::array();
   Table rows = {{"NODE", "KEYSPACE", "RANGE", "SUM"}};
+  TerminalTable table{{{"KEYSPACE"}, {"RANGE"}, {"NODE"}, {"HASH"}}};
   MembersLeftOut left_out(*info);
   for (const NodeStatus& node : info->nodes) {
     if (!left_out.MayAsk(node)) continue;
@@ -87,15 +59,27 @@ void Digests(Session& session) {
       left_out.Add(node, digests.status());
       continue;
     }
+    const std::string label = session.labels.Label(node.id);
     for (const RangeDigest& digest : *digests) {
       const std::string range = ToHex(digest.begin) + ":" + ToHex(digest.end);
       all.push_back(
           {{"node", digest.node}, {"keyspace", digest.keyspace}, {"range", range}, {"sum", digest.sum}});
       rows.push_back(
           {digest.node, digest.keyspace, range, digest.sum.empty() ? "(being recounted)" : digest.sum});
+      const std::string hash = session.wide ? digest.sum : digest.sum.substr(0, kHashDigitsShown);
+      table.rows.push_back({digest.keyspace, range, label, hash.empty() ? "(recounting)" : hash});
     }
   }
-  session.json ? session.Print(all) : session.Print(rows);
+  if (session.json) {
+    session.Print(all);
+  } else if (session.terminal) {
+    // The replicas of a range come together, so that a hash that differs stands out.
+    std::ranges::sort(table.rows, {},
+                      [](const auto& row) { return std::tie(row[0].text, row[1].text, row[2].text); });
+    session.PrintTable(std::move(table));
+  } else {
+    session.Print(rows);
+  }
   left_out.Report(session);
 }
 
@@ -109,7 +93,7 @@ TotalsByNode RepairAll(Session& session, const std::vector<NodeStatus>& members,
   uint64_t asked = 0;
   for (const NodeStatus& node : members) {
     const bool waits = what == AdminClient::Repairing::kStartAndWait;
-    if (waits) progress.Show("repairing node " + node.id, asked++, members.size());
+    if (waits) progress.Show(session.labels.InText("repairing node " + node.id), asked++, members.size());
     AdminClient admin = waits ? AdminForLongWork(session, node) : session.AdminOf(node.address);
     if (const auto totals = admin.Repair(what, range); totals.ok()) {
       all[node.id] = *totals;
@@ -154,7 +138,7 @@ RepairRange RangeOf(const std::string& text) {
 
 void Repair(Session& session, bool wait, const std::optional<RepairRange>& range) {
   using Repairing = AdminClient::Repairing;
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   MembersLeftOut left_out(*info);
   const auto is_left_out = [&](const NodeStatus& node) { return !left_out.MayAsk(node); };
@@ -177,6 +161,11 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
     session.Print(done);
   } else if (!wait) {
     session.Print(std::string("repair has begun; --wait shows what it did"));
+  } else if (session.terminal) {
+    session.Say("Compared " + HumanCount(done["ranges"], "range") + " and " +
+                HumanCount(done["records_compared"], "record") + ". Sent " +
+                HumanCount(done["records_sent"], "record") + " (" + HumanBytes(done["bytes_sent"]) +
+                ") and " + HumanBytes(done["hash_bytes"]) + " of hashes.");
   } else {
     Table rows;
     for (const auto& [name, value] : done.items()) rows.push_back({name, value.dump()});
@@ -188,7 +177,7 @@ void Repair(Session& session, bool wait, const std::optional<RepairRange>& range
 // What each member that can be reached holds for others. What one that is away holds is not known. With
 // `waits`, hints for given-up nodes are left out, because they may stay until those nodes are replaced.
 absl::StatusOr<HolderHints> HintsOfAll(Session& session, bool waits, bool pause) {
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return info.status();
   HolderHints all{.counted = true, .hints = {}};
   for (const NodeStatus& node : info->nodes) {
@@ -227,6 +216,18 @@ uint64_t Delivered(const HolderHints& all) {
   return delivered;
 }
 
+void ShowHints(const Session& session, const HolderHints& all) {
+  TerminalTable table{
+      {{"HOLDER"}, {"FOR"}, NumberColumn("HINTS"), NumberColumn("SIZE"), NumberColumn("DELIVERED")}};
+  for (const HintsHeld& held : all.hints) {
+    table.rows.push_back({session.labels.Label(held.holder), session.labels.Label(held.node),
+                          HumanCount(held.hints), HumanBytes(held.bytes), HumanCount(held.delivered)});
+  }
+  all.hints.empty() ? session.Say("No hints are waiting.") : session.PrintTable(std::move(table));
+  if (!all.counted)
+    session.Say("A member that is down or has just started may hold hints that are not shown.");
+}
+
 void Hints(Session& session, bool wait) {
   constexpr std::chrono::minutes kWithoutProgress{1};
   auto begin = HintsOfAll(session, wait, /*pause=*/false);
@@ -245,6 +246,7 @@ void Hints(Session& session, bool wait) {
     if (now.ok() && !begin->counted) begin = now;
   }
   if (!now.ok()) return session.Fail(now.status(), Effect::kRead);
+  if (session.terminal && !session.json) return ShowHints(session, *now);
   Json pairs = Json::array();
   Table rows = {{"HOLDER", "FOR", "HINTS", "BYTES", "DELIVERED"}};
   for (const HintsHeld& held : now->hints) {
@@ -263,21 +265,38 @@ void Hints(Session& session, bool wait) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Session& session) {
-  CLI::App* cluster = app.add_subcommand("cluster", "the cluster as a whole");
+  CLI::App* cluster =
+      app.add_subcommand("cluster", "Check the cluster, add and replace nodes, back up and restore");
   cluster->require_subcommand(1);
+  Explain(*cluster,
+          "Begin with gyre cluster status, which says what is wrong and what to do. To add, remove or "
+          "replace a node, see gyre cluster plan --help.",
+          {});
   AddStatusCommand(*cluster, session);
-  cluster->add_subcommand("ring", "members and tokens")->callback([&session] { RingOf(session); });
-  cluster->add_subcommand("digests", "the Merkle sum of each range on each member: equal sums, equal data")
-      ->callback([&session] { Digests(session); });
-  CLI::App* hints = cluster->add_subcommand("hints", "what members hold for others that missed writes");
+  AddRingCommand(*cluster, session);
+
+  CLI::App* digests = cluster->add_subcommand("digests", "Show the Merkle hash of each range on each member");
+  Explain(*digests, "Replicas with equal hashes hold equal data. Hashes may differ while clients write.",
+          {{"Compare the replicas", "gyre cluster digests"}});
+  digests->callback([&session] { Digests(session); });
+
+  CLI::App* hints = cluster->add_subcommand("hints", "Show the writes that wait for nodes which missed them");
   const auto wait_hints = std::make_shared<bool>(false);
-  hints->add_flag("--wait", *wait_hints, "until all hints of now are delivered");
+  hints->add_flag("--wait", *wait_hints, "Wait until the current hints are delivered");
+  Explain(*hints,
+          "When a replica misses a write, another node keeps a hint, and delivers it once the replica is "
+          "back. --wait fails if no hint is delivered for a minute.",
+          {{"Wait until a restarted node has caught up", "gyre cluster hints --wait"}});
   hints->callback([&session, wait_hints] { Hints(session, *wait_hints); });
-  CLI::App* repair = cluster->add_subcommand("repair", "compare all replicas now, and make them equal");
+
+  CLI::App* repair = cluster->add_subcommand("repair", "Compare all replicas now, and repair what differs");
   const auto wait = std::make_shared<bool>(false);
-  repair->add_flag("--wait", *wait, "until what differs is made equal");
+  repair->add_flag("--wait", *wait, "Wait for the end, and show what was repaired");
   const auto range = std::make_shared<std::optional<std::string>>();
-  repair->add_option("--range", *range, "these tokens only, as cluster digests shows them")->type_name("A:B");
+  repair->add_option("--range", *range, "Only this range from gyre cluster digests (default all)")
+      ->type_name("A:B");
+  Explain(*repair, "Nodes also do this by themselves (anti-entropy), so you need not schedule it.",
+          {{"Repair now", "gyre cluster repair --wait"}});
   repair->callback([&session, wait, range] {
     Repair(session, *wait, *range ? std::optional(RangeOf(**range)) : std::nullopt);
   });

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "client/base/credentials.h"
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
 #include "server/console/console.h"
@@ -113,7 +114,7 @@ void ServeConsole(Session& session, const ConsoleFlags& flags) {
   }
   if (std::fflush(stdout) != 0) return;
   session.Note(
-      "the console is at that address until Ctrl-C; whoever knows it on this machine sees the cluster");
+      "the console is at that address until Ctrl-C; anyone on this machine who knows it can see the cluster");
   if (!flags.no_browser) OpenInBrowser(address, opened);
   while (true) pause();
 }
@@ -121,12 +122,14 @@ void ServeConsole(Session& session, const ConsoleFlags& flags) {
 }  // namespace
 
 void AddConsoleCommand(CLI::App& app, Session& session) {
-  CLI::App* console =
-      app.add_subcommand("console", "the cluster in a browser: what is wrong, since when, and what helps");
+  CLI::App* console = app.add_subcommand("console", "Open a dashboard of the cluster in your browser");
   const auto flags = std::make_shared<ConsoleFlags>();
-  console->add_option("--port", flags->port, "of 127.0.0.1, as for an ssh tunnel; default: any that is free")
+  console->add_option("--port", flags->port, "Listen on this port of 127.0.0.1 (default any free one)")
+      ->type_name("PORT")
       ->transform(WholeNumber(1, 65535));
-  console->add_flag("--no-browser", flags->no_browser, "only print the address");
+  console->add_flag("--no-browser", flags->no_browser, "Only print the address");
+  Explain(*console, "The console shows what is wrong, since when, and what to do. It runs until Ctrl-C.",
+          {{"Print an address to open yourself", "gyre console --no-browser", Given::kInterrupt}});
   console->callback([&session, flags] { ServeConsole(session, *flags); });
 }
 

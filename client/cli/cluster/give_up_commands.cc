@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
@@ -24,14 +25,10 @@ struct GiveUpFlags {
   bool sure = false;
 };
 
-// Addresses become ids. A node that has left can be given up, so its address counts, too.
-absl::Status NameByIdsAmongAll(ClusterInfo info, std::vector<std::string>& names) {
-  for (const Leaver& leaver : info.leavers) {
-    if (std::ranges::count(info.nodes, leaver.node.id, &NodeStatus::id) == 0)
-      info.nodes.push_back(leaver.node);
-  }
+// The server takes only ids and their beginnings.
+absl::Status NameByIdsAmongAll(const ClusterInfo& info, std::vector<std::string>& names) {
   for (std::string& name : names) {
-    absl::StatusOr<std::string> id = IdOfAddress(info, name);
+    absl::StatusOr<std::string> id = IdOrPrefixOf(info, name);
     if (!id.ok()) return id.status();
     name = *std::move(id);
   }
@@ -88,26 +85,35 @@ absl::StatusOr<ClusterInfo> StatusAfter(AdminClient& admin, uint64_t epoch) {
   }
 }
 
+void PrintNextSteps(const Session& session, const std::vector<Advice>& advice) {
+  if (!session.terminal) return session.Print(AdviceText(advice));
+  for (const Advice& step : advice) {
+    session.Say("\n" + step.problem);
+    session.Print("  " + session.labels.InCommand(step.command));  // on one line, so that it can be pasted
+  }
+  session.Say("");
+}
+
 void PrintDecision(const Session& session, const GiveUpFlags& flags, const GiveUpResult& done,
                    const absl::StatusOr<ClusterInfo>& after) {
   const std::string layout = "layout " + std::to_string(done.layout_epoch);
   if (flags.take_over) {
     session.Print(layout + " has taken over, as cluster " + ToHex(done.cluster_id));
   } else {
-    session.Print(layout + " has given up " + absl::StrJoin(done.given_up, ", "));
+    session.Say(layout + " has given up " + absl::StrJoin(done.given_up, ", "));
   }
   if (after.ok() && after->active_layouts > 1) {
     session.Print(
         std::string("the rebalance goes on, and must end before the next plan: gyre cluster moves shows it"));
   }
-  if (after.ok() && !after->advice.empty()) session.Print(AdviceText(after->advice));
+  if (after.ok() && !after->advice.empty()) PrintNextSteps(session, after->advice);
   session.Print(std::string("gyre cluster status says what is left to do, until the cluster is converged"));
 }
 
 void GiveUpOrTakeOver(Session& session, GiveUpFlags flags) {
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  if (const absl::Status named = NameByIdsAmongAll(*info, flags.nodes); !named.ok())
+  if (const absl::Status named = NameByIdsAmongAll(WithLeaversAsNodes(*info), flags.nodes); !named.ok())
     return session.Fail(named, Effect::kRead);
   AdminClient admin(flags.take_over ? EndpointsOfKept(session, *info, flags.nodes) : session.endpoints,
                     session.timeout, session.tls);
@@ -141,34 +147,46 @@ void GiveUpOrTakeOver(Session& session, GiveUpFlags flags) {
   session.Print(json);
 }
 
-void AddDecision(CLI::App& command, Session& session, const std::shared_ptr<GiveUpFlags>& flags) {
-  command.add_flag("--yes", flags->sure, "do not ask");
-  command.footer(
-      "A NODE is an id, the beginning of one that no other node has, or an address HOST:PORT.\n"
-      "It first says what may be lost, and asks. Without a terminal, or with -o json, it only says so, "
-      "unless --yes is given.");
+void AddDecision(CLI::App& command, Session& session, const std::shared_ptr<GiveUpFlags>& flags,
+                 const std::string& details, const Example& example) {
+  command.add_flag("--yes", flags->sure, "Do not ask for confirmation");
+  Explain(command,
+          details +
+              "\n\nA node that was given up can never rejoin. So the command first shows what may be lost, "
+              "and asks. Without a terminal, or with -o json, it changes nothing unless you give --yes.\n\n" +
+              kNodeHelp,
+          {example});
   command.callback([&session, flags] { GiveUpOrTakeOver(session, *flags); });
 }
 
 }  // namespace
 
 void AddGiveUpCommands(CLI::App& cluster, Session& session) {
-  CLI::App* give_up = cluster.add_subcommand(
-      "give-up",
-      "record that nodes never return, so that nothing waits for them; needs a majority of the voters");
+  CLI::App* give_up =
+      cluster.add_subcommand("give-up", "Declare nodes dead for good, so that nothing waits for them");
   const auto lost = std::make_shared<GiveUpFlags>();
-  give_up->add_option("NODE", lost->nodes, "nodes that are gone for good")->required()->transform(NodeName());
-  AddDecision(*give_up, session, lost);
+  give_up->add_option("NODE", lost->nodes, "The nodes that will never return")
+      ->required()
+      ->transform(NodeName());
+  AddDecision(
+      *give_up, session, lost,
+      "While a member is down, deleted keys stay on disk, and a rebalance may wait for it. Giving it up ends "
+      "the waiting. Its keys lack a replica until you replace or remove it with gyre cluster plan.\n"
+      "This needs a majority of the members. Without one, see gyre cluster take-over.",
+      {"Declare node-3 dead", "gyre cluster give-up node-3 --yes", Given::kDeadNode});
 
-  CLI::App* take_over = cluster.add_subcommand(
-      "take-over", "go on with the nodes that are left, when a majority of the voters is gone for good");
+  CLI::App* take_over =
+      cluster.add_subcommand("take-over", "Go on with the surviving nodes after losing a majority for good");
   const auto kept = std::make_shared<GiveUpFlags>();
   kept->take_over = true;
-  take_over->add_option("--keep", kept->nodes, "all members that are left; the others are given up")
+  take_over->add_option("--keep", kept->nodes, "All surviving members; the others are given up")
       ->type_name("NODE")
       ->required()
       ->transform(NodeName());
-  AddDecision(*take_over, session, kept);
+  AddDecision(*take_over, session, kept,
+              "This is the last resort. First make sure that the other nodes are stopped for good, and not "
+              "just cut off. Afterwards, replace them with gyre cluster plan.",
+              {"Go on with node-1 alone", "gyre cluster take-over --keep node-1 --yes", Given::kOneNodeLeft});
 }
 
 }  // namespace gyre::cli

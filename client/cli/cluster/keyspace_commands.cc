@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
 #include "client/cli/base/session.h"
@@ -68,8 +69,32 @@ std::string KeyspaceText(const KeyspaceInfo& keyspace) {
                                         : "  partition bytes " + std::to_string(keyspace.partition_bytes));
 }
 
+TerminalTable KeyspacesTable(const std::vector<KeyspaceInfo>& keyspaces) {
+  TerminalTable table{{{"KEYSPACE"},
+                       NumberColumn("ID", TerminalTable::Shown::kIfWide),
+                       NumberColumn("N"),
+                       {"R"},
+                       {"W"},
+                       {"QUORUM"},
+                       {"CONFLICTS"},
+                       NumberColumn("TTL"),
+                       {"PARTITION"}}};
+  for (const KeyspaceInfo& each : keyspaces) {
+    std::string partition = "-";
+    if (!each.partition_until.empty()) partition = "until " + ShownSeparator(each.partition_until);
+    if (each.partition_bytes != 0) partition = HumanCount(each.partition_bytes, "byte");
+    table.rows.push_back({each.name, std::to_string(each.id), std::to_string(each.n),
+                          ToText(each.r.value_or(Replicas::Quorum())),
+                          ToText(each.w.value_or(Replicas::Quorum())),
+                          each.strict || each.conflict == "linearizable" ? "strict" : "sloppy", each.conflict,
+                          each.ttl_ms == 0 ? "-" : HumanDuration(each.ttl_ms), partition});
+  }
+  return table;
+}
+
 void Told(Session& session, const absl::StatusOr<KeyspaceResult>& result) {
   if (!result.ok()) return session.Fail(result.status(), Effect::kWrite);
+  if (!session.json && session.terminal) return session.PrintTable(KeyspacesTable({result->keyspace}));
   if (!session.json) return session.Print(KeyspaceText(result->keyspace));
   Json json = KeyspaceJson(result->keyspace);
   json["layout"] = result->layout_epoch;
@@ -77,8 +102,9 @@ void Told(Session& session, const absl::StatusOr<KeyspaceResult>& result) {
 }
 
 void List(Session& session) {
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
+  if (!session.json && session.terminal) return session.PrintTable(KeyspacesTable(info->keyspaces));
   Json all = Json::array();
   for (const KeyspaceInfo& keyspace : info->keyspaces) {
     all.push_back(KeyspaceJson(keyspace));
@@ -87,48 +113,61 @@ void List(Session& session) {
   if (session.json) session.Print(all);
 }
 
-}  // namespace
-
-void AddKeyspaceCommands(CLI::App& app, Session& session) {
-  CLI::App* keyspace = app.add_subcommand("keyspace", "keyspaces and their replication");
-  keyspace->require_subcommand(1);
-  const auto flags = std::make_shared<KeyspaceFlags>();
-  const auto add_quorums = [&](CLI::App* command) {
-    command->add_option("NAME", flags->name, "the keyspace")->required();
-    command->add_option("--r", flags->r, "replicas that must answer a read: N, one, quorum, all")
+// `creates`: an option that is left out takes its default. Otherwise it changes nothing.
+void AddKeyspaceRules(CLI::App& command, KeyspaceFlags& flags, bool creates) {
+  const auto add = [&](const char* name, std::string& value, const char* type, const std::string& help,
+                       const char* initial) {
+    command.add_option(name, value, creates ? help + " (default " + initial + ")" : help)
+        ->type_name(type)
         ->check(NotEmpty());
-    command->add_option("--w", flags->w, "replicas that must hold a write")->check(NotEmpty());
-    command->add_option("--ttl", flags->ttl, "values expire after: 30s, 5m, 1h, 7d; 0s: never")
-        ->check(NotEmpty());
-    command->add_flag(
-        "--strict,!--sloppy", flags->strict,
-        "count primary replicas only, whatever a call says; --sloppy (default): also who stands in "
-        "for one that is away");
   };
-  CLI::App* create = keyspace->add_subcommand("create", "make a keyspace");
-  add_quorums(create);
-  create->add_option("--n", flags->n, "replicas of each key (default 3)")
+  command.add_option("NAME", flags.name, "The keyspace's name")->required();
+  add("--r", flags.r, "REPLICAS", "Replicas that must answer a read: a number, one, quorum or all", "quorum");
+  add("--w", flags.w, "REPLICAS", "Replicas that must store a write, in the form of --r", "quorum");
+  add("--ttl", flags.ttl, "DURATION", "Expire values after this long, such as 7d; 0s means never", "0s");
+  command.add_flag("--strict,!--sloppy", flags.strict,
+                   std::string("Count only a key's own replicas, or fallback nodes too") +
+                       (creates ? " (default --sloppy)" : ""));
+}
+
+void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
+  const auto flags = std::make_shared<KeyspaceFlags>();
+  CLI::App* create = keyspace.add_subcommand("create", "Create a keyspace");
+  AddKeyspaceRules(*create, *flags, /*creates=*/true);
+  create->add_option("--n", flags->n, "Replicas of each key (default 3)")
+      ->type_name("COUNT")
       ->transform(WholeNumber(0, UINT32_MAX));
   create
-      ->add_option("--conflict", flags->conflict,
-                   "siblings (default), last-write-wins, or linearizable: for conditions, locks and counters")
+      ->add_option(
+          "--conflict", flags->conflict,
+          "How to settle concurrent writes: siblings, last-write-wins or linearizable (default siblings)")
+      ->type_name("MODE")
       ->check(CLI::IsMember({"siblings", "last-write-wins", "linearizable"}));
-  CLI::Option* until =
-      create
-          ->add_option(
-              "--partition-until", flags->partition_until,
-              "keys that agree up to this separator lie together, in order, for gyre range; never changes")
-          ->check(NotEmpty());
+  CLI::Option* until = create
+                           ->add_option("--partition-until", flags->partition_until,
+                                        "Partition keys by their beginning, up to this separator")
+                           ->type_name("TEXT")
+                           ->check(NotEmpty());
   CLI::Option* encoded = create
                              ->add_option("--partition-until-base64", flags->partition_until,
-                                          "the separator, for bytes that no argument can hold")
+                                          "The separator in base64, if it is binary")
+                             ->type_name("BASE64")
                              ->check(NotEmpty())
                              ->excludes(until);
-  create
-      ->add_option("--partition-bytes", flags->partition_bytes,
-                   "instead: keys that agree in so many first bytes")
+  create->add_option("--partition-bytes", flags->partition_bytes, "Partition keys by this many leading bytes")
+      ->type_name("COUNT")
       ->transform(WholeNumber(1, 256))
       ->excludes(until, encoded);
+  Explain(
+      *create,
+      "When two clients write one key at the same time, --conflict decides:\n"
+      "  siblings         Both values are kept, and the next reader merges them.\n"
+      "  last-write-wins  The later value is kept.\n"
+      "  linearizable     The replicas agree on an order. Conditions, locks and counters need this.\n\n"
+      "The keys of a partition are stored together and in order, so that gyre range can read them. You "
+      "cannot change --conflict or the partitioning later.",
+      {{"Keep sessions for a day", "gyre keyspace create sessions --conflict last-write-wins --ttl 1d"},
+       {"Keep the keys alice/1, alice/2, ... together", "gyre keyspace create inbox --partition-until /"}});
   create->callback([&session, flags, encoded] {
     KeyspaceInfo made;
     made.name = flags->name;
@@ -144,15 +183,21 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
     made.partition_bytes = flags->partition_bytes;
     Told(session, session.Admin().CreateKeyspace(made));
   });
-  CLI::App* set = keyspace->add_subcommand(
-      "set",
-      "change what a keyspace asks for by default; gyre cluster plan --keyspace-n changes "
-      "N");
-  add_quorums(set);
+}
+
+void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
+  const auto flags = std::make_shared<KeyspaceFlags>();
+  CLI::App* set = keyspace.add_subcommand("set", "Change a keyspace's quorums or time to live");
+  AddKeyspaceRules(*set, *flags, /*creates=*/false);
+  Explain(*set, "What you leave out stays as it is.",
+          {{"Let one replica answer reads",
+            "gyre keyspace create thumbnails\n"
+            "gyre keyspace set thumbnails --r one"}});
   const CLI::Option* const strict = set->get_option("--strict");
   // Not hidden, and refused with the way to do it: data moves, so it is planned first.
   const auto n = std::make_shared<std::string>();
-  set->add_option("--n", *n, "replicas of each key: gyre cluster plan --keyspace-n NAME=N")
+  set->add_option("--n", *n, "Refused: use gyre cluster plan --keyspace-n NAME=N")
+      ->type_name("COUNT")
       ->check(CLI::Validator(
           [](const std::string&) {
             return std::string(
@@ -168,9 +213,15 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
                        .ttl_ms = TtlMsOf(flags->ttl),
                        .strict = strict->count() > 0 ? std::optional(flags->strict) : std::nullopt}));
   });
-  CLI::App* drop = keyspace->add_subcommand("drop", "drop a keyspace and what is in it; asks on a terminal");
-  drop->add_option("NAME", flags->name, "the keyspace")->required();
-  drop->add_flag("--yes", flags->sure, "do not ask");
+}
+
+void AddKeyspaceDrop(CLI::App& keyspace, Session& session) {
+  const auto flags = std::make_shared<KeyspaceFlags>();
+  CLI::App* drop = keyspace.add_subcommand("drop", "Delete a keyspace and all its keys");
+  drop->add_option("NAME", flags->name, "The keyspace to delete")->required();
+  drop->add_flag("--yes", flags->sure, "Do not ask for confirmation");
+  Explain(*drop, "This cannot be undone. The command asks first, but only on a terminal.",
+          {{"Drop a keyspace", "gyre keyspace create scratch\ngyre keyspace drop scratch --yes"}});
   drop->callback([&session, flags] {
     // Scripts have no terminal, and go on as ever.
     if (!flags->sure && SomebodyCanBeAsked() &&
@@ -180,7 +231,24 @@ void AddKeyspaceCommands(CLI::App& app, Session& session) {
     if (!dropped.ok()) return session.Fail(dropped.status(), Effect::kWrite);
     if (session.json) session.Print(Json{{"name", flags->name}, {"layout", dropped->layout_epoch}});
   });
-  keyspace->add_subcommand("list", "all keyspaces")->callback([&session] { List(session); });
+}
+
+}  // namespace
+
+void AddKeyspaceCommands(CLI::App& app, Session& session) {
+  CLI::App* keyspace = app.add_subcommand("keyspace", "Create, list, change and drop keyspaces");
+  keyspace->require_subcommand(1);
+  Explain(*keyspace,
+          "A keyspace is a set of keys with its own rules for replication. Other commands use the keyspace "
+          "\"default\", unless you give -k NAME.",
+          {});
+  AddKeyspaceCreate(*keyspace, session);
+  AddKeyspaceSet(*keyspace, session);
+  AddKeyspaceDrop(*keyspace, session);
+  CLI::App* list = keyspace->add_subcommand("list", "List the keyspaces and their rules");
+  Explain(*list, "Each key has N replicas. A read waits for R of them, and a write for W.",
+          {{"List all keyspaces", "gyre keyspace list"}});
+  list->callback([&session] { List(session); });
 }
 
 }  // namespace gyre::cli

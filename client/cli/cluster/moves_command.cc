@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
@@ -23,8 +24,9 @@ struct AllMoves {
 };
 
 absl::StatusOr<AllMoves> MovesOfAll(const Session& session) {
-  auto info = session.Admin().ClusterStatus();
+  auto info = session.ClusterStatus();
   if (!info.ok()) return info.status();
+  if (session.terminal && !session.json) SortByName(info->nodes);
   AllMoves all{.info = *std::move(info), .nodes = {}, .away = {}};
   for (const NodeStatus& node : all.info.nodes) {
     if (!IsRemainingMember(node)) continue;
@@ -77,22 +79,27 @@ void AddTo(Link& link, const RangeMove& move) {
   if (move.state == "running" || link.state == "done") link.state = move.state;
 }
 
-std::string RateText(uint64_t bytes_per_second) {
-  constexpr uint64_t kNoBound = uint64_t{16} << 30;
-  if (bytes_per_second >= kNoBound) return "what clients leave";
-  return bytes_per_second == 0 ? "-" : std::to_string(bytes_per_second);
-}
+using LinksByEnds = std::map<std::pair<std::string, std::string>, Link>;
 
-void PrintMoves(const Session& session, const AllMoves& all) {
-  const bool refills = std::ranges::any_of(all.info.nodes, &NodeStatus::filling);
-  const std::string at_rest = refills ? ": no rebalance runs" : ": no data moves";
-  session.Print("layout " + std::to_string(all.info.layout_epoch) +
-                (all.info.active_layouts > 1 ? ": its data moves" : at_rest));
-  if (!all.info.rebalance_waits_for.empty()) session.Print(WaitText(all.info.rebalance_waits_for));
-  std::map<std::pair<std::string, std::string>, Link> links;
-  Table nodes = {{"NODE", "STEP", "BYTES/S AT MOST", ""}};
+LinksByEnds LinksOf(const AllMoves& all) {
+  LinksByEnds links;
   for (const NodeMoves& node : all.nodes) {
     for (const RangeMove& move : node.moves) AddTo(links[{move.from, move.to}], move);
+  }
+  return links;
+}
+
+std::string RateText(uint64_t bytes_per_second, bool terminal) {
+  constexpr uint64_t kNoBound = uint64_t{16} << 30;
+  if (bytes_per_second == 0) return "-";
+  if (bytes_per_second >= kNoBound) return terminal ? "none" : "what clients leave";
+  return terminal ? HumanBytes(bytes_per_second) + "/s" : std::to_string(bytes_per_second);
+}
+
+// Each member's id, step, rate limit and remark.
+Table MoverRows(const AllMoves& all, bool terminal) {
+  Table rows;
+  for (const NodeMoves& node : all.nodes) {
     std::string step;
     std::string note = node.paused ? "paused" : "";
     for (const NodeStatus& status : all.info.nodes) {
@@ -100,31 +107,80 @@ void PrintMoves(const Session& session, const AllMoves& all) {
       step = status.step;
       if (status.filling) note += note.empty() ? "refills its store" : ", refills its store";
     }
-    nodes.push_back({node.node, step.empty() ? "-" : step, RateText(node.bytes_per_second), note});
+    rows.push_back({node.node, step.empty() ? "-" : step, RateText(node.bytes_per_second, terminal), note});
   }
-  for (const std::string& node : all.away) nodes.push_back({node, "-", "-", "cannot be asked"});
+  for (const std::string& node : all.away) rows.push_back({node, "-", "-", "cannot be asked"});
   for (const NodeStatus& node : all.info.nodes) {
-    if (node.member && node.given_up) nodes.push_back({node.id, "-", "-", "given up"});
+    if (node.member && node.given_up) rows.push_back({node.id, "-", "-", "given up"});
   }
+  return rows;
+}
+
+void PrintMovesForPipe(const Session& session, const AllMoves& all) {
+  const bool refills = std::ranges::any_of(all.info.nodes, &NodeStatus::filling);
+  const std::string at_rest = refills ? ": no rebalance runs" : ": no data moves";
+  session.Print("layout " + std::to_string(all.info.layout_epoch) +
+                (all.info.active_layouts > 1 ? ": its data moves" : at_rest));
+  if (!all.info.rebalance_waits_for.empty()) session.Print(WaitText(all.info.rebalance_waits_for));
+  Table nodes = MoverRows(all, /*terminal=*/false);
+  nodes.insert(nodes.begin(), {"NODE", "STEP", "BYTES/S AT MOST", ""});
   session.Print(nodes);
   for (const Leaver& leaver : all.info.leavers) session.Print(LeaverText(leaver));
-  if (links.empty()) return;
   Table rows = {{"FROM", "TO", "RANGES", "KEYS", "BYTES", "ETA", "STATE"}};
   const auto of = [](uint64_t done, uint64_t total) {
     return std::to_string(done) + "/" + std::to_string(total);
   };
-  for (const auto& [ends, link] : links) {
+  for (const auto& [ends, link] : LinksOf(all)) {
     rows.push_back({ends.first, ends.second, of(link.ranges_done, link.ranges),
                     of(link.keys_done, link.keys_total), std::to_string(link.bytes_done),
                     link.eta_known ? DurationText(link.eta_seconds) : "-", link.state});
   }
-  session.Print(rows);
+  if (rows.size() > 1) session.Print(rows);
+}
+
+void PrintMovesForTerminal(const Session& session, const AllMoves& all) {
+  using enum TerminalTable::Shown;
+  const bool rebalances = all.info.active_layouts > 1;
+  const bool refills = std::ranges::any_of(all.info.nodes, &NodeStatus::filling);
+  session.Say(rebalances ? "A rebalance is under way."
+              : refills  ? "A refill is under way."
+                         : "No data is moving.");
+  if (!all.info.rebalance_waits_for.empty()) session.Say(WaitText(all.info.rebalance_waits_for));
+  for (const Leaver& leaver : all.info.leavers) session.Say(LeaverText(leaver));
+
+  TerminalTable nodes{{{"NODE"},
+                       {.title = "STEP", .shown = rebalances ? kAlways : kIfWide},
+                       NumberColumn("RATE LIMIT"),
+                       {""}}};
+  for (const auto& row : MoverRows(all, /*terminal=*/true))
+    nodes.rows.push_back({session.labels.Label(row[0]), row[1], row[2], {row[3], Colour::kYellow}});
+  session.Say("");
+  session.PrintTable(std::move(nodes));
+
+  TerminalTable links{{{"FROM"},
+                       {"TO"},
+                       NumberColumn("RANGES", kIfItFits),
+                       NumberColumn("KEYS"),
+                       NumberColumn("COPIED"),
+                       NumberColumn("TIME LEFT"),
+                       {"STATE"}}};
+  const auto of = [](uint64_t done, uint64_t total) { return HumanCount(done) + "/" + HumanCount(total); };
+  for (const auto& [ends, link] : LinksOf(all)) {
+    links.rows.push_back({session.labels.Label(ends.first), session.labels.Label(ends.second),
+                          of(link.ranges_done, link.ranges), of(link.keys_done, link.keys_total),
+                          HumanBytes(link.bytes_done), link.eta_known ? DurationText(link.eta_seconds) : "-",
+                          link.state});
+  }
+  if (links.rows.empty()) return;
+  session.Say("");
+  session.PrintTable(std::move(links));
 }
 
 void Show(Session& session) {
   const auto all = MovesOfAll(session);
   if (!all.ok()) return session.Fail(all.status(), Effect::kRead);
-  if (!session.json) return PrintMoves(session, *all);
+  if (!session.json)
+    return session.terminal ? PrintMovesForTerminal(session, *all) : PrintMovesForPipe(session, *all);
   Json moves = Json::array();
   for (const NodeMoves& node : all->nodes) {
     for (const RangeMove& move : node.moves) moves.push_back(MoveJson(move));
@@ -134,7 +190,7 @@ void Show(Session& session) {
 
 // Tells every member; all that can be reached are told, whoever cannot.
 void Control(Session& session, const MovesControl& control) {
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
   std::string untold;
   for (const NodeStatus& node : info->nodes) {
@@ -146,9 +202,9 @@ void Control(Session& session, const MovesControl& control) {
     }
   }
   if (!untold.empty()) {
-    return session.Fail(kOtherFailure, "UNAVAILABLE",
-                        "all other members were told, but these could not be: " + untold +
-                            "; tell them again when they are back");
+    return session.Fail(
+        kOtherFailure, "UNAVAILABLE",
+        "the change reached all members except " + untold + "; run this again when they are back");
   }
   Show(session);
 }
@@ -172,20 +228,38 @@ uint64_t RateOf(const std::string& text) {
 }  // namespace
 
 void AddMovesCommand(CLI::App& cluster, Session& session) {
-  CLI::App* moves = cluster.add_subcommand("moves", "how far a rebalance or the refill of a lost store is");
+  CLI::App* moves = cluster.add_subcommand("moves", "Show or control the progress of a rebalance or refill");
   moves->require_subcommand(0, 1);
-  moves->add_subcommand("pause", "stop a rebalance until resumed; reads, writes and refills go on")
-      ->callback([&session] { Control(session, {.paused = true}); });
-  moves->add_subcommand("resume", "go on after a pause")->callback([&session] {
-    Control(session, {.paused = false});
-  });
-  moves->add_subcommand("abort", "go back to the placement before; needs a majority of the voters")
-      ->callback([&session] { Abort(session); });
-  CLI::App* rate = moves->add_subcommand("rate", "how much each node fetches and gives at most");
+  Explain(
+      *moves,
+      "A rebalance moves data after gyre cluster apply. A refill copies data to a node that lost its store.\n"
+      "In a rebalance, each member takes four steps: ack (it writes to old and new replicas), sync (it has "
+      "its new data), sync-ack (it reads from the new replicas), and done.",
+      {{"Show the progress", "gyre cluster moves"}});
+
+  CLI::App* pause = moves->add_subcommand("pause", "Pause the rebalance");
+  Explain(*pause, "Reads, writes and refills go on.",
+          {{"Pause, and go on later", "gyre cluster moves pause\ngyre cluster moves resume"}});
+  pause->callback([&session] { Control(session, {.paused = true}); });
+
+  CLI::App* resume = moves->add_subcommand("resume", "Resume a paused rebalance");
+  Explain(*resume, "", {{"Go on after a pause", "gyre cluster moves resume"}});
+  resume->callback([&session] { Control(session, {.paused = false}); });
+
+  CLI::App* abort =
+      moves->add_subcommand("abort", "Abort the rebalance, and go back to the earlier placement");
+  Explain(*abort, "This needs a majority of the members.",
+          {{"Undo the plan that is being applied", "gyre cluster moves abort", Given::kRebalance}});
+  abort->callback([&session] { Abort(session); });
+
+  CLI::App* rate = moves->add_subcommand("rate", "Limit how fast each node sends and receives moving data");
   const auto text = std::make_shared<std::string>();
-  rate->add_option("BYTES_PER_SECOND", *text,
-                   "of keys and records, and 1024 for a smaller row; 17179869184 lifts the bound")
-      ->required();
+  rate->add_option("BYTES_PER_SECOND", *text, "The limit; 17179869184 lifts it")->required();
+  Explain(
+      *rate,
+      "Without a limit, nodes use the capacity that clients leave. Each row counts as at least 1024 bytes.",
+      {{"Allow 20 MB a second", "gyre cluster moves rate 20000000"},
+       {"Lift the limit", "gyre cluster moves rate 17179869184"}});
   rate->callback([&session, text] { Control(session, {.bytes_per_second = RateOf(*text)}); });
   moves->callback([&session, moves] {
     if (moves->get_subcommands().empty()) Show(session);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
@@ -12,6 +13,7 @@
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
 #include "client/cli/cluster/long_work.h"
+#include "client/cli/cluster/node_summary.h"
 
 namespace gyre::cli {
 namespace {
@@ -20,7 +22,7 @@ constexpr size_t kHotKeysShown = 10;
 constexpr absl::Duration kCompactionLookEvery = absl::Milliseconds(250);
 
 struct NodeFlags {
-  std::string node;  // an id; empty: see each command
+  std::string node;  // as it was typed; empty: see each command
   std::string key;
   std::string key_base64;
   size_t limit = kHotKeysShown;
@@ -28,16 +30,18 @@ struct NodeFlags {
 
 // The members to ask: the one named, else all.
 absl::StatusOr<std::vector<NodeStatus>> NodesOf(const Session& session, const std::string& id) {
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return info.status();
-  const auto named = IdOfAddress(*info, id);
-  if (!named.ok()) return named.status();
-  std::vector<NodeStatus> nodes;
-  for (const NodeStatus& node : info->nodes) {
-    if (id.empty() ? IsRemainingMember(node) : node.id == *named) nodes.push_back(node);
+  if (!id.empty()) {
+    const auto node = NodeMeant(*info, id);
+    if (!node.ok()) return node.status();
+    return std::vector{*node};
   }
+  std::vector<NodeStatus> nodes;
+  std::ranges::copy_if(info->nodes, std::back_inserter(nodes), IsRemainingMember);
   if (nodes.empty())
-    return absl::InvalidArgumentError("there is no node \"" + id + "\": see gyre cluster status");
+    return absl::InvalidArgumentError("the cluster has no members yet: see gyre cluster status");
+  if (session.terminal && !session.json) SortByName(nodes);
   return nodes;
 }
 
@@ -96,7 +100,8 @@ void Verify(Session& session, const NodeFlags& flags) {
   size_t verified = 0;
   for (const NodeStatus& node : *nodes) {
     ProgressLine progress;
-    progress.Show("verifying node " + node.id, verified + report.size(), nodes->size());
+    progress.Show(session.labels.InText("verifying node " + node.id), verified + report.size(),
+                  nodes->size());
     const auto one = AdminForLongWork(session, node).NodeVerify();
     if (!one.ok()) {
       if (report.empty() || absl::IsDataLoss(one.status())) code = one.status().code();
@@ -118,6 +123,9 @@ void Verify(Session& session, const NodeFlags& flags) {
   }
   if (session.json) {
     session.Print(Json{{"leaves", total.leaves}, {"rows", total.rows}, {"differences", total.differences}});
+  } else if (session.terminal) {
+    session.Say("Verified " + HumanCount(total.rows, "row") + " on " + HumanCount(verified, "node") + ": " +
+                HumanCount(total.differences, "difference") + " from the Merkle hashes.");
   } else {
     session.Print(found);
   }
@@ -146,13 +154,22 @@ void CompactNodes(Session& session, const NodeFlags& flags) {
       continue;
     }
     all.push_back({{"node", node.id}, {"bytes_before", before}, {"bytes", now->bytes}});
-    if (!session.json)
-      session.Print("node " + node.id + " is compacted: " + std::to_string(before) + " bytes before, " +
-                    std::to_string(now->bytes) + " now");
+    const std::string sizes = session.terminal ? HumanBytes(before) + " before, " + HumanBytes(now->bytes)
+                                               : absl::StrCat(before, " bytes before, ", now->bytes);
+    if (!session.json) session.Say("node " + node.id + " is compacted: " + sizes + " now");
   }
   if (all.empty()) return;
   if (session.json) session.Print(all);
   if (all.size() < nodes->size()) session.exit_code = kOtherFailure;  // "unavailable" would say: no effect
+}
+
+void ShowSummary(const Session& session, const NodeCounters& stats) {
+  if (session.labels.empty()) session.ClusterStatus().IgnoreError();  // the id will do without a name
+  session.Say("Node " + stats.node + ", with totals since it started. --wide shows every metric.\n");
+  session.Print(NodeSummary(stats));
+  if (stats.partitions.empty()) return;
+  session.Say("");
+  session.PrintTable(PartitionsTable(stats.partitions));
 }
 
 void Stats(Session& session, const NodeFlags& flags) {
@@ -160,6 +177,7 @@ void Stats(Session& session, const NodeFlags& flags) {
   if (!node.ok()) return session.Fail(node.status(), Effect::kRead);
   const auto stats = node->NodeStats();
   if (!stats.ok()) return session.Fail(stats.status(), Effect::kRead);
+  if (session.terminal && !session.json && !session.wide) return ShowSummary(session, *stats);
   Json partitions = Json::array();
   Table rows = {{"KEYSPACE", "ROWS", "BYTES", "OF THE LIMIT", "CALLS/S", "LARGE OR HOT PARTITION"}};
   const auto number = [](auto value, const char* unit = "") {
@@ -178,7 +196,7 @@ void Stats(Session& session, const NodeFlags& flags) {
   if (session.json)
     return session.Print(
         Json{{"node", stats->node}, {"counters", stats->counters}, {"partitions", partitions}});
-  session.Print("node " + stats->node);
+  session.Say("node " + stats->node);
   for (const auto& [name, value] : stats->counters) session.Print(name + " " + Json(value).dump());
   if (!partitions.empty()) session.Print(rows);
 }
@@ -188,6 +206,7 @@ void PrintHotKeys(Session& session, const NodeFlags& flags) {
   if (!nodes.ok()) return session.Fail(nodes.status(), Effect::kRead);
   Json all = Json::array();
   Table rows = {{"NODE", "KEYSPACE", "CALLS", "OF ALL", "KEY"}};
+  TerminalTable table{{{"NODE"}, {"KEYSPACE"}, NumberColumn("CALLS"), NumberColumn("SHARE"), {"KEY"}}};
   for (const NodeStatus& node : *nodes) {
     const auto stats = session.AdminOf(node.address).NodeStats();
     if (!stats.ok()) {
@@ -207,48 +226,64 @@ void PrintHotKeys(Session& session, const NodeFlags& flags) {
       all.push_back(json);
       rows.push_back({node.id, hot.keyspace, std::to_string(hot.calls),
                       std::to_string(static_cast<int>(100 * share + .5)) + "%", ShownKey(hot.key)});
+      table.rows.push_back({session.labels.Label(node.id), hot.keyspace, HumanCount(hot.calls),
+                            Percent(share), ShownKey(hot.key)});
     }
   }
   if (session.json) return session.Print(all);
-  session.Print(rows);
+  if (!session.terminal) return session.Print(rows);
+  if (table.rows.empty()) return session.Say("No key is hot: the sample of recent calls is empty.");
+  session.PrintTable(std::move(table));
 }
 
 }  // namespace
 
 void AddNodeCommands(CLI::App& app, Session& session) {
-  CLI::App* node = app.add_subcommand("node", "single nodes");
+  CLI::App* node = app.add_subcommand("node", "Inspect and maintain single nodes");
   node->require_subcommand(1);
+  Explain(*node, std::string(kNodeHelp) + "\nTo add, remove or replace a node, see gyre cluster plan --help.",
+          {});
   const auto flags = std::make_shared<NodeFlags>();
-  const auto add = [&](const char* name, const char* help, void (*run)(Session&, const NodeFlags&)) {
+  const auto add = [&](const char* name, const char* help, const std::string& by_default,
+                       void (*run)(Session&, const NodeFlags&)) {
     CLI::App* command = node->add_subcommand(name, help);
+    command->add_option("--node", flags->node, "The node's name, id or address (default " + by_default + ")")
+        ->type_name("NODE")
+        ->transform(NodeName());
     command->callback([&session, flags, run] { run(session, *flags); });
     return command;
   };
-  const char* first = "id or HOST:PORT of the node; default: the first endpoint that answers";
-  CLI::App* dump = add("dump", "the record of a key on one node, decoded", Dump);
-  dump->add_option("KEY", flags->key, "the key");
-  dump->add_option("--key-base64", flags->key_base64, "the key, for bytes that no argument can hold")
-      ->check(NotEmpty());
-  dump->add_option("--node", flags->node, first)->transform(NodeName());
-  add("verify", "scrub now: recount the Merkle sums, and read all files past the caches; exit 1 on damage",
-      Verify)
-      ->add_option("--node", flags->node, "id or HOST:PORT of the node; default: all members, summed")
-      ->transform(NodeName());
-  add("compact",
-      "rewrite a node's files without what was deleted or replaced, and wait for that however long it takes",
-      CompactNodes)
-      ->add_option("--node", flags->node,
-                   "id or HOST:PORT of the node; default: all members, one after the other")
-      ->transform(NodeName());
-  CLI::App* hot =
-      add("hotkeys", "the keys that clients ask for most, from a sample of their calls", PrintHotKeys);
-  hot->add_option("--node", flags->node, "id or HOST:PORT of the node; default: each member")
-      ->transform(NodeName());
-  hot->add_option("--limit", flags->limit, "so many of each node (default 10)")
+  const std::string first = "the first that answers";
+  const std::string all = "all members";
+
+  Explain(*add("stats", "Show a node's load, disk use, and large or hot partitions", first, Stats),
+          "A terminal shows a summary. With --wide, or in a pipe, you get every metric.",
+          {{"Look at one node", "gyre node stats --node node-2"},
+           {"Pick some metrics", "gyre node stats | grep hints"}});
+
+  CLI::App* hot = add("hotkeys", "Show the keys that clients use most", all, PrintHotKeys);
+  hot->add_option("--limit", flags->limit, "Keys to show for each node (default 10)")
+      ->type_name("COUNT")
       ->transform(WholeNumber(1, 256));
-  add("stats", "counters of one node, and its large or hot partitions", Stats)
-      ->add_option("--node", flags->node, first)
-      ->transform(NodeName());
+  Explain(*hot, "The numbers are estimates from a sample, in which recent calls count most.",
+          {{"Show the top three of each node", "gyre node hotkeys --limit 3"}});
+
+  CLI::App* dump = add("dump", "Show a key's record as one node stores it", first, Dump);
+  dump->add_option("KEY", flags->key, "The key to look up");
+  dump->add_option("--key-base64", flags->key_base64, "The key in base64, if it is binary")
+      ->type_name("BASE64")
+      ->check(NotEmpty());
+  Explain(*dump, "It asks no other replica and repairs nothing, so it shows whether replicas differ.",
+          {{"See what node-2 holds", "gyre node dump greeting --node node-2"}});
+
+  Explain(*add("verify", "Check the data on disk for damage now", all, Verify),
+          "Each node reads all its files, and compares its rows with its Merkle hashes. That can take hours "
+          "on a large store. The exit code is 1 if there is damage.",
+          {{"Check one node", "gyre node verify --node node-2"}});
+
+  Explain(*add("compact", "Free the disk space of deleted and replaced values now", all, CompactNodes),
+          "One node after the other rewrites its files. The command waits, however long that takes.",
+          {{"Compact one node", "gyre node compact --node node-2"}});
 }
 
 }  // namespace gyre::cli

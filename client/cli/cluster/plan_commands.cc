@@ -2,13 +2,13 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <charconv>
-#include <cstdio>
 #include <iostream>
 #include <memory>
 #include <sstream>
 #include <utility>
 
 #include "client/base/endpoint.h"
+#include "client/cli/base/help.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/node_name.h"
 #include "client/cli/base/options.h"
@@ -20,6 +20,7 @@
 #include "client/cli/cluster/advice.h"
 #include "client/cli/cluster/leavers.h"
 #include "client/cli/cluster/plan_file.h"
+#include "client/cli/cluster/plan_text.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::cli {
@@ -78,12 +79,12 @@ ClusterChanges ChangesOf(const PlanFlags& flags) {
     const auto [old, by] = Split("--replace", value, "OLD=NEW");
     changes.replace.push_back({old, by});
   }
-  changes.weight = Numbers("--weight", flags.weight, "ID=WEIGHT", kWeightMax);
+  changes.weight = Numbers("--weight", flags.weight, "NODE=WEIGHT", kWeightMax);
   for (const std::string& value : flags.zone) {
-    const auto [node, zone] = Split("--zone", value, "ID=ZONE", /*may_be_empty=*/true);
+    const auto [node, zone] = Split("--zone", value, "NODE=ZONE", /*may_be_empty=*/true);
     changes.zone.push_back({node, zone});
   }
-  changes.tokens = Numbers("--tokens", flags.tokens, "ID=COUNT", kTokensMax);
+  changes.tokens = Numbers("--tokens", flags.tokens, "NODE=COUNT", kTokensMax);
   changes.keyspace_n = Numbers("--keyspace-n", flags.keyspace_n, "NAME=N", kReplicasMax);
   if (changes == ClusterChanges{}) {
     throw CLI::RequiredError(
@@ -92,81 +93,30 @@ ClusterChanges ChangesOf(const PlanFlags& flags) {
   return changes;
 }
 
-std::string Decimals(double number) {
-  char text[32];
-  std::snprintf(text, sizeof text, "%.3f", number);
-  return text;
-}
-
-void PrintChanges(const Session& session, const ClusterChanges& changes) {
-  Table rows;
-  for (const std::string& node : changes.add) rows.push_back({"  add", node, ""});
-  for (const std::string& node : changes.remove) rows.push_back({"  remove", node, ""});
-  for (const auto& each : changes.replace) rows.push_back({"  replace", each.old, "by " + each.by});
-  for (const auto& each : changes.weight)
-    rows.push_back({"  weight", each.name, std::to_string(each.number)});
-  for (const auto& each : changes.zone) rows.push_back({"  zone", each.node, "'" + each.zone + "'"});
-  for (const auto& each : changes.tokens)
-    rows.push_back({"  tokens", each.name, std::to_string(each.number)});
-  for (const auto& each : changes.keyspace_n)
-    rows.push_back({"  replicas of keyspace", each.name, std::to_string(each.number)});
-  session.Print(rows);
-}
-
-void PrintPlan(const Session& session, const ClusterPlan& plan) {
-  session.Print("plan " + ToHex(plan.hash) + " for layout " + std::to_string(plan.base_epoch));
-  PrintChanges(session, plan.changes);
-  if (plan.moves.empty()) {
-    session.Print(std::string("no data moves"));
-  } else {
-    PlannedMove all;
-    Table rows = {{"FROM", "TO", "RANGES", "KEYS", "BYTES"}};
-    const auto row = [&](const PlannedMove& move) {
-      rows.push_back({move.from, move.to, std::to_string(move.ranges), std::to_string(move.keys),
-                      std::to_string(move.bytes)});
-    };
-    for (const PlannedMove& move : plan.moves) {
-      row(move);
-      all.ranges += move.ranges;
-      all.keys += move.keys;
-      all.bytes += move.bytes;
-    }
-    all.from = "all";
-    row(all);
-    session.Print(rows);
-  }
-  session.Print(Table{{"LARGEST SHARE", "OWNED", "REPLICATED", "(1 is what its weight asks for)"},
-                      {"before", Decimals(plan.before.owned), Decimals(plan.before.replicated), ""},
-                      {"after", Decimals(plan.after.owned), Decimals(plan.after.replicated), ""}});
-  session.PrintSentences("warnings", plan.warnings);
-  session.PrintSentences("may be lost (cluster apply refuses, unless --force is given)", plan.loss);
-  session.PrintSentences("obstacles (the rebalance would stand still)", plan.obstacles);
-}
-
-// The nodes that are named by their address, by their ids.
+// The server takes only ids and their beginnings.
 absl::Status NameByIds(const Session& session, ClusterChanges& changes) {
-  std::vector<std::string*> names;
-  for (std::string& node : changes.add) names.push_back(&node);
-  for (std::string& node : changes.remove) names.push_back(&node);
-  for (auto& each : changes.replace) names.insert(names.end(), {&each.old, &each.by});
-  for (auto& each : changes.weight) names.push_back(&each.name);
-  for (auto& each : changes.zone) names.push_back(&each.node);
-  for (auto& each : changes.tokens) names.push_back(&each.name);
-  if (std::ranges::none_of(names, [](const std::string* name) { return IsAddress(*name); })) {
-    return absl::OkStatus();
+  std::vector<std::pair<std::string*, NodeRole>> words;
+  for (std::string& node : changes.add) words.emplace_back(&node, NodeRole::kNewcomer);
+  for (std::string& node : changes.remove) words.emplace_back(&node, NodeRole::kAny);
+  for (auto& each : changes.replace) {
+    words.emplace_back(&each.old, NodeRole::kMember);
+    words.emplace_back(&each.by, NodeRole::kNewcomer);
   }
-  for (std::string* name : names) {
-    if (!IsAddress(*name)) continue;
-    const auto address = ReadEndpoint(*name);
+  for (auto& each : changes.weight) words.emplace_back(&each.name, NodeRole::kAny);
+  for (auto& each : changes.zone) words.emplace_back(&each.node, NodeRole::kAny);
+  for (auto& each : changes.tokens) words.emplace_back(&each.name, NodeRole::kAny);
+  for (const auto& [word, role] : words) {
+    if (!IsAddress(*word)) continue;
+    const auto address = ReadEndpoint(*word);
     if (!address.ok()) return address.status();
-    *name = *address;
+    *word = *address;
   }
-  const auto info = session.Admin().ClusterStatus();
+  const auto info = session.ClusterStatus();
   if (!info.ok()) return info.status();
-  for (std::string* name : names) {
-    const auto id = IdOfAddress(*info, *name);
+  for (const auto& [word, role] : words) {
+    const auto id = IdOrPrefixOf(*info, *word, role);
     if (!id.ok()) return id.status();
-    *name = *id;
+    *word = *id;
   }
   return absl::OkStatus();
 }
@@ -190,6 +140,11 @@ void MakePlan(Session& session, const PlanFlags& flags) {
   if (!plan->obstacles.empty()) {
     return session.Print(
         std::string("nothing is changed; gyre cluster apply refuses this plan while it has obstacles"));
+  }
+  if (session.terminal) {
+    return session.Print("\nNothing has changed yet. To go ahead, " +
+                         (flags.out.empty() ? "repeat this with --out plan.json, and apply that file."
+                                            : "run:\n  gyre cluster apply " + flags.out + " --wait"));
   }
   session.Print(flags.out.empty() ? "nothing is changed; with --out FILE it can be applied"
                                   : "nothing is changed; gyre cluster apply " + flags.out + " does it");
@@ -249,10 +204,10 @@ absl::Status AwaitRetirement(const Session& session, uint64_t epoch) {
       answered_at = SteadyNow();
       if (moves->layout_epoch > epoch && moves->going_back) {
         return absl::AbortedError("layout " + std::to_string(epoch) +
-                                  " was applied, and is gone back from: somebody aborted it");
+                                  " was applied, but somebody aborted it: the data moves back");
       }
       if (moves->layout_epoch >= epoch && moves->finished) return absl::OkStatus();
-      if (const auto info = session.Admin().ClusterStatus(); info.ok()) {
+      if (const auto info = session.ClusterStatus(); info.ok()) {
         report.Look(session, *info, progress);
         Show(*info, progress);
       }
@@ -288,31 +243,57 @@ void Apply(Session& session, const std::string& path, bool wait, bool force) {
   session.Print("layout " + std::to_string(*epoch) +
                 (wait ? std::string(" is applied, and all its data has moved")
                       : " is applied; gyre cluster moves shows how its data moves"));
-  for (const Leaver& leaver : *leavers) session.Print(LeaverText(leaver));
+  for (const Leaver& leaver : *leavers) session.Say(LeaverText(leaver));
+}
+
+void ExplainPlan(CLI::App& plan) {
+  Explain(plan,
+          std::string("Planning changes nothing. Save the plan with --out, and carry it out with gyre "
+                      "cluster apply. One plan may have several changes.\n\n"
+                      "To add or replace a node, first start the new one. Give it the settings of a member, "
+                      "but its own name and addresses, and an empty data directory. Its seeds are the peer "
+                      "addresses of members, and its cluster.bootstrap_expect must be above 1. For example, "
+                      "beside three members on this machine:\n"
+                      "  gyred --node.name=node-4 --node.data_dir=node-4 --cluster.seeds=127.0.0.1:7401 \\\n"
+                      "    --cluster.bootstrap_expect=3 --listen.client=127.0.0.1:7430 \\\n"
+                      "    --listen.peer=127.0.0.1:7431 --listen.http=127.0.0.1:7432\n"
+                      "In a cluster from deploy/local, run deploy/local add instead. Go on when gyre cluster "
+                      "status lists the new node.\n\n") +
+              kNodeHelp + " A new node may have the name of the member that it replaces.",
+          {{"Add node-4, once it runs",
+            "gyre cluster plan --add node-4 --out plan.json\n"
+            "gyre cluster apply plan.json --wait",
+            Given::kNewNode},
+           {"Replace node-3, which is dead for good, with node-4",
+            "gyre cluster give-up node-3 --yes\n"
+            "gyre cluster plan --replace node-3=node-4 --out plan.json\n"
+            "gyre cluster apply plan.json --wait",
+            Given::kDeadNode},
+           {"Remove node-4. Stop it only afterwards",
+            "gyre cluster plan --remove node-4 --out plan.json\n"
+            "gyre cluster apply plan.json --wait",
+            Given::kFourMembers}});
 }
 
 }  // namespace
 
 void AddPlanCommands(CLI::App& cluster, Session& session) {
-  CLI::App* plan = cluster.add_subcommand(
-      "plan", "what a change of the members or of N would move, and how even it would be; changes nothing");
-  plan->footer(
-      "An ID may be the beginning of a node's id that no other node has, or its address HOST:PORT. Nodes to "
-      "be added are listed by\n"
-      "gyre cluster status once they have announced themselves.");
+  CLI::App* plan =
+      cluster.add_subcommand("plan", "Plan to add, remove or replace nodes, and show what would move");
+  ExplainPlan(*plan);
   const auto flags = std::make_shared<PlanFlags>();
   const auto add = [&](const char* name, std::vector<std::string>& values, const char* form,
                        const char* help) {
     plan->add_option(name, values, help)->type_name(form)->allow_extra_args(false)->check(NotEmpty());
   };
-  add("--add", flags->add, "ID", "a node that has announced itself becomes a member");
-  add("--remove", flags->remove, "ID", "a member leaves, and what it holds goes to the others");
-  add("--replace", flags->replace, "OLD=NEW", "a node takes over the tokens of a member, which leaves");
-  add("--weight", flags->weight, "ID=W", "the share a member should have, relative to the others: 1 to 1000");
-  add("--zone", flags->zone, "ID=Z", "members of one zone fail together");
-  add("--tokens", flags->tokens, "ID=N", "how many tokens a member has: 1 to 4096");
-  add("--keyspace-n", flags->keyspace_n, "NAME=N", "replicas of each key of a keyspace: 1 to 8");
-  plan->add_option("--out", flags->out, "write the plan there, for gyre cluster apply")
+  add("--add", flags->add, "NODE", "Make a running node a member");
+  add("--remove", flags->remove, "NODE", "Remove a member, and move its data to the others");
+  add("--replace", flags->replace, "OLD=NEW", "Put a new node in the place of a member, dead or alive");
+  add("--weight", flags->weight, "NODE=WEIGHT", "Set a member's relative share of the keys, 1 to 1000");
+  add("--zone", flags->zone, "NODE=ZONE", "Set a member's zone, such as its rack");
+  add("--tokens", flags->tokens, "NODE=COUNT", "Set a member's number of tokens, 1 to 4096");
+  add("--keyspace-n", flags->keyspace_n, "NAME=N", "Set a keyspace's number of replicas, 1 to 8");
+  plan->add_option("--out", flags->out, "Save the plan for gyre cluster apply")
       ->type_name("FILE")
       ->check(NotEmpty());
   plan->callback([&session, flags] { MakePlan(session, *flags); });
@@ -322,14 +303,20 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
     bool wait = false;
     bool force = false;
   };
-  CLI::App* apply =
-      cluster.add_subcommand("apply", "make a planned change; it must still be what the server computes");
+  CLI::App* apply = cluster.add_subcommand("apply", "Carry out a plan, and start moving its data");
   const auto how = std::make_shared<ApplyFlags>();
-  apply->add_option("FILE", how->file, "what gyre cluster plan --out wrote; -: standard input")->required();
-  apply->add_flag("--wait", how->wait, "until all data has moved, and nodes that leave may be stopped");
-  apply->add_flag(
-      "--force", how->force,
-      "although keys may be lost: nodes that leave and are down are given up, with what only they hold");
+  apply->add_option("FILE", how->file, "The file from gyre cluster plan --out, or - for standard input")
+      ->required();
+  apply->add_flag("--wait", how->wait, "Wait until all data has moved, and removed nodes may be stopped");
+  apply->add_flag("--force", how->force, "Accept losing the keys that only dead, removed nodes hold");
+  Explain(*apply,
+          "Reads and writes go on while data moves. gyre cluster moves shows the progress, and can pause or "
+          "abort it. Ctrl-C only ends the wait.\n"
+          "If members or keyspaces have changed since the plan was made, it is refused: plan again.",
+          {{"Add node-4",
+            "gyre cluster plan --add node-4 --out plan.json\n"
+            "gyre cluster apply plan.json --wait",
+            Given::kNewNode}});
   apply->callback([&session, how] { Apply(session, how->file, how->wait, how->force); });
 }
 

@@ -27,6 +27,12 @@ TEST(Completion, Commands) {
   EXPECT_THAT(After({"cluster", "moves", "p"}), ElementsAre("pause"));
 }
 
+TEST(Completion, Help) {
+  EXPECT_THAT(After({"help", "ex"}), ElementsAre("export", "exit-codes"));
+  EXPECT_THAT(After({"help", "cluster", "pl"}), ElementsAre("plan"));
+  EXPECT_THAT(After({"help", "completion", ""}), IsEmpty());
+}
+
 TEST(Completion, Options) {
   EXPECT_THAT(After({"put", "--st"}), ElementsAre("--strict"));
   EXPECT_THAT(After({"cluster", "status", "--"}), IsSupersetOf({"--watch", "--endpoints", "--output"}));
@@ -55,6 +61,16 @@ TEST(Completion, WhatTheClusterKnows) {
   EXPECT_THAT(After({"--endpoints", at, "keyspace", "create", ""}), IsEmpty());
   EXPECT_THAT(After({"--endpoints", at, "cluster", "can-restart", ""}), ElementsAre("00000000000000ab"));
   EXPECT_THAT(After({"--endpoints", at, "node", "stats", "--node", "00"}), ElementsAre("00000000000000ab"));
+}
+
+TEST(Completion, NamesOfNodes) {
+  FakeAdmin node;
+  v1::Node& named = *node.status.mutable_topology()->add_nodes();
+  named.set_id("00000000000000ab");
+  named.set_name("node-1");
+  const std::string at = node.address();
+  EXPECT_THAT(After({"--endpoints", at, "cluster", "can-restart", "x", "n"}), ElementsAre("node-1"));
+  EXPECT_THAT(After({"--endpoints", at, "cluster", "plan", "--replace", "x=n"}), ElementsAre("x=node-1"));
 }
 
 TEST(Completion, EachOfSeveralNodes) {

@@ -27,7 +27,7 @@ class Operators(ClusterTest):
         told = self.document("cluster", "can-restart", ids[self.nodes[1].address], code=1)
         self.assertFalse(told["can_restart"])
         self.assertIn(ids[self.nodes[0].address], told["why_not"][0])
-        self.assert_exit(2, self.cluster.cli("cluster", "can-restart", "ffffffffffffffff"), "no member's id begins with")
+        self.assert_exit(2, self.cluster.cli("cluster", "can-restart", "ffffffffffffffff"), "no member has the name, id or address")
         # What is down already may be started again.
         self.assertTrue(self.document("cluster", "can-restart", ids[self.nodes[0].address])["can_restart"])
         self.cluster.start()
@@ -86,7 +86,6 @@ class Operators(ClusterTest):
         self.assertEqual(sum(bucket["count"] for bucket in report["histogram"]), 200)
         self.assert_exit(2, self.cluster.cli("bench", "--workload", "e"))
         self.assert_exit(2, self.cluster.cli("bench", "--workload", "a", "--op", "put"))
-        self.assert_exit(2, self.cluster.cli("bench"))
 
 
 if __name__ == "__main__":

@@ -56,9 +56,9 @@ class Progress(ClusterTest):
     def test_repair(self):
         drawn, left, code = self.watched("cluster", "repair", "--wait")
         self.assertEqual(code, 0)
-        self.assertRegex(left, r"^ranges +[0-9]+\n")
+        self.assertRegex(left, r"^Compared [0-9,]+ ranges? and ")
         self.assertEqual(len(drawn), 3)
-        self.assert_bars(drawn, "repairing node [0-9a-f]{16}")
+        self.assert_bars(drawn, "repairing node [0-9a-f]{8}")
 
     def test_nobody_looks(self):
         exported = os.path.join(self.cluster.directory, "exported.json")

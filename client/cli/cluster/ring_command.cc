@@ -1,0 +1,112 @@
+// cluster ring: the members, and where their tokens lie.
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <map>
+
+#include "client/cli/base/help.h"
+#include "client/cli/base/session.h"
+#include "client/cli/base/text.h"
+
+namespace gyre::cli {
+namespace {
+
+Json RingJson(const ClusterInfo& info) {
+  Json members = Json::array();
+  for (const NodeStatus& node : info.nodes) {
+    Json tokens = Json::array();
+    for (const uint64_t token : node.tokens) tokens.push_back(ToHex(token));
+    // deploy/rolling-restart relies on the order of the first three fields.
+    members.push_back({{"id", node.id},
+                       {"address", node.address},
+                       {"zone", node.zone},
+                       {"weight", node.weight},
+                       {"owned", node.owned},
+                       {"given_up", node.given_up},
+                       {"tokens", tokens},
+                       {"name", node.name}});
+  }
+  return {{"layout", info.layout_epoch}, {"members", members}};
+}
+
+Table RingForPipe(const std::vector<NodeStatus>& members) {
+  constexpr double kWholeRingCharacters = 40;
+  Table rows = {{"NODE", "ADDRESS", "TOKENS", "OWNED", ""}};
+  for (const NodeStatus& node : members) {
+    rows.push_back({node.id, node.address, std::to_string(node.tokens.size()), Percent(node.owned),
+                    std::string(static_cast<size_t>(std::lround(node.owned * kWholeRingCharacters)), '#')});
+  }
+  return rows;
+}
+
+constexpr size_t kStripCharacters = 50;
+
+std::string TokenStrip(const std::vector<uint64_t>& tokens) {
+  constexpr std::string_view kMarks = ".|23456789+";
+  std::array<size_t, kStripCharacters> counts = {};
+  for (const uint64_t token : tokens) ++counts[token / (UINT64_MAX / kStripCharacters + 1)];
+  std::string strip;
+  for (const size_t count : counts) strip += kMarks[std::min(count, kMarks.size() - 1)];
+  return strip;
+}
+
+TerminalTable TokensInOrder(const NodeLabels& labels, const std::vector<NodeStatus>& members) {
+  std::map<uint64_t, std::string> owners;
+  for (const NodeStatus& node : members) {
+    const std::string label = labels.Label(node.id);
+    for (const uint64_t token : node.tokens) owners.emplace(token, label);
+  }
+  TerminalTable table{{{"TOKEN"}, NumberColumn("POSITION"), {"NODE"}}};
+  for (const auto& [token, owner] : owners)
+    table.rows.push_back({ToHex(token), Percent(static_cast<double>(token) / 0x1p64), owner});
+  return table;
+}
+
+void DrawRing(const Session& session, std::vector<NodeStatus> members) {
+  using enum TerminalTable::Shown;
+  SortByName(members);
+  const bool has_zones = !std::ranges::all_of(members, [](const auto& node) { return node.zone.empty(); });
+  TerminalTable table{{{"NODE"},
+                       {"ID"},
+                       {.title = "ADDRESS", .shown = kIfWide},
+                       {.title = "ZONE", .shown = has_zones ? kIfItFits : kIfWide},
+                       NumberColumn("WEIGHT", kIfWide),
+                       NumberColumn("TOKENS", kIfItFits),
+                       NumberColumn("SHARE"),
+                       NumberColumn("0%                      50%                   100%")}};
+  for (const NodeStatus& node : members) {
+    table.rows.push_back({session.labels.Name(node.id), session.labels.ShortId(node.id), node.address,
+                          node.zone.empty() ? "-" : node.zone, HumanCount(node.weight),
+                          HumanCount(node.tokens.size()), Percent(node.owned), TokenStrip(node.tokens)});
+  }
+  session.PrintTable(std::move(table));
+  session.Say(
+      "\nEach strip is the whole ring. | is one token, a digit is that many, and + is ten or more.\n"
+      "A key belongs to the node with the next token. The nodes that follow hold its other replicas.");
+  if (!session.wide) return;
+  session.Say("");
+  session.PrintTable(TokensInOrder(session.labels, members));
+}
+
+void ShowRing(Session& session) {
+  auto info = session.ClusterStatus();
+  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
+  std::erase_if(info->nodes, [](const NodeStatus& node) { return !node.member; });
+  if (session.json) return session.Print(RingJson(*info));
+  if (session.terminal) return DrawRing(session, info->nodes);
+  session.Print(RingForPipe(info->nodes));
+}
+
+}  // namespace
+
+void AddRingCommand(CLI::App& cluster, Session& session) {
+  CLI::App* ring = cluster.add_subcommand("ring", "Show each member's tokens and its share of the keys");
+  Explain(*ring,
+          "Keys are hashed onto a ring. Each member has several positions on it, which are called tokens.",
+          {{"Show where the tokens lie", "gyre cluster ring"},
+           {"Also list every token, on a terminal", "gyre cluster ring --wide"}});
+  ring->callback([&session] { ShowRing(session); });
+}
+
+}  // namespace gyre::cli
