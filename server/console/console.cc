@@ -211,25 +211,11 @@ class RunningConsole final : public Console {
 
   void AskNodes() {
     absl::ReleasableMutexLock lock(&mutex_);
-    const std::vector<v1::Node> nodes = survey_.NextToAsk(NowMs());
-    std::vector<Questions::OfNode> asked;
-    asked.reserve(nodes.size());
-    for (const v1::Node& node : nodes) {
-      asked.push_back({.address = node.id() == survey_.status.topology().answered_by() ? survey_.endpoint
-                                                                                       : node.address(),
-                       .history_after_ms = survey_.reports[node.id()].last_ms,
-                       .with_moves = !node.step().empty()});
-    }
+    std::vector<Questions::OfNode> asked = QuestionsFor(survey_, survey_.NextToAsk(NowMs()));
     lock.Release();
     questions_.AskNodes(asked);
     const absl::MutexLock again(&mutex_);
-    for (size_t i = 0; i < nodes.size(); ++i) {
-      NodeReport& report = survey_.reports[nodes[i].id()];
-      report.asked_ms = NowMs();
-      report.error = asked[i].status.error_message();
-      report.moves = asked[i].moves_status.ok() ? std::optional(std::move(asked[i].moves)) : std::nullopt;
-      if (asked[i].status.ok()) survey_.TakeStats(nodes[i].id(), std::move(asked[i].stats), NowMs());
-    }
+    TakeAnswers(std::move(asked), NowMs(), survey_);
   }
 
   const Options options_;

@@ -1,11 +1,11 @@
-// Writes what is known as JSON. What it means is for the page to say (page/troubles.js).
+// Writes what is known as JSON.
 #include "server/console/documents.h"
 
 #include <absl/strings/escaping.h>
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "ring/replication.h"
+#include "server/console/health.h"
 
 namespace gyre {
 namespace {
@@ -16,11 +16,8 @@ constexpr std::pair<const char*, const char*> kCountersShown[] = {
     {"disk_free", "gyre_disk_free_bytes"},
     {"disk_size", "gyre_disk_size_bytes"},
     {"expires_s", "gyre_certificate_expiry_seconds"},
-    {"clock_offset_s", "gyre_clock_offset_seconds"},
     {"repair_rounds", "gyre_repair_rounds_total"},
     {"repaired", "gyre_repair_records_sent_total"},
-    {"partition_fullness", "gyre_partition_fullness_max"},
-    {"partition_calls", "gyre_partition_calls_per_second_max"},
 };
 
 std::string TextOf(const Json& document) {
@@ -49,7 +46,6 @@ Json MovesOf(const v1::MovesReply& reply) {
   json["seconds_left"] = seconds_left;
   json["paused"] = reply.paused();
   json["rate"] = reply.bytes_per_second();
-  json["going_back"] = reply.going_back();
   return json;
 }
 
@@ -76,6 +72,7 @@ Json NodeOf(const v1::Node& node, int64_t told_ms) {
   const v1::NodeFacts& facts = node.facts();
   Json json;
   json["id"] = node.id();
+  json["name"] = node.name();
   json["address"] = node.address();
   json["zone"] = node.zone();
   json["weight"] = node.weight();
@@ -88,16 +85,13 @@ Json NodeOf(const v1::Node& node, int64_t told_ms) {
   json["hints_held"] = facts.hints_held();
   json["collectible"] = facts.collectible();
   json["unequal"] = facts.unequal_ranges();
-  json["epoch"] = facts.layout_epoch();
   json["version"] = facts.version();
   if (node.given_up()) json["given_up"] = true;
-  if (facts.layout_vote_lost()) json["layout_vote_lost"] = true;
+  if (facts.abstains() || facts.layout_vote_lost()) json["no_vote"] = true;
   if (facts.filling()) json["filling"] = true;
   if (facts.closed()) json["closed"] = true;
   if (facts.dropping()) json["dropping"] = true;
-  if (facts.compactions_stopped()) json["compactions_stopped"] = true;
-  if (facts.damaged()) json["damage"] = facts.damage();
-  if (!facts.rebuild_obstacle().empty()) json["rebuild_obstacle"] = facts.rebuild_obstacle();
+  if (facts.damaged() || facts.compactions_stopped()) json["damaged"] = true;
   if (facts.rows_healed() > 0) json["healed"] = facts.rows_healed();
   if (facts.scrubbed_ms() > 0) json["scrubbed_ms"] = facts.scrubbed_ms();
   if (!facts.refuses_writes().empty()) json["refuses"] = facts.refuses_writes();
@@ -125,50 +119,28 @@ Json NodesOf(const Survey& survey) {
   return nodes;
 }
 
-Json AdviceOf(const v1::ClusterStatusReply& status) {
-  Json steps = Json::array();
-  for (const v1::Advice& advice : status.advice()) {
-    Json& json = steps.emplace_back();
-    json["kind"] = advice.kind();
-    json["nodes"] = advice.nodes();
-    json["problem"] = advice.problem();
-    json["command"] = advice.command();
+Json HealthJson(const health::Health& report) {
+  Json findings = Json::array();
+  for (const health::Finding& finding : report.findings) {
+    Json& json = findings.emplace_back();
+    json["kind"] = finding.kind;
+    json["severity"] = health::NameOf(finding.severity);
+    json["title"] = finding.title;
+    json["cause"] = finding.cause;
+    json["impact"] = finding.impact;
+    json["screens"] = finding.screens;
+    json["runbook"] = finding.runbook;
+    json["nodes"] = finding.nodes;
+    if (finding.since_ms) json["since"] = *finding.since_ms;
+    json["steps"] = Json::array();
+    for (const health::Step& step : finding.steps)
+      json["steps"].push_back({{"text", step.text}, {"commands", step.commands}});
   }
-  return steps;
+  return {{"verdict", report.verdict}, {"summary", report.summary}, {"findings", findings}};
 }
 
 Json ReplicasOf(const v1::Replicas& replicas) {
   return replicas.has_count() ? Json(replicas.count()) : Json(v1::Replicas::Name_Name(replicas.name()));
-}
-
-ReplicaCount RuleOf(const v1::Replicas& replicas) {
-  if (replicas.has_count()) return {ReplicaCount::How::kCount, replicas.count()};
-  if (replicas.name() == v1::Replicas::ONE) return {ReplicaCount::How::kOne};
-  return {replicas.name() == v1::Replicas::ALL ? ReplicaCount::How::kAll : ReplicaCount::How::kQuorum};
-}
-
-bool Readable(const v1::Node& node) { return node.state() == v1::Node::UP && !node.facts().filling(); }
-bool Writable(const v1::Node& node) {
-  return node.state() == v1::Node::UP && node.facts().refuses_writes().empty();
-}
-
-Replication ReplicationOf(const Ring& ring, const v1::Keyspace& keyspace) {
-  return {ring, std::clamp<size_t>(keyspace.n(), 1, Ring::kPreferencesMax), RuleOf(keyspace.r()),
-          RuleOf(keyspace.w())};
-}
-
-// The sizes of the quorums, and the fractions of the ring that lack one. `exposed`: the holders that cannot
-// be read are a write quorum, so a write may be on them alone.
-Json QuorumsOf(const Replication& replication, const Survey& survey) {
-  using enum Replication::Need;
-  const std::vector<bool> readable = survey.MembersThatAre(Readable);
-  std::vector<bool> missing = readable;
-  missing.flip();
-  return {{"reads_need", replication.QuorumSize(kRead)},
-          {"writes_need", replication.QuorumSize(kWrite)},
-          {"unreadable", FractionOf(replication.WithoutQuorum(kRead, readable))},
-          {"unwritable", FractionOf(replication.WithoutQuorum(kWrite, survey.MembersThatAre(Writable)))},
-          {"exposed", FractionOf(kAllPositions - replication.WithoutQuorum(kWrite, missing))}};
 }
 
 Json KeyspacesOf(const Survey& survey) {
@@ -178,7 +150,6 @@ Json KeyspacesOf(const Survey& survey) {
     if (report == survey.reports.end() || node.state() != v1::Node::UP) continue;
     for (const auto& [keyspace, each] : report->second.calls) calls[keyspace] += each.per_second;
   }
-  std::map<std::string, Json> quorums;  // by N, R and W, which most keyspaces share
   Json keyspaces = Json::array();
   for (const v1::Keyspace& keyspace : survey.status.topology().keyspaces()) {
     Json& json = keyspaces.emplace_back();
@@ -186,11 +157,7 @@ Json KeyspacesOf(const Survey& survey) {
     json["n"] = keyspace.n();
     json["r"] = ReplicasOf(keyspace.r());
     json["w"] = ReplicasOf(keyspace.w());
-    if (survey.ring) {
-      Json& known = quorums[json["n"].dump() + json["r"].dump() + json["w"].dump()];
-      if (known.is_null()) known = QuorumsOf(ReplicationOf(*survey.ring, keyspace), survey);
-      json.update(known);
-    }
+    if (survey.ring) json["copies"] = std::min<size_t>(keyspace.n(), survey.ring->members().size());
     json["conflict"] = keyspace.conflict();
     json["ttl_ms"] = keyspace.ttl_ms();
     json["strict"] = keyspace.strict();
@@ -203,18 +170,6 @@ Json KeyspacesOf(const Survey& survey) {
     }
   }
   return keyspaces;
-}
-
-// By N.
-Json CopiesOf(const Survey& survey) {
-  Json copies = Json::object();
-  for (const v1::Keyspace& keyspace : survey.status.topology().keyspaces()) {
-    Json& json = copies[std::to_string(keyspace.n())];
-    if (!json.is_null()) continue;
-    json["readable"] = survey.Copies(keyspace.n(), Readable);
-    json["writable"] = survey.Copies(keyspace.n(), Writable);
-  }
-  return copies;
 }
 
 // Keys with a number each.
@@ -255,17 +210,14 @@ std::string ClusterDocument(const Survey& survey, int64_t now_ms, const std::vec
   json["flags"] = flags;
   json["expires_s"] = expires_s;
   json["endpoint"] = survey.endpoint;
-  json["answered_by"] = topology.answered_by();
   json["id"] = ToString(Token{topology.cluster_id()});
   json["epoch"] = topology.layout_epoch();
   json["moving"] = topology.active_layouts() > 1;
   json["converged"] = survey.status.converged();
-  json["layout_blocked"] = survey.status.layout_blocked();
   json["rebalance_waits_for"] = survey.status.rebalance_waits_for();
-  json["advice"] = AdviceOf(survey.status);
+  json["health"] = HealthJson(health::HealthOf(survey, now_ms, expires_s));
   json["nodes"] = NodesOf(survey);
   json["keyspaces"] = KeyspacesOf(survey);
-  json["copies"] = CopiesOf(survey);
   const v1::StableCut& cut = survey.status.stable_cut();
   if (cut.has_lag_ms()) json["cut_lag_ms"] = cut.lag_ms();
   if (survey.status.last_backup_ms() > 0) json["last_backup_ms"] = survey.status.last_backup_ms();

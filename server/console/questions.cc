@@ -12,7 +12,7 @@ namespace {
 constexpr std::chrono::seconds kQuestionPatience{1};
 constexpr int kAnswerBytesMax = 64 << 20;
 
-grpc::ClientContext* Within(std::chrono::seconds patience, grpc::ClientContext& context) {
+grpc::ClientContext* Within(std::chrono::milliseconds patience, grpc::ClientContext& context) {
   context.set_deadline(std::chrono::system_clock::now() + patience);
   return &context;
 }
@@ -53,10 +53,10 @@ grpc::Status Questions::Locate(const std::string& address, const v1::LocateReque
   return StubOf(address)->Locate(Within(kQuestionPatience, context), request, &reply);
 }
 
-void Questions::AskNodes(std::vector<OfNode>& nodes) {
+void Questions::AskNodes(std::vector<OfNode>& nodes, std::chrono::milliseconds timeout) {
   grpc::CompletionQueue queue;
   std::deque<grpc::ClientContext> contexts;  // each keeps its call and its channel
-  const auto context = [&] { return Within(kQuestionPatience, contexts.emplace_back()); };
+  const auto context = [&] { return Within(timeout, contexts.emplace_back()); };
   for (OfNode& node : nodes) {
     const auto stub = StubOf(node.address);
     v1::NodeStatsRequest request;
@@ -68,6 +68,34 @@ void Questions::AskNodes(std::vector<OfNode>& nodes) {
   void* tag = nullptr;
   bool ok = false;
   for (size_t i = 0; i < contexts.size(); ++i) queue.Next(&tag, &ok);
+}
+
+std::vector<Questions::OfNode> QuestionsFor(const Survey& survey, std::span<const v1::Node> nodes) {
+  std::vector<Questions::OfNode> asked;
+  asked.reserve(nodes.size());
+  for (const v1::Node& node : nodes) {
+    const auto report = survey.reports.find(node.id());
+    asked.push_back(
+        {.id = node.id(),
+         .address = node.id() == survey.status.topology().answered_by() ? survey.endpoint : node.address(),
+         .history_after_ms = report == survey.reports.end() ? 0 : report->second.last_ms,
+         .with_moves = !node.step().empty()});
+  }
+  return asked;
+}
+
+void TakeAnswers(std::vector<Questions::OfNode> asked, int64_t now_ms, Survey& survey) {
+  for (Questions::OfNode& node : asked) {
+    NodeReport& report = survey.reports[node.id];
+    report.asked_ms = now_ms;
+    report.error = node.status.error_message();
+    if (!node.status.ok() && report.error.empty())
+      report.error = "gRPC status " + std::to_string(node.status.error_code());
+    if (!node.stats.node().empty() && node.stats.node() != node.id)
+      report.error = "another node answers there";
+    report.moves = node.moves_status.ok() ? std::optional(std::move(node.moves)) : std::nullopt;
+    if (report.error.empty()) survey.TakeStats(node.id, std::move(node.stats), now_ms);
+  }
 }
 
 }  // namespace gyre

@@ -6,10 +6,12 @@
 #include <grpcpp/grpcpp.h>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "proto/admin.grpc.pb.h"
+#include "server/console/survey.h"
 
 namespace gyre {
 
@@ -17,6 +19,7 @@ namespace gyre {
 class Questions {
  public:
   struct OfNode {
+    std::string id;
     std::string address;
     uint64_t history_after_ms = 0;
     bool with_moves = false;
@@ -34,7 +37,7 @@ class Questions {
                       v1::ClusterStatusReply& reply);
   grpc::Status Locate(const std::string& address, const v1::LocateRequest& request, v1::LocateReply& reply);
   // All at once.
-  void AskNodes(std::vector<OfNode>& nodes);
+  void AskNodes(std::vector<OfNode>& nodes, std::chrono::milliseconds timeout = std::chrono::seconds(1));
 
  private:
   static constexpr size_t kChannelsMax = 64;  // to further nodes there is one for each question
@@ -45,5 +48,9 @@ class Questions {
   std::shared_ptr<grpc::ChannelCredentials> credentials_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, std::shared_ptr<grpc::Channel>> channels_ ABSL_GUARDED_BY(mutex_);
 };
+
+// The steps before and after AskNodes. They are apart from it, so that no lock is held while nodes are asked.
+std::vector<Questions::OfNode> QuestionsFor(const Survey& survey, std::span<const v1::Node> nodes);
+void TakeAnswers(std::vector<Questions::OfNode> asked, int64_t now_ms, Survey& survey);
 
 }  // namespace gyre

@@ -12,11 +12,11 @@ namespace {
 
 constexpr int64_t kWholeEveryMs = 30'000;
 
-// Members come first, ordered by id, and each has a share.
-std::optional<Ring> RingOf(const v1::ClusterStatusReply& status) {
+// The ring of the first `count` nodes.
+std::optional<Ring> RingOf(const google::protobuf::RepeatedPtrField<v1::Node>& nodes, int count) {
   std::vector<Member> members;
-  for (int i = 0; i < std::min(status.shares_size(), status.topology().nodes_size()); ++i) {
-    const v1::Node& node = status.topology().nodes(i);
+  for (int i = 0; i < std::min(count, nodes.size()); ++i) {
+    const v1::Node& node = nodes[i];
     Member& member = members.emplace_back(Member{.zone = node.zone(), .weight = node.weight()});
     ParseNodeId(node.id(), member.id);
     for (const uint64_t token : node.tokens()) member.tokens.push_back(Token{token});
@@ -54,11 +54,17 @@ bool Survey::TakeStatus(v1::ClusterStatusReply reply, bool brief, int64_t now_ms
   if (brief && !same_layout) return false;
   if (brief) {
     reply.mutable_shares()->Swap(status.mutable_shares());
+    reply.mutable_other_n()->swap(*status.mutable_other_n());
   } else {
-    if (!same_layout) ring = RingOf(reply);
+    // Members come first, ordered by id, and each has a share.
+    if (!same_layout) ring = RingOf(reply.topology().nodes(), reply.shares_size());
+    other_ring =
+        reply.other_ring().empty() ? std::nullopt : RingOf(reply.other_ring(), reply.other_ring_size());
+    reply.clear_other_ring();
     whole_ms = now_ms;
     rows.clear();
   }
+  if (reply.topology().active_layouts() <= 1) other_ring.reset();
   std::set<std::string> known;
   for (v1::Node& node : *reply.mutable_topology()->mutable_nodes()) {
     known.insert(node.id());
@@ -78,7 +84,7 @@ bool Survey::TakeStatus(v1::ClusterStatusReply reply, bool brief, int64_t now_ms
   return true;
 }
 
-std::vector<v1::Node> Survey::NextToAsk(int64_t now_ms) const {
+std::vector<v1::Node> Survey::NextToAsk(int64_t now_ms, size_t most) const {
   std::multimap<int64_t, const v1::Node*, std::greater<>> by_wait;
   for (const v1::Node& node : status.topology().nodes()) {
     if (node.state() != v1::Node::UP || node.address().empty()) continue;
@@ -90,7 +96,7 @@ std::vector<v1::Node> Survey::NextToAsk(int64_t now_ms) const {
   }
   std::vector<v1::Node> next;
   for (const auto& [waited, node] : by_wait) {
-    if (next.size() < kNodesPerRound) next.push_back(*node);
+    if (next.size() < most) next.push_back(*node);
   }
   return next;
 }

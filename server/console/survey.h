@@ -39,7 +39,7 @@ struct Survey {
   // False, and nothing changes, when it is brief and of another layout than the last whole one.
   bool TakeStatus(v1::ClusterStatusReply reply, bool brief, int64_t now_ms);
   // Of the nodes that are up, those that waited longest; for one in trouble time counts tenfold.
-  std::vector<v1::Node> NextToAsk(int64_t now_ms) const;
+  std::vector<v1::Node> NextToAsk(int64_t now_ms, size_t most = kNodesPerRound) const;
   void TakeStats(const std::string& node, v1::NodeStatsReply reply, int64_t now_ms);
 
   // By member index. REQUIRES: ring.
@@ -55,6 +55,7 @@ struct Survey {
   int64_t status_ms = 0;
   int64_t whole_ms = 0;                       // when it last came with them
   std::optional<Ring> ring;                   // its members are the first nodes of `status`
+  std::optional<Ring> other_ring;             // the second placement during a rebalance, if it is known
   std::map<uint32_t, v1::KeyspaceRows> rows;  // by keyspace, of all members together
   std::map<std::string, NodeReport> reports;  // by node
   History history;

@@ -395,6 +395,15 @@ class Cluster:
             own = {"node": {"zone": zones[i]}} if zones else {}
             node.write_config(nodes, seeds, {**(settings or {}), **own})
 
+    def named(self):
+        """Names the nodes node-1 and so on, before they start. Nodes of 0.4 would refuse that setting."""
+        for node in self.nodes:
+            with open(node.config, encoding="utf-8") as file:
+                text = file.read()
+            with open(node.config, "w", encoding="utf-8") as file:
+                file.write(text.replace("[node]\n", f'[node]\nname = "node-{node.index}"\n'))
+        return self
+
     def __enter__(self):
         try:
             self.start()

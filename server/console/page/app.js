@@ -1,24 +1,24 @@
 // The frame around the screens, and the loop that keeps them current.
+import { Finding, healthOf, levelOf } from "./health.js";
 import { Keyspaces } from "./keyspaces.js";
 import { Nodes, Overview } from "./nodes.js";
-import { Trouble, ask, html } from "./parts.js";
+import { ask, html } from "./parts.js";
 import { Ring } from "./ring.js";
-import { sentenceOf, troublesOf } from "./troubles.js";
 import { Deletes, Hints, Movement, Repair } from "./upkeep.js";
 import { render } from "./vendor/preact.mjs";
-import { clock, count } from "./words.js";
+import { clock, count, labelled } from "./words.js";
 
 const SCREENS = { Overview, Nodes, Ring, Keyspaces, Movement, Repair, Hints, Deletes };
 
-function Console({ cluster, troubles }) {
+function Console({ cluster }) {
   const [asked, chosen] = location.hash.slice(1).split("/");
   const screen = Object.keys(SCREENS).find((name) => name.toLowerCase() === asked) ?? "Overview";
-  // The worst trouble is on every screen, the others where they belong.
-  const here = troubles.filter((trouble, i) => screen === "Overview" || (i === 0 && trouble.level !== "note") ||
-    (chosen ? trouble.nodes?.some((node) => node.id === chosen) : trouble.screens.includes(asked)));
-  const { level, text } = cluster.now_ms ? sentenceOf(cluster, troubles) : { level: "note", text: "Asking the cluster…" };
+  const { verdict, summary, findings } = healthOf(cluster);
+  // The worst finding is on every screen, the others where they belong.
+  const here = findings.filter((finding, i) => screen === "Overview" || (i === 0 && levelOf(finding.severity) !== "note") ||
+    (chosen ? finding.nodes.includes(chosen) : finding.screens.includes(asked)));
   const awaited = cluster.nodes.filter((node) => node.state === "UP" && !node.answered_ms && !node.silent).length;
-  document.title = `${text} ${screen} · Gyre`;
+  document.title = `${summary} ${screen} · Gyre`;
   return html`
     <header>
       <strong><img src="icon.svg" alt="" />Gyre</strong>
@@ -27,25 +27,24 @@ function Console({ cluster, troubles }) {
       </nav>
     </header>
     <main tabindex="-1">
-      <h1 class="mark ${level}" aria-live=${level === "note" ? "off" : "polite"}>${text}</h1>
+      <h1 class="mark ${levelOf(verdict)}" aria-live=${verdict === "checking" ? "off" : "polite"}>${summary}</h1>
       <div class="columns">
-        ${here.map((trouble) => html`<${Trouble} key=${trouble.key} trouble=${trouble} cluster=${cluster} titled=${troubles.length > 1} />`)}
+        ${here.map((finding) => html`<${Finding} key=${finding.kind} finding=${finding} cluster=${cluster} />`)}
       </div>
-      ${awaited > 0 && html`<p class="dim">Rates, disks and certificates lack ${count(awaited)} nodes, which are still to be asked.</p>`}
+      ${awaited > 0 && html`<p class="dim">Rates, disks and certificates are incomplete. Nodes still to be asked: ${count(awaited)}.</p>`}
       ${cluster.epoch > 0 && html`<${SCREENS[screen]} cluster=${cluster} chosen=${chosen} />`}
     </main>
     <footer>
       ${cluster.epoch > 0 && `Cluster ${cluster.id}, layout ${cluster.epoch}, as ${cluster.endpoint} saw it at ${clock(cluster.status_ms)}. `}
-      This page only reads. <a href="vendor/licences.txt">Licences</a>
+      This page is read-only. <a href="vendor/licences.txt">Licences</a>
     </footer>`;
 }
 
 let cluster = { nodes: [] };
 let heard = Date.now();
-const noticed = [];
 
 function show() {
-  render(html`<${Console} cluster=${cluster} troubles=${cluster.now_ms ? troublesOf(cluster, noticed) : []} />`, document.getElementById("console"));
+  render(html`<${Console} cluster=${cluster} />`, document.getElementById("console"));
 }
 
 // The console answers when it has news, so it sets the pace.
@@ -55,7 +54,7 @@ async function follow() {
     const news = await ask(`api/cluster?after=${cluster.now_ms}`);
     if (news) heard = Date.now();
     // What is old must not pass for the present.
-    cluster = news ?? (Date.now() - heard > 8000 ? { ...cluster, now_ms: Date.now(), error: cluster.error || "The console still waits for an answer." } : cluster);
+    cluster = news ? labelled(news) : (Date.now() - heard > 8000 ? { ...cluster, now_ms: Date.now(), error: cluster.error || "The console still waits for an answer." } : cluster);
   } catch (error) {
     cluster = { ...cluster, now_ms: Date.now(), lost: `It has ended, or cannot be reached: ${error.message}` };
     rest = 1000;

@@ -70,7 +70,7 @@ class Chart extends Component {
 // Those of CHARTS that `names` says: of one node, or without one of all.
 export function Charts({ names, cluster, node }) {
   const show = (history) => (history.at_ms.length === 0
-    ? html`<p class="dim">There is nothing to draw yet: a node makes a point every ten seconds.</p>`
+    ? html`<p class="dim">There is nothing to draw yet: a node takes a sample every ten seconds.</p>`
     : html`<div class="columns">${names.map((name) => html`<${Chart} key=${name} chart=${CHARTS[name]} history=${history} />`)}</div>`);
   return html`<${Fetched} path="api/history${node ? `?node=${node.id}` : ""}" version=${Math.floor(cluster.status_ms / 5000)} show=${show} />`;
 }

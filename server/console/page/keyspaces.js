@@ -9,22 +9,22 @@ function Keys({ keys, partitions }) {
       <${Table} rows=${rows} empty="There are none." columns=${[
         text(what, (row) => keyText(row.key_base64), (row) => html`<code>${keyText(row.key_base64)}</code>`), text("Keyspace", (row) => row.keyspace), column]} />
     <//>`;
-  const share = number("Of all calls", (row) => row.number / keys.calls, percent);
+  const share = number("Share of calls", (row) => row.number / keys.calls, percent);
   const hot = (rows) => rows.filter((row) => row.number >= Math.max(keys.calls / 100, 100));
   return html`
     ${partitions && html`
       <div class="columns">
-        ${ranking("Hot partitions", keys.hot_partitions, number("Calls", (row) => row.number, rate), "With 1,000 calls a second at a node, and a quarter of its calls.", "Partition")}
-        ${ranking("Large partitions", keys.large_partitions, number("Of the limit", (row) => row.number, percent), "At 100 % new keys are refused.", "Partition")}
+        ${ranking("Hot partitions", keys.hot_partitions, number("Calls", (row) => row.number, rate), "Partitions that get a quarter of a node’s calls, and at least 1,000 a second.", "Partition")}
+        ${ranking("Large partitions", keys.large_partitions, number("Limit used", (row) => row.number, percent), "At 100% new keys are refused.", "Partition")}
       </div>`}
     <div class="columns">
-      ${ranking("Hot keys", hot(keys.hot), share, "Those with a hundredth of the calls or more, by a sample.")}
+      ${ranking("Hot keys", hot(keys.hot), share, "Keys that get at least 1% of the sampled calls.")}
       ${ranking("Large keys", keys.large, number("Value", (row) => row.number, bytes), "The largest puts of the last hour, from 16 KiB on.")}
     </div>`;
 }
 
 export function Keyspaces({ cluster }) {
-  const once = (field) => (keyspace) => keyspace[field] / (cluster.copies[keyspace.n].readable.length - 1);
+  const once = (field) => (keyspace) => keyspace[field] / keyspace.copies;
   const rule = (each) => (each.partition_bytes ? `first ${each.partition_bytes} bytes` : each.partition_until_base64 && `until ${keyText(each.partition_until_base64)}`);
   const partitions = cluster.keyspaces.some(rule);
   const columns = [
@@ -33,7 +33,7 @@ export function Keyspaces({ cluster }) {
     text("Conflicts", (each) => each.conflict),
     ...(partitions ? [text("Partitions", rule)] : []),
     number("TTL", (each) => each.ttl_ms || NaN, duration),
-    number("Keys, about", once("rows")), number("One copy", once("bytes"), bytes), number("Calls", (each) => each.calls, rate),
+    number("Keys (estimate)", once("rows")), number("Size of one copy", once("bytes"), bytes), number("Calls", (each) => each.calls, rate),
   ];
   return html`
     <${Card} title="Keyspaces"><${Table} columns=${columns} rows=${cluster.keyspaces} empty="There are none." /><//>

@@ -1,7 +1,7 @@
 // What the screens are made of. All text goes through Preact, which makes text of it and never markup.
 import htm from "./vendor/htm.mjs";
 import { Component, h } from "./vendor/preact.mjs";
-import { clock, count, duration, nameOf, quoted } from "./words.js";
+import { count, nameOf, quoted } from "./words.js";
 
 export const html = htm.bind(h);
 export { Component };
@@ -55,28 +55,10 @@ export class Command extends Component {
   }
 }
 
-export function Trouble({ trouble, cluster, titled }) {
-  const { level, title, cause, since, noticed, data, steps, runbook, nodes = [] } = trouble;
-  const begun = since ?? noticed;
-  return html`
-    <section class="card wide trouble ${level}">
-      ${titled && html`<h2><span class="mark" role="img" aria-label=${level} />${title}</h2>`}
-      <dl>
-        ${nodes.length > 1 && html`<dt>Nodes</dt><dd class="row">${nodes.slice(0, 8).map(linkTo)}${nodes.length > 8 && `and ${count(nodes.length - 8)} more`}</dd>`}
-        <dt>Cause</dt><dd>${nodes.length > 1 && `Of ${nameOf(nodes[0])}: `}${cause}</dd>
-        ${since !== null && html`<dt>Since</dt><dd>${clock(begun)}, ${duration(cluster.now_ms - begun)} ago${since ? "" : ", or earlier"}</dd>`}
-        <dt>Data</dt><dd>${data}</dd>
-        <dt>To do</dt>
-        <dd>${steps.map(([text, ...commands]) => [text, commands.map((words) => html`<${Command} words=${words} cluster=${cluster} />`)])}</dd>
-        ${runbook && html`<dt>Runbook</dt><dd>“${runbook}” in docs/operations.md</dd>`}
-      </dl>
-    </section>`;
-}
-
 // Columns of a Table: `of` gives what is sorted and searched by, `show` what is seen.
 export const text = (name, of, show = (row) => of(row) || "–") => ({ name, of, show });
 export const number = (name, of, format = count) => ({ name, of, show: (row) => format(of(row)), kind: "number" });
-export const nodeColumn = text("Node", (node) => `${node.address} ${node.id}`, linkTo);
+export const nodeColumn = text("Node", (node) => `${nameOf(node)} ${node.address} ${node.id}`, linkTo);
 
 const ROWS = 25;
 export const byName = new Intl.Collator("en", { numeric: true }).compare;

@@ -1,8 +1,7 @@
 // Who owns what, how even that is, and the way of a key.
 import { inOrder, stateMark, zoneColumn } from "./nodes.js";
 import { Card, Component, Fetched, Figures, Table, byName, html, linkTo, nodeColumn, number, text } from "./parts.js";
-import { isUp } from "./safety.js";
-import { count, keyText, many, nameOf, percent, sum } from "./words.js";
+import { count, isUp, keyText, many, nameOf, percent, sum } from "./words.js";
 
 const HUES = 8;
 const pointAt = (part, radius) => `${(radius * Math.sin(2 * Math.PI * part)).toFixed(2)} ${(-radius * Math.cos(2 * Math.PI * part)).toFixed(2)}`;
@@ -41,7 +40,7 @@ function Way({ location, cluster }) {
     return node && html`<li>${linkTo(node)} ${role}${node.zone && ` in zone ${node.zone}`}, ${stateMark(node)}</li>`;
   };
   return html`
-    <p>${location.partition_base64 ? `The token of its partition “${keyText(location.partition_base64)}”` : "Its token"} is <code>${location.token}</code>. Clockwise from there, each zone once before any twice:</p>
+    <p>${location.partition_base64 ? `The token of its partition “${keyText(location.partition_base64)}”` : "Its token"} is <code>${location.token}</code>. Its replicas follow clockwise, in different zones where possible:</p>
     <ol>${location.primaries.map(step("holds a copy"))}${location.fallbacks.slice(0, 3).map(step("is a fallback"))}</ol>`;
 }
 
@@ -64,7 +63,7 @@ export class Ring extends Component {
     return html`
       <${Figures} of=${{
         Members: count(owners.length), Zones: count(zones.length),
-        "Fullest, of its fair share": percent(Math.max(...owners.map(load))), "Emptiest, of its fair share": percent(Math.min(...owners.map(load))),
+        "Fullest node, against its fair share": percent(Math.max(...owners.map(load))), "Emptiest node, against its fair share": percent(Math.min(...owners.map(load))),
       }} />
       <div class="columns">
         <${Card} title="Where a key lives">
@@ -78,15 +77,15 @@ export class Ring extends Component {
           </div>
           <${Fetched} path="api/ring" version=${cluster.epoch} show=${picture} />
         <//>
-        <${Card} title="Who owns what" wide>
-          <p class="dim">A node owns the keys of which it is the first replica, and holds all of which it is one (in the keyspace “default”).</p>
+        <${Card} title="Ownership" wide>
+          <p class="dim">“Share” counts the keys whose first replica a node is. “Stores” counts all its keys in the keyspace “default”.</p>
           <${Table} rows=${inOrder(owners)} columns=${[
-            nodeColumn, zoneColumn, number("Weight", (node) => node.weight), number("Owns", (node) => node.owned, percent),
-            number("Holds", (node) => node.replicated, percent), number("Of its fair share", load, percent)]} />
+            nodeColumn, zoneColumn, number("Weight", (node) => node.weight), number("Share", (node) => node.owned, percent),
+            number("Stores", (node) => node.replicated, percent), number("Against its fair share", load, percent)]} />
           <h2>Zones</h2>
           <${Table} rows=${zones} columns=${[
             text("Zone", (zone) => zone.id || "without a name"), number("Nodes", (zone) => zone.nodes.length),
-            number("Up", (zone) => zone.nodes.filter(isUp).length), number("Weight", ofZone("weight")), number("Owns", ofZone("owned"), percent)]} />
+            number("Up", (zone) => zone.nodes.filter(isUp).length), number("Weight", ofZone("weight")), number("Share", ofZone("owned"), percent)]} />
         <//>
       </div>`;
   }

@@ -9,8 +9,8 @@ const known = (format) => (value) => (Number.isFinite(value) ? format(value) : "
 export const count = known(whole);
 export const compact = known(short);
 export const rate = known((value) => `${short(Math.round(value * 100) / 100)}/s`);
-// Never 100 % of what is less, nor 0 % of what is more.
-export const percent = known((part) => `${(part < 0.1 ? coarse : rough)(part < 1 - 1e-9 ? Math.min(part * 100, 99.9) : part * 100)}\u00a0%`);
+// Never 100% of what is less, nor 0% of what is more.
+export const percent = known((part) => `${(part < 0.1 ? coarse : rough)(part < 1 - 1e-9 ? Math.min(part * 100, 99.9) : part * 100)}%`);
 export const latency = known((seconds) => (seconds < 1 ? `${rough(seconds * 1000)}\u00a0ms` : `${rough(seconds)}\u00a0s`));
 
 export const bytes = known((value) => {
@@ -28,9 +28,22 @@ export const clock = (ms) => new Date(ms).toTimeString().slice(0, 8);
 export const day = known((ms) => `${new Date(ms).toISOString().slice(0, 16).replace("T", " ")} UTC`);
 
 export const many = (number, one, several = `${one}s`) => `${whole(number)} ${number === 1 ? one : several}`;
-export const some = (names) => names.slice(0, 3).join(", ") + (names.length > 3 ? ` and ${whole(names.length - 3)} more` : "");
-export const nameOf = (node) => node.address || node.id;
+export const isUp = (node) => node.state === "UP";
 export const sum = (items, of = (item) => item) => items.reduce((all, item) => all + (of(item) ?? 0), 0);
+
+// Gives each node its label, and the cluster the map `byId`. Nodes on one machine often share a name.
+export function labelled(cluster) {
+  const nodes = [...cluster.nodes, ...cluster.leavers];
+  const uses = new Map();
+  for (const { name } of nodes) uses.set(name, (uses.get(name) ?? 0) + 1);
+  for (const node of nodes) {
+    node.label = !node.name ? node.address || node.id : uses.get(node.name) > 1 ? `${node.name} (${node.id.slice(0, 8)})` : node.name;
+  }
+  return { ...cluster, byId: new Map(nodes.map((node) => [node.id, node])) };
+}
+export const nameOf = (node) => node.label;
+// Sentences refer to a node as "ID" or "ID (NAME)".
+export const withNames = (text, cluster) => text.replace(/\b([0-9a-f]{16})\b( \(\S+\))?/g, (all, id) => cluster.byId?.get(id)?.label ?? all);
 
 // One word of a shell's command, whatever is in it.
 export const quoted = (word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);

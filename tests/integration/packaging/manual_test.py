@@ -96,7 +96,7 @@ class Manual(GeneratedPages):
         screens = re.search(r"SCREENS = { (.*) }", read("server/console/page/app.js"))[1].replace(", ", "|")
         led = " ".join(re.findall(rf"^\| (.*) \| (?:{screens}) \| \[.*\]\(.*\) \|$", operations, re.MULTILINE))
         self.assertCountEqual(re.findall(r"\w+", led), re.findall(r"- alert: (\w+)", read("deploy/prometheus/alerts.yaml")))
-        for runbook in re.findall(r'runbook: "(.*?)"', "".join(map(read, ROOT.glob("server/console/page/*.js")))):
+        for runbook in re.findall(r'runbook = "(.*?)"', "".join(map(read, ROOT.glob("server/console/*.cc")))):
             self.assertIn(f"\n## {runbook}\n", operations)
 
     def test_pages_are_short(self):

@@ -24,7 +24,7 @@ from moving import add_node, change, id_of
 from secured import SecuredCluster
 
 SECONDS = float(os.environ.get("CONSOLE_SECONDS", 30))
-QUIET = "All 3 nodes are up, and nothing needs you."
+QUIET = "Healthy: 3 of 3 nodes are up. Any one may fail"
 MARKUP = "<b>x</b>"
 
 
@@ -49,6 +49,7 @@ class InABrowser(unittest.TestCase):
     def watch(self, cluster, *flags):
         self.browser.open(self.enterContext(console(cluster.nodes[0].address, *flags)))
         self.browser.sees(QUIET)
+        self.assertEqual(self.browser.find(".trouble"), [])
 
     def names(self, *words):
         begun = time.monotonic()
@@ -69,7 +70,7 @@ class InABrowser(unittest.TestCase):
         return result.stdout.decode() + result.stderr
 
     def test_a_quiet_cluster_at_the_port_of_a_node(self):
-        cluster = self.enterContext(Cluster(3, zones=[MARKUP, "b", "c"]))
+        cluster = self.enterContext(Cluster(3, zones=[MARKUP, "b", "c"]).named())
         node = cluster.nodes[0]
         self.assertEqual(cluster.cli("keyspace", "create", MARKUP).code, 2)
         node.put(MARKUP.encode(), b"v" * 20480)
@@ -81,7 +82,7 @@ class InABrowser(unittest.TestCase):
         self.browser.go("ring")
         self.browser.find("input")[0].send_keys("a+b &c")
         token = re.search(r"[0-9a-f]{16}", cluster.cli("locate", "a+b &c").stdout.decode())[0]
-        self.inspect("quiet-ring", "ring", token, f"{node.address} holds a copy in zone {MARKUP}")
+        self.inspect("quiet-ring", "ring", token, f"node-1 holds a copy in zone {MARKUP}")
         self.inspect("quiet-repair", "repair", "Converged yes")
         self.inspect("quiet-node", f"nodes/{id_of(node)}", MARKUP, "p99")
         self.inspect("quiet", "overview", QUIET, "p99", "Errors by code", "Free disk")
@@ -89,10 +90,10 @@ class InABrowser(unittest.TestCase):
                    and node.metric('gyre_thread_busy_seconds_total{thread="lane"}') > 0)
 
     def test_nodes_that_are_killed_the_asked_one_first(self):
-        cluster = self.enterContext(Cluster(3))
+        cluster = self.enterContext(Cluster(3).named())
         first, second, third = cluster.nodes
-        said = [f"Node {first.address} is down; no key can be lost", "100 % of keys have two copies (N = 3)", "s ago",
-                "sudo systemctl restart gyred", f"gyre cluster give-up {id_of(first)}"]
+        said = ["Degraded: 2 of 3 nodes are up.", "node-1 is down", "No write is lost", "100% of the keys have 2 of 3 copies", "s ago",
+                "deploy/local start 1", f"gyre cluster give-up {id_of(first)}"]
         self.watch(cluster)
         first.kill()
         self.names(*said)
@@ -100,13 +101,14 @@ class InABrowser(unittest.TestCase):
             self.browser.go(screen)
             self.browser.sees(*said, seconds=SECONDS)
         second.put(b"missed", b"v")
-        self.inspect("killed-hints", "hints", "Hints owed 1")
+        self.inspect("killed-hints", "hints", "Pending hints 1")
         self.inspect("killed-deletes", "deletes", "it is down")
         self.inspect("killed", "overview", "2 of 3")
         self.browser.find(".command button")[0].send_keys("\n")
         self.browser.sees("Copied")
         second.kill()
-        self.names("2 nodes are down; reads and writes can fail", "writes to 100 % of keys in keyspace default may be only on these nodes")
+        self.names("2 nodes are down", "Unavailable: 1 of 3 nodes is up. Reads and writes lack a quorum",
+                   'writes to 100% of the keys in keyspace "default" may be only on nodes that are down')
         third.kill()
         self.names("No node answers.")
         cluster.start()
@@ -122,7 +124,7 @@ class InABrowser(unittest.TestCase):
                    f"gyre cluster take-over --keep {id_of(kept)}")
         self.inspect("majority", "overview")
         self.follow(cluster, "gyre cluster take-over", "--yes")
-        self.names("2 nodes were given up", *(f"--replace {each}=NEW" for each in ids))
+        self.names("2 nodes were declared dead", *(f"--replace {each}=NEW" for each in ids))
         self.assertNotIn("cannot be changed", self.browser.text())
         self.inspect("given-up", "nodes", "given up")
 
@@ -131,16 +133,16 @@ class InABrowser(unittest.TestCase):
         put_keys(cluster.nodes[0], "k", 600)
         self.watch(cluster)
         (dead,) = kill_for_good(cluster, begin_slow_rebalance(cluster))
-        self.names("A movement waits for a node that is down", f"gyre cluster give-up {dead}")
+        self.names("A rebalance waits for a node that is down", f"gyre cluster give-up {dead}")
         self.follow(cluster, "gyre cluster give-up", "--yes")
-        self.inspect("movement-given-up", "movement", "No data moves", "was given up")
+        self.inspect("movement-given-up", "movement", "No rebalance is under way", "was declared dead")
 
     def test_a_keyspace_with_one_acknowledgement_is_promised_nothing(self):
         cluster = self.enterContext(Cluster(3))
         cluster.create_keyspace("fast", n=3, w=kv_pb2.Replicas(count=1))
         self.watch(cluster)
         cluster.nodes[2].kill()
-        self.names("is down; writes are at risk", "100 % of keys in keyspace fast may be only on")
+        self.names("is down", '100% of the keys in keyspace "fast" may be only on')
 
     def test_the_asked_node_is_wiped_and_then_replaced(self):
         cluster = self.enterContext(Cluster(3))
@@ -150,12 +152,12 @@ class InABrowser(unittest.TestCase):
         shutil.rmtree(wiped.data_dir)
         wiped.start()
         wiped.wait_ready()
-        self.browser.sees("is down; no key can be lost", "waits to be added")
+        self.browser.sees("is down", "No write is lost", "waits to be added")
         wait_until("the test's channel is made anew", lambda: answers(wiped))
         wiped.admin.ControlMoves(admin_pb2.ControlMovesRequest(paused=True), timeout=10)
         change(cluster, "--replace", f"{old}={id_of(wiped)}", nodes=cluster.nodes[1:], flags=())
-        self.names("it is being replaced", "cannot be told while data moves")
-        self.assertNotIn("can be lost", self.browser.text())
+        self.names("is being replaced", "the number of copies left is not known")
+        self.assertNotIn("No write is lost", self.browser.text())
 
     def test_a_full_partition(self):
         cluster = self.enterContext(Cluster(3, {"limits": {"partition_rows": 1000}}))
@@ -163,7 +165,7 @@ class InABrowser(unittest.TestCase):
         self.watch(cluster)
         cluster.nodes[0].session([{"put": kv_pb2.PutRequest(keyspace="orders", key=f"{MARKUP}:{i}".encode())} for i in range(1000)])
         self.names("a partition that is full", "gyre node stats")
-        self.inspect("partition", "keyspaces", f"{MARKUP}: orders 100 %", "until :")
+        self.inspect("partition", "keyspaces", f"{MARKUP}: orders 100%", "until :")
 
     def test_damage_that_waits_for_an_operator(self):
         cluster = self.enterContext(Cluster(3))
@@ -171,17 +173,17 @@ class InABrowser(unittest.TestCase):
         self.assertEqual(cluster.cli("node", "verify").code, 0)
         os.truncate(os.path.join(cluster.nodes[0].data_dir, "store/CURRENT"), 3)
         self.assertEqual(cluster.cli("node", "verify").code, 1)
-        self.names("met damage in its store", "CURRENT is damaged", "not rebuilt yet, because a rebuild cannot")
+        self.names("has a damaged store", "CURRENT is damaged", "not rebuilt yet, because a rebuild cannot")
         self.inspect("damage", "repair", "Since last scrub", "Rows healed")
 
     def test_a_disk_that_refuses(self):
         disks = self.enterContext(SmallDisks(1))
-        cluster = self.enterContext(Cluster(3, {"limits": {"disk_reserve_bytes": "8MiB"}}, data_dirs=[None, disks.paths[0], None]))
+        cluster = self.enterContext(Cluster(3, {"limits": {"disk_reserve_bytes": "8MiB"}}, data_dirs=[None, disks.paths[0], None]).named())
         self.watch(cluster)
         disks.fill(0, spare=12 << 20)
-        self.names(f"Node {cluster.nodes[1].address} runs out of disk", "12 MiB of 160 MiB are free")
+        self.names("node-2 is running out of disk", "12 MiB of 160 MiB are free")
         disks.fill(0, spare=4 << 20)
-        self.names(f"Node {cluster.nodes[1].address} refuses writes; the others take them", "less than the reserve", "df -h")
+        self.names("node-2 refuses writes", "The other replicas accept the writes", "less than the reserve", "df -h")
         self.inspect("disk", "nodes")
         disks.free(0)
         self.names(QUIET)
@@ -191,18 +193,18 @@ class InABrowser(unittest.TestCase):
         cluster.create_keyspace("empty", n=3)
         cluster.nodes[0].session([{"put": kv_pb2.PutRequest(key=b"%d" % i, value=b"v")} for i in range(20_000)])
         self.watch(cluster)
-        self.names(f"Node {add_node(cluster).address} waits to be added", "gyre cluster plan --add")
-        self.inspect("movement-before", "movement", "No data moves")
+        self.names(f"({id_of(add_node(cluster))[:8]}) waits to be added", "gyre cluster plan --add")
+        self.inspect("movement-before", "movement", "No rebalance is under way")
         cluster.cli("cluster", "moves", "rate", "51200")
         self.assertNotIn("has not reported", self.follow(cluster, "gyre cluster plan"))
         self.follow(cluster, "gyre cluster apply", without="--wait")
-        self.names("Data moves:", "A plan was applied", "gyre cluster moves pause")
+        self.names("Recovering:", "Nodes are fetching", "gyre cluster moves pause")
         self.inspect("movement", "movement", "about 5 min left")  # 15,000 rows, each of which counts as 1 KiB
         self.follow(cluster, "gyre cluster moves pause")
-        self.names("A movement is paused", "gyre cluster moves resume")
+        self.names("A rebalance is paused", "gyre cluster moves resume")
         cluster.cli("cluster", "moves", "rate", "100000000")
         self.follow(cluster, "gyre cluster moves resume")
-        self.browser.sees("All 4 nodes are up, and nothing needs you.", "No data moves", seconds=120)
+        self.browser.sees("Healthy: 4 of 4 nodes are up.", "No rebalance is under way", seconds=120)
 
     def test_with_tls_a_certificate_that_ends_tomorrow(self):
         cluster = self.enterContext(SecuredCluster(3))
@@ -211,20 +213,20 @@ class InABrowser(unittest.TestCase):
         self.assertEqual(cluster.cli("console", user=cluster.authority.user("client", "app")).code, 7)
         self.watch(cluster, *cluster.authority.flags(cluster.admin))
         cluster.authority.make("node", node.id, "127.0.0.1", "--days", "1")
-        self.names(f"Node {node.address} has a certificate that ends in 24 hours", f"certs node {node.id} 127.0.0.1")
+        self.names(f"({node.id[:8]}) has a certificate that expires in 24 hours", f"certs node {node.id} 127.0.0.1")
         self.inspect("certificate", "nodes", "365 days")
         self.browser.go("deletes")
         self.assertIn(node.id, self.follow(cluster, "gyre cluster status"))
         cluster.nodes[2].kill()
         self.browser.go("overview")
-        self.names(f"Node {cluster.nodes[2].address} is down", "more trouble")
+        self.names(f"({cluster.nodes[2].id[:8]}) is down", "has a certificate")
         self.inspect("certificate-killed", "overview")
 
     def test_a_thousand_nodes_and_a_console_that_ends(self):
         _, endpoint, _ = self.enterContext(large_cluster())
         with console(endpoint) as address:
             self.browser.open(address)
-            self.inspect("large", "overview", "3 nodes are down; every key can be read", "All are in zone zone-0", "UNAVAILABLE")
+            self.inspect("large", "overview", "3 nodes are down", "Every key has a quorum", "All are in zone zone-0", "UNAVAILABLE")
             self.inspect("large-ring", "ring", "128,000 tokens", "25 of 1,000")
             self.browser.go("keyspaces")
             self.browser.find("input")[0].send_keys("<B")

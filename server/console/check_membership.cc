@@ -1,0 +1,227 @@
+// Changes of the members: rebalances, nodes that join or leave, votes, links and versions.
+#include <absl/strings/str_cat.h>
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "server/console/checkup.h"
+
+namespace gyre::health {
+namespace {
+
+struct Progress {
+  double done = 0;  // fraction
+  double seconds_left = 0;
+  bool unfinished = false;
+  bool paused = false;
+  bool aborted = false;
+};
+
+Progress ProgressOf(const Checkup& checkup) {
+  Progress progress;
+  double keys = 0, keys_done = 0, ranges = 0, ranges_done = 0;
+  for (const v1::Node& node : checkup.topology().nodes()) {
+    const std::optional<v1::MovesReply>& reply = checkup.ReportOf(node).moves;
+    if (!reply) continue;
+    progress.aborted |= reply->going_back();
+    for (const v1::Move& move : reply->moves()) {
+      const bool done = move.state() == v1::Move::DONE;
+      keys += static_cast<double>(std::max(move.keys_total(), move.keys_done()));
+      keys_done += static_cast<double>(move.keys_done());
+      ranges += 1;
+      ranges_done += done ? 1 : 0;
+      progress.paused |= reply->paused() && !done;
+      progress.seconds_left = std::max(progress.seconds_left, move.eta_seconds());
+    }
+  }
+  progress.unfinished = ranges_done < ranges;
+  progress.done = keys > 0 ? keys_done / keys : ranges_done / std::max(ranges, 1.0);
+  return progress;
+}
+
+bool IsStalled(const Checkup& checkup, const Progress& progress) {
+  const Nodes down = checkup.Where(
+      [&](const v1::Node& node) { return checkup.Stays(node) && !node.given_up() && !IsUp(node); });
+  return checkup.LastingMs(checkup.asked(), "moving") > 2 * kMinuteMs &&
+         (progress.unfinished || !down.empty()) && checkup.With("fetching").empty();
+}
+
+void CheckRebalance(Checkup& checkup) {
+  if (!checkup.rebalancing()) return;
+  const Progress progress = ProgressOf(checkup);
+  const std::string done = Percent(progress.done);
+  Finding finding = {.kind = "rebalance",
+                     .cause = Sentence(checkup.survey.status.rebalance_waits_for()),
+                     .impact = "The old copies stay until the new ones are complete.",
+                     .screens = {"movement", "ring", "deletes"},
+                     .runbook = "Plans",
+                     .since_ms = checkup.SinceMs({&checkup.asked()}, "moving")};
+  if (progress.paused) {
+    finding.title = "A rebalance is paused at " + done;
+    finding.cause = "An operator has paused it.";
+    finding.steps = {{"Resume it:", {"gyre cluster moves resume"}}};
+  } else if (!checkup.With("rebalance_blocked").empty()) {
+    finding.title = "A rebalance waits for a node that is down, at " + done;
+    finding.steps = {{"Start that node again. To see what each node is doing:", {"gyre cluster moves"}}};
+  } else if (IsStalled(checkup, progress)) {
+    finding.title = "A rebalance has stalled at " + done;
+    finding.steps = {{"All members that stay must be up, and accept writes. See which it waits for:",
+                      {"gyre cluster moves"}},
+                     {"Or go back to the old placement:", {"gyre cluster moves abort"}}};
+  } else {
+    finding.severity = Severity::kRecovering;
+    finding.title =
+        progress.aborted ? "An aborted rebalance is being undone" : "A rebalance is " + done + " done";
+    if (progress.seconds_left >= 1)
+      finding.title +=
+          ", with about " + Duration(static_cast<int64_t>(progress.seconds_left * 1000)) + " left";
+    // While rows move, the step that the protocol waits for is of no interest.
+    if (progress.unfinished) finding.cause = "Nodes are fetching the ranges that the new layout gives them.";
+    finding.steps = {{"It ends by itself. To follow it, or to pause it if clients suffer:",
+                      {"gyre cluster moves", "gyre cluster moves pause"}}};
+  }
+  checkup.findings.push_back(std::move(finding));
+}
+
+void CheckLeavers(Checkup& checkup) {
+  Nodes done, busy, down;
+  for (const v1::Leaver& leaver : checkup.survey.status.leavers()) {
+    const v1::Node& node = leaver.node();
+    if (IsUp(node)) (leaver.handed_over() ? done : busy).push_back(&node);
+    if (!IsUp(node) && !leaver.handed_over() && !node.given_up()) down.push_back(&node);
+  }
+  const auto describe = [](Severity severity, const char* impact, const Step& step) -> Finding {
+    return {.severity = severity,
+            .impact = impact,
+            .steps = {step},
+            .screens = {"movement", "deletes"},
+            .runbook = "Add a node, remove a node"};
+  };
+  constexpr char kOnlyThere[] =
+      "Hints, and writes with W = 1, may be only there. Tombstones are kept meanwhile.";
+  checkup.Add("left", done, "has left the cluster", "have left the cluster", [&](const v1::Node&) {
+    return describe(Severity::kNote, "All data was handed over.",
+                    {"You may stop the process, and delete its data directory."});
+  });
+  checkup.Add("leaving", busy, "has left, and is handing its data over",
+              "have left, and are handing their data over", [&](const v1::Node&) {
+                return describe(Severity::kRecovering, kOnlyThere,
+                                {"Do not stop the process until this ends:", {"gyre cluster status --wait"}});
+              });
+  checkup.Add(
+      "left-down", down, "was removed, but is down", "were removed, but are down", [&](const v1::Node&) {
+        std::string command = "gyre cluster give-up";
+        for (const v1::Node* node : down) command += " " + node->id();
+        checkup.advice_shown.insert("give-up");
+        return describe(
+            Severity::kWarning, kOnlyThere,
+            {"A removed node hands its data over if it is started within an hour. If it is gone for good:",
+             {command}});
+      });
+}
+
+void CheckNewcomers(Checkup& checkup) {
+  if (checkup.rebalancing()) return;
+  const Nodes waiting = checkup.Where([](const v1::Node& node) { return !node.member() && IsUp(node); });
+  checkup.Add(
+      "waiting", waiting, "waits to be added", "wait to be added", [&](const v1::Node& first) -> Finding {
+        std::vector<Step> steps;
+        const Nodes lost = checkup.Where([](const v1::Node& node) { return node.member() && !IsUp(node); });
+        if (lost.size() == 1)
+          steps.push_back({"To replace " + lost[0]->id() + ":",
+                           PlanAndApply(" --replace " + lost[0]->id() + "=" + first.id())});
+        std::string options;
+        for (const v1::Node* node : waiting) options += " --add " + node->id();
+        steps.push_back(
+            {"To grow the cluster, see what would move, and then apply that plan:", PlanAndApply(options)});
+        return {.severity = Severity::kNote,
+                .impact = "A new node holds no data until a plan makes it a member.",
+                .steps = steps,
+                .screens = {"nodes", "movement"},
+                .runbook = "Add a node, remove a node"};
+      });
+}
+
+void CheckLayout(Checkup& checkup) {
+  if (const std::string& why = checkup.survey.status.layout_blocked(); !why.empty()) {
+    std::vector<Step> steps = {{"Bring all members up. Their votes then return by themselves."}};
+    checkup.TakeAdvice("take-over", steps);
+    checkup.findings.push_back({.kind = "layout-blocked",
+                                .title = "Members and keyspaces cannot be changed",
+                                .cause = Sentence(why),
+                                .steps = steps,
+                                .screens = {"nodes", "keyspaces", "movement"},
+                                .runbook = "What is lost"});
+  }
+  // Gossip lags by a moment, so the node's own answer counts as well.
+  const uint64_t epoch = checkup.topology().layout_epoch();
+  const Nodes others = checkup.Where([&](const v1::Node& node) {
+    return node.member() && checkup.ReportOf(node).answered_ms != 0 && node.facts().layout_epoch() != epoch &&
+           checkup.Metric(node, "gyre_layout_epoch") != static_cast<double>(epoch);
+  });
+  checkup.Add(
+      "layout-differs", others, "uses another layout", "use another layout",
+      [&](const v1::Node& node) -> Finding {
+        return {.severity = Severity::kRecovering,
+                .cause = absl::StrCat(node.id(), " has layout ", node.facts().layout_epoch(), ", and ",
+                                      checkup.topology().answered_by(), " has ", epoch, "."),
+                .impact = "Calls through the node with the older one can fail.",
+                .steps = {{"A change spreads within seconds. If this lasts, look for a failing link or disk:",
+                           {LogCommand(node)}}},
+                .runbook = "Clocks and layouts"};
+      });
+  const std::string demanding = checkup.KeyspacesWhere(
+      [](const Quorums& each) { return std::max(each.read_quorum, each.write_quorum) > each.copies; });
+  if (demanding.empty()) return;
+  checkup.findings.push_back({.kind = "too-few-nodes",
+                              .severity = Severity::kUnavailable,
+                              .title = "The cluster has too few nodes for " + demanding,
+                              .cause = "R or W is higher than the number of members.",
+                              .steps = {{"Add nodes, or ask for fewer replicas:",
+                                         {"gyre keyspace set KEYSPACE --r quorum --w quorum"}}},
+                              .screens = {"keyspaces"}});
+}
+
+void CheckVersions(Checkup& checkup) {
+  std::map<std::string, std::vector<std::string>> by_version;
+  for (const v1::Node* node : checkup.Where(IsUp)) {
+    if (node->member() && !node->facts().version().empty())
+      by_version[node->facts().version()].push_back(node->id());
+  }
+  if (by_version.size() <= 1) return;
+  std::string cause;
+  for (const auto& [version, ids] : by_version)
+    absl::StrAppend(&cause, cause.empty() ? "" : " ", version, " runs on ", Some(ids), ".");
+  checkup.findings.push_back({.kind = "versions",
+                              .severity = Severity::kNote,
+                              .title = "The members run different versions",
+                              .cause = cause,
+                              .impact = "New features are refused until all run the newer one.",
+                              .steps = {{"Finish the upgrade, one node at a time."}},
+                              .runbook = "Upgrade, or restart all nodes"});
+}
+
+// This includes kinds of advice that a later release adds.
+void CheckOtherAdvice(Checkup& checkup) {
+  for (const v1::Advice& advice : checkup.survey.status.advice()) {
+    Finding finding = {.kind = advice.kind(),
+                       .title = "The cluster needs an operator",
+                       .nodes = {advice.nodes().begin(), advice.nodes().end()}};
+    if (advice.kind() == "restore-link") finding.title = "Some nodes cannot reach each other";
+    if (advice.kind() == "upgrade") finding.title = "A node runs a release that is too old";
+    if (checkup.TakeAdvice(advice.kind(), finding.steps)) checkup.findings.push_back(std::move(finding));
+  }
+}
+
+}  // namespace
+
+void CheckMembership(Checkup& checkup) {
+  CheckLayout(checkup);
+  CheckRebalance(checkup);
+  CheckLeavers(checkup);
+  CheckNewcomers(checkup);
+  CheckVersions(checkup);
+  CheckOtherAdvice(checkup);
+}
+
+}  // namespace gyre::health

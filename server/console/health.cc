@@ -1,0 +1,102 @@
+// Runs the checks, and sums their findings up in one line.
+#include "server/console/health.h"
+
+#include <absl/strings/str_cat.h>
+#include <algorithm>
+#include <utility>
+
+#include "server/console/checkup.h"
+
+namespace gyre::health {
+namespace {
+
+Health NotFormed(const Checkup& checkup) {
+  return {"unavailable",
+          "Unavailable: the cluster has not formed yet.",
+          {{.kind = "not-formed",
+            .severity = Severity::kUnavailable,
+            .title = checkup.asked().id() + " belongs to no cluster yet",
+            .cause = absl::StrCat("It waits for a seed that is a member, or for as many nodes as "
+                                  "cluster.bootstrap_expect says. It knows ",
+                                  checkup.topology().nodes_size(), "."),
+            .impact = "It serves no reads or writes.",
+            .steps = {{"Start the other nodes with the same cluster.seeds. The log says what it waits for:",
+                       {LogCommand(checkup.asked())}}}}}};
+}
+
+// Empty if every key has its quorums.
+std::string FailingCalls(const Checkup& checkup) {
+  const std::string reads = checkup.KeysThatAre(&Quorums::unreadable);
+  const std::string writes = checkup.KeysThatAre(&Quorums::unwritable);
+  if (reads == writes) return reads.empty() ? "" : " Reads and writes lack a quorum for " + reads + ".";
+  return (reads.empty() ? "" : " Reads lack a quorum for " + reads + ".") +
+         (writes.empty() ? "" : " Writes lack a quorum for " + writes + ".");
+}
+
+// For a cluster with problems in which FailingCalls finds nothing.
+std::string QuorumsLeft(const Checkup& checkup) {
+  if (checkup.quorums.empty() || (checkup.rebalancing() && !checkup.survey.other_ring)) return "";
+  if (!checkup.KeysThatAre(&Quorums::needs_damaged).empty()) return " Reads of damaged rows can fail.";
+  const bool tight =
+      std::ranges::any_of(checkup.quorums, [](const Quorums& each) { return each.spare <= 0; });
+  return tight ? " Every key has a quorum, but some have no replica to spare." : " Every key has a quorum.";
+}
+
+// For a healthy cluster. The claim covers both the quorums and the acknowledged writes, or names the
+// exception.
+std::string FailuresTolerated(const Checkup& checkup, size_t members) {
+  if (members == 1) return " There is no second copy of its data.";
+  if (checkup.quorums.empty()) return "";
+  const std::string tight = checkup.KeyspacesWhere([](const Quorums& each) { return each.spare <= 0; });
+  if (!tight.empty()) return " There is no replica to spare in " + tight + ".";
+  const std::string hasty =
+      checkup.KeyspacesWhere([](const Quorums& each) { return each.write_quorum == 1; });
+  if (!hasty.empty())
+    return " Any one may fail, but that can lose the latest writes to " + hasty + " (W = 1).";
+  int64_t failures = INT64_MAX;
+  for (const Quorums& each : checkup.quorums)
+    failures = std::min({failures, each.spare, each.write_quorum - 1});
+  return failures == 1 ? " Any one may fail." : absl::StrCat(" Any ", failures, " may fail.");
+}
+
+}  // namespace
+
+const char* NameOf(Severity severity) {
+  constexpr const char* kNames[] = {"note", "warning", "recovering", "degraded", "unavailable"};
+  return kNames[static_cast<size_t>(severity)];
+}
+
+Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
+  Checkup checkup = {survey, now_ms, own_expiry_s};
+  if (checkup.topology().layout_epoch() == 0) return NotFormed(checkup);
+  CheckReplicas(checkup);
+  CheckMachines(checkup);
+  CheckUpkeep(checkup);
+  CheckMembership(checkup);  // It comes last, because it shows all advice that no other check has taken.
+  std::ranges::stable_sort(checkup.findings, std::greater(), &Finding::severity);
+
+  const Nodes members = checkup.Where(&v1::Node::member);
+  const Nodes up = checkup.Where([](const v1::Node& node) { return node.member() && IsUp(node); });
+  const Nodes unasked = checkup.Where(
+      [&](const v1::Node& node) { return node.member() && checkup.ReportOf(node).answered_ms == 0; });
+  std::string verdict = "healthy";
+  std::string claim = FailingCalls(checkup);
+  if (!claim.empty()) {
+    verdict = NameOf(Severity::kUnavailable);
+  } else if (!checkup.findings.empty() && checkup.findings[0].is_problem()) {
+    verdict = NameOf(checkup.findings[0].severity);
+    claim = QuorumsLeft(checkup);
+  } else if (!unasked.empty()) {
+    verdict = "checking";
+    claim = " Still to be asked for details: " + Count(unasked.size()) + ".";
+  } else {
+    claim = FailuresTolerated(checkup, members.size());
+  }
+  const std::string count = members.size() == 1 && up.size() == 1
+                                ? "the only node is up"
+                                : Count(up.size()) + " of " + Count(members.size(), "node") +
+                                      (up.size() == 1 ? " is up" : " are up");
+  return {verdict, Sentence(verdict + ": " + count) + claim, std::move(checkup.findings)};
+}
+
+}  // namespace gyre::health

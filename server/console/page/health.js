@@ -1,0 +1,40 @@
+// Shows the verdict and the findings of health.h, with names in place of ids.
+import { Command, html, linkTo } from "./parts.js";
+import { clock, count, duration, withNames } from "./words.js";
+
+// The style of each verdict and severity. The others look like a note.
+const LEVELS = { healthy: "fine", warning: "warning", degraded: "warning", unavailable: "critical" };
+export const levelOf = (word) => LEVELS[word] ?? "note";
+
+// Without fresh answers, the last verdict must not pass for the present one.
+export function healthOf(cluster) {
+  const blind = (summary, cause, text, command) => ({
+    verdict: "unavailable", summary,
+    findings: [{
+      kind: "blind", severity: "unavailable", title: "The state of the cluster is not known", cause, since: cluster.status_ms,
+      impact: "Any figures below are out of date.", steps: [{ text, commands: [command] }], nodes: [], screens: [],
+    }],
+  });
+  if (cluster.lost) return blind("The console does not answer.", cluster.lost, "Start it again, with its --port if it had one:", "gyre console");
+  if (cluster.error) return blind("No node answers.", cluster.error, "Start the nodes, or check the network. Then ask again:", "gyre cluster status");
+  return cluster.health ?? { verdict: "checking", summary: "Asking the cluster…", findings: [] };
+}
+
+export function Finding({ finding, cluster }) {
+  const { severity, title, cause, since, impact, steps, runbook } = finding;
+  const nodes = finding.nodes.flatMap((id) => cluster.byId.get(id) ?? []);
+  const named = (text) => withNames(text, cluster);
+  return html`
+    <section class="card wide trouble ${levelOf(severity)}">
+      <h2><span class="mark" role="img" aria-label=${severity} />${named(title)}</h2>
+      <dl>
+        ${nodes.length > 1 && html`<dt>Nodes</dt><dd class="row">${nodes.slice(0, 8).map(linkTo)}${nodes.length > 8 && `and ${count(nodes.length - 8)} more`}</dd>`}
+        ${cause && html`<dt>Cause</dt><dd>${named(cause)}</dd>`}
+        ${since > 0 && html`<dt>Since</dt><dd>${clock(since)}, ${duration(cluster.now_ms - since)} ago</dd>`}
+        ${impact && html`<dt>Impact</dt><dd>${named(impact)}</dd>`}
+        <dt>To do</dt>
+        <dd>${steps.map(({ text, commands }) => [html`<p>${named(text)}</p>`, commands.map((line) => html`<${Command} words=${line.split(" ")} cluster=${cluster} />`)])}</dd>
+        ${runbook && html`<dt>Runbook</dt><dd>“${runbook}” in docs/operations.md</dd>`}
+      </dl>
+    </section>`;
+}

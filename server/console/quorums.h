@@ -1,0 +1,39 @@
+// Which keys of each keyspace still have their quorums, by the keyspace's own N, R and W.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "server/console/survey.h"
+
+namespace gyre::health {
+
+struct Quorums {
+  std::string keyspace;
+  bool sloppy = false;  // Fallback nodes count towards W.
+  int64_t copies = 0;   // N, or the number of members if that is less.
+  int64_t read_quorum = 0;
+  int64_t write_quorum = 0;
+  // How many more undamaged replicas every key can lose, and keep both quorums without fallback nodes.
+  // Negative if some key has too few already.
+  int64_t spare = INT64_MAX;
+
+  // Fractions of the ring.
+  double unreadable = 0;
+  double unwritable = 0;
+  double needs_damaged = 0;  // A read quorum needs a damaged store.
+  double exposed = 0;        // The missing replicas are a write quorum, so a write may be on them alone.
+};
+
+inline bool IsUp(const v1::Node& node) { return node.state() == v1::Node::UP && !node.given_up(); }
+inline bool IsReadable(const v1::Node& node) { return IsUp(node) && !node.facts().filling(); }
+inline bool IsDamaged(const v1::Node& node) {
+  return node.facts().damaged() || node.facts().compactions_stopped();
+}
+
+// One for each keyspace, or none without a ring. During a rebalance, each figure is the worse one of the
+// placements that calls use.
+std::vector<Quorums> QuorumsOf(const Survey& survey);
+
+}  // namespace gyre::health

@@ -1,0 +1,98 @@
+// Formats as page/words.js does, so that the console's sentences match its tables.
+#include "server/console/words.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
+#include <algorithm>
+#include <cmath>
+
+namespace gyre::health {
+namespace {
+
+bool IsOnThisMachine(const v1::Node& node) {
+  const std::string host = HostOf(node);
+  return host.starts_with("127.") || host == "::1" || host == "localhost";
+}
+
+// "2" for the node-2 of deploy/local; otherwise empty.
+std::string LocalNumber(const v1::Node& node) {
+  if (!IsOnThisMachine(node) || !node.name().starts_with("node-")) return "";
+  const std::string number = node.name().substr(node.name().find('-') + 1);
+  return std::ranges::all_of(number, absl::ascii_isdigit) ? number : "";
+}
+
+}  // namespace
+
+std::string Count(uint64_t count) {
+  std::string text = std::to_string(count);
+  for (size_t end = text.size(); end > 3; end -= 3) text.insert(end - 3, ",");
+  return text;
+}
+
+std::string Count(uint64_t count, const std::string& noun) {
+  return absl::StrCat(Count(count), " ", noun, count == 1 ? "" : "s");
+}
+
+std::string Bytes(double bytes) {
+  constexpr const char* kUnits[] = {" B", " KiB", " MiB", " GiB", " TiB"};
+  size_t unit = 0;
+  for (; bytes >= 1024 && unit + 1 < std::size(kUnits); ++unit) bytes /= 1024;
+  return absl::StrCat(bytes < 100 ? std::round(bytes * 10) / 10 : std::round(bytes), kUnits[unit]);
+}
+
+std::string Duration(int64_t ms) {
+  constexpr std::pair<int64_t, const char*> kUnits[] = {
+      {86'400'000, " days"}, {3'600'000, " hours"}, {60'000, " min"}};
+  for (const auto& [length, unit] : kUnits) {
+    if (ms >= 2 * length) return absl::StrCat((ms + length / 2) / length, unit);
+  }
+  return absl::StrCat((std::max<int64_t>(ms, 0) + 500) / 1000, " s");
+}
+
+std::string Percent(double fraction) {
+  if (fraction > 0 && fraction < 0.001) return "under 0.1%";
+  if (fraction < 1 - 1e-9) fraction = std::min(fraction, 0.999);
+  return absl::StrCat(std::round(fraction * 1000) / 10, "%");
+}
+
+std::string Some(const std::vector<std::string>& names) {
+  constexpr int kNamedMax = 3;
+  if (names.size() <= 1) return absl::StrJoin(names, "");
+  if (names.size() <= kNamedMax)
+    return absl::StrJoin(names.begin(), names.end() - 1, ", ") + " and " + names.back();
+  return absl::StrJoin(names.begin(), names.begin() + kNamedMax, ", ") + " and " +
+         Count(names.size() - kNamedMax) + " more";
+}
+
+std::string Sentence(std::string text) {
+  if (text.empty()) return text;
+  text[0] = absl::ascii_toupper(static_cast<unsigned char>(text[0]));
+  if (!text.ends_with('.')) text += '.';
+  return text;
+}
+
+std::string HostOf(const v1::Node& node) {
+  std::string host = node.address().substr(0, node.address().rfind(':'));
+  std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
+  const auto is_plain = [](unsigned char c) {
+    return absl::ascii_isalnum(c) || c == '.' || c == ':' || c == '-' || c == '_';
+  };
+  return !host.empty() && host[0] != '-' && std::ranges::all_of(host, is_plain) ? host : "HOST";
+}
+
+std::string OnHost(const v1::Node& node, const std::string& command) {
+  return IsOnThisMachine(node) ? command : "ssh " + HostOf(node) + " " + command;
+}
+
+std::string StartCommand(const v1::Node& node) {
+  const std::string number = LocalNumber(node);
+  return number.empty() ? OnHost(node, "sudo systemctl restart gyred") : "deploy/local start " + number;
+}
+
+std::string LogCommand(const v1::Node& node) {
+  return LocalNumber(node).empty() ? OnHost(node, "sudo journalctl -u gyred -n 50")
+                                   : "tail -n 50 .local/" + node.name() + "/gyred.log";
+}
+
+}  // namespace gyre::health
