@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/admin/admin_stubs.h"
+#include "client/admin/wire_status.h"
 #include "client/base/callbacks.h"
 #include "client/base/credentials.h"
 #include "client/base/endpoint.h"
@@ -63,7 +64,8 @@ NodeStatus NodeOf(const v1::Node& wire) {
           .damage_met = wire.facts().damage_met(),
           .rows_healed = wire.facts().rows_healed(),
           .scrubbed_ms = wire.facts().scrubbed_ms(),
-          .cut_from = std::move(cut_from)};
+          .cut_from = std::move(cut_from),
+          .name = wire.name()};
 }
 
 StableCutInfo StableCutOf(const v1::StableCut& wire) {
@@ -146,6 +148,7 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
                                     .keepalive_timeout_ms = kKeepaliveMs});
     auto stubs = std::make_unique<Stubs>(
         Stubs{channel, v1::Kv::NewStub(channel), v1::Admin::NewStub(channel), deadline});
+    stubs->endpoint = endpoint;
     grpc::ClientContext context;
     context.set_deadline(std::min(deadline, std::chrono::system_clock::now() + kReachMax));
     const grpc::Status status = stubs->kv->Topology(&context, {}, &stubs->reached);
@@ -157,10 +160,21 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
   return failure;
 }
 
-absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
-  const auto reply = CallReached(Reach(), &v1::Admin::Stub::ClusterStatus, v1::ClusterStatusRequest());
+absl::StatusOr<WireStatus> WireStatus::Fetch(AdminClient& admin) {
+  const auto stubs = admin.Reach();
+  auto reply = CallReached(stubs, &v1::Admin::Stub::ClusterStatus, v1::ClusterStatusRequest());
   if (!reply.ok()) return reply.status();
-  const v1::Topology& topology = reply->topology();
+  return WireStatus{*std::move(reply), (*stubs)->endpoint, (*stubs)->reached.topology().now_ms()};
+}
+
+absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
+  const auto status = WireStatus::Fetch(*this);
+  if (!status.ok()) return status.status();
+  return status->Info();
+}
+
+ClusterInfo WireStatus::Info() const {
+  const v1::Topology& topology = reply.topology();
   ClusterInfo info{
       .cluster_id = topology.cluster_id(),
       .layout_epoch = topology.layout_epoch(),
@@ -169,25 +183,25 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
       .answered_by = topology.answered_by(),
       .nodes = {},
       .keyspaces = {},
-      .converged = reply->converged(),
-      .stable_cut = StableCutOf(reply->stable_cut()),
+      .converged = reply.converged(),
+      .stable_cut = StableCutOf(reply.stable_cut()),
       .leavers = {},
       .former_cluster_ids = {topology.former_cluster_ids().begin(), topology.former_cluster_ids().end()},
-      .layout_blocked = reply->layout_blocked(),
-      .rebalance_waits_for = reply->rebalance_waits_for(),
-      .last_backup_ms = reply->last_backup_ms()};
-  for (const v1::Advice& step : reply->advice()) {
+      .layout_blocked = reply.layout_blocked(),
+      .rebalance_waits_for = reply.rebalance_waits_for(),
+      .last_backup_ms = reply.last_backup_ms()};
+  for (const v1::Advice& step : reply.advice()) {
     info.advice.push_back(
         {step.kind(), {step.nodes().begin(), step.nodes().end()}, step.problem(), step.command()});
   }
-  for (const v1::Leaver& leaver : reply->leavers()) {
+  for (const v1::Leaver& leaver : reply.leavers()) {
     info.leavers.push_back({NodeOf(leaver.node()), leaver.handed_over()});
   }
   for (int i = 0; i < topology.nodes_size(); ++i) {
     NodeStatus node = NodeOf(topology.nodes(i));
-    if (i < reply->shares_size()) {
-      node.owned = reply->shares(i).owned();
-      node.replicated = reply->shares(i).replicated();
+    if (i < reply.shares_size()) {
+      node.owned = reply.shares(i).owned();
+      node.replicated = reply.shares(i).replicated();
     }
     info.nodes.push_back(std::move(node));
   }
@@ -199,8 +213,8 @@ absl::StatusOr<ClusterInfo> AdminClient::ClusterStatus() {
     }
   }
   for (const v1::Keyspace& keyspace : topology.keyspaces()) info.keyspaces.push_back(KeyspaceOf(keyspace));
-  for (const v1::Node& node : reply->other_ring()) info.other_ring.push_back(NodeOf(node));
-  for (const auto& [keyspace, n] : reply->other_n()) info.other_n[keyspace] = n;
+  for (const v1::Node& node : reply.other_ring()) info.other_ring.push_back(NodeOf(node));
+  for (const auto& [keyspace, n] : reply.other_n()) info.other_n[keyspace] = n;
   return info;
 }
 

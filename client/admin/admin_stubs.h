@@ -25,6 +25,7 @@ struct AdminClient::Stubs {
   std::unique_ptr<v1::Admin::Stub> admin;
   std::chrono::system_clock::time_point deadline;
   v1::TopologyReply reached = {};  // what the node said first
+  std::string endpoint = {};
 
   // One call: `method` of the admin stub.
   template <typename Request, typename Reply>

@@ -25,7 +25,8 @@ Json LeaverJson(const Leaver& leaver) {
           {"state", leaver.node.state},
           {"hints_held", leaver.node.hints_held},
           {"handed_over", leaver.handed_over},
-          {"given_up", leaver.node.given_up}};
+          {"given_up", leaver.node.given_up},
+          {"name", leaver.node.name}};
 }
 
 std::string LeaverText(const Leaver& leaver) {
@@ -49,7 +50,7 @@ absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
   absl::Time answered_at = SteadyNow();
   ProgressLine progress;
   while (!nodes.empty()) {
-    const auto info = session.Admin().ClusterStatus();
+    const auto info = session.ClusterStatus();
     if (!info.ok()) {
       if (SteadyNow() - answered_at > kSilenceMax) return info.status();
       Pause(kLookAgainEvery);
@@ -70,7 +71,8 @@ absl::StatusOr<std::vector<Leaver>> AwaitLeavers(const Session& session,
       }
     }
     if (awaited == nullptr) return leavers;
-    progress.Show("node " + awaited->node.id + " hands over what only it has", awaited->node.hints_held, 0);
+    progress.Show(session.labels.Label(awaited->node.id) + " is handing its data over",
+                  awaited->node.hints_held, 0);
     Pause(kLookAgainEvery);
   }
   return std::vector<Leaver>();

@@ -1,185 +1,119 @@
-// cluster status: the members, what is stuck, and the way out.
+// cluster status: asks the cluster and each of its nodes, once or until it is healthy.
 #include <CLI/CLI.hpp>
 #include <absl/time/time.h>
 #include <cstdio>
 #include <memory>
 #include <unistd.h>
 
-#include "client/backup/repository/repository.h"
+#include "client/admin/wire_status.h"
+#include "client/base/credentials.h"
+#include "client/cli/base/help.h"
+#include "client/cli/base/node_name.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/progress.h"
-#include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
-#include "client/cli/cluster/advice.h"
-#include "client/cli/cluster/leavers.h"
+#include "client/cli/cluster/status_output.h"
+#include "server/console/questions.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::cli {
 namespace {
 
-Json NodeJson(const NodeStatus& node) {
-  Json json = {{"id", node.id},
-               {"address", node.address},
-               {"zone", node.zone},
-               {"weight", node.weight},
-               {"state", node.state},
-               {"state_ms", node.state_ms},
-               {"member", node.member},
-               {"tokens", node.tokens.size()},
-               {"owned", node.owned},
-               {"replicated", node.replicated},
-               {"keys", node.keys},
-               {"keys_estimated", !node.keys_exact},
-               {"bytes", node.bytes},
-               {"occupied_bytes", node.occupied_bytes},
-               {"filling", node.filling},
-               {"dropping", node.dropping},
-               {"collectible", node.collectible},
-               {"hints_held", node.hints_held},
-               {"hints_owed", node.hints_owed},
-               {"refuses_writes", node.refuses_writes},
-               {"compactions_stopped", node.compactions_stopped},
-               {"abstains", node.abstains},
-               {"closed", node.closed},
-               {"version", node.version},
-               {"given_up", node.given_up},
-               {"layout_vote_lost", node.layout_vote_lost},
-               {"damaged", node.damaged},
-               {"damage", node.damage},
-               {"rebuild_obstacle", node.rebuild_obstacle},
-               {"damage_met", node.damage_met},
-               {"rows_healed", node.rows_healed},
-               {"scrubbed_ms", node.scrubbed_ms}};
-  if (!node.step.empty()) json["step"] = node.step;
-  return json;
-}
+struct StatusFlags {
+  bool watch = false;
+  bool check = false;
+  bool wait = false;
+  std::string max_wait = "5m";
+};
 
-Json StableCutJson(const StableCutInfo& cut) {
-  Json blockers = Json::array();
-  for (const auto& blocker : cut.blocked_by)
-    blockers.push_back({{"node", blocker.node}, {"why", blocker.why}});
-  Json lag;
-  if (cut.lag_ms) lag = static_cast<double>(*cut.lag_ms) / 1000;
-  return {{"lag_seconds", lag}, {"blocked_by", blockers}};
-}
+struct Examination {
+  ClusterInfo info;
+  health::Health report;
+  int64_t now_ms = 0;
 
-void PrintStableCut(Session& session, const StableCutInfo& cut) {
-  std::string text = "deletes are collected up to ";
-  text += cut.lag_ms ? std::to_string(*cut.lag_ms / 1000) + " s ago" : "no time yet";
-  for (const auto& blocker : cut.blocked_by) text += "\n  held back by " + blocker.node + ": " + blocker.why;
-  session.Print(text);
-}
+  bool healthy() const { return report.verdict == "healthy"; }
+};
 
-std::string KeysText(const NodeStatus& node) {
-  return std::string(node.keys_exact ? "" : "~") + std::to_string(node.keys);
-}
-
-// "up", "up, filling", "down 12s", "up, step sync", "given up".
-std::string StateText(const NodeStatus& node) {
-  if (node.given_up) return "given up";  // what it last said of itself no longer matters
-  std::string text = node.state;
-  if (node.member && node.state != "up") text += " " + std::to_string(node.state_ms / 1000) + "s";
-  if (!node.step.empty()) text += ", step " + node.step;
-  if (node.damaged) text += ", damaged";
-  if (node.filling) text += ", filling";
-  if (node.abstains || node.closed) text += node.closed ? ", closed" : ", no vote";
-  if (node.layout_vote_lost) text += ", layout vote lost";
-  if (node.dropping) text += ", may hold old copies";
-  if (!node.refuses_writes.empty()) text += ", refuses writes";
-  if (node.compactions_stopped) text += ", compactions stopped";
-  return text;
-}
-
-void PrintDamage(Session& session, const NodeStatus& node) {
-  const std::string who = "node " + node.id;
-  if (node.damaged) {
-    session.Print(who + " is damaged: " + node.damage + "\n  " +
-                  (node.rebuild_obstacle.empty()
-                       ? "it prepares to rebuild its store"
-                       : "its store is not rebuilt yet, because " + node.rebuild_obstacle));
-  } else if (node.damage_met > 0) {
-    session.Print(who + " found damage, and has rebuilt its store: replace the disk if that happens again");
-  }
-  if (node.rows_healed > 0) {
-    session.Print(who + " lacked rows without an error, and got " + std::to_string(node.rows_healed) +
-                  " back from other replicas: see its log");
+// Gossip carries no disks, clocks or certificates, so every node that is up is asked for its own.
+void AskEachNode(const Credentials& credentials, std::chrono::milliseconds timeout, Survey& survey) {
+  constexpr size_t kAtOnceMax = 256;  // A process often has only 1,024 file descriptors.
+  Questions questions;
+  questions.Use(credentials.channel);
+  const std::vector<v1::Node> nodes = survey.NextToAsk(survey.status_ms, SIZE_MAX);
+  for (size_t first = 0; first < nodes.size(); first += kAtOnceMax) {
+    std::vector<Questions::OfNode> asked =
+        QuestionsFor(survey, std::span(nodes).subspan(first, std::min(kAtOnceMax, nodes.size() - first)));
+    for (Questions::OfNode& each : asked)
+      each.history_after_ms = static_cast<uint64_t>(survey.status_ms) - 3 * History::kStepMs;
+    questions.AskNodes(asked, timeout);
+    TakeAnswers(std::move(asked), survey.status_ms, survey);
   }
 }
 
-// The day, in UTC.
-std::string ScrubbedText(const NodeStatus& node) {
-  if (node.scrubbed_ms == 0) return "-";
-  return absl::FormatTime("%Y-%m-%d", absl::FromUnixMillis(static_cast<int64_t>(node.scrubbed_ms)),
-                          absl::UTCTimeZone());
+absl::StatusOr<Examination> Examine(const Session& session) {
+  AdminClient admin = session.Admin();
+  absl::StatusOr<WireStatus> status = WireStatus::Fetch(admin);
+  if (!status.ok()) return status.status();
+  const absl::StatusOr<Credentials> credentials = MakeCredentials(session.tls);
+  if (!credentials.ok()) return credentials.status();
+  const int64_t now_ms = status->now_ms != 0
+                             ? static_cast<int64_t>(status->now_ms)
+                             : absl::ToUnixMillis(absl::FromChrono(std::chrono::system_clock::now()));
+  ClusterInfo info = status->Info();
+  Survey survey;
+  survey.endpoint = status->endpoint;
+  survey.TakeStatus(std::move(status->reply), /*brief=*/false, now_ms);
+  AskEachNode(*credentials, session.timeout / 2, survey);
+  const int64_t own_expiry_s = credentials->certificate ? credentials->certificate->facts.expires_s : 0;
+  return Examination{std::move(info), health::HealthOf(survey, now_ms, own_expiry_s), now_ms};
 }
 
-void Status(Session& session) {
-  const auto info = session.Admin().ClusterStatus();
-  if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
-  if (session.json) {
-    Json nodes = Json::array();
-    for (const NodeStatus& node : info->nodes) nodes.push_back(NodeJson(node));
-    Json leavers = Json::array();
-    for (const Leaver& leaver : info->leavers) leavers.push_back(LeaverJson(leaver));
-    Json former = Json::array();
-    for (const uint64_t id : info->former_cluster_ids) former.push_back(ToHex(id));
-    return session.Print(Json{{"cluster", ToHex(info->cluster_id)},
-                              {"layout", {{"version", info->layout_epoch}, {"digest", info->layout_digest}}},
-                              {"active_layouts", info->active_layouts},
-                              {"nodes", nodes},
-                              {"converged", info->converged},
-                              {"stable_cut", StableCutJson(info->stable_cut)},
-                              {"leavers", leavers},
-                              {"former_clusters", former},
-                              {"layout_blocked", info->layout_blocked},
-                              {"rebalance_waits_for", info->rebalance_waits_for},
-                              {"advice", AdviceJson(info->advice)},
-                              {"last_backup_ms", info->last_backup_ms}});
-  }
-  session.Print("cluster " + (info->cluster_id == 0 ? "not formed yet" : ToHex(info->cluster_id)) +
-                "  layout " + std::to_string(info->layout_epoch) + "  " +
-                (info->active_layouts > 1 ? "its data moves  " : "") +
-                (info->converged ? "converged" : "not converged"));
-  Table rows = {{"NODE", "ADDRESS", "ZONE", "STATE", "TOKENS", "OWNED", "KEYS", "COLLECTIBLE", "BYTES",
-                 "HINTS HELD", "OWED", "OCCUPIED", "VERSION", "SCRUBBED"}};
-  for (const NodeStatus& node : info->nodes) {
-    rows.push_back({node.id, node.address, node.zone.empty() ? "-" : node.zone, StateText(node),
-                    std::to_string(node.tokens.size()), Percent(node.owned), KeysText(node),
-                    std::to_string(node.collectible), std::to_string(node.bytes),
-                    std::to_string(node.hints_held), std::to_string(node.hints_owed),
-                    node.occupied_bytes == 0 ? "-" : std::to_string(node.occupied_bytes),
-                    node.version.empty() ? "-" : node.version, ScrubbedText(node)});
-  }
-  session.Print(rows);
-  for (const NodeStatus& node : info->nodes) {
-    if (node.given_up) {
-      session.Print("node " + node.id + " was given up: it never joins again");
-      continue;
+ExitCode ExitCodeOfVerdict(const Examination& found) {
+  return found.healthy() ? kDone : found.report.verdict == "unavailable" ? kUnavailable : kOtherFailure;
+}
+
+void ShowStatus(Session& session, const absl::StatusOr<Examination>& found, bool check) {
+  if (!found.ok()) return session.Fail(found.status(), Effect::kRead);
+  PrintStatus(session, found->info, found->report, found->now_ms);
+  if (check) session.exit_code = ExitCodeOfVerdict(*found);
+}
+
+void AwaitHealth(Session& session, const std::string& max_wait) {
+  const std::optional<std::chrono::milliseconds> limit = ParseDuration(max_wait);
+  if (!limit) throw CLI::ValidationError("--max-wait", "must be like 30s, 5m or 2h");
+  const absl::Time deadline = SteadyNow() + absl::FromChrono(*limit);
+  std::string said;
+  absl::StatusOr<Examination> found = Examine(session);
+  // Nodes that do not answer may be starting. A wrong certificate or address does not get better.
+  while (SteadyNow() < deadline &&
+         (found.ok() ? !found->healthy() : ExitCodeOf(found.status(), Effect::kRead) == kUnavailable)) {
+    std::string kind = "unreachable";
+    std::string why(found.status().message());
+    if (found.ok() && !found->report.findings.empty()) {
+      kind = found->report.findings[0].kind;
+      why = NodeLabels(found->info).InText(found->report.findings[0].title);
     }
-    PrintDamage(session, node);
-    if (!node.refuses_writes.empty())
-      session.Print("node " + node.id + " refuses writes: " + node.refuses_writes);
-    if (node.closed)
-      session.Print(
-          "node " + node.id +
-          " is closed: too many replicas of linearizable keys are lost; see gyre cluster accept-loss");
+    if (std::exchange(said, kind) != kind) session.Note("waiting: " + why);
+    // Each look asks every node, so a large cluster gets more rest.
+    const size_t nodes = found.ok() ? found->info.nodes.size() : 0;
+    Pause(std::min(absl::Milliseconds(500 + 10 * nodes), deadline - SteadyNow()));
+    found = Examine(session);
   }
-  for (const Leaver& leaver : info->leavers) session.Print(LeaverText(leaver));
-  session.Print("last complete backup: " +
-                (info->last_backup_ms == 0 ? "none" : backup::TimeText(info->last_backup_ms)));
-  PrintStableCut(session, info->stable_cut);
-  if (!info->layout_blocked.empty())
-    session.Print("members and keyspaces cannot be changed: " + info->layout_blocked);
-  if (!info->rebalance_waits_for.empty()) session.Print(WaitText(info->rebalance_waits_for));
-  if (!info->advice.empty()) session.Print(AdviceText(info->advice));
+  ShowStatus(session, found, /*check=*/true);
+  if (!found.ok() || found->healthy()) return;
+  session.Fail(ExitCodeOfVerdict(*found), "DEADLINE_EXCEEDED",
+               "the cluster is still " + found->report.verdict + " after " + max_wait +
+                   "; fix its problems, or raise --max-wait");
 }
 
 // Until interrupted, or nobody reads any more. On a terminal the newest stands alone.
-void Watch(Session& session) {
+void WatchStatus(Session& session) {
   constexpr absl::Duration kLookEvery = absl::Seconds(2);
   const bool terminal = ObeysCodes(STDOUT_FILENO);
   while (std::ferror(stdout) == 0) {
+    const absl::StatusOr<Examination> found = Examine(session);
     if (terminal) std::fputs("\x1b[H\x1b[2J", stdout);
-    Status(session);
+    ShowStatus(session, found, /*check=*/false);
     std::fflush(stdout);
     Pause(kLookEvery);
   }
@@ -189,10 +123,36 @@ void Watch(Session& session) {
 
 void AddStatusCommand(CLI::App& cluster, Session& session) {
   CLI::App* status =
-      cluster.add_subcommand("status", "members, their state and share, and whether all is converged");
-  const auto watch = std::make_shared<bool>(false);
-  status->add_flag("--watch", *watch, "again every two seconds, until interrupted");
-  status->callback([&session, watch] { *watch ? Watch(session) : Status(session); });
+      cluster.add_subcommand("status", "Show whether the cluster is healthy, its problems, and its nodes");
+  const auto flags = std::make_shared<StatusFlags>();
+  CLI::Option* const check =
+      status->add_flag("--check", flags->check, "Exit with 0 if healthy, 5 if unavailable, and 1 otherwise");
+  CLI::Option* const wait =
+      status->add_flag("--wait", flags->wait, "Wait until the cluster is healthy; implies --check");
+  status->add_option("--max-wait", flags->max_wait, "End --wait after this long (default 5m)")
+      ->type_name("DURATION")
+      ->needs(wait);
+  status->add_flag("--watch", flags->watch, "Refresh every two seconds, until Ctrl-C")
+      ->excludes(check)
+      ->excludes(wait);
+  Explain(
+      *status,
+      "The verdict is one of:\n"
+      "  healthy      All members are up and serve. There may be warnings.\n"
+      "  recovering   Hints, a refill or a rebalance are under way, and end by themselves.\n"
+      "  degraded     Something needs you, but every key has a quorum.\n"
+      "  unavailable  Some keys cannot be read or written.\n"
+      "Each problem comes with what to do. In a pipe, the table comes first, and has more columns.",
+      {{"See how the cluster is", "gyre cluster status"},
+       {"Go on in a script once a restarted node has caught up", "gyre cluster status --wait --max-wait 10m"},
+       {"Raise an alarm unless it is healthy",
+        "gyre cluster status --check >/dev/null || echo 'Gyre needs attention'"},
+       {"Print only the verdict", "gyre cluster status -o json | jq -r .verdict"}});
+  status->callback([&session, flags] {
+    if (flags->watch) return WatchStatus(session);
+    if (flags->wait) return AwaitHealth(session, flags->max_wait);
+    ShowStatus(session, Examine(session), flags->check);
+  });
 }
 
 }  // namespace gyre::cli

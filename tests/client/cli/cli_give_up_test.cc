@@ -131,10 +131,9 @@ TEST_F(GiveUpTest, TheStatusSaysWhatIsStuckAndTheWayOut) {
   EXPECT_THAT(out, HasSubstr(" up, layout vote lost "));
   EXPECT_THAT(out, HasSubstr(" 0.3.0    -\n"));
   EXPECT_THAT(out, HasSubstr("node b00000000000000b was given up: it never joins again\n"));
-  EXPECT_THAT(out,
-              testing::EndsWith("members and keyspaces cannot be changed: too few votes\n"
-                                "rebalance: waits for node b\nwhat to do:\n  1. It still has its tokens.\n"
-                                "       gyre cluster plan --replace b=NEW\n"));
+  EXPECT_THAT(out, HasSubstr("members and keyspaces cannot be changed: too few votes\n"
+                             "rebalance: waits for node b\nDegraded: 1 of 2 nodes is up.\n"));
+  EXPECT_THAT(out, HasSubstr("\n  It still has its tokens.\n      gyre cluster plan --replace b=NEW\n"));
   ASSERT_EQ(Gyre({"-o", "json", "cluster", "status"}), kDone) << err;
   const Json status = Json::parse(out);
   EXPECT_EQ(status["nodes"][0]["layout_vote_lost"], true);

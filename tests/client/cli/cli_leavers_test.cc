@@ -55,7 +55,7 @@ TEST_F(LeaversTest, ApplyWaitsUntilTheyMayBeStopped) {
   ASSERT_EQ(Apply({"-o", "json"}), kDone) << err;
   EXPECT_EQ(out,
             "{\"layout\":8,\"leavers\":[{\"id\":\"000000000000000a\",\"address\":\"\",\"state\":\"up\","
-            "\"hints_held\":12,\"handed_over\":true,\"given_up\":false}]}\n");
+            "\"hints_held\":12,\"handed_over\":true,\"given_up\":false,\"name\":\"\"}]}\n");
 }
 
 TEST_F(LeaversTest, ApplyDoesNotWaitForOneThatIsDown) {

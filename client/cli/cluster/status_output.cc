@@ -1,0 +1,235 @@
+// cluster status as text.
+#include "client/cli/cluster/status_output.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/time/time.h>
+#include <algorithm>
+
+#include "client/backup/repository/repository.h"
+#include "client/cli/base/node_name.h"
+#include "client/cli/base/text.h"
+#include "client/cli/cluster/advice.h"
+#include "client/cli/cluster/leavers.h"
+
+namespace gyre::cli {
+namespace {
+
+// A node reports `dropping` until it has looked for rows that have moved, even where none can have.
+bool MayHoldOldCopies(const ClusterInfo& info, const NodeStatus& node) {
+  if (!node.dropping || info.layout_epoch == 1) return false;
+  const auto is_everywhere = [&](const KeyspaceInfo& keyspace) { return keyspace.n >= info.nodes.size(); };
+  return info.active_layouts != 1 || !std::ranges::all_of(info.keyspaces, is_everywhere);
+}
+
+std::string KeysText(const NodeStatus& node) {
+  return std::string(node.keys_exact ? "" : "~") + std::to_string(node.keys);
+}
+
+// "up", "up, filling", "down 12s", "up, step sync", "given up".
+std::string StateText(const ClusterInfo& info, const NodeStatus& node) {
+  if (node.given_up) return "given up";  // what it last said of itself no longer matters
+  std::string text = node.state;
+  if (node.member && node.state != "up") text += " " + std::to_string(node.state_ms / 1000) + "s";
+  if (!node.step.empty()) text += ", step " + node.step;
+  if (node.damaged) text += ", damaged";
+  if (node.filling) text += ", filling";
+  if (node.abstains || node.closed) text += node.closed ? ", closed" : ", no vote";
+  if (node.layout_vote_lost) text += ", layout vote lost";
+  if (MayHoldOldCopies(info, node)) text += ", may hold old copies";
+  if (!node.refuses_writes.empty()) text += ", refuses writes";
+  if (node.compactions_stopped) text += ", compactions stopped";
+  return text;
+}
+
+void PrintDamage(const Session& session, const NodeStatus& node) {
+  const std::string who = "node " + node.id;
+  if (node.damaged) {
+    session.Print(who + " is damaged: " + node.damage + "\n  " +
+                  (node.rebuild_obstacle.empty()
+                       ? "it prepares to rebuild its store"
+                       : "its store is not rebuilt yet, because " + node.rebuild_obstacle));
+  } else if (node.damage_met > 0) {
+    session.Print(who + " found damage, and has rebuilt its store: replace the disk if that happens again");
+  }
+  if (node.rows_healed > 0) {
+    session.Print(who + " lacked rows without an error, and got " + std::to_string(node.rows_healed) +
+                  " back from other replicas: see its log");
+  }
+}
+
+// The day, in UTC.
+std::string ScrubbedText(const NodeStatus& node) {
+  if (node.scrubbed_ms == 0) return "-";
+  return absl::FormatTime("%Y-%m-%d", absl::FromUnixMillis(static_cast<int64_t>(node.scrubbed_ms)),
+                          absl::UTCTimeZone());
+}
+
+// Scripts read these lines and columns, so they stay as they are.
+void PrintStatusForScripts(const Session& session, const ClusterInfo& info) {
+  session.Print("cluster " + (info.cluster_id == 0 ? "not formed yet" : ToHex(info.cluster_id)) +
+                "  layout " + std::to_string(info.layout_epoch) + "  " +
+                (info.active_layouts > 1 ? "its data moves  " : "") +
+                (info.converged ? "converged" : "not converged"));
+  Table rows = {{"NODE", "ADDRESS", "ZONE", "STATE", "TOKENS", "OWNED", "KEYS", "COLLECTIBLE", "BYTES",
+                 "HINTS HELD", "OWED", "OCCUPIED", "VERSION", "SCRUBBED"}};
+  for (const NodeStatus& node : info.nodes) {
+    rows.push_back({node.id, node.address, node.zone.empty() ? "-" : node.zone, StateText(info, node),
+                    std::to_string(node.tokens.size()), Percent(node.owned), KeysText(node),
+                    std::to_string(node.collectible), std::to_string(node.bytes),
+                    std::to_string(node.hints_held), std::to_string(node.hints_owed),
+                    node.occupied_bytes == 0 ? "-" : std::to_string(node.occupied_bytes),
+                    node.version.empty() ? "-" : node.version, ScrubbedText(node)});
+  }
+  session.Print(rows);
+  for (const NodeStatus& node : info.nodes) {
+    if (node.given_up) {
+      session.Print("node " + node.id + " was given up: it never joins again");
+      continue;
+    }
+    PrintDamage(session, node);
+    if (!node.refuses_writes.empty())
+      session.Print("node " + node.id + " refuses writes: " + node.refuses_writes);
+    if (node.closed)
+      session.Print(
+          "node " + node.id +
+          " is closed: too many replicas of linearizable keys are lost; see gyre cluster accept-loss");
+  }
+  for (const Leaver& leaver : info.leavers) session.Print(LeaverText(leaver));
+  session.Print("last complete backup: " +
+                (info.last_backup_ms == 0 ? "none" : backup::TimeText(info.last_backup_ms)));
+  if (!info.layout_blocked.empty())
+    session.Print("members and keyspaces cannot be changed: " + info.layout_blocked);
+  if (!info.rebalance_waits_for.empty()) session.Print(WaitText(info.rebalance_waits_for));
+}
+
+// Only the worst that there is to say of the node.
+TerminalTable::Cell StateCell(const NodeStatus& node) {
+  if (node.given_up) return {"given up", Colour::kRed};
+  if (!node.member) return node.state == "up" ? "not added" : "gone";
+  if (node.state == "suspect" && !node.refuses_writes.empty()) return {"read-only", Colour::kRed};
+  if (node.state != "up") return {"down", Colour::kRed};
+  if (node.closed) return {"closed", Colour::kRed};
+  if (!node.refuses_writes.empty()) return {"read-only", Colour::kYellow};
+  if (node.damaged || node.compactions_stopped) return {"damaged", Colour::kYellow};
+  if (node.filling) return {"refilling", Colour::kYellow};
+  if (node.abstains || node.layout_vote_lost) return {"no vote", Colour::kYellow};
+  return "up";
+}
+
+// Of more than `most`, those that are simply up are left out first.
+std::vector<NodeStatus> NodesToShow(std::vector<NodeStatus> nodes, size_t most) {
+  SortByName(nodes);
+  if (nodes.size() <= most) return nodes;
+  std::ranges::stable_partition(nodes, [](const NodeStatus& node) { return StateCell(node).text != "up"; });
+  nodes.resize(most);
+  return nodes;
+}
+
+void PrintNodeTable(const Session& session, const ClusterInfo& info, const NodeLabels& labels) {
+  constexpr size_t kRowsMax = 24;
+  using enum TerminalTable::Shown;
+  const bool zones =
+      std::ranges::any_of(info.nodes, [](const NodeStatus& node) { return !node.zone.empty(); });
+  TerminalTable table = {.columns = {{"NODE"},
+                                     {"ID"},
+                                     {"ADDRESS"},
+                                     {"ZONE", false, zones ? kIfItFits : kIfWide},
+                                     {"STATE"},
+                                     {"SHARE", true, kIfItFits},
+                                     {"KEYS", true},
+                                     {"DISK", true},
+                                     {"VERSION", false, kIfItFits},
+                                     {"TOKENS", true, kIfWide},
+                                     {"DATA", true, kIfWide},
+                                     {"COLLECTIBLE", true, kIfWide},
+                                     {"HINTS HELD", true, kIfWide},
+                                     {"OWED", true, kIfWide},
+                                     {"SCRUBBED", false, kIfWide}}};
+  for (const NodeStatus& node : NodesToShow(info.nodes, session.wide ? SIZE_MAX : kRowsMax)) {
+    TerminalTable::Cell state = StateCell(node);
+    if (session.wide && node.member) state.text = StateText(info, node);
+    const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
+    table.rows.push_back(
+        {labels.Name(node.id), labels.ShortId(node.id), or_dash(node.address), or_dash(node.zone), state,
+         Percent(node.owned), (node.keys_exact || node.keys == 0 ? "" : "~") + HumanCount(node.keys),
+         node.occupied_bytes == 0 ? "-" : HumanBytes(node.occupied_bytes), or_dash(node.version),
+         HumanCount(node.tokens.size()), HumanBytes(node.bytes), HumanCount(node.collectible),
+         HumanCount(node.hints_held), HumanCount(node.hints_owed), ScrubbedText(node)});
+  }
+  const size_t hidden = info.nodes.size() - table.rows.size();
+  session.PrintTable(std::move(table));
+  if (hidden > 0) session.Print("... and " + HumanCount(hidden) + " more. --wide shows all.");
+}
+
+void PrintStatusFooter(const Session& session, const ClusterInfo& info, const NodeLabels& labels,
+                       int64_t now_ms) {
+  const uint64_t backup_age_ms =
+      std::max(static_cast<uint64_t>(now_ms), info.last_backup_ms) - info.last_backup_ms;
+  session.Print("\nLast complete backup: " +
+                (info.last_backup_ms == 0 ? "none" : HumanDuration(backup_age_ms) + " ago"));
+  if (!session.wide) return;
+  session.Print("Cluster " + ToHex(info.cluster_id) + ", layout " + std::to_string(info.layout_epoch) +
+                (info.converged ? ", converged" : ", not converged") + ", as " +
+                labels.Label(info.answered_by) + " sees it");
+  const std::optional<uint64_t> lag_ms = info.stable_cut.lag_ms;
+  session.Print("Tombstones collected: " +
+                (lag_ms ? "up to " + HumanDuration(*lag_ms) + " ago" : "none yet"));
+  for (const auto& blocker : info.stable_cut.blocked_by)
+    session.PrintWrapped("  Waiting for " + labels.Label(blocker.node) + ": " + blocker.why, 4);
+}
+
+std::string HeadingOf(const health::Finding& finding, const NodeLabels& labels, int64_t now_ms, bool wide) {
+  constexpr size_t kNamedMax = 5;
+  constexpr const char* kLeads[] = {"Note: ", "Warning: ", "Under way: ", "Problem: ", "Problem: "};
+  std::string heading = kLeads[static_cast<size_t>(finding.severity)] + labels.InText(finding.title);
+  if (finding.nodes.size() > 1) {
+    const size_t named = std::min(finding.nodes.size(), wide ? SIZE_MAX : kNamedMax);
+    for (size_t i = 0; i < named; ++i) heading += (i == 0 ? ": " : ", ") + labels.Label(finding.nodes[i]);
+    if (named < finding.nodes.size()) heading += " and " + HumanCount(finding.nodes.size() - named) + " more";
+  }
+  if (finding.since_ms && now_ms - *finding.since_ms >= 1000)
+    heading +=
+        " (began " + HumanDuration(static_cast<uint64_t>(now_ms - *finding.since_ms) / 1000 * 1000) + " ago)";
+  return heading + ".";
+}
+
+void PrintVerdict(const Session& session, const health::Health& report, const NodeLabels& labels,
+                  int64_t now_ms) {
+  session.PrintWrapped(report.summary, 0,
+                       report.verdict == "healthy"       ? Colour::kGreen
+                       : report.verdict == "unavailable" ? Colour::kRed
+                                                         : Colour::kYellow);
+  for (const health::Finding& finding : report.findings) {
+    if (session.terminal) session.Print(std::string());
+    session.PrintWrapped(HeadingOf(finding, labels, now_ms, session.wide), 2);
+    std::string about = finding.cause + " " + finding.impact;
+    absl::StripAsciiWhitespace(&about);
+    if (!about.empty()) session.PrintWrapped("  " + labels.InText(about), 2);
+    for (const health::Step& step : finding.steps) {
+      session.PrintWrapped("  " + labels.InText(step.text), 2);
+      // Only gyre takes names, and scripts get the whole ids. A command is not wrapped, so that it can be
+      // copied.
+      for (const std::string& command : step.commands)
+        session.Print("      " + (session.terminal && command.starts_with("gyre ") ? labels.InCommand(command)
+                                                                                   : command));
+    }
+  }
+}
+
+}  // namespace
+
+void PrintStatus(const Session& session, const ClusterInfo& info, const health::Health& report,
+                 int64_t now_ms) {
+  if (session.json) return session.Print(StatusJson(info, report));
+  const NodeLabels labels(info, /*whole_ids=*/session.wide || !session.terminal);
+  if (!session.terminal) {
+    PrintStatusForScripts(session, info);
+    return PrintVerdict(session, report, labels, now_ms);
+  }
+  PrintVerdict(session, report, labels, now_ms);
+  session.Print(std::string());
+  PrintNodeTable(session, info, labels);
+  PrintStatusFooter(session, info, labels, now_ms);
+}
+
+}  // namespace gyre::cli
