@@ -28,7 +28,8 @@ class World {
     Step(NewLayouts{{view}});
     for (const NodeId peer : {kB, kC}) Step(PeerUp{peer});
     Advance({});
-    Hear(kB, 1, peer::CutState{.wall_ms = kWallMs, .ready = 1});  // so that it may mint
+    // So that it may mint.
+    Hear(kB, 1, peer::CutState{.wall_ms = kWallMs, .ready = 1, .steady = now_.steady, .echo = now_.steady});
     Call(PutCall{.key = "cart", .value = "milk"});
     Call(PutCall{.keyspace = "last", .key = "cart", .value = "bread", .write_id = {1, 1}, .retry = true});
     Call(DeleteCall{.key = "cart"});

@@ -40,7 +40,7 @@ Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply 
   if (slot < 0) return fanout_.verdict();
   if (reply.code != absl::StatusCode::kOk) return fanout_.Failed(turn, slot, Ask(turn, op));
   recall_.replaced = recall_.replaced || reply.replaced;
-  recall_.memory_ms = std::max(recall_.memory_ms, reply.memory_ms == 0 ? UINT64_MAX : reply.memory_ms);
+  recall_.memory_ms = std::max(recall_.memory_ms, reply.memory_ms);
   if (!write_id_.empty() && reply.record != nullptr) {
     const Record record = DecodeRecord(*reply.record).value_or(Record{});  // Merged reports damage
     if (const Version* const version = FindWrite(record, write_id_)) recall_.held = version->dot;

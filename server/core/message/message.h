@@ -88,7 +88,7 @@ struct FetchReply {
   uint64_t cut = 0;    // the stable cut under which it was read
   // With a write id (replica/recent_writes.h):
   bool replaced = false;   // the sender has stored that put, and holds its value no more
-  uint64_t memory_ms = 0;  // it knows all puts of so long; 0: it runs 0.2, and does not say
+  uint64_t memory_ms = 0;  // How far back the sender knows all puts. At least 1: 0.4 reads 0 as for ever.
 };
 struct FetchPage {
   static constexpr uint32_t kBytesMax = 1 << 20;

@@ -10,7 +10,7 @@ void PeerClocks::Stamp(Now now, NodeId node, peer::CutState& state) const {
   state.wall_ms = now.wall_ms;
   state.steady = std::max(now.steady, Micros{1});
   const auto clock = clocks_.find(node);
-  const bool echoes = clock != clocks_.end() && clock->second.its_steady != Micros{};
+  const bool echoes = clock != clocks_.end();
   state.echo = echoes ? clock->second.its_steady + (now.steady - clock->second.heard_at) : Micros{};
 }
 
@@ -19,13 +19,11 @@ bool PeerClocks::Heard(Now now, NodeId node, const peer::CutState& state) {
   // Steady clocks run at slightly different rates. An echo that is further ahead is of an earlier boot.
   constexpr Micros kAheadMax = Millis(10);
   int64_t most = kUnbounded;
-  if (state.steady == Micros{}) {
-    most = least;  // 0.2 sends no echo, and has to be believed
-  } else if (state.echo != Micros{} && state.echo < now.steady + kAheadMax) {
+  if (state.echo != Micros{} && state.echo < now.steady + kAheadMax) {
     most = least + std::max<int64_t>((now.steady - state.echo).value / 1000, 0);
   }
   const bool first = clocks_.insert_or_assign(node, Clock{{least, most}, now.steady, state.steady}).second;
-  return state.steady != Micros{} && (first || state.echo == Micros{});
+  return first || state.echo == Micros{};
 }
 
 const PeerClocks::Clock* PeerClocks::Find(Now now, NodeId node) const {

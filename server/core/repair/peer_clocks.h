@@ -46,7 +46,7 @@ class PeerClocks {
   struct Clock {
     AgreedClock::Offsets offsets;
     Micros heard_at;
-    Micros its_steady;  // in that message; zero: it runs 0.2
+    Micros its_steady;  // The sender's steady clock in that message.
   };
   const Clock* Find(Now now, NodeId node) const;
 

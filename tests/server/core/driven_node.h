@@ -44,7 +44,14 @@ struct NodeTest : testing::Test {
     Commit();
     out = {};
   }
-  void Step(Input input) { node->Step(now, std::move(input), out); }
+  // Messages take no time here, so a peer's report of its clock echoes the present (peer_clocks.h).
+  void Step(Input input) {
+    if (auto* const from = std::get_if<FromPeer>(&input)) {
+      if (auto* const state = std::get_if<peer::CutState>(&from->message.body))
+        state->steady = state->echo = now.steady;
+    }
+    node->Step(now, std::move(input), out);
+  }
   void Tick() { node->Tick(now, out); }
   void TickAfter(Micros time) {
     now.steady = now.steady + time;

@@ -119,10 +119,10 @@ TEST_F(PeerClocksTest, TheEchoLeavesOutHowLongItWasHeld) {
   EXPECT_FALSE(clocks.Heard(now, kB, {.wall_ms = true_ms, .steady = Seconds(8), .echo = state.steady}));
 }
 
-TEST_F(PeerClocksTest, AMemberOfTheReleaseBeforeIsBelievedWithoutAnEcho) {
-  EXPECT_FALSE(clocks.Heard(now, kB, {.wall_ms = true_ms}));
+TEST_F(PeerClocksTest, AMessageWithoutAnEchoIsAnsweredAndChecksNoClock) {
+  EXPECT_TRUE(clocks.Heard(now, kB, {.wall_ms = true_ms}));
   clocks.Agree(now, kA, members, clock);
-  EXPECT_TRUE(clock.checked());
+  EXPECT_FALSE(clock.checked());
 }
 
 TEST_F(PeerClocksTest, StrangersAndClocksOfLongAgoDoNotCount) {
