@@ -75,7 +75,7 @@ TEST(CasesA, Case1_AHolderOfAnOldHintThatWasAwayForWeeksBringsNothingBack) {
   });
   cluster.Start(at.fallback);
   cluster.Run(Seconds(600));
-  expect_held_back("it has operations under way, or hints that hold data");
+  expect_held_back("it has yet to confirm that its earlier writes and hints are delivered");
   for (size_t node = 0; node < 4; ++node) EXPECT_EQ(cluster.Values(node, "k"), Values{});
   cluster.SetFilter({});
   ExpectGoneForGood(cluster);
@@ -100,7 +100,8 @@ TEST(CasesA, Case1_AHintThatCannotBeReadHoldsTheStableCutBack) {
   EXPECT_LT(cut, old);
   cluster.Run(Seconds(600));
   EXPECT_EQ(cluster.CutOfAll(at.a), cut);
-  const Blockers held_back = {{holder, "it has operations under way, or hints that hold data"}};
+  const Blockers held_back = {
+      {holder, "it has yet to confirm that its earlier writes and hints are delivered"}};
   EXPECT_EQ(cluster.core(at.a).stable_cut().blockers(), held_back);
   EXPECT_TRUE(cluster.OnDisk(at.a, "k").tombstone());
 }

@@ -209,16 +209,16 @@ TEST_F(ConfigTest, WhatIsWrongInAFileIsNamedWithItsLine) {
   EXPECT_EQ(FileError("[node]\n\nweight = 0\n"),
             "g.toml:3: node.weight must be a number from 1 to 1000, not \"0\"");
   EXPECT_EQ(FileError("[cluster]\nauto_join = \"true\"\n"),
-            "g.toml:2: cluster.auto_join is written as true or false without quotes");
+            "g.toml:2: cluster.auto_join must be written as true or false without quotes");
   EXPECT_EQ(FileError("[node]\nweight = \"2\"\n"),
-            "g.toml:2: node.weight is written as a number without quotes");
-  EXPECT_EQ(FileError("[node]\nzone = 2\n"), "g.toml:2: node.zone is written as a quoted text");
-  EXPECT_EQ(
-      FileError("[cluster]\nseeds = \"a:1\"\n"),
-      "g.toml:2: cluster.seeds is written as a list of quoted texts, none of them empty or with a comma");
+            "g.toml:2: node.weight must be written as a number without quotes");
+  EXPECT_EQ(FileError("[node]\nzone = 2\n"), "g.toml:2: node.zone must be written as a quoted text");
+  EXPECT_EQ(FileError("[cluster]\nseeds = \"a:1\"\n"),
+            "g.toml:2: cluster.seeds must be written as a list of quoted texts, none of them empty or with a "
+            "comma");
   for (const char* list : {"[\"\"]", "[\"\", \"a:1\"]", "[\"a:1,b:1\"]", "[1]"}) {
     EXPECT_THAT(FileError(std::string("[cluster]\nseeds = ") + list),
-                HasSubstr(":2: cluster.seeds is written as"))
+                HasSubstr(":2: cluster.seeds must be written as"))
         << list;
   }
   EXPECT_EQ(FileError("[limits]\nsibling = 2\n"),
@@ -261,14 +261,12 @@ TEST_F(ConfigTest, VariablesOfTheCommandLineAndOfKubernetesAreLeftAlone) {
 }
 
 TEST_F(ConfigTest, SettingsMustFitTogether) {
-  EXPECT_EQ(
-      Error({"--listen.client=0.0.0.0:7400"}),
-      "flag --listen.client: listen.advertise_client must be set to an address that others reach, because "
-      "0.0.0.0:7400 is none");
+  EXPECT_EQ(Error({"--listen.client=0.0.0.0:7400"}),
+            "flag --listen.client: listen.advertise_client must be set to an address that others reach, "
+            "because 0.0.0.0:7400 is not one");
   EXPECT_EQ(Error({"--listen.advertise_peer=[::]:7401"}),
             "flag --listen.advertise_peer: listen.advertise_peer must be set to an address that others "
-            "reach, because "
-            "[::]:7401 is none");
+            "reach, because [::]:7401 is not one");
   EXPECT_EQ(
       Error({"--listen.peer=10.0.0.1:7401"}),
       "flag --listen.peer: listen.peer is 10.0.0.1:7401, which other machines reach, and without TLS all "
@@ -288,8 +286,8 @@ TEST_F(ConfigTest, SettingsMustFitTogether) {
             "flag --security.permissions: security.permissions: \"a b reed\" is not a valid permission: "
             "write CLIENT KEYSPACE VERBS, the verbs read, write, delete, scan and manage joined by +");
   EXPECT_EQ(FileError("[security]\npermissions = [\"a b read\", \"a b, read\"]\n"),
-            "g.toml:2: security.permissions is written as a list of quoted texts, none of them empty or with "
-            "a comma");
+            "g.toml:2: security.permissions must be written as a list of quoted texts, none of them empty or "
+            "with a comma");
   EXPECT_EQ(Error({"--listen.peer=127.0.0.1:7400"}),
             "flag --listen.peer: listen.peer must differ from listen.client: both are 127.0.0.1:7400");
   EXPECT_EQ(Error({"--limits.value_bytes=4MiB"}),

@@ -156,7 +156,7 @@ TEST_F(IdentityTest, ADirectoryThatCannotBeMadeIsAnError) {
   const auto identity = OpenIdentity(dir_);
   EXPECT_EQ(identity.status().code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(std::string(identity.status().message()),
-            "the data directory " + root_ + "/a cannot be made: File exists");
+            "the data directory " + root_ + "/a cannot be created: File exists");
 }
 
 TEST_F(IdentityTest, StoresAreCountedForEver) {

@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint64_t kSlowClockMs = 10'000;
 constexpr uint64_t kSlowReadyMs = 2000;
-constexpr char kHoldsWrites[] = "it has operations under way, or hints that hold data";
+constexpr char kHoldsWrites[] = "it has yet to confirm that its earlier writes and hints are delivered";
 
 std::vector<NodeId> MembersOf(const Turn& turn) {
   std::vector<NodeId> nodes;
@@ -424,8 +424,10 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
   };
   static constexpr Step kSteps[] = {
       {&peer::CutState::ready, &peer::CutState::confirmed, kHoldsWrites},
-      {&peer::CutState::confirmed, &peer::CutState::exchanged, "it has not compared with all replicas"},
-      {&peer::CutState::exchanged, &peer::CutState::cut, "it has not made the cut durable"},
+      {&peer::CutState::confirmed, &peer::CutState::exchanged,
+       "it has yet to finish anti-entropy with the other replicas"},
+      {&peer::CutState::exchanged, &peer::CutState::cut,
+       "it has yet to save the garbage-collection watermark"},
   };
   for (const Step& step : kSteps) {
     const uint64_t least = Least(turn, step.number);

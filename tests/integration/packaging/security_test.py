@@ -289,7 +289,7 @@ class Strangers(SecureTest):
 
     def test_the_certificate_of_another_node_does_not_start(self):
         self.write(self.authority, self.nodes[0].id)
-        self.refused(f"is of node {self.nodes[0].id}, and this is node {self.stranger.id}")
+        self.refused(f"belongs to node {self.nodes[0].id}, and this is node {self.stranger.id}")
         self.write(self.authority, self.stranger.id)
         self.refused("cannot be read")
         self.authority.make("node", self.stranger.id, "127.0.0.1", "--days", "-1")

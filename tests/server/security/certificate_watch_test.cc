@@ -54,7 +54,7 @@ class CertificateWatchTest : public testing::Test {
 TEST_F(CertificateWatchTest, OneOfAnotherNodeOrRoleDoesNotStart) {
   const auto other = CertificateWatch::Start(files_, NodeId{1});
   EXPECT_THAT(std::string(other.status().message()),
-              HasSubstr("is of node 7c41a08fe2b69d13, and this is node 0000000000000001: issue one for "
+              HasSubstr("belongs to node 7c41a08fe2b69d13, and this is node 0000000000000001: issue one for "
                         "gyre:node:0000000000000001"));
 }
 
