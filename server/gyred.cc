@@ -30,6 +30,7 @@
 #include "server/node_sizes.h"
 #include "server/observe/healed_rows.h"
 #include "server/observe/http.h"
+#include "server/observe/log.h"
 #include "server/observe/node_metrics.h"
 #include "server/observe/partition_watch.h"
 #include "server/observe/slow_log.h"
@@ -58,7 +59,8 @@ void Warn(const std::string& sentence) { spdlog::warn("{}", sentence); }
 void LogDisk(const absl::Status& health) {
   if (health.ok()) return Log("this node takes writes again");
   spdlog::error(
-      "this node refuses writes: {}. It goes on to answer reads, and others keep for it what it misses",
+      "this node refuses writes: {}. It still answers reads, and other nodes keep hints for the writes that "
+      "it misses",
       std::string(health.message()));
 }
 
@@ -85,6 +87,7 @@ class RunningNode : public Gyred {
         damage_(lasting.damage),
         http_(*lasting.http),
         recorder_(lasting.recorder),
+        last_reload_failed_(lasting.last_reload_failed),
         certificate_(std::move(certificate)),
 
         engine_(std::move(opened_.engine)),
@@ -133,6 +136,7 @@ class RunningNode : public Gyred {
   StoreDamage& damage_;
   HttpServer& http_;
   Recorder& recorder_;
+  const std::atomic<bool>& last_reload_failed_;
   OccupiedSpace occupied_{identity_.data_dir()};
   MachineClock clock_;
   Lanes lanes_;
@@ -148,7 +152,8 @@ class RunningNode : public Gyred {
   SlowLog slow_log_{metrics_};
   PartitionWatch partitions_{metrics_, /*names_in_metrics=*/certificate_ == nullptr};
   Histogram& commit_seconds_ = metrics_.AddHistogram(
-      "gyre_commit_seconds", "Time to make a batch durable, or to fail to.", LatencyBuckets());
+      "gyre_commit_seconds", "Time to commit a batch of writes to disk, including failed commits.",
+      LatencyBuckets());
   Calls calls_;
   Admission admission_{
       {.bytes = config_.limits.call_bytes, .waiting_calls = config_.limits.requests_in_flight},
@@ -204,7 +209,8 @@ absl::StatusOr<std::unique_ptr<Membership>> RunningNode::MakeMembership() {
                  .peer_address = config_.listen.advertise_peer,
                  .zone = config_.node.zone,
                  .weight = config_.node.weight,
-                 .generation = std::max(wall_ms, damage_.outlived() + 1)};
+                 .generation = std::max(wall_ms, damage_.outlived() + 1),
+                 .name = config_.node.name};
   config.seeds = config_.cluster.seeds;
   config.bootstrap_expect = config_.cluster.bootstrap_expect;
   config.random_seed = RandomSeed();
@@ -216,6 +222,7 @@ absl::StatusOr<std::unique_ptr<Membership>> RunningNode::MakeMembership() {
   absl::Status status;
   auto membership = std::make_unique<Membership>(config, *persisted, &status);
   if (!status.ok()) return status;
+  for (const auto& [id, info] : membership->known()) NameNodeInLog(id, info.name);
   // An earlier process started by a clock that was ahead of this one. Leave room for its operations.
   if (const uint64_t raised = membership->known().at(config.self.id).generation; raised > wall_ms) {
     config.self.generation = std::max(raised, raised + kGenerationsOfAProcess);  // the sum may wrap
@@ -257,6 +264,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
       .known =
           [this](const ClusterState::Known& known, const std::vector<NodeId>& suspects) {
             entry_.Tick();
+            for (const auto& [id, info] : known) NameNodeInLog(id, info.name);
             const Layouts layouts = state_.layouts();
             if (layouts.view == nullptr) return;
             chores_.CountPartitions(layouts.view);
@@ -316,8 +324,12 @@ absl::Status RunningNode::Serve() {
                  {counters_, lane_stats_, disk_, *engine_, state_, lanes_, admission_, links_, occupied_,
                   damage_, scrubber_, certificate_.get(), [this] { return backend_->outlook(); }});
   watchdog_.AddMetrics(metrics_);
+  metrics_.AddCallback(
+      Metrics::Kind::kGauge, "gyre_config_last_reload_successful",
+      "0 if the last reload of the settings failed, so that the earlier ones still apply; otherwise 1.",
+      [this] { return last_reload_failed_ ? 0.0 : 1.0; });
   metrics_.AddCallback(Metrics::Kind::kCounter, "gyre_log_lines_dropped_total",
-                       "Lines of the log that were dropped, because stderr did not take them.",
+                       "Log lines dropped because stderr was blocked.",
                        [] { return static_cast<double>(QueuedLog::Get()->dropped()); });
   backend_.emplace(Backend{.self = identity_.node(),
                            .clock = clock_,
@@ -387,7 +399,7 @@ Liveness RunningNode::LivenessOf(NodeId node) const {
   return liveness;
 }
 
-// The same at all doors. What changed between two questions is told within half a second.
+// /readyz and gRPC's health service report the same readiness. Tend refreshes it twice a second.
 absl::Status RunningNode::TellReady() {
   const absl::MutexLock lock(&ready_mutex_);
   absl::Status ready = watchdog_.alive();
@@ -444,11 +456,13 @@ void RunningNode::Drain() {
       status.Update(store.Commit({}, {&mark, 1}, Durability::kDisk));
     }
     if (!status.ok()) {
-      spdlog::warn("the last state of the store could not be saved, so that the next start takes longer: {}",
-                   std::string(status.message()));
+      spdlog::warn(
+          "the Merkle hashes or the shutdown record could not be saved, so the next start takes longer: {}",
+          std::string(status.message()));
     }
   };
-  if (lane_ && !disk_.Run(finish).ok()) spdlog::warn("the end could not be marked as clean");
+  if (lane_ && !disk_.Run(finish).ok())
+    spdlog::warn("the shutdown could not be recorded as clean, so the next start treats it as a crash");
   disk_.Stop();
 }
 

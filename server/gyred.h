@@ -4,6 +4,7 @@
 #include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -20,6 +21,7 @@ struct Lasting {
   Watchdog watchdog;
   StoreDamage damage;
   Recorder recorder;
+  std::atomic<bool> last_reload_failed = false;
   // Made by the first start. Rebuilding a store may take long, and who probes this process must not take it
   // for dead meanwhile.
   std::unique_ptr<HttpServer> http;

@@ -20,6 +20,7 @@
 #include "server/gyred.h"
 #include "server/node_sizes.h"
 #include "server/observe/log.h"
+#include "server/security/certificate_watch.h"
 #include "server/settings/config.h"
 #include "server/settings/reload.h"
 
@@ -60,6 +61,14 @@ absl::Status AcceptDamageOffline(const Config& config) {
   return status;
 }
 
+// Checks the files that the settings name. It changes nothing, because the node may be running.
+absl::Status CheckNamedFiles(const Config& config) {
+  const absl::StatusOr<NodeId> self = PeekNodeId(config.node.data_dir);
+  if (!self.ok() || !config.security.on()) return self.status();
+  return CertificateWatch::Check({config.security.ca, config.security.certificate, config.security.key},
+                                 *self);
+}
+
 }  // namespace
 
 int RunProcess(int argc, char** argv) {
@@ -67,11 +76,15 @@ int RunProcess(int argc, char** argv) {
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
   absl::StatusOr<Invocation> invocation = ReadConfig(arguments, environment);
+  const bool checks = invocation.ok() && invocation->action == Invocation::Action::kCheck;
+  if (checks) {
+    if (absl::Status status = CheckNamedFiles(invocation->config); !status.ok()) invocation = status;
+  }
   if (!invocation.ok()) {
     std::fprintf(stderr, "gyred: %s\n", std::string(invocation.status().message()).c_str());
     return 2;
   }
-  if (invocation->action == Invocation::Action::kPrint) {
+  if (checks || invocation->action == Invocation::Action::kPrint) {
     for (const std::string& warning : invocation->warnings) {
       std::fprintf(stderr, "gyred: warning: %s\n", warning.c_str());
     }
@@ -127,11 +140,15 @@ int RunProcess(int argc, char** argv) {
     while (!told_to_end && (*node)->end().ok() && !(*node)->WantsNewStart()) {
       (*node)->Tend();
       const int caught = sigtimedwait(&signals, nullptr, &look_every);
-      if (caught == SIGHUP) TakeReload(Reload(*invocation, arguments, environment), *invocation, **node);
+      if (caught == SIGHUP) {
+        const absl::StatusOr<Reloaded> reloaded = Reload(*invocation, arguments, environment);
+        lasting.last_reload_failed = !reloaded.ok();
+        TakeReload(reloaded, *invocation, **node);
+      }
       told_to_end = caught == SIGTERM || caught == SIGINT;
     }
     if (told_to_end) lasting.watchdog.ProcessEnds();
-    NotifyServiceManager(told_to_end ? "STOPPING=1" : "STATUS=beginning anew with another store");
+    NotifyServiceManager(told_to_end ? "STOPPING=1" : "STATUS=restarting with a new store");
     (*node)->Drain();
     const absl::Status end = (*node)->end();
     node->reset();

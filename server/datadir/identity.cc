@@ -36,7 +36,7 @@ absl::Status MakeDirectory(const fs::path& dir) {
     if (auto status = MakeDirectory(parent); !status.ok()) return status;
   }
   if (mkdir(dir.c_str(), 0700) != 0) {
-    absl::Status failed = SystemError("the data directory " + dir.string() + " cannot be made");
+    absl::Status failed = SystemError("the data directory " + dir.string() + " cannot be created");
     if (!fs::is_directory(dir, error)) return failed;  // else another node has just made it
   }
   return SyncDirectory(parent.empty() ? "." : parent.string());
@@ -142,7 +142,7 @@ absl::Status Identity::Read() {
   const std::string path = data_dir_ + "/identity";
   const auto garbled = [&](const std::string& why) {
     return absl::DataLossError(
-        "the identity file " + path + " is garbled: " + why +
+        "the identity file " + path + " is corrupt: " + why +
         "; put back a copy of it, or give the node a new identity by wiping its directory");
   };
   std::ifstream in(path, std::ios::binary);
@@ -177,6 +177,17 @@ absl::Status Identity::Save() const {
   const std::string path = data_dir_ + "/identity";
   if (ReplaceFile({AT_FDCWD, path, path + ".new"}, content, 0600)) return absl::OkStatus();
   return SystemError("the file " + path + " cannot be written");
+}
+
+absl::StatusOr<NodeId> PeekNodeId(const std::string& data_dir) {
+  if (access((data_dir + "/identity").c_str(), R_OK) != 0) {
+    // Whoever checks the settings may not be the node's user.
+    if (errno == ENOENT || errno == EACCES) return NodeId{};
+    return SystemError("the data directory " + data_dir + " cannot be used");
+  }
+  Identity identity(data_dir, /*lock=*/-1);
+  if (auto status = identity.Read(); !status.ok()) return status;
+  return identity.node();
 }
 
 absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known) {

@@ -38,6 +38,7 @@ class Identity {
 
  private:
   friend absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known);
+  friend absl::StatusOr<NodeId> PeekNodeId(const std::string& data_dir);
   Identity(std::string data_dir, int lock) : data_dir_(std::move(data_dir)), lock_(lock) {}
   absl::Status Read();
   absl::Status Save() const;
@@ -56,5 +57,9 @@ class Identity {
 // DATA_LOSS            the identity file is garbled;
 // UNAVAILABLE          the directory cannot be made, read or written.
 absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known = false);
+
+// Reads the node's id without locking or creating anything, so the node may be running. Zero if it has no
+// identity yet, or this user may not read it. DATA_LOSS and UNAVAILABLE as above.
+absl::StatusOr<NodeId> PeekNodeId(const std::string& data_dir);
 
 }  // namespace gyre

@@ -26,8 +26,8 @@ absl::StatusOr<CertificateFacts> CheckOfNode(const CertificateFiles& files, Node
     return absl::UnauthenticatedError(files.certificate + ": " + std::string(names.status().message()));
   }
   if (names->role != Role::kNode || names->node != self) {
-    return absl::UnauthenticatedError("the certificate " + files.certificate + " is of " + ToString(*names) +
-                                      ", and this is node " + ToString(self) +
+    return absl::UnauthenticatedError("the certificate " + files.certificate + " belongs to " +
+                                      ToString(*names) + ", and this is node " + ToString(self) +
                                       ": issue one for gyre:node:" + ToString(self));
   }
   return facts;
@@ -50,6 +50,13 @@ absl::StatusOr<std::unique_ptr<CertificateWatch>> CertificateWatch::Start(Certif
   }
   watch->thread_ = std::thread([self = watch.get()] { self->Run(); });
   return watch;
+}
+
+absl::Status CertificateWatch::Check(const CertificateFiles& files, NodeId self) {
+  const absl::StatusOr<CertificatePem> pem = ReadCertificate(files);
+  if (!pem.ok()) return pem.status();
+  if (!self) return CheckCertificate(files, *pem, CertificateUse::kServerAndClient).status();
+  return CheckOfNode(files, self, *pem).status();
 }
 
 CertificateWatch::~CertificateWatch() {
@@ -83,7 +90,7 @@ void CertificateWatch::Look() {
   const KeptCertificate::Found found = kept_.Look();
   if (found == KeptCertificate::Found::kRefused) {
     failures_.fetch_add(1, std::memory_order_relaxed);
-    spdlog::error("{}; the certificate before stays in use", std::string(kept_.refusal().message()));
+    spdlog::error("{}; the previous certificate stays in use", std::string(kept_.refusal().message()));
   }
   if (found != KeptCertificate::Found::kTaken) return;
   spdlog::info("the certificate {} was replaced, and is in use", files_.certificate);

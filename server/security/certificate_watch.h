@@ -26,6 +26,9 @@ class CertificateWatch {
   static absl::StatusOr<std::unique_ptr<CertificateWatch>> Start(CertificateFiles files, NodeId self);
   ~CertificateWatch();
 
+  // Fails as Start would. If `self` is zero, it does not check whom the certificate names.
+  static absl::Status Check(const CertificateFiles& files, NodeId self);
+
   std::shared_ptr<const Current> current() const;
   // Contents that were refused.
   uint64_t failures() const { return failures_.load(std::memory_order_relaxed); }

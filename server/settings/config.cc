@@ -110,7 +110,7 @@ absl::Status ReadSection(const std::string& file, std::string_view section, cons
     const Setting* const setting = FindSetting(name);
     if (setting == nullptr) return Wrong(where, "there is no setting " + name + DidYouMean(name));
     std::optional<std::string> text = TextOf(setting->kind, node);
-    if (!text) return Wrong(where, name + " is written as " + std::string(WrittenAs(setting->kind)));
+    if (!text) return Wrong(where, name + " must be written as " + std::string(WrittenAs(setting->kind)));
     if (auto status = Give(given, *setting, *std::move(text), where); !status.ok()) return status;
     if (setting->kind == SettingKind::kTexts) given[setting->name].item_where = ItemsOf(file, node);
   }
@@ -140,7 +140,7 @@ absl::Status ReadFile(const std::string& file, GivenSettings& given) {
     const std::string where = file + ":" + std::to_string(key.source().begin.line);
     const std::string name(key.str());
     if (!node.is_table())
-      return Wrong(where, "there is no setting " + name + "; settings stand in a [section]");
+      return Wrong(where, "there is no setting " + name + "; settings belong in a [section]");
     if (node.as_table()->empty() && !IsSection(name))
       return Wrong(where, "there is no section [" + name + "]");
     if (auto status = ReadSection(file, name, *node.as_table(), given); !status.ok()) return status;
@@ -194,7 +194,7 @@ struct Flags {
 absl::StatusOr<Flags> ReadFlags(std::span<const std::string> arguments) {
   Flags flags;
   for (size_t i = 0; i < arguments.size(); ++i) {
-    const std::string& argument = arguments[i];
+    const std::string argument = arguments[i] == "-h" ? "--help" : arguments[i];
     if (argument == "--help" || argument == "--version" || argument == "--print-config" ||
         argument == "--print-identity" || argument == "--check-config") {
       if (flags.print != "--help") flags.print = argument;
@@ -213,7 +213,8 @@ absl::StatusOr<Flags> ReadFlags(std::span<const std::string> arguments) {
     if (name != "config" && FindSetting(name) == nullptr) {
       return Wrong("flag --" + name, "there is no setting " + name + DidYouMean(name));
     }
-    if (equals == std::string::npos && i + 1 == arguments.size()) {
+    // An empty variable in `--node.zone $ZONE --check-config` must not make the next flag the value.
+    if (equals == std::string::npos && (i + 1 == arguments.size() || arguments[i + 1].starts_with("--"))) {
       return Wrong("flag --" + name, "it needs a value: --" + name + "=VALUE");
     }
     const std::string value = equals == std::string::npos ? arguments[++i] : argument.substr(equals + 1);
@@ -239,7 +240,7 @@ absl::Status Advertise(GivenSettings& given, std::string_view advertised, std::s
   if (!IsWildcard(told.text)) return absl::OkStatus();
   return Wrong(told.where == "as " + std::string(listened) ? own.where : told.where,
                std::string(advertised) + " must be set to an address that others reach, because " +
-                   told.text + " is none");
+                   told.text + " is not one");
 }
 
 bool IsLoopback(std::string_view address) {
@@ -346,25 +347,51 @@ std::string PrintConfig(const GivenSettings& given) {
   return text;
 }
 
+// help_test.py runs the examples.
+constexpr char kGyredHelp[] = R"(usage: gyred [--config FILE]... [--SECTION.NAME=VALUE]...
+
+Run one node of a Gyre cluster. SIGTERM shuts it down cleanly, and SIGHUP reloads its settings.
+
+Without settings, gyred forms a cluster of one node, serves clients at 127.0.0.1:7400, and keeps its
+data in ./gyre-data. For a new cluster of three, start each node with cluster.bootstrap_expect=3,
+and with the peer addresses of the others in cluster.seeds.
+
+To add a node later, start it with an empty data directory, cluster.seeds, and a
+cluster.bootstrap_expect above 1; with 1 it would form a cluster of its own. It holds no data until
+a plan adds it, or lets it replace a dead node: see gyre help cluster plan.
+
+Across machines, set listen.client and listen.peer to addresses that the others can reach. That
+needs TLS (security.ca, security.certificate and security.key), or security.allow_insecure=true.
+
+Options:
+  --config FILE     Read settings from a TOML file; later files override earlier ones
+  --print-config    Print the effective settings, and where each came from
+  --check-config    Check the settings and the TLS files; exit with 0, or with 2 and the reason
+  --print-identity  Print this node's id, which its certificate must name; create it if needed
+  --accept-damage   Rebuild a store that does not open, without its unreadable rows, and exit
+  --version         Print the version
+  -h, --help        Show this help
+
+Examples:
+  # Start a cluster of one node
+  gyred --node.name=node-1 --node.data_dir=data-1
+
+  # Start a second node. On the same machine, it needs ports of its own
+  gyred --node.name=node-2 --node.data_dir=data-2 \
+    --cluster.seeds=127.0.0.1:7401 --cluster.bootstrap_expect=2 \
+    --listen.client=127.0.0.1:7410 --listen.peer=127.0.0.1:7411 --listen.http=127.0.0.1:7412
+
+  # Once gyre cluster status lists it, make it a member
+  gyre cluster plan --add node-2 --out plan.json
+  gyre cluster apply plan.json --wait
+
+Settings:
+  Give a setting under its [section] in a file, as the variable GYRE_SECTION_NAME, or as the flag
+  --section.name=VALUE, with commas in a list. Flags override variables, which override files.
+)";
+
 std::string Help() {
-  std::string text =
-      "usage: gyred [--config FILE]... [--SECTION.NAME=VALUE]...\n"
-      "\n"
-      "One node of a Gyre cluster. It serves until SIGTERM, then drains and exits 0.\n"
-      "SIGHUP makes it read its settings again.\n"
-      "\n"
-      "  --config FILE    read settings from a TOML file; given again, the later file wins\n"
-      "  --print-config   print the effective settings and where each came from\n"
-      "  --check-config   exit 0 if the settings are right, else 2 and why not\n"
-      "  --print-identity print this node's id, made now if it is new: its certificate names it\n"
-      "  --accept-damage  rebuild a store that does not open, without its unreadable rows, and exit\n"
-      "  --version        print the version\n"
-      "  --help           print this\n"
-      "\n"
-      "A setting stands in its [section] of a file, or in the environment as GYRE_SECTION_NAME, or on the "
-      "command\n"
-      "line as --section.name=VALUE (a list is joined by commas). Flags win over the environment, that over "
-      "files.\n";
+  std::string text = kGyredHelp;
   for (const Setting& setting : Settings()) {
     text += "\n  " + std::string(setting.name) + "\n      " + std::string(setting.help) + "\n      " +
             Expected(setting) + "; default " + ToToml(setting, setting.initial) + "\n";
@@ -404,6 +431,7 @@ absl::StatusOr<Invocation> ReadConfig(std::span<const std::string> arguments,
   invocation.warnings = WarningsOf(given, invocation.config);
   for (const auto& [name, value] : given) invocation.texts.emplace(name, value.text);
   invocation.files = flags->files;
+  if (flags->print == "--check-config") invocation.action = Invocation::Action::kCheck;
   if (flags->print == "--print-config") invocation.text = PrintConfig(given);
   return invocation;
 }

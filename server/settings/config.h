@@ -30,6 +30,7 @@ enum class LogFormat : uint8_t { kText, kJson };
 struct Config {
   struct {
     std::string data_dir;
+    std::string name;  // as set, or else made from the name of the host
     std::string zone;
     uint32_t weight = 0;
   } node;
@@ -87,7 +88,7 @@ struct Config {
 
 // What one command line asks for.
 struct Invocation {
-  enum class Action : uint8_t { kServe, kPrint, kPrintIdentity, kAcceptDamage };
+  enum class Action : uint8_t { kServe, kPrint, kCheck, kPrintIdentity, kAcceptDamage };
   Action action = Action::kServe;
   Config config;     // for all but kPrint
   std::string text;  // for kPrint: goes to stdout as it is, then exit 0

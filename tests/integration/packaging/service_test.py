@@ -11,7 +11,7 @@ import unittest
 
 import grpc
 
-from cluster import Cluster, kv_pb2, kv_pb2_grpc, open_channel, run, wait_until
+from cluster import GYRED, Cluster, kv_pb2, kv_pb2_grpc, open_channel, run, wait_until
 from fronts import Front
 from secured import Authority, SecuredCluster
 
@@ -27,6 +27,7 @@ def reload(node, old, new):
 class Service(unittest.TestCase):
     def test_a_reload_changes_what_it_can_and_a_faulty_file_nothing(self):
         node = self.enterContext(Cluster(1, {"limits": {"value_bytes": 2048, "connections": 2048}})).nodes[0]
+        self.assertEqual(node.metric("gyre_config_last_reload_successful"), 1)
         reload(node, "= 2048", "= 1024")
         node.wait_logged("need a restart: limits.connections\n")
         node.wait_logged("changed: limits.value_bytes\n")
@@ -34,8 +35,31 @@ class Service(unittest.TestCase):
         node.wait_logged(re.compile("not reloaded.*did you mean limits.siblings"))
         with self.assertRaisesRegex(grpc.RpcError, "the limit is 1024"):
             node.put(b"key", bytes(2000))
+        self.assertEqual(node.metric("gyre_config_last_reload_successful"), 0)
         reload(node, "sibblings = 3", "")
+        self.assertEqual(node.metric("gyre_config_last_reload_successful"), 1)
         node.put(b"key", bytes(2000))
+
+    def test_the_check_refuses_the_files_that_a_start_would(self):
+        cluster = self.enterContext(SecuredCluster(1))
+        node = cluster.nodes[0]
+        absent = os.path.join(cluster.directory, "absent")
+        certificate, key = (cluster.authority.path(cluster.admin + end) for end in (".pem", "-key.pem"))
+        cluster.authority.make("node", "00000000000000ab", "127.0.0.1")
+        other = cluster.authority.path("node-00000000000000ab")
+        for flags, code, words in (
+                ([], 0, ""), ([f"--node.data_dir={absent}"], 0, ""), (["--node.zone="], 0, ""),
+                (["--node.zone"], 2, "needs a value"),
+                *(([f"--security.{name}={absent}"], 2, f"{absent} cannot be read") for name in ("ca", "certificate", "key")),
+                ([f"--security.certificate={node.config}"], 2, "must be PEM"),
+                ([f"--security.key={key}"], 2, "does not belong"),
+                ([f"--security.ca={certificate}"], 2, "cannot be verified"),
+                ([f"--security.certificate={other}.pem", f"--security.key={other}-key.pem"], 2, f"gyre:node:{node.id}"),
+                ([f"--node.data_dir={node.config}"], 2, "Not a directory")):
+            result = run([GYRED, "--config", node.config, *flags, "--check-config"])
+            self.assertEqual((result.code, result.stdout), (code, b""), result)
+            self.assertIn(words, result.stderr)
+        self.assertFalse(os.path.exists(absent))
 
     def test_a_client_sees_and_may_do_what_the_permissions_say_now(self):
         cluster = self.enterContext(SecuredCluster(1, permissions=["shop carts read"]))
