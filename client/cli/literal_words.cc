@@ -6,10 +6,18 @@ namespace {
 
 constexpr char kLiteralMark = '\x01';
 
+bool NeedsMark(const std::string& word) {
+  if (word.ends_with(kLiteralMark) || (word.starts_with("--") && word.ends_with('='))) return true;
+  if constexpr (CLI11_VERSION_MAJOR == 2 && CLI11_VERSION_MINOR <= 1) return false;
+  return word.ends_with(']');
+}
+
 void UnmarkInOptionsOf(CLI::App& command) {
   for (CLI::Option* option : command.get_options()) {
-    option->transform([](std::string word) {  // it runs before the option's checks
+    const bool is_flag = option->get_items_expected_max() == 0;
+    option->transform([is_flag](std::string word) {  // it runs before the option's checks
       if (word.ends_with(kLiteralMark)) word.pop_back();
+      if (is_flag && word.empty()) throw CLI::ValidationError("takes no value, so leave out the =");
       return word;
     });
   }
@@ -19,10 +27,9 @@ void UnmarkInOptionsOf(CLI::App& command) {
 }  // namespace
 
 void KeepLiteral(CLI::App& app, std::vector<std::string>& words) {
-  if constexpr (CLI11_VERSION_MAJOR == 2 && CLI11_VERSION_MINOR <= 1) return;
   bool marked = false;
   for (std::string& word : words) {
-    if (!word.ends_with(']') && !word.ends_with(kLiteralMark)) continue;
+    if (!NeedsMark(word)) continue;
     word += kLiteralMark;
     marked = true;
   }

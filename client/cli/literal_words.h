@@ -1,7 +1,9 @@
-// Keeps CLI11 from changing words that stand in brackets.
+// Keeps CLI11 from changing what a word means.
 //
-// Newer versions read the key `[a,b]` as the keys `a` and `b`, and the value `[[11]]` as `[1]`. They have no
-// switch for that. So such a word gets a mark at its end, which each option takes off again.
+// It gives `--prefix=` the next word as its value, and takes `--yes=` for yes. Newer versions also read the
+// key
+// `[a,b]` as the keys `a` and `b`, and the value `[[11]]` as `[1]`. It has no switch for any of that. So such
+// a word gets a mark at its end, which each option takes off again.
 #pragma once
 
 #include <CLI/CLI.hpp>

@@ -59,29 +59,29 @@ void Describe(CLI::App& app, Flags& flags) {
          flags.endpoints = absl::StrSplit(given, ',', absl::SkipEmpty());
          return !flags.endpoints.empty();
        });
-  file("--ca", flags.cluster_tls.ca, "The authority of a cluster with TLS.");
-  file("--cert", flags.cluster_tls.certificate, "The front's certificate as a client of that cluster.");
-  file("--key", flags.cluster_tls.key, "The key of that certificate.");
-  text("--listen", "IP:PORT", "Where applications reach the front. Default: 127.0.0.1:8000.",
+  file("--ca", flags.cluster_tls.ca, "The CA certificate of a cluster that uses TLS.");
+  file("--cert", flags.cluster_tls.certificate, "The gateway's certificate as a client of that cluster.");
+  file("--key", flags.cluster_tls.key, "The private key for --cert.");
+  text("--listen", "IP:PORT", "Where applications reach the gateway. Default: 127.0.0.1:8000.",
        [&flags](const std::string& given) { return SetListen(given, flags); });
   file("--access-keys", flags.access_keys,
        "Lines of ACCESS_KEY SECRET TABLES VERBS. Without it, anybody may do anything.");
   file("--https-cert", flags.https_certificate, "Serve HTTPS with this certificate and its intermediates.");
-  file("--https-key", flags.https_key, "The key of that certificate.");
+  file("--https-key", flags.https_key, "The private key for --https-cert.");
   app.add_flag("--allow-insecure", flags.allow_insecure,
                "Listen beyond loopback although access keys or HTTPS are missing.");
   number("--replicas", flags.replicas, 1, 8,
-         "Copies of the tables that this front creates, 1 to 8. Default: 3.");
+         "Replicas of the tables that this gateway creates, 1 to 8. Default: 3.");
   number("--stream-shards", flags.stream_shards, 1, 64,
-         "Shards of the streams that this front creates, 1 to 64. Default: 4.");
+         "Shards of the streams that this gateway creates, 1 to 64. Default: 4.");
   number("--threads", flags.threads, 1, 64,
          "Event loops, 1 to 64. Default: half of the cores, and at most 4.");
   number("--connections", flags.connections, 1, 1'000'000,
-         "The most that may be open, 1 to 1000000. Default: 10000.");
+         "The limit on open connections, 1 to 1000000. Default: 10000.");
   number("--memory-mib", flags.memory_mib, 128, 1'000'000,
-         "For requests and replies, 128 to 1000000. Default: 512.");
+         "Memory for requests and replies, 128 to 1000000. Default: 512.");
   text("--cors-origins", "ORIGIN,...",
-       "Web pages that may call the front, such as https://shop.example, or * for all. Default: none.",
+       "Web pages that may call the gateway, such as https://shop.example, or * for all. Default: none.",
        [&flags](const std::string& given) {
          flags.cors_origins = absl::StrSplit(absl::AsciiStrToLower(given), ',');
          return std::ranges::all_of(flags.cors_origins, IsOrigin);
@@ -110,13 +110,19 @@ absl::Status CheckTogether(const Flags& flags) {
     return absl::OkStatus();
   return absl::InvalidArgumentError(
       Join("other machines can reach ", flags.host,
-           ", so the front needs --access-keys, --https-cert and --https-key. ",
+           ", so the gateway needs --access-keys, --https-cert and --https-key. ",
            "If the network or a proxy protects it, say so with --allow-insecure"));
 }
 
 }  // namespace
 
 absl::StatusOr<Flags> ParseFlags(std::span<const std::string> arguments) {
+  // The parser would take the next word as the value, or switch on --allow-insecure. No value may be empty.
+  for (const std::string& argument : arguments) {
+    if (argument.starts_with("--") && argument.find('=') == argument.size() - 1)
+      return absl::InvalidArgumentError(
+          Join(argument, " has an empty value (gyre-dynamodb --help lists the flags)"));
+  }
   Flags flags;
   CLI::App app;
   Describe(app, flags);

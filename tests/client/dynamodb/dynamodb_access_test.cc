@@ -78,6 +78,8 @@ TEST(DynamoDbFlags, TheLastOfSeveralCountsAndAFaultyOneIsNamed) {
         << faulty;
   }
   EXPECT_FALSE(parse({"--allow-insecure=no"}).ok());
+  EXPECT_FALSE(parse({"--allow-insecure="}).ok());
+  EXPECT_FALSE(parse({"--access-keys=", "--mend-indexes"}).ok());
 }
 
 TEST(DynamoDbFlags, BeyondLoopbackItNeedsKeysAndHttps) {
