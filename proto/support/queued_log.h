@@ -86,8 +86,7 @@ class QueuedLog final : public spdlog::sinks::sink {
       changed_.wait(lock, [this] { return !waiting_.empty(); });
       if (const uint64_t before = std::exchange(told, dropped()); before != told)
         Append({"", spdlog::level::warn,
-                std::to_string(told - before) +
-                    " lines of the log were dropped, because stderr did not take them"});
+                std::to_string(told - before) + " log lines were dropped, because stderr was blocked"});
       const std::string lines = std::exchange(waiting_, {});
       writing_ = true;
       lock.unlock();

@@ -16,13 +16,13 @@ constexpr std::array kNoText = {
     Signature{{"PK\x03\x04", 4},
               "a ZIP archive, as spreadsheets are: unpack it, or save a spreadsheet as CSV"},
     Signature{{"\xd0\xcf\x11\xe0", 4}, "an old spreadsheet or document: save it as CSV"},
-    Signature{{"\x28\xb5\x2f\xfd", 4}, "packed by zstd: unpack it first"},
+    Signature{{"\x28\xb5\x2f\xfd", 4}, "compressed by zstd: unpack it first"},
     Signature{{"\xfd"
                "7zXZ",
                5},
-              "packed by xz: unpack it first"},
-    Signature{{"\x1f\x8b", 2}, "packed by gzip: unpack it first"},
-    Signature{{"BZh", 3}, "packed by bzip2: unpack it first"},
+              "compressed by xz: unpack it first"},
+    Signature{{"\x1f\x8b", 2}, "compressed by gzip: unpack it first"},
+    Signature{{"BZh", 3}, "compressed by bzip2: unpack it first"},
     Signature{{"REDIS00", 7}, "a dump of Redis (RDB): read the keys from a running server"},
 };
 
@@ -36,7 +36,7 @@ std::string_view MarkedEncoding(std::string_view start) {
 
 std::string WhyNoText(std::string_view start) {
   for (const Signature& one : kNoText) {
-    if (start.starts_with(one.bytes)) return std::string("is no text but ") + one.what;
+    if (start.starts_with(one.bytes)) return std::string("is not text but ") + one.what;
   }
   return "";
 }

@@ -16,7 +16,7 @@ bool NestsTooDeeply(std::string_view toml) {
 
 std::string WithAdvice(std::string_view message) {
   std::string text(message);
-  if (text.find("value type") != text.npos) return text + "; a text stands in straight quotes: \"text\"";
+  if (text.find("value type") != text.npos) return text + "; put a string in straight quotes: \"text\"";
   if (text.find("utf-8") != text.npos) return text + "; save the file as UTF-8";
   return text;
 }

@@ -111,7 +111,7 @@ absl::StatusOr<CertificateFacts> Verify(const CertificateFiles& files, const Cha
   if (X509_verify_cert(context.get()) != 1) {
     const int error = X509_STORE_CTX_get_error(context.get());
     const bool of_use = error == X509_V_ERR_INVALID_PURPOSE;
-    return Wrong("the certificate " + files.certificate + " is not valid by " + files.ca + ": " +
+    return Wrong("the certificate " + files.certificate + " cannot be verified with " + files.ca + ": " +
                  X509_verify_cert_error_string(error) +
                  (!of_use                              ? ""
                   : purpose == X509_PURPOSE_SSL_SERVER ? " (as a server's)"
@@ -129,7 +129,7 @@ absl::StatusOr<CertificateFacts> Verify(const CertificateFiles& files, const Cha
 }  // namespace
 
 absl::StatusOr<CertificatePem> ReadCertificate(const CertificateFiles& files) {
-  auto ca = ReadFile("the authorities' file", files.ca);
+  auto ca = ReadFile("the CA file", files.ca);
   if (!ca.ok()) return ca.status();
   auto certificate = ReadFile("the certificate", files.certificate);
   if (!certificate.ok()) return certificate.status();
@@ -143,8 +143,7 @@ absl::StatusOr<CertificateFacts> CheckCertificate(const CertificateFiles& files,
   const ErrorsCleared errors_cleared;
   Chain chain{.authorities = ReadAll(pem.ca), .own = ReadAll(pem.certificate)};
   if (chain.authorities.empty()) {
-    return Wrong("the authorities' file " + files.ca +
-                 " is empty or garbled: it must hold certificates as PEM");
+    return Wrong("the CA file " + files.ca + " is empty or garbled: it must hold certificates as PEM");
   }
   if (chain.own.empty()) {
     return Wrong("the certificate " + files.certificate + " is empty or garbled: it must be PEM");

@@ -7,7 +7,7 @@ namespace gyre {
 namespace {
 
 TEST(FileKind, IsToldByTheFirstBytes) {
-  EXPECT_EQ(WhyNoUtf8("\x1f\x8b\x08"), "is no text but packed by gzip: unpack it first");
+  EXPECT_EQ(WhyNoUtf8("\x1f\x8b\x08"), "is not text but compressed by gzip: unpack it first");
   EXPECT_EQ(WhyNoUtf8({"\xff\xfe[\0", 4}), "is UTF-16: save it as UTF-8");
   EXPECT_EQ(WhyNoUtf8({"[\0n\0", 4}), "is UTF-16: save it as UTF-8");
   EXPECT_EQ(WhyNoUtf8({"\xff\xfe\0\0", 4}), "is UTF-32: save it as UTF-8");

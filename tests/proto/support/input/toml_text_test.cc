@@ -19,7 +19,7 @@ TEST(TomlText, DepthIsThatOfAKey) {
 
 TEST(TomlText, UsualMistakesGetAnAdvice) {
   EXPECT_EQ(WithAdvice("could not determine value type"),
-            "could not determine value type; a text stands in straight quotes: \"text\"");
+            "could not determine value type; put a string in straight quotes: \"text\"");
   EXPECT_EQ(WithAdvice("Encountered invalid utf-8 sequence"),
             "Encountered invalid utf-8 sequence; save the file as UTF-8");
   EXPECT_EQ(WithAdvice("other"), "other");

@@ -74,7 +74,7 @@ TEST_F(CertificateTest, WhatAnotherAuthorityVouchesForIsRefused) {
   files.ca = others.Files(kNodeName).ca;
   const auto pem = ReadCertificate(files);
   ASSERT_TRUE(pem.ok()) << pem.status();
-  EXPECT_THAT(Refusal(files, *pem), HasSubstr("is not valid by " + files.ca));
+  EXPECT_THAT(Refusal(files, *pem), HasSubstr("cannot be verified with " + files.ca));
   // Beside another one, ours is trusted: so one authority follows another.
   CertificatePem both = *pem;
   both.ca += ReadCertificate(issued_.Files(kNodeName))->ca;
