@@ -38,19 +38,20 @@ std::chrono::milliseconds TimeoutOf(const std::string& text) {
 }  // namespace
 
 Globals::Globals(CLI::App& app) {
-  const auto add = [&app](Global& global, const char* names, const char* help) {
-    global.option = app.add_option(names, global.value, help)->check(NotEmpty());
+  const auto add = [&app](Global& global, const char* names, const char* value, const char* help) {
+    global.option = app.add_option(names, global.value, help)->type_name(value)->check(NotEmpty());
   };
-  add(endpoints_, "--endpoints", "HOST:PORT,... (default 127.0.0.1:7400)");
-  add(profile_, "--profile", "a cluster by its name: see gyre profile");
-  add(keyspace_, "-k,--keyspace", "keyspace (default \"default\")");
-  add(output_, "-o,--output", "text or json");
-  add(timeout_, "--timeout",
-      "of each call: 500ms, 5s, 1m (default 5s; 12h for node verify, cluster digests and cluster repair "
-      "--wait)");
-  add(ca_, "--ca", "file of the authorities that vouch for the nodes (PEM): TLS");
-  add(certificate_, "--cert", "file of your certificate (PEM)");
-  add(key_, "--key", "file of its key (PEM)");
+  add(endpoints_, "--endpoints", "HOST:PORT,...", "Any nodes of the cluster (default 127.0.0.1:7400)");
+  add(profile_, "--profile", "NAME", "Use a connection saved by gyre profile add");
+  add(keyspace_, "-k,--keyspace", "NAME", "The keyspace to use (default \"default\")");
+  add(output_, "-o,--output", "FORMAT", "Print text or json (default text)");
+  app.add_flag("--wide", wide_, "On a terminal, show all columns and whole ids");
+  add(timeout_, "--timeout", "DURATION",
+      "Time limit per request, such as 500ms or 1m (default 5s; 12h for node verify, cluster digests and "
+      "cluster repair --wait)");
+  add(ca_, "--ca", "FILE", "Use TLS, and trust these CA certificates (PEM)");
+  add(certificate_, "--cert", "FILE", "Your TLS certificate (PEM)");
+  add(key_, "--key", "FILE", "The private key for --cert (PEM)");
 }
 
 void Globals::ReadEnvironment(Global& global) {
@@ -117,6 +118,7 @@ void Globals::Take(Session& session, bool asks) {
         EndpointsOf(endpoints_.from_environment ? "GYRE_ENDPOINTS" : "--endpoints", endpoints_.value);
   }
   session.keyspace = keyspace_.value;
+  session.wide = wide_;
   if (!timeout_.value.empty()) session.timeout = session.long_timeout = TimeoutOf(timeout_.value);
   if (ca_.value.empty() != certificate_.value.empty() || ca_.value.empty() != key_.value.empty())
     throw CLI::ValidationError("--ca, --cert, --key", "TLS needs all three");

@@ -58,6 +58,7 @@ class Globals {
   Global ca_{"GYRE_CA", ""};
   Global certificate_{"GYRE_CERT", ""};
   Global key_{"GYRE_KEY", ""};
+  bool wide_ = false;
 };
 
 }  // namespace gyre::cli

@@ -2,7 +2,13 @@
 #include "client/cli/man_page.h"
 
 #include <CLI/CLI.hpp>
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
+#include <absl/strings/str_split.h>
 
+#include "client/cli/base/help.h"
+#include "client/cli/help_page.h"
+#include "client/cli/meant.h"
 #include "gyre/version.h"
 
 namespace gyre::cli {
@@ -16,7 +22,9 @@ std::string Escape(const std::string& text) {
       escaped += "\\e";
     } else if (c == '-') {
       escaped += "\\-";
-    } else if ((c == '.' || c == '\'') && (escaped.empty() || escaped.back() == '\n')) {
+    } else if (c == '\'') {
+      escaped += "\\(aq";  // A curly quote would break a copied example.
+    } else if (c == '.' && (escaped.empty() || escaped.back() == '\n')) {
       escaped += std::string("\\&") + c;
     } else {
       escaped += c;
@@ -25,37 +33,32 @@ std::string Escape(const std::string& text) {
   return escaped;
 }
 
-bool IsHelp(const CLI::Option& option) { return option.check_lname("help"); }
-
-// "-k, --keyspace" or the argument's name; the name of the value where one is taken.
-std::string SynopsisOf(const CLI::Option& option) {
-  if (option.get_lnames().empty() && option.get_snames().empty()) return option.get_name(true);
-  std::string names;
-  const auto add = [&names](const std::string& name) { names += (names.empty() ? "" : ", ") + name; };
-  for (const std::string& name : option.get_snames()) add("-" + name);
-  for (const std::string& name : option.get_lnames()) add("--" + name);
-  if (option.get_items_expected_max() > 0) names += " VALUE";
-  return names;
+std::string ManEntries(const std::vector<HelpEntry>& entries) {
+  std::string page;
+  for (const HelpEntry& entry : entries)
+    page += ".TP\n\\fB" + Escape(entry.name) + "\\fR\n" + Escape(entry.meaning) + "\n";
+  return page;
 }
 
-void AddOptions(const CLI::App& app, std::string& page) {
-  for (const CLI::Option* option : app.get_options()) {
-    if (IsHelp(*option)) continue;
-    page += ".TP\n\\fB" + Escape(SynopsisOf(*option)) + "\\fR\n" + Escape(option->get_description()) + "\n";
-  }
+std::string ManParagraphs(const std::string& text) {
+  std::string page;
+  for (const std::string& line : std::vector<std::string>(absl::StrSplit(text, '\n', absl::SkipEmpty())))
+    page += line.starts_with(' ') ? ".nf\n" + Escape(line) + "\n.fi\n" : ".PP\n" + Escape(line) + "\n";
+  return page;
 }
 
-void AddCommand(const CLI::App& app, const std::string& name, std::string& page) {
-  const auto commands = app.get_subcommands([](const CLI::App*) { return true; });
-  std::string arguments;
-  for (const CLI::Option* option : app.get_options()) {
-    if (!option->get_positional()) continue;
-    const std::string argument = option->get_name(true);
-    arguments += option->get_required() ? " " + argument : " [" + argument + "]";
-  }
-  page += ".SS \"" + Escape(name + arguments) + "\"\n" + Escape(app.get_description()) + "\n";
-  AddOptions(app, page);
-  for (const CLI::App* command : commands) AddCommand(*command, name + " " + command->get_name(), page);
+std::string ManBody(const CLI::App& command) {
+  const std::string examples = ExamplesText(command);
+  return Escape(command.get_description()) + ".\n" + ManParagraphs(ExplanationOf(command).details) +
+         ManEntries(ParametersOf(command)) +
+         (examples.empty() ? "" : ".PP\n.nf\n" + Escape(examples) + ".fi\n");
+}
+
+std::string ManCommandsBelow(const CLI::App& parent) {
+  std::string page;
+  for (const CLI::App* command : CommandsOf(parent))
+    page += ".SS \"" + Escape(UsageOf(*command)) + "\"\n" + ManBody(*command) + ManCommandsBelow(*command);
+  return page;
 }
 
 }  // namespace
@@ -64,14 +67,12 @@ std::string ManPage(const CLI::App& app) {
   std::string page = ".TH GYRE 1 \"\" \"gyre " + std::string(kVersion) + "\" \"Gyre\"\n";
   page += ".SH NAME\ngyre \\- command line of the Gyre key\\-value store\n";
   page += ".SH SYNOPSIS\n\\fBgyre\\fR [\\fIOPTIONS\\fR] \\fICOMMAND\\fR ...\n";
-  page += ".SH DESCRIPTION\n" + Escape(app.get_description()) + "\n.SH OPTIONS\n";
-  AddOptions(app, page);
-  page += ".SH COMMANDS\n";
-  for (const CLI::App* command : app.get_subcommands([](const CLI::App*) { return true; })) {
-    AddCommand(*command, command->get_name(), page);
+  page += ".SH DESCRIPTION\n.ad l\n.nh\n" + ManBody(app) + ".SH COMMANDS\n" + ManCommandsBelow(app);
+  for (const HelpTopic& topic : HelpTopics()) {
+    const std::string title = absl::AsciiStrToUpper(absl::StrReplaceAll(topic.name, {{"-", " "}}));
+    page += ".SH \"" + title + "\"\n" + ManEntries(topic.entries) + ManParagraphs(topic.remarks);
   }
-  return page + ".SH \"EXIT CODES AND ENVIRONMENT\"\n.nf\n" + Escape(app.get_footer()) +
-         "\n.fi\n.SH \"SEE ALSO\"\ngyred(8)\n";
+  return page + ".SH \"SEE ALSO\"\ngyred(8)\n";
 }
 
 }  // namespace gyre::cli

@@ -24,6 +24,14 @@ constexpr Synonym kSynonyms[] = {
     {"add", "create"},  {"new", "create"},    {"create", "add"}, {"nodes", "cluster status"},
 };
 
+// Other stores have commands for these changes of the members. Here they are options of a plan.
+constexpr Synonym kMemberChanges[] = {{"add", "--add"},
+                                      {"join", "--add"},
+                                      {"remove", "--remove"},
+                                      {"leave", "--remove"},
+                                      {"decommission", "--remove"},
+                                      {"replace", "--replace"}};
+
 const CLI::App& RootOf(const CLI::App& command) {
   const CLI::App* root = &command;
   while (root->get_parent() != nullptr) root = root->get_parent();
@@ -57,6 +65,10 @@ std::string PathOf(const CLI::App& command) {
 std::string CommandMeant(const CLI::App& parent, const std::string& word) {
   const std::string path = PathOf(parent);
   const std::string before = path.empty() ? "" : path + " ";
+  for (const Synonym& change : kMemberChanges) {
+    if (change.typed == word && (path == "cluster" || path == "node"))
+      return Ask("cluster plan " + std::string(change.meant));
+  }
   for (const Synonym& synonym : kSynonyms) {
     if (synonym.typed != word) continue;
     for (const CLI::App* command : AllBelow(parent)) {

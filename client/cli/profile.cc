@@ -38,7 +38,7 @@ struct WrongProfile {
 
 std::string TextOf(const toml::node& node, const std::string& name) {
   if (!node.is_string() || node.as_string()->get().empty())
-    throw WrongProfile{node.source(), name + " is written as a quoted text that is not empty"};
+    throw WrongProfile{node.source(), name + " must be a quoted string that is not empty"};
   return node.as_string()->get();
 }
 
@@ -87,7 +87,7 @@ Profiles ProfilesOf(const toml::table& root) {
         profiles.by_name[std::string(name.str())] = ProfileOf(*profile.as_table());
       }
     } else {
-      throw WrongProfile{key.source(), "only current and [profiles.NAME] may stand here"};
+      throw WrongProfile{key.source(), "only current and [profiles.NAME] are allowed here"};
     }
   }
   return profiles;

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "client/base/endpoint.h"
+#include "client/cli/base/help.h"
 #include "client/cli/base/text.h"
 
 namespace gyre::cli {
@@ -42,7 +43,7 @@ void Change(Session& session, const std::function<std::string(Profiles&)>& chang
   const std::string path = ProfilesPath();
   if (path.empty()) {
     return session.Fail(kOtherFailure, "FAILED_PRECONDITION",
-                        "neither XDG_CONFIG_HOME nor HOME says where profiles are kept");
+                        "there is no directory for profiles: set XDG_CONFIG_HOME or HOME");
   }
   const absl::Status changed = ChangeProfiles(path, [&](Profiles& profiles) {
     const std::string wrong = change(profiles);
@@ -54,8 +55,9 @@ void Change(Session& session, const std::function<std::string(Profiles&)>& chang
 std::string Add(Profiles& profiles, const std::string& name, Profile profile) {
   if (!IsName(name)) return "a profile's name is up to 64 letters, digits and . _ -, not \"" + name + "\"";
   if (profiles.by_name.contains(name))
-    return "there is a profile \"" + name + "\" already: gyre profile remove " + name + " makes room";
-  if (profile.endpoints.empty()) return "--endpoints says where the cluster is: it must be given";
+    return "there is a profile \"" + name + "\" already; to replace it, first run gyre profile remove " +
+           name;
+  if (profile.endpoints.empty()) return "--endpoints is required";
   for (std::string& endpoint : profile.endpoints) {
     absl::StatusOr<std::string> read = ReadEndpoint(endpoint);
     if (!read.ok()) return "--endpoints: " + std::string(read.status().message());
@@ -81,7 +83,12 @@ void ListProfiles(Session& session) {
                     profile.keyspace.empty() ? "-" : profile.keyspace, profile.ca.empty() ? "-" : "yes"});
   }
   if (session.json) return session.Print(all);
-  session.Print(rows);
+  if (!session.terminal) return session.Print(rows);
+  if (all.empty()) return session.Note("there are no profiles yet; gyre profile add saves one");
+  TerminalTable table;
+  for (const std::string& title : rows.front()) table.columns.push_back({title});
+  for (size_t i = 1; i < rows.size(); ++i) table.rows.emplace_back(rows[i].begin(), rows[i].end());
+  session.PrintTable(std::move(table));
 }
 
 void Show(Session& session, const std::string& name) {
@@ -101,19 +108,20 @@ void Show(Session& session, const std::string& name) {
 }  // namespace
 
 void AddProfileCommands(CLI::App& app, Session& session, std::function<Profile()> given) {
-  CLI::App* profile = app.add_subcommand("profile", "clusters by name, kept in a file of yours");
+  CLI::App* profile = app.add_subcommand("profile", "Save connection settings under a name");
   profile->require_subcommand(1);
   const auto name = std::make_shared<std::string>();
   const auto add = [&](const char* command, const char* help, std::function<void()> run) {
     CLI::App* const added = profile->add_subcommand(command, help);
-    added->add_option("NAME", *name, "of the profile")->required();
-    added->callback(std::move(run));
+    added->add_option("NAME", *name, "The profile's name")->required();
+    return added->callback(std::move(run));
   };
-  add("add", "keep --endpoints, --ca, --cert, --key, --keyspace and --timeout of this line as NAME",
-      [&session, name, given = std::move(given)] {
-        Change(session, [&](Profiles& profiles) { return Add(profiles, *name, given()); });
-      });
-  add("use", "the cluster of all commands that name neither endpoints nor a profile", [&session, name] {
+  CLI::App* const save =
+      add("add", "Save the connection options of this command line as a profile",
+          [&session, name, given = std::move(given)] {
+            Change(session, [&](Profiles& profiles) { return Add(profiles, *name, given()); });
+          });
+  CLI::App* const use = add("use", "Make a profile the default", [&session, name] {
     Change(session, [&](Profiles& profiles) {
       if (!profiles.by_name.contains(*name)) return NoProfile(profiles, *name);
       profiles.current = *name;
@@ -122,20 +130,32 @@ void AddProfileCommands(CLI::App& app, Session& session, std::function<Profile()
     for (const char* stronger : {"GYRE_ENDPOINTS", "GYRE_PROFILE"}) {
       const char* const value = std::getenv(stronger);
       if (session.exit_code != kDone || value == nullptr || *value == '\0') continue;
-      session.Note(std::string(stronger) + " is set to " + value + " here, and is stronger");
+      session.Note(std::string(stronger) + " is set to " + value + ", which overrides this profile");
     }
   });
-  add("show", "what a profile says", [&session, name] { Show(session, *name); });
-  add("remove", "forget a profile; the cluster stays as it is", [&session, name] {
+  CLI::App* const show = add("show", "Show a profile's settings", [&session, name] { Show(session, *name); });
+  CLI::App* const remove = add("remove", "Remove a profile", [&session, name] {
     Change(session, [&](Profiles& profiles) {
       if (profiles.by_name.erase(*name) == 0) return NoProfile(profiles, *name);
       if (profiles.current == *name) profiles.current.clear();
       return std::string();
     });
   });
-  profile->add_subcommand("list", "all profiles; * marks the one in use")->callback([&session] {
-    ListProfiles(session);
-  });
+  CLI::App* const list = profile->add_subcommand("list", "List the profiles");
+  list->callback([&session] { ListProfiles(session); });
+  Explain(*profile,
+          "Profiles are kept in ~/.config/gyre/profiles.toml. Select one for a single command with --profile "
+          "NAME, or for all with gyre profile use.",
+          {});
+  Explain(*save,
+          "It saves --endpoints, which is required, and --ca, --cert, --key, --keyspace and --timeout.",
+          {{"Save a cluster under the name \"local\"",
+            "gyre profile add local --endpoints 127.0.0.1:7400,127.0.0.1:7410"}});
+  Explain(*use, "The default applies unless --endpoints, --profile or one of their variables is set.",
+          {{"Use \"local\" from now on", "gyre profile use local"}});
+  Explain(*show, "", {{"See where \"local\" points", "gyre profile show local"}});
+  Explain(*remove, "The cluster is not affected.", {{"Remove \"local\"", "gyre profile remove local"}});
+  Explain(*list, "A star marks the default.", {{"List the profiles", "gyre profile list"}});
 }
 
 }  // namespace gyre::cli

@@ -12,8 +12,11 @@
 #include <unistd.h>
 
 #include "client/cli/base/completion.h"
+#include "client/cli/base/help.h"
+#include "client/cli/base/node_name.h"
 #include "client/cli/base/session.h"
 #include "client/cli/globals.h"
+#include "client/cli/help_page.h"
 #include "client/cli/literal_words.h"
 #include "client/cli/man_page.h"
 #include "client/cli/meant.h"
@@ -23,15 +26,14 @@
 namespace gyre::cli {
 namespace {
 
-constexpr char kFooter[] =
-    "Exit codes: 0 done, 1 other failure, 2 usage, 3 key not found, 4 a condition that does not hold, or "
-    "siblings where one value was asked "
-    "for,\n"
-    "5 unavailable and certainly without effect, 6 outcome unknown, 7 TLS, authentication, permission.\n"
-    "Environment: GYRE_ENDPOINTS, GYRE_PROFILE, GYRE_KEYSPACE, GYRE_OUTPUT, GYRE_TIMEOUT, GYRE_CA, "
-    "GYRE_CERT, "
-    "GYRE_KEY.\nA flag is stronger, also --profile; the environment is stronger than the profile of gyre "
-    "profile use.";
+constexpr char kCommonTasks[] =
+    "Where to start:\n"
+    "  Check the cluster's health                gyre cluster status\n"
+    "  Resolve conflicting values (siblings)     gyre help get\n"
+    "  Start a node                              gyred --help\n"
+    "  Add or remove a node, replace a dead one  gyre help cluster plan\n"
+    "  Back up                                   gyre help cluster backup\n"
+    "  Restore                                   gyre help cluster restore";
 constexpr std::chrono::milliseconds kCompletionTimeout{2000};  // a person waits for it
 
 // These run whatever is said of a cluster, also by a file of profiles that cannot be read.
@@ -66,9 +68,12 @@ void PrepareWords(std::vector<std::string>& words) {
 class Program {
  public:
   explicit Program(Session& session) : session_(session) {
-    app_.footer(kFooter);
+    Explain(app_, kCommonTasks,
+            {{"Write a key, and read it back",
+              "gyre put greeting hello\n"
+              "gyre get greeting"}});
     app_.require_subcommand(1);
-    app_.set_version_flag("--version", std::string("gyre ") + kVersion);
+    app_.set_version_flag("--version", std::string("gyre ") + kVersion, "Print the version");
     app_.fallthrough();  // inherited: global options may follow the command
     // Before any command runs, and before an error is told: both depend on it.
     app_.parse_complete_callback([this] { TakeGlobals(); });
@@ -86,13 +91,20 @@ class Program {
     AddShellCommand(app_, session);
     AddProfileCommands(app_, session, [this] { return globals_.given(); });
     AddCompletionCommand(app_, session);
-    app_.add_subcommand("version", "print the version")->callback([&session] {
+    CLI::App* version = app_.add_subcommand("version", "Print the version");
+    Explain(*version,
+            "This is the version of the command line. gyre cluster status shows the version of each node.",
+            {{"Print the version for a script", "gyre version -o json"}});
+    version->callback([&session] {
       if (session.json) return session.Print(Json{{"version", kVersion}});
       session.Print(std::string("gyre ") + kVersion);
     });
     const auto words = std::make_shared<std::vector<std::string>>();
-    CLI::App* help = app_.add_subcommand("help", "what a command does and takes: help cluster plan");
-    help->add_option("COMMAND", *words, "its words; none: all commands");
+    CLI::App* help = app_.add_subcommand("help", "Explain a command or a topic");
+    help->add_option("COMMAND", *words, "A command, or the topic exit-codes or environment");
+    Explain(*help, "",
+            {{"Learn how to add or replace a node", "gyre help cluster plan"},
+             {"List the exit codes", "gyre help exit-codes"}});
     help->callback([this, words] { Help(*words); });
   }
 
@@ -119,10 +131,13 @@ class Program {
     KeepLiteral(app_, words);
     try {
       app_.parse(words);
-    } catch (const CLI::Success& help) {
-      return app_.exit(help);
+    } catch (const CLI::CallForHelp&) {
+      std::fputs(HelpPage(Deepest()).c_str(), stdout);
+    } catch (const CLI::Success& version) {
+      return app_.exit(version);
     } catch (const CLI::ParseError& error) {
       session_.json = globals_.json();
+      if (!session_.json && LacksCommand(error)) std::fputs((HelpPage(Deepest()) + "\n").c_str(), stderr);
       const std::string what = WithoutMarks(WhatIsWrong(error));
       session_.FailUsage(what + "; see gyre " + HelpFor(what));
     }
@@ -139,14 +154,26 @@ class Program {
     globals_.Take(session_, std::ranges::find(kWithoutCluster, command) == std::end(kWithoutCluster));
   }
 
+  // As in `gyre` or `gyre cluster` alone.
+  bool LacksCommand(const CLI::ParseError& error) const {
+    return error.get_name() == "RequiredError" && Deepest().get_require_subcommand_min() > 0 &&
+           app_.remaining(true).empty();
+  }
+
   std::string WhatIsWrong(const CLI::ParseError& error) {
+    if (LacksCommand(error)) return "a command is required";
     std::vector<std::string> unknown = app_.remaining(true);
     std::erase(unknown, "--");  // the parser lists it among the words that it does not know
     const CLI::App& command = Deepest();
     if (unknown.empty()) {
       const std::string what = error.what();
+      if (error.get_name() == "ArgumentMismatch") {
+        const std::string option = what.substr(0, what.find(':'));
+        if (what.ends_with(" missing")) return option + " needs a value";
+        if (what.find("At Most 1 ") != what.npos) return option + " may be given only once";
+      }
       const bool a_field = what.starts_with("--ca") && command.get_option_no_throw("--key-field") != nullptr;
-      return what + (a_field ? " (which field is the key says --key-field)" : "");
+      return what + (a_field ? " (to name the key field, use --key-field)" : "");
     }
     const std::string& first = unknown.front();
     if (first.starts_with("--"))
@@ -173,8 +200,12 @@ class Program {
   }
 
   void Help(const std::vector<std::string>& words) {
+    for (const HelpTopic& topic : HelpTopics()) {
+      if (words != std::vector{topic.name}) continue;
+      std::fputs(HelpPage(topic).c_str(), stdout);
+      return;
+    }
     const CLI::App* command = &app_;
-    std::string name = app_.get_name();
     for (const std::string& word : words) {
       const std::vector<const CLI::App*> commands = CommandsOf(*command);
       const auto found = std::ranges::find(commands, word, &CLI::App::get_name);
@@ -183,14 +214,12 @@ class Program {
                                   "; see gyre --help");
       }
       command = *found;
-      name += " " + word;
     }
-    std::fputs(command->get_formatter()->make_help(command, name, CLI::AppFormatMode::Normal).c_str(),
-               stdout);
+    std::fputs(HelpPage(*command).c_str(), stdout);
   }
 
   Session& session_;
-  CLI::App app_{"Gyre: a distributed key-value store.", "gyre"};
+  CLI::App app_{"Use and operate Gyre, a distributed key-value store", "gyre"};
   Globals globals_{app_};
 };
 
@@ -203,11 +232,25 @@ int PrintCandidates(const std::vector<std::string>& words) {
   return kDone;
 }
 
+// `words` follow `gyre help`.
+std::vector<Candidate> HelpCandidates(const CLI::App& app, const std::vector<std::string>& words) {
+  std::vector<Candidate> candidates = Complete(app, words, {});
+  std::erase_if(candidates,
+                [](const Candidate& one) { return one.help.empty() || one.word.starts_with('-'); });
+  for (const HelpTopic& topic : HelpTopics()) {
+    if (words.size() == 1 && topic.name.starts_with(words.front()))
+      candidates.push_back({topic.name, topic.summary});
+  }
+  return candidates;
+}
+
 }  // namespace
 
 std::vector<Candidate> CandidatesFor(const std::vector<std::string>& words, const Memory* memory) {
   Session session;
   Program program(session);
+  if (words.size() > 1 && words.front() == "help")
+    return HelpCandidates(program.app(), {words.begin() + 1, words.end()});
   const auto ask = [&words]() -> absl::StatusOr<ClusterInfo> {
     std::vector<std::string> asking = {"scan"};
     for (const std::string flag : {"--endpoints", "--profile", "--ca", "--cert", "--key"}) {
@@ -230,11 +273,8 @@ std::vector<Candidate> CandidatesFor(const std::vector<std::string>& words, cons
            },
        .nodes =
            [&ask] {
-             std::vector<std::string> ids;
-             if (const auto info = ask(); info.ok()) {
-               for (const NodeStatus& node : info->nodes) ids.push_back(node.id);
-             }
-             return ids;
+             const auto info = ask();
+             return info.ok() ? WordsForNodes(*info) : std::vector<std::string>();
            },
        .profiles =
            [] {
@@ -248,11 +288,17 @@ std::vector<Candidate> CandidatesFor(const std::vector<std::string>& words, cons
 }
 
 void AddCompletionCommand(CLI::App& app, Session& session) {
-  CLI::App* completion = app.add_subcommand("completion", "print the script with which a shell completes");
+  CLI::App* completion = app.add_subcommand("completion", "Print the tab completion script for a shell");
   const auto shell = std::make_shared<std::string>();
-  completion->add_option("SHELL", *shell, "bash, zsh or fish")
+  completion->add_option("SHELL", *shell, "One of bash, zsh and fish")
       ->required()
       ->check(CLI::IsMember({"bash", "zsh", "fish"}));
+  Explain(*completion, "The script completes commands, options, keyspaces, nodes and profiles.",
+          {{"Turn completion on in this bash; put the line into ~/.bashrc to keep it",
+            "source <(gyre completion bash)"},
+           {"Install it for fish",
+            "mkdir -p ~/.config/fish/completions\n"
+            "gyre completion fish > ~/.config/fish/completions/gyre.fish"}});
   completion->callback([&session, shell] { session.PrintBytes(CompletionScript(*shell)); });
 }
 
@@ -271,9 +317,10 @@ int Run(int argc, char** argv) {
   const std::vector<std::string> words(argv + 1, argv + argc);
   if (!words.empty() && words.front() == "__complete")
     return PrintCandidates({words.begin() + 1, words.end()});
-  if (words == std::vector<std::string>{"__man"}) {  // for the build
+  if (words.size() == 1 && (words[0] == "__man" || words[0] == "__help")) {  // for the build and the tests
     Session session;
-    std::fputs(ManPage(Program(session).app()).c_str(), stdout);
+    Program program(session);
+    std::fputs((words[0] == "__man" ? ManPage(program.app()) : HelpAsJson(program.app())).c_str(), stdout);
     return kDone;
   }
   return Run(words, nullptr);

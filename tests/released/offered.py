@@ -60,9 +60,10 @@ def wire(root):
 
 def options(*command):
     """By command, from this one down."""
-    own, _, below = output(GYRE, *command, "--help").decode().partition("Subcommands:")
-    names = re.sub(r"\{.*?\}", "", ",".join(re.findall(r"^  (-\S+)", own, re.MULTILINE)))
-    found = {" ".join(command): sorted(set(names.split(",")))}
+    text = output(GYRE, *command, "--help").decode()
+    names = ",".join(re.findall(r"^  (-[\w-]+(?:, ?-[\w-]+)*)", text, re.MULTILINE))
+    found = {" ".join(command): sorted(set(re.split(", ?", names)))}
+    below = "".join(re.findall(r"ommands:\n((?:  .*\n)+)", text))
     for name in re.findall(r"^  ([a-z][a-z-]*)  ", below, re.MULTILINE):
         found.update(options(*command, name))
     return found

@@ -8,6 +8,7 @@
 #include "client/backup/take/snapshots.h"
 #include "client/backup/take/take.h"
 #include "client/cli/backup/common.h"
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 
 namespace gyre::cli {
@@ -22,7 +23,7 @@ struct BackupFlags {
 };
 
 absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::ObjectStore& store,
-                                              const BackupFlags& flags) {
+                                              const BackupFlags& flags, NodeLabels& labels) {
   ProgressLine line;
   backup::TakeOptions options = flags.options;
   options.cluster = AccessOf(session);
@@ -30,6 +31,7 @@ absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::Ob
   if (flags.wait_ms) options.wait = std::chrono::milliseconds(*flags.wait_ms);
   const absl::StatusOr<ClusterInfo> cluster = backup::AwaitCluster(options);
   if (!cluster.ok()) return cluster.status();
+  labels = NodeLabels(*cluster, session.wide);
   for (const std::string& name : flags.without) {
     const absl::StatusOr<std::string> id = MemberOf(*cluster, name);
     if (!id.ok()) return id.status();
@@ -58,7 +60,7 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
                        "gyre node verify");
   }
   if (taken.wanted_hold && !taken.generation.held)
-    warnings.emplace_back("this backup is not of one moment: a member was slow, was restarted, or runs 0.3");
+    warnings.emplace_back("this backup is not point-in-time: a member was slow, was restarted, or runs 0.3");
   if (taken.previous_ms && !backup::MayFollow(*taken.previous_ms, taken.generation.made_at_ms)) {
     warnings.push_back(
         "the cluster dates this backup " + backup::TimeText(taken.generation.made_at_ms) +
@@ -77,7 +79,8 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
 void Backup(Session& session, const BackupFlags& flags) {
   const std::unique_ptr<backup::ObjectStore> store = OpenOrFail(session, flags.location, /*create=*/true);
   if (store == nullptr) return;
-  const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags);
+  NodeLabels labels;
+  const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags, labels);
   if (!taken.ok()) return session.Fail(taken.status(), Effect::kRead);
   const backup::Generation& generation = taken->generation;
   std::vector<std::string> warnings = WarningsOf(*taken);
@@ -105,10 +108,19 @@ void Backup(Session& session, const BackupFlags& flags) {
                               {"warnings", warnings},
                               {"pruned", PruneJson(*pruned)}});
   }
-  session.Print(absl::StrCat("backup of ", generation.nodes.size(), " nodes in ", flags.location, ": ",
-                             generation.keys(), " keys, ", generation.bytes, " bytes, of which ",
-                             generation.added_bytes, " are new; it is generation ", generation.number));
-  for (const std::string& warning : warnings) session.Print(warning);
+  if (session.terminal) {
+    session.PrintWrapped(absl::StrCat("Backed up ", HumanCount(generation.keys(), "key"), " from ",
+                                      HumanCount(generation.nodes.size(), "node"), " to ", flags.location,
+                                      " as generation ", generation.number, ": ",
+                                      HumanBytes(generation.bytes), ", ", HumanBytes(generation.added_bytes),
+                                      " of it new."));
+  } else {
+    session.Print(absl::StrCat("backup of ", generation.nodes.size(), " nodes in ", flags.location, ": ",
+                               generation.keys(), " keys, ", generation.bytes, " bytes, of which ",
+                               generation.added_bytes, " are new; it is generation ", generation.number));
+  }
+  for (const std::string& warning : warnings)
+    session.PrintWrapped(session.terminal ? labels.InText(warning) : warning);
   PrintPruned(session, *pruned, /*dry_run=*/false);
 }
 
@@ -117,33 +129,38 @@ void Backup(Session& session, const BackupFlags& flags) {
 void AddBackupCommand(CLI::App& cluster, Session& session) {
   const auto flags = std::make_shared<BackupFlags>();
   backup::TakeOptions& options = flags->options;
-  CLI::App& command = *cluster.add_subcommand("backup",
-                                              "add a generation with all rows to a repository; only what "
-                                              "changed is fetched. Goes on after an interruption");
+  CLI::App& command = *cluster.add_subcommand("backup", "Back up all keyspaces to a directory or to S3");
   AddLocation(command, flags->location);
-  command
-      .add_option("--without", flags->without,
-                  "leave this member out, whatever that misses: its id, or HOST:PORT")
-      ->type_name("ID")
+  command.add_option("--without", flags->without, "Skip this node, even if the backup may then miss writes")
+      ->type_name("NODE")
       ->transform(NodeName());
   command.add_flag("--skip-down", options.skip_down,
-                   "leave out members that stay away, if no acknowledged write can be missed");
+                   "Skip nodes that stay down, if no acknowledged write can be missed");
   AddDuration(command, "--wait", flags->wait_ms,
-              "for a member that is away; by default --timeout at the start, and 5m later on");
-  command.add_flag(
-      "--verify", options.verify,
-      "read again what did not change, too: the chunks that it shares, and all rows of the nodes");
+              "How long to wait for a node that is down (default: --timeout at the start, then 5m)");
+  command.add_flag("--verify", options.verify,
+                   "Also reread unchanged data, in the repository and on the nodes");
   CLI::Option* const hold = command.add_flag_callback(
       "--hold", [&options] { options.hold = true; },
-      "pause writes for up to a second, for snapshots of one moment; the default with a linearizable "
-      "keyspace");
+      "Pause writes for up to a second, for a point-in-time backup (default if a keyspace is linearizable)");
   command
       .add_flag_callback(
-          "--no-hold", [&options] { options.hold = false; }, "never pause writes")
+          "--no-hold", [&options] { options.hold = false; }, "Never pause writes")
       ->excludes(hold);
-  AddRetention(command, options.keep, options.keep_for_ms, "the repository remembers it");
-  command.add_flag("--no-prune", flags->no_prune,
-                   "remove no generations; otherwise by default 7 stay, and all of 7 days");
+  AddRetention(command, options.keep, options.keep_for_ms);
+  command.add_flag("--no-prune", flags->no_prune, "Do not remove old generations");
+  Explain(command,
+          "The cluster keeps serving meanwhile. A directory is on the machine where you run gyre, and is "
+          "created if needed. Each run adds a generation: a complete backup that shares unchanged data with "
+          "earlier ones. If a run is interrupted, repeat the command to resume.\n"
+          "\n"
+          "Old generations are then pruned. The repository remembers --keep and --keep-for. gyre cluster "
+          "restore brings the data back, and gyre help environment lists the variables for S3.",
+          {{"Take a backup, and check that it can be read",
+            "gyre cluster backup ./backups\n"
+            "gyre backups check ./backups"},
+           {"Back up to S3, keep 30 days, and tolerate a node that is down",
+            "gyre cluster backup s3://backups/gyre --keep-for 30d --skip-down", Given::kBucket}});
   command.callback([&session, flags] { Backup(session, *flags); });
 }
 

@@ -23,7 +23,7 @@ std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::str
 }
 
 void AddLocation(CLI::App& command, std::string& location) {
-  command.add_option("DIR", location, "the repository: a directory, or s3://BUCKET/PREFIX")
+  command.add_option("DIR", location, "The backup repository: a directory, or s3://BUCKET/PREFIX")
       ->required()
       ->check(NotEmpty());
 }
@@ -35,15 +35,17 @@ void AddDuration(CLI::App& command, const std::string& flag, std::optional<uint6
     if (!duration) throw CLI::ValidationError(flag, "must be like 30s, 5m, 1h or 7d");
     ms = duration->count();
   };
-  command.add_option_function<std::string>(flag, take, help)->type_name("TIME");
+  command.add_option_function<std::string>(flag, take, help)->type_name("DURATION");
 }
 
-void AddRetention(CLI::App& command, std::optional<uint64_t>& keep, std::optional<uint64_t>& keep_for_ms,
-                  const std::string& for_how_long) {
-  command.add_option("--keep", keep, "keep so many newest generations; " + for_how_long)
+void AddRetention(CLI::App& command, std::optional<uint64_t>& keep, std::optional<uint64_t>& keep_for_ms) {
+  command
+      .add_option("--keep", keep,
+                  "Keep this many newest generations (default: the repository's setting, at first 7)")
       ->type_name("COUNT")
       ->transform(WholeNumber(1, 1'000'000));
-  AddDuration(command, "--keep-for", keep_for_ms, "also keep all younger than this, as 30d; " + for_how_long);
+  AddDuration(command, "--keep-for", keep_for_ms,
+              "Also keep generations younger than this (default: the repository's setting, at first 7d)");
 }
 
 std::optional<uint64_t> ParseMoment(std::string text) {
@@ -96,7 +98,9 @@ Json PruneJson(const backup::PruneResult& result) {
 void PrintPruned(const Session& session, const backup::PruneResult& result, bool dry_run) {
   if (!result.removed.empty())
     session.Print((dry_run ? "would remove " : "removed ") + GenerationsText(result.removed));
-  if (result.freed_bytes > 0) session.Print("freed " + SizeText(result.freed_bytes));
+  if (result.freed_bytes > 0)
+    session.Print("freed " +
+                  (session.terminal ? HumanBytes(result.freed_bytes) : SizeText(result.freed_bytes)));
   if (!result.in_use.empty())
     session.Print("kept for a restore that runs, or was interrupted: " + GenerationsText(result.in_use));
   if (!result.postponed.empty()) session.Print("unused files stay until a later prune: " + result.postponed);

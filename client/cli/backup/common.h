@@ -21,8 +21,7 @@ std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::str
 void AddLocation(CLI::App& command, std::string& location);
 void AddDuration(CLI::App& command, const std::string& flag, std::optional<uint64_t>& ms,
                  const std::string& help);
-void AddRetention(CLI::App& command, std::optional<uint64_t>& keep, std::optional<uint64_t>& keep_for_ms,
-                  const std::string& for_how_long);
+void AddRetention(CLI::App& command, std::optional<uint64_t>& keep, std::optional<uint64_t>& keep_for_ms);
 
 // The last millisecond of the second, minute or day that `text` names, since 1970. UTC unless it has an
 // offset.

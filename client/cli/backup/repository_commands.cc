@@ -8,6 +8,7 @@
 #include "client/backup/repository/check.h"
 #include "client/backup/repository/retention.h"
 #include "client/cli/backup/common.h"
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
 
@@ -48,18 +49,19 @@ Json GenerationJson(const backup::Generation& generation, const std::vector<std:
           {"last_copy_of", last_copy_of}};
 }
 
-void AddRowsOf(const backup::Generation& generation, bool each_keyspace, Table& rows) {
+void AddRowsOf(const backup::Generation& generation, bool each_keyspace, bool terminal, Table& rows) {
   constexpr size_t kNamesShown = 4;
   const auto known = [&](const std::string& text) { return generation.is_old() ? "-" : text; };
+  const auto count = [&](uint64_t keys) { return known(terminal ? HumanCount(keys) : std::to_string(keys)); };
+  const auto size = [&](uint64_t bytes) { return known(terminal ? HumanBytes(bytes) : SizeText(bytes)); };
   const size_t first = rows.size();
   rows.push_back({std::to_string(generation.number), backup::TimeText(generation.made_at_ms),
-                  known(std::to_string(generation.keys())), known(SizeText(generation.bytes)),
-                  known(SizeText(generation.added_bytes)), generation.held ? "yes" : "no"});
+                  count(generation.keys()), size(generation.bytes), size(generation.added_bytes),
+                  generation.held ? "yes" : "no"});
   std::vector<std::string> names;
   for (const backup::SavedKeyspace& keyspace : generation.keyspaces) {
     names.push_back(keyspace.name + (keyspace.whole ? "" : " (in part)"));
-    if (each_keyspace)
-      rows.push_back({"", "", known(std::to_string(keyspace.keys)), "", "", "", names.back()});
+    if (each_keyspace) rows.push_back({"", "", count(keyspace.keys), "", "", "", names.back()});
   }
   std::ranges::stable_partition(names, [](const std::string& name) { return name.ends_with(" (in part)"); });
   if (names.size() > kNamesShown + 1) {
@@ -69,10 +71,27 @@ void AddRowsOf(const backup::Generation& generation, bool each_keyspace, Table& 
   rows[first].push_back(each_keyspace ? "all" : absl::StrJoin(names, ", "));
 }
 
+void PrintGenerations(const Session& session, const backup::History& history, bool each_keyspace) {
+  Table rows = {{"GENERATION", "TIME", "KEYS", "SIZE", "ADDED", "ONE MOMENT", "KEYSPACES"}};
+  for (const backup::Generation& each : history.generations)
+    AddRowsOf(each, each_keyspace, session.terminal, rows);
+  if (!session.terminal) return session.Print(rows);
+  TerminalTable table = {.columns = {{"GENERATION", true},
+                                     {"TIME"},
+                                     {"KEYS", true},
+                                     {"SIZE", true},
+                                     {"ADDED", true},
+                                     {"POINT-IN-TIME", false, TerminalTable::Shown::kIfItFits},
+                                     {"KEYSPACES"}}};
+  for (size_t i = 1; i < rows.size(); ++i) table.rows.emplace_back(rows[i].begin(), rows[i].end());
+  session.PrintTable(std::move(table));
+}
+
 void PrintLastCopies(const Session& session, const OpenedRepository& repository) {
   for (const auto& [number, names] : repository.last_copies) {
-    session.Print(absl::StrCat("generation ", number, " is the last copy of ", absl::StrJoin(names, ", "),
-                               " as it was then; only gyre backups forget removes it"));
+    session.PrintWrapped(absl::StrCat("generation ", number, " is the last copy of ",
+                                      absl::StrJoin(names, ", "),
+                                      " as it was then; only gyre backups forget removes it"));
   }
 }
 
@@ -95,9 +114,7 @@ void ListGenerations(Session& session, OpenedRepository repository, const Reposi
                        {"keep", history.retention().count},
                        {"keep_for_ms", history.retention().age_ms}});
   } else {
-    Table rows = {{"GENERATION", "TIME", "KEYS", "SIZE", "ADDED", "ONE MOMENT", "KEYSPACES"}};
-    for (const backup::Generation& each : history.generations) AddRowsOf(each, flags.keyspaces, rows);
-    session.Print(rows);
+    PrintGenerations(session, history, flags.keyspaces);
     PrintLastCopies(session, repository);
     session.Print(RetentionText(history.retention()));
   }
@@ -140,7 +157,9 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   if (pruned->blocked) return session.FailHere(absl::DataLossError(pruned->postponed));
   if (session.json) return session.Print(PruneJson(*pruned));
-  if (pruned->removed.empty()) session.Print("no generation goes: " + RetentionText(retention));
+  if (pruned->removed.empty())
+    session.PrintWrapped((session.terminal ? "nothing to remove: " : "no generation goes: ") +
+                         RetentionText(retention));
   PrintPruned(session, *pruned, flags.dry_run);
   PrintLastCopies(session, repository);
 }
@@ -188,8 +207,11 @@ void ForgetGenerations(Session& session, OpenedRepository repository, const Repo
 }  // namespace
 
 void AddRepositoryCommands(CLI::App& app, Session& session) {
-  CLI::App* const backups =
-      app.add_subcommand("backups", "the generations that gyre cluster backup has made; needs no cluster");
+  CLI::App* const backups = app.add_subcommand("backups", "List, check and prune backups");
+  Explain(*backups,
+          "gyre cluster backup takes a backup, and gyre cluster restore restores one. Each backup is a "
+          "numbered generation in a repository. These commands work on the repository, and need no cluster.",
+          {});
   backups->require_subcommand(1);
   const auto flags = std::make_shared<RepositoryFlags>();
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
@@ -204,28 +226,38 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
       run(session, {*store, *history}, *flags);
     });
   };
-  add("list", "all generations, with time, keyspaces, keys and size", ListGenerations)
-      .add_flag("--keyspaces", flags->keyspaces, "a line for each keyspace");
+  CLI::App& list = add("list", "List the generations in a backup repository", ListGenerations);
+  list.add_flag("--keyspaces", flags->keyspaces, "Show a line for each keyspace");
+  Explain(list,
+          "SIZE is all the data of a generation. ADDED is the part that earlier generations did not have.",
+          {{"See what can be restored", "gyre backups list ./backups"}});
 
-  CLI::App& check =
-      add("check", "read all generations, and name what damage touches; changes nothing", CheckGenerations);
-  check.add_option("--generation", flags->check.generation, "only this one")
+  CLI::App& check = add("check", "Check backups for damage", CheckGenerations);
+  check.add_option("--generation", flags->check.generation, "Check only this generation (default: all)")
       ->type_name("NUMBER")
       ->transform(WholeNumber(0, UINT32_MAX));
-  check.add_flag("--quick", flags->check.quick, "read only the manifests, and see that all packs are there");
+  check.add_flag("--quick", flags->check.quick, "Check only that no file is missing");
+  Explain(check,
+          "It reads the data and changes nothing. If it finds damage, it names the affected keyspaces and "
+          "exits with 1.",
+          {{"Check all generations", "gyre backups check ./backups"}});
 
-  CLI::App& prune =
-      add("prune", "remove the generations that are not to be kept, and what no generation uses",
-          PruneGenerations);
-  AddRetention(prune, flags->keep, flags->keep_for_ms, "for this prune only");
-  prune.add_flag("--dry-run", flags->dry_run, "only say which would go");
+  CLI::App& prune = add("prune", "Remove old generations and unused files", PruneGenerations);
+  AddRetention(prune, flags->keep, flags->keep_for_ms);
+  prune.add_flag("--dry-run", flags->dry_run, "Only show what would be removed");
+  Explain(prune,
+          "Every backup prunes by itself. Here, --keep and --keep-for apply to this run only. The last copy "
+          "of a keyspace is never pruned.",
+          {{"See what a shorter history would remove",
+            "gyre backups prune ./backups --keep 3 --keep-for 1d --dry-run"}});
 
-  CLI::App& forget = add("forget", "remove these generations, even the last copy of a keyspace; asks first",
-                         ForgetGenerations);
-  forget.add_option("NUMBER", flags->forget, "of a generation")
+  CLI::App& forget = add("forget", "Remove specific generations", ForgetGenerations);
+  forget.add_option("NUMBER", flags->forget, "The generations to remove")
       ->required()
       ->transform(WholeNumber(0, UINT32_MAX));
-  forget.add_flag("--yes", flags->sure, "do not ask");
+  forget.add_flag("--yes", flags->sure, "Do not ask for confirmation");
+  Explain(forget, "This cannot be undone, and can remove the last copy of a keyspace. It asks first.",
+          {{"Remove generation 1 from a script", "gyre backups forget ./backups 1 --yes"}});
 }
 
 }  // namespace gyre::cli

@@ -5,6 +5,7 @@
 
 #include "client/backup/restore/restore.h"
 #include "client/cli/backup/common.h"
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 
 namespace gyre::cli {
@@ -12,7 +13,8 @@ namespace {
 
 void Restore(Session& session, const std::string& location, backup::RestoreOptions options) {
   if (session.keyspace != "default" && options.selection.only.empty() && options.selection.table.empty())
-    session.Note("all keyspaces of the backup are restored, whatever -k says; --only KEYSPACE chooses");
+    session.Note(
+        "all keyspaces of the backup are restored, regardless of -k; to choose one, use --only KEYSPACE");
   const std::unique_ptr<backup::ObjectStore> store = OpenOrFail(session, location, /*create=*/false);
   if (store == nullptr) return;
   ProgressLine line;
@@ -45,6 +47,8 @@ void Restore(Session& session, const std::string& location, backup::RestoreOptio
                                " were kept as they are in the cluster"));
     session.Print(absl::StrCat("that was generation ", generation.number, ", of ",
                                backup::TimeText(generation.made_at_ms)));
+    if (session.terminal && restored->kept > 0 && !options.overwrite)
+      session.Note("to replace existing keys with their values from the backup, add --overwrite");
     session.PrintSentences("skipped:", DamageSentences(restored->skipped));
   }
   if (restored->skipped.empty()) return;
@@ -59,14 +63,12 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
   const auto location = std::make_shared<std::string>();
   const auto options = std::make_shared<backup::RestoreOptions>();
   backup::Selection& selection = options->selection;
-  CLI::App& command = *cluster.add_subcommand("restore",
-                                              "write what a backup holds into this cluster; keys that it has "
-                                              "are kept. Goes on after an interruption");
+  CLI::App& command = *cluster.add_subcommand("restore", "Restore a backup into a running cluster");
   AddLocation(command, *location);
   CLI::Option* const generation =
       command
           .add_option("--generation", selection.generation,
-                      "this one; by default the newest that has what is asked for")
+                      "The generation to restore (default: the newest with the requested data)")
           ->type_name("NUMBER")
           ->transform(WholeNumber(0, UINT32_MAX));
   const auto take_time = [&selection](const std::string& text) {
@@ -78,24 +80,34 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
   command
       .add_option_function<std::string>(
           "--at", take_time,
-          "the newest generation up to this time, as 2026-05-01T14:30; in UTC unless it has an offset")
+          "Use the newest generation up to this time, such as 2026-05-01T14:30 (UTC unless it has an offset)")
       ->type_name("TIME")
       ->excludes(generation);
   CLI::Option* const only =
-      command.add_option("--only", selection.only, "only this keyspace of the backup; may be repeated")
+      command.add_option("--only", selection.only, "Restore only this keyspace; may be repeated")
           ->type_name("KEYSPACE")
           ->allow_extra_args(false)
           ->check(NotEmpty());
-  command.add_option("--table", selection.table, "only this DynamoDB table, with its indexes")
+  command.add_option("--table", selection.table, "Restore only this DynamoDB table, with its indexes")
       ->type_name("TABLE")
       ->check(NotEmpty())
       ->excludes(only);
-  command.add_option("--as", selection.as, "with --table or one --only: its name in the cluster")
-      ->type_name("NEW")
+  command.add_option("--as", selection.as, "Restore the table, or the one keyspace, under this name")
+      ->type_name("NAME")
       ->check(NotEmpty());
-  command.add_flag("--overwrite", options->overwrite, "also keys that the cluster has");
+  command.add_flag("--overwrite", options->overwrite, "Also replace keys that exist in the cluster");
   command.add_flag("--skip-damaged", options->skip_damaged,
-                   "go past damage in the backup, name what is missing, and exit with 1");
+                   "Continue past damage in the backup, list it, and exit with 1");
+  Explain(command,
+          "The cluster may be the original or a new one. Missing keyspaces are created, and missing keys are "
+          "written. Keys that exist keep their values unless you give --overwrite. Keys that are not in the "
+          "backup are never deleted. If a restore is interrupted, repeat the command to resume.",
+          {{"Bring back missing keys from the newest backup", "gyre cluster restore ./backups"},
+           {"Set the keys of one keyspace back to their values in an older generation",
+            "gyre backups list ./backups\n"
+            "gyre cluster restore ./backups --generation 2 --only orders --overwrite"},
+           {"Restore a keyspace beside the original, to compare them",
+            "gyre cluster restore ./backups --only orders --as orders-restored"}});
   command.callback([&session, location, options] { Restore(session, *location, *options); });
 }
 

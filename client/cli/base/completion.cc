@@ -19,15 +19,19 @@ struct Values {
 };
 constexpr Values kValues[] = {
     {"--keyspace", "", Kind::kKeyspaces},
+    {"--except", "", Kind::kKeyspaces},
     {"NAME", "set", Kind::kKeyspaces},
     {"NAME", "drop", Kind::kKeyspaces},
     {"--node", "", Kind::kNodes},
-    {"ID", "", Kind::kNodes},
-    {"NODE", "give-up", Kind::kNodes},
-    {"NODE", "accept-damage", Kind::kNodes},
-    {"--keep", "", Kind::kNodes},
+    {"NODE", "", Kind::kNodes},
+    {"--keep", "take-over", Kind::kNodes},
+    {"--without", "", Kind::kNodes},
     {"--add", "", Kind::kNodes},
     {"--remove", "", Kind::kNodes},
+    {"--replace", "plan", Kind::kNodes},
+    {"--weight", "plan", Kind::kNodes},
+    {"--zone", "plan", Kind::kNodes},
+    {"--tokens", "plan", Kind::kNodes},
     {"--profile", "", Kind::kProfiles},
     {"NAME", "use", Kind::kProfiles},
     {"NAME", "show", Kind::kProfiles},
@@ -195,6 +199,9 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
   std::vector<Candidate> candidates;
   if (awaits_value != nullptr) {
     AddValues(*app, *awaits_value, source, candidates);
+    if (const size_t old = current.find('='); old != current.npos && awaits_value->check_lname("replace")) {
+      for (Candidate& one : candidates) one.word.insert(0, current, 0, old + 1);
+    }
   } else if (const size_t equals = current.find('=');
              !only_arguments && current.starts_with("--") && equals != current.npos) {
     if (const CLI::Option* option = Find(app, current.substr(0, equals)))

@@ -12,6 +12,7 @@
 // docs/using/commands.md, so keep them short and put the rest into the explanation.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -21,15 +22,15 @@ class App;
 
 namespace gyre::cli {
 
-// What an example needs beyond a healthy cluster. help_test.py sets it up.
-enum class Given {
+// What an example needs beyond a healthy cluster. help_test.py sets it up, and lists these in this order.
+enum class Given : uint8_t {
   kHealthy,      // Nothing. The example must leave the members as they are, but may plan a change.
-  kInterrupt,    // The example runs until Ctrl-C, which it gets once it has printed something.
+  kInterrupt,    // One command that runs until Ctrl-C, which it gets once it has printed something.
   kNewNode,      // node-4 runs and waits to be added. The example may change the members.
   kFourMembers,  // node-4 is a member too. The example may change the members.
   kDeadNode,     // node-3 is gone for good, and node-4 waits to be added.
   kOneNodeLeft,  // node-2 and node-3 are gone for good.
-  kRebalance,    // A slow rebalance that adds node-4 is under way.
+  kRebalance,    // A slow rebalance that adds a node is under way.
   kLostStores,   // node-2 and node-3 have lost their stores, so the keyspace "locks" is unavailable.
   kDamage,       // node-2 has unreadable rows that no other node has.
   kBucket,       // s3://backups exists, and the AWS variables are set.
@@ -41,7 +42,7 @@ enum class Given {
 //   Refer to nodes by these names, never by id or address.
 // - The keyspace "default" has the key "greeting", and the key "cart" with two siblings. The keyspace "locks"
 //   is linearizable. The keyspace "orders" has partitions up to "/", and keys that begin with "customer42/".
-// - ./backups is a repository with two generations. The current directory is writable.
+// - The current directory is writable. With kHealthy, ./backups is a repository with two generations.
 // - The command's earlier examples with kHealthy have run. Those of other commands may have run too, so an
 //   example must itself create any keyspace that it changes or drops, under a name of its own.
 struct Example {

@@ -67,7 +67,7 @@ void KeepStdinForCommands() { stdin_has_commands = true; }
 
 absl::Status MayRead(int file) {
   if (!stdin_has_commands || !IsStdin(file)) return absl::OkStatus();
-  return absl::InvalidArgumentError("stdin has the commands of this shell, and would lose them: give a file");
+  return absl::InvalidArgumentError("the shell reads its commands from stdin, so give a file");
 }
 
 std::string BytesText(size_t bytes) {

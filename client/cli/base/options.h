@@ -13,6 +13,11 @@
 
 namespace gyre::cli {
 
+inline constexpr char kReadQuorumHelp[] =
+    "Replicas that must answer: a number, one, quorum or all (default: the keyspace's R)";
+inline constexpr char kWriteQuorumHelp[] =
+    "Replicas that must acknowledge: a number, one, quorum or all (default: the keyspace's W)";
+
 // For options whose empty text would look like one that was not given: a script's unset variable must not
 // quietly mean the default.
 inline CLI::Validator NotEmpty() {

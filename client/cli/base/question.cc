@@ -26,8 +26,8 @@ bool Agrees(const std::string& question) {
 bool ConfirmLoss(Session& session, const std::string& question) {
   if (session.json || !SomebodyCanBeAsked()) {
     session.FailUsage(
-        "nothing was changed. This cannot be undone, and nobody can be asked here: read what may be lost, "
-        "then repeat this with --yes");
+        "nothing was changed. This cannot be undone, and there is no terminal to ask for confirmation: read "
+        "what may be lost, then repeat this with --yes");
     return false;
   }
   if (Agrees(question + " This cannot be undone.")) return true;

@@ -1,5 +1,6 @@
 // bench: so many calls in flight, or so many started a second, from one process; how fast, and how late.
 #include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
 #include <array>
 #include <atomic>
 #include <condition_variable>
@@ -10,10 +11,12 @@
 #include <optional>
 #include <random>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
 #include "client/cli/bench/histogram.h"
 #include "client/cli/bench/register_load.h"
+#include "client/cli/bench/report.h"
 #include "client/cli/bench/workload.h"
 #include "proto/parked_poller.h"
 
@@ -39,8 +42,10 @@ struct BenchFlags {
   uint64_t in_flight = 64;
   uint64_t seed = std::random_device()();
   double seconds = 10;
-  double rate = 0;  // calls started a second; 0: as many as in_flight allows
+  double rate = 0;     // calls started a second; 0: as many as in_flight allows
+  std::string prefix;  // Precedes each key. Only the trial has one.
 
+  bool is_trial() const { return !prefix.empty(); }
   bool remembers_keys() const { return op == "cas" || op == "register"; }
 };
 
@@ -48,6 +53,17 @@ std::string BenchName(uint64_t index) {
   std::array<char, 32> text;
   const int size = std::snprintf(text.data(), text.size(), "bench-%09lu", static_cast<unsigned long>(index));
   return {text.data(), static_cast<size_t>(size)};
+}
+
+// The trial is what `gyre bench` runs alone, perhaps on a cluster in use. Its random prefix keeps it from
+// overwriting anybody's keys, even with a fixed --seed.
+void ChooseTrial(const CLI::App& bench, BenchFlags& flags) {
+  std::random_device random;
+  flags.prefix = "gyre-" + ToHex(std::uniform_int_distribution<uint64_t>()(random)) + "-";
+  flags.op = "mixed";
+  flags.load = true;
+  if (bench.count("--keys") == 0) flags.keys = 1000;
+  if (bench.count("--seconds") == 0) flags.seconds = 3;
 }
 
 Distribution DistributionOf(const BenchFlags& flags, const Workload& workload) {
@@ -71,10 +87,13 @@ class Bench {
     random_bytes_.resize(flags.value_bytes + kSlices);
     std::mt19937_64 random(1);
     for (char& byte : random_bytes_) byte = static_cast<char>(random());
+    // An interrupted trial cannot delete its keys, so they also expire.
+    if (flags.is_trial())
+      put_options_.ttl = std::chrono::seconds(static_cast<int64_t>(flags.seconds)) + std::chrono::minutes(10);
   }
 
-  // Writes every key once; those that are to hold numbers it deletes. The first error, if there was one.
-  absl::Status Load() {
+  // Writes or deletes every key once. Returns the first error.
+  absl::Status Load(bool deletes) {
     std::unique_lock lock(mutex_);
     absl::Status first;
     const Clock::time_point begun = Clock::now();
@@ -89,10 +108,10 @@ class Bench {
         --in_flight_;
         changed_.notify_one();
       };
-      if (flags_.op == "register" || flags_.op == "add") {
+      if (deletes) {
         client_.AsyncDelete(KeyAt(i), {}, done);
       } else {
-        client_.AsyncPut(KeyAt(i), ValueOf(Mix(i)), {}, done);
+        client_.AsyncPut(KeyAt(i), ValueOf(Mix(i)), put_options_, done);
       }
       lock.lock();
     }
@@ -205,7 +224,8 @@ class Bench {
       case Operation::kRange:
         return client_.AsyncRange(RangeAt(chooser_.Choose(dice, newest), dice), {}, answered);
       case Operation::kUpdate:
-        return client_.AsyncPut(KeyAt(chooser_.Choose(dice, newest)), ValueOf(dice.Bits()), {}, answered);
+        return client_.AsyncPut(KeyAt(chooser_.Choose(dice, newest)), ValueOf(dice.Bits()), put_options_,
+                                answered);
       case Operation::kInsert:
         return client_.AsyncPut(KeyAt(newest_.fetch_add(1, std::memory_order_relaxed)), ValueOf(dice.Bits()),
                                 {}, answered);
@@ -231,9 +251,12 @@ class Bench {
     return result.status();
   }
 
-  std::string PartitionAt(uint64_t index) const { return BenchName(index / flags_.partition_rows) + "/"; }
+  std::string PartitionAt(uint64_t index) const {
+    return flags_.prefix + BenchName(index / flags_.partition_rows) + "/";
+  }
   std::string KeyAt(uint64_t index) const {
-    return flags_.partition_rows == 0 ? BenchName(index) : PartitionAt(index) + BenchName(index).substr(6);
+    return flags_.partition_rows == 0 ? flags_.prefix + BenchName(index)
+                                      : PartitionAt(index) + BenchName(index).substr(6);
   }
 
   // YCSB's reads up to 100 keys from one on, here within its partition.
@@ -275,6 +298,7 @@ class Bench {
   RegisterLoad registers_;
   std::atomic<uint64_t> newest_;  // keys that there are, those being inserted included
   std::string random_bytes_;
+  PutOptions put_options_;
   Clock::time_point start_;
   Clock::time_point end_;
   double elapsed_ = 0;
@@ -322,99 +346,111 @@ void RunBench(Session& session, const BenchFlags& flags) {
   }
   const auto bench = std::make_unique<Bench>(*client, flags, history->get());
   if (flags.load || flags.op == "register" || !flags.history.empty()) {
-    if (const absl::Status loaded = bench->Load(); !loaded.ok()) return session.Fail(loaded, Effect::kWrite);
+    const absl::Status loaded = bench->Load(/*deletes=*/flags.op == "register" || flags.op == "add");
+    if (!loaded.ok()) return session.Fail(loaded, Effect::kWrite);
   }
+  if (flags.is_trial())
+    session.Note(absl::StrCat("measuring gets and puts of ", HumanCount(flags.keys, "temporary key"), " for ",
+                              flags.seconds, " s"));
   bench->Run();
   if (const absl::Status saved = *history ? (*history)->Finish() : absl::OkStatus(); !saved.ok())
     return session.FailHere(saved);
   const Json report = bench->Report();
-  if (session.json) {
-    session.Print(report);
-  } else {
-    std::array<char, 256> line;
-    const Json& latency = report["latency_us"];
-    std::snprintf(
-        line.data(), line.size(),
-        "%s: %lu operations in %.1f s, %.0f/s; latency p50 %lu us, p95 %lu, p99 %lu, p99.9 %lu, max %lu",
-        report["op"].get<std::string>().c_str(), report["operations"].get<unsigned long>(),
-        report["seconds"].get<double>(), report["ops_per_second"].get<double>(),
-        latency["p50"].get<unsigned long>(), latency["p95"].get<unsigned long>(),
-        latency["p99"].get<unsigned long>(), latency["p999"].get<unsigned long>(),
-        latency["max"].get<unsigned long>());
-    session.Print(std::string(line.data()));
-    if (report.contains("refused")) session.Print("refused by their conditions: " + report["refused"].dump());
-    for (const Json& bucket : report.value("histogram", Json::array())) {
-      session.Print("at most " + bucket["at_most_us"].dump() + " us: " + bucket["count"].dump());
-    }
-    for (const auto& [code, count] : report["errors"].items())
-      session.Print("errors " + code + ": " + count.dump());
-  }
+  PrintBenchReport(session, report);
+  if (flags.is_trial() && !bench->Load(/*deletes=*/true).ok())
+    session.Note("some keys that begin with " + flags.prefix + " could not be deleted; they will expire");
   if (const absl::Status& last = bench->failure(); report["operations"] == 0 && !last.ok()) {
     session.Fail(bench->failed_as(), CodeName(last.code()),
                  "no operation succeeded; the last: " + std::string(last.message()));
   }
 }
 
+void ExplainBench(CLI::App& bench) {
+  Explain(
+      bench,
+      "Without --op, --workload or --history, bench runs a short trial of gets and puts. It uses keys with a "
+      "random prefix, and deletes them afterwards. If it is interrupted, they expire.\n"
+      "\n"
+      "Any other load uses the keys bench-000000000 and up. It may overwrite or delete them, and does not "
+      "clean up, so give it a keyspace of its own.\n"
+      "\n"
+      "Operations:\n"
+      "  put, get, mixed  Writes, reads, or half of each\n"
+      "  range            Reads of a partition's last 20 keys; needs a keyspace with --partition-until /\n"
+      "  cas, add         Conditional puts, or counter increments; need a linearizable keyspace\n"
+      "  register         Reads, writes and conditional puts of numbers; needs a linearizable keyspace\n"
+      "\n"
+      "Workloads:\n"
+      "  a  50% reads, 50% updates    d  95% reads of the latest keys, 5% inserts\n"
+      "  b  95% reads, 5% updates     e  95% range reads of up to 100 keys, 5% inserts\n"
+      "  c  Only reads                f  50% reads, 50% read-modify-writes",
+      {{"Get a first impression", "gyre bench"},
+       {"Measure latency at 500 requests per second, in a keyspace of its own",
+        "gyre keyspace create benchmark\n"
+        "gyre -k benchmark bench --workload b --load --keys 1000 --rate 500 --seconds 2\n"
+        "gyre keyspace drop benchmark --yes"}});
+}
+
 }  // namespace
 
 void AddBenchCommand(CLI::App& app, Session& session) {
   auto flags = std::make_shared<BenchFlags>();
-  CLI::App* bench =
-      app.add_subcommand("bench", "measure reads and writes; keys are bench-000000000 and so on");
-  CLI::Option* op = bench
-                        ->add_option("--op", flags->op,
-                                     "put, get, mixed (half each), range (the last 20 keys of a partition); "
-                                     "in a linearizable keyspace cas (conditional puts), add, or register "
-                                     "(deletes its keys; then reads, writes and cas of numbers)")
-                        ->check(CLI::IsMember({"put", "get", "mixed", "range", "cas", "add", "register"}));
-  bench
-      ->add_option(
-          "--workload", flags->workload,
-          "of YCSB: a (half updates), b (5 % updates), c (reads), d (reads of the latest, 5 % inserts), "
-          "e (ranges of up to 100 keys, 5 % inserts), f (half read-modify-writes)")
+  CLI::App* bench = app.add_subcommand("bench", "Measure throughput and latency");
+  CLI::Option* op =
+      bench->add_option("--op", flags->op, "The operation: put, get, mixed, range, cas, add or register")
+          ->type_name("NAME")
+          ->check(CLI::IsMember({"put", "get", "mixed", "range", "cas", "add", "register"}));
+  bench->add_option("--workload", flags->workload, "A YCSB workload, a to f, in place of --op")
+      ->type_name("LETTER")
       ->check(CLI::IsMember({"a", "b", "c", "d", "e", "f"}))
       ->excludes(op);
   bench
-      ->add_option(
-          "--distribution", flags->distribution,
-          "which keys are popular: uniform, zipfian or latest (default: the workload's; uniform for --op)")
+      ->add_option("--distribution", flags->distribution,
+                   "How keys are chosen: uniform, zipfian or latest (default: the workload's, or uniform)")
+      ->type_name("NAME")
       ->check(CLI::IsMember({"uniform", "zipfian", "latest"}));
-  bench->add_flag("--load", flags->load, "write every key once before the measurement");
+  bench->add_flag("--load", flags->load, "Write every key once before measuring");
   bench
       ->add_option("--history", flags->history,
-                   "write all calls of --op register or add to this file, as EDN for Jepsen's checkers")
+                   "Record the calls of --op register or add, as EDN for Jepsen's checkers")
+      ->type_name("FILE")
       ->check(NotEmpty())
       ->excludes("--workload");
-  bench->add_flag("--histogram", flags->histogram, "also say how many calls took how long");
-  bench->add_option("--keys", flags->keys, "how many keys (default 100000)")
+  bench->add_flag("--histogram", flags->histogram, "Also print a latency histogram");
+  bench->add_option("--keys", flags->keys, "The number of keys (default 100000; 1000 in the trial)")
+      ->type_name("COUNT")
       ->transform(WholeNumber(1, 999999999));
   bench
-      ->add_option(
-          "--partition-rows", flags->partition_rows,
-          "so many keys share a partition, in a keyspace with --partition-until / (default for ranges: 1000)")
+      ->add_option("--partition-rows", flags->partition_rows,
+                   "Keys per partition (default 1000 for range reads)")
+      ->type_name("COUNT")
       ->transform(WholeNumber(1, 999999999));
-  bench->add_option("--value-bytes", flags->value_bytes, "of each value (default 100)")
+  bench->add_option("--value-bytes", flags->value_bytes, "The size of each value (default 100)")
+      ->type_name("BYTES")
       ->transform(WholeNumber(0, 16 << 20));
-  bench->add_option("--in-flight", flags->in_flight, "calls at a time (default 64)")
+  bench->add_option("--in-flight", flags->in_flight, "Concurrent requests (default 64)")
+      ->type_name("COUNT")
       ->transform(WholeNumber(1, 16384));
-  bench
-      ->add_option(
-          "--seed", flags->seed,
-          "draws the same keys as another run with this seed (default: a random one, which -o json tells)")
+  bench->add_option("--seed", flags->seed, "The seed for choosing keys (default: random, shown by -o json)")
+      ->type_name("NUMBER")
       ->transform(WholeNumber(0, UINT32_MAX));
-  bench->add_option("--seconds", flags->seconds, "how long (default 10)")->transform(Decimal(.001, 86400));
+  bench->add_option("--seconds", flags->seconds, "How long to measure (default 10; 3 in the trial)")
+      ->type_name("NUMBER")
+      ->transform(Decimal(.001, 86400));
   bench
       ->add_option("--rate", flags->rate,
-                   "start so many calls a second; latency counts from the intended start")
+                   "Requests per second; latency counts from the scheduled start (default: no limit)")
+      ->type_name("NUMBER")
       ->transform(Decimal(.001, 1e7));
-  bench->callback([&session, flags] {
+  ExplainBench(*bench);
+  bench->callback([&session, flags, bench] {
     if (!flags->history.empty() && flags->op.empty()) flags->op = "register";
     if (!flags->history.empty() && flags->op != "register" && flags->op != "add")
-      throw CLI::ValidationError("--history", "is of --op register or add");
+      throw CLI::ValidationError("--history", "needs --op register or add");
     if (flags->remembers_keys() && flags->keys > RegisterLoad::kKeysMax)
       throw CLI::ValidationError(
           "--keys", "must be at most " + std::to_string(RegisterLoad::kKeysMax) + " for this --op");
-    if (flags->op.empty() && flags->workload.empty()) throw CLI::RequiredError("--op or --workload");
+    if (flags->op.empty() && flags->workload.empty()) ChooseTrial(*bench, *flags);
     if (flags->partition_rows == 0 && (flags->op == "range" || flags->workload == "e"))
       flags->partition_rows = 1000;
     RunBench(session, *flags);

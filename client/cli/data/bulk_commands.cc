@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/output_file.h"
 #include "client/cli/base/progress.h"
@@ -176,27 +177,35 @@ void ReadRange(Session& session, const RangeFlags& flags) {
 void AddRangeCommand(CLI::App& app, Session& session) {
   auto flags = std::make_shared<RangeFlags>();
   RangeOptions& options = flags->options;
-  CLI::App* range = app.add_subcommand(
-      "range", "list keys of one partition, in the order of their bytes: range customer42/");
-  range->add_option("PREFIX", options.prefix, "the partition, or more of the keys' beginning")
+  CLI::App* range = app.add_subcommand("range", "List the keys of one partition in order");
+  range->add_option("PREFIX", options.prefix, "The partition, or a longer prefix")->check(NotEmpty());
+  range->add_option("--from", options.from, "The lowest key to list; without PREFIX it selects the partition")
+      ->type_name("KEY")
       ->check(NotEmpty());
-  range->add_option("--from", options.from, "the lowest key; without PREFIX it names the partition")
+  range->add_option("--after", flags->after, "Continue after this key, the last of the previous page")
+      ->type_name("KEY")
       ->check(NotEmpty());
-  range
-      ->add_option("--after", flags->after,
-                   "the last key of the page before; with --reverse the keys below it follow")
-      ->check(NotEmpty());
-  range->add_option("--to", options.to, "only keys below this one")->check(NotEmpty());
-  range->add_flag("--base64", flags->base64, "these four are in base64, for bytes that no argument can hold");
-  range->add_option("--limit", options.limit, "at most so many keys")->transform(WholeNumber(1, INT64_MAX));
-  range->add_flag("--reverse", options.reverse, "the highest key first");
-  range->add_option("-r", flags->r, "N, one, quorum or all")->check(NotEmpty());
-  CLI::Option* keys = range->add_flag("--keys-only", options.keys_only, "without values");
-  CLI::Option* count = range->add_flag("--count", flags->count, "say only how many there are");
-  CLI::Option* erase = range->add_flag("--delete", flags->erase, "delete them; says how many, and asks")
-                           ->excludes(keys, count);
-  range->add_flag("--yes", flags->sure, "do not ask")->needs(erase);
-  range->add_option("-w", flags->w, "of the deletes: N, one, quorum or all")->check(NotEmpty())->needs(erase);
+  range->add_option("--to", options.to, "List only keys below this one")->type_name("KEY")->check(NotEmpty());
+  range->add_flag("--base64", flags->base64, "Take the prefix and keys as base64");
+  range->add_option("--limit", options.limit, "List at most this many keys (default: all)")
+      ->type_name("COUNT")
+      ->transform(WholeNumber(1, INT64_MAX));
+  range->add_flag("--reverse", options.reverse, "List the highest key first");
+  range->add_option("-r", flags->r, kReadQuorumHelp)->type_name("COUNT")->check(NotEmpty());
+  CLI::Option* keys = range->add_flag("--keys-only", options.keys_only, "Omit the values");
+  CLI::Option* count = range->add_flag("--count", flags->count, "Print only the number of keys");
+  CLI::Option* erase =
+      range->add_flag("--delete", flags->erase, "Delete the keys, after confirmation")->excludes(keys, count);
+  range->add_flag("--yes", flags->sure, "Do not ask for confirmation")->needs(erase);
+  range->add_option("-w", flags->w, kWriteQuorumHelp)->type_name("COUNT")->check(NotEmpty())->needs(erase);
+  Explain(*range,
+          "The keyspace must have partitions: create it with gyre keyspace create orders --partition-until "
+          "/. All keys that begin with customer42/ are then stored together, sorted by their bytes. -w "
+          "applies to --delete.",
+          {{"List a customer's orders", "gyre -k orders range customer42/"},
+           {"List the last ten", "gyre -k orders range customer42/ --reverse --limit 10"},
+           {"Count those of January",
+            "gyre -k orders range --from customer42/2026-01 --to customer42/2026-02 --count"}});
   range->callback([&session, flags] { ReadRange(session, *flags); });
 }
 
@@ -245,19 +254,31 @@ void Export(Session& session, const std::string& path) {
 void AddBulkCommands(CLI::App& app, Session& session) {
   {
     auto flags = std::make_shared<ScanFlags>();
-    CLI::App* scan = app.add_subcommand("scan", "list keys and values, in the order of their tokens");
-    scan->add_option("--prefix", flags->prefix, "only keys that begin with this");
-    scan->add_option("--limit", flags->limit, "at most so many keys; 0: all")
+    CLI::App* scan = app.add_subcommand("scan", "List the keys and values of a keyspace");
+    scan->add_option("--prefix", flags->prefix, "Only keys with this prefix")->type_name("PREFIX");
+    scan->add_option("--limit", flags->limit, "List at most this many keys (default: all)")
+        ->type_name("COUNT")
         ->transform(WholeNumber(0, INT64_MAX));
-    scan->add_flag("--keys-only", flags->keys_only, "without values");
+    scan->add_flag("--keys-only", flags->keys_only, "Omit the values");
+    Explain(*scan,
+            "Keys come in the order of their hashes. A scan reads the whole keyspace even with --prefix, "
+            "unless the prefix names a partition. For sorted keys, use gyre range.",
+            {{"Look at a few keys", "gyre scan --limit 10"},
+             {"Count the keys with a prefix", "gyre scan --prefix user: --keys-only | wc -l"}});
     scan->callback([&session, flags] { Scan(session, *flags); });
   }
   AddRangeCommand(app, session);
   {
     auto path = std::make_shared<std::string>("-");
-    CLI::App* all = app.add_subcommand(
-        "export", "write all keys as JSON lines, with their expiry; siblings as \"values\"");
-    all->add_option("FILE", *path, "where to; default stdout; compressed if it ends in .gz");
+    CLI::App* all = app.add_subcommand("export", "Write a keyspace to a file of JSON lines");
+    all->add_option("FILE", *path, "The file, compressed if it ends in .gz (default: stdout)");
+    Explain(*all,
+            "The lines include siblings and expiry times, and gyre import reads them. To back up a whole "
+            "cluster, use gyre cluster backup.",
+            {{"Export to a compressed file", "gyre export keys.jsonl.gz"},
+             {"Copy the default keyspace into a new one",
+              "gyre keyspace create staging\n"
+              "gyre export | gyre -k staging import -"}});
     all->callback([&session, path] { Export(session, *path); });
   }
 }

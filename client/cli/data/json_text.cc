@@ -82,7 +82,7 @@ std::string_view Inner(std::string_view value) {
 absl::Status CheckJson(std::string_view text) {
   if (!IsUtf8(text)) {
     return absl::InvalidArgumentError(
-        "is not UTF-8: where it is Latin-1 or of Windows, say --encoding WINDOWS-1252");
+        "is not UTF-8: if it is Latin-1 or was saved on Windows, add --encoding WINDOWS-1252");
   }
   Checker checker;
   nlohmann::json::sax_parse(text, &checker);
@@ -112,7 +112,7 @@ absl::StatusOr<std::optional<std::string>> TakeBytes(const std::vector<JsonMembe
   const auto plain = std::ranges::find(members, name, &JsonMember::name);
   if (plain != members.end()) {
     std::optional<std::string> text = StringOf(plain->value);
-    if (!text) return absl::InvalidArgumentError("has a \"" + name + "\" that is no text");
+    if (!text) return absl::InvalidArgumentError("has a \"" + name + "\" that is not a string");
     return text;
   }
   name += "_base64";

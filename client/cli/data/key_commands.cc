@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
@@ -42,8 +43,9 @@ struct Flags {
 };
 
 void AddKey(CLI::App& command, Flags& flags) {
-  flags.first_given = command.add_option("KEY", flags.first, "the key");
-  command.add_option("--key-base64", flags.key_base64, "the key, for bytes that no argument can hold")
+  flags.first_given = command.add_option("KEY", flags.first, "The key")->option_text("KEY");
+  command.add_option("--key-base64", flags.key_base64, "A binary key, in place of KEY")
+      ->type_name("BASE64")
       ->check(NotEmpty());
 }
 
@@ -51,27 +53,29 @@ void AddKeys(CLI::App& command, Flags& flags) {
   // Else the parser takes a key apart that stands in brackets; and then only the least number has it read
   // several.
   constexpr int kMany = 1 << 20;
-  flags.first_given = command.add_option("KEY", flags.keys, "the key, or several")
+  flags.first_given = command.add_option("KEY", flags.keys, "One or more keys")
+                          ->option_text("KEY...")
                           ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
                           ->allow_extra_args(false)
                           ->expected(kMany, CLI::detail::expected_max_vector_size);
-  command.add_option("--key-base64", flags.key_base64, "the key, for bytes that no argument can hold")
+  command.add_option("--key-base64", flags.key_base64, "A binary key, in place of KEY")
+      ->type_name("BASE64")
       ->check(NotEmpty());
-  command
-      .add_option("--from", flags.from,
-                  "all keys of this file, one a line, or as scan -o json lists them; - is stdin")
+  command.add_option("--from", flags.from, "Read the keys from a file, one per line; - is stdin")
+      ->type_name("FILE")
       ->check(NotEmpty());
 }
 
 void AddReplicas(CLI::App& command, Flags& flags, const std::string& name) {
-  command.add_option(name, flags.replicas, "N, one, quorum or all")->check(NotEmpty());
-  command.add_flag("--strict", flags.strict, "count primary replicas only");
+  command.add_option(name, flags.replicas, name == "-r" ? kReadQuorumHelp : kWriteQuorumHelp)
+      ->type_name("COUNT")
+      ->check(NotEmpty());
+  command.add_flag("--strict", flags.strict, "Count only the key's own replicas, not fallback nodes");
 }
 
 CLI::Option* AddIfVersion(CLI::App& command, Flags& flags) {
-  return command
-      .add_option("--if-version", flags.if_version,
-                  "only if the key has this version, as get -o json shows it; else exit 4")
+  return command.add_option("--if-version", flags.if_version, "Exit with 4 unless the key has this version")
+      ->type_name("VERSION")
       ->transform(WholeNumber(0, INT64_MAX))
       ->excludes("--context");
 }
@@ -85,7 +89,7 @@ std::optional<std::string> Base64(const std::string& flag, const std::string& te
 std::string KeyOf(const Flags& flags) {
   if (const auto key = Base64("--key-base64", flags.key_base64)) {
     if (flags.first_given->count() > 0 && flags.second_given == nullptr) {
-      throw CLI::ValidationError("KEY", "is given twice, as it is in --key-base64 too");
+      throw CLI::ValidationError("KEY", "is given twice: as an argument, and in --key-base64");
     }
     return *key;
   }
@@ -97,7 +101,7 @@ std::string KeyOf(const Flags& flags) {
 std::optional<KeyList> KeysOf(Flags& flags) {
   if (!flags.from.empty()) {
     if (!flags.keys.empty() || !flags.key_base64.empty())
-      throw CLI::ValidationError("--from", "and a key beside it: give one of them");
+      throw CLI::ValidationError("--from", "cannot be combined with other keys");
     absl::StatusOr<KeyList> keys = KeyList::Of(flags.from);
     if (!keys.ok()) throw CLI::ValidationError("--from", std::string(keys.status().message()));
     return *std::move(keys);
@@ -191,8 +195,10 @@ void PrintText(Session& session, const std::string& key, const GetResult& get, b
     for (const Value& value : get.values) session.Print(value.bytes);
     return;
   }
-  std::string message = "key \"" + key + "\" has " + std::to_string(get.values.size()) +
-                        " siblings: put one value with --context " + ToBase64(get.context) + "; they are";
+  std::string message =
+      "key \"" + key + "\" has " + std::to_string(get.values.size()) +
+      " siblings, left by concurrent writes. To resolve them, put one value with --context " +
+      ToBase64(get.context) + "; they are";
   for (const Value& value : get.values) message += "\n  " + value.dot + "  " + value.bytes;
   session.Fail(kConflict, "CONFLICT", message);
 }
@@ -234,10 +240,11 @@ void Delete(Session& session, Flags& flags) {
                         .timeout = {}};
   std::optional<KeyList> keys = KeysOf(flags);
   if ((keys || !flags.prefix.empty()) && (!flags.context.empty() || flags.if_version))
-    throw CLI::ValidationError(flags.if_version ? "--if-version" : "--context", "is of one key");
+    throw CLI::ValidationError(flags.if_version ? "--if-version" : "--context",
+                               "works only with a single key");
   if (!flags.prefix.empty()) {
     if (keys || !flags.keys.empty() || !flags.key_base64.empty())
-      throw CLI::ValidationError("--prefix", "and a key beside it: give one of them");
+      throw CLI::ValidationError("--prefix", "cannot be combined with other keys");
     return DeletePrefix(session, flags.prefix, flags.sure, options);
   }
   if (keys) return DeleteMany(session, *std::move(keys), options);
@@ -260,10 +267,27 @@ void Delete(Session& session, Flags& flags) {
 Json NodesJson(const std::vector<NodeStatus>& nodes) {
   Json json = Json::array();
   for (const NodeStatus& node : nodes) {
-    json.push_back(
-        {{"node", node.id}, {"address", node.address}, {"zone", node.zone}, {"state", node.state}});
+    json.push_back({{"node", node.id},
+                    {"address", node.address},
+                    {"zone", node.zone},
+                    {"state", node.state},
+                    {"name", node.name}});
   }
   return json;
+}
+
+TerminalTable ReplicaTable(const Location& location, bool wide) {
+  ClusterInfo known;
+  known.nodes = location.primaries;
+  known.nodes.insert(known.nodes.end(), location.fallbacks.begin(), location.fallbacks.end());
+  const NodeLabels labels(known, wide);
+  TerminalTable table = {.columns = {{"ROLE"}, {"NODE"}, {"ID"}, {"ADDRESS"}, {"STATE"}, {"ZONE"}}};
+  for (const NodeStatus& node : known.nodes) {
+    table.rows.push_back({table.rows.size() < location.primaries.size() ? "primary" : "fallback",
+                          labels.Name(node.id), labels.ShortId(node.id), node.address, node.state,
+                          node.zone.empty() ? "-" : node.zone});
+  }
+  return table;
 }
 
 void Locate(Session& session, const Flags& flags) {
@@ -282,6 +306,7 @@ void Locate(Session& session, const Flags& flags) {
   }
   session.Print("token " + ToHex(location->token) + "  layout " + std::to_string(location->layout_epoch) +
                 (location->partition.empty() ? "" : "  partition " + ShownKey(location->partition)));
+  if (session.terminal) return session.PrintTable(ReplicaTable(*location, session.wide));
   const auto print = [&](const char* role, const std::vector<NodeStatus>& nodes) {
     for (const NodeStatus& node : nodes) {
       session.Print(std::string(role) + "  " + node.id + "  " + node.address + "  " + node.state +
@@ -297,70 +322,126 @@ void Locate(Session& session, const Flags& flags) {
 void AddKeyCommands(CLI::App& app, Session& session) {
   {
     auto flags = std::make_shared<Flags>();
-    CLI::App* put =
-        app.add_subcommand("put", "write a key: put KEY VALUE, put KEY - (stdin), put KEY --file F");
+    CLI::App* put = app.add_subcommand("put", "Write a value to a key");
     AddKey(*put, *flags);
-    flags->second_given = put->add_option("VALUE", flags->second, "the value; - reads it from stdin");
-    flags->file_given =
-        put->add_option("--file", flags->file, "read the value from this file")->check(NotEmpty());
-    flags->value_base64_given = put->add_option("--value-base64", flags->value_base64, "the value");
+    flags->second_given =
+        put->add_option("VALUE", flags->second, "The value; - reads it from stdin")->option_text("VALUE");
+    flags->file_given = put->add_option("--file", flags->file, "Read the value from a file")
+                            ->type_name("FILE")
+                            ->check(NotEmpty());
+    flags->value_base64_given =
+        put->add_option("--value-base64", flags->value_base64, "A binary value, in place of VALUE")
+            ->type_name("BASE64");
     AddReplicas(*put, *flags, "-w");
     put->add_option("--context", flags->context,
-                    "of an earlier get or put of this key: replaces what that saw")
+                    "Replace only the values that the get or put with this context saw")
+        ->type_name("CONTEXT")
         ->check(NotEmpty());
-    put->add_option("--ttl", flags->ttl, "expires after: 30s, 5m, 1h, 7d")->check(NotEmpty());
+    put->add_option("--ttl", flags->ttl,
+                    "Expire the value after this long, such as 30s or 7d (default: the keyspace's TTL)")
+        ->type_name("DURATION")
+        ->check(NotEmpty());
     put->add_flag("--keep-expiry", flags->keep_expiry,
-                  "expires when the value that is there does; --ttl is then for a new key");
+                  "Keep the current expiry; --ttl then applies only to a new key");
     CLI::Option* const if_version = AddIfVersion(*put, *flags);
-    put->add_flag("--if-absent", flags->if_absent, "only if the key is not there; else exit 4")
+    put->add_flag("--if-absent", flags->if_absent, "Exit with 4 if the key exists")
         ->excludes("--context")
         ->excludes(if_version);
+    Explain(
+        *put,
+        "A plain put overwrites the key. To change a value that others may be changing too, read it with "
+        "gyre get -o json, and pass its context to --context. A value that was written in between then stays "
+        "as a sibling, and is not lost. gyre help get shows how to resolve siblings.\n"
+        "\n"
+        "--if-absent and --if-version need a linearizable keyspace. There, gyre get -o json shows the "
+        "version.",
+        {{"Write a key", "gyre put greeting hello"},
+         {"Write a value from a pipe, and let it expire in an hour", "date | gyre put last-seen - --ttl 1h"},
+         {"Claim a name, in the linearizable keyspace \"locks\"",
+          "gyre -k locks put user/ada taken --if-absent"}});
     put->callback([&session, flags] { Put(session, *flags); });
   }
   {
     auto flags = std::make_shared<Flags>();
-    CLI::App* add = app.add_subcommand(
-        "add", "add to a counter in a linearizable keyspace, and print the sum: add KEY 5");
+    CLI::App* add = app.add_subcommand("add", "Add to a counter, and print its new value");
     AddKey(*add, *flags);
     CLI::Option* number =
-        add->add_option("NUMBER", flags->delta, "may be negative (default 1)")->transform(SignedNumber());
-    add->add_option("--by", flags->delta, "NUMBER, beside --key-base64")
+        add->add_option("NUMBER", flags->delta, "The amount, which may be negative (default 1)")
+            ->transform(SignedNumber());
+    add->add_option("--by", flags->delta, "The amount, for use with --key-base64")
+        ->type_name("NUMBER")
         ->transform(SignedNumber())
         ->excludes(number);
-    add->add_option("--ttl", flags->ttl, "a counter that this makes expires after: 30s, 5m, 1h, 7d")
+    add->add_option("--ttl", flags->ttl, "Expire a new counter after this long (default: the keyspace's TTL)")
+        ->type_name("DURATION")
         ->check(NotEmpty());
-    add->add_option("--lowest", flags->lowest, "if the sum would be below this, change nothing and exit 4")
+    add->add_option("--lowest", flags->lowest, "Change nothing and exit with 4 if the result would be lower")
+        ->type_name("NUMBER")
         ->transform(SignedNumber());
-    add->add_option("--highest", flags->highest, "the same, if it would be above this")
+    add->add_option("--highest", flags->highest,
+                    "Change nothing and exit with 4 if the result would be higher")
+        ->type_name("NUMBER")
         ->transform(SignedNumber());
+    Explain(*add, "Counters need a linearizable keyspace. A missing key counts as 0.",
+            {{"Create a keyspace for counters, and add 5 to one",
+              "gyre keyspace create inventory --conflict linearizable\n"
+              "gyre -k inventory add apples 5"},
+             {"Take 2, but never go below zero", "gyre -k inventory add apples -2 --lowest 0"}});
     add->callback([&session, flags] { Add(session, *flags); });
   }
   {
     auto flags = std::make_shared<Flags>();
-    CLI::App* get =
-        app.add_subcommand("get", "read a key: prints its exact bytes; of several keys a JSON line each");
+    CLI::App* get = app.add_subcommand("get", "Read one or more keys");
     AddKeys(*get, *flags);
     AddReplicas(*get, *flags, "-r");
-    get->add_flag("--siblings", flags->siblings, "print all siblings, one a line");
+    get->add_flag("--siblings", flags->siblings, "Print all conflicting values, one per line");
+    Explain(*get,
+            "For one key, get prints the exact bytes of its value. For several, it prints one line of JSON "
+            "each. It exits with 3 if a key is missing.\n"
+            "\n"
+            "When two clients write a key concurrently, Gyre keeps both values as siblings. A plain get then "
+            "exits with 4, and shows them with a context. To resolve them, put the value that you want with "
+            "that context. It replaces exactly the siblings that you read.",
+            {{"Read a key", "gyre get greeting"},
+             {"List the siblings of a key", "gyre get cart --siblings"},
+             {"Resolve siblings: read them with their context, then write the merged value",
+              "gyre get cart -o json > cart.json\n"
+              "jq -r '.values[].value' cart.json\n"
+              "gyre put cart \"milk, eggs\" --context \"$(jq -r .context cart.json)\""}});
     get->callback([&session, flags] { Get(session, *flags); });
   }
   {
     auto flags = std::make_shared<Flags>();
-    CLI::App* del = app.add_subcommand("delete", "delete keys; they need not be there");
+    CLI::App* del = app.add_subcommand("delete", "Delete one or more keys");
     AddKeys(*del, *flags);
-    del->add_option("--prefix", flags->prefix, "all keys that begin with this; says how many, and asks")
+    del->add_option("--prefix", flags->prefix, "Delete all keys with this prefix, after confirmation")
+        ->type_name("PREFIX")
         ->check(NotEmpty());
-    del->add_flag("--yes", flags->sure, "do not ask");
+    del->add_flag("--yes", flags->sure, "Do not ask for confirmation");
     AddReplicas(*del, *flags, "-w");
-    del->add_option("--context", flags->context, "of an earlier get or put: deletes only what that saw")
+    del->add_option("--context", flags->context,
+                    "Delete only the values that the get or put with this context saw")
+        ->type_name("CONTEXT")
         ->check(NotEmpty());
     AddIfVersion(*del, *flags);
+    Explain(*del,
+            "Deleting a missing key is not an error. --from reads what gyre scan prints with --keys-only or "
+            "-o json. --if-version needs a linearizable keyspace.",
+            {{"Delete a key", "gyre delete last-seen"},
+             {"Delete all keys with a prefix, from a script", "gyre delete --prefix tmp/ --yes"},
+             {"Save a list of keys to review, then delete them",
+              "gyre scan --prefix old/ --keys-only > keys.txt\n"
+              "gyre delete --from keys.txt"}});
     del->callback([&session, flags] { Delete(session, *flags); });
   }
   {
     auto flags = std::make_shared<Flags>();
-    CLI::App* locate = app.add_subcommand("locate", "show which nodes hold a key");
+    CLI::App* locate = app.add_subcommand("locate", "Show which nodes hold a key");
     AddKey(*locate, *flags);
+    Explain(*locate,
+            "The primary nodes are the replicas of the key. While one of them is down, a fallback node takes "
+            "its writes, and hands them over later. The key need not exist.",
+            {{"Find the replicas of a key", "gyre locate greeting"}});
     locate->callback([&session, flags] { Locate(session, *flags); });
   }
 }

@@ -45,19 +45,25 @@ absl::StatusOr<KeyList> KeyList::Of(const std::string& path) {
 }
 
 KeyList::Form KeyList::FormOf(const std::string& line) {
-  const size_t behind = line.find_first_not_of(" \t", 1);
-  if (line.front() == '[' && (behind == std::string::npos || line[behind] == '{')) return Form::kArray;
-  return line.front() == '{' && CheckJson(line).ok() ? Form::kJson : Form::kText;
+  const size_t first = line.find_first_not_of(" \t");
+  if (line[first] != '[' && line[first] != '{') return Form::kText;
+  if (CheckJson(line).ok()) return line[first] == '[' ? Form::kArray : Form::kJson;
+  // JSON may continue on the next line, and Python prints single quotes. But "[x]" and "{tag}1" are keys.
+  const size_t next = line.find_first_not_of(" \t", first + 1);
+  const bool opens = next == std::string::npos || line[next] == '"' || line[next] == '\'';
+  if (line[first] == '{') return opens ? Form::kOpenObject : Form::kText;
+  return opens || line[next] == '{' || line.ends_with(',') ? Form::kArray : Form::kText;
 }
 
 absl::StatusOr<std::string> KeyList::KeyOf(std::string line) const {
   if (form_ == Form::kText) {
     if (!line.starts_with(kEncodedKey)) return line;
     std::optional<std::string> key = FromBase64(std::string_view(line).substr(kEncodedKey.size()));
-    if (!key) return absl::InvalidArgumentError("has no base64 behind " + std::string(kEncodedKey));
+    if (!key) return absl::InvalidArgumentError("has no base64 after " + std::string(kEncodedKey));
     return *std::move(key);
   }
   if (absl::Status status = CheckJson(line); !status.ok()) return status;
+  line.erase(0, line.find_first_not_of(kBlanks));
   const auto named = line.starts_with('{') ? TakeBytes(MembersOf(line), "key") : std::nullopt;
   if (!named.ok()) return named.status();
   if (!*named) return absl::InvalidArgumentError("has no \"key\"");
@@ -82,12 +88,21 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
       form_ = FormOf(*line);
       if (refuses_values_ && form_ == Form::kText && line->find('\t') != std::string::npos) {
         return absl::InvalidArgumentError(
-            "the first line has a tab, as between a key and its value; nothing was deleted. "
-            "List the keys with scan --keys-only, or with -o json");
+            "the first line has a tab, as between a key and its value; nothing was deleted. List the keys "
+            "with scan --keys-only, or with -o json");
       }
     }
-    if (form_ == Form::kArray)
-      return absl::InvalidArgumentError("this is a JSON array: jq -c '.[]' makes a line of each element");
+    if (form_ == Form::kArray) {
+      return absl::InvalidArgumentError(
+          "this is a JSON array, but a list needs one key per line. Convert it with jq -c '.[] | objects // "
+          "{key: tostring}'");
+    }
+    if (form_ == Form::kOpenObject) {
+      return absl::InvalidArgumentError(
+          "the first line is not a whole JSON object, but a list needs one key per line. Convert it with jq "
+          "-c .");
+    }
+    if (form_ == Form::kText && line->starts_with('"') && line->ends_with('"')) ++quoted_;
     if (form_ == Form::kText && HasStraySpace(*line) && with_spaces_++ == 0) first_with_spaces_ = line_;
     absl::StatusOr<std::string> named = KeyOf(*std::move(line));
     if (!named.ok())
@@ -98,7 +113,13 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
 }
 
 std::string KeyList::Warning() const {
-  return with_spaces_ == 0 ? "" : SpacesWarning(with_spaces_, first_with_spaces_);
+  std::string warning = with_spaces_ == 0 ? "" : SpacesWarning(with_spaces_, first_with_spaces_);
+  if (quoted_ > 0) {
+    absl::StrAppend(&warning, warning.empty() ? "" : "; ",
+                    "keys in quotes, which are part of the key: ", quoted_,
+                    " (jq -r prints strings without them)");
+  }
+  return warning;
 }
 
 std::string SpacesWarning(uint64_t keys, uint64_t first_line) {

@@ -33,7 +33,7 @@ class KeyList {
   std::string Warning() const;
 
  private:
-  enum class Form : uint8_t { kUnknown, kText, kJson, kArray };
+  enum class Form : uint8_t { kUnknown, kText, kJson, kArray, kOpenObject };
   friend std::string LineOfKey(const std::string& key);
   static Form FormOf(const std::string& line);
   absl::StatusOr<std::string> KeyOf(std::string line) const;
@@ -46,6 +46,7 @@ class KeyList {
   uint64_t line_ = 0;
   uint64_t with_spaces_ = 0;        // keys
   uint64_t first_with_spaces_ = 0;  // its line
+  uint64_t quoted_ = 0;             // keys
 };
 
 }  // namespace gyre::cli

@@ -66,8 +66,8 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   if (!sure) {
     if (!SomebodyCanBeAsked()) {
-      return session.FailUsage("nobody can be asked here whether all keys " + which +
-                               " are to go; --yes says so");
+      return session.FailUsage("there is no terminal to ask for confirmation; add --yes to delete all keys " +
+                               which);
     }
     uint64_t count = 0;
     const absl::Status counted = find(*client, [&](const ScanRow&) { return ++count > 0; });

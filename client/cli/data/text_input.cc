@@ -116,7 +116,7 @@ absl::Status TextInput::Begin(const std::string& encoding) {
                                         "\"; iconv --list shows which there are");
     if (absl::Status status = Decode(std::exchange(text_, {})); !status.ok()) return status;
   } else if (text_.find('\0') != std::string::npos) {
-    return Wrong("holds zero bytes: where it is UTF-16 without a byte order mark, say --encoding UTF-16LE");
+    return Wrong("holds zero bytes: if it is UTF-16 without a byte order mark, add --encoding UTF-16LE");
   }
   if (text_.starts_with(kUtf8Mark)) at_ = kUtf8Mark.size();
   // The first line says how all end: a line feed may still stand in a cell, or at the end of the file.
@@ -139,7 +139,7 @@ absl::Status TextInput::Decode(const std::string& bytes) {
   if (decoder_ == nullptr) {
     text_ += bytes;
   } else if (!decoder_->Convert(bytes, text_) || (ended_ && !decoder_->Finish(text_))) {
-    return Wrong("holds bytes that its encoding does not have");
+    return Wrong("has bytes that are invalid in its encoding");
   }
   if (old_ends_) std::replace(text_.begin() + static_cast<std::ptrdiff_t>(before), text_.end(), '\r', '\n');
   return absl::OkStatus();

@@ -7,6 +7,7 @@
 #include <thread>
 #include <unistd.h>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/text.h"
@@ -82,14 +83,23 @@ void WatchKeys(Session& session, const WatchFlags& flags) {
 
 void AddWatchCommand(CLI::App& app, Session& session) {
   auto flags = std::make_shared<WatchFlags>();
-  CLI::App* watch =
-      app.add_subcommand("watch", "list keys, and then each again when it changes, until Ctrl-C");
-  CLI::Option* key = watch->add_option("KEY", flags->key, "only this key")->check(NotEmpty());
-  watch->add_option("--prefix", flags->prefix, "only keys that begin with this")->excludes(key);
-  watch->add_flag("--base64", flags->base64, "these two are in base64, for bytes that no argument can hold");
-  watch->add_flag("--from-now", flags->from_now, "do not list the keys first");
-  watch->add_option("--limit", flags->limit, "end after so many puts and deletes")
+  CLI::App* watch = app.add_subcommand("watch", "List keys, then print their changes until Ctrl-C");
+  CLI::Option* key =
+      watch->add_option("KEY", flags->key, "The key to watch (default: all)")->check(NotEmpty());
+  watch->add_option("--prefix", flags->prefix, "Only keys with this prefix")
+      ->type_name("PREFIX")
+      ->excludes(key);
+  watch->add_flag("--base64", flags->base64, "Take the prefix and keys as base64");
+  watch->add_flag("--from-now", flags->from_now, "Skip the initial listing");
+  watch->add_option("--limit", flags->limit, "Exit after this many puts and deletes")
+      ->type_name("COUNT")
       ->transform(WholeNumber(1, INT64_MAX));
+  Explain(*watch,
+          "Each line is an event. \"put\" and \"delete\" give the latest state of a key, so quick changes "
+          "may be merged. \"reset\" begins a listing of all watched keys, and \"listed\" ends it. The "
+          "listing is repeated whenever a change may have been missed.",
+          {{"Follow all keys with a prefix", "gyre watch --prefix config/", Given::kInterrupt},
+           {"Wait until a key exists", "gyre watch greeting --limit 1"}});
   watch->callback([&session, flags] { WatchKeys(session, *flags); });
 }
 

@@ -60,6 +60,10 @@ void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm
   if (skipped.maybe_rows > 0)
     session.Note(absl::StrCat("lines that look like rows, but were taken for the rest of a quoted cell: ",
                               skipped.maybe_rows, "; --no-quotes takes them for rows"));
+  if (skipped.empty_columns > 0)
+    session.Note(
+        "the first rows end with a separator, which was ignored; if a column follows it, name all columns "
+        "with --columns");
   if (skipped.header_of_numbers)
     session.Note("a line of numbers was taken for the header; --no-header takes it for a row");
   if (with_spaces_.rows > 0) session.Note(SpacesWarning(with_spaces_.rows, with_spaces_.first_line));
@@ -72,7 +76,7 @@ void ImportRemarks::Tell(const Session& session, const Rows& rows, const RowForm
         "the field expires_at has set no expiry; it does so only in lines as export writes them, read "
         "without options for fields");
   if (form.base64.empty() && all_base64_ && any_padded_) {
-    session.Note("the values look like base64, and are taken as they stand; --base64 " +
+    session.Note("the values look like base64, and are stored as they are; --base64 " +
                  (form.value.empty() ? "value" : form.value) + " decodes them");
   }
 }

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <memory>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/text.h"
 #include "client/cli/import/cells.h"
@@ -85,7 +86,7 @@ class Importing {
     if (!found.ok()) return found.status();
     if (*found) before_ = **found;
     if (before_.done > 0)
-      session_.Note(absl::StrCat("going on behind row ", before_.done, " of ", flags_.path));
+      session_.Note(absl::StrCat("resuming after row ", before_.done, " of ", flags_.path));
     return absl::OkStatus();
   }
 
@@ -112,7 +113,7 @@ class Importing {
     const bool goes_on = place_ && may_go_on && (!rejects_kept_ || place_->Save(RowsOf(import)));
     if (place_ && !goes_on) place_->Remove();
     if (goes_on) {
-      session_.Note(absl::StrCat("the same command with --resume goes on behind row ", RowsOf(import).done,
+      session_.Note(absl::StrCat("the same command with --resume continues after row ", RowsOf(import).done,
                                  " of ", flags_.path));
     }
     if (rejects_ == nullptr) return;
@@ -135,7 +136,7 @@ class Importing {
       import.Show(total > 0 ? input_.bytes_read() : number, total);
       import.Add(std::move(row), /*again=*/number < before_.begun);
       if (!import.hopeless()) continue;
-      return absl::UnavailableError("the cluster takes nothing: the import ended at row " +
+      return absl::UnavailableError("the cluster accepts no writes: the import ended at row " +
                                     std::to_string(number + 1));
     }
   }
@@ -148,7 +149,7 @@ class Importing {
     save_at_ = SteadyNow() + kSaveEvery;
     if (absl::Status kept = import.CheckRejects(); !kept.ok()) return kept;
     if (!place_ || place_->Save(RowsOf(import))) return absl::OkStatus();
-    if (flags_.resume) session_.Note("where the import is cannot be kept beside " + flags_.path);
+    if (flags_.resume) session_.Note("the checkpoint for --resume cannot be saved beside " + flags_.path);
     place_.reset();
     return absl::OkStatus();
   }
@@ -193,50 +194,63 @@ void ImportFile(Session& session, ImportFlags& flags) {
 
 void AddImportCommand(CLI::App& app, Session& session) {
   const auto flags = std::make_shared<ImportFlags>();
-  CLI::App* command = app.add_subcommand("import",
-                                         "put what export wrote, or the rows of your own file: JSON lines, a "
-                                         "JSON array, CSV or TSV, also gzipped");
-  command->add_option("FILE", flags->path, "what to read; - is stdin")->required();
-  command->add_option("--key-field", flags->form.key, "the field or column that is the key (default key)")
+  CLI::App* command =
+      app.add_subcommand("import", "Load keys from an export, or from a CSV, TSV or JSON file");
+  command->add_option("FILE", flags->path, "The file, which may be gzipped; - is stdin")->required();
+  command
+      ->add_option("--key-field", flags->form.key, "The field or column that holds the key (default \"key\")")
+      ->type_name("FIELD")
       ->check(NotEmpty());
   command
       ->add_option("--key-template", flags->form.key_template,
-                   "a key of several fields: '{customer}/{date}'; also as --key")
+                   "Build the key from several fields, such as '{customer}/{date}'")
+      ->type_name("TEMPLATE")
       ->check(NotEmpty())
       ->excludes("--key-field");
-  CLI::Option* const no_header =
-      command->add_flag("--no-header", flags->form.no_header,
-                        "the first line of the table is a row; its columns are 1, 2, ...");
-  command->add_option("--columns", flags->columns, "the same, with names for the columns: id,name,city")
+  CLI::Option* const no_header = command->add_flag("--no-header", flags->form.no_header,
+                                                   "The table has no header; call its columns 1, 2, ...");
+  command->add_option("--columns", flags->columns, "The table has no header; give its columns these names")
+      ->type_name("NAME,...")
       ->check(NotEmpty())
       ->excludes(no_header);
-  command
-      ->add_option("--separator", flags->separator,
-                   "between the cells: , ; | or tab (default: whichever fits)")
+  command->add_option("--separator", flags->separator, "One of , ; | and tab (default: detected)")
+      ->type_name("SEPARATOR")
       ->check(CLI::IsMember({",", ";", "|", "tab"}).description(""));
-  command->add_flag("--no-quotes", flags->form.no_quotes,
-                    "a quote is a plain character, also at the beginning of a cell");
-  command->add_option("--skip-lines", flags->form.skip_lines, "leave out so many lines at the beginning")
+  command->add_flag("--no-quotes", flags->form.no_quotes, "Treat quotes as ordinary characters");
+  command->add_option("--skip-lines", flags->form.skip_lines, "Skip this many lines at the start (default 0)")
+      ->type_name("COUNT")
       ->transform(WholeNumber(0, INT64_MAX));
   command
-      ->add_option("--ttl", flags->ttl, "values without an expiry of their own expire after: 30s, 5m, 1h, 7d")
+      ->add_option("--ttl", flags->ttl,
+                   "Expiry for values that have none, such as 7d (default: the keyspace's TTL)")
+      ->type_name("DURATION")
       ->check(NotEmpty());
   command
       ->add_option("--value-field", flags->form.value,
-                   "the one that is the value (default value); *: all but the key, as JSON")
+                   "The field that holds the value; * stores all but the key as JSON (default \"value\", or "
+                   "* if you name the key)")
+      ->type_name("FIELD")
       ->check(NotEmpty());
-  command->add_option("--base64", flags->form.base64, "a field that holds base64; may be repeated")
+  command->add_option("--base64", flags->form.base64, "Decode this field from base64; may be repeated")
+      ->type_name("FIELD")
       ->allow_extra_args(false)
       ->check(NotEmpty());
-  command->add_option("--encoding", flags->encoding, "of the text, as iconv names it (default UTF-8)")
+  command->add_option("--encoding", flags->encoding, "The file's encoding, as iconv names it (default UTF-8)")
+      ->type_name("NAME")
       ->check(NotEmpty());
-  command->add_flag("--dry-run", flags->dry_run,
-                    "check the whole file, show its first rows, and write nothing");
-  command
-      ->add_option("--rejects", flags->rejects,
-                   "keep the rows that were not written in this file, with the reasons, to be imported again")
+  command->add_flag("--dry-run", flags->dry_run, "Check the file and show its first rows, but write nothing");
+  command->add_option("--rejects", flags->rejects, "Save failed rows here, to correct and import again")
+      ->type_name("FILE")
       ->check(NotEmpty());
-  command->add_flag("--resume", flags->resume, "go on where an import of the file was interrupted");
+  command->add_flag("--resume", flags->resume, "Continue an interrupted import");
+  Explain(*command,
+          "The format is detected from the contents. Existing keys are overwritten. A bad row is reported "
+          "with its line number, and the other rows are still written.",
+          {{"Preview a CSV file whose column \"id\" is the key",
+            "printf 'id,name,city\\n1,Ada,London\\n' > people.csv\n"
+            "gyre import people.csv --key-field id --dry-run"},
+           {"Import it under keys such as user:1, and save any rows that fail",
+            "gyre import people.csv --key-template 'user:{id}' --rejects failed.jsonl"}});
   command->callback([&session, flags] { ImportFile(session, *flags); });
 }
 

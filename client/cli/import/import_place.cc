@@ -36,12 +36,13 @@ absl::StatusOr<std::optional<ImportPlace::Rows>> ImportPlace::Load() const {
   try {
     if (json.at("of") != state_) {
       return absl::FailedPreconditionError(
-          file_ + " was changed since, or is read in another way or into another place" + wrong);
+          file_ + " was changed since the interrupted import, or the options, keyspace or endpoints differ" +
+          wrong);
     }
     return Rows{
         .done = json.at("done"), .begun = json.at("begun"), .rejects_bytes = json.at("rejects_bytes")};
   } catch (const nlohmann::json::exception&) {
-    return absl::FailedPreconditionError(path_ + " does not say how far the import was" + wrong);
+    return absl::FailedPreconditionError(path_ + " is not a valid checkpoint" + wrong);
   }
 }
 

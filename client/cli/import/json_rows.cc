@@ -27,7 +27,7 @@ absl::StatusOr<std::optional<std::string>> TakeText(const std::vector<JsonMember
   absl::StatusOr<std::optional<std::string>> text = TakeBytes(members, name);
   if (text.ok() || std::ranges::find(members, name, &JsonMember::name) == members.end()) return text;
   return Wrong(absl::StrCat(std::string(text.status().message()), ": --", name, "-field ", name,
-                            " takes it as it stands"));
+                            " takes it as it is"));
 }
 
 absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>& members) {
@@ -37,7 +37,7 @@ absl::StatusOr<std::optional<uint64_t>> TakeExpiry(const std::vector<JsonMember>
   const bool is_number = absl::SimpleAtoi(std::string(member->value), &ms);
   if (is_number && (ms < 1'000'000'000 || ms >= 100'000'000'000)) return ms;
   return Wrong(absl::StrCat("has an \"expires_at\" that ",
-                            is_number ? "looks like seconds" : "is no whole number",
+                            is_number ? "looks like seconds" : "is not a whole number",
                             "; it must be milliseconds since 1970. With --value-field value it is left out"));
 }
 
@@ -192,7 +192,7 @@ class Objects final : public Rows {
         after_element_ = false;
       } else {
         return At(line_, std::string("has '") + static_cast<char>(c) + "' where " +
-                             (wants_comma ? "a comma" : "an object") + " should stand");
+                             (wants_comma ? "a comma" : "an object") + " is expected");
       }
     }
   }

@@ -75,6 +75,7 @@ class Rows {
     uint64_t headers = 0;     // that came again
     uint64_t maybe_rows = 0;  // within a quoted cell of TSV; without quoting they would be rows
     bool header_of_numbers = false;
+    size_t empty_columns = 0;  // at the end of a table without a header
   };
   virtual Skipped skipped() const { return {}; }
 

@@ -1,6 +1,7 @@
 // Tells a header from a title and from a row of data.
 #include "client/cli/import/table_header.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_replace.h>
@@ -50,8 +51,8 @@ absl::Status WrongColumns(const std::string& what, Cells cells) {
   if (cells.size() > kColumnsShown) cells.resize(kColumnsShown);
   return absl::InvalidArgumentError(
       what +
-      "; --key-field NAME says which is the key, --value-field NAME which the value, or * all but the key; "
-      "--no-header, that the first line is a row. Its header has: " +
+      "; name the key with --key-field NAME, and the value with --value-field NAME (* takes all but the "
+      "key). If the first line is a row, add --no-header. Its header has: " +
       absl::StrJoin(cells, ", "));
 }
 
@@ -80,6 +81,22 @@ Cells Numbered(Cells names) {
 
 bool HasColumn(const Cells& names, const std::string& name) { return std::ranges::count(names, name) > 0; }
 
+enum class Spelling : uint8_t { kExact, kAnyCase };
+
+// The names of the columns. With kAnyCase, a column "Key" gets the name "key" if `form` asks for that, and no
+// other column could be meant.
+Cells ColumnNames(const Cells& cells, const RowForm& form, Spelling spelling) {
+  Cells names = Numbered(cells);
+  if (spelling == Spelling::kExact) return names;
+  const auto respell = [&names](const std::string& wanted) {
+    const auto matches = [&](const std::string& name) { return absl::EqualsIgnoreCase(name, wanted); };
+    if (std::ranges::count_if(names, matches) == 1) *std::ranges::find_if(names, matches) = wanted;
+  };
+  for (const KeyTemplate key = form.Key(); const KeyTemplate::Part& part : key.parts) respell(part.field);
+  respell(form.ValueName());
+  return names;
+}
+
 // The row above `header` that shows it to be a row of data: one that is as wide, with no blank line between.
 // So many such rows are `borne` as a title.
 const RowAhead* RowOfTheSameTable(const std::vector<RowAhead>& rows, size_t header, size_t borne) {
@@ -92,11 +109,9 @@ const RowAhead* RowOfTheSameTable(const std::vector<RowAhead>& rows, size_t head
   return topmost;
 }
 
-TableHeader HeaderAt(const Lines& ahead, const RowAhead& row, char separator) {
-  TableHeader header = {.style = {.separator = separator},
-                        .names = Numbered(row.cells),
-                        .written = row.cells,
-                        .lines = row.end};
+TableHeader HeaderAt(const Lines& ahead, const RowAhead& row, const Cells& names, char separator) {
+  TableHeader header = {
+      .style = {.separator = separator}, .names = names, .written = row.cells, .lines = row.end};
   for (size_t i = 0; i < row.end; ++i) {
     if (i >= row.begin) header.text += ahead[i];
     if (i < row.begin && ahead[i].find_first_not_of(std::string(" \r\n") + separator) != std::string::npos)
@@ -116,7 +131,8 @@ std::string SeparatorsOf(const RowForm& form) {
 }
 
 // The first line that names the key's column, with any separator.
-absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, const RowForm& form) {
+absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, const RowForm& form,
+                                          Spelling spelling) {
   const KeyTemplate key = form.Key();
   const std::string& name = key.parts.front().field;
   std::vector<RowAhead> rows;
@@ -124,8 +140,9 @@ absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, co
   char found_with = '\0';
   for (const char separator : SeparatorsOf(form)) {
     std::vector<RowAhead> tried = RowsAhead(ahead, {.separator = separator, .padded = true});
-    const auto row = std::ranges::find_if(
-        tried, [&](const RowAhead& each) { return HasColumn(Numbered(each.cells), name); });
+    const auto row = std::ranges::find_if(tried, [&](const RowAhead& each) {
+      return HasColumn(ColumnNames(each.cells, form, spelling), name);
+    });
     if (row == tried.end() || (found_with != '\0' && row->begin >= rows[at].begin)) continue;
     at = static_cast<size_t>(row - tried.begin());
     rows = std::move(tried);
@@ -133,11 +150,12 @@ absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, co
   }
   if (found_with == '\0') return NoSuchColumn(ahead, name);
   // A row of data may hold one name by chance, but hardly two.
-  const Cells& cells = rows[at].cells;
+  const Cells names = ColumnNames(rows[at].cells, form, spelling);
+  const Cells& cells = spelling == Spelling::kExact ? rows[at].cells : names;
   const bool has_two = key.parts.size() > 1 ? HasColumn(cells, key.parts[1].field)
                                             : !form.TakesAll() && HasColumn(cells, form.ValueName());
   const RowAhead* const above = RowOfTheSameTable(rows, at, has_two ? 1 : 0);
-  if (above == nullptr) return HeaderAt(ahead, rows[at], found_with);
+  if (above == nullptr) return HeaderAt(ahead, rows[at], names, found_with);
   const uint64_t line = first + rows[at].begin;
   return WrongColumns(
       absl::StrCat("has no column \"", name, "\" in line ", first + above->begin, ". Line ", line,
@@ -145,23 +163,45 @@ absl::StatusOr<TableHeader> WrittenHeader(const Lines& ahead, uint64_t first, co
       above->cells);
 }
 
+// How many columns a table without names has. Many programs end each row with a separator, so columns at the
+// end do not count if all `rows` leave them empty and `form` does not ask for them. REQUIRES: there is a row.
+size_t ColumnsInUse(const std::vector<RowAhead>& rows, const RowForm& form) {
+  size_t filled = 2;
+  for (const RowAhead& row : rows) filled = std::max(filled, row.cells.size());
+  size_t columns = rows.front().width;
+  const KeyTemplate key = form.Key();
+  while (columns > filled && form.value != std::to_string(columns) && !key.Has(std::to_string(columns)))
+    --columns;
+  return columns;
+}
+
 // With the separator that gives the most lines as many cells as there are columns, or as the first line has.
 absl::StatusOr<TableHeader> GivenHeader(const Lines& ahead, RowForm& form) {
+  for (const char separator : kSeparators) {
+    if (ahead.front().substr(0, ahead.front().find_first_of("\r\n")) == std::string("sep=") + separator)
+      return absl::InvalidArgumentError(
+          "begins with Excel's sep= line, which is not a row; add --skip-lines 1");
+  }
   TableHeader header;
   std::pair<size_t, size_t> best;  // such lines, and their cells
   bool is_tied = false;
   for (const char separator : SeparatorsOf(form)) {
-    std::vector<size_t> widths;
-    for (const RowAhead& row : RowsAhead(ahead, {.separator = separator, .quotes = !form.no_quotes})) {
+    std::vector<RowAhead> rows;
+    for (RowAhead& row : RowsAhead(ahead, {.separator = separator, .quotes = !form.no_quotes})) {
       if (absl::IsOutOfRange(row.status)) return NoSuchColumn(ahead, "");
-      if (row.width > 0) widths.push_back(row.width);
+      if (row.width > 0) rows.push_back(std::move(row));
     }
-    const size_t width = !form.columns.empty() ? form.columns.size() : widths.empty() ? 0 : widths.front();
-    const size_t lines = width > 1 ? std::ranges::count(widths, width) : 0;
+    if (rows.empty()) continue;
+    const size_t width = form.columns.empty() ? ColumnsInUse(rows, form) : form.columns.size();
+    const auto fits = [width](const RowAhead& row) {
+      return row.cells.size() <= width && width <= row.width;
+    };
+    const size_t lines = width > 1 ? std::ranges::count_if(rows, fits) : 0;
     if (lines == 0 || lines < best.first) continue;
     is_tied = lines == best.first;
     best = {lines, width};
     header.style.separator = separator;
+    header.empty_columns = form.columns.empty() ? rows.front().width - width : 0;
   }
   if (is_tied)
     return absl::InvalidArgumentError(
@@ -232,7 +272,10 @@ absl::Status CheckHeaderIsNoRow(TableHeader& header, uint64_t first, const RowFo
 
 absl::StatusOr<TableHeader> FindHeader(const Lines& ahead, uint64_t first, RowForm& form) {
   absl::StatusOr<TableHeader> header =
-      form.HasHeader() ? WrittenHeader(ahead, first, form) : GivenHeader(ahead, form);
+      form.HasHeader() ? WrittenHeader(ahead, first, form, Spelling::kExact) : GivenHeader(ahead, form);
+  // The exact spelling goes first, so that a title "Key" does not hide the header below it.
+  if (form.HasHeader() && (!header.ok() || !CheckColumns(*header, form).ok()))
+    header = WrittenHeader(ahead, first, form, Spelling::kAnyCase);
   if (!header.ok()) return header;
   header->style.quotes = !form.no_quotes;
   if (absl::Status status = CheckColumns(*header, form); !status.ok()) return status;

@@ -11,16 +11,17 @@
 namespace gyre::cli {
 
 inline constexpr char kNotUtf8[] =
-    "is not UTF-8: where it is Latin-1 or of Windows, say --encoding WINDOWS-1252";
+    "is not UTF-8: if it is Latin-1 or was saved on Windows, add --encoding WINDOWS-1252";
 
 struct TableHeader {
   CellParser::Style style;
-  Cells names = {};         // a column without one goes by its number, from 1
-  Cells written = {};       // as the header has them; empty where the columns are only numbered
-  std::string text = {};    // a header that says all this
-  size_t lines = 0;         // above the first row
-  size_t title_lines = 0;   // of them, those above the header that are not blank
-  bool of_numbers = false;  // so it may be a row
+  Cells names = {};          // a column without one goes by its number, from 1
+  Cells written = {};        // as the header has them; empty where the columns are only numbered
+  std::string text = {};     // a header that says all this
+  size_t lines = 0;          // above the first row
+  size_t title_lines = 0;    // of them, those above the header that are not blank
+  bool of_numbers = false;   // so it may be a row
+  size_t empty_columns = 0;  // dropped from the end of a table without a header
 };
 
 // Looks for the header in `ahead`, whose first line has the number `first`, with each separator. Where `form`

@@ -25,6 +25,7 @@ class CellRows final : public Rows {
     ahead_.erase(ahead_.begin(), ahead_.begin() + static_cast<std::ptrdiff_t>(header_.lines));
     skipped_.title_lines = header_.title_lines;
     skipped_.header_of_numbers = header_.of_numbers;
+    skipped_.empty_columns = header_.empty_columns;
   }
 
   absl::StatusOr<bool> Next(Row& row) override {
@@ -129,7 +130,7 @@ class CellRows final : public Rows {
 
   absl::Status Take(Cells cells, Row& row) const {
     const Cells& names = header_.names;
-    while (cells.size() > names.size() && cells.back().empty()) cells.pop_back();
+    while (cells.size() > names.size() && Trimmed(cells.back()).empty()) cells.pop_back();
     if (cells.size() != names.size()) {
       return absl::InvalidArgumentError(absl::StrCat("has ", cells.size(), " cells, and the ",
                                                      form_.HasHeader() ? "header " : "table ", names.size()));

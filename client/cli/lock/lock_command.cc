@@ -8,6 +8,7 @@
 #include <memory>
 #include <unistd.h>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/pause.h"
 #include "client/cli/base/session.h"
@@ -201,32 +202,43 @@ void RunLocked(Session& session, const LockFlags& flags) {
 void AddLockCommand(CLI::App& app, Session& session) {
   constexpr int kManyWords = 1 << 20;  // see AddKeys
   const auto flags = std::make_shared<LockFlags>();
-  CLI::App* lock = app.add_subcommand(
-      "lock", "run a command while holding a lock in a linearizable keyspace: lock KEY -- COMMAND");
-  lock->footer(
-      "The command finds its fencing token in GYRE_LOCK_TOKEN. If the lock cannot be renewed, the command "
-      "gets\n"
-      "SIGTERM, and SIGKILL before the lock can pass to another. The exit code is the command's; 4 if "
-      "another\n"
-      "holds the lock when --wait is over, and 6 if the lock was lost.");
-  lock->add_option("KEY", flags->key, "the key of the lock")->required();
-  lock->add_option("COMMAND", flags->command, "the program and its arguments")
+  CLI::App* lock = app.add_subcommand("lock", "Run a program while holding a distributed lock");
+  lock->add_option("KEY", flags->key, "The name of the lock")->required();
+  lock->add_option("COMMAND", flags->command, "The program and its arguments")
+      ->option_text("-- COMMAND...")
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->allow_extra_args(false)
       ->expected(kManyWords, CLI::detail::expected_max_vector_size);
-  lock->add_option("--ttl", flags->ttl,
-                   "how long the lock outlives a holder that has died: 5s to 24h (default 15s)")
+  lock->add_option("--ttl", flags->ttl, "How long the lock outlives a dead holder: 5s to 24h (default 15s)")
+      ->type_name("DURATION")
       ->check(NotEmpty());
-  lock->add_option("--wait", flags->wait, "give up after: 0, 30s, 5m (default: never)")->check(NotEmpty());
-  lock->add_option("--holder", flags->holder, "what those who wait are told (default: host and process id)")
+  lock->add_option("--wait", flags->wait, "How long to wait for the lock; 0 tries once (default: no limit)")
+      ->type_name("DURATION")
+      ->check(NotEmpty());
+  lock->add_option("--holder", flags->holder,
+                   "The name shown to waiting clients (default: host and process id)")
+      ->type_name("NAME")
       ->check(NotEmpty());
   lock->add_option("--linger", flags->linger,
-                   "how long processes that the command leaves behind may go on, with the lock (default 10s)")
+                   "How long the program's children may run after it exits (default 10s)")
+      ->type_name("DURATION")
       ->check(NotEmpty());
   lock->add_option("-E,--conflict-exit-code", flags->conflict_exit_code,
-                   "the exit code if another holds the lock (default 4)")
-      ->type_name("N")
+                   "The exit code if the lock is taken (default 4)")
+      ->type_name("CODE")
       ->transform(WholeNumber(0, 255));
+  Explain(
+      *lock,
+      "Locks need a linearizable keyspace: gyre keyspace create locks --conflict linearizable.\n"
+      "\n"
+      "The program finds its fencing token in GYRE_LOCK_TOKEN. If the lock cannot be renewed, the program "
+      "gets SIGTERM, and then SIGKILL before another client can take the lock.\n"
+      "\n"
+      "The exit code is the program's. It is 4 if the lock is still taken after --wait, and 6 if the lock "
+      "was lost.",
+      {{"Run a program on one machine at a time", "gyre -k locks lock deploy -- printenv GYRE_LOCK_TOKEN"},
+       {"In a cron job, skip this run if another machine holds the lock",
+        "gyre -k locks lock nightly --wait 0 -E 0 -- gyre export nightly.jsonl"}});
   lock->callback([&app, &session, flags] {
     if (flags->command.empty()) throw CLI::RequiredError("COMMAND");
     if (std::ranges::count(app.remaining(true), "--") == 0)

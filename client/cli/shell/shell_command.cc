@@ -7,6 +7,7 @@
 #include <optional>
 #include <unistd.h>
 
+#include "client/cli/base/help.h"
 #include "client/cli/base/input.h"
 #include "client/cli/base/memory.h"
 #include "client/cli/base/session.h"
@@ -20,17 +21,18 @@ namespace gyre::cli {
 namespace {
 
 constexpr char kHelp[] =
-    R"(Any command of gyre, without its name: put KEY VALUE, get KEY, scan, cluster status, ...
-  use KEYSPACE   the keyspace of the commands that follow
-  help           this; COMMAND --help describes one
-  exit           ends the shell, as Ctrl-D and the end of its input do
-Words are quoted as in sh: \ keeps the next character; '...' keeps all; "..." keeps all but a \ before $ ` " or \.
-A \ at the end of a line joins the next one, and a quote may go over several lines. A # that begins a word begins a comment.
-A command with ; | & or > outside of quotes is refused, as is a word that begins with <. Nothing else has a meaning.
-After each value that get prints comes a newline; -o json gives exact bytes.
-Ctrl-C drops the line, or ends the command that runs.
-A put or delete of a key that was read or written here carries the context of that, so it replaces what was seen
-and no more; --context gives another.)";
+    R"(Type any command of gyre without its name: put KEY VALUE, get KEY, scan, cluster status, ...
+  use KEYSPACE   Switch to another keyspace
+  help COMMAND   Explain a command; --help lists them all
+  exit           Leave the shell, as Ctrl-D does
+
+Quotes, backslashes and # comments work as in sh, and a quote may span lines. Nothing is expanded.
+There are no pipes or redirections: an unquoted ; | & or >, or a word starting with <, is refused.
+Ctrl-C discards the line, or stops the running command.
+
+get prints a newline after each value; use -o json for the exact bytes.
+The shell remembers the context of each key that it reads or writes. A later put or delete replaces
+only the values that the shell has seen, unless you give --context.)";
 
 std::string HistoryPath() {
   const char* const home = std::getenv("HOME");
@@ -118,7 +120,7 @@ class Shell {
     if (words->empty()) return true;
     const std::string& name = words->front();
     if (name == "exit" || name == "quit") return false;
-    if (name == "help") {
+    if (name == "help" && words->size() == 1) {
       session_.Print(std::string(kHelp));
       session_.exit_code = kDone;
     } else if (name == "shell") {
@@ -158,11 +160,16 @@ class Shell {
 }  // namespace
 
 void AddShellCommand(CLI::App& app, Session& session) {
-  CLI::App* shell = app.add_subcommand(
-      "shell", "take commands from a person or from stdin, one a line; the exit code is the last one's");
+  CLI::App* shell =
+      app.add_subcommand("shell", "Run commands interactively or from stdin, over one connection");
   const auto stop_on_error = std::make_shared<bool>(false);
-  shell->add_flag("--stop-on-error", *stop_on_error,
-                  "end at the first command that fails, with its exit code, and say its line");
+  shell->add_flag("--stop-on-error", *stop_on_error, "Exit at the first command that fails");
+  Explain(*shell,
+          "Type commands without \"gyre\", one per line; \"help\" explains the quoting. The shell remembers "
+          "the context of each key, so a put after a get replaces exactly the values that you saw. The exit "
+          "code is that of the last command.",
+          {{"Open a prompt with history and tab completion", "gyre shell"},
+           {"Run a script", "printf 'put colour blue\\nget colour\\n' | gyre shell --stop-on-error"}});
   shell->callback([&session, stop_on_error] {
     session.export_globals();  // the commands find the shell's options in their environment
     Shell(session, *stop_on_error).Run();

@@ -108,7 +108,7 @@ absl::StatusOr<std::string> ShellPrompt::Read(const std::string& prompt) {
   std::wstring line(typed, static_cast<size_t>(count));
   while (line.ends_with(L'\n') || line.ends_with(L'\r')) line.pop_back();
   if (unreadable_)
-    return absl::InvalidArgumentError("the line has bytes that are no characters here; nothing was done");
+    return absl::InvalidArgumentError("the line has bytes that are invalid in this locale; nothing was done");
   if (cut_) {
     return absl::InvalidArgumentError(
         "the line is too long to be typed while a command runs, and has lost its end; nothing was done");

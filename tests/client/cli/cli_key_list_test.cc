@@ -44,6 +44,18 @@ TEST(KeyList, AnyKeysComeBack) {
   }
 }
 
+TEST(KeyList, AJsonDocumentIsNotTakenForKeys) {
+  const std::string path = testing::TempDir() + "gyre_key_list_test.json";
+  for (const std::string text : {R"(["a","b"])", R"(  [ "a" ] )", "[1, 2]", "[]", "[1,\n2]",
+                                 "[\"a\"\n,\"b\"]", "['a', 'b']", "\xef\xbb\xbf[\r\n\"a\"\r\n]",
+                                 "{\n\"key\": \"a\"\n}", "{\"keys\": [\n\"a\"]}", R"( {"keys":["a"]})"}) {
+    std::ofstream(path, std::ios::binary) << text;
+    std::string key;
+    EXPECT_EQ(KeyList::Of(path)->Next(key).status().code(), absl::StatusCode::kInvalidArgument) << text;
+    EXPECT_EQ(WrittenAndRead({text}), std::vector{text});
+  }
+}
+
 TEST(KeyList, ADamagedFileGivesNoKey) {
   const std::string path = testing::TempDir() + "gyre_key_list_test.gz";
   gzFile packed = gzopen(path.c_str(), "wb0");  // stored as it is, so that damage changes one key

@@ -95,7 +95,7 @@ TEST_F(ProfileTest, CommandsKeepThem) {
 
 TEST_F(ProfileTest, WhatIsWrongIsNotKept) {
   const std::pair<std::vector<std::string>, const char*> wrong[] = {
-      {{"a"}, "--endpoints says where the cluster is"},
+      {{"a"}, "--endpoints is required"},
       {{"a", "--endpoints", "http://h:1"}, "write h:1"},
       {{"a", "--endpoints", "h:1", "--ca", "x"}, "TLS needs all three"},
       {{"a b", "--endpoints", "h:1"}, "a profile's name is"},
@@ -111,7 +111,7 @@ TEST_F(ProfileTest, WhatIsWrongIsNotKept) {
   EXPECT_FALSE(fs::exists(file_));
   ASSERT_EQ(Run({"profile", "add", "a", "--endpoints", "h:1"}), kDone) << err;
   EXPECT_EQ(Run({"profile", "add", "a", "--endpoints", "h:2"}), kUsage);
-  EXPECT_THAT(err, HasSubstr("gyre profile remove a makes room"));
+  EXPECT_THAT(err, HasSubstr("first run gyre profile remove a"));
   EXPECT_THAT(Text(), HasSubstr("h:1"));
 }
 
@@ -150,7 +150,7 @@ TEST_F(ProfileTest, ABrokenFileIsToldWithThePlace) {
       {"[profiles.a]\nendpoint = [\"a:1\"]\n", ":2:1: a profile has no \"endpoint\""},
       {"[profiles.a]\n", ":1:1: this profile has no endpoints"},
       {"[profiles.a]\nendpoints = [\"a:1\"]\nca = \"/ca\"\n", ":1:1: TLS needs all three"},
-      {"curent = \"a\"\n", ":1:1: only current and [profiles.NAME] may stand here"},
+      {"curent = \"a\"\n", ":1:1: only current and [profiles.NAME] are allowed here"},
   };
   for (const auto& [text, why] : broken) {
     Write(text);

@@ -121,8 +121,9 @@ TEST_F(RowsTest, OrdinaryFilesAreTakenWhole) {
 
 TEST_F(RowsTest, AHeaderIsNoRowAndARowNoHeader) {
   const char* const languages = "ID,language\nde,German\nid,Indonesian\nit,Italian\n";
+  EXPECT_EQ(Read(languages, {.key = "id"}).size(), 3u);
   EXPECT_THAT(
-      Read(languages, {.key = "id"}),
+      Read("code,language\nde,German\nid,Indonesian\nit,Italian\n", {.key = "id"}),
       ElementsAre(HasSubstr(
           "no column \"id\" in line 1. Line 3 holds that word; if it is the header, say --skip-lines 2")));
   EXPECT_THAT(Read(languages, {.key = "id", .skip_lines = 2}), ElementsAre(R"(it={"Indonesian":"Italian"})"));
@@ -134,8 +135,40 @@ TEST_F(RowsTest, AHeaderIsNoRowAndARowNoHeader) {
   EXPECT_THAT(Read("a,1\nb,2\nkey,value\nz,3\n"), ElementsAre(HasSubstr("say --skip-lines 2")));
   EXPECT_THAT(Read("ann;1,5\n", {.no_header = true}), ElementsAre(HasSubstr("--separator says which")));
   EXPECT_THAT(Read("ann;1,5\n", {.no_header = true, .separator = ';'}), ElementsAre("ann=1,5"));
+  EXPECT_THAT(Read("sep=;\r\na;x\r\n", {.no_header = true}), ElementsAre(HasSubstr("add --skip-lines 1")));
+  EXPECT_THAT(Read("sep=;\r\na;x\r\n", {.skip_lines = 1, .no_header = true}), ElementsAre("a=x"));
   EXPECT_THAT(Read("1,2\n", {.no_header = true}), ElementsAre("1=2"));
   EXPECT_THAT(Read("x\ta\ny z\tb\n", {.columns = {"value", "key"}}), kClean);
+}
+
+TEST_F(RowsTest, AHeaderMayHaveCapitals) {
+  for (const std::string header :
+       {"Key,Value", "KEY,VALUE", "key,Value", "\"Key\",\"Value\",", "Report\n\nKey,Value", "Key\nkey,value"})
+    EXPECT_THAT(Read(header + "\na,x\nb,y z\n"), kClean) << header;
+  EXPECT_THAT(Read("Key,Value\na,x\nKey,Value\nb,y z\n"), kClean);
+  EXPECT_THAT(Read("Key,Value\nkey,x\n"), ElementsAre("key=x"));
+  EXPECT_THAT(Read("ID,Day,Sum\n1,2,3\n", {.key_template = "{id}/{day}"}),
+              ElementsAre("1/2={\"Sum\":\"3\"}"));
+  EXPECT_THAT(Read("ID,id\n1,2\n", {.key = "id"}), ElementsAre("2={\"ID\":\"1\"}"));
+  EXPECT_THAT(Read("ID,Id\n1,2\n", {.key = "id"}), ElementsAre(HasSubstr("has no column \"id\"")));
+  EXPECT_THAT(Read("a,1\nKEY,2\nb,3\n"), ElementsAre(HasSubstr("has no column \"key\"")));
+}
+
+TEST_F(RowsTest, ASeparatorAtTheEndOfARowMakesNoColumn) {
+  for (const char* text : {"a,x,\nb,y z,\n", "a;x;;\r\n;;;\r\nb;y z;;\r\n", "a\tx\t\nb\ty z\n", "a|x\nb|y z|",
+                           "a,x, \nb,y z, \n"}) {
+    EXPECT_THAT(Read(text, {.no_header = true}), kClean) << text;
+    EXPECT_THAT(Read(text, {.columns = {"key", "value"}}), kClean) << text;
+  }
+  EXPECT_THAT(Read("a,\nb,\n", {.no_header = true}), ElementsAre("a=", "b="));
+  EXPECT_THAT(Read("a,x,\n", {.value = "3", .no_header = true}), ElementsAre("a="));
+  EXPECT_THAT(Read("a,x,,\nb,y,z,\n", {.no_header = true}),
+              ElementsAre(R"(a={"2":"x","3":""})", R"(b={"2":"y","3":"z"})"));
+  std::string sparse;
+  for (int i = 0; i < 20; ++i) sparse += "a,x,\n";
+  sparse += "b,y,z\n";
+  EXPECT_EQ(Read(sparse, {.no_header = true}).back(), "21: has 3 cells, and the table 2");
+  EXPECT_EQ(Read(sparse, {.key = "1", .columns = {"1", "2", "3"}}).back(), R"(b={"2":"y","3":"z"})");
 }
 
 TEST_F(RowsTest, AKeyOfSeveralFields) {
@@ -155,7 +188,7 @@ TEST_F(RowsTest, EachValueHasItsExpiry) {
           R"({"key":"k","values":[{"value":"1","expires_at":1700000000000},{"value":"2","expires_at":null}]})"),
       ElementsAre("k=1@1700000000000=2"));
   EXPECT_THAT(Read(R"({"key":"k","value":"1","expires_at":"soon"})"),
-              ElementsAre(HasSubstr("is no whole number")));
+              ElementsAre(HasSubstr("is not a whole number")));
 }
 
 TEST_F(RowsTest, AllButTheKeyIsTheValue) {
@@ -194,11 +227,12 @@ TEST_F(RowsTest, AWrongRowCostsThatRow) {
               ElementsAre("1: is not a JSON object", "a=x", HasSubstr("3: is not JSON from byte"),
                           HasSubstr("4: has no \"value\""), HasSubstr("5: has no \"key\""),
                           "6: is not a JSON object"));
-  EXPECT_THAT(Read("{\"key\":\"a\",\"value\":\"Caf\xe9\"}\n{\"key\":1,\"value\":\"\"}\n{\"key\":\"a\","
-                   "\"value\":{}}\n"),
-              ElementsAre(HasSubstr("1: is not UTF-8"),
-                          HasSubstr("2: has a \"key\" that is no text: --key-field key takes it"),
-                          HasSubstr("3: has a \"value\" that is no text: --value-field value takes it")));
+  EXPECT_THAT(
+      Read("{\"key\":\"a\",\"value\":\"Caf\xe9\"}\n{\"key\":1,\"value\":\"\"}\n{\"key\":\"a\","
+           "\"value\":{}}\n"),
+      ElementsAre(HasSubstr("1: is not UTF-8"),
+                  HasSubstr("2: has a \"key\" that is not a string: --key-field key takes it"),
+                  HasSubstr("3: has a \"value\" that is not a string: --value-field value takes it")));
   EXPECT_THAT(
       Read("key,value\na\nb,1,2\nc,\"x\"y\nd,\xe9\ne,1\n"),
       ElementsAre("2: has 1 cells, and the header 2", "3: has 3 cells, and the header 2",
@@ -209,7 +243,7 @@ TEST_F(RowsTest, AWrongRowCostsThatRow) {
   EXPECT_THAT(Read("key,value\na,1\nb,\"open\n"),
               ElementsAre("a=1", HasSubstr("3: has a quote that is not closed")));
   EXPECT_THAT(Read("[{\"key\":\"a\",\"value\":5},{\"key\":\"b\",\"value\":\"x\"}]"),
-              ElementsAre(HasSubstr("1: has a \"value\" that is no text"), "b=x"));
+              ElementsAre(HasSubstr("1: has a \"value\" that is not a string"), "b=x"));
 }
 
 TEST_F(RowsTest, ARejectedRowIsReadAsBefore) {
@@ -223,7 +257,7 @@ TEST_F(RowsTest, ARejectedRowIsReadAsBefore) {
 }
 
 TEST_F(RowsTest, WhatCannotBeReadIsNamed) {
-  EXPECT_THAT(Read("id,name\n1,x\n"), ElementsAre(HasSubstr("--key-field NAME says which is the key")));
+  EXPECT_THAT(Read("id,name\n1,x\n"), ElementsAre(HasSubstr("name the key with --key-field NAME")));
   EXPECT_THAT(Read("Staff\nid,name\n1,x\n"), ElementsAre(HasSubstr("Its header has: id, name")));
   EXPECT_THAT(Read("key,name\n1,x\n"), ElementsAre(HasSubstr("has no column \"value\"")));
   EXPECT_THAT(Read("key,value,city\n1,x,y\n"), ElementsAre(HasSubstr("has more columns than key and value")));
@@ -240,7 +274,7 @@ TEST_F(RowsTest, WhatCannotBeReadIsNamed) {
   EXPECT_THAT(Read("[{\"key\":\"a\",\"value\":\"x\"},"),
               ElementsAre("a=x", HasSubstr("in the middle of its array")));
   EXPECT_THAT(Read("[{\"key\":\"a\",\"value\":\"x\"} {}"),
-              ElementsAre("a=x", HasSubstr("has '{' where a comma should stand")));
+              ElementsAre("a=x", HasSubstr("has '{' where a comma is expected")));
   EXPECT_THAT(Read("{\n\"key\":\"a\","), ElementsAre(HasSubstr("line 1 begins an object that does not end")));
   std::string packed = Gzip(std::string(100'000, ' ') + kLines);
   packed.resize(packed.size() / 2);

@@ -96,6 +96,9 @@ TEST_F(RunTest, UnknownWordsAreToldWhatWasMeant) {
        "there is no command \"stauts\" (did you mean cluster status?); see gyre cluster --help"},
       {{"keyspace", "ls"},
        "there is no command \"ls\" (did you mean keyspace list?); see gyre keyspace --help"},
+      {{"node", "add"},
+       "there is no command \"add\" (did you mean cluster plan --add?); see gyre node --help"},
+      {{"scan", "--prefix"}, "--prefix needs a value; see gyre scan --help"},
       {{"xyzzy"}, "there is no command \"xyzzy\"; see gyre --help"},
       {{"get", "a", "--keyspac=b"},
        "there is no option --keyspac (did you mean --keyspace?); see gyre get --help"},
@@ -109,6 +112,39 @@ TEST_F(RunTest, UnknownWordsAreToldWhatWasMeant) {
   EXPECT_EQ(Gyre({"get", "--prefix", "a"}), kUsage);
   EXPECT_NE(err.find("there is no option --prefix ("), std::string::npos) << err;
   EXPECT_NE(err.find("scan"), std::string::npos) << err;
+}
+
+TEST_F(RunTest, AnEmptyValueDoesNotTakeTheNextWord) {
+  values = {"v"};
+  EXPECT_EQ(Gyre({"scan", "--prefix=", "--keys-only"}), kDone) << err;
+  EXPECT_EQ(out, "k\n");
+  const std::pair<std::vector<std::string>, std::string> refused[] = {
+      {{"delete", "--prefix=", "--yes"}, "--prefix: must not be empty"},
+      {{"delete", "--prefix=k", "--yes="}, "--yes: takes no value"},
+      {{"delete", "--keyspace=", "a", "k"}, "--keyspace: must not be empty"},
+      {{"scan", "--limit=", "--keys-only"}, "--limit: must be a whole number"}};
+  for (const auto& [words, message] : refused) {
+    EXPECT_EQ(Gyre(words), kUsage) << message;
+    EXPECT_TRUE(err.starts_with("gyre: " + message)) << err;
+  }
+  const std::pair<std::vector<std::string>, std::string> written[] = {
+      {{"put", "--value-base64=", "k"}, ""},
+      {{"put", "k", "--value-base64=YQ=="}, "a"},
+      {{"put", "--", "k", "--ttl="}, "--ttl="},
+      {{"put", "--", "k", "--ttl=\x01"}, "--ttl=\x01"}};
+  for (const auto& [words, value] : written) {
+    EXPECT_EQ(Gyre(words), kDone) << err;
+    EXPECT_EQ(values, std::vector{value});
+  }
+}
+
+TEST_F(RunTest, AGroupAloneListsItsCommands) {
+  ASSERT_EQ(Gyre({"help", "keyspace"}), kDone);
+  const std::string help = out;
+  EXPECT_EQ(Gyre({"keyspace"}), kUsage);
+  EXPECT_EQ(err, help + "\ngyre: a command is required; see gyre keyspace --help (INVALID_ARGUMENT)\n");
+  EXPECT_EQ(Gyre({"keyspace", "-o", "json"}), kUsage);
+  EXPECT_TRUE(err.starts_with("{\"error\"")) << err;
 }
 
 TEST_F(RunTest, HelpIsACommandToo) {

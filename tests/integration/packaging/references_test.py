@@ -3,6 +3,8 @@
 With REWRITE=1 in the environment the generated pages are written again.
 """
 
+import collections
+import json
 import re
 import unittest
 
@@ -13,34 +15,38 @@ from pages import ROOT, GeneratedPages, blocks, manual, read
 from secured import SecuredCluster
 
 # These hold tables of words, or write files that only `gyre` reads.
-PRINT_NO_JSON = {"completion.cc", "import_place.cc", "meant.cc", "shell_command.cc"}
+PRINT_NO_JSON = {"completion.cc", "help_page.cc", "help_topics.cc", "import_place.cc", "meant.cc", "shell_command.cc", "status_output.cc"}
 # Pairs of texts in the other files that only look like the fields of an object.
-NO_FIELDS = {"a", "bash", "completion", "siblings", "uniform", "put"}
+NO_FIELDS = {"a", "bash", "completion", "siblings", "uniform", "put", "get", "refilling"}
 RENDER = """const done = arguments[1];
             mermaid.render("diagram", arguments[0]).then(({ svg }) => done(svg), (error) => done(String(error)))"""
 
 
-def entries(help_text, title):
-    """(name, description) of the lines below `title`. A long name has its description on the next line."""
-    section = re.search(rf"^{title}:\n(.*?)(?:\n\n|\Z)", help_text, re.MULTILINE | re.DOTALL)
-    found = []
-    for line in section[1].splitlines() if section else []:
-        if line.startswith("   "):
-            found[-1][1] = f"{found[-1][1]} {line.strip()}".strip()
-        else:
-            name, _, description = line.strip().partition("  ")
-            found.append([name, description.strip()])
-    return found
+def argument_table(rows):
+    lines = []
+    for name, meaning in rows:
+        assert meaning.strip(), f"{name} has no description"
+        escaped = re.sub(r"[|*]", r"\\\g<0>", meaning)
+        lines.append(f"| `{name}` | {escaped} |\n")
+    return "\n| argument | meaning |\n|---|---|\n" + "".join(lines) if lines else ""
 
 
-def command_sections(path=()):
-    text = run([GYRE, *path, "--help"]).stdout.decode()
-    rows = [(re.split(" (?:Excludes|Needs):|:{", name)[0], meaning.replace("|", "\\|"))
-            for name, meaning in entries(text, "Positionals") + entries(text, "Options") if not name.startswith("-h,")]
-    section = f"## {' '.join(['gyre', *path])}\n\n{text.splitlines()[0]}\n"
-    if rows:
-        section += "\n| argument | meaning |\n|---|---|\n" + "".join(f"| `{name}` | {meaning} |\n" for name, meaning in rows)
-    return [section, *(below for name, _ in entries(text, "Subcommands") for below in command_sections((*path, name)))]
+def command_reference(commands):
+    """An option that several commands describe alike is described once, if no other shared option has its name."""
+    uses = collections.Counter(row for command in commands for row in command["parameters"].items())
+    repeated = [row for row, count in uses.items() if count > 1 and row[0].startswith("-")]
+    names = [name.split()[0] for name, _ in repeated]
+    shared = sorted(row for row in repeated if names.count(row[0].split()[0]) == 1)
+    sections = ["## Global options\n" + argument_table(commands[0]["parameters"].items()), "## Shared options\n" + argument_table(shared)]
+    for command in commands[1:]:
+        assert command["summary"], f"{command['name']} has no description"
+        if not command["runs"]:
+            continue
+        rows = command["parameters"].items()
+        also = ", ".join(f"`{row[0].split()[0]}`" for row in rows if row in shared)
+        sections.append(f"## {command['name']}\n\n{command['summary']}.\n" + (f"Shared options: {also}.\n" if also else "")
+                        + argument_table(row for row in rows if row not in shared))
+    return "\n".join(sections)
 
 
 def metric_table(text):
@@ -51,7 +57,14 @@ def metric_table(text):
 
 class References(GeneratedPages):
     def test_commands(self):
-        self.assert_made("docs/using/commands.md", "\n".join(command_sections()))
+        commands = [json.loads(line) for line in run([GYRE, "__help"]).stdout.splitlines()]
+        self.assert_made("docs/using/commands.md", command_reference(commands))
+        page = read("docs/using/commands.md").replace("\\", "")
+        self.assertEqual([row for command in commands for row in command["parameters"].items() if "| `%s` | %s |" % row not in page], [])
+
+    def test_a_lost_description_is_refused(self):
+        with self.assertRaisesRegex(AssertionError, "--prefix has no description"):
+            command_reference([{"parameters": {"--prefix": ""}}])
 
     def test_metrics(self):
         with SecuredCluster(1) as cluster:  # some exist only with certificates

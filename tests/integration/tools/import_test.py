@@ -129,7 +129,7 @@ class Import(Bulk):
     def test_goes_on_while_a_replica_is_down(self):
         source = self.path("down.csv", b"key,value\n" + b"".join(b"w%d,%d\n" % (i, i) for i in range(100)))
         self.cluster.kill_all()
-        self.assert_exit(5, self.cluster.cli("--timeout", "200ms", "import", source), "--resume goes on")
+        self.assert_exit(5, self.cluster.cli("--timeout", "200ms", "import", source), "--resume continues")
         for node in self.nodes[:2]:
             node.start()
         self.cluster.wait_connected(self.nodes[:2])
@@ -145,7 +145,7 @@ class Import(Bulk):
             node.kill()
         said = process.communicate(timeout=60)[1]
         self.assertIn(process.returncode, (5, 6), said)
-        self.assertIn(b"--resume goes on", said)
+        self.assertIn(b"--resume continues", said)
         self.cluster.start()
         result = self.cluster.cli("import", source, "--resume", seconds=60)
         self.assert_exit(0, result)
@@ -218,6 +218,13 @@ class ManyKeys(Bulk):
             self.assertEqual([json.loads(line)["key"] for line in listed.stdout.splitlines()], ["g1", "g2"])
         self.assert_exit(2, self.cluster.cli("get", "--from", "-", stdin=b'{"key":"g1"}\n{"key":"g2"\n'), "line 2 is not JSON")
         self.assert_exit(2, self.cluster.cli("get", "--from", "-", stdin=b'[\n{"key":"g1"}\n]\n'), "JSON array")
+        listed = b'["no\\nsuch", 404, {"key": "none"}]'
+        refused = self.cluster.cli("delete", "--from", "-", stdin=listed)
+        self.assert_exit(2, refused, "JSON array")
+        converted = run(["jq", "-c", refused.stderr.split("'")[1]], stdin=listed).stdout
+        self.assertEqual(converted, b'{"key":"no\\nsuch"}\n{"key":"404"}\n{"key":"none"}\n')
+        self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=converted))
+        self.assert_exit(0, self.cluster.cli("delete", "--from", "-", stdin=b'"g1"\n'), "keys in quotes, which are part of the key: 1")
 
     def test_delete(self):
         for i in range(5):
@@ -227,7 +234,7 @@ class ManyKeys(Bulk):
                          b'{"deleted":1,"failed":0}\n')
         self.assertEqual(set(self.rows(b"d")), {b"d3", b"d4"})
         self.assert_exit(2, self.cluster.cli("delete", "--prefix", "d"), "--yes")
-        self.assert_exit(2, self.cluster.cli("delete", "--prefix", "d", "d3"), "give one of them")
+        self.assert_exit(2, self.cluster.cli("delete", "--prefix", "d", "d3"), "cannot be combined with other keys")
         self.assertEqual(set(self.rows(b"d")), {b"d3", b"d4"})
         for answer, code, left in (("\n", 1, {b"d3", b"d4"}), ("y\n", 0, set())):
             terminal = Terminal([*self.command, "delete", "--prefix", "d"], ENVIRONMENT)

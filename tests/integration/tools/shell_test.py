@@ -36,7 +36,7 @@ class Shell(ClusterTest):
         self.assert_exit(0, result)
         self.assertEqual(result.stdout, b"v\n")
         self.assert_exit(2, self.cluster.cli("shell", stdin=script.encode("utf-16")), "UTF-16")
-        self.assert_exit(2, self.cluster.cli("shell", stdin=b"\x1f\x8b\x08"), "packed by gzip")
+        self.assert_exit(2, self.cluster.cli("shell", stdin=b"\x1f\x8b\x08"), "compressed by gzip")
         self.assert_exit(0, self.cluster.cli("shell", stdin="put straße x\n".encode("latin-1")), "line 1 is not UTF-8")
         self.assertEqual(self.cluster.cli("shell", stdin=b"put mac 1\rget mac\r").stdout, b"1\n")
 
@@ -44,7 +44,7 @@ class Shell(ClusterTest):
         for source in ("-", "--file /dev/stdin"):
             result = self.shell(f"put note {source}", "put after x")
             self.assert_exit(0, result, "gyre: line 1: ")
-            self.assertIn("would lose them", result.stderr)
+            self.assertIn("reads its commands from stdin", result.stderr)
             self.assertEqual((self.nodes[0].values(b"note"), self.nodes[0].values(b"after")), ([], [b"x"]))
             self.cluster.cli("delete", "after")
 
@@ -110,7 +110,7 @@ class Prompt(ClusterTest):
         self.await_prompt(shell)
         # What another character set has made is not taken for something else.
         shell.type(b"delete strae\xdf\n")
-        shell.until("are no characters here")
+        shell.until("are invalid in this locale")
         self.await_prompt(shell)
         self.assertEqual(self.values("strae"), ["stays"])
         self.assertIn("put 街 東京", self.history())
@@ -149,7 +149,7 @@ class Prompt(ClusterTest):
         self.assertEqual(self.values("dropped", "kept"), ["", "v"])
         self.type(shell, "get kept")
         shell.type("cluster status --watch\n")
-        shell.until("converged")
+        shell.until("Last complete backup")
         shell.type("\x03")
         self.await_prompt(shell)
         # What the shell saw is not forgotten with the command.

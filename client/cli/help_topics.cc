@@ -1,0 +1,45 @@
+// The texts of `gyre help exit-codes` and `gyre help environment`.
+#include "client/cli/help_page.h"
+
+namespace gyre::cli {
+
+const std::vector<HelpTopic>& HelpTopics() {
+  static const std::vector<HelpTopic> kTopics = {
+      {"exit-codes",
+       "What each exit code means",
+       {{"0", "Success."},
+        {"1", "A failure that has no code of its own, or a check that did not pass."},
+        {"2", "The command line or the input is invalid."},
+        {"3", "The key was not found."},
+        {"4", "Conflict: the key has siblings, a condition does not hold, or the lock is taken."},
+        {"5", "Unavailable: too few nodes answered. The request had no effect, so it is safe to retry."},
+        {"6",
+         "Outcome unknown: a write timed out or reached too few replicas, and may still take effect. Read "
+         "the key before you repeat a write that must happen only once."},
+        {"7", "TLS, authentication or permission failed."}},
+       "A command that writes many keys may have written some before it fails. gyre lock exits with the code "
+       "of the program that it runs, and gyre shell with that of its last command."},
+      {"environment",
+       "Environment variables that gyre uses",
+       {{"GYRE_ENDPOINTS", "The nodes to connect to, like --endpoints"},
+        {"GYRE_PROFILE", "The saved connection to use, like --profile"},
+        {"GYRE_KEYSPACE", "The keyspace, like --keyspace"},
+        {"GYRE_OUTPUT", "The output format, like --output"},
+        {"GYRE_TIMEOUT", "The time limit of each request, like --timeout"},
+        {"GYRE_CA", "The CA certificate, like --ca"},
+        {"GYRE_CERT", "Your certificate, like --cert"},
+        {"GYRE_KEY", "Your private key, like --key"},
+        {"GYRE_LOCK_TOKEN", "The fencing token, which gyre lock sets for the program that it runs"},
+        {"NO_COLOR", "Turns colour off if it is not empty"},
+        {"XDG_CONFIG_HOME", "The directory that holds gyre/profiles.toml (default ~/.config)"},
+        {"XDG_STATE_HOME", "Where a restore keeps its checkpoint (default ~/.local/state)"},
+        {"AWS_...",
+         "For backups in S3: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, "
+         "AWS_ENDPOINT_URL, AWS_PROFILE, AWS_CA_BUNDLE and AWS_MAX_ATTEMPTS. The files in ~/.aws are read "
+         "too"}},
+       "An option overrides its variable, and so does a profile that you name with --profile. Variables "
+       "override any other profile. An empty variable counts as unset."}};
+  return kTopics;
+}
+
+}  // namespace gyre::cli
