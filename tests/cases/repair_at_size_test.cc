@@ -156,20 +156,5 @@ TEST_F(RepairOfAPartition, OneRoundFindsEachDifferenceAlthoughTheEdgesOfBlocksMo
   EXPECT_EQ(SumOfNode(cluster, 0, orders), SumOfNode(cluster, 1, orders));
 }
 
-// Nodes 0 and 1 are told by hand what a peer of 0.2 would answer: it sees no question in one about blocks.
-TEST_F(RepairOfAPartition, AnAnswerOfAPeerThatKnowsNoBlocksProvesNothing) {
-  int asked = 0;
-  cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
-    const auto* const sums = std::get_if<peer::CompareSums>(&message.body);
-    if (sums == nullptr || sums->edges.empty()) return true;
-    ++asked;
-    cluster.node(from).Push(FromPeer{cluster.node(to).id(), {1}, {message.op, peer::CompareSumsReply{}}});
-    return false;
-  });
-  cluster.Run(Seconds(30));
-  EXPECT_GT(asked, 0);
-  EXPECT_EQ(cluster.core(0).exchange().unequal(), 2U);
-}
-
 }  // namespace
 }  // namespace gyre::cases

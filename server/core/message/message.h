@@ -112,11 +112,10 @@ struct FetchPage {
 struct FetchPageReply {
   absl::StatusCode code = absl::StatusCode::kOk;
   std::vector<Row> rows;
-  bool complete = false;  // there is nothing more before `end`
-  bool skipped = false;   // something was passed over that cannot be read
-  uint64_t cut = 0;       // the stable cut under which it was read
-  bool queues =
-      false;  // several questions of one node may wait for the sender's pace; 0.2 keeps only the last
+  bool complete = false;                 // there is nothing more before `end`
+  bool skipped = false;                  // something was passed over that cannot be read
+  uint64_t cut = 0;                      // the stable cut under which it was read
+  bool queues = false;                   // Set on the pages of a stream. Only nodes of 0.4 read it.
   std::vector<uint32_t> contested = {};  // places in `rows`, ascending; see RegisterAcceptor::Contested
 };
 
@@ -140,7 +139,7 @@ struct CompareSumsReply {
   std::vector<uint32_t> unequal;  // places in `sums`
   bool in_doubt = false;          // the receiver does not know some of its sums yet
   bool filling = false;           // the receiver has lost its store
-  bool knows_blocks = false;      // false: the receiver runs 0.2
+  bool knows_blocks = false;      // Always set. Only nodes of 0.4 read it.
   bool streamed_to = false;       // its rows are arriving in bulk: to compare now would send them twice
 };
 struct RowDigest {

@@ -49,10 +49,10 @@ std::optional<Micros> Streams::next_ask(Id id) const {
   if (found == streams_.end() || found->second.asked || found->second.asked_all) return std::nullopt;
   const NodeId source = found->second.source;
   const auto known = sources_.find(source);
-  const bool queues = known != sources_.end() && known->second.queues;
+  const bool measured = known != sources_.end() && known->second.measured;
   size_t held = 0;
   for (const auto& [other, stream] : streams_) {
-    if (stream.asked && stream.source == source && !queues) return std::nullopt;
+    if (stream.asked && stream.source == source && !measured) return std::nullopt;
     held += stream.pages.size();
   }
   if (held >= kPagesHeldMax || replica_.disk_is_behind() || !replica_.holdings().takes_repairs())
@@ -103,7 +103,7 @@ void Streams::PageReply(const Turn& turn, NodeId from, OpId op, peer::FetchPageR
                                                reply.rows.back().row_key < stream.end;
   if (!within) return Fail(id, News::Kind::kFailed);
   Source& source = sources_[from];
-  source.queues = reply.queues;
+  source.measured = true;
   Resize(source, turn.now.steady - asked.at, !reply.complete && asked.cost_max >= source.page_cost);
 
   Page page = {.op = dropper_.NewOp(),

@@ -111,7 +111,7 @@ class Streams {
   struct Source {
     uint64_t page_cost = 128 << 10;
     Micros quickest = kPatience;
-    bool queues = false;  // as in FetchPageReply
+    bool measured = false;  // Until a page has shown how fast the link is, only one is requested.
   };
 
   void Resize(Source& source, Micros took, bool full) const;

@@ -77,7 +77,7 @@ void RangeComparison::MaybeTakeNewerFirst() {
   const size_t suspects = suspects_.leaves().size();
   if (suspects < kNewerFirstLeavesMin || suspects * kNewerFirstSparsest < leaves) return;
   // A refill or a rebalance lacks rows of any age.
-  if (!knows_blocks_ || !result_.confirmed || task_.on_demand() || parts_.replica.filling()) return;
+  if (!result_.confirmed || task_.on_demand() || parts_.replica.filling()) return;
   if (moved_ || flow_.was_refused || !newer_.leaves.empty()) return;
   newer_ = {suspects_.leaves(), parts_.replica.cuts().cut};
 }
@@ -170,7 +170,6 @@ void RangeComparison::SumsReply(const Turn& turn, NodeId from, OpId op, const pe
   if (reply.streamed_to) return Abandon();
   if (reply.filling) result_.confirmed = false;
   if (request->about == Request::About::kBlocks) return BlocksReply(turn, *request, op, reply);
-  knows_blocks_ = reply.knows_blocks;
   for (const uint32_t index : reply.unequal) {
     if (index >= request->slices.size()) return Abandon();
   }

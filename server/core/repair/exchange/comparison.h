@@ -173,9 +173,8 @@ class RangeComparison {
   std::deque<BlockSpan> large_;
   UnequalLeaves unequal_;
   NewerFirst newer_;
-  bool by_rows_ = false;       // The hashes are done.
-  bool moved_ = false;         // Some rows were compared one by one.
-  bool knows_blocks_ = false;  // The peer has said so.
+  bool by_rows_ = false;  // The hashes are done.
+  bool moved_ = false;    // Some rows were compared one by one.
   int dirty_answers_ = 0;
 
   std::map<OpId, Request> requests_;

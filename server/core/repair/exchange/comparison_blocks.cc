@@ -46,8 +46,6 @@ void RangeComparison::BlocksRead(const Turn& turn, Request& request, gyre::SumsR
 // A block that the peer could not sum counts as unequal.
 void RangeComparison::BlocksReply(const Turn& turn, const Request& request, OpId op,
                                   const peer::CompareSumsReply& reply) {
-  // The peer has gone back to a version that saw no request in it, and found nothing unequal.
-  if (!reply.knows_blocks) return Abandon();
   const std::vector<std::string>& edges = request.edges;
   std::vector<KeySpan> to_look_again;
   for (const uint32_t index : reply.unequal) {

@@ -33,8 +33,7 @@ std::string KeyBefore(const std::string& begin) {
 // As many requests as may be in flight. Large leaves are finished before more are looked at: what is
 // repaired stays so, and what was only found is forgotten when the comparison fails.
 void RangeComparison::AskRows(const Turn& turn) {
-  // A peer of 0.2 reads pages on its lane, and its clients wait meanwhile.
-  const size_t most = !knows_blocks_ ? 2 : newer_.than != 0 ? kNewerRequestsMax : kRowRequestsMax;
+  const size_t most = newer_.than != 0 ? kNewerRequestsMax : kRowRequestsMax;
   const size_t window = std::min(flow_.window, most);
   while (!flow_.refused && !flow_.paused_until && requests_.size() < window) {
     if (!unequal_.next_is_block()) {
@@ -69,7 +68,7 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
     unequal_.PutBackSingly(span);
     return Close(turn, op);
   }
-  if (too_many && span.leaves.size() == 1 && knows_blocks_) {
+  if (too_many && span.leaves.size() == 1) {
     large_.push_back({span.keys});
     return Close(turn, op);
   }

@@ -89,7 +89,7 @@ TEST_F(StreamsTest, AScanThatFailedSaysNothingOfWhatIsThere) {
 TEST_F(StreamsTest, OnlyAReplicaWithTheHighestCutIsAsked) {
   Begin(/*cut_of_b=*/100, /*cut_of_c=*/200);
   const std::vector<Outbox::Send> asked = Sent();
-  ASSERT_EQ(asked.size(), 1U) << "one question at a time, until it says that it queues them";
+  ASSERT_EQ(asked.size(), 1U) << "one request at a time, until the first is answered";
   EXPECT_EQ(asked[0].to, kC);
 }
 
