@@ -1,5 +1,4 @@
-// The traces that broke weaker rules of the stable cut in the models of the design, on the real code, by
-// their numbers there.
+// Orders of events that would break weaker rules of the stable cut.
 #include "storage/format/meta_codec.h"
 #include "tests/cases/scripted_cluster.h"
 #include "tests/server/core/repair/comparing_node.h"

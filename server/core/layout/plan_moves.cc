@@ -263,6 +263,7 @@ class Planning {
                               " has not reported how many keys it holds: estimates of what it sends " +
                               "are based on the other nodes");
     }
+    if (base_.layout.fence == 0) return;  // No range has moved yet.
     for (const auto& [node, statistics] : statistics_) {
       if (!statistics.dropping || base_.ring.IndexOf(node) < 0 || GaveUp(node)) continue;
       plan.warnings.push_back(NodeName(node) +

@@ -116,12 +116,12 @@ std::string EncodeMoveState(const MoveState& state) {
 
 absl::StatusOr<MoveState> DecodeMoveState(std::string_view bytes) {
   const absl::Status garbled = absl::DataLossError(
-      "what is stored of a movement of data is garbled; restore the store, or wipe the node");
+      "the stored progress of a rebalance is garbled; restore the store, or wipe the node");
   if (!CheckAndStrip(bytes)) return garbled;
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
   if (in.ok() && format > kMoveStateFormat) {
-    return absl::UnimplementedError("what is stored of a movement of data has format " +
+    return absl::UnimplementedError("the stored progress of a rebalance has format " +
                                     std::to_string(format) +
                                     ", which is of a later version; run that version");
   }

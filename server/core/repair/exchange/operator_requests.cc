@@ -17,7 +17,8 @@ void OperatorRequests::AwaitRound(const Turn& turn, const RepairNow& request) {
   if (full()) {
     return AnswerOperator(
         turn, request.ticket,
-        absl::ResourceExhaustedError("too many wait for a repair already; it goes on by itself"));
+        absl::ResourceExhaustedError(
+            "too many callers are waiting for a repair on this node; the repair continues"));
   }
   if (request.ticket) rounds_.push_back({*request.ticket, request.deadline});
 }
@@ -44,8 +45,8 @@ bool OperatorRequests::AdmitsRange(const Turn& turn, const RepairNow& request) c
   AnswerOperator(
       turn, request.ticket,
       turn.view() == nullptr
-          ? absl::UnavailableError("this node does not know yet what it shares; ask again in a moment")
-          : absl::ResourceExhaustedError("too many wait for a repair already; ask again later"));
+          ? absl::UnavailableError("this node does not know its ranges yet; try again in a moment")
+          : absl::ResourceExhaustedError("too many repairs are waiting on this node; try again later"));
   return false;
 }
 
