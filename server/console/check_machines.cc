@@ -80,10 +80,16 @@ void CheckSilence(Checkup& checkup) {
   const Nodes nodes = checkup.Where([&](const v1::Node& node) {
     return node.member() && IsUp(node) && (node.address().empty() || !checkup.ReportOf(node).error.empty());
   });
+  // A forwarded port leads to one node, under another address than its own. That is no fault of the cluster.
+  const auto has_answered = [&](const v1::Node& node) { return checkup.ReportOf(node).answered_ms != 0; };
+  const bool forwarded = checkup.survey.endpoint != checkup.asked().address() &&
+                         checkup.ReportOf(checkup.asked()).error.empty() &&
+                         checkup.Where(has_answered).size() == 1;
   checkup.Add(
       "silent", nodes, "does not answer from here", "do not answer from here",
       [&](const v1::Node& node) -> Finding {
         return {
+            .severity = forwarded ? Severity::kWarning : Severity::kDegraded,
             .cause = "The cluster sees " + node.id() + " as up, but " +
                      (node.address().empty()
                           ? "its address is not known yet."

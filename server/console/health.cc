@@ -77,8 +77,10 @@ Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
 
   const Nodes members = checkup.Where(&v1::Node::member);
   const Nodes up = checkup.Where([](const v1::Node& node) { return node.member() && IsUp(node); });
-  const Nodes unasked = checkup.Where(
-      [&](const v1::Node& node) { return node.member() && checkup.ReportOf(node).answered_ms == 0; });
+  const Nodes unasked = checkup.Where([&](const v1::Node& node) {
+    const NodeReport& report = checkup.ReportOf(node);
+    return node.member() && report.answered_ms == 0 && report.error.empty();
+  });
   std::string verdict = "healthy";
   std::string claim = FailingCalls(checkup);
   if (!claim.empty()) {

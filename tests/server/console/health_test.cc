@@ -128,6 +128,15 @@ TEST(Health, WhatIsUnknownIsNotHealthy) {
   EXPECT_EQ(Gist(cluster), "unavailable not-formed");
 }
 
+TEST(Health, AForwardedPortIsNoProblemOfTheCluster) {
+  MadeUpCluster cluster(3);
+  for (const int node : {2, 3}) cluster.reports[MadeUpCluster::Id(node)] = {.error = "timed out"};
+  cluster.endpoint = "localhost:17400";
+  EXPECT_EQ(Gist(cluster), "healthy silent");
+  cluster.endpoint = cluster.topology().nodes(0).address();
+  EXPECT_EQ(Gist(cluster), "degraded silent");
+}
+
 TEST(Health, HintsCountIfTheyLastOrPredateTheReturn) {
   MadeUpCluster cluster(3);
   (*cluster.facts(1).mutable_hints_for())[MadeUpCluster::RawId(2)] = 5;

@@ -93,10 +93,12 @@ struct MadeUpCluster {
   health::Health Judge() const {
     Survey survey;
     survey.TakeStatus(status, /*brief=*/false, kNowMs);
+    survey.endpoint = endpoint;
     survey.reports = reports;
     return health::HealthOf(survey, kNowMs);
   }
 
+  std::string endpoint = "db-1:7400";
   v1::ClusterStatusReply status;
   std::map<std::string, NodeReport> reports;
 };
