@@ -187,6 +187,11 @@ TEST(Plan, WarnsOfWhatFallsShort) {
   statistics[A].dropping = true;
   statistics[X].dropping = true;  // no member: nothing is estimated by it
   EXPECT_THAT(MakePlan(*base, Adding(X), statistics)->warnings,
+              ElementsAre(HasSubstr("is down and stays"), HasSubstr("still refilling")));
+  Layout moved = base->layout;
+  moved.fence = 2;
+  moved.epoch = 3;
+  EXPECT_THAT(MakePlan(*ViewOf(moved), Adding(X), statistics)->warnings,
               ElementsAre(HasSubstr("is down and stays"), HasSubstr("still refilling"),
                           HasSubstr("may still hold copies")));
   statistics.erase(X);
