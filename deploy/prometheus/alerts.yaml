@@ -190,6 +190,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refused new certificate files, and still uses the previous ones"
           action: "Its log says why. Fix the files before the next restart, or the node will not start."
+      - alert: GyreReloadFailed
+        expr: gyre_config_last_reload_successful == 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} could not reload its settings, and still uses the previous ones"
+          action: "Its log says why. Correct the file and reload again, or the next start may fail."
       - alert: GyreMovementStalled
         expr: gyre_move_ranges_left > 0 and rate(gyre_move_keys_received_total[30m]) == 0 and gyre_moves_paused == 0
         for: 30m

@@ -240,3 +240,15 @@ tests:
             exp_annotations:
               summary: "deleted data has not been garbage-collected for a day"
               action: "gyre cluster status names the node that blocks it. Bring that node back, or declare it dead: gyre cluster give-up."
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_config_last_reload_successful{job="gyre", instance="a"}', values: "1 0 0 1"}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: GyreReloadFailed
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning, instance: a}
+            exp_annotations:
+              summary: "a could not reload its settings, and still uses the previous ones"
+              action: "Its log says why. Correct the file and reload again, or the next start may fail."
+      - {eval_time: 3m, alertname: GyreReloadFailed, exp_alerts: []}
