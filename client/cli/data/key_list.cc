@@ -21,7 +21,7 @@ std::string LineOfKey(const std::string& key) {
   // The first line decides how a list is read, and sort or grep can make any line the first.
   const bool misread = key.find_first_of(std::string_view("\n\r\t\0", 4)) != std::string::npos ||
                        IsBlankLine(key) || key.starts_with(kEncodedKey) || key.starts_with("\xef\xbb\xbf") ||
-                       key.starts_with("\x1f\x8b") || KeyList::FormOf(key) != KeyList::Form::kText ||
+                       key.starts_with("\x1f\x8b") || !KeyList::MayBeKey(KeyList::FormOf(key)) ||
                        !WhyNoUtf8(key + '\n').empty();
   return misread ? std::string(kEncodedKey) + ToBase64(key) : key;
 }
@@ -47,12 +47,56 @@ absl::StatusOr<KeyList> KeyList::Of(const std::string& path) {
 KeyList::Form KeyList::FormOf(const std::string& line) {
   const size_t first = line.find_first_not_of(" \t");
   if (line[first] != '[' && line[first] != '{') return Form::kText;
-  if (CheckJson(line).ok()) return line[first] == '[' ? Form::kArray : Form::kJson;
   // JSON may continue on the next line, and Python prints single quotes. But "[x]" and "{tag}1" are keys.
   const size_t next = line.find_first_not_of(" \t", first + 1);
   const bool opens = next == std::string::npos || line[next] == '"' || line[next] == '\'';
-  if (line[first] == '{') return opens ? Form::kOpenObject : Form::kText;
-  return opens || line[next] == '{' || line.ends_with(',') ? Form::kArray : Form::kText;
+  const bool whole = CheckJson(line).ok();
+  if (line[first] == '{') {
+    if (whole) return Form::kJson;
+    return opens && line.find('}') == std::string::npos ? Form::kOpenObject : Form::kText;
+  }
+  if (!opens && line[next] == '{') return Form::kArray;
+  if (whole || (opens && line.ends_with(']'))) return Form::kArrayOrKey;
+  return line.ends_with(',') || (opens && line.find(']') == std::string::npos) ? Form::kArray : Form::kText;
+}
+
+absl::StatusOr<std::string> KeyList::NextLine() {
+  if (!ahead_.empty()) return std::exchange(ahead_, {});
+  for (;;) {
+    absl::StatusOr<std::string> line = input_->NextLine();
+    if (!line.ok() || line->empty()) return line;
+    ++line_;
+    DropByteOrderMark(*line);
+    while (line->ends_with('\n') || line->ends_with('\r')) line->pop_back();
+    if (!IsBlankLine(*line)) return line;
+  }
+}
+
+absl::Status KeyList::ChooseForm(const std::string& first) {
+  form_ = FormOf(first);
+  if (form_ == Form::kArrayOrKey) {  // A JSON document would end here.
+    absl::StatusOr<std::string> second = NextLine();
+    if (!second.ok()) return second.status();
+    ahead_ = *std::move(second);
+    begins_with_array_ = !ahead_.empty();
+    form_ = begins_with_array_ ? Form::kText : Form::kArray;
+  }
+  if (refuses_values_ && form_ == Form::kText && first.find('\t') != std::string::npos) {
+    return absl::InvalidArgumentError(
+        "the first line has a tab, as between a key and its value; nothing was deleted. List the keys "
+        "with scan --keys-only, or with -o json");
+  }
+  if (form_ == Form::kArray) {
+    return absl::InvalidArgumentError(
+        "this is a JSON array, but a list needs one key per line. Convert it with jq -c '.[] | objects // "
+        "{key: tostring}'. If it is a single key, list it with scan -o json");
+  }
+  if (form_ == Form::kOpenObject) {
+    return absl::InvalidArgumentError(
+        "the first line is not a whole JSON object, but a list needs one key per line. Convert it with jq "
+        "-c .");
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> KeyList::KeyOf(std::string line) const {
@@ -76,40 +120,20 @@ absl::StatusOr<bool> KeyList::Next(std::string& key) {
     key = keys_[next_++];
     return true;
   }
-  for (;;) {
-    absl::StatusOr<std::string> line = input_->NextLine();
-    if (!line.ok()) return line.status();
-    if (line->empty()) return false;
-    ++line_;
-    DropByteOrderMark(*line);
-    while (line->ends_with('\n') || line->ends_with('\r')) line->pop_back();
-    if (IsBlankLine(*line)) continue;
-    if (form_ == Form::kUnknown) {
-      form_ = FormOf(*line);
-      if (refuses_values_ && form_ == Form::kText && line->find('\t') != std::string::npos) {
-        return absl::InvalidArgumentError(
-            "the first line has a tab, as between a key and its value; nothing was deleted. List the keys "
-            "with scan --keys-only, or with -o json");
-      }
-    }
-    if (form_ == Form::kArray) {
-      return absl::InvalidArgumentError(
-          "this is a JSON array, but a list needs one key per line. Convert it with jq -c '.[] | objects // "
-          "{key: tostring}'");
-    }
-    if (form_ == Form::kOpenObject) {
-      return absl::InvalidArgumentError(
-          "the first line is not a whole JSON object, but a list needs one key per line. Convert it with jq "
-          "-c .");
-    }
-    if (form_ == Form::kText && line->starts_with('"') && line->ends_with('"')) ++quoted_;
-    if (form_ == Form::kText && HasStraySpace(*line) && with_spaces_++ == 0) first_with_spaces_ = line_;
-    absl::StatusOr<std::string> named = KeyOf(*std::move(line));
-    if (!named.ok())
-      return absl::InvalidArgumentError(absl::StrCat("line ", line_, " ", named.status().message()));
-    key = *std::move(named);
-    return true;
+  absl::StatusOr<std::string> line = NextLine();
+  if (!line.ok()) return line.status();
+  if (line->empty()) return false;
+  const uint64_t number = line_;
+  if (form_ == Form::kUnknown) {
+    if (absl::Status status = ChooseForm(*line); !status.ok()) return status;
   }
+  if (form_ == Form::kText && line->starts_with('"') && line->ends_with('"')) ++quoted_;
+  if (form_ == Form::kText && HasStraySpace(*line) && with_spaces_++ == 0) first_with_spaces_ = number;
+  absl::StatusOr<std::string> named = KeyOf(*std::move(line));
+  if (!named.ok())
+    return absl::InvalidArgumentError(absl::StrCat("line ", number, " ", named.status().message()));
+  key = *std::move(named);
+  return true;
 }
 
 std::string KeyList::Warning() const {
@@ -118,6 +142,10 @@ std::string KeyList::Warning() const {
     absl::StrAppend(&warning, warning.empty() ? "" : "; ",
                     "keys in quotes, which are part of the key: ", quoted_,
                     " (jq -r prints strings without them)");
+  }
+  if (begins_with_array_) {
+    absl::StrAppend(&warning, warning.empty() ? "" : "; ",
+                    "the first line looks like a JSON array, but each line was taken as one key");
   }
   return warning;
 }

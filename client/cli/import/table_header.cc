@@ -169,9 +169,9 @@ size_t ColumnsInUse(const std::vector<RowAhead>& rows, const RowForm& form) {
   size_t filled = 2;
   for (const RowAhead& row : rows) filled = std::max(filled, row.cells.size());
   size_t columns = rows.front().width;
+  if (!form.value.empty() && form.value != "*") return columns;  // Other columns do not change that value.
   const KeyTemplate key = form.Key();
-  while (columns > filled && form.value != std::to_string(columns) && !key.Has(std::to_string(columns)))
-    --columns;
+  while (columns > filled && !key.Has(std::to_string(columns))) --columns;
   return columns;
 }
 

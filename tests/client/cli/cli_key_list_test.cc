@@ -52,7 +52,7 @@ TEST(KeyList, AJsonDocumentIsNotTakenForKeys) {
     std::ofstream(path, std::ios::binary) << text;
     std::string key;
     EXPECT_EQ(KeyList::Of(path)->Next(key).status().code(), absl::StatusCode::kInvalidArgument) << text;
-    EXPECT_EQ(WrittenAndRead({text}), std::vector{text});
+    EXPECT_EQ(WrittenAndRead({text, text}), std::vector(2, text));
   }
 }
 
@@ -67,7 +67,8 @@ TEST(KeyList, ADamagedFileGivesNoKey) {
 }
 
 TEST(KeyList, OrdinaryKeysStandAsTheyAre) {
-  for (const char* key : {"user:1", " a b ", "[x]", "{tag}1", "K\xc3\xb6ln", "\xff\x1b[0m", "base64:YQ=="})
+  for (const char* key : {"user:1", " a b ", "[x]", "{tag}1", R"(["user",1])", "[1]", R"({"a"}x)",
+                          "K\xc3\xb6ln", "\xff\x1b[0m", "base64:YQ=="})
     EXPECT_EQ(LineOfKey(key), key);
 }
 

@@ -168,6 +168,7 @@ TEST_F(RowsTest, ASeparatorAtTheEndOfARowMakesNoColumn) {
   for (int i = 0; i < 20; ++i) sparse += "a,x,\n";
   sparse += "b,y,z\n";
   EXPECT_EQ(Read(sparse, {.no_header = true}).back(), "21: has 3 cells, and the table 2");
+  EXPECT_EQ(Read(sparse, {.value = "2", .no_header = true}).back(), "b=y");
   EXPECT_EQ(Read(sparse, {.key = "1", .columns = {"1", "2", "3"}}).back(), R"(b={"2":"y","3":"z"})");
 }
 
