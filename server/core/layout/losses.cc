@@ -385,6 +385,13 @@ std::vector<std::string> ObstaclesTo(const View& base, const View& next, const N
             "take-over --keep" +
             Arguments(up)};
   }
+  // It awaits the rows of former members (Holdings::awaits_handover). A rebalance would end that wait.
+  if (const NodeId only = layout.members.front().id; layout.members.size() == 1 && !layout.removed.empty() &&
+                                                     IsUp(statistics, only) && statistics.at(only).filling) {
+    return {
+        "the only member is refilling from nodes that have left: wait for that with gyre cluster status "
+        "--wait"};
+  }
   std::vector<std::string> obstacles;
   for (const Member& member : next.layout.members) {
     if (base.ring.IndexOf(member.id) >= 0 || IsUp(statistics, member.id)) continue;

@@ -195,6 +195,19 @@ TEST(Obstacles, ShrinkingBelowNBesideAnOlderNodeWaitsForARefill) {
   EXPECT_THAT(plan().obstacles, IsEmpty());
 }
 
+TEST(Obstacles, TheLastMemberEndsItsRefillBeforeTheClusterGrows) {
+  Layout shrunk = FirstOf({A});
+  shrunk.epoch = 3;
+  shrunk.removed = {B, C};
+  ClusterStatistics statistics = OnlyUp({A, D});
+  const auto obstacles = [&] {
+    return MakePlan(**MakeView(shrunk), {.add = {{D, "", 1}}}, statistics)->obstacles;
+  };
+  EXPECT_THAT(obstacles(), IsEmpty());
+  statistics[A].filling = true;
+  EXPECT_THAT(obstacles(), ElementsAre(HasSubstr("the only member is refilling")));
+}
+
 TEST(Obstacles, ReplacingNodesThatAreGivenUpNeedsNoForce) {
   const auto base = *MakeView(*TakenOver(FirstOf({A, B, C}), nullptr, {A}, 77));
   const MemberChanges changes = {.replace = {{B, {D, "", 1}}, {C, {E, "", 1}}}};
