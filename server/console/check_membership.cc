@@ -90,6 +90,10 @@ void CheckLeavers(Checkup& checkup) {
     if (IsUp(node)) (leaver.handed_over() ? done : busy).push_back(&node);
     if (!IsUp(node) && !leaver.handed_over() && !node.given_up()) down.push_back(&node);
   }
+  // The newcomers of an aborted rebalance hand their rows over, too.
+  for (const v1::Node* node : checkup.Where(IsUp)) {
+    if (!node->member() && node->facts().dropping() && !checkup.rebalancing()) busy.push_back(node);
+  }
   const auto describe = [](Severity severity, const char* impact, const Step& step) -> Finding {
     return {.severity = severity,
             .impact = impact,
@@ -120,9 +124,24 @@ void CheckLeavers(Checkup& checkup) {
       });
 }
 
+// A removed node of 0.4 lists itself nowhere, so its own handover would go unnoticed.
+void CheckAskedNode(Checkup& checkup) {
+  const auto was_asked = [&](const v1::Leaver& leaver) {
+    return leaver.node().id() == checkup.topology().answered_by();
+  };
+  if (!checkup.asked().id().empty() || std::ranges::any_of(checkup.survey.status.leavers(), was_asked))
+    return;
+  checkup.findings.push_back(
+      {.kind = "asked-leaver",
+       .title = "The node that answered has left the cluster",
+       .impact = "It may still be handing its data over.",
+       .steps = {{"Ask a member before you stop it:", {"gyre cluster status --endpoints HOST:PORT"}}}});
+}
+
 void CheckNewcomers(Checkup& checkup) {
   if (checkup.rebalancing()) return;
-  const Nodes waiting = checkup.Where([](const v1::Node& node) { return !node.member() && IsUp(node); });
+  const Nodes waiting = checkup.Where(
+      [](const v1::Node& node) { return !node.member() && IsUp(node) && !node.facts().dropping(); });
   checkup.Add(
       "waiting", waiting, "waits to be added", "wait to be added", [&](const v1::Node& first) -> Finding {
         std::vector<Step> steps;
@@ -219,6 +238,7 @@ void CheckMembership(Checkup& checkup) {
   CheckLayout(checkup);
   CheckRebalance(checkup);
   CheckLeavers(checkup);
+  CheckAskedNode(checkup);
   CheckNewcomers(checkup);
   CheckVersions(checkup);
   CheckOtherAdvice(checkup);

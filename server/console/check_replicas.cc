@@ -86,6 +86,9 @@ std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
   } else if (checkup.TakeAdvice("give-up", steps)) {
     steps.back().text = if_gone + (one ? "declare it dead. The status then shows how to replace it:"
                                        : "declare them dead. The status then shows how to replace them:");
+    // The node's advice also names removed nodes that are down. Those may only be restarting.
+    std::string& command = steps.back().commands.front() = "gyre cluster give-up";
+    for (const v1::Node* node : down) command += " " + node->id();
   } else if (!checkup.rebalancing() && checkup.survey.status.layout_blocked().empty()) {
     steps.push_back(
         {if_gone + "start a new node for each NEW, and put its name there:", PlanAndApply(replacements)});

@@ -45,7 +45,7 @@ void FillLeavers(const Outlook& outlook, v1::ClusterStatusReply& status) {
   const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
   std::set<NodeId> leavers(layouts.leaving.begin(), layouts.leaving.end());
   for (const NodeId node : layouts.view->layout.removed) {
-    if (node != outlook.self && !layouts.HasMember(node) && known->contains(node)) leavers.insert(node);
+    if (!layouts.HasMember(node) && known->contains(node)) leavers.insert(node);
   }
   for (const NodeId node : leavers) {
     v1::Leaver& to = *status.add_leavers();
@@ -53,6 +53,10 @@ void FillLeavers(const Outlook& outlook, v1::ClusterStatusReply& status) {
     const auto info = known->find(node);
     FillNode(outlook, node, info == known->end() ? nullptr : &info->second, *to.mutable_node());
     if (info != known->end()) FromFacts(info->second.facts, *to.mutable_node()->mutable_facts());
+    if (node != outlook.self) continue;
+    // A node is never among those that it waits for. Its own facts lag a new layout, and the lane's do not.
+    const LaneSteps steps = outlook.lane_stats.Read().steps;
+    to.set_handed_over(steps.stamp == layouts.stamp && steps.done && !to.node().facts().dropping());
   }
 }
 

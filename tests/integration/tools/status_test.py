@@ -6,6 +6,7 @@ tests/client/cli/cli_status_screens_test.cc has the screens of states that pass 
 import contextlib
 import json
 import re
+import tempfile
 import unittest
 
 from cluster import ENVIRONMENT, GYRE, Cluster, wait_until
@@ -105,6 +106,17 @@ class Status(unittest.TestCase):
         with Load(self.nodes):
             wait_status(self.cluster, "keys arrive", lambda now: all(node["keys"] for node in now["nodes"]))
             self.assert_no_problem()
+
+    def test_a_removed_node_reports_its_own_handover(self):
+        wait_status(self.cluster, "it is idle", lambda now: now["converged"])
+        removed = self.nodes[:1]
+        plan = self.enterContext(tempfile.TemporaryDirectory()) + "/plan"
+        self.assertEqual(self.cluster.cli("cluster", "plan", "--remove", "node-1", "--out", plan).code, 0)
+        applied = self.cluster.cli("-o", "json", "cluster", "apply", plan, "--wait", nodes=removed, seconds=120)
+        self.assertEqual(applied.code, 0, applied)
+        leavers = json.loads(applied.stdout)["leavers"]
+        self.assertEqual([(each["name"], each["handed_over"]) for each in leavers], [("node-1", True)])
+        wait_until("it may be stopped", lambda: "left" in [each["kind"] for each in status(self.cluster, nodes=removed)["notes"]])
 
     def test_nodes_go_down_and_return(self):
         wait_status(self.cluster, "it is idle", lambda now: now["converged"])

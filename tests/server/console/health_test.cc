@@ -236,6 +236,25 @@ TEST(Health, ALeaverIsWaitedForWhileItHandsOver) {
   EXPECT_EQ(Gist(cluster), "healthy left-down");
 }
 
+TEST(Health, ANewcomerThatWasTurnedBackIsWaitedForWhileItHandsOver) {
+  MadeUpCluster cluster(3);
+  cluster.AddNode().mutable_facts()->set_dropping(true);
+  EXPECT_EQ(Gist(cluster), "recovering leaving");
+}
+
+TEST(Health, ANodeThatHasLeftCannotCallTheClusterHealthy) {
+  MadeUpCluster cluster(3);
+  cluster.topology().set_answered_by(MadeUpCluster::Id(4));
+  EXPECT_EQ(Gist(cluster), "degraded asked-leaver");
+}
+
+TEST(Health, TheAdviceForADeadMemberGivesUpNoOtherNode) {
+  MadeUpCluster cluster(3);
+  cluster.Kill(2);
+  cluster.Advise("give-up", 2, "gyre cluster give-up " + MadeUpCluster::Id(4));
+  EXPECT_EQ(cluster.Judge().findings[0].steps[1].commands[0], "gyre cluster give-up " + MadeUpCluster::Id(2));
+}
+
 TEST(Health, AnOddAddressStaysOutOfCommands) {
   for (const char* address : {"-v:7400", "a;b:7400", ""}) {
     MadeUpCluster cluster(3);
