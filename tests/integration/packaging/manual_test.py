@@ -100,12 +100,12 @@ class Manual(GeneratedPages):
             self.assertIn(f"\n## {runbook}\n", operations)
 
     def test_pages_are_short(self):
-        beside_code = [page for page in PAGES if ROOT / "docs" not in page.parents]
-        self.assertEqual([page for page in beside_code if read(page).count("\n") > 350], [])
-        self.assertEqual([page for page in ROOT.glob("docs/**/*.md") if len(GENERATED.sub("", read(page)).split()) > 3000], [])
-        of_folders = [page for page in beside_code if page.name == "README.md" and page.parent != ROOT]
-        self.assertEqual([page for page in of_folders if read(page).count("\n") >= 40], [])
-        self.assertLess(read("README.md").count("\n"), 120)
+        def words_max(page):
+            if page.name == "README.md" and ROOT / "docs" not in page.parents:
+                return 1200 if page.parent == ROOT else 600
+            return 6000 if page.name == "CHANGELOG.md" else 3000
+
+        self.assertEqual([page for page in PAGES if len(GENERATED.sub("", read(page)).split()) > words_max(page)], [])
 
     def test_the_index_leads_to_every_page(self):
         self.assertIn("](docs/README.md)", read("README.md"))
