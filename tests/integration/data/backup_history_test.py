@@ -62,7 +62,7 @@ class History(ClusterTest):
         self.assertEqual(repository.restore(self.cluster, "--only", "orders")["generation"], 1)
         self.assertEqual(contents(self.nodes[0], "orders"), want)
         repository.backup(self.cluster)
-        self.assertIn("is in --generation 1", repository.restore(self.cluster, "--only", "orders")["warnings"][0])
+        self.assertIn("use --generation 1", repository.restore(self.cluster, "--only", "orders")["warnings"][0])
         first = repository.must("list")["generations"][0]
         self.assertEqual((first["last_copy_of"], first["keyspaces"][-1]), (["orders"], {"name": "orders", "keys": 300, "whole": True}))
         at = time.strftime("%FT%T", time.gmtime(first["made_at_ms"] // 1000)) + ".%03d" % (first["made_at_ms"] % 1000)
