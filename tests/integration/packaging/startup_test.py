@@ -107,7 +107,7 @@ class Startup(ClusterTest):
         self.write(security={"ca": "ca.pem", "key": "key.pem"})
         self.assert_refused(2, ["security.certificate is not"], self.start())
         self.write(security={"permissions": ["shop carts read", "shop carts reed"]})
-        self.assert_refused(2, ["security.permissions", '"shop carts reed" is no permission'], self.start())
+        self.assert_refused(2, ["security.permissions", '"shop carts reed" is not a valid permission'], self.start())
         self.write(security={"ca": "/absent/ca.pem", "certificate": "/absent/node.pem", "key": "/absent/key.pem"})
         self.assert_refused(1, ["/absent/ca.pem cannot be read"], self.start())
 
@@ -153,7 +153,7 @@ class Startup(ClusterTest):
                 self.copy_of(self.nodes[0])
                 with open(path, "wb") as file:
                     file.write(content)
-                self.assert_refused(1, [path, "garbled", "put back"], self.start())
+                self.assert_refused(1, [path, "is corrupt", "put back"], self.start())
                 with open(path, "rb") as file:
                     self.assertEqual(file.read(), content)
 
