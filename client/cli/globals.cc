@@ -2,6 +2,8 @@
 #include "client/cli/globals.h"
 
 #include <CLI/CLI.hpp>
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 #include <algorithm>
 #include <cstdlib>
 
@@ -33,6 +35,14 @@ std::chrono::milliseconds TimeoutOf(const std::string& text) {
   if (!parsed || parsed->count() == 0 || *parsed > kTimeoutMax)
     throw CLI::ValidationError("--timeout", "must be like 500ms, 5s or 1m");
   return *parsed;
+}
+
+std::string AsShellWord(const std::string& text) {
+  const bool plain = !text.empty() && std::ranges::all_of(text, [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
+           std::string_view("-_.,:/").find(c) != std::string_view::npos;
+  });
+  return plain ? text : "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'";
 }
 
 }  // namespace
@@ -116,6 +126,10 @@ void Globals::Take(Session& session, bool asks) {
     TakeProfile();
     session.endpoints =
         EndpointsOf(endpoints_.from_environment ? "GYRE_ENDPOINTS" : "--endpoints", endpoints_.value);
+  }
+  for (const Global* global : {&endpoints_, &profile_, &ca_, &certificate_, &key_}) {
+    if (global->option->count() > 0)
+      session.cluster_options += " " + global->option->get_name() + " " + AsShellWord(global->value);
   }
   session.keyspace = keyspace_.value;
   session.wide = wide_;

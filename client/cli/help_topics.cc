@@ -1,4 +1,4 @@
-// The texts of `gyre help exit-codes` and `gyre help environment`.
+// The topics of `gyre help` that are no commands.
 #include "client/cli/help_page.h"
 
 namespace gyre::cli {
@@ -38,7 +38,25 @@ const std::vector<HelpTopic>& HelpTopics() {
          "AWS_ENDPOINT_URL, AWS_PROFILE, AWS_CA_BUNDLE and AWS_MAX_ATTEMPTS. The files in ~/.aws are read "
          "too"}},
        "An option overrides its variable, and so does a profile that you name with --profile. Variables "
-       "override any other profile. An empty variable counts as unset."}};
+       "override any other profile. An empty variable counts as unset."},
+      {"terms",
+       "The words that gyre uses",
+       {{"keyspace", "A named set of keys with its own N, R and W."},
+        {"N, R, W", "How many nodes hold a key (its replicas), answer a read, and confirm a write."},
+        {"siblings", "Values of one key that were written concurrently. All stay until a put replaces them."},
+        {"context", "What a get has seen. A put with it replaces exactly those values."},
+        {"dot", "The id of one write."},
+        {"linearizable", "Every read sees the latest write. Conditions, locks and counters need this."},
+        {"sloppy", "While a replica is down, another node takes writes for it. The opposite is strict."},
+        {"hint", "A write that a node keeps for a replica that was down."},
+        {"token, range", "Keys are hashed onto a ring. The nodes' tokens cut it into ranges."},
+        {"layout", "The members, their tokens and the keyspaces. Each change raises its number, the epoch."},
+        {"rebalance", "Moving keys to their new replicas, after a plan was applied."},
+        {"refill", "A node that has lost its data fetches it from the other replicas."},
+        {"anti-entropy", "Replicas compare hashes of their ranges (Merkle hashes), and repair what differs."},
+        {"converged", "All members are up, and nothing is left to repair or move."},
+        {"tombstone", "The mark that a delete leaves, until all replicas have seen it."}},
+       "The manual's page on concepts explains how these work together."}};
   return kTopics;
 }
 

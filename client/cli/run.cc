@@ -101,7 +101,7 @@ class Program {
     });
     const auto words = std::make_shared<std::vector<std::string>>();
     CLI::App* help = app_.add_subcommand("help", "Explain a command or a topic");
-    help->add_option("COMMAND", *words, "A command, or the topic exit-codes or environment");
+    help->add_option("COMMAND", *words, "A command, or the topic exit-codes, environment or terms");
     Explain(*help, "",
             {{"Learn how to add or replace a node", "gyre help cluster plan"},
              {"List the exit codes", "gyre help exit-codes"}});

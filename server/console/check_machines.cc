@@ -236,15 +236,15 @@ void CheckCalls(Checkup& checkup) {
       absl::StrAppend(&rates, rates.empty() ? "" : ", ", series.substr(series.find('/') + 1), " ",
                       std::round(rate * 10) / 10, "/s");
     }
-    return {
-        .severity = at_fault(&node) ? Severity::kDegraded : Severity::kWarning,
-        .title = " over 5% of calls with an error",
-        .cause = rates.empty() ? "" : "On " + node.id() + ": " + rates + ".",
-        .impact = "A write that ended with UNKNOWN or DEADLINE_EXCEEDED may have taken effect.",
-        .steps = {{"Fix any other problem first. The clients' error messages say why, and so may the log:",
-                   {LogCommand(node)}}},
-        .runbook = "Slow or failing calls",
-        .since_ms = checkup.SinceMs(nodes, "calls_fail")};
+    return {.severity = at_fault(&node) ? Severity::kDegraded : Severity::kWarning,
+            .title = " over 5% of calls with an error",
+            .cause = rates.empty() ? "" : "On " + node.id() + ": " + rates + ".",
+            .impact = "A write that ended with UNKNOWN or DEADLINE_EXCEEDED may have taken effect.",
+            .steps = {{"This covers the last few seconds, so it may have passed. If not, read the clients' "
+                       "errors, or the log:",
+                       {LogCommand(node)}}},
+            .runbook = "Slow or failing calls",
+            .since_ms = checkup.SinceMs(nodes, "calls_fail")};
   });
 }
 

@@ -147,8 +147,9 @@ void CheckNewcomers(Checkup& checkup) {
         std::vector<Step> steps;
         const Nodes lost = checkup.Where([](const v1::Node& node) { return node.member() && !IsUp(node); });
         if (lost.size() == 1)
-          steps.push_back({"To replace " + lost[0]->id() + ":",
-                           PlanAndApply(" --replace " + lost[0]->id() + "=" + first.id())});
+          steps.push_back(
+              {"To replace " + lost[0]->id() + (lost[0]->given_up() ? ":" : ", declare it dead first. Then:"),
+               PlanAndApply(" --replace " + lost[0]->id() + "=" + first.id())});
         std::string options;
         for (const v1::Node* node : waiting) options += " --add " + node->id();
         steps.push_back(

@@ -74,11 +74,9 @@ std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
   std::vector<Step> steps = {{one ? "Start it again, and it catches up by itself:"
                                   : "Start each of them again, and they catch up by themselves:"}};
   std::vector<std::string>& starts = steps[0].commands;
-  std::string replacements;
   for (const v1::Node* node : down) {
     if (starts.size() < kStartsMax && std::ranges::count(starts, StartCommand(*node)) == 0)
       starts.push_back(StartCommand(*node));
-    absl::StrAppend(&replacements, " --replace ", node->id(), "=", checkup.SpareFor(*node));
   }
   const std::string if_gone = one ? "If it is gone for good, " : "If they are gone for good, ";
   if (checkup.TakeAdvice("take-over", steps)) {
@@ -90,8 +88,7 @@ std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
     std::string& command = steps.back().commands.front() = "gyre cluster give-up";
     for (const v1::Node* node : down) command += " " + node->id();
   } else if (!checkup.rebalancing() && checkup.survey.status.layout_blocked().empty()) {
-    steps.push_back(
-        {if_gone + "start a new node for each NEW, and put its name there:", PlanAndApply(replacements)});
+    steps.push_back({if_gone + "look again in some seconds. The status then shows the next step."});
   }
   return steps;
 }

@@ -63,8 +63,8 @@ absl::Status StaysAway(const std::string& node, const absl::Status& why,
   const std::string otherwise =
       missed.empty() ? " or with --skip-down; neither misses an acknowledged write"
                      : ", which may miss acknowledged writes in " + absl::StrJoin(missed, ", ");
-  return absl::UnavailableError(std::string(AboutNode(node, why).message()) +
-                                "; start it, or take the backup --without " + node + otherwise);
+  return absl::UnavailableError("node " + node + " does not answer; start it, or take the backup --without " +
+                                node + otherwise + ". The error was: " + std::string(why.message()));
 }
 
 }  // namespace
@@ -131,7 +131,8 @@ absl::StatusOr<NodeStreams> Snapshots::Repeat(const std::set<std::string>& broke
     } else if (!MeansAway(streams.status()) || is_late) {
       return streams;
     }
-    options_.progress("waiting for a member; seconds so far:", absl::ToInt64Seconds(SteadyNow() - begun), 0);
+    options_.progress("waiting for a member that is down or busy; seconds so far:",
+                      absl::ToInt64Seconds(SteadyNow() - begun), 0);
   }
 }
 

@@ -47,8 +47,12 @@ void Restore(Session& session, const std::string& location, backup::RestoreOptio
                                " were kept as they are in the cluster"));
     session.Print(absl::StrCat("that was generation ", generation.number, ", of ",
                                backup::TimeText(generation.made_at_ms)));
-    if (session.terminal && restored->kept > 0 && !options.overwrite)
-      session.Note("to replace existing keys with their values from the backup, add --overwrite");
+    if (session.terminal && restored->kept > 0) {
+      session.Note(
+          options.overwrite
+              ? "the keys that were kept already had their values from the backup"
+              : "the keys that were kept may differ from the backup; to replace them, add --overwrite");
+    }
     session.PrintSentences("skipped:", DamageSentences(restored->skipped));
   }
   if (restored->skipped.empty()) return;

@@ -38,6 +38,8 @@ struct Session {
   // For calls that read many rows. A node of 0.2 would treat a deadline of a day or more as missing.
   std::chrono::milliseconds long_timeout = std::chrono::hours(12);
   std::optional<TlsFiles> tls;
+  // The options of the command line that chose the cluster, quoted for a shell, each after a space.
+  std::string cluster_options;
   bool json = false;
   bool terminal = StdoutIsTerminal();  // a person reads stdout; `json` goes first
   bool colour = StdoutTakesColour();

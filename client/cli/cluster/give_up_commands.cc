@@ -70,7 +70,11 @@ void PrintPreview(const Session& session, const ClusterInfo& info, const GiveUpR
   session.PrintSentences("to be kept, as the only voters", WithAddresses(info, preview.kept));
   session.PrintSentences("to be given up for good", WithAddresses(info, preview.given_up));
   session.PrintSentences("may be lost", preview.loss);
-  if (preview.loss.empty()) session.Print(std::string("no key loses a whole write quorum of its replicas"));
+  if (preview.loss.empty()) {
+    session.Say(session.terminal
+                    ? "No acknowledged write is lost, unless it used a lower W than its keyspace has now."
+                    : "no key loses a whole write quorum of its replicas");
+  }
   session.PrintSentences("warnings", preview.warnings);
 }
 
@@ -100,7 +104,8 @@ void PrintDecision(const Session& session, const GiveUpFlags& flags, const GiveU
   if (flags.take_over) {
     session.Print(layout + " has taken over, as cluster " + ToHex(done.cluster_id));
   } else {
-    session.Say(layout + " has given up " + absl::StrJoin(done.given_up, ", "));
+    session.Say((session.terminal ? "Declared dead: " : layout + " has given up ") +
+                absl::StrJoin(done.given_up, ", "));
   }
   if (after.ok() && after->active_layouts > 1) {
     session.Print(

@@ -168,11 +168,15 @@ void Show(const ClusterInfo& info, ProgressLine& progress) {
 // for a while. Each is said once.
 class WaitReport {
  public:
+  // `leaving`: the members that the plan takes out. It is no news if one of them is down.
+  explicit WaitReport(std::vector<std::string> leaving) : leaving_(std::move(leaving)) {}
+
   void Look(const Session& session, const ClusterInfo& info, ProgressLine& progress) {
     constexpr absl::Duration kUnremarkable = absl::Seconds(10);
     if (std::exchange(seen_, info.rebalance_waits_for) != info.rebalance_waits_for) seen_at_ = SteadyNow();
-    const bool absent = std::ranges::any_of(
-        info.nodes, [](const NodeStatus& node) { return IsRemainingMember(node) && node.state != "up"; });
+    const bool absent = std::ranges::any_of(info.nodes, [&](const NodeStatus& node) {
+      return IsRemainingMember(node) && node.state != "up" && std::ranges::count(leaving_, node.id) == 0;
+    });
     if (seen_.empty() || (!absent && SteadyNow() - seen_at_ < kUnremarkable)) return;
     std::string text =
         WaitText(seen_) + (info.advice.empty() ? "" : "; gyre cluster status says how to go on");
@@ -184,6 +188,7 @@ class WaitReport {
   }
 
  private:
+  std::vector<std::string> leaving_;
   std::string seen_;
   absl::Time seen_at_;
   std::string told_;
@@ -191,13 +196,14 @@ class WaitReport {
 
 // Until the layout is the only active one on the node that answers, and the next change may come. OK, or why
 // that cannot be told.
-absl::Status AwaitRetirement(const Session& session, uint64_t epoch) {
+absl::Status AwaitRetirement(const Session& session, uint64_t epoch,
+                             const std::vector<std::string>& leaving) {
   constexpr absl::Duration kLookEvery = absl::Milliseconds(300);
   constexpr absl::Duration kSilenceMax = absl::Minutes(1);
   const std::string applied = "layout " + std::to_string(epoch) + " is applied, but ";
   absl::Time answered_at = SteadyNow();
   ProgressLine progress;
-  WaitReport report;
+  WaitReport report(leaving);
   while (true) {
     const auto moves = session.Admin().Moves();
     if (moves.ok()) {
@@ -228,10 +234,10 @@ void Apply(Session& session, const std::string& path, bool wait, bool force) {
   if (!epoch.ok()) return session.Fail(epoch.status(), Effect::kWrite);
   absl::StatusOr<std::vector<Leaver>> leavers = std::vector<Leaver>();
   if (wait) {
-    const absl::Status status = AwaitRetirement(session, *epoch);
-    if (!status.ok()) return session.Fail(status, Effect::kRead);
     std::vector<std::string> leaving = plan->changes.remove;
     for (const auto& each : plan->changes.replace) leaving.push_back(each.old);
+    const absl::Status status = AwaitRetirement(session, *epoch, leaving);
+    if (!status.ok()) return session.Fail(status, Effect::kRead);
     leavers = AwaitLeavers(session, leaving);
     if (!leavers.ok()) return session.Fail(leavers.status(), Effect::kRead);
   }

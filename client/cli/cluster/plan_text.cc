@@ -53,7 +53,7 @@ void PrintPlanForPipe(const Session& session, const ClusterPlan& plan) {
 }
 
 void PrintPlanForTerminal(const Session& session, const ClusterPlan& plan) {
-  session.Say("Plan for layout " + std::to_string(plan.base_epoch) + ":");
+  session.Say("Planned changes:");
   for (const auto& row : ChangeRows(plan.changes)) {
     session.PrintWrapped(ReplaceNodeIds(absl::StrCat(row[0], " ", row[1], " ", row[2]),
                                         [&](const std::string& id) { return session.labels.Label(id); }),

@@ -208,10 +208,11 @@ void PrintVerdict(const Session& session, const health::Health& report, const No
     for (const health::Step& step : finding.steps) {
       session.PrintWrapped("  " + labels.InText(step.text), 2);
       // Only gyre takes names, and scripts get the whole ids. A command is not wrapped, so that it can be
-      // copied.
+      // copied. It names this cluster, because another may have nodes of the same names.
       for (const std::string& command : step.commands)
-        session.Print("      " + (session.terminal && command.starts_with("gyre ") ? labels.InCommand(command)
-                                                                                   : command));
+        session.Print("      " + (session.terminal && command.starts_with("gyre ")
+                                      ? "gyre" + session.cluster_options + labels.InCommand(command).substr(4)
+                                      : command));
     }
   }
 }

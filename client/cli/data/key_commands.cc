@@ -195,6 +195,15 @@ void PrintText(Session& session, const std::string& key, const GetResult& get, b
     for (const Value& value : get.values) session.Print(value.bytes);
     return;
   }
+  if (session.terminal) {
+    std::string listed = "key \"" + key + "\" has " + std::to_string(get.values.size()) +
+                         " siblings, left by concurrent writes:";
+    for (const Value& value : get.values) listed += "\n  " + value.bytes;
+    return session.Fail(kConflict, "CONFLICT",
+                        listed +
+                            "\nTo resolve them, put the value that you want with this option:\n  --context " +
+                            ToBase64(get.context) + "\nUntil then, a plain get fails");
+  }
   std::string message =
       "key \"" + key + "\" has " + std::to_string(get.values.size()) +
       " siblings, left by concurrent writes. To resolve them, put one value with --context " +

@@ -55,7 +55,7 @@ class GiveUp(unittest.TestCase):
         self.assertEqual([node["id"] for node in status(cluster)["nodes"] if node["given_up"]], [])
         shown, code = self.answer(cluster, "y", "cluster", "give-up", dead_id[:8])
         self.assertEqual(code, 0, shown)
-        self.assertIn(f"has given up {dead_id[:8]}\r\n", shown)
+        self.assertIn(f"Declared dead: {dead_id[:8]}\r\n", shown)
 
         now = wait_status(cluster, "the rebalance ends", lambda now: now["active_layouts"] == 1 and advised(now) == ["replace"])
         self.assertFalse(now["converged"])

@@ -85,7 +85,7 @@ class NodeNames(unittest.TestCase):
         cluster.wait_connected([ant, bee])
         self.assertEqual(names_at(ant), names)
 
-        self.assertIn("has given up cat\n", self.shown(cluster, "cluster give-up cat --yes"))
+        self.assertIn("Declared dead: cat\n", self.shown(cluster, "cluster give-up cat --yes"))
         new = id_of(add_node(cluster, {"node": {"name": "cat"}}))
         self.assertIn("could mean several nodes", self.shown(cluster, "cluster give-up cat --yes", code=2))
         plan = os.path.join(cluster.directory, "plan.json")

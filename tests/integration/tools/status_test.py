@@ -65,7 +65,8 @@ class Status(unittest.TestCase):
 
     def assert_screen(self, verdict, *states):
         above, table = self.on_terminal().split("\nNODE ")
-        self.assertEqual(re.sub(r" \(began \w+ ago\)", "", above), verdict)
+        self.assertEqual(re.sub(r" \(began \w+ ago\)", "", above),
+                         verdict.replace("  gyre ", f"  gyre --endpoints {self.nodes[0].address} "))
         rows = "".join(rf"node-{node.index}  [0-9a-f]{{8}}  {node.address}  {state} +\d\d\.\d% +~?[\d,]+ +[\d.]+ \w+  [\d.]+\n"
                        for node, state in zip(self.nodes, states))
         self.assertRegex(table, rf"^ +ID +ADDRESS +STATE +SHARE +KEYS +DISK +VERSION\n{rows}\nLast complete backup: none\n$")
