@@ -132,7 +132,8 @@ void CheckDead(Checkup& checkup) {
   const Nodes leaving = checkup.Where(
       [&](const v1::Node& node) { return node.member() && !IsUp(node) && !checkup.Stays(node); });
   checkup.Add("replacing", leaving, "is down, and is", "are down, and are", [&](const v1::Node&) -> Finding {
-    std::vector<Step> steps = {{"Wait for the rebalance:", {"gyre cluster moves"}}};
+    std::vector<Step> steps = {
+        {"Wait for the rebalance. If it stalls, start the nodes that are down:", {"gyre cluster moves"}}};
     checkup.TakeAdvice("give-up", steps);
     return {.severity = UnlessCallsFail(checkup, Severity::kRecovering),
             .title = " being replaced or removed",
@@ -177,7 +178,13 @@ void CheckDamage(Checkup& checkup) {
       finding.cause += " It is preparing to rebuild its store.";
       finding.severity = Severity::kRecovering;
     }
-    if (checkup.TakeAdvice("accept-damage", finding.steps)) {
+    const bool alone = node.member() && std::ranges::any_of(checkup.quorums, [](const Quorums& each) {
+                         return each.copies == 1;
+                       });
+    if (checkup.TakeAdvice("accept-damage", finding.steps) || alone) {
+      if (finding.steps.empty() && !facts.rebuild_obstacle().empty())
+        finding.steps.push_back(
+            {"When that reason is gone, the status names the command that accepts the loss."});
       finding.severity = Severity::kUnavailable;
       finding.impact = "Rows without a second replica come back only from a backup.";
     }

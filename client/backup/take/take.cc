@@ -135,9 +135,10 @@ absl::Status Taking::Fetch(Snapshots& snapshots) {
       const std::string id = node.manifest.id;
       written_.merge(node.written);
       if (absl::IsDataLoss(node.broken)) {
-        damage =
-            absl::DataLossError(std::string(node.broken.message()) +
-                                "; wait until it has rebuilt its store, or take the backup --without " + id);
+        damage = absl::DataLossError(std::string(node.broken.message()) +
+                                     "; gyre cluster status says how its store gets rebuilt. If other "
+                                     "members have its keys, take the backup --without " +
+                                     id);
       }
       if (node.broken.ok()) {
         nodes_[id] = std::move(node);

@@ -50,9 +50,12 @@ void Restore(Session& session, const std::string& location, backup::RestoreOptio
     if (session.terminal && restored->kept > 0) {
       session.Note(
           options.overwrite
-              ? "the keys that were kept already had their values from the backup"
+              ? "the keys that were kept already had their values from the backup, or were written meanwhile"
               : "the keys that were kept may differ from the backup; to replace them, add --overwrite");
     }
+    if (restored->resumed)
+      session.Note(
+          "this resumed an interrupted restore, so some keys that were there already may count as written");
     session.PrintSentences("skipped:", DamageSentences(restored->skipped));
   }
   if (restored->skipped.empty()) return;

@@ -116,7 +116,9 @@ absl::Status TextInput::Begin(const std::string& encoding) {
                                         "\"; iconv --list shows which there are");
     if (absl::Status status = Decode(std::exchange(text_, {})); !status.ok()) return status;
   } else if (text_.find('\0') != std::string::npos) {
-    return Wrong("holds zero bytes: if it is UTF-16 without a byte order mark, add --encoding UTF-16LE");
+    return Wrong(
+        "holds zero bytes: if it is UTF-16 without a byte order mark, convert it with iconv -f UTF-16LE, or "
+        "import it with --encoding UTF-16LE");
   }
   if (text_.starts_with(kUtf8Mark)) at_ = kUtf8Mark.size();
   // The first line says how all end: a line feed may still stand in a cell, or at the end of the file.

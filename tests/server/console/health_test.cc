@@ -212,6 +212,7 @@ TEST(Health, DamageIsWorseTheLessARebuildCanDo) {
   cluster.facts(2).set_rebuild_obstacle("the disk has no room");
   EXPECT_EQ(Gist(cluster), "degraded damaged");
   cluster.AddKeyspace("cache", 1);
+  EXPECT_EQ(Gist(cluster), "unavailable damaged");
   cluster.Advise("accept-damage", 2, "gyre cluster accept-damage");
   EXPECT_EQ(cluster.Judge().summary, "Unavailable: 3 of 3 nodes are up. Reads of damaged rows can fail.");
 }
