@@ -96,6 +96,8 @@ class Build:
             return failure_of([self.folder / "tests/sim" / name, *arguments, *stop], {}, SIM_SECONDS)
         if name.startswith("integration_"):
             self.ninja("gyred", "gyre", "integration_stubs", "erase_rows")
+            if "clock" in test[0]:
+                self.ninja("clock_offset")
             arguments.append("--failfast")
         else:
             self.ninja(self.program_of(name))

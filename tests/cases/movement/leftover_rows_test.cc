@@ -55,8 +55,13 @@ TEST_F(LeftoverRows, StayWhenTheirRangeReturns) {
 TEST_F(LeftoverRows, AreHandedOverByTheNewcomerOfAnAbortedRebalance) {
   Move({0, 1});
   ASSERT_TRUE(cluster.RunUntilMoved());
+  // A full disk holds node 2 up, so that its whole join falls between two ticks of the stable cut.
+  cluster.node(2).Push(StoreHealth{.status = absl::ResourceExhaustedError("full")});
   cluster.BeginMove(cluster.WithMembers({2}));
+  cluster.Run(Millis(400));
+  cluster.node(2).Push(StoreHealth{});
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.RowsOnDisk(2) == size_t{kKeys}; }));
+  ASSERT_EQ(cluster.core(2).replica().cuts().vouched, 0u);
   // Real members confirm no new cut until such a newcomer has handed over. A scripted cluster would go on.
   const uint64_t confirmed = cluster.core(2).replica().cuts().heard_of;
   cluster.SetFilter([confirmed](size_t, size_t, const Message& message) {

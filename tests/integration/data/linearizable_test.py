@@ -43,7 +43,7 @@ class Linearizable(ClusterTest):
         self.assertEqual([self.gyre(f"add n {delta}")["value"] for delta in ("5", "-2", "")], [5, 3, 4])
         for command, code, words in [
                 ("add word", 1, "64-bit decimal"), (f"add n {2**63 - 1}", 2, "does not fit"), ("add n 1.5", 2, "whole number"),
-                ("get n -r one", 2, "majority"), ("put n 1 -w all", 2, "majority"), ("delete a b --if-version 1", 2, "one key"),
+                ("get n -r one", 2, "majority"), ("put n 1 -w all", 2, "majority"), ("delete a b --if-version 1", 2, "single key"),
                 ("put n 1 --if-absent --if-version 1", 2, "excludes"), ("keyspace set names --w one", 2, "majority"),
                 ("keyspace create five --conflict linearizable --n 5", 1, "a member for each"),
                 (f"cluster plan --remove {id_of(self.nodes[2])}", 1, "a member for each")]:
