@@ -107,7 +107,9 @@ bool Checkup::TakeAdvice(const std::string& kind, std::vector<Step>& steps) {
 std::string Checkup::SpareFor(const v1::Node& lost) const {
   const Nodes spares = Where(
       [&](const v1::Node& node) { return !node.member() && IsUp(node) && node.address() == lost.address(); });
-  return spares.empty() ? "NEW" : spares[0]->id();
+  if (!spares.empty()) return spares[0]->id();
+  const Nodes waiting = Where([](const v1::Node& node) { return !node.member() && IsUp(node); });
+  return waiting.size() == 1 && Where(&v1::Node::given_up).size() == 1 ? waiting[0]->id() : "NEW";
 }
 
 void Checkup::Add(const std::string& kind, const Nodes& nodes, const std::string& one,

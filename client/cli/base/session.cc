@@ -53,6 +53,11 @@ absl::StatusOr<ClusterInfo> Session::ClusterStatus() const {
   return info;
 }
 
+std::string Session::ToPaste(const std::string& command, const NodeLabels& names) const {
+  if (!terminal || !command.starts_with("gyre ")) return command;
+  return names.InCommand(command).insert(command.find(' '), cluster_options);
+}
+
 void Session::Print(const Json& document) const { Write(stdout, LineOf(document)); }
 
 void Session::Print(const std::string& line) const { Write(stdout, line + "\n"); }

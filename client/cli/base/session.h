@@ -67,6 +67,9 @@ struct Session {
   void PrintTable(TerminalTable table) const;
   // Sentences: Wrapped on a terminal, one line in a pipe. `lead` colours them up to the first colon, if any.
   void PrintWrapped(const std::string& text, size_t indent = 0, Colour lead = Colour::kNone) const;
+  // A command as people should paste it. On a terminal, one of gyre has names in place of ids. It also has
+  // `cluster_options`, because another cluster may have nodes of the same names.
+  std::string ToPaste(const std::string& command, const NodeLabels& names) const;
   // PrintWrapped for each line of `text`. A terminal gets the nodes' names in place of their ids.
   void Say(const std::string& text, size_t indent = 0) const;
   // A title, and each sentence on a line below it; nothing where there is none.

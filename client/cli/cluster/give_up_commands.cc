@@ -93,7 +93,7 @@ void PrintNextSteps(const Session& session, const std::vector<Advice>& advice) {
   if (!session.terminal) return session.Print(AdviceText(advice));
   for (const Advice& step : advice) {
     session.Say("\n" + step.problem);
-    session.Print("  " + session.labels.InCommand(step.command));  // on one line, so that it can be pasted
+    session.Print("  " + session.ToPaste(step.command, session.labels));
   }
   session.Say("");
 }

@@ -144,7 +144,8 @@ void MakePlan(Session& session, const PlanFlags& flags) {
   if (session.terminal) {
     return session.Print("\nNothing has changed yet. To go ahead, " +
                          (flags.out.empty() ? "repeat this with --out plan.json, and apply that file."
-                                            : "run:\n  gyre cluster apply " + flags.out + " --wait"));
+                                            : "run:\n  gyre" + session.cluster_options + " cluster apply " +
+                                                  flags.out + " --wait"));
   }
   session.Print(flags.out.empty() ? "nothing is changed; with --out FILE it can be applied"
                                   : "nothing is changed; gyre cluster apply " + flags.out + " does it");
@@ -177,7 +178,9 @@ class WaitReport {
     const bool absent = std::ranges::any_of(info.nodes, [&](const NodeStatus& node) {
       return IsRemainingMember(node) && node.state != "up" && std::ranges::count(leaving_, node.id) == 0;
     });
-    if (seen_.empty() || (!absent && SteadyNow() - seen_at_ < kUnremarkable)) return;
+    // A new member is absent for a moment, until its links are up. That would only alarm a person.
+    const absl::Duration usual = absent ? absl::Seconds(session.terminal ? 3 : 0) : kUnremarkable;
+    if (seen_.empty() || SteadyNow() - seen_at_ < usual) return;
     std::string text =
         WaitText(seen_) + (info.advice.empty() ? "" : "; gyre cluster status says how to go on");
     if (std::ranges::count(info.advice, "accept-loss", &Advice::kind) > 0)

@@ -207,12 +207,9 @@ void PrintVerdict(const Session& session, const health::Health& report, const No
     if (!about.empty()) session.PrintWrapped("  " + labels.InText(about), 2);
     for (const health::Step& step : finding.steps) {
       session.PrintWrapped("  " + labels.InText(step.text), 2);
-      // Only gyre takes names, and scripts get the whole ids. A command is not wrapped, so that it can be
-      // copied. It names this cluster, because another may have nodes of the same names.
+      // A command is not wrapped, so that it can be copied.
       for (const std::string& command : step.commands)
-        session.Print("      " + (session.terminal && command.starts_with("gyre ")
-                                      ? "gyre" + session.cluster_options + labels.InCommand(command).substr(4)
-                                      : command));
+        session.Print("      " + session.ToPaste(command, labels));
     }
   }
 }
