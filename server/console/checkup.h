@@ -52,7 +52,8 @@ struct Checkup {
   bool Advises(const std::string& kind, const v1::Node& node) const;
   // Appends that advice to `steps`, unless another finding shows it already. Returns whether it did.
   bool TakeAdvice(const std::string& kind, std::vector<Step>& steps);
-  // The id of a waiting node at the address of `lost`, which is meant to replace it; or "NEW".
+  // The id of the waiting node that is meant to replace `lost`: one at its address, or the only one. Else
+  // "NEW".
   std::string SpareFor(const v1::Node& lost) const;
 
   // Adds a finding about `nodes`, if there are any. `describe` gets the first. The title becomes "ID `one`"

@@ -96,7 +96,7 @@ class Build:
             return failure_of([self.folder / "tests/sim" / name, *arguments, *stop], {}, SIM_SECONDS)
         if name.startswith("integration_"):
             self.ninja("gyred", "gyre", "integration_stubs", "erase_rows")
-            if "clock" in test[0]:
+            if "clock" in name:
                 self.ninja("clock_offset")
             arguments.append("--failfast")
         else:

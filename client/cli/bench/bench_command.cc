@@ -245,7 +245,7 @@ class Bench {
     }
   }
 
-  static const absl::Status& StatusOf(const absl::Status& status) { return status; }
+  static absl::Status StatusOf(const absl::Status& status) { return status; }
   template <typename Result>
   static const absl::Status& StatusOf(const absl::StatusOr<Result>& result) {
     return result.status();

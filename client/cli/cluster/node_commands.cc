@@ -3,6 +3,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <algorithm>
+#include <cmath>
 #include <memory>
 
 #include "client/cli/base/help.h"
@@ -225,7 +226,7 @@ void PrintHotKeys(Session& session, const NodeFlags& flags) {
       json["share"] = share;
       all.push_back(json);
       rows.push_back({node.id, hot.keyspace, std::to_string(hot.calls),
-                      std::to_string(static_cast<int>(100 * share + .5)) + "%", ShownKey(hot.key)});
+                      std::to_string(std::lround(100 * share)) + "%", ShownKey(hot.key)});
       table.rows.push_back({session.labels.Label(node.id), hot.keyspace, HumanCount(hot.calls),
                             Percent(share), ShownKey(hot.key)});
     }

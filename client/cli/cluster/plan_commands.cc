@@ -96,6 +96,7 @@ ClusterChanges ChangesOf(const PlanFlags& flags) {
 // The server takes only ids and their beginnings.
 absl::Status NameByIds(const Session& session, ClusterChanges& changes) {
   std::vector<std::pair<std::string*, NodeRole>> words;
+  words.reserve(changes.add.size());
   for (std::string& node : changes.add) words.emplace_back(&node, NodeRole::kNewcomer);
   for (std::string& node : changes.remove) words.emplace_back(&node, NodeRole::kAny);
   for (auto& each : changes.replace) {

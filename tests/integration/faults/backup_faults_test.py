@@ -182,7 +182,8 @@ class Faults(ClusterTest):
         repository.backup(self.cluster)
         self.nodes[0].delete(b"order", keyspace="orders")
         self.nodes[2].kill()
-        self.assert_exit((5, 6), repository.run("restore", "--only", "orders", "--timeout", "1s", cluster=self.cluster), "resumes the restore")
+        self.assert_exit((5, 6), repository.run("restore", "--only", "orders", "--timeout", "1s", cluster=self.cluster),
+                         "resumes the restore")
         self.cluster.start()
         repository.backup(self.cluster)
         self.assert_exit(1, repository.run("restore", "--only", "orders", cluster=self.cluster), "Go on with --generation 1")
