@@ -34,6 +34,7 @@ class Issued {
 
  private:
   static void Run(const std::string& command) {
+    // NOLINTNEXTLINE(bugprone-command-processor): the test writes this command itself.
     if (std::system(command.c_str()) != 0) ADD_FAILURE() << command;
   }
   void MakeIntermediate() const {
