@@ -1,7 +1,6 @@
 // From key attributes to the bytes of keys.
 #include "client/dynamodb/item/keys.h"
 
-
 #include "client/dynamodb/item/error.h"
 #include "client/dynamodb/item/item_codec.h"
 #include "client/dynamodb/item/number.h"
