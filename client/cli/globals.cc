@@ -71,6 +71,8 @@ void Globals::ReadEnvironment(Global& global) {
 }
 
 bool Globals::json() {
+  // The parser may have failed before it stored the value.
+  if (output_.option->count() > 0) return output_.option->results().back() == "json";
   ReadEnvironment(output_);
   return output_.value == "json";
 }

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "client/cli/base/help.h"
+#include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
 #include "client/cli/base/terminal.h"
 #include "client/cli/meant.h"
@@ -110,7 +111,7 @@ std::string FurtherHelp(const CLI::App& command) {
 
 std::string UsageOf(const CLI::App& command) {
   std::string usage = FullNameOf(command) + " [OPTIONS]";
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : OwnOptions(command)) {
     if (option->get_positional()) {
       usage += " " + ArgumentSynopsis(*option);
     } else if (option->get_required()) {
@@ -124,7 +125,7 @@ std::string UsageOf(const CLI::App& command) {
 
 std::vector<HelpEntry> ParametersOf(const CLI::App& command) {
   std::vector<HelpEntry> entries;
-  for (const CLI::Option* option : command.get_options()) {
+  for (const CLI::Option* option : OwnOptions(command)) {
     if (option == command.get_help_ptr()) continue;
     entries.push_back({option->get_positional() ? option->get_name(true) : OptionSynopsis(*option),
                        option->get_description()});

@@ -1,6 +1,8 @@
 // Marks words before CLI11 sees them, and removes the marks before a command does.
 #include "client/cli/literal_words.h"
 
+#include "client/cli/base/options.h"
+
 namespace gyre::cli {
 namespace {
 
@@ -13,7 +15,7 @@ bool NeedsMark(const std::string& word) {
 }
 
 void UnmarkInOptionsOf(CLI::App& command) {
-  for (CLI::Option* option : command.get_options()) {
+  for (CLI::Option* option : OwnOptions(command)) {
     const bool is_flag = option->get_items_expected_max() == 0;
     option->transform([is_flag](std::string word) {  // it runs before the option's checks
       if (word.ends_with(kLiteralMark)) word.pop_back();

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/cli/base/options.h"
 #include "proto/support/input/nearest.h"
 
 namespace gyre::cli {
@@ -89,8 +90,7 @@ std::string OptionMeant(const CLI::App& command, const std::string& option) {
   const std::string name = option.substr(0, option.find('='));
   std::vector<std::string> others;
   for (const CLI::App* other : AllBelow(RootOf(command))) {
-    if (other->get_option_no_throw(name) != nullptr && others.size() < kOthersMax)
-      others.push_back(PathOf(*other));
+    if (HasOwnOption(*other, name) && others.size() < kOthersMax) others.push_back(PathOf(*other));
   }
   if (!others.empty()) {
     std::string text = others.front();
@@ -99,7 +99,7 @@ std::string OptionMeant(const CLI::App& command, const std::string& option) {
   }
   std::vector<std::string> own;
   for (const CLI::App* each = &command; each != nullptr; each = each->get_parent()) {
-    for (const CLI::Option* known : each->get_options()) {
+    for (const CLI::Option* known : OwnOptions(*each)) {
       for (const std::string& long_name : known->get_lnames()) own.push_back("--" + long_name);
     }
   }

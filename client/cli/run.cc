@@ -14,6 +14,7 @@
 #include "client/cli/base/completion.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/node_name.h"
+#include "client/cli/base/options.h"
 #include "client/cli/base/session.h"
 #include "client/cli/globals.h"
 #include "client/cli/help_page.h"
@@ -172,7 +173,7 @@ class Program {
         if (what.ends_with(" missing")) return option + " needs a value";
         if (what.find("At Most 1 ") != what.npos) return option + " may be given only once";
       }
-      const bool a_field = what.starts_with("--ca") && command.get_option_no_throw("--key-field") != nullptr;
+      const bool a_field = what.starts_with("--ca") && HasOwnOption(command, "--key-field");
       return what + (a_field ? " (to name the key field, use --key-field)" : "");
     }
     const std::string& first = unknown.front();
@@ -187,8 +188,8 @@ class Program {
   std::string HelpFor(const std::string& what) const {
     const std::string option = what.substr(0, what.find_first_of(":, "));
     const std::string path = PathOf(Deepest());
-    const bool global = option.starts_with("GYRE_") ||
-                        (option.starts_with("--") && Deepest().get_option_no_throw(option) == nullptr);
+    const bool global =
+        option.starts_with("GYRE_") || (option.starts_with("--") && !HasOwnOption(Deepest(), option));
     return global || path.empty() ? "--help" : path + " --help";
   }
 

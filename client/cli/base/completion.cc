@@ -6,6 +6,8 @@
 #include <array>
 #include <string_view>
 
+#include "client/cli/base/options.h"
+
 namespace gyre::cli {
 namespace {
 
@@ -84,7 +86,7 @@ bool TakesSeveralNodes(const CLI::Option& option) {
 // An option of a command, or of one that it is part of.
 const CLI::Option* Find(const CLI::App* app, const std::string& name) {
   for (; app != nullptr; app = app->get_parent()) {
-    for (const CLI::Option* option : app->get_options()) {
+    for (const CLI::Option* option : OwnOptions(*app)) {
       const std::vector<std::string> names = NamesOf(*option);
       if (std::ranges::find(names, name) != names.end()) return option;
     }
@@ -114,7 +116,7 @@ void AddValues(const CLI::App& app, const CLI::Option& option, const CompletionS
 
 void AddOptions(const CLI::App* app, std::vector<Candidate>& candidates) {
   for (; app != nullptr; app = app->get_parent()) {
-    for (const CLI::Option* option : app->get_options()) {
+    for (const CLI::Option* option : OwnOptions(*app)) {
       for (const std::string& name : NamesOf(*option)) {
         if (name.starts_with('-')) candidates.push_back({name, option->get_description()});
       }
@@ -217,7 +219,7 @@ std::vector<Candidate> Complete(const CLI::App& root, const std::vector<std::str
         candidates.push_back({command->get_name(), command->get_description()});
       }
     }
-    for (const CLI::Option* option : app->get_options()) {
+    for (const CLI::Option* option : OwnOptions(*app)) {
       if (!option->get_positional()) continue;
       if (positionals-- == 0 || TakesSeveralNodes(*option)) {
         AddValues(*app, *option, source, candidates);

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/base/endpoint.h"
 #include "client/cli/base/node_name.h"
@@ -91,6 +93,22 @@ inline std::optional<Replicas> ReplicasOf(const std::string& flag, const std::st
   if (!replicas)
     throw CLI::ValidationError(flag, "must be a number, one, quorum or all, not \"" + text + "\"");
   return replicas;
+}
+
+// The options and arguments that `command` declares itself. Newer versions of CLI11 also report the global
+// options for every command, and older ones do not. `App` is CLI::App, const or not.
+template <typename App>
+auto OwnOptions(App& command) {
+  auto options = command.get_options();
+  if (command.get_parent() == nullptr) return options;
+  for (const CLI::Option* inherited : command.get_parent()->get_options()) std::erase(options, inherited);
+  return options;
+}
+
+// `name` has its dashes, as in "--ttl".
+inline bool HasOwnOption(const CLI::App& command, const std::string& name) {
+  return std::ranges::any_of(OwnOptions(command),
+                             [&name](const CLI::Option* option) { return option->check_name(name); });
 }
 
 }  // namespace gyre::cli
