@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <numeric>
 
+#include "server/core/base/step_filter.h"
 #include "server/core/coordinator/coordinator_ops.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"
@@ -134,7 +135,8 @@ void SetClocksRightIfSplit(World& world, Cluster& cluster) {
   if (all_checked || times[times.size() / 2] - times[(times.size() - 1) / 2] <= drift_ms) return;
   world.Trace("operator", [] { return std::string("sets the clocks right"); });
   for (SimNode* node : cluster.Living()) node->SetExactClock();
-  world.RunUntil(world.now() + kCalm);
+  // To each node the correction is a step, which no majority confirms.
+  world.RunUntil(world.now() + StepFilter::kLasting + kCalm);
 }
 
 void CountHints(World& world, Cluster& cluster) {

@@ -66,7 +66,7 @@ absl::Status ClockIsUnchecked(const Turn& turn) {
   return absl::UnavailableError(
       "node " + ToString(turn.self) +
       " cannot tell yet when values expire. Since its start it has not heard from a majority of members "
-      "whose clocks agree. Start the members that are down, or correct the clocks");
+      "whose clocks agree. Start the members that are down, or correct the clocks and wait a minute");
 }
 
 }  // namespace

@@ -23,5 +23,10 @@ TEST(WatchSim, AValueThatIsVettedAwayIsTold) {
             std::vector<std::string>());
 }
 
+// No majority of the clocks agrees, and the operator corrects all of them at once.
+TEST(WatchSim, LocksWorkAgainAfterSplitClocksAreCorrected) {
+  EXPECT_EQ(Simulate({.seed = 494, .watchers = true}).violations, std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace gyre::sim
