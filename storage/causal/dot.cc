@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <charconv>
 
 namespace gyre {
 namespace {
@@ -76,13 +77,16 @@ void VersionVector::Join(const VersionVector& other) {
 
 // Not by printf: each value that a get returns has one.
 std::string ToString(const Dot& dot) {
-  std::string text;
-  text.reserve(48);
-  for (int shift = 60; shift >= 0; shift -= 4) text += "0123456789abcdef"[dot.actor.node >> shift & 15];
-  return text.append(".")
-      .append(std::to_string(dot.actor.incarnation))
-      .append("@")
-      .append(std::to_string(dot.counter));
+  // Every get spells out the dot of each sibling, so this makes no temporary strings.
+  constexpr int kDigitsMax = 20;
+  char text[16 + 2 * (1 + kDigitsMax)];
+  char* end = text;
+  for (int shift = 60; shift >= 0; shift -= 4) *end++ = "0123456789abcdef"[dot.actor.node >> shift & 15];
+  *end++ = '.';
+  end = std::to_chars(end, end + kDigitsMax, dot.actor.incarnation).ptr;
+  *end++ = '@';
+  end = std::to_chars(end, end + kDigitsMax, dot.counter).ptr;
+  return {text, end};
 }
 
 std::string ToString(const VersionVector& vector) {

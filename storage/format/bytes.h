@@ -61,7 +61,7 @@ class ByteReader {
 
   // 0, empty or nothing when the bytes run out. Here, not in bytes.cc: every record that passes is read by
   // these, and a call for each byte was a twentieth of what a lane does.
-  uint8_t Byte() {
+  [[gnu::always_inline]] uint8_t Byte() {
     std::string_view bytes;
     return Take(1, bytes) ? static_cast<uint8_t>(bytes[0]) : 0;
   }

@@ -34,7 +34,7 @@ class Quorum {
       : slots_(static_cast<uint8_t>(slots)), groups_{first, second} {
     assert(slots <= kSlotsMax);
     assert(1 <= first.need);
-    for (const Group& group : groups_) assert(group.need <= std::popcount(group.slots));
+    for (const Group& group : groups_) assert(group.need <= Count(group.slots));
   }
 
   // Records the answer of the replica in `slot` and returns the verdict. A replica is counted once: later
@@ -46,22 +46,29 @@ class Quorum {
   constexpr Verdict verdict() const {
     bool met = true;
     for (const Group& group : groups_) {
-      if (std::popcount(static_cast<Slots>(yes_ & group.slots)) >= group.need) continue;
+      if (Count(yes_ & group.slots) >= group.need) continue;
       met = false;
-      const int left = std::popcount(static_cast<Slots>(group.slots & ~no_));
+      const int left = Count(group.slots & ~no_);
       if (left < group.need) return Verdict::kLost;  // `need` can no longer be reached
     }
     return met ? Verdict::kMet : Verdict::kPending;
   }
   // Of the group that has furthest to go.
-  constexpr int acks() const { return std::popcount(static_cast<Slots>(yes_ & furthest().slots)); }
+  constexpr int acks() const { return Count(yes_ & furthest().slots); }
   constexpr int need() const { return furthest().need; }
   constexpr int replicas() const { return slots_; }
   constexpr bool Answered(int slot) const { return ((yes_ | no_) >> slot & 1) != 0; }
   constexpr bool SaidYes(int slot) const { return (yes_ >> slot & 1) != 0; }
-  constexpr bool all_answered() const { return std::popcount(static_cast<Slots>(yes_ | no_)) == slots_; }
+  constexpr bool all_answered() const { return Count(yes_ | no_) == slots_; }
 
  private:
+  // On x86-64, std::popcount calls a library function. For two or three bits this loop is shorter.
+  static constexpr int Count(unsigned slots) {
+    int count = 0;
+    for (; slots != 0; slots &= slots - 1) ++count;
+    return count;
+  }
+
   constexpr Verdict Record(int slot, Slots& side) {
     assert(0 <= slot);
     assert(slot < slots_);
@@ -69,9 +76,7 @@ class Quorum {
     return verdict();
   }
   constexpr const Group& furthest() const {
-    const auto lacks = [&](const Group& g) {
-      return g.need - std::popcount(static_cast<Slots>(yes_ & g.slots));
-    };
+    const auto lacks = [&](const Group& g) { return g.need - Count(yes_ & g.slots); };
     return groups_[1].need > 0 && lacks(groups_[1]) > lacks(groups_[0]) ? groups_[1] : groups_[0];
   }
 
