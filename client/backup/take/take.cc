@@ -7,7 +7,6 @@
 #include "client/backup/format/names.h"
 #include "client/backup/repository/publish.h"
 #include "client/backup/store/side_by_side.h"
-#include "client/backup/take/coverage.h"
 #include "client/backup/take/earlier.h"
 #include "client/backup/take/fetch_all.h"
 #include "storage/format/backup_chunk.h"
@@ -18,11 +17,13 @@ namespace {
 
 // That of the generation before, so that its chunks can be used again, unless there are many more or fewer
 // rows now.
-uint32_t ChunkRows(const ClusterInfo& cluster, const Generation* latest) {
-  constexpr uint64_t kChunksOfANode = 8192;  // about so many, until chunks have their largest size
+uint32_t ChunkRows(const ClusterInfo& cluster, const Generation* latest, bool compressed) {
+  constexpr uint64_t kCompressedRowsMin = 128;  // each chunk is compressed alone, and few rows repeat little
+  constexpr uint64_t kChunksOfANode = 8192;     // about so many, until chunks have their largest size
   uint64_t rows = 0;
   for (const NodeStatus& node : cluster.nodes) rows = std::max(rows, node.keys);
-  const uint64_t wanted = std::bit_ceil(std::max<uint64_t>(rows / kChunksOfANode, 1));
+  const uint64_t wanted =
+      std::bit_ceil(std::max<uint64_t>(rows / kChunksOfANode, compressed ? kCompressedRowsMin : 1));
   const auto fits = static_cast<uint32_t>(std::clamp<uint64_t>(wanted, kChunkRowsMin, kChunkRowsMax));
   const uint32_t before = latest != nullptr ? latest->chunk_rows : fits;
   return before <= 8 * fits && fits <= 8 * before ? before : fits;
@@ -59,12 +60,11 @@ std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>&
   return keyspaces;
 }
 
-// A member that misses this hears it from the others.
-void TellMembers(const ClusterAccess& access, const Moment& moment) {
+void TellMembers(Members& members, const Moment& moment) {
   const auto tell = [&](size_t i) {
     const NodeStatus& node = moment.cluster.nodes[i];
     const std::chrono::milliseconds age = absl::ToChronoMilliseconds(SteadyNow() - moment.begun);
-    if (moment.nodes.contains(node.id)) access.AdminOf(node).NoteBackup(age).IgnoreError();
+    if (moment.nodes.contains(node.id)) members.NoteBackup(node, age);
     return absl::OkStatus();
   };
   SideBySide(moment.cluster.nodes.size(), tell).IgnoreError();
@@ -72,8 +72,11 @@ void TellMembers(const ClusterAccess& access, const Moment& moment) {
 
 class Taking {
  public:
-  Taking(ObjectStore& store, const TakeOptions& options)
-      : store_(store), options_(options), manifest_(Manifest::Begin(store, {.manifest = RandomId()})) {}
+  Taking(ObjectStore& store, Members& members, const TakeOptions& options)
+      : store_(store),
+        members_(members),
+        options_(options),
+        manifest_(Manifest::Begin(store, {.manifest = RandomId()})) {}
 
   absl::StatusOr<TakeResult> Run(const ClusterInfo& cluster);
   // A chunk that was used again turned out to be damaged.
@@ -81,10 +84,11 @@ class Taking {
 
  private:
   absl::Status Prepare(const ClusterInfo& cluster);
-  absl::Status Fetch(Snapshots& snapshots);
-  absl::Status Finish(const Moment& moment, const Lease& lease);
+  absl::Status Fetch(SnapshotRounds& snapshots);
+  absl::Status Finish(const SnapshotRounds& snapshots, const Lease& lease);
 
   ObjectStore& store_;
+  Members& members_;
   const TakeOptions& options_;
   Manifest manifest_;
   ChunkIndex index_;
@@ -98,9 +102,9 @@ absl::StatusOr<TakeResult> Taking::Run(const ClusterInfo& cluster) {
   const absl::StatusOr<std::unique_ptr<Lease>> lease = Lease::Take(store_, manifest_.generation.manifest);
   if (!lease.ok()) return lease.status();
   if (absl::Status status = Prepare(cluster); !status.ok()) return status;
-  Snapshots snapshots(options_, cluster, manifest_.generation.chunk_rows);
+  SnapshotRounds snapshots(options_, cluster.cluster_id);
   if (absl::Status status = Fetch(snapshots); !status.ok()) return status;
-  if (absl::Status status = Finish(snapshots.moment(), **lease); !status.ok()) return status;
+  if (absl::Status status = Finish(snapshots, **lease); !status.ok()) return status;
   return result_;
 }
 
@@ -112,7 +116,7 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   generation.cluster_id = cluster.cluster_id;
   generation.number = history->highest_number();
   if (!history->generations.empty()) result_.previous_ms = history->generations.back().made_at_ms;
-  generation.chunk_rows = ChunkRows(cluster, history->Latest());
+  generation.chunk_rows = ChunkRows(cluster, history->Latest(), store_.key() != nullptr);
   generation.retention = {options_.keep.value_or(history->retention().count),
                           options_.keep_for_ms.value_or(history->retention().age_ms)};
   const absl::StatusOr<uint64_t> damaged =
@@ -121,8 +125,10 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   return damaged.status();
 }
 
-absl::Status Taking::Fetch(Snapshots& snapshots) {
-  for (absl::StatusOr<NodeStreams> streams = snapshots.Take();;) {
+absl::Status Taking::Fetch(SnapshotRounds& snapshots) {
+  for (SnapshotRounds::Step step = snapshots.Take(SteadyNow());;) {
+    absl::StatusOr<NodeStreams> streams =
+        RunRound(snapshots, step, members_, manifest_.generation.chunk_rows, options_.progress);
     if (!streams.ok()) return streams.status();
     std::erase_if(nodes_, [&](const auto& node) { return !snapshots.moment().nodes.contains(node.first); });
     manifest_.generation.made_at_ms = snapshots.moment().last_ms;
@@ -148,16 +154,17 @@ absl::Status Taking::Fetch(Snapshots& snapshots) {
     }
     if (broken.empty() || snapshots.LeaveOut(broken)) return absl::OkStatus();
     if (!damage.ok()) return damage;
-    streams = snapshots.Renew(broken);
+    step = snapshots.Renew(SteadyNow(), broken);
   }
 }
 
-absl::Status Taking::Finish(const Moment& moment, const Lease& lease) {
-  std::set<std::string> doubtful = moment.left_out;
+absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease) {
+  const Moment& moment = snapshots.moment();
+  std::set<std::string> lossy;
   for (const auto& [id, node] : nodes_) {
-    if (node.filling || !node.manifest.mismatches.empty()) doubtful.insert(id);
+    if (node.filling || !node.manifest.mismatches.empty()) lossy.insert(id);
   }
-  const std::vector<std::string> missing_writes = Coverage(moment.cluster).MayMissWrites(doubtful);
+  const std::vector<std::string> missing_writes = snapshots.MayMissWrites(lossy);
   Generation& generation = manifest_.generation;
   generation.held = moment.held;
   generation.keyspaces = KeyspacesOf(nodes_, missing_writes);
@@ -181,15 +188,16 @@ absl::Status Taking::Finish(const Moment& moment, const Lease& lease) {
     if (node.member && node.given_up && !options_.without.contains(node.id))
       result_.given_up.push_back(node.id);
   }
-  if (missing_writes.empty()) TellMembers(options_.cluster, moment);
+  if (missing_writes.empty()) TellMembers(members_, moment);
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::StatusOr<TakeResult> Take(ObjectStore& store, const ClusterInfo& cluster, TakeOptions options) {
+absl::StatusOr<TakeResult> Take(ObjectStore& store, Members& members, const ClusterInfo& cluster,
+                                TakeOptions options) {
   for (;;) {
-    Taking taking(store, options);
+    Taking taking(store, members, options);
     absl::StatusOr<TakeResult> taken = taking.Run(cluster);
     if (!taking.met_damage() || std::exchange(options.verify, true)) return taken;
   }

@@ -1,6 +1,7 @@
 // Adds a generation to a repository.
 #pragma once
 
+#include "client/backup/take/members.h"
 #include "client/backup/take/options.h"
 
 namespace gyre::backup {
@@ -21,8 +22,9 @@ struct TakeResult {
 // It changes and removes nothing that the repository has. What it has fetched before an error or a crash is
 // not fetched again. If the generation misses no acknowledged write, the members are told of it.
 //
-// Errors, beside those of the repository and of Snapshots: FAILED_PRECONDITION: the repository is of another
-// cluster, or from before a take-over.
-absl::StatusOr<TakeResult> Take(ObjectStore& store, const ClusterInfo& cluster, TakeOptions options);
+// Errors, beside those of the repository and of SnapshotRounds: FAILED_PRECONDITION: the repository is of
+// another cluster, or from before a take-over.
+absl::StatusOr<TakeResult> Take(ObjectStore& store, Members& members, const ClusterInfo& cluster,
+                                TakeOptions options);
 
 }  // namespace gyre::backup

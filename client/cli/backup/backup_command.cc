@@ -16,6 +16,7 @@ namespace {
 
 struct BackupFlags {
   std::string location;
+  PassphraseFlags passphrase;
   backup::TakeOptions options;
   std::vector<std::string> without;
   std::optional<uint64_t> wait_ms;
@@ -37,7 +38,7 @@ absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::Ob
     if (!id.ok()) return id.status();
     options.without.insert(*id);
   }
-  return backup::Take(store, *cluster, options);
+  return backup::Take(store, *backup::MembersAt(options.cluster, *cluster), *cluster, options);
 }
 
 std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
@@ -77,7 +78,8 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
 
 // A prune that fails is only a warning, because the backup is complete.
 void Backup(Session& session, const BackupFlags& flags) {
-  const std::unique_ptr<backup::ObjectStore> store = OpenOrFail(session, flags.location, /*create=*/true);
+  const std::unique_ptr<backup::ObjectStore> store =
+      OpenOrFail(session, flags.location, flags.passphrase, /*create=*/true);
   if (store == nullptr) return;
   NodeLabels labels;
   const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags, labels);
@@ -130,7 +132,9 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
   const auto flags = std::make_shared<BackupFlags>();
   backup::TakeOptions& options = flags->options;
   CLI::App& command = *cluster.add_subcommand("backup", "Back up all keyspaces to a directory or to S3");
-  AddLocation(command, flags->location);
+  AddLocation(command, flags->location, flags->passphrase);
+  command.add_flag("--encrypt", flags->passphrase.encrypt,
+                   "Encrypt and compress a new repository (default if a passphrase is given)");
   command.add_option("--without", flags->without, "Skip this node, even if the backup may then miss writes")
       ->type_name("NODE")
       ->transform(NodeName());
