@@ -35,6 +35,7 @@ dependencies:
   - spdlog
   - tomlplusplus
   - zlib
+  - zstd
   # Tests
   - gmock
   - grpcio

@@ -29,6 +29,8 @@ const std::vector<HelpTopic>& HelpTopics() {
         {"GYRE_CA", "The CA certificate, like --ca"},
         {"GYRE_CERT", "Your certificate, like --cert"},
         {"GYRE_KEY", "Your private key, like --key"},
+        {"GYRE_PASSPHRASE_FILE", "For encrypted backups, like --passphrase-file. It must not be empty"},
+        {"GYRE_PASSPHRASE_COMMAND", "For encrypted backups, like --passphrase-command. It must not be empty"},
         {"GYRE_LOCK_TOKEN", "The fencing token, which gyre lock sets for the program that it runs"},
         {"NO_COLOR", "Turns colour off if it is not empty"},
         {"XDG_CONFIG_HOME", "The directory that holds gyre/profiles.toml (default ~/.config)"},
@@ -36,7 +38,10 @@ const std::vector<HelpTopic>& HelpTopics() {
         {"AWS_...",
          "For backups in S3: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_REGION, "
          "AWS_ENDPOINT_URL, AWS_PROFILE, AWS_CA_BUNDLE and AWS_MAX_ATTEMPTS. The files in ~/.aws are read "
-         "too"}},
+         "too"},
+        {"S3_...",
+         "For backups in S3: S3_ADDRESSING_STYLE, S3_STORAGE_CLASS, S3_SSE, S3_SSE_KMS_KEY_ID and "
+         "S3_STALL_SECONDS"}},
        "An option overrides its variable, and so does a profile that you name with --profile. Variables "
        "override any other profile. An empty variable counts as unset."},
       {"terms",

@@ -51,6 +51,7 @@ find_package(CURL REQUIRED)
 pkg_check_modules(isal REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(pugixml REQUIRED IMPORTED_TARGET pugixml)
 pkg_check_modules(sqlite3 REQUIRED IMPORTED_TARGET sqlite3)
+pkg_check_modules(libzstd REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(libedit REQUIRED IMPORTED_TARGET libedit)
 pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 # Small allocations are a quarter of what a request costs with glibc's allocator; sanitizers bring their own.

@@ -80,9 +80,10 @@ SavedNode = collections.namedtuple("SavedNode", "id stable_cut cut_of_all runs")
 
 
 class _Part(io.BytesIO):
-    def __init__(self, path, letter):
+    def __init__(self, path, letters):
         super().__init__(path.read_bytes())
-        assert self.read(1) == letter
+        self.letter, = self.read(1)
+        assert self.letter in letters
 
     def varint(self):
         byte, = self.read(1)
@@ -96,12 +97,14 @@ class _Part(io.BytesIO):
 
 
 def _chunks(root, path):
-    page = _Part(path, b"P")
+    page = _Part(path, b"PQ")
     for _ in range(page.varint()):
         sha256, pack = page.read(32).hex(), page.read(8).hex()
         offset, size, rows, _, _ = (page.varint() for _ in range(5))
         page.read(8 * page.read(21)[-1])
         page.text()
+        if page.letter == ord("Q"):
+            page.varint()
         yield Chunk(sha256, root / "packs" / pack[:2] / pack, offset, size, rows)
 
 

@@ -77,6 +77,34 @@ KeyspaceInfo TakeKeyspace(const Json& json) {
           .partition_bytes = json.contains("partition_bytes") ? Take<uint32_t>(json, "partition_bytes") : 0};
 }
 
+// Release 0.4 ignores these fields.
+void AddOptionalFields(const Generation& head, Json& json) {
+  const Retention& retention = head.retention;
+  if (head.stops_old_prunes || retention.has_calendar()) {
+    json["keep"] = kKeepEverything.count;
+    json["keep_for_ms"] = kKeepEverything.age_ms;
+    json["retention"] = {{"keep", retention.count},
+                         {"keep_for_ms", retention.age_ms},
+                         {"daily", retention.daily},
+                         {"weekly", retention.weekly},
+                         {"monthly", retention.monthly}};
+  }
+  if (head.packed_apart) json["packed_apart"] = true;
+  if (head.trimmed) json["trimmed"] = {{"packs", head.trimmed->packs}, {"pages", head.trimmed->pages}};
+}
+
+void TakeOptionalFields(const Json& json, Generation& head) {
+  head.stops_old_prunes = json.contains("retention");
+  if (head.stops_old_prunes) {
+    const auto take = [&](const char* name) { return Take<uint64_t>(json["retention"], name); };
+    head.retention = {take("keep"), take("keep_for_ms"), take("daily"), take("weekly"), take("monthly")};
+  }
+  head.packed_apart = json.contains("packed_apart") && Take<bool>(json, "packed_apart");
+  if (!json.contains("trimmed")) return;
+  head.trimmed = {Take<std::string>(json["trimmed"], "packs"), Take<std::string>(json["trimmed"], "pages")};
+  if (!IdAt(head.trimmed->packs) || !IdAt(head.trimmed->pages)) throw Wrong{"\"trimmed\" names no lists"};
+}
+
 Generation TakeHead(const Json& json, bool old) {
   Generation head = {.cluster_id = TakeHex(json, "cluster"),
                      .made_at_ms = Take<uint64_t>(json, "made_at_ms"),
@@ -101,6 +129,7 @@ Generation TakeHead(const Json& json, bool old) {
   head.bytes = Take<uint64_t>(json, "bytes");
   head.added_bytes = Take<uint64_t>(json, "added_bytes");
   head.retention = {Take<uint64_t>(json, "keep"), Take<uint64_t>(json, "keep_for_ms")};
+  TakeOptionalFields(json, head);
   return head;
 }
 
@@ -144,21 +173,22 @@ void Generation::KeepOnly(const std::vector<std::string>& names) {
 std::string EncodeGeneration(const Generation& generation) {
   Json keyspaces = Json::array();
   for (const SavedKeyspace& keyspace : generation.keyspaces) keyspaces.push_back(KeyspaceJson(keyspace));
-  const Json json = {{"format", kBackupFormat},
-                     {"generation", generation.number},
-                     {"manifest", HexOf(generation.manifest)},
-                     {"cluster", HexOf(generation.cluster_id)},
-                     {"made_at_ms", generation.made_at_ms},
-                     {"chunk_rows", generation.chunk_rows},
-                     {"held", generation.held},
-                     {"keyspaces", keyspaces},
-                     {"nodes", generation.nodes},
-                     {"parts", generation.parts},
-                     {"left_out", generation.left_out},
-                     {"bytes", generation.bytes},
-                     {"added_bytes", generation.added_bytes},
-                     {"keep", generation.retention.count},
-                     {"keep_for_ms", generation.retention.age_ms}};
+  Json json = {{"format", kBackupFormat},
+               {"generation", generation.number},
+               {"manifest", HexOf(generation.manifest)},
+               {"cluster", HexOf(generation.cluster_id)},
+               {"made_at_ms", generation.made_at_ms},
+               {"chunk_rows", generation.chunk_rows},
+               {"held", generation.held},
+               {"keyspaces", keyspaces},
+               {"nodes", generation.nodes},
+               {"parts", generation.parts},
+               {"left_out", generation.left_out},
+               {"bytes", generation.bytes},
+               {"added_bytes", generation.added_bytes},
+               {"keep", generation.retention.count},
+               {"keep_for_ms", generation.retention.age_ms}};
+  AddOptionalFields(generation, json);
   const std::string line = json.dump() + "\n";
   return line + ChecksumLine(Sha256(line));
 }

@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,11 +12,27 @@
 
 namespace gyre::backup {
 
-// A generation stays while either holds.
+// A generation stays while any of these holds.
 struct Retention {
   uint64_t count = 7;                                // it is among so many newest ones
   uint64_t age_ms = uint64_t{7} * 24 * 3600 * 1000;  // it is younger
+  // It is the last of its day, week or month, in so many of the latest ones that have a generation.
+  uint64_t daily = 0;
+  uint64_t weekly = 0;
+  uint64_t monthly = 0;
+
+  bool has_calendar() const { return daily > 0 || weekly > 0 || monthly > 0; }
   bool operator==(const Retention&) const = default;
+};
+
+// Release 0.4 knows only `count` and `age_ms`. Where it would remove too much by them, a head shows it these.
+inline constexpr Retention kKeepEverything = {UINT32_MAX, uint64_t{365'000} * 24 * 3600 * 1000};
+
+// The lists of what a trimmed generation still uses, each by its SHA-256 in hexadecimal digits.
+struct TrimLists {
+  std::string packs;
+  std::string pages;
+  bool operator==(const TrimLists&) const = default;
 };
 
 struct SavedKeyspace : KeyspaceInfo {
@@ -42,6 +59,9 @@ struct Generation {
   uint64_t bytes = 0;                    // of its chunks, each counted once
   uint64_t added_bytes = 0;              // of those that its run has stored
   Retention retention;                   // for the repository, until a later generation has another
+  bool stops_old_prunes = false;         // release 0.4 sees kKeepEverything; calendar counts imply this
+  bool packed_apart = false;             // a pack has chunks of one keyspace only; false before 0.5
+  std::optional<TrimLists> trimmed;      // set: a prune has taken keyspaces out of `keyspaces`
 
   bool is_old() const { return manifest == 0; }
   uint64_t keys() const;

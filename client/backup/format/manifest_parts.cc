@@ -11,7 +11,7 @@
 namespace gyre::backup {
 namespace {
 
-enum class Part : uint8_t { kPage = 'P', kNode = 'N', kPackList = 'L' };
+enum class Part : uint8_t { kPage = 'P', kSealedPage = 'Q', kNode = 'N', kPackList = 'L' };
 constexpr size_t kStretchBytes = 24;
 
 ByteWriter WriterOf(Part part) {
@@ -39,7 +39,7 @@ Stretch ReadStretch(ByteReader& in) {
   return stretch;
 }
 
-ChunkRef ReadChunkRef(ByteReader& in) {
+ChunkRef ReadChunkRef(ByteReader& in, bool sealed) {
   ChunkRef chunk = {.sha256 = std::string(in.Bytes(kSha256Bytes)),
                     .pack = in.Fixed64(),
                     .offset = in.Varint(),
@@ -51,7 +51,12 @@ ChunkRef ReadChunkRef(ByteReader& in) {
   const uint8_t has_next = in.Byte();
   if (has_next == 1) chunk.mark.next = in.Fixed64();
   chunk.mark.sum = in.LengthPrefixed();
-  if (has_next > 1 || chunk.offset > UINT32_MAX || chunk.bytes == 0 || chunk.bytes > kChunkBytesMax ||
+  if (sealed) {
+    chunk.plain_bytes = in.Varint();
+    in.Expect(chunk.plain_bytes != 0);
+  }
+  if (has_next > 1 || chunk.offset > UINT32_MAX || chunk.bytes == 0 ||
+      chunk.content_bytes() > kChunkBytesMax || chunk.bytes > chunk.content_bytes() + kSealedChunkGrowthMax ||
       chunk.mark.last < chunk.mark.first) {
     in.Fail();
   }
@@ -77,7 +82,8 @@ bool NodeManifest::IsVoid(const BackupMark& mark) const {
 std::string EncodePage(std::span<const ChunkRef> chunks) {
   assert(!chunks.empty());
   assert(chunks.size() <= kChunksOfPage);
-  ByteWriter out = WriterOf(Part::kPage);
+  const bool sealed = chunks.front().plain_bytes != 0;
+  ByteWriter out = WriterOf(sealed ? Part::kSealedPage : Part::kPage);
   out.Varint(chunks.size());
   for (const ChunkRef& chunk : chunks) {
     out.Bytes(chunk.sha256);
@@ -90,18 +96,21 @@ std::string EncodePage(std::span<const ChunkRef> chunks) {
     out.Byte(chunk.mark.next ? 1 : 0);
     if (chunk.mark.next) out.Fixed64(*chunk.mark.next);
     out.LengthPrefixed(chunk.mark.sum);
+    assert(sealed == (chunk.plain_bytes != 0));
+    if (sealed) out.Varint(chunk.plain_bytes);
   }
   return out.Finish();
 }
 
 std::optional<std::vector<ChunkRef>> DecodePage(std::string_view bytes) {
-  ByteReader in = ReaderOf(Part::kPage, bytes);
+  const bool sealed = bytes.starts_with(static_cast<char>(Part::kSealedPage));
+  ByteReader in = ReaderOf(sealed ? Part::kSealedPage : Part::kPage, bytes);
   const size_t count = in.Count(kSha256Bytes);
   if (count == 0 || count > kChunksOfPage) return std::nullopt;
   std::vector<ChunkRef> chunks;
   chunks.reserve(count);
   for (Position last; chunks.size() < count; last = chunks.back().stretch().last) {
-    if (chunks.emplace_back(ReadChunkRef(in)).stretch().first < last) return std::nullopt;
+    if (chunks.emplace_back(ReadChunkRef(in, sealed)).stretch().first < last) return std::nullopt;
   }
   if (!in.AtEnd()) return std::nullopt;
   return chunks;

@@ -19,6 +19,9 @@ namespace gyre::backup {
 
 inline constexpr size_t kChunksOfPage = 1024;  // at most
 
+// Compression and encryption make a chunk of random bytes longer, by no more than this.
+inline constexpr size_t kSealedChunkGrowthMax = 128 << 10;
+
 // Of a row, in the order of rows.
 struct Position {
   uint32_t keyspace = 0;
@@ -38,12 +41,14 @@ struct ChunkRef {
   std::string sha256;  // 32 bytes
   uint64_t pack = 0;   // 0: it is a file of its own, as before 0.4
   uint64_t offset = 0;
-  uint64_t bytes = 0;
+  uint64_t bytes = 0;  // in the pack
   uint64_t rows = 0;
   uint64_t keys = 0;           // rows that have a value
   uint64_t keys_until_ms = 0;  // since 1970: then a value expires, and there may be fewer; 0: none does
   BackupMark mark;
+  uint64_t plain_bytes = 0;  // before compression and encryption; 0 in a plain repository
 
+  uint64_t content_bytes() const { return plain_bytes != 0 ? plain_bytes : bytes; }
   Stretch stretch() const { return {{mark.keyspace, mark.first}, {mark.keyspace, mark.last}}; }
   bool operator==(const ChunkRef&) const = default;
 };
@@ -75,7 +80,7 @@ struct NodeManifest {
 // How many bytes of each pack a generation uses.
 using PackList = absl::btree_map<uint64_t, uint64_t>;
 
-// REQUIRES: 1 to kChunksOfPage chunks.
+// REQUIRES: 1 to kChunksOfPage chunks, of which all or none have `plain_bytes`.
 std::string EncodePage(std::span<const ChunkRef> chunks);
 std::optional<std::vector<ChunkRef>> DecodePage(std::string_view bytes);
 

@@ -49,6 +49,10 @@ std::string PageName(uint64_t manifest, uint64_t page) {
 
 std::string PackListName(uint64_t manifest) { return FolderOfManifest(manifest) + "packs"; }
 
+std::string TrimListName(uint64_t manifest, std::string_view sha256_hex) {
+  return FolderOfManifest(manifest) + HexOf(IdAt(sha256_hex).value_or(0)) + ".list";
+}
+
 std::string PackName(uint64_t pack) { return kPacks + HexOf(pack).substr(0, 2) + "/" + HexOf(pack); }
 
 std::string OldChunkName(std::string_view sha256) {
@@ -62,6 +66,10 @@ std::optional<uint64_t> GenerationOfName(std::string_view name) {
   return number != 0 && (name == GenerationName(number) || name == GenerationName(number, kSpares))
              ? std::optional<uint64_t>(number)
              : std::nullopt;
+}
+
+std::optional<uint64_t> PageOfName(std::string_view name) {
+  return ManifestOfName(name) && name.ends_with(kPageSuffix) ? IdAt(LastPart(name)) : std::nullopt;
 }
 
 std::optional<uint64_t> ManifestOfName(std::string_view name) {

@@ -22,6 +22,12 @@ inline constexpr char kOldManifest[] = "manifest.jsonl";
 inline constexpr char kOldMarks[] = "manifest.marks";
 inline constexpr char kOldChunks[] = "chunks/";
 
+// An encrypted repository has this before each name. So whichever of its objects are lost, no release takes
+// the rest for a plain repository.
+inline constexpr std::string_view kEncryptedPrefix = "encrypted-";
+inline constexpr char kKeyFolder[] = "encrypted-keys/";
+inline std::string EncryptedName(const std::string& name) { return std::string(kEncryptedPrefix) + name; }
+
 // For a manifest, a page, a pack or a lease; never 0. Ids are not derived from content, so that a prune that
 // is late with a removal cannot hit a new object.
 uint64_t RandomId();
@@ -33,11 +39,13 @@ std::string GenerationName(uint64_t number, const char* folder = kGenerations);
 std::string NodeManifestName(uint64_t manifest, size_t node);
 std::string PageName(uint64_t manifest, uint64_t page);
 std::string PackListName(uint64_t manifest);
+std::string TrimListName(uint64_t manifest, std::string_view sha256_hex);
 std::string PackName(uint64_t pack);
 std::string OldChunkName(std::string_view sha256);
 
 // What an object belongs to; nullopt if it is none of that kind.
 std::optional<uint64_t> GenerationOfName(std::string_view name);
+std::optional<uint64_t> PageOfName(std::string_view name);
 // These also take the remains of an interrupted write for a part of it.
 std::optional<uint64_t> ManifestOfName(std::string_view name);
 std::optional<uint64_t> PackOfName(std::string_view name);

@@ -21,14 +21,15 @@ std::string PlaceName(uint64_t cluster_id, const std::string& selection) {
 }
 
 std::string EncodePlace(const Place& place) {
-  const Json json = {{"manifest", place.manifest},
-                     {"overwrite", place.overwrite},
-                     {"restore", ToHexDigits(place.restore)},
-                     {"row_key", ToHexDigits(place.row_key)},
-                     {"keys", place.keys},
-                     {"written", place.written},
-                     {"kept", place.kept},
-                     {"ahead", place.ahead}};
+  Json json = {{"manifest", place.manifest},
+               {"overwrite", place.overwrite},
+               {"restore", ToHexDigits(place.restore)},
+               {"row_key", ToHexDigits(place.row_key)},
+               {"keys", place.keys},
+               {"written", place.written},
+               {"kept", place.kept},
+               {"ahead", place.ahead}};
+  if (place.leftovers) json["leftovers"] = true;
   const std::string text = json.dump() + "\n";
   return text + Sha256Hex(text) + "\n";
 }
@@ -47,6 +48,7 @@ std::optional<Place> DecodePlace(std::string_view text) {
              .keys = Take<uint64_t>(json, "keys"),
              .written = Take<uint64_t>(json, "written"),
              .kept = Take<uint64_t>(json, "kept")};
+    place.leftovers = json.contains("leftovers");
     if (json.contains("ahead")) place.ahead = Take<uint64_t>(json, "ahead");
     if (!FromHexDigits(Take<std::string>(json, "restore"), place.restore) ||
         !FromHexDigits(Take<std::string>(json, "row_key"), place.row_key)) {

@@ -19,7 +19,8 @@ struct Place {
   uint64_t keys = 0;    // up to there
   uint64_t written = 0;
   uint64_t kept = 0;
-  uint64_t ahead = 4096;  // so many keys behind the place may have been begun; 0.2 does not say it
+  uint64_t ahead = 4096;   // so many keys behind the place may have been begun; 0.2 does not say it
+  bool leftovers = false;  // When it began, the cluster had the keyspace of a missing DynamoDB table.
   bool operator==(const Place&) const = default;
 
   // As Generation::manifest.

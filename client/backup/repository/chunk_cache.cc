@@ -33,14 +33,14 @@ ChunkCache::Loaded ChunkCache::Load(std::span<const ChunkRef> ahead) {
   }
   std::vector<ChunkRef> wanted;
   for (uint64_t bytes = 0; !ahead.empty() && bytes < kAheadBytes; ahead = ahead.subspan(1)) {
-    bytes += ahead.front().bytes;
+    bytes += ahead.front().content_bytes();
     if (!loaded_.contains(ahead.front().sha256)) wanted.push_back(ahead.front());
   }
   absl::StatusOr<ChunkContents> contents = ReadChunks(store_, wanted);
   if (!contents.ok()) return contents.status();
   for (size_t i = 0; i < wanted.size(); ++i) {
     loaded_[wanted[i].sha256] = Unpack(wanted[i], std::move((*contents)[i]));
-    bytes_ += order_.emplace_back(wanted[i].sha256, wanted[i].bytes + sizeof(ChunkRef)).second;
+    bytes_ += order_.emplace_back(wanted[i].sha256, wanted[i].content_bytes() + sizeof(ChunkRef)).second;
   }
   return loaded_[wanted.front().sha256];
 }

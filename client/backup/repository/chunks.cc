@@ -5,6 +5,7 @@
 #include <numeric>
 #include <utility>
 
+#include "client/backup/encryption/sealed.h"
 #include "client/backup/format/names.h"
 #include "client/backup/repository/repository.h"
 #include "client/backup/store/side_by_side.h"
@@ -47,7 +48,7 @@ absl::StatusOr<StoredPacks> ListPacks(ObjectStore& store) {
   StoredPacks packs;
   absl::Status status = store.List(kPacks, [&](const ObjectInfo& object) {
     const std::optional<uint64_t> pack = PackOfName(object.name);
-    if (pack && object.name == PackName(*pack)) packs[*pack] = {object.bytes, object.written};
+    if (pack && object.name == PackName(*pack)) packs[*pack] = {object.bytes, object.written, object.archived};
     return true;
   });
   if (!status.ok()) return status;
@@ -74,6 +75,7 @@ absl::StatusOr<ChunkContents> ReadChunks(ObjectStore& store, std::span<const Chu
       }
       contents[i] =
           bytes->substr(std::min<size_t>(chunks[i].offset - read.begin, bytes->size()), chunks[i].bytes);
+      if (store.key() != nullptr) contents[i] = OpenChunk(*store.key(), *contents[i], chunks[i]).value_or("");
       if (Sha256(*contents[i]) != chunks[i].sha256) contents[i] = DamageOf(store, read.object, "is damaged");
     }
     return absl::IsDataLoss(bytes.status()) ? absl::OkStatus() : bytes.status();
@@ -84,7 +86,7 @@ absl::StatusOr<ChunkContents> ReadChunks(ObjectStore& store, std::span<const Chu
 
 absl::Status ChunkVerifier::Add(const ChunkRef& chunk) {
   chunks_.push_back(chunk);
-  bytes_ += chunk.bytes + sizeof chunk;
+  bytes_ += chunk.content_bytes() + sizeof chunk;
   return bytes_ >= kSideBySide * kRequestBytes ? Flush() : absl::OkStatus();
 }
 

@@ -16,6 +16,7 @@ namespace gyre::backup {
 struct StoredPack {
   uint64_t bytes = 0;
   absl::Time written;
+  bool archived = false;
 };
 using StoredPacks = absl::btree_map<uint64_t, StoredPack>;  // by id
 absl::StatusOr<StoredPacks> ListPacks(ObjectStore& store);

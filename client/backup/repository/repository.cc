@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/backup/encryption/encrypted_store.h"
 #include "client/backup/format/names.h"
 #include "client/backup/format/old_manifest.h"
 #include "client/backup/s3/s3_store.h"
@@ -20,8 +21,12 @@ bool IsOfBackup(const std::string& name) {
          name.starts_with(std::string(kRestores) + "restore-");
 }
 
-// A mistyped location must not be filled with packs, nor be pruned.
-absl::Status CheckIsRepository(ObjectStore& store) {
+struct LocationSurvey {
+  bool has_plain_backups = false;
+  std::string stranger;  // without those: the name of any object
+};
+
+absl::StatusOr<LocationSurvey> SurveyLocation(ObjectStore& store) {
   constexpr int kLooksMax = 100;
   std::string stranger;
   for (const char* const folder : {kGenerations, kPacks, kOldChunks, ""}) {
@@ -32,31 +37,55 @@ absl::Status CheckIsRepository(ObjectStore& store) {
       if (!object.name.empty() && !object.name.ends_with('/')) stranger = object.name;
       return !ours && ++looks < kLooksMax;
     });
-    if (!status.ok() || ours) return status;
+    if (!status.ok()) return status;
+    if (ours) return LocationSurvey{.has_plain_backups = true};
   }
-  if (stranger.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError(store.location() + " holds files that are not part of a backup (" +
-                                       stranger +
-                                       "); choose a location that has backups, or is empty or new");
-}
-
-absl::StatusOr<Generation> ReadHeadOrSpare(ObjectStore& store, uint64_t number) {
-  if (number == 0) return ReadOldHead(store);
-  absl::StatusOr<Generation> head = ReadHead(store, number, kGenerations);
-  if (!absl::IsNotFound(head.status()) && !absl::IsDataLoss(head.status())) return head;
-  absl::StatusOr<Generation> spare = ReadHead(store, number, kSpares);
-  return absl::IsNotFound(spare.status()) ? head : spare;
+  return LocationSurvey{.stranger = stranger};
 }
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create) {
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create,
+                                                            const Unlocking& unlocking) {
   const bool is_url = location.starts_with("s3:") || location.find("://") < location.find('/');
   absl::StatusOr<std::unique_ptr<ObjectStore>> store =
       is_url ? OpenS3(location) : OpenDirectory(location, create);
   if (!store.ok()) return store;
-  if (absl::Status status = CheckIsRepository(**store); !status.ok()) return status;
-  return store;
+  return OpenRepositoryIn(*std::move(store), create, unlocking);
+}
+
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepositoryIn(std::unique_ptr<ObjectStore> store, bool create,
+                                                              const Unlocking& unlocking) {
+  const absl::StatusOr<LocationSurvey> found = SurveyLocation(*store);
+  if (!found.ok()) return found.status();
+  const absl::StatusOr<bool> encrypted = IsEncrypted(*store);
+  if (!encrypted.ok()) return encrypted.status();
+  if (!*encrypted) {
+    // A mistyped location must not be filled with packs, nor be pruned.
+    if (!found->stranger.empty()) {
+      return absl::FailedPreconditionError(store->location() +
+                                           " holds files that are not part of a backup (" + found->stranger +
+                                           "); choose a location that has backups, or is empty or new");
+    }
+    if (!unlocking.required) return store;
+    // Also for a restore: whoever can write to the storage can put plain backups in place of encrypted ones.
+    if (found->has_plain_backups) {
+      return absl::FailedPreconditionError(store->location() +
+                                           " is not encrypted. For encrypted backups, name a new location. "
+                                           "To use it as it is, give no passphrase by option or by variable");
+    }
+  }
+  absl::StatusOr<UnlockedKey> unlocked = UnlockKey(*store, unlocking, create);
+  if (found->has_plain_backups) {
+    const std::string mixed = store->location() +
+                              " also holds plain backups. To use those, move all that does not begin with "
+                              "encrypted- to another location";
+    if (!unlocked.ok())
+      return absl::Status(unlocked.status().code(), std::string(unlocked.status().message()) + ". " + mixed);
+    unlocked->warnings.push_back(mixed);
+  }
+  if (!unlocked.ok()) return unlocked.status();
+  return std::make_unique<EncryptedStore>(std::move(store), *std::move(unlocked));
 }
 
 const Generation* History::Find(uint64_t number) const {
@@ -78,6 +107,14 @@ absl::StatusOr<Generation> ReadHead(ObjectStore& store, uint64_t number, const c
     return head->number == number ? head : DamageOf(store, name, "belongs to another generation");
   return absl::Status(head.status().code(),
                       store.location() + "/" + name + " " + std::string(head.status().message()));
+}
+
+absl::StatusOr<Generation> ReadHeadOrSpare(ObjectStore& store, uint64_t number) {
+  if (number == 0) return ReadOldHead(store);
+  absl::StatusOr<Generation> head = ReadHead(store, number, kGenerations);
+  if (!absl::IsNotFound(head.status()) && !absl::IsDataLoss(head.status())) return head;
+  absl::StatusOr<Generation> spare = ReadHead(store, number, kSpares);
+  return absl::IsNotFound(spare.status()) ? head : spare;
 }
 
 absl::StatusOr<History> ReadHistory(ObjectStore& store) {
@@ -133,7 +170,8 @@ absl::Status WritePart(ObjectStore& store, const std::string& name, std::string_
 }
 
 absl::Status DamageOf(const ObjectStore& store, const std::string& name, const std::string& what) {
-  return absl::DataLossError(store.location() + "/" + name + " " + what);
+  return absl::DataLossError(store.location() + "/" + (store.key() != nullptr ? EncryptedName(name) : name) +
+                             " " + what);
 }
 
 std::string TimeText(uint64_t ms) {

@@ -8,7 +8,9 @@
 #include <memory>
 #include <vector>
 
+#include "client/backup/encryption/key_folder.h"
 #include "client/backup/format/generation.h"
+#include "client/backup/repository/retention.h"
 #include "client/backup/store/object_store.h"
 #include "storage/format/sha256.h"
 
@@ -19,8 +21,13 @@ using Progress = std::function<void(const char* doing, uint64_t done, uint64_t t
 inline void ShowNothing(const char* /*doing*/, uint64_t /*done*/, uint64_t /*total*/) {}
 
 // `location` is a directory, or s3://BUCKET/PREFIX. With `create` a directory is made if it is missing.
-// FAILED_PRECONDITION: it holds other things than backups.
-absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create);
+// FAILED_PRECONDITION: it holds other things than backups, or plain ones although encryption is required.
+// For an encrypted repository the result is an EncryptedStore, and the errors include those of UnlockKey.
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepository(const std::string& location, bool create,
+                                                            const Unlocking& unlocking = {});
+// The same for the objects of `store`.
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenRepositoryIn(std::unique_ptr<ObjectStore> store, bool create,
+                                                              const Unlocking& unlocking);
 
 struct History {
   std::vector<Generation> generations;      // the oldest first
@@ -33,11 +40,12 @@ struct History {
   // The newest that is not from before 0.4; nullptr: there is none.
   const Generation* Latest() const;
   uint64_t highest_number() const { return written.empty() ? 0 : written.rbegin()->first; }
-  Retention retention() const { return Latest() != nullptr ? Latest()->retention : Retention(); }
+  Retention retention() const { return RememberedRetention(generations); }
 };
 absl::StatusOr<History> ReadHistory(ObjectStore& store);
 // One of the two copies. A generation is there as long as either is.
 absl::StatusOr<Generation> ReadHead(ObjectStore& store, uint64_t number, const char* folder);
+absl::StatusOr<Generation> ReadHeadOrSpare(ObjectStore& store, uint64_t number);
 absl::Status NoSuchGeneration(const ObjectStore& store, uint64_t number);
 absl::Status NoGenerationYet(const ObjectStore& store);
 

@@ -16,16 +16,24 @@ backup::Progress ShowOn(ProgressLine& line) {
   return [&line](const char* doing, uint64_t done, uint64_t total) { line.Show(doing, done, total); };
 }
 
-std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::string& location, bool create) {
-  absl::StatusOr<std::unique_ptr<backup::ObjectStore>> store = backup::OpenRepository(location, create);
-  if (!store.ok()) session.Fail(store.status(), Effect::kRead);
-  return std::move(store).value_or(nullptr);
+std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::string& location,
+                                                const PassphraseFlags& passphrase, bool create) {
+  const absl::StatusOr<backup::Unlocking> unlocking = UnlockingOf(passphrase);
+  absl::StatusOr<std::unique_ptr<backup::ObjectStore>> store =
+      unlocking.ok() ? backup::OpenRepository(location, create, *unlocking) : unlocking.status();
+  if (!store.ok()) {
+    session.Fail(store.status(), Effect::kRead);
+    return nullptr;
+  }
+  for (const std::string& warning : (*store)->warnings()) session.Note(warning);
+  return *std::move(store);
 }
 
-void AddLocation(CLI::App& command, std::string& location) {
+void AddLocation(CLI::App& command, std::string& location, PassphraseFlags& passphrase) {
   command.add_option("DIR", location, "The backup repository: a directory, or s3://BUCKET/PREFIX")
       ->required()
       ->check(NotEmpty());
+  AddPassphrase(command, passphrase);
 }
 
 void AddDuration(CLI::App& command, const std::string& flag, std::optional<uint64_t>& ms,
@@ -36,16 +44,6 @@ void AddDuration(CLI::App& command, const std::string& flag, std::optional<uint6
     ms = duration->count();
   };
   command.add_option_function<std::string>(flag, take, help)->type_name("DURATION");
-}
-
-void AddRetention(CLI::App& command, std::optional<uint64_t>& keep, std::optional<uint64_t>& keep_for_ms) {
-  command
-      .add_option("--keep", keep,
-                  "Keep this many newest generations (default: the repository's setting, at first 7)")
-      ->type_name("COUNT")
-      ->transform(WholeNumber(1, 1'000'000));
-  AddDuration(command, "--keep-for", keep_for_ms,
-              "Also keep generations younger than this (default: the repository's setting, at first 7d)");
 }
 
 std::optional<uint64_t> ParseMoment(std::string text) {
@@ -90,6 +88,7 @@ std::vector<std::string> DamageSentences(const std::vector<backup::DamagedRange>
 
 Json PruneJson(const backup::PruneResult& result) {
   return {{"removed", result.removed},
+          {"trimmed", result.trimmed},
           {"in_use", result.in_use},
           {"freed_bytes", result.freed_bytes},
           {"postponed", result.postponed}};
@@ -98,6 +97,9 @@ Json PruneJson(const backup::PruneResult& result) {
 void PrintPruned(const Session& session, const backup::PruneResult& result, bool dry_run) {
   if (!result.removed.empty())
     session.Print((dry_run ? "would remove " : "removed ") + GenerationsText(result.removed));
+  if (!result.trimmed.empty())
+    session.PrintWrapped((dry_run ? "would trim " : "trimmed ") + GenerationsText(result.trimmed) +
+                         ": only dropped keyspaces remain");
   if (result.freed_bytes > 0)
     session.Print("freed " +
                   (session.terminal ? HumanBytes(result.freed_bytes) : SizeText(result.freed_bytes)));

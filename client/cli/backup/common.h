@@ -4,8 +4,9 @@
 #include <optional>
 
 #include "client/backup/cluster_access.h"
+#include "client/backup/prune/prune.h"
 #include "client/backup/repository/damage.h"
-#include "client/backup/repository/prune.h"
+#include "client/cli/backup/passphrase.h"
 #include "client/cli/base/progress.h"
 #include "client/cli/base/session.h"
 
@@ -15,13 +16,13 @@ backup::ClusterAccess AccessOf(const Session& session);
 // `line` outlives the result.
 backup::Progress ShowOn(ProgressLine& line);
 // nullptr after it has told the session why not.
-std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::string& location, bool create);
+std::unique_ptr<backup::ObjectStore> OpenOrFail(Session& session, const std::string& location,
+                                                const PassphraseFlags& passphrase, bool create);
 
 // Their targets outlive `command`.
-void AddLocation(CLI::App& command, std::string& location);
+void AddLocation(CLI::App& command, std::string& location, PassphraseFlags& passphrase);
 void AddDuration(CLI::App& command, const std::string& flag, std::optional<uint64_t>& ms,
                  const std::string& help);
-void AddRetention(CLI::App& command, std::optional<uint64_t>& keep, std::optional<uint64_t>& keep_for_ms);
 
 // The last millisecond of the second, minute or day that `text` names, since 1970. UTC unless it has an
 // offset.

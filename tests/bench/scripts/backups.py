@@ -3,8 +3,10 @@
 manifest:   a generated manifest is written, listed, walked and pruned: time and peak memory.
 old:        the same walk of a manifest of 0.3 that has 1.1 GiB.
 bucket:     a backup of 1 GB into MinIO, and a second one after 20 puts: objects, and bytes sent.
+encrypted:  first backups of JSON values, plain and encrypted by turns: time, processor time and size.
+            With GYRE_BEFORE, that command line takes the plain ones.
 
-Usage: tests/bench/backups [JOB...] [--terabytes 10] [--nodes 30]
+Usage: tests/bench/backups [JOB...] [--terabytes 10] [--nodes 30] [--rows 1000000]
 """
 
 import argparse
@@ -12,15 +14,18 @@ import hashlib
 import json
 import os
 import pathlib
+import shutil
+import statistics
 import subprocess
 import tempfile
 import time
 
-from loaded import HOUR, are_equal, gyre
+from loaded import HOUR, are_equal, gyre, is_at_rest
 
 from backing_up import ALL, Repository
 from buckets import FaultyProxy, Minio
 from cluster import ENVIRONMENT, GYRE, Cluster, wait_until
+from encrypting import WITH_PASSPHRASE, load_orders
 
 LARGE_BACKUP = pathlib.Path(GYRE).parent / "tests/bench/large_backup"
 
@@ -80,12 +85,36 @@ def bucket(*_):
                 cluster.nodes[0].put(b"changed-%d" % i, bytes(1000), w=ALL)
 
 
+def encrypted(options, home):
+    def clocks():
+        """Seconds: of the wall, of commands that have ended, and of the nodes."""
+        stats = [pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split() for node in cluster.nodes]
+        return time.monotonic(), sum(os.times()[2:4]), sum(int(each[13]) + int(each[14]) for each in stats) / os.sysconf("SC_CLK_TCK")
+
+    kinds = {"plain": Repository(home / "backup", program=(os.environ.get("GYRE_BEFORE", GYRE),)),
+             "encrypted": Repository(home / "backup", WITH_PASSPHRASE)}
+    runs = {kind: [] for kind in kinds}
+    with Cluster(3) as cluster:
+        load_orders(cluster.nodes[0], options.rows, w=ALL)
+        wait_until("compaction has caught up", lambda: is_at_rest(cluster.nodes), HOUR)
+        for kind, repository in list(kinds.items()) * 3:
+            before = clocks()
+            repository.backup(cluster)
+            spent = [now - then for now, then in zip(clocks(), before)]
+            runs[kind].append((*spent, sum(file.stat().st_size for file in home.rglob("*") if file.is_file()) / 1e6))
+            print("{}: {:.2f} s; processor: {:.2f} s in gyre, {:.2f} s in the nodes; {:.1f} MB".format(kind, *runs[kind][-1]), flush=True)
+            shutil.rmtree(repository.location)
+    plain, sealed = ([statistics.median(column) for column in zip(*each)] for each in runs.values())
+    print(f"encrypted: {plain[0] / sealed[0]:.2f} of the rate, {sealed[3] / plain[3]:.2f} of the space")
+
+
 def main():
-    jobs = {job.__name__: job for job in (manifest, old, bucket)}
+    jobs = {job.__name__: job for job in (manifest, old, bucket, encrypted)}
     parser = argparse.ArgumentParser()
     parser.add_argument("jobs", nargs="*", help=", ".join(jobs))
     parser.add_argument("--terabytes", type=float, default=10)
     parser.add_argument("--nodes", type=int, default=30)
+    parser.add_argument("--rows", type=int, default=1_000_000)
     options = parser.parse_args()
     if unknown := set(options.jobs) - set(jobs):
         parser.error(f"there is no job {', '.join(unknown)}")

@@ -7,6 +7,7 @@ import collections
 import contextlib
 import json
 import os
+import pathlib
 import random
 import signal
 import tempfile
@@ -18,6 +19,7 @@ from backing_up import ALL, LONG_SECONDS, Repository, contents, load
 from buckets import FaultyProxy, Minio, need_minio
 from cases import ClusterTest
 from cluster import GYRED
+from encrypting import PASSPHRASE, cheap_key_files
 
 SEED = int(os.environ.get("BACKUP_SEED", 1))
 KILLED_AT = os.path.join(os.path.dirname(GYRED), "tests/integration/libkilled_at.so")
@@ -90,6 +92,24 @@ class Faults(ClusterTest):
 
     def test_kills_in_a_bucket(self):
         self.kill_30_times(self.bucket, self.minio.environment)
+
+    def passphrase_in_a_file(self):
+        """A passphrase command would be killed and counted, too."""
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-backup-test-")), "passphrase")
+        file.write_text(PASSPHRASE)
+        return {"GYRE_PASSPHRASE_FILE": str(file)}
+
+    def test_kills_in_an_encrypted_directory(self):
+        with tempfile.TemporaryDirectory(prefix="gyre-backup-test-") as path:
+            pathlib.Path(path, "encrypted-keys").mkdir()
+            for name, file in cheap_key_files().items():
+                pathlib.Path(path, name).write_bytes(file)
+            self.kill_30_times(path, self.passphrase_in_a_file())
+
+    def test_kills_in_an_encrypted_bucket(self):
+        for name, file in cheap_key_files().items():
+            self.minio.s3.put_object(Bucket="backups", Key=f"{self.id()}/{name}", Body=file)
+        self.kill_30_times(self.bucket, {**self.minio.environment, **self.passphrase_in_a_file()})
 
     def test_a_bucket_that_answers_503_cuts_replies_and_hangs(self):
         self.proxy.rate = 0.15
