@@ -21,7 +21,7 @@ gyre_protocol(kv      proto/kv.proto)
 gyre_protocol(proto   proto/admin.proto     NEEDS gyre_kv)
 gyre_folder(tls       proto/support/tls     NEEDS absl::status absl::statusor OpenSSL::Crypto)
 gyre_folder(input     proto/support/input   NEEDS absl::status absl::statusor)
-gyre_folder(client    client                WITH base transport watch calls admin testing
+gyre_folder(client    client                WITH base transport watch calls lock collections admin testing
                                             NEEDS gyre_proto gyre_tls gyre_input gyre_ring absl::flat_hash_set absl::synchronization)
 set_target_properties(gyre_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 include(deploy/cmake/sdk.cmake)
@@ -53,8 +53,9 @@ gyre_folder(server    server                WITH settings datadir observe
                                                   prometheus-cpp::core gyre_http gyre_console)
 gyre_folder(aws       client/aws            NEEDS gyre_format)
 gyre_folder(dynamodb_format client/dynamodb/format NEEDS gyre_format absl::strings)
-gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_aws gyre_format gyre_files gyre_dynamodb_format absl::btree CURL::libcurl
-                                                  PkgConfig::pugixml PkgConfig::sqlite3 nlohmann_json::nlohmann_json)
+gyre_folder(dynamodb_description client/dynamodb/description NEEDS gyre_dynamodb_format absl::time nlohmann_json::nlohmann_json)
+gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_aws gyre_format gyre_files gyre_dynamodb_description absl::btree CURL::libcurl
+                                                  PkgConfig::pugixml PkgConfig::sqlite3 PkgConfig::libzstd nlohmann_json::nlohmann_json)
 gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console CLI11::CLI11)
 if(NOT CMAKE_UNITY_BUILD)  # a unity build reads these headers once anyway
@@ -77,6 +78,13 @@ gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 if(GYRE_BUILD_DYNAMODB)
   gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression NEEDS gyre_dynamodb_format Boost::headers absl::flat_hash_set)
   gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs NEEDS gyre_dynamodb_item gyre_client absl::synchronization)
+  if(GYRE_PIECES)  # the descriptions are then in one object with the whole command line, so the gateway compiles its own
+    gyre_glob(descriptions FALSE client/dynamodb/description/*.cc)
+    target_sources(gyre_dynamodb_rows PRIVATE ${descriptions})
+    target_link_libraries(gyre_dynamodb_rows PUBLIC nlohmann_json::nlohmann_json)
+  else()
+    target_link_libraries(gyre_dynamodb_rows PUBLIC gyre_dynamodb_description)
+  endif()
   gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
   gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api gyre_aws OpenSSL::SSL ZLIB::ZLIB)
   gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http spdlog::spdlog CLI11::CLI11)
@@ -84,7 +92,7 @@ if(GYRE_BUILD_DYNAMODB)
   gyre_build_fast(gyre_dynamodb_rows gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb gyre-dynamodb)
 endif()
 
-gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_backup gyre_cli)
+gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_dynamodb_description gyre_backup gyre_cli)
 gyre_without_exceptions(gyre_balance gyre_storage gyre_core gyre_lane gyre_entry)
 
 if(PROJECT_IS_TOP_LEVEL)

@@ -92,7 +92,7 @@ void Describe(CLI::App& app, Flags& flags) {
                "Do not serve: end all transactions, make every index agree with its table, and exit. Run it "
                "after a restore.");
   app.add_flag("--new-streams", flags.new_streams,
-               "With --mend-indexes after a restore: replace each stream by a new one.");
+               "With --mend-indexes after a loss of rows: replace each stream by a new one.");
   app.add_flag("--version", flags.version, "Print the version.");
   app.add_flag("-h,--help", flags.help, "Print this.");
 }

@@ -36,6 +36,18 @@ ItemLock ReadLock(ByteReader& in) {
   return lock;
 }
 
+// Empty for damage.
+std::string_view AttributesOf(std::string_view item) {
+  constexpr size_t kTagBytes = 16;
+  ByteReader in(item);
+  in.Expect(in.Byte() == kBareItemFormat);
+  for (uint64_t tags = in.Varint(); tags > 0 && in.ok(); --tags) {
+    in.LengthPrefixed();
+    in.Bytes(kTagBytes);
+  }
+  return in.ok() ? in.Rest() : std::string_view();
+}
+
 }  // namespace
 
 std::string EncodeRow(const Row& row) {
@@ -62,6 +74,11 @@ std::optional<Row> DecodeRow(std::string bytes) {
     in.Expect(row.item.empty() || row.item[0] == kBareItemFormat);
   }
   return in.ok() ? std::optional(std::move(row)) : std::nullopt;
+}
+
+bool HaveSameAttributes(std::string_view item, std::string_view other) {
+  const std::string_view attributes = AttributesOf(item);
+  return !attributes.empty() && attributes == AttributesOf(other);
 }
 
 }  // namespace gyre::dynamodb

@@ -50,4 +50,7 @@ std::string EncodeRow(const Row& row);
 // Nothing for an unknown format, or for damage. The items within are not checked.
 std::optional<Row> DecodeRow(std::string bytes);
 
+// Whether two items are equal but for the index entries that they name. False for damage.
+bool HaveSameAttributes(std::string_view item, std::string_view other);
+
 }  // namespace gyre::dynamodb

@@ -10,25 +10,6 @@
 
 namespace gyre::dynamodb {
 
-struct KeyAttribute {
-  std::string name;
-  Type type = Type::kString;
-  bool operator==(const KeyAttribute&) const = default;
-};
-
-// Of a table or an index.
-struct KeySchema {
-  KeyAttribute partition;
-  std::optional<KeyAttribute> sort;
-
-  bool Has(std::string_view name) const { return partition.name == name || (sort && sort->name == name); }
-  size_t size() const { return sort ? 2 : 1; }
-  bool operator==(const KeySchema&) const = default;
-};
-
-// Ends the partition key in the key of a row. That part is UTF-8, which never has this byte.
-inline constexpr char kEndOfPartition = '\xff';
-
 // Why `value` cannot be that attribute of `schema`, as a sentence; empty if it can.
 std::string WhyNoKey(const KeySchema& schema, const KeyAttribute& attribute, const Value& value);
 

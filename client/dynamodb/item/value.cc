@@ -2,7 +2,6 @@
 #include "client/dynamodb/item/value.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "client/dynamodb/item/error.h"
@@ -12,8 +11,6 @@
 namespace gyre::dynamodb {
 namespace {
 
-constexpr std::array<std::string_view, 10> kTypeNames = {"S",  "N",  "B",  "BOOL", "NULL",
-                                                         "SS", "NS", "BS", "L",    "M"};
 constexpr size_t kContainerBytes = 3;
 
 ptrdiff_t PlaceOf(const Value& map, std::string_view name) {
@@ -27,14 +24,6 @@ size_t LevelsIn(const Value& value) {
 }
 
 }  // namespace
-
-std::string_view NameOf(Type type) { return kTypeNames.at(static_cast<size_t>(type) - 1); }
-
-std::optional<Type> TypeNamed(std::string_view name) {
-  const auto* const found = std::ranges::find(kTypeNames, name);
-  if (found == kTypeNames.end()) return std::nullopt;
-  return static_cast<Type>(found - kTypeNames.begin() + 1);
-}
 
 Type MemberTypeOf(Type set) {
   return set == Type::kStringSet ? Type::kString : set == Type::kNumberSet ? Type::kNumber : Type::kBinary;

@@ -8,25 +8,10 @@
 #include <string_view>
 #include <vector>
 
+#include "client/dynamodb/description/key_schema.h"
+
 namespace gyre::dynamodb {
 
-// The numbers are stored (item_codec.h).
-enum class Type : uint8_t {
-  kString = 1,
-  kNumber,
-  kBinary,
-  kBool,
-  kNull,
-  kStringSet,
-  kNumberSet,
-  kBinarySet,
-  kList,
-  kMap
-};
-
-// "S", "NS" and so on.
-std::string_view NameOf(Type type);
-std::optional<Type> TypeNamed(std::string_view name);
 // Only these are ordered, and only these can be keys or members of sets.
 inline bool IsOrdered(Type type) { return type <= Type::kBinary; }
 inline bool IsSet(Type type) { return type >= Type::kStringSet && type <= Type::kBinarySet; }

@@ -10,10 +10,20 @@
 #include "client/dynamodb/item/number.h"
 
 namespace gyre::dynamodb {
+namespace {
 
-std::string Table::keyspace() const { return KeyspaceName(name, id); }
+template <typename Description>
+Description ParsedOrThrow(absl::StatusOr<Description> parsed, std::string_view what) {
+  if (parsed.ok()) return *std::move(parsed);
+  throw Error(Error::Kind::kInternal, Join("a row of the keyspace dynamodb cannot be read as a ", what, ": ",
+                                           std::string(parsed.status().message())));
+}
 
-std::string Table::KeyspaceOf(const Index& index) const { return KeyspaceName(name, index.id); }
+}  // namespace
+
+Table DecodeTable(std::string_view text) { return {ParsedOrThrow(ParseTable(text), "table")}; }
+
+Stream DecodeStream(std::string_view text) { return ParsedOrThrow(ParseStream(text), "stream"); }
 
 const Index* Table::IndexNamed(std::string_view index_name) const {
   const auto found = std::ranges::find(indexes, index_name, &Index::name);

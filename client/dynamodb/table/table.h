@@ -1,20 +1,17 @@
-// The description of a table, as the catalog keeps it.
+// A table as a gateway sees it: its description, when that was read, and what follows for its items.
 #pragma once
 
 #include <algorithm>
-#include <boost/json/object.hpp>
 #include <chrono>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/dynamodb/description/table_codec.h"
 #include "client/dynamodb/item/keys.h"
-#include "client/dynamodb/table/names.h"
-#include "client/dynamodb/table/stream.h"
 
 namespace gyre::dynamodb {
 
@@ -35,70 +32,13 @@ struct ClusterTime {
   }
 };
 
-struct Index {
-  enum class Projects : uint8_t { kAll, kKeysOnly, kInclude };  // the numbers are stored
-
-  std::string name;
-  std::string id;  // random; it ends the name of the keyspace
-  bool global = true;
-  State state = State::kCreating;
-  KeySchema keys;
-  Projects projects = Projects::kAll;
-  std::vector<std::string> included;
-  boost::json::object settings;  // of throughput: stored and shown, and without effect
-
-  bool is_kept() const { return state == State::kFilling || state == State::kActive; }
-};
-
-// A pass over all items and then all index entries of a table, which mends them (jobs.h). Times are the
-// cluster's.
-struct Walk {
-  std::string id;             // changes when it has to begin anew
-  bool urgent = true;         // the table was changed; otherwise it is the hourly one
-  uint64_t start_ms = 0;      // 0: not known until a front has seen the change
-  std::string index_id = {};  // whose entries it is at; empty: at the items
-  std::string cursor = {};
-  std::string holder = {};  // the front that works on it, until `lease_ms`
-  uint64_t lease_ms = 0;
-  std::optional<std::string> returns_to = {};  // the cursor of the first page that had an unreadable row
-  bool has_returned = false;
-};
-
-struct Table {
-  std::string name;
-  std::string id;  // a UUID; its last group ends the name of the keyspace
-  uint64_t created_ms = 0;
-  uint32_t replicas = 3;  // of its keyspaces
-  State state = State::kCreating;
-  KeySchema keys;
-  std::vector<Index> indexes;
-  std::string expiry_attribute;   // empty: nothing expires
-  bool expiry_is_ending = false;  // it was switched off, and the walk has yet to reach all items
-  bool deletion_protection = false;
-  std::map<std::string, std::string> tags;
-  boost::json::object settings;  // as of an index
-  std::optional<Walk> walk;
-  std::optional<TableStream> stream;
-
-  // Not stored. This was the newest description at some moment between these two times of the cluster.
+// A description as a gateway has read it.
+struct Table : TableDescription {
+  // This was the newest description at some moment between these two times of the cluster.
   uint64_t read_at_ms = 0;
   ClusterTime replied_at;
 
   uint64_t write_deadline_ms() const { return read_at_ms + kWriteWindowMs; }
-  bool has_local_index() const { return !std::ranges::all_of(indexes, &Index::global); }
-  bool has_stream_on() const {
-    return state != State::kDeleting && stream && stream->state <= StreamState::kEnabled;
-  }
-  bool switches_stream() const { return stream && stream->state != StreamState::kEnabled; }
-  bool makes_records() const {
-    return stream && (stream->state == StreamState::kEnabling || stream->state == StreamState::kEnabled);
-  }
-  // While any front may make records, no row may vanish without a trace: deletes leave stubs, and the cluster
-  // expires no item.
-  bool keeps_rows() const { return makes_records() || (stream && stream->state == StreamState::kDisabling); }
-  bool needs_routine_walks() const { return !indexes.empty() || (stream && !expiry_attribute.empty()); }
-  std::string keyspace() const;
-  std::string KeyspaceOf(const Index& index) const;
   // nullptr if there is none.
   const Index* IndexNamed(std::string_view index_name) const;
   Index* IndexNamed(std::string_view index_name);
@@ -119,8 +59,8 @@ uint64_t RandomWord();
 std::string NewId();
 std::string NewUuid();
 
-std::string EncodeTable(const Table& table);
-// Throws an InternalServerError for what EncodeTable did not write.
+// As ParseTable and ParseStream, but they throw an InternalServerError.
 Table DecodeTable(std::string_view text);
+Stream DecodeStream(std::string_view text);
 
 }  // namespace gyre::dynamodb

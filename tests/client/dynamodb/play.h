@@ -290,7 +290,7 @@ class Play {
   Front& calm_ = world_.AddFront();
   const Value until_ = ValueFromJson(JsonOf(Join("{'N':'", world_.now_ms() / 1000 - 115, "'}")));
   const Index index_ = {.name = "by-color", .id = "i", .state = State::kActive, .keys = {{"color"}}};
-  Table table_ = {.name = "things", .id = "t", .state = State::kActive, .keys = {{"id"}}};
+  Table table_ = {{.name = "things", .id = "t", .state = State::kActive, .keys = {{"id"}}}};
   Stream stream_ = {{.id = "s", .view = StreamView::kBothImages},
                     table_.name,
                     table_.id,

@@ -12,9 +12,9 @@ const char* StatusOf(State state) {
   return state == State::kActive ? "ACTIVE" : state == State::kDeleting ? "DELETING" : "CREATING";
 }
 
-void AddThroughput(const json::object& settings, json::object& shown) {
+void AddThroughput(const std::string& settings, json::object& shown) {
   const auto over = [&](std::string_view name, json::object defaults) {
-    if (const json::value* const given = settings.if_contains(name)) {
+    if (const auto given = SettingOf(settings, name)) {
       for (const json::key_value_pair& member : given->as_object()) defaults[member.key()] = member.value();
     }
     shown[name] = std::move(defaults);
@@ -24,7 +24,7 @@ void AddThroughput(const json::object& settings, json::object& shown) {
   // Terraform waits for this status. The numbers are DynamoDB's defaults.
   over("WarmThroughput",
        {{"ReadUnitsPerSecond", 12'000}, {"WriteUnitsPerSecond", 4000}, {"Status", "ACTIVE"}});
-  if (settings.contains("OnDemandThroughput")) over("OnDemandThroughput", {});
+  if (SettingOf(settings, "OnDemandThroughput")) over("OnDemandThroughput", {});
 }
 
 void AddSizes(const std::vector<KeyspaceInfo>& keyspaces, const std::string& keyspace,
@@ -90,13 +90,12 @@ json::object Described(const Table& table, const std::vector<KeyspaceInfo>& keys
   AddSizes(keyspaces, table.keyspace(), "TableSizeBytes", shown);
   AddThroughput(table.settings, shown);
   if (table.stream) AddStream(table, shown);
-  if (const json::value* const mode = table.settings.if_contains("BillingMode");
-      mode != nullptr && mode->as_string() != "PROVISIONED")
+  if (const auto mode = SettingOf(table.settings, "BillingMode"); mode && mode->as_string() != "PROVISIONED")
     shown["BillingModeSummary"] =
         json::object{{"BillingMode", *mode}, {"LastUpdateToPayPerRequestDateTime", created}};
-  if (const json::value* const table_class = table.settings.if_contains("TableClass"))
+  if (const auto table_class = SettingOf(table.settings, "TableClass"))
     shown["TableClassSummary"].emplace_object()["TableClass"] = *table_class;
-  if (const json::value* const encryption = table.settings.if_contains("SSEDescription"))
+  if (const auto encryption = SettingOf(table.settings, "SSEDescription"))
     shown["SSEDescription"] = *encryption;
   for (const Index& index : table.indexes) {
     json::value& list = shown[index.global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes"];

@@ -3,6 +3,7 @@
 
 #include "client/dynamodb/api/operations.h"
 #include "client/dynamodb/api/tables/catalog_calls.h"
+#include "client/dynamodb/api/tables/schema.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -17,11 +18,11 @@ void CheckMayHaveNoEffect(const Call& call, std::string_view lack) {
 }
 
 void ReplyWithRecovery(Call& call, const Table& table) {
-  const json::value* const stored = table.settings.if_contains(kRecovery);
+  const auto stored = SettingOf(table.settings, kRecovery);
   json::object shown;
-  shown["ContinuousBackupsStatus"] = stored != nullptr ? "ENABLED" : "DISABLED";
+  shown["ContinuousBackupsStatus"] = stored ? "ENABLED" : "DISABLED";
   shown[kRecovery].emplace_object()["PointInTimeRecoveryStatus"] = "DISABLED";
-  if (stored != nullptr) shown[kRecovery] = *stored;
+  if (stored) shown[kRecovery] = *stored;
   ReplyWith(call, "ContinuousBackupsDescription", std::move(shown));
 }
 
@@ -48,7 +49,7 @@ bool ReadEncryption(const Call& call, Fields& request, Table& table) {
   const json::value* const given = request.Find("SSESpecification");
   if (given == nullptr) return false;
   Fields specification(*given, "SSESpecification");
-  table.settings.erase("SSEDescription");
+  SetSetting(table.settings, "SSEDescription", nullptr);
   if (!specification.Flag("Enabled").value_or(!given->get_object().empty())) return true;
   CheckMayHaveNoEffect(call, "Gyre does not encrypt tables; encrypt the disks of the nodes");
   const std::string_view type = specification.Choice("SSEType", {"AES256", "KMS"});
@@ -58,7 +59,7 @@ bool ReadEncryption(const Call& call, Fields& request, Table& table) {
     shown["KMSMasterKeyArn"] = *key;
   }
   specification.End();
-  table.settings["SSEDescription"] = std::move(shown);
+  SetSetting(table.settings, "SSEDescription", shown);
   return true;
 }
 
@@ -72,10 +73,10 @@ void UpdateContinuousBackups(const CallRef& call, Fields& request) {
   request.End();
   if (enabled) CheckMayHaveNoEffect(*call, "Gyre has no point-in-time recovery; use gyre cluster backup");
   const Table changed = ChangeTable(*call, name, [&](Table& table) {
-    table.settings.erase(kRecovery);
+    SetSetting(table.settings, kRecovery, nullptr);
     if (enabled)
-      table.settings[kRecovery] =
-          json::object{{"PointInTimeRecoveryStatus", "ENABLED"}, {"RecoveryPeriodInDays", days}};
+      SetSetting(table.settings, kRecovery,
+                 json::object{{"PointInTimeRecoveryStatus", "ENABLED"}, {"RecoveryPeriodInDays", days}});
   });
   ReplyWithRecovery(*call, changed);
 }

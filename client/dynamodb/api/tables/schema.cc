@@ -3,6 +3,7 @@
 
 #include <absl/strings/ascii.h>
 #include <algorithm>
+#include <boost/json/serialize.hpp>
 #include <utility>
 
 #include "client/dynamodb/api/call.h"
@@ -53,7 +54,7 @@ void CheckLocalKeys(const Table& table, const Index& index) {
 }
 
 bool CopyUnits(Fields& request, std::string_view name, std::initializer_list<std::string_view> members,
-               int64_t lowest, json::object& settings) {
+               int64_t lowest, std::string& settings) {
   const json::value* const given = request.Find(name);
   if (given == nullptr) return false;
   Fields units(*given, name);
@@ -63,7 +64,7 @@ bool CopyUnits(Fields& request, std::string_view name, std::initializer_list<std
       copied[member] = *number;
   }
   units.End();
-  settings[name] = std::move(copied);
+  SetSetting(settings, name, copied);
   return true;
 }
 
@@ -176,10 +177,24 @@ void AddIndex(const json::value& given, bool global, const Definitions& definiti
     throw Invalid("a table may have 20 global and 5 local indexes");
 }
 
-bool ReadThroughput(Fields& request, json::object& settings) {
+std::optional<json::value> SettingOf(const std::string& settings, std::string_view name) {
+  const json::value all = ParseJson(settings);
+  const json::value* const found = all.as_object().if_contains(name);
+  if (found == nullptr) return std::nullopt;
+  return json::value(*found, json::storage_ptr());  // The copy must outlive the parser's memory.
+}
+
+void SetSetting(std::string& settings, std::string_view name, const json::value& value) {
+  json::value all = ParseJson(settings);
+  all.as_object()[name] = value;
+  if (value.is_null()) all.as_object().erase(name);
+  settings = json::serialize(all);
+}
+
+bool ReadThroughput(Fields& request, std::string& settings) {
   const bool provisioned =
       CopyUnits(request, "ProvisionedThroughput", {"ReadCapacityUnits", "WriteCapacityUnits"}, 0, settings);
-  if (provisioned && settings["ProvisionedThroughput"].get_object().size() != 2)
+  if (provisioned && SettingOf(settings, "ProvisionedThroughput")->get_object().size() != 2)
     throw Invalid("ProvisionedThroughput needs both ReadCapacityUnits and WriteCapacityUnits");
   const bool on_demand =
       CopyUnits(request, "OnDemandThroughput", {"MaxReadRequestUnits", "MaxWriteRequestUnits"}, -1, settings);
@@ -196,10 +211,11 @@ bool ReadTableSettings(const Call& call, Fields& request, Table& table) {
        {request.Choice("BillingMode", {"PROVISIONED", "PAY_PER_REQUEST"}),
         request.Choice("TableClass", {"STANDARD", "STANDARD_INFREQUENT_ACCESS"})}) {
     if (!choice.empty())
-      table.settings[choice.starts_with("STANDARD") ? "TableClass" : "BillingMode"] = choice;
+      SetSetting(table.settings, choice.starts_with("STANDARD") ? "TableClass" : "BillingMode",
+                 json::string(choice));
     if (choice == "PAY_PER_REQUEST") {
-      table.settings.erase("ProvisionedThroughput");
-      for (Index& index : table.indexes) index.settings.erase("ProvisionedThroughput");
+      SetSetting(table.settings, "ProvisionedThroughput", nullptr);
+      for (Index& index : table.indexes) SetSetting(index.settings, "ProvisionedThroughput", nullptr);
     }
     any |= !choice.empty();
   }
@@ -209,12 +225,12 @@ bool ReadTableSettings(const Call& call, Fields& request, Table& table) {
 }
 
 void CheckBilling(const Table& table) {
-  const json::value* const mode = table.settings.if_contains("BillingMode");
-  const bool provisioned = mode == nullptr || mode->as_string() == "PROVISIONED";
-  const auto check = [&](const json::object& settings, std::string_view name) {
-    const json::value* const units = settings.if_contains("ProvisionedThroughput");
+  const auto mode = SettingOf(table.settings, "BillingMode");
+  const bool provisioned = !mode || mode->as_string() == "PROVISIONED";
+  const auto check = [&](const std::string& settings, std::string_view name) {
+    const auto units = SettingOf(settings, "ProvisionedThroughput");
     // Some clients send zeros for what they do not set.
-    const bool has_units = units != nullptr && units->at("ReadCapacityUnits").as_int64() > 0 &&
+    const bool has_units = units && units->at("ReadCapacityUnits").as_int64() > 0 &&
                            units->at("WriteCapacityUnits").as_int64() > 0;
     if (has_units != provisioned)
       throw Invalid(Quoted(name),

@@ -24,8 +24,13 @@ KeySchema ReadKeySchema(Fields& request, const Definitions& definitions);
 // Reads one index and adds it to `table`, whose keys and billing mode are set.
 void AddIndex(const json::value& given, bool global, const Definitions& definitions, Table& table);
 
+// One member of the `settings` of a table or an index.
+std::optional<json::value> SettingOf(const std::string& settings, std::string_view name);
+// A null `value` removes it.
+void SetSetting(std::string& settings, std::string_view name, const json::value& value);
+
 // Copies the settings of throughput that `request` has. Returns whether it has any.
-bool ReadThroughput(Fields& request, json::object& settings);
+bool ReadThroughput(Fields& request, std::string& settings);
 // The same for all of a table's own settings. Refuses those that ask for what Gyre lacks.
 bool ReadTableSettings(const Call& call, Fields& request, Table& table);
 // That the table and its global indexes have provisioned throughput if, and only if, the billing mode asks

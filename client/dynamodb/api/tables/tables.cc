@@ -61,9 +61,9 @@ bool HasMember(const json::value& object, std::string_view name) {
 }  // namespace
 
 void CreateTable(const CallRef& call, Fields& request) {
-  Table table = {.name = TableNamed(*call, request.NeedText("TableName"), Verb::kManage),
-                 .id = NewUuid(),
-                 .replicas = call->tables().cluster.replicas};
+  Table table = {{.name = TableNamed(*call, request.NeedText("TableName"), Verb::kManage),
+                  .id = NewUuid(),
+                  .replicas = call->tables().cluster.replicas}};
   const Definitions definitions = ReadDefinitions(request);
   table.keys = ReadKeySchema(request, definitions);
   ReadTableSettings(*call, request, table);

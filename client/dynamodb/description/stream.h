@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/dynamodb/item/keys.h"
+#include "client/dynamodb/description/key_schema.h"
 
 namespace gyre::dynamodb {
 
@@ -73,9 +73,5 @@ using StreamRef = std::shared_ptr<const Stream>;
 
 // It follows from the two parts of the stream's ARN.
 std::string StreamIdOf(std::string_view table_name, std::string_view label);
-
-std::string EncodeStream(const Stream& stream);
-// Throws an InternalServerError for what EncodeStream did not write.
-Stream DecodeStream(std::string_view text);
 
 }  // namespace gyre::dynamodb

@@ -1,11 +1,10 @@
 // Names, shards and the horizon.
-#include "client/dynamodb/table/stream.h"
+#include "client/dynamodb/description/stream.h"
 
 #include <absl/strings/escaping.h>
 #include <absl/time/time.h>
 #include <algorithm>
 
-#include "client/dynamodb/item/error.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
@@ -27,7 +26,7 @@ const Stream::Note* Stream::HorizonAt(uint64_t now_ms) const {
 }
 
 std::string StreamIdOf(std::string_view table_name, std::string_view label) {
-  return absl::BytesToHexString(Sha256(Join(table_name, "/", label)).substr(0, 8));
+  return absl::BytesToHexString(Sha256(std::string(table_name) + "/" + std::string(label)).substr(0, 8));
 }
 
 }  // namespace gyre::dynamodb

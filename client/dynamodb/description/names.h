@@ -1,7 +1,8 @@
-// Where a table lies in the cluster. `gyre cluster restore --table` needs that, too.
+// Where a table lies in the cluster.
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
