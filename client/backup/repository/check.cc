@@ -29,6 +29,8 @@ class Checker {
     for (const absl::Status& status :
          {ReadPart(store_, PackListName(generation.manifest), DecodePackList, generation.parts.back())
               .status(),
+          ReadTrimList(store_, generation, &TrimLists::packs).status(),
+          ReadTrimList(store_, generation, &TrimLists::pages).status(),
           ReadHead(store_, generation.number, kGenerations).status(),
           ReadHead(store_, generation.number, kSpares).status()}) {
       if (status.ok() || absl::IsNotFound(status)) continue;
@@ -56,7 +58,9 @@ class Checker {
         result_.read_bytes += chunk.bytes;
         return absl::OkStatus();
       }
-      if (const absl::Status there = CheckIsStored(store_, packs_, chunk); !there.ok() || options_.quick)
+      // Only a read shows whether an archived pack has been restored.
+      if (const absl::Status there = CheckIsStored(store_, packs_, chunk);
+          !there.ok() || (options_.quick && !packs_.at(chunk.pack).archived))
         return Passing(note, there, chunk.stretch());
       const absl::StatusOr<std::optional<std::string>> known = sound_.Get(KeyOf(chunk));
       return !known.ok() || *known ? known.status() : verifier.Add(chunk);
@@ -93,8 +97,15 @@ absl::StatusOr<CheckResult> Check(ObjectStore& store, const CheckOptions& option
     if (status.ok() && is_wanted(generation.number)) status = checker.CheckGeneration(generation);
   }
   if (!status.ok()) return status;
-  history = ReadHistory(store);
+  const History before = *std::exchange(history, ReadHistory(store));
   if (!history.ok()) return history.status();
+  // If a prune has trimmed a generation meanwhile, the packs that it has removed are no damage.
+  for (const Generation& generation : history->generations) {
+    const Generation* const then = before.Find(generation.number);
+    if (then == nullptr || then->trimmed == generation.trimmed) continue;
+    if (result.generations.erase(generation.number) > 0) status.Update(checker.CheckGeneration(generation));
+  }
+  if (!status.ok()) return status;
   std::erase_if(result.generations, [&](const auto& each) { return !history->Has(each.first); });
   if (result.generations.empty()) return NoGenerationYet(store);
   return result;

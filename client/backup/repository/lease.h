@@ -23,6 +23,8 @@ class Lease {
 
   // OK if it has lasted without a break until now; ABORTED if a prune has ended it.
   absl::Status Check() const;
+  // A prune that ends the lease also removes the objects whose names continue this one with a dot.
+  const std::string& name() const { return name_; }
 
  private:
   Lease(ObjectStore& store, std::string name);

@@ -78,6 +78,11 @@ absl::Status RunWriter::Add(const std::string& hints_for, ChunkRef chunk) {
   }
   if (chunk.stretch().first < std::exchange(last_, chunk.stretch().last))
     return absl::DataLossError("the chunks of node " + node_.id + " are not in order");
+  // A trimmed generation keeps whole pages, so only a short page may span keyspaces.
+  constexpr size_t kChunksOfMixedPage = 32;
+  if (chunks_.size() >= kChunksOfMixedPage && chunks_.front().mark.keyspace != chunk.mark.keyspace) {
+    if (absl::Status status = Flush(); !status.ok()) return status;
+  }
   chunks_.push_back(std::move(chunk));
   return chunks_.size() == kChunksOfPage ? Flush() : absl::OkStatus();
 }
@@ -122,9 +127,17 @@ absl::StatusOr<ChunkTotals> WalkChunks(const Manifest& manifest, const OnDamage&
   return totals;
 }
 
+absl::StatusOr<PackList> ReadTrimList(ObjectStore& store, const Generation& generation,
+                                      std::string TrimLists::*list) {
+  if (!generation.trimmed) return PackList();
+  const std::string& sha256 = *generation.trimmed.*list;
+  return ReadPart(store, TrimListName(generation.manifest, sha256), DecodePackList, sha256);
+}
+
 absl::StatusOr<PackList> PacksOf(ObjectStore& store, const Generation& generation) {
-  absl::StatusOr<PackList> listed =
-      ReadPart(store, PackListName(generation.manifest), DecodePackList, generation.parts.back());
+  absl::StatusOr<PackList> listed = generation.trimmed ? ReadTrimList(store, generation, &TrimLists::packs)
+                                                       : ReadPart(store, PackListName(generation.manifest),
+                                                                  DecodePackList, generation.parts.back());
   if (!absl::IsDataLoss(listed.status())) return listed;
   const absl::StatusOr<Manifest> manifest = Manifest::Open(store, generation, StopAtDamage);
   if (!manifest.ok()) return manifest.status();

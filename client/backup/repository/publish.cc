@@ -54,19 +54,21 @@ absl::StatusOr<Generation> SumUp(const Manifest& manifest, const Progress& progr
 }
 
 // It tries again if another backup has taken the number just now.
-absl::Status WriteHead(ObjectStore& store, Generation& generation) {
+absl::Status WriteHead(ObjectStore& store, const Lease& lease, const ClaimOptions& claim,
+                       Generation& generation) {
   constexpr int kTries = 5;
   const uint64_t highest_before = generation.number;
-  for (int tries = 1;; ++tries) {
-    const absl::StatusOr<History> history = ReadHistory(store);
-    if (!history.ok()) return history.status();
-    const Generation* const latest = history->Latest();
+  const auto write = [&](const History& history) {
+    const Generation* const latest = history.Latest();
     if (latest != nullptr && latest->number > highest_before && latest->made_at_ms > generation.made_at_ms) {
       return absl::AbortedError("another backup has added generation " + std::to_string(latest->number) +
                                 " meanwhile, which is newer. So this one is not added");
     }
-    generation.number = history->highest_number() + 1;
-    absl::Status status = WritePart(store, GenerationName(generation.number), EncodeGeneration(generation));
+    generation.number = history.highest_number() + 1;
+    return WritePart(store, GenerationName(generation.number), EncodeGeneration(generation));
+  };
+  for (int tries = 1;; ++tries) {
+    absl::Status status = AsOwner(store, lease, generation.cluster_id, claim, write);
     if (!absl::IsAlreadyExists(status) || tries == kTries) return status;
   }
 }
@@ -74,13 +76,14 @@ absl::Status WriteHead(ObjectStore& store, Generation& generation) {
 }  // namespace
 
 absl::StatusOr<Generation> Publish(Manifest manifest, const Lease& lease, const Progress& progress,
-                                   absl::FunctionRef<void(const ChunkRef&)> visit) {
+                                   absl::FunctionRef<void(const ChunkRef&)> visit,
+                                   const ClaimOptions& claim) {
   ObjectStore& store = *manifest.store;
   const absl::StatusOr<Manifest> written = WriteNodesAndReopen(std::move(manifest));
   absl::StatusOr<Generation> generation = written.ok() ? SumUp(*written, progress, visit) : written.status();
   absl::Status status = lease.Check();
   status.Update(generation.status());
-  if (status.ok()) status = WriteHead(store, *generation);
+  if (status.ok()) status = WriteHead(store, lease, claim, *generation);
   if (!status.ok()) return status;
   // This process may have been paused since the last look. A prune that ends the lease after this one sees
   // the head.

@@ -3,6 +3,7 @@
 
 #include "client/backup/repository/lease.h"
 #include "client/backup/repository/manifest.h"
+#include "client/backup/repository/owner.h"
 
 namespace gyre::backup {
 
@@ -12,8 +13,9 @@ namespace gyre::backup {
 // had then.
 //
 // DATA_LOSS: something that it needs is damaged or gone. ABORTED: the lease was lost, or a newer generation
-// has come first.
+// has come first. FAILED_PRECONDITION: the repository is another cluster's.
 absl::StatusOr<Generation> Publish(Manifest manifest, const Lease& lease, const Progress& progress,
-                                   absl::FunctionRef<void(const ChunkRef&)> visit);
+                                   absl::FunctionRef<void(const ChunkRef&)> visit,
+                                   const ClaimOptions& claim = {});
 
 }  // namespace gyre::backup

@@ -1,9 +1,99 @@
 // Goes through the generations from the newest to the oldest.
 #include "client/backup/repository/retention.h"
 
+#include <absl/time/time.h>
 #include <algorithm>
 
+#include "client/dynamodb/description/names.h"
+
 namespace gyre::backup {
+namespace {
+
+// Each gives the first day of the period.
+absl::CivilDay SameDay(absl::CivilDay day) { return day; }
+absl::CivilDay MondayOf(absl::CivilDay day) { return absl::PrevWeekday(day + 1, absl::Weekday::monday); }
+absl::CivilDay FirstOfMonth(absl::CivilDay day) { return absl::CivilMonth(day); }
+
+// Adds the last generation of each of `count` periods. If that may lack writes, the period's last complete
+// one stays, too. Only neighbours compete, so a generation with a wrong date cannot take the place of an old
+// one.
+void KeepLastOfPeriods(std::span<const Generation> generations, uint64_t count,
+                       absl::CivilDay (*period_of)(absl::CivilDay), std::set<uint64_t>& kept) {
+  std::set<absl::CivilDay> periods;
+  std::optional<absl::CivilDay> current;
+  bool has_complete = false;
+  for (auto each = generations.rbegin(); each != generations.rend(); ++each) {
+    if (each->trimmed) continue;
+    const absl::Time time = absl::FromUnixMillis(static_cast<int64_t>(each->made_at_ms));
+    const absl::CivilDay period = period_of(absl::ToCivilDay(time, absl::UTCTimeZone()));
+    periods.insert(period);
+    if (periods.size() > count) return;
+    const bool is_last = std::exchange(current, period) != period;
+    const bool is_complete = std::ranges::all_of(each->keyspaces, &SavedKeyspace::whole);
+    if (!is_last && (has_complete || !is_complete)) continue;
+    kept.insert(each->number);
+    has_complete = is_complete;
+  }
+}
+
+bool InheritsRules(const Generation& head) {
+  return !head.stops_old_prunes &&
+         (head.retention.count == kKeepEverything.count || head.retention.age_ms == kKeepEverything.age_ms);
+}
+
+Retention RetentionAfter(const Generation& head, const std::optional<Retention>& before) {
+  if (!before || !InheritsRules(head)) return head.retention;
+  Retention after = *before;
+  if (head.retention.count != kKeepEverything.count) after.count = head.retention.count;
+  if (head.retention.age_ms != kKeepEverything.age_ms) after.age_ms = head.retention.age_ms;
+  return after;
+}
+
+// Last copies are not considered here.
+std::set<uint64_t> KeptByRules(std::span<const Generation> generations, const Retention& retention) {
+  std::set<uint64_t> kept;
+  for (const auto& [number, age_ms] : AgesMs(generations)) {
+    if (age_ms < retention.age_ms) kept.insert(number);
+  }
+  const size_t newest = std::min<uint64_t>(std::max<uint64_t>(retention.count, 1), generations.size());
+  for (const Generation& each : generations.last(newest)) kept.insert(each.number);
+  KeepLastOfPeriods(generations, retention.daily, SameDay, kept);
+  KeepLastOfPeriods(generations, retention.weekly, MondayOf, kept);
+  KeepLastOfPeriods(generations, retention.monthly, FirstOfMonth, kept);
+  // While release 0.4 takes the backups, only an earlier head records the rules.
+  const auto records = std::find_if_not(generations.rbegin(), generations.rend(), InheritsRules);
+  if (records != generations.rend()) kept.insert(records->number);
+  return kept;
+}
+
+}  // namespace
+
+Retention RetentionChange::AppliedTo(const Retention& before) const {
+  return {count.value_or(before.count), age_ms.value_or(before.age_ms), daily.value_or(before.daily),
+          weekly.value_or(before.weekly), monthly.value_or(before.monthly)};
+}
+
+Retention LongerOf(const Retention& a, const Retention& b) {
+  return {std::max(a.count, b.count), std::max(a.age_ms, b.age_ms), std::max(a.daily, b.daily),
+          std::max(a.weekly, b.weekly), std::max(a.monthly, b.monthly)};
+}
+
+Retention RememberedRetention(std::span<const Generation> generations) {
+  return generations.empty() ? Retention()
+                             : RetentionsByCluster(generations).at(generations.back().cluster_id);
+}
+
+std::map<uint64_t, Retention> RetentionsByCluster(std::span<const Generation> generations) {
+  std::map<uint64_t, Retention> retentions;
+  std::optional<Retention> hidden;  // the last that a head has hidden from release 0.4
+  Retention current;
+  for (const Generation& each : generations) {
+    if (each.stops_old_prunes) hidden = each.retention;
+    if (!each.is_old()) current = RetentionAfter(each, hidden);
+    retentions[each.cluster_id] = current;
+  }
+  return retentions;
+}
 
 // A keyspace goes by its id, because one that is dropped and created again has the same name.
 std::map<uint64_t, std::vector<std::string>> LastCopies(std::span<const Generation> generations) {
@@ -46,16 +136,44 @@ std::map<uint64_t, uint64_t> AgesMs(std::span<const Generation> generations) {
 }
 
 std::set<uint64_t> Expired(std::span<const Generation> generations, const Retention& retention) {
-  const std::map<uint64_t, uint64_t> ages = AgesMs(generations);
+  const std::set<uint64_t> kept = KeptByRules(generations, retention);
   const auto last_copies = LastCopies(generations);
   std::set<uint64_t> expired;
-  for (size_t i = 0; generations.size() - i > std::max<uint64_t>(retention.count, 1); ++i) {
-    const Generation& generation = generations[i];
-    const uint64_t age_ms = ages.at(generation.number);
-    if (age_ms >= retention.age_ms && !last_copies.contains(generation.number))
+  for (const Generation& generation : generations) {
+    if (!kept.contains(generation.number) && !last_copies.contains(generation.number))
       expired.insert(generation.number);
   }
   return expired;
+}
+
+std::vector<std::string> WithCatalog(const Generation& generation, std::vector<std::string> keyspaces) {
+  const std::string catalog = dynamodb::kCatalogKeyspace;
+  const auto is_table = [&](const std::string& name) { return name.starts_with(catalog + "."); };
+  if (std::ranges::any_of(keyspaces, is_table) && generation.Keyspace(catalog) != nullptr &&
+      std::ranges::count(keyspaces, catalog) == 0)
+    keyspaces.push_back(catalog);
+  return keyspaces;
+}
+
+std::map<uint64_t, std::vector<std::string>> Trimmable(std::span<const Generation> generations,
+                                                       const Retention& retention) {
+  const std::set<uint64_t> kept = KeptByRules(generations, retention);
+  auto last_copies = LastCopies(generations);
+  std::map<uint64_t, const Generation*> newest;  // by cluster
+  for (const Generation& each : generations) newest[each.cluster_id] = &each;
+  std::map<uint64_t, std::vector<std::string>> trimmable;
+  for (const Generation& each : generations) {
+    std::vector<std::string>& names = last_copies[each.number];
+    // The last complete backup of a live keyspace stays whole, because a disaster would need all of it.
+    const auto is_live = [&](const std::string& name) {
+      return newest[each.cluster_id]->Keyspace(each.Keyspace(name)->id) != nullptr;
+    };
+    if (names.empty() || each.trimmed || kept.contains(each.number) || std::ranges::any_of(names, is_live))
+      continue;
+    names = WithCatalog(each, names);
+    if (names.size() < each.keyspaces.size()) trimmable[each.number] = std::move(names);
+  }
+  return trimmable;
 }
 
 }  // namespace gyre::backup

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 
@@ -9,7 +10,29 @@
 
 namespace gyre::backup {
 
+// What an operator says about a retention. Unset fields stay as they are.
+struct RetentionChange {
+  std::optional<uint64_t> count;
+  std::optional<uint64_t> age_ms;
+  std::optional<uint64_t> daily;
+  std::optional<uint64_t> weekly;
+  std::optional<uint64_t> monthly;
+  bool age_in_minutes = false;  // it was typed with the unit `m`, which means months in restic
+
+  Retention AppliedTo(const Retention& before) const;
+  bool operator==(const RetentionChange&) const = default;
+};
+
+// The shortest retention that keeps all that either keeps.
+Retention LongerOf(const Retention& a, const Retention& b);
+
 // `generations` has the oldest first, and the results go by their numbers.
+
+// That of the newest head. If release 0.4 has copied kKeepEverything into it, earlier heads say what was
+// meant.
+Retention RememberedRetention(std::span<const Generation> generations);
+// By cluster id: the retention that each cluster had at its last generation.
+std::map<uint64_t, Retention> RetentionsByCluster(std::span<const Generation> generations);
 
 // The keyspaces of which a generation is the last copy: no later one has them, or none has them whole. The
 // newest generation is not listed.
@@ -26,5 +49,14 @@ std::map<uint64_t, uint64_t> AgesMs(std::span<const Generation> generations);
 
 // Those that `retention` does not keep. Never the newest, nor a last copy.
 std::set<uint64_t> Expired(std::span<const Generation> generations, const Retention& retention);
+
+// Adds DynamoDB's catalog if one of the keyspaces is a table's, because a restore needs the table's
+// description.
+std::vector<std::string> WithCatalog(const Generation& generation, std::vector<std::string> keyspaces);
+
+// The generations that stay only as the last copy of dropped keyspaces, but have other keyspaces too. Each
+// comes with the names of those that it has to keep.
+std::map<uint64_t, std::vector<std::string>> Trimmable(std::span<const Generation> generations,
+                                                       const Retention& retention);
 
 }  // namespace gyre::backup

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "client/backup/encryption/sealed.h"
 #include "client/backup/format/chunk_content.h"
 #include "client/backup/take/earlier.h"
 #include "client/backup/take/pack_writer.h"
@@ -83,11 +84,15 @@ class NodeFetch {
     if (chunk.ok() && chunk->sha256 != sent.sha256)
       chunk = absl::DataLossError("a chunk was corrupted in transit; take the backup again");
     if (!chunk.ok()) return AboutNode(head_.node, chunk.status());
+    const SecretKey* const key = into_.manifest.store->key();
+    const std::string sealed = key != nullptr ? SealChunk(*key, sent.content, *chunk) : "";
+    if (absl::Status status = packs_.SwitchTo(chunk->mark.keyspace); !status.ok()) return status;
     chunk->pack = packs_.pack();
     chunk->offset = packs_.offset();
     absl::StatusOr<ChunkRef> stored = into_.index.FindOrAdd(*chunk);
     if (!stored.ok() || *stored != *chunk) return stored;
-    if (absl::Status status = packs_.Append(sent.content); !status.ok()) return status;
+    if (absl::Status status = packs_.Append(key != nullptr ? sealed : sent.content); !status.ok())
+      return status;
     return chunk;
   }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/backup/cluster_access.h"
+#include "client/backup/repository/owner.h"
 #include "client/backup/repository/repository.h"
 
 namespace gyre::backup {
@@ -18,9 +19,9 @@ struct TakeOptions {
   // For a member that is away. Unset: the timeout of a call at the start, and five minutes later on.
   std::optional<std::chrono::milliseconds> wait;
   std::optional<bool> hold;  // unset: if the cluster has a linearizable keyspace
-  // Of the repository's retention. Unset: as it is.
-  std::optional<uint64_t> keep;
-  std::optional<uint64_t> keep_for_ms;
+  bool adopt = false;        // the repository passes to this cluster, if it is another's
+  absl::Duration claim_timeout = ClaimOptions().timeout;
+  RetentionChange retention;
   Progress progress = ShowNothing;
 };
 

@@ -16,6 +16,10 @@ class PackWriter {
  public:
   explicit PackWriter(ObjectStore& store) : store_(store) {}
 
+  // Call it before each chunk. A pack has one keyspace, so that the last copy of one keeps no rows of others.
+  absl::Status SwitchTo(uint32_t keyspace) {
+    return std::exchange(keyspace_, keyspace) == keyspace ? absl::OkStatus() : Upload();
+  }
   // Where the next chunk will lie.
   uint64_t pack() const { return pack_; }
   uint64_t offset() const { return content_.size(); }
@@ -45,6 +49,7 @@ class PackWriter {
 
   ObjectStore& store_;
   uint64_t pack_ = RandomId();
+  uint32_t keyspace_ = 0;
   std::string content_;
   std::future<absl::Status> upload_;
   PackList written_;

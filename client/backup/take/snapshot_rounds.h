@@ -61,8 +61,8 @@ class SnapshotRounds {
   // Starts the first round.
   Step Take(absl::Time now);
   // Starts a round for nodes whose streams have broken. All members get new snapshots if a write could be
-  // missed otherwise, and in the first hour also to keep the backup point-in-time. REQUIRES: the last round
-  // succeeded, and `broken` has one or more of moment().nodes.
+  // missed otherwise, and in the first hour also to keep the backup point-in-time.
+  // REQUIRES: the last round succeeded, and `broken` has one or more of moment().nodes.
   Step Renew(absl::Time now, const std::set<std::string>& broken);
   // With `skip_down`, goes on without those nodes instead. False if that could miss a write.
   bool LeaveOut(const std::set<std::string>& broken);

@@ -1,6 +1,7 @@
 // The steps of a backup, in their order.
 #include "client/backup/take/take.h"
 
+#include <absl/strings/substitute.h>
 #include <algorithm>
 #include <bit>
 
@@ -30,17 +31,51 @@ uint32_t ChunkRows(const ClusterInfo& cluster, const Generation* latest, bool co
 }
 
 absl::Status CheckSameCluster(const ObjectStore& store, const History& history, const ClusterInfo& cluster) {
-  const uint64_t id =
-      history.generations.empty() ? cluster.cluster_id : history.generations.back().cluster_id;
-  if (id == cluster.cluster_id) return absl::OkStatus();
+  const uint64_t id = OwnerOf(history);
+  if (id == 0 || id == cluster.cluster_id) return absl::OkStatus();
   if (std::ranges::count(cluster.former_cluster_ids, id) > 0) {
     return absl::FailedPreconditionError(
         store.location() +
         " has a backup from before a take-over, which changed the cluster id. It can still be restored, and "
-        "may hold keys that the cluster has lost: keep it, and name a new directory");
+        "may hold keys that the cluster has lost: name a new directory, or add --adopt once, which keeps "
+        "that backup");
   }
-  return absl::FailedPreconditionError(store.location() +
-                                       " has a backup of another cluster; name another directory");
+  return absl::FailedPreconditionError(AdoptionAdvice(store, history, cluster.cluster_id));
+}
+
+std::string AdoptionWarning(const History& history, uint64_t cluster_id) {
+  if (OwnerOf(history) == 0 || OwnerOf(history) == cluster_id) {
+    return "no other cluster owned this repository. Leave --adopt out of regular backups, or a copy of the "
+           "job could take "
+           "the repository away from this cluster";
+  }
+  return "the repository now belongs to this cluster, and refuses backups of cluster " +
+         HexOf(OwnerOf(history)) +
+         ". That cluster's generations expire as before, except its last: generation " +
+         std::to_string(history.generations.back().number) +
+         " stays until you remove it with gyre backups forget";
+}
+
+void SetRetention(const History& history, const RetentionChange& change, Generation& generation,
+                  std::vector<std::string>& warnings) {
+  // An owner that takes its repository back must not inherit the retention of the cluster in between.
+  std::map<uint64_t, Retention> by_cluster = RetentionsByCluster(history.generations);
+  const Retention before = by_cluster.try_emplace(generation.cluster_id, history.retention()).first->second;
+  Retention& retention = generation.retention;
+  retention = change.AppliedTo(before);
+  // Whoever believes that the age is months may have lowered the counts, too.
+  if (const Retention longer = LongerOf(retention, before); change.age_in_minutes && longer != retention) {
+    const uint64_t minutes = retention.age_ms / 60'000;
+    warnings.push_back(
+        absl::Substitute("in --keep-for $0m the unit is minutes, so the retention was not shortened. For "
+                         "months write $0mo. If you mean "
+                         "minutes, give the same flags to gyre backups prune, or write $1s",
+                         minutes, minutes * 60));
+    retention = longer;
+  }
+  // Release 0.4 would apply this retention to the generations of former owners.
+  for (const auto& [cluster, own] : by_cluster)
+    generation.stops_old_prunes |= cluster != generation.cluster_id && LongerOf(own, retention) != retention;
 }
 
 std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>& nodes,
@@ -91,6 +126,7 @@ class Taking {
   Members& members_;
   const TakeOptions& options_;
   Manifest manifest_;
+  ClaimOptions claim_ = {.timeout = options_.claim_timeout};
   ChunkIndex index_;
   std::map<std::string, FetchedNode> nodes_;  // by id
   PackList written_;
@@ -111,16 +147,22 @@ absl::StatusOr<TakeResult> Taking::Run(const ClusterInfo& cluster) {
 absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   const absl::StatusOr<History> history = ReadHistory(store_);
   if (!history.ok()) return history.status();
-  if (absl::Status status = CheckSameCluster(store_, *history, cluster); !status.ok()) return status;
+  if (options_.adopt) {
+    claim_.adopts_from = OwnerOf(*history);
+    result_.warnings.push_back(AdoptionWarning(*history, cluster.cluster_id));
+  } else if (absl::Status status = CheckSameCluster(store_, *history, cluster); !status.ok()) {
+    return status;
+  }
   Generation& generation = manifest_.generation;
   generation.cluster_id = cluster.cluster_id;
   generation.number = history->highest_number();
   if (!history->generations.empty()) result_.previous_ms = history->generations.back().made_at_ms;
   generation.chunk_rows = ChunkRows(cluster, history->Latest(), store_.key() != nullptr);
-  generation.retention = {options_.keep.value_or(history->retention().count),
-                          options_.keep_for_ms.value_or(history->retention().age_ms)};
-  const absl::StatusOr<uint64_t> damaged =
-      AddEarlierChunks(store_, *history, {generation.chunk_rows, options_.verify, options_.progress}, index_);
+  generation.packed_apart = true;
+  SetRetention(*history, options_.retention, generation, result_.warnings);
+  const absl::StatusOr<uint64_t> damaged = AddEarlierChunks(
+      store_, *history, {generation.chunk_rows, options_.verify, options_.progress, generation.retention},
+      index_);
   result_.damaged = damaged.value_or(0);
   return damaged.status();
 }
@@ -175,11 +217,12 @@ absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease)
     if (!node.manifest.mismatches.empty()) result_.mismatched.push_back(id);
     manifest_.nodes.push_back(std::move(node.manifest));
   }
+  const auto count = [&](const ChunkRef& chunk) {
+    ++result_.chunks;
+    if (!written_.contains(chunk.pack)) ++result_.reused;
+  };
   absl::StatusOr<Generation> published =
-      Publish(std::move(manifest_), lease, options_.progress, [&](const ChunkRef& chunk) {
-        ++result_.chunks;
-        if (!written_.contains(chunk.pack)) ++result_.reused;
-      });
+      Publish(std::move(manifest_), lease, options_.progress, count, claim_);
   met_damage_ = absl::IsDataLoss(published.status());
   if (!published.ok()) return published.status();
   result_.generation = *std::move(published);

@@ -17,13 +17,14 @@ struct TakeResult {
   std::vector<std::string> given_up;  // those of generation.left_out that never return
   // Members whose rows did not add up to their sums. The other replicas were read there.
   std::vector<std::string> mismatched;
+  std::vector<std::string> warnings;  // sentences about the repository's owner and retention
 };
 
 // It changes and removes nothing that the repository has. What it has fetched before an error or a crash is
 // not fetched again. If the generation misses no acknowledged write, the members are told of it.
 //
 // Errors, beside those of the repository and of SnapshotRounds: FAILED_PRECONDITION: the repository is of
-// another cluster, or from before a take-over.
+// another cluster, or from before a take-over, and `adopt` is not set.
 absl::StatusOr<TakeResult> Take(ObjectStore& store, Members& members, const ClusterInfo& cluster,
                                 TakeOptions options);
 

@@ -5,9 +5,11 @@
 #include <memory>
 
 #include "client/backup/repository/retention.h"
+#include "client/backup/take/lifecycle.h"
 #include "client/backup/take/snapshots.h"
 #include "client/backup/take/take.h"
 #include "client/cli/backup/common.h"
+#include "client/cli/backup/retention_flags.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 
@@ -42,7 +44,7 @@ absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::Ob
 }
 
 std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = taken.warnings;
   for (const std::string& node : taken.generation.left_out) {
     const bool given_up = std::ranges::count(taken.given_up, node) > 0;
     warnings.push_back("node " + node +
@@ -93,7 +95,13 @@ void Backup(Session& session, const BackupFlags& flags) {
                        std::string(pruned.status().message()));
     pruned = backup::PruneResult();
   }
+  warnings.insert(warnings.end(), pruned->warnings.begin(), pruned->warnings.end());
+  if (!pruned->damage.ok()) warnings.emplace_back(pruned->damage.message());
+  if (pruned->blocked)
+    warnings.emplace_back("damage keeps prunes from freeing space: run gyre backups check");
+  std::ranges::copy(backup::LifecycleWarnings(*store), std::back_inserter(warnings));
   if (session.json) {
+    std::ranges::copy(store->warnings(), std::back_inserter(warnings));  // people have seen them already
     return session.Print(Json{{"generation", generation.number},
                               {"nodes", generation.nodes.size()},
                               {"keys", generation.keys()},
@@ -151,18 +159,22 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
       .add_flag_callback(
           "--no-hold", [&options] { options.hold = false; }, "Never pause writes")
       ->excludes(hold);
-  AddRetention(command, options.keep, options.keep_for_ms);
+  command.add_flag("--adopt", options.adopt,
+                   "Take over the repository of a cluster that this one replaces; use it once");
+  AddRetention(command, options.retention);
   command.add_flag("--no-prune", flags->no_prune, "Do not remove old generations");
   Explain(command,
           "The cluster keeps serving meanwhile. A directory is on the machine where you run gyre, and is "
           "created if needed. Each run adds a generation: a complete backup that shares unchanged data with "
           "earlier ones. If a run is interrupted, repeat the command to resume.\n"
           "\n"
-          "Old generations are then pruned. The repository remembers --keep and --keep-for. gyre cluster "
+          "Old generations are then pruned. The repository remembers all --keep flags. gyre cluster "
           "restore brings the data back, and gyre help environment lists the variables for S3.",
           {{"Take a backup, and check that it can be read",
             "gyre cluster backup ./backups\n"
             "gyre backups check ./backups"},
+           {"Also keep one generation a week for 8 weeks, and one a month for a year",
+            "gyre cluster backup ./backups --keep-weekly 8 --keep-monthly 12"},
            {"Back up to S3, keep 30 days, and tolerate a node that is down",
             "gyre cluster backup s3://backups/gyre --keep-for 30d --skip-down", Given::kBucket}});
   command.callback([&session, flags] { Backup(session, *flags); });

@@ -8,6 +8,7 @@
 #include "client/backup/repository/check.h"
 #include "client/backup/repository/retention.h"
 #include "client/cli/backup/common.h"
+#include "client/cli/backup/retention_flags.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
@@ -17,10 +18,10 @@ namespace {
 
 struct RepositoryFlags {
   std::string location;
+  PassphraseFlags passphrase;
   bool keyspaces = false;
   backup::CheckOptions check;
-  std::optional<uint64_t> keep;
-  std::optional<uint64_t> keep_for_ms;
+  backup::RetentionChange retention;
   bool dry_run = false;
   std::vector<uint64_t> forget;
   bool sure = false;
@@ -46,6 +47,7 @@ Json GenerationJson(const backup::Generation& generation, const std::vector<std:
           {"added_bytes", known(generation.added_bytes)},
           {"held", generation.held},
           {"left_out", generation.left_out},
+          {"trimmed", generation.trimmed.has_value()},
           {"last_copy_of", last_copy_of}};
 }
 
@@ -68,7 +70,8 @@ void AddRowsOf(const backup::Generation& generation, bool each_keyspace, bool te
     names[kNamesShown] = absl::StrCat("and ", names.size() - kNamesShown, " more");
     names.resize(kNamesShown + 1);
   }
-  rows[first].push_back(each_keyspace ? "all" : absl::StrJoin(names, ", "));
+  const std::string listed = (generation.trimmed ? "trimmed to " : "") + absl::StrJoin(names, ", ");
+  rows[first].push_back(each_keyspace && !generation.trimmed ? "all" : listed);
 }
 
 void PrintGenerations(const Session& session, const backup::History& history, bool each_keyspace) {
@@ -95,15 +98,6 @@ void PrintLastCopies(const Session& session, const OpenedRepository& repository)
   }
 }
 
-std::string RetentionText(const backup::Retention& retention) {
-  constexpr uint64_t kDayMs = 86'400'000;
-  const std::string age = retention.age_ms % kDayMs == 0
-                              ? absl::StrCat(retention.age_ms / kDayMs, "d")
-                              : DurationText(static_cast<double>(retention.age_ms) / 1000);
-  return absl::StrCat("a prune keeps the newest ", retention.count, " (--keep), and all of the last ", age,
-                      " before the newest (--keep-for)");
-}
-
 void ListGenerations(Session& session, OpenedRepository repository, const RepositoryFlags& flags) {
   const backup::History& history = repository.history;
   if (session.json) {
@@ -112,7 +106,11 @@ void ListGenerations(Session& session, OpenedRepository repository, const Reposi
       generations.push_back(GenerationJson(each, repository.last_copies[each.number]));
     session.Print(Json{{"generations", generations},
                        {"keep", history.retention().count},
-                       {"keep_for_ms", history.retention().age_ms}});
+                       {"keep_for_ms", history.retention().age_ms},
+                       {"keep_daily", history.retention().daily},
+                       {"keep_weekly", history.retention().weekly},
+                       {"keep_monthly", history.retention().monthly},
+                       {"warnings", repository.store.warnings()}});
   } else {
     PrintGenerations(session, history, flags.keyspaces);
     PrintLastCopies(session, repository);
@@ -140,8 +138,10 @@ void CheckGenerations(Session& session, const OpenedRepository& repository, cons
     session.PrintSentences(GenerationsText({number}) + " is damaged:", DamageSentences(ranges));
   }
   if (session.json)
-    session.Print(
-        Json{{"generations", generations}, {"chunks", checked->chunks}, {"read_bytes", checked->read_bytes}});
+    session.Print(Json{{"generations", generations},
+                       {"chunks", checked->chunks},
+                       {"read_bytes", checked->read_bytes},
+                       {"warnings", repository.store.warnings()}});
   if (damaged.empty()) return;
   session.FailHere(absl::DataLossError("there is damage in " + GenerationsText(damaged) +
                                        ". gyre cluster backup --verify adds a sound one, and gyre cluster "
@@ -149,19 +149,26 @@ void CheckGenerations(Session& session, const OpenedRepository& repository, cons
 }
 
 void PruneGenerations(Session& session, const OpenedRepository& repository, const RepositoryFlags& flags) {
-  const backup::Retention usual = repository.history.retention();
-  const backup::Retention retention = {flags.keep.value_or(usual.count),
-                                       flags.keep_for_ms.value_or(usual.age_ms)};
-  const absl::StatusOr<backup::PruneResult> pruned =
-      backup::Prune(repository.store, {.retention = retention, .dry_run = flags.dry_run, .now = absl::Now()});
+  const backup::Retention retention = flags.retention.AppliedTo(repository.history.retention());
+  backup::PruneOptions options = {.dry_run = flags.dry_run, .now = absl::Now()};
+  if (flags.retention != backup::RetentionChange()) options.retention = retention;
+  const absl::StatusOr<backup::PruneResult> pruned = backup::Prune(repository.store, options);
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   if (pruned->blocked) return session.FailHere(absl::DataLossError(pruned->postponed));
-  if (session.json) return session.Print(PruneJson(*pruned));
-  if (pruned->removed.empty())
-    session.PrintWrapped((session.terminal ? "nothing to remove: " : "no generation goes: ") +
-                         RetentionText(retention));
-  PrintPruned(session, *pruned, flags.dry_run);
-  PrintLastCopies(session, repository);
+  if (session.json) {
+    Json json = PruneJson(*pruned);
+    json["warnings"] = pruned->warnings;
+    for (const std::string& warning : repository.store.warnings()) json["warnings"].push_back(warning);
+    session.Print(json);
+  } else {
+    if (pruned->removed.empty() && pruned->trimmed.empty())
+      session.PrintWrapped((session.terminal ? "nothing to remove: " : "no generation goes: ") +
+                           RetentionText(retention));
+    PrintPruned(session, *pruned, flags.dry_run);
+    PrintLastCopies(session, repository);
+    for (const std::string& warning : pruned->warnings) session.PrintWrapped(warning);
+  }
+  if (!pruned->damage.ok()) session.Fail(pruned->damage, Effect::kRead);
 }
 
 // The newest generation says how long all stay, and so does the next backup after it.
@@ -170,8 +177,8 @@ absl::Status CheckRetentionLasts(const backup::History& history, const std::vect
   std::erase_if(after.generations, [&](const backup::Generation& each) {
     return std::ranges::count(forgotten, each.number) > 0;
   });
-  if (after.generations.empty() || (after.retention().count >= history.retention().count &&
-                                    after.retention().age_ms >= history.retention().age_ms))
+  if (after.generations.empty() ||
+      backup::LongerOf(after.retention(), history.retention()) == after.retention())
     return absl::OkStatus();
   return absl::FailedPreconditionError("no other generation records that " +
                                        RetentionText(history.retention()) + "; take a backup first");
@@ -216,10 +223,10 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
   const auto flags = std::make_shared<RepositoryFlags>();
   const auto add = [&](const char* name, const char* help, auto run) -> CLI::App& {
     CLI::App& command = *backups->add_subcommand(name, help);
-    AddLocation(command, flags->location);
+    AddLocation(command, flags->location, flags->passphrase);
     return *command.callback([&session, flags, run] {
       const std::unique_ptr<backup::ObjectStore> store =
-          OpenOrFail(session, flags->location, /*create=*/false);
+          OpenOrFail(session, flags->location, flags->passphrase, /*create=*/false);
       if (store == nullptr) return;
       const absl::StatusOr<backup::History> history = backup::ReadHistory(*store);
       if (!history.ok()) return session.Fail(history.status(), Effect::kRead);
@@ -243,11 +250,11 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
           {{"Check all generations", "gyre backups check ./backups"}});
 
   CLI::App& prune = add("prune", "Remove old generations and unused files", PruneGenerations);
-  AddRetention(prune, flags->keep, flags->keep_for_ms);
+  AddRetention(prune, flags->retention);
   prune.add_flag("--dry-run", flags->dry_run, "Only show what would be removed");
   Explain(prune,
-          "Every backup prunes by itself. Here, --keep and --keep-for apply to this run only. The last copy "
-          "of a keyspace is never pruned.",
+          "Every backup prunes by itself. Here, the --keep flags apply to this run only. The last copy "
+          "of a keyspace is never pruned, but its generation loses the other keyspaces.",
           {{"See what a shorter history would remove",
             "gyre backups prune ./backups --keep 3 --keep-for 1d --dry-run"}});
 
@@ -258,6 +265,8 @@ void AddRepositoryCommands(CLI::App& app, Session& session) {
   forget.add_flag("--yes", flags->sure, "Do not ask for confirmation");
   Explain(forget, "This cannot be undone, and can remove the last copy of a keyspace. It asks first.",
           {{"Remove generation 1 from a script", "gyre backups forget ./backups 1 --yes"}});
+
+  AddPassphraseCommand(*backups, session);
 }
 
 }  // namespace gyre::cli

@@ -2,17 +2,17 @@
 // damage.
 #include <absl/synchronization/notification.h>
 #include <csignal>
-#include <future>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/backup/format/place.h"
+#include "client/backup/prune/prune.h"
 #include "client/backup/repository/check.h"
-#include "client/backup/repository/prune.h"
 #include "client/backup/repository/publish.h"
 #include "client/backup/take/earlier.h"
 #include "client/backup/take/node_fetch.h"
 #include "tests/client/backup/backup_world.h"
+#include "tests/client/backup/paused_process.h"
 
 namespace gyre::backup {
 namespace {
@@ -115,40 +115,6 @@ MemoryStore TwoGenerationsAndARemnant() {
   store.objects() = objects;
   return store;
 }
-
-// A process that stands still after so many requests, until End.
-class PausedProcess {
- public:
-  PausedProcess(const MemoryStore& store, int requests, const std::function<absl::Status(ObjectStore&)>& work,
-                bool counts_reads = false)
-      : store_(store), left_(requests) {
-    store_.before_reads = counts_reads;
-    store_.before = [this] {
-      if (left_-- != 0) return absl::OkStatus();
-      still_.Notify();
-      go_on_.WaitForNotification();
-      return absl::OkStatus();
-    };
-    result_ = std::async(std::launch::async, [this, work] {
-      absl::Status status = work(store_);
-      if (!paused()) still_.Notify();
-      return status;
-    });
-    still_.WaitForNotification();
-  }
-  bool paused() const { return left_ < 0; }
-  absl::Status End() {
-    go_on_.Notify();
-    return result_.get();
-  }
-
- private:
-  MemoryStore store_;
-  int left_;
-  absl::Notification still_;
-  absl::Notification go_on_;
-  std::future<absl::Status> result_;
-};
 
 TEST(BackupRepository, GenerationsShareChunksUntilAPackIsMostlyUnused) {
   MemoryStore store = TwoGenerationsAndARemnant();
@@ -284,7 +250,7 @@ TEST(BackupRepository, NothingExpiresInFavourOfARottenLastCopy) {
   store.objects()[PackName(PacksOf(store, *ReadHistory(store)->Latest())->begin()->first)].content[0] ^= 1;
   const Manifest after_drop = Manifest::Begin(store, GenerationOf(0, {"berries"}));
   ASSERT_TRUE(Publish(after_drop, *Lease::Take(store, 0).value(), ShowNothing, [](const ChunkRef&) {}).ok());
-  EXPECT_TRUE(absl::IsDataLoss(KeepOne(store).status()));
+  EXPECT_TRUE(absl::IsDataLoss(KeepOne(store).value().damage));
   EXPECT_EQ(Letters(store).front(), "ab");
 }
 

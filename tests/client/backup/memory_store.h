@@ -30,6 +30,9 @@ class MemoryStore : public ObjectStore {
   // While no request runs.
   std::map<std::string, Object>& objects() { return shared_->objects; }
 
+  // For all copies: Create replaces an object, as on a service without conditional writes.
+  void IgnoreConditions() { shared_->ignores_conditions = true; }
+
   std::string location() const override { return "memory"; }
   absl::StatusOr<std::string> Read(const std::string& name, uint64_t offset, uint64_t bytes_max) override {
     std::string bytes;
@@ -45,6 +48,7 @@ class MemoryStore : public ObjectStore {
     return bytes;
   }
   absl::Status Create(const std::string& name, std::string_view content) override {
+    if (shared_->ignores_conditions) return Replace(name, content);
     if (!refusal.ok()) return refusal;
     return Request([&] {
       const bool is_ours =
@@ -88,6 +92,7 @@ class MemoryStore : public ObjectStore {
   }
 
   struct Shared {
+    bool ignores_conditions = false;
     std::mutex mutex;
     std::map<std::string, Object> objects;
   };

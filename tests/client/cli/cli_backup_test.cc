@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "client/cli/backup/common.h"
+#include "client/cli/backup/retention_flags.h"
 
 namespace gyre::cli {
 namespace {
@@ -14,6 +15,16 @@ TEST(BackupTexts, AMomentReachesToTheEndOfWhatItNames) {
   for (const char* const text :
        {"", "yesterday", "2026-02-30", "26-05-01", "1969-01-01", "infinite-future", "7"})
     EXPECT_EQ(ParseMoment(text), std::nullopt) << text;
+}
+
+TEST(BackupTexts, AgesHaveWeeksMonthsAndYears) {
+  constexpr uint64_t kDay = 86'400'000;
+  EXPECT_EQ(ParseKeepFor("1m"), 60'000U);
+  EXPECT_EQ(ParseKeepFor("2w"), 14 * kDay);
+  EXPECT_EQ(ParseKeepFor("6mo"), 186 * kDay);
+  EXPECT_EQ(ParseKeepFor("1y"), 366 * kDay);
+  for (const char* const text : {"", "y", "7", "1M", "-1w", "1.5y", "1y6mo", "1 mo", "999999999y"})
+    EXPECT_EQ(ParseKeepFor(text), std::nullopt) << text;
 }
 
 TEST(BackupTexts, SizesAreDecimal) {

@@ -66,7 +66,8 @@ class History(ClusterTest):
         first = repository.must("list")["generations"][0]
         self.assertEqual((first["last_copy_of"], first["keyspaces"][-1]), (["orders"], {"name": "orders", "keys": 300, "whole": True}))
         at = time.strftime("%FT%T", time.gmtime(first["made_at_ms"] // 1000)) + ".%03d" % (first["made_at_ms"] % 1000)
-        self.assertEqual(repository.restore(self.cluster, "--at", at)["generation"], 1)
+        self.assert_json_error(2, repository.run("restore", "--at", at, cluster=self.cluster), "trimmed generation 1")
+        self.assertEqual(repository.restore(self.cluster, "--at", at, "--only", "orders")["generation"], 1)
         self.assert_exit(2, repository.run("forget", 1), "last copy of orders")
         self.assertEqual(repository.must("forget", 1, "--yes")["removed"], [1])
         self.assertEqual(repository.numbers(), [5])

@@ -1,0 +1,120 @@
+// Two clusters and one repository.
+#include "client/backup/prune/prune.h"
+#include "tests/client/backup/fake_cluster.h"
+#include "tests/client/backup/paused_process.h"
+
+namespace gyre::backup {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+absl::StatusOr<TakeResult> BackUpAs(uint64_t cluster_id, ObjectStore& store, TakeOptions options = {}) {
+  FakeCluster cluster(cluster_id);
+  cluster.keyspaces[1] = {"apples"};
+  options.claim_timeout = absl::ZeroDuration();
+  return cluster.BackUp(store, options);
+}
+
+std::vector<uint64_t> ClustersIn(ObjectStore& store) {
+  const History history = ReadHistory(store).value();
+  std::vector<uint64_t> ids;
+  std::ranges::transform(history.generations, std::back_inserter(ids), &Generation::cluster_id);
+  return ids;
+}
+
+// Cluster 7 stops after each number of requests, and so does cluster 8. `judge` gets the clusters of the
+// generations, and which backups have succeeded. If 8 adopts, 7 has a generation already.
+void OverlapTwoClusters(bool adopts,
+                        absl::FunctionRef<void(const std::vector<uint64_t>&, bool, bool)> judge) {
+  MemoryStore before;
+  ASSERT_TRUE(!adopts || BackUpAs(7, before).ok());
+  for (int i = 0, j = 0; !testing::Test::HasFailure();) {
+    SCOPED_TRACE(testing::Message() << "after " << i << " and " << j << " requests");
+    MemoryStore store;
+    store.objects() = before.objects();
+    store.IgnoreConditions();
+    PausedProcess first(store, i, [](ObjectStore& own) { return BackUpAs(7, own).status(); });
+    PausedProcess second(store, j,
+                         [&](ObjectStore& own) { return BackUpAs(8, own, {.adopt = adopts}).status(); });
+    const bool first_ok = first.End().ok();
+    const bool second_ok = second.End().ok();
+    judge(ClustersIn(store), first_ok, second_ok);
+    if (!first.paused()) break;
+    std::tie(i, j) = second.paused() ? std::pair(i, j + 1) : std::pair(i + 1, 0);
+  }
+}
+
+TEST(BackupOwner, OfTwoFirstBackupsAtMostOneSucceeds) {
+  std::set<std::vector<uint64_t>> outcomes;
+  OverlapTwoClusters(/*adopts=*/false, [&](const std::vector<uint64_t>& clusters, bool first, bool second) {
+    EXPECT_FALSE(first && second);
+    EXPECT_EQ(clusters, std::vector<uint64_t>(first || second ? 1 : 0, first ? 7 : 8));
+    outcomes.insert(clusters);
+  });
+  EXPECT_TRUE(outcomes.contains({7}) && outcomes.contains({8}));
+}
+
+TEST(BackupOwner, ABackupOfTheFormerOwnerNeverFollowsAnAdoption) {
+  OverlapTwoClusters(/*adopts=*/true, [](const std::vector<uint64_t>& clusters, bool first, bool second) {
+    std::vector<uint64_t> expected(first ? 2 : 1, 7);
+    if (second) expected.push_back(8);
+    EXPECT_EQ(clusters, expected);
+  });
+}
+
+// Leaves the lease and the claim of cluster 9, but no head.
+std::unique_ptr<Lease> HangAtTheHead(ObjectStore& store) {
+  std::unique_ptr<Lease> lease = Lease::Take(store, 5).value();
+  AsOwner(store, *lease, 9, {}, [](const History&) { return absl::UnavailableError("hangs"); }).IgnoreError();
+  return lease;
+}
+
+TEST(BackupOwner, OnlyAnAdoptionOverridesTheClaimOfASilentFirstBackup) {
+  MemoryStore store;
+  const std::unique_ptr<Lease> lease = HangAtTheHead(store);
+  EXPECT_THAT(MessageOf(BackUpAs(7, store, {.adopt = true}).status()),
+              HasSubstr("wait an hour and use --adopt"));
+  store.ahead = absl::Hours(1);
+  EXPECT_TRUE(absl::IsFailedPrecondition(BackUpAs(7, store).status()));
+  EXPECT_TRUE(BackUpAs(7, store, {.adopt = true}).ok());
+  EXPECT_TRUE(BackUpAs(7, store).ok());
+  ASSERT_TRUE(Prune(store, {.now = absl::Now() + store.ahead}).ok());
+  EXPECT_THAT(store.objects(), testing::Each(testing::Key(testing::Not(testing::StartsWith(kLeases)))));
+}
+
+TEST(BackupOwner, TheLowerIdWaitsForTheHigherToGiveUp) {
+  MemoryStore store;
+  const std::unique_ptr<Lease> rival = HangAtTheHead(store);
+  const std::string claim = store.objects().rbegin()->first;
+  const std::unique_ptr<Lease> lease = Lease::Take(store, 6).value();
+  MemoryStore own(store);
+  own.before = [&, requests = 0]() mutable {
+    return ++requests == 3 ? store.Remove(claim) : absl::OkStatus();
+  };
+  EXPECT_TRUE(AsOwner(own, *lease, 7, {.timeout = absl::Minutes(1)}, [](const History&) {
+                return absl::OkStatus();
+              }).ok());
+}
+
+TEST(BackupOwner, AnAdoptionCannotShortenTheHistoryOfTheFormerOwner) {
+  MemoryStore store;
+  for (int i = 0; i < 3; ++i) ASSERT_TRUE(BackUpAs(7, store, {.retention = {.count = 4, .age_ms = 0}}).ok());
+  const size_t objects = store.objects().size();
+  EXPECT_THAT(MessageOf(BackUpAs(8, store).status()), HasSubstr("--adopt"));
+  EXPECT_EQ(store.objects().size(), objects);
+  const TakeResult adopted = BackUpAs(8, store, {.adopt = true, .retention = {.count = 1}}).value();
+  EXPECT_THAT(adopted.warnings, ElementsAre(HasSubstr("generation 3 stays")));
+  EXPECT_TRUE(adopted.generation.stops_old_prunes);
+  EXPECT_THAT(Prune(store, {.now = absl::Now()}).value().removed, ElementsAre());
+  EXPECT_TRUE(absl::IsFailedPrecondition(BackUpAs(7, store).status()));
+  EXPECT_THAT(BackUpAs(8, store, {.adopt = true}).value().warnings,
+              ElementsAre(HasSubstr("Leave --adopt out")));
+  for (int i = 0; i < 2; ++i) EXPECT_THAT(BackUpAs(8, store).value().warnings, ElementsAre());
+  EXPECT_THAT(Prune(store, {.now = absl::Now()}).value().removed, ElementsAre(1, 2, 4, 5, 6));
+  EXPECT_EQ(BackUpAs(7, store, {.adopt = true}).value().generation.retention, (Retention{4, 0}));
+  EXPECT_THAT(ClustersIn(store), ElementsAre(7, 8, 7));
+}
+
+}  // namespace
+}  // namespace gyre::backup

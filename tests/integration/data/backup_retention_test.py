@@ -1,0 +1,133 @@
+"""What a repository keeps: dropped keyspaces, calendar counts and a former owner's history, also beside 0.4."""
+
+import os
+import pathlib
+import tempfile
+import time
+import unittest
+
+from backing_up import Repository, contents, load
+from cases import ClusterTest
+from cluster import Cluster, wait_until
+from wall_clocks import HOUR, WallClock, need_wall_clocks
+
+KEEP_ONE = ("--keep", 1, "--keep-for", "0s")
+DAY = 24 * HOUR
+needs_released = unittest.skipUnless("CLI_RELEASED" in os.environ, "the gyre of the last release is not there")
+
+
+class Retention(ClusterTest):
+    NODES = 1
+
+    def setUp(self):
+        super().setUp()
+        self.path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.new = Repository(self.path)
+        self.old = Repository(self.path, program=[os.environ.get("CLI_RELEASED", "")])
+
+    def stored(self):
+        return b"".join(file.read_bytes() for file in self.path.rglob("*") if file.is_file())
+
+    def create(self, keyspace):
+        self.cluster.create_keyspace(keyspace, n=1)
+        self.nodes[0].put(b"name", keyspace.encode(), keyspace=keyspace)
+
+    def assert_restores(self, repository, keyspace):
+        repository.restore(self.cluster, "--only", keyspace)
+        self.assertEqual(contents(self.nodes[0], keyspace), {b"name": [(keyspace.encode(), 0)]})
+        self.cluster.drop_keyspace(keyspace)
+
+    def test_a_keyspace_for_each_day_does_not_stop_the_pruning(self):
+        sizes = []
+        for day in range(1, 5):
+            self.create(f"events-{day}")
+            load(self.nodes[0], b"key", 1000, b"day %d " % day * 100)
+            taken = self.new.backup(self.cluster, *KEEP_ONE)
+            self.assertEqual((taken["warnings"], taken["pruned"]["trimmed"]), ([], [day - 1] if day > 1 else []))
+            self.cluster.drop_keyspace(f"events-{day}")
+            sizes.append(len(self.stored()))
+        self.assertLess(sizes[-1], 1.2 * sizes[0])
+        self.assertEqual([each["trimmed"] for each in self.new.must("list")["generations"]], [True, True, True, False])
+        self.new.must("check")
+        self.assertIn("--only", self.new.run("restore", "--generation", 1, cluster=self.cluster).stderr)
+        self.assert_restores(self.new, "events-1")
+
+    def test_minutes_shorten_nothing_and_each_advice_works(self):
+        def remembered(age):
+            warnings = self.new.backup(self.cluster, "--keep-for", age)["warnings"]
+            return self.new.must("list")["keep_for_ms"] // 1000, warnings
+
+        self.assertEqual(remembered("2w"), (14 * DAY, []))
+        seconds, (warning,) = remembered("1m")
+        self.assertEqual(seconds, 14 * DAY)
+        self.assertRegex(warning, "write 1mo.*gyre backups prune.*write 60s")
+        self.assertEqual(remembered("1mo"), (31 * DAY, []))
+        self.assertEqual(remembered("60s"), (60, []))
+
+    def test_a_restored_cluster_goes_on_after_it_adopts(self):
+        for _ in range(2):
+            self.new.backup(self.cluster)
+        with Cluster(1) as restored:
+            self.assertIn("--adopt", str(self.new.restore(restored)["warnings"]))
+            self.assert_json_error(1, self.new.run("backup", *KEEP_ONE, cluster=restored), "--adopt")
+            self.new.backup(restored, "--adopt", *KEEP_ONE)
+            wait_until("the alert is armed", lambda: restored.nodes[0].metric("gyre_last_backup_timestamp_seconds") > 0)
+            self.assertEqual(self.new.backup(restored)["warnings"], [])
+        for repository in (self.new, self.old) if "CLI_RELEASED" in os.environ else (self.new,):
+            self.assert_json_error(1, repository.run("backup", cluster=self.cluster), "another cluster")
+            repository.must("prune")
+        self.assertEqual(self.new.numbers(), [1, 2, 4])
+        self.assertEqual(self.new.must("prune", *KEEP_ONE)["removed"], [1])
+
+    @needs_released
+    def test_the_last_release_prunes_nothing_that_the_calendar_keeps(self):
+        clock = self.enterContext(WallClock())
+        cluster = Cluster(1)
+        node, = cluster.nodes
+        node.through = clock.through
+        self.old.environment.update(clock.environment)  # 0.4 dates and ages generations by its own clock
+        to_noon = DAY + 12 * HOUR - int(time.time()) % DAY
+        with cluster:
+            for days in (0, 40, 80):
+                node.stop()
+                clock.set_ahead(to_noon + days * DAY)
+                cluster.start()
+                self.new.backup(cluster, *KEEP_ONE, "--keep-daily", 1, "--keep-weekly", 2, "--keep-monthly", 3)
+            for flags in ((), KEEP_ONE[:2], KEEP_ONE[2:]):
+                self.assertEqual(self.old.must("prune", *flags)["removed"], [])
+            self.old.backup(cluster)
+            self.old.backup(cluster, "--keep-for", "0s")
+            self.assertEqual(self.new.must("prune")["removed"], [4])
+            self.new.backup(cluster)
+        self.assertEqual(self.new.numbers(), [1, 2, 6])
+        self.new.must("check")
+        listed = self.new.must("list")
+        self.assertEqual([listed["keep" + each] for each in ("", "_for_ms", "_daily", "_weekly", "_monthly")], [1, 0, 1, 2, 3])
+        self.assertEqual(self.new.must("prune", "--keep-monthly", 0, "--keep-for", "1m")["removed"], [1])
+
+    @needs_released
+    def test_each_release_keeps_the_last_copies_of_the_other(self):
+        for keyspace in ("mixed", "apart"):
+            self.create(keyspace)
+        load(self.nodes[0], b"key", 1000, b"outdated")
+        self.old.backup(self.cluster, *KEEP_ONE)
+        self.cluster.drop_keyspace("mixed")
+        self.new.backup(self.cluster)
+        self.cluster.drop_keyspace("apart")
+        load(self.nodes[0], b"key", 1000)
+        taken = self.new.backup(self.cluster)
+        self.assertEqual(taken["pruned"]["trimmed"], [2])
+        self.assertRegex(" ".join(taken["warnings"]), "^a generation from before 0.5 .* gyre backups forget: 1$")
+        self.assertEqual(self.old.backup(self.cluster, *KEEP_ONE)["pruned"]["removed"], [3])
+        for repository in (self.old, self.new):
+            repository.must("check")
+            self.assert_restores(repository, "mixed")
+            self.assert_restores(repository, "apart")
+        self.new.must("forget", 1, "--yes")
+        self.assertEqual(self.new.must("prune")["warnings"], [])
+        self.assertFalse(b"outdated" in self.stored())
+
+
+if __name__ == "__main__":
+    need_wall_clocks()
+    unittest.main()
