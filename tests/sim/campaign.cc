@@ -22,7 +22,8 @@ Batch Run(const Campaign& campaign, unsigned threads) {
                      .nodes = campaign.nodes,
                      .edition = campaign.edition,
                      .losses = campaign.losses,
-                     .watchers = campaign.watchers},
+                     .watchers = campaign.watchers,
+                     .sets = campaign.sets},
                     seed % 75 == 0);
           if (campaign.fail_fast && !batch.failed.empty()) stop = true;
         }

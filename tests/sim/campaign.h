@@ -18,6 +18,7 @@ struct Campaign {
   bool fail_fast = false;                            // no seed begins after a violation
   Edition edition = Options().edition;
   bool watchers = false;
+  bool sets = false;
 };
 
 // Plays its seeds on `threads` threads; one seed of 75 is played twice.

@@ -74,6 +74,7 @@ void Clients::Act(Client& client, Micros end) {
   const Key key = {keyspaces_[random.Below(keyspaces_.size())], AnyKey()};
   const uint64_t dice = random.Below(100);
   if (dice < (world_.plain() ? 6 : 10)) return BeginScan(client, key);
+  if (IsMember(key)) return AddOrRemove(client, key);
   const auto known = client.contexts.find(key);
   if (dice < 40 || (Careful(key) && known == client.contexts.end()))
     return Get(&client, key, MaybeCount(key), nullptr);
@@ -84,7 +85,8 @@ void Clients::Act(Client& client, Micros end) {
 }
 
 std::string Clients::AnyKey() {
-  const uint64_t number = world_.random().Below(keys_);
+  // Members are left alone after a while, so that the calm shows what each fault has done to them.
+  const uint64_t number = world_.random().Below(keys_) + (world_.sets() ? written_ / 30 : 0);
   return (world_.plain() ? "k" : number == 3 ? "b/" : "a/") + std::to_string(number);
 }
 
@@ -145,7 +147,7 @@ void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims
         DeleteCall{.keyspace = key.keyspace, .key = key.name, .w = w, .strict = strict_, .context = bytes},
         node);
   std::optional<int64_t> ttl_ms;
-  if (random.Chance(0.1)) {
+  if (random.Chance(0.1) && !IsMember(key)) {
     ttl_ms = 1000 + static_cast<int64_t>(random.Below(5000));
     history_.Expires(event);
   }
@@ -232,6 +234,7 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
       known.claims.push_back({.event = id, .at = world_.now(), .r = n, .own = true, .sure = sure});
       return;
     }
+    if (RepeatsRemove(event, outcome)) return Attempt(client, id, call, random.Below(cluster_.size()));
     const auto* put = std::get_if<PutCall>(&call);
     if (put == nullptr || event.attempts >= kAttemptsMax || random.Chance(0.3)) {
       --client.outstanding;
@@ -258,10 +261,11 @@ void Clients::Explain(History::Read read) {
   if (std::string sentence = history_.Check(read); !sentence.empty()) world_.Violated(sentence);
 }
 
-void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r, size_t* good) {
+void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r, size_t* good,
+                  const std::function<void()>& then) {
   if (client != nullptr) ++client->outstanding;
   const Micros start = world_.now();
-  const auto done = [this, client, key, r, good, start](const CallResult* result) {
+  const auto done = [this, client, key, r, good, start, then](const CallResult* result) {
     if (client != nullptr) --client->outstanding;
     if (Judge(result) != Outcome::kOk) return;
     world_.Add(Count::kReads);
@@ -283,6 +287,7 @@ void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r,
     known.claims.clear();
     for (const std::string& value : read.values)
       known.claims.push_back({.event = history_.OfValue(value)->id, .at = start, .r = read.r});
+    if (then) then();
   };
   const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
   cluster_.Ask(

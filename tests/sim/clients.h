@@ -1,6 +1,7 @@
 // The clients of a simulated cluster: they put, get, delete and scan, and log what they did and were told.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -50,7 +51,11 @@ class Clients {
   void Act(Client& client, Micros end);
   void Write(Client& client, const Key& key, bool is_delete, const Claims* context);
   void Attempt(Client& client, EventId event, Call call, size_t node);
-  void Get(Client* client, const Key& key, std::optional<ReplicaCount> r, size_t* good);
+  void Get(Client* client, const Key& key, std::optional<ReplicaCount> r, size_t* good,
+           const std::function<void()>& then = {});
+  bool IsMember(const Key& key) const;
+  void AddOrRemove(Client& client, const Key& key);
+  bool RepeatsRemove(const Event& event, Outcome outcome) const;
   std::string AnyKey();
   void BeginScan(Client& client, const Key& key);
   void ScanOn(Client& client, const std::shared_ptr<Scan>& scan);

@@ -64,6 +64,8 @@ int main(int argc, char** argv) {
       "--aftermath", [&] { options.edition = gyre::sim::Edition::kAftermath; },
       "one step of the clocks, restore or slow link; what it leaves behind is judged");
   app.add_flag("--watchers", options.watchers, "programs watch the keys, and their copies are judged");
+  app.add_flag("--sets", options.sets, "clients add and remove members of sets, which are judged")
+      ->excludes("--recoveries", "--put-pages", "--aftermath");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   app.add_option_function<int>(
          "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },
@@ -113,7 +115,8 @@ int main(int argc, char** argv) {
                                         .nodes = options.nodes,
                                         .losses = options.losses,
                                         .edition = options.edition,
-                                        .watchers = options.watchers},
+                                        .watchers = options.watchers,
+                                        .sets = options.sets},
                                        threads);
     return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
   }
@@ -140,7 +143,8 @@ int main(int argc, char** argv) {
                                .losses = options.losses,
                                .fail_fast = fail_fast,
                                .edition = options.edition,
-                               .watchers = options.watchers};
+                               .watchers = options.watchers,
+                               .sets = options.sets};
   Batch batch = gyre::sim::Run(seeds, threads);
   const uint64_t seeds_max = until_valid ? 3 * batch.seeds : 0;
   while (batch.seeds < seeds_max && batch.failed.empty() && !batch.Emptiness().empty()) {
@@ -153,7 +157,8 @@ int main(int argc, char** argv) {
                                                       .nodes = options.nodes,
                                                       .edition = options.edition,
                                                       .losses = options.losses,
-                                                      .watchers = options.watchers})
+                                                      .watchers = options.watchers,
+                                                      .sets = options.sets})
                                     .c_str());
     return 1;
   }

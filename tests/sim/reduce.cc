@@ -54,6 +54,7 @@ std::string CommandOf(const Options& options) {
   if (options.nodes != 0) command += " --nodes " + std::to_string(options.nodes);
   if (options.losses) command += " --losses";
   if (options.watchers) command += " --watchers";
+  if (options.sets) command += " --sets";
   if (options.edition == Edition::kRecoveries) command += " --recoveries";
   if (options.edition == Edition::kAftermath) command += " --aftermath";
   if (options.edition == Edition::kPutPages) command += " --put-pages";

@@ -291,6 +291,7 @@ Report Simulate(const Options& options) {
   const bool storm = options.edition < Edition::kRecoveries;
   World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? kSlower : 1, options.edition,
               options.watchers);
+  if (storm && options.sets) world.PlaySets();
   const Micros faults = storm ? Play(world, options) : Micros{};
   if (!storm) PlayRecoveries(world, options);
   return {world.violations(), world.counts(), world.now(), faults, world.digest(), world.verdicts()};

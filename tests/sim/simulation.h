@@ -21,6 +21,7 @@ struct Options {
   Edition edition = Edition::kLosses;
   bool losses = false;    // there are lasting losses, and chance does not decide whether
   bool watchers = false;  // programs keep copies of the keys: watch/watchers.h
+  bool sets = false;      // the clients of a storm add and remove members: clients_sets.cc
 };
 
 struct Report {

@@ -86,6 +86,8 @@ void Ledger::Asked(const Call& call) {
   if (entry->rule == ConflictRule::kLinearizable) {
     for (auto& [text, value] : entry->values) value.replaced = true;
   }
+  if (const auto* const del = std::get_if<DeleteCall>(&call); del != nullptr && del->context && world_.sets())
+    RemoveAsked(*entry, ContextOf(*del->context, entry->row_key));
   if (put == nullptr) return;
   Value& value = entry->values[put->value];
   value.write_id = put->write_id;
@@ -107,13 +109,17 @@ void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const R
     if (std::ranges::count(value.dots, version.dot) == 0) value.dots.push_back(version.dot);
   }
   if (!minted) return;
+  std::set<std::string> puts;
+  for (const Version& version : record.versions) {
+    if (world_.sets() && !entry.writes.Covers(version.dot)) puts.insert(version.value);
+  }
   entry.writes.Join(record.seen);
-  if (entry.rule != ConflictRule::kLinearizable) Written(node.id(), entry, record);
+  if (entry.rule != ConflictRule::kLinearizable) Written(node.id(), entry, record, puts);
 }
 
 // A coordinator has made `record` of a put or a delete. `history` judges whether its client had seen what it
 // replaces.
-void Ledger::Written(NodeId writer, Entry& entry, const Record& record) {
+void Ledger::Written(NodeId writer, Entry& entry, const Record& record, const std::set<std::string>& puts) {
   for (auto& [text, value] : entry.values) {
     if (value.replaced || value.dots.empty()) continue;
     if (entry.rule == ConflictRule::kLastWriteWins) {
@@ -127,6 +133,7 @@ void Ledger::Written(NodeId writer, Entry& entry, const Record& record) {
         std::ranges::count(record.superseded, value.write_id, &SupersededWrite::write_id) == 0)
       continue;
     value.replaced = entry.may_replace;
+    value.replaced_by = puts;
     if (value.forgetful_writers.contains(writer)) value.may_vanish = Excuse::kForgetfulWriter;
   }
 }
@@ -158,6 +165,7 @@ void Ledger::Answered(const Call& call, const CallResult& result) {
 void Ledger::JudgeGet(Entry& entry, const GetResult& got) {
   if (reads_ == Reads::kNothing) return;
   const bool calm = reads_ == Reads::kBothRules;
+  if (calm && world_.sets() && entry.rule == ConflictRule::kSiblings) JudgeMember(entry, !got.values.empty());
   for (auto& [text, value] : entry.values) {
     const bool shown = std::ranges::count(got.values, text, &ReadValue::value) > 0;
     value.settled = value.settled || (calm && shown);

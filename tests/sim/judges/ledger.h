@@ -75,6 +75,8 @@ class Ledger {
     Micros hidden_until;                 // A get that began before the repair may be answered until then.
     std::optional<Excuse> may_vanish;
     std::optional<Excuse> may_return;
+    bool seen_by_remove = false;
+    std::set<std::string> replaced_by;  // The puts that were minted when a coordinator dropped it.
     bool must_stay() const { return acknowledged && !replaced; }
   };
   struct Entry {
@@ -94,7 +96,7 @@ class Ledger {
   };
 
   Entry* EntryOf(const Call& call);
-  void Written(NodeId writer, Entry& entry, const Record& record);
+  void Written(NodeId writer, Entry& entry, const Record& record, const std::set<std::string>& puts);
   void JudgeGet(Entry& entry, const GetResult& got);
   std::vector<RecordBytes> RecordsOn(SimNode& node, const Entry& entry);
   bool Holds(SimNode& node, const Entry& entry, const std::string& text);
@@ -103,6 +105,11 @@ class Ledger {
   bool HasTombstone(SimNode& node, const Entry& entry, const std::string& text, const Value& value);
   void Erased(SimNode& node, const Entry& entry, const std::string& text, Value& value,
               const Erasure& erasure);
+
+  // Members of sets: ledger_sets.cc.
+  static void RemoveAsked(Entry& entry, const CausalContext& context);
+  bool MayBeAbsent(Entry& entry, const std::string& add);
+  void JudgeMember(Entry& entry, bool present);
 
   // Where excuses begin and end: ledger_excuses.cc.
   std::vector<SimNode*> ReplicasIn(const View& view, const Entry& entry);

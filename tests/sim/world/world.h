@@ -75,6 +75,9 @@ enum class Count : uint8_t {
   kRestoreRaces,
   kKilobytesLacked,
   kKilobytesCarried,
+  // Only with sets.
+  kMembersPresent,
+  kMembersAbsent,
 };
 inline constexpr std::array kCountNames = {"ok",
                                            "refused",
@@ -129,7 +132,9 @@ inline constexpr std::array kCountNames = {"ok",
                                            "of them excused by a lost write",
                                            "keys both restored and written",
                                            "kB lacked behind slow links",
-                                           "kB carried for them"};
+                                           "kB carried for them",
+                                           "members of sets found present",
+                                           "found absent"};
 using Counts = std::array<uint64_t, kCountNames.size()>;
 
 // What a seed draws. Those of regressions.txt are played as they were found.
@@ -157,6 +162,8 @@ class World {
   bool recoveries() const { return edition_ >= Edition::kRecoveries; }
   bool put_pages() const { return edition_ == Edition::kPutPages; }
   bool watchers() const { return watchers_; }
+  bool sets() const { return sets_; }
+  void PlaySets() { sets_ = true; }
   int64_t wall_ms() const { return 1'700'000'000'000 + now_.value / 1000; }  // of a clock that is right
   // What lies so far apart, or lasts so long, where calls and faults come as fast as they can.
   Micros Slowly(Micros usual) const { return {usual.value * slower_}; }
@@ -221,6 +228,7 @@ class World {
   int64_t slower_;
   Edition edition_;
   bool watchers_;
+  bool sets_ = false;
   Micros now_;
   uint64_t sequence_ = 0;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
