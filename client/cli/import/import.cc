@@ -1,15 +1,14 @@
 // One row after another, as many at a time as there is room for.
 #include "client/cli/import/import.h"
 
-#include <absl/base/thread_annotations.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
-#include <absl/synchronization/mutex.h>
 #include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "client/cli/base/text.h"
+#include "client/cli/import/write_row.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre::cli {
@@ -47,11 +46,7 @@ uint64_t DropExpired(Row& row, uint64_t now_ms) {
 
 struct Import::Work {
   Row row;
-  mutable absl::Mutex mutex;  // answers of siblings may come at the same time
-  size_t left ABSL_GUARDED_BY(mutex) = 0;
-  uint64_t written ABSL_GUARDED_BY(mutex) = 0;
-  absl::Status failure ABSL_GUARDED_BY(mutex);
-  ExitCode code ABSL_GUARDED_BY(mutex) = kDone;
+  RowOutcome outcome;  // It is read only after the call is done.
 };
 
 Import::Import(Session& session, Client client, OutputFile* rejects,
@@ -87,63 +82,13 @@ void Import::Add(Row row, bool again) {
   bytes_ += bytes;
   if (!work->row.status.ok() || work->row.values.empty()) return call->done.Notify();
   keys_.insert(work->row.key);
-  if (judged.ok()) return Begin(call, again);
+  const auto done = [call](RowOutcome outcome) {
+    call->work->outcome = std::move(outcome);
+    call->done.Notify();
+  };
+  if (judged.ok()) return WriteRow(client_, work->row, ttl_, again, done);
   // The row is not sent, because an expired value would replace a live one.
-  const absl::MutexLock lock(&work->mutex);
-  work->failure = judged;
-  work->code = ExitCodeOf(judged, Effect::kRead);
-  call->done.Notify();
-}
-
-void Import::Begin(const std::shared_ptr<Calls::Call>& call, bool again) {
-  Work& work = *call->work;
-  const auto answered = [call](const absl::Status& status, Effect effect) {
-    Work& done = *call->work;
-    absl::ReleasableMutexLock lock(&done.mutex);
-    if (status.ok()) ++done.written;
-    if (!status.ok() && done.failure.ok()) {
-      done.failure = status;
-      done.code = ExitCodeOf(status, effect);
-    }
-    const bool last = --done.left == 0;
-    lock.Release();
-    if (last) call->done.Notify();
-  };
-  // It outlives its calls.
-  const auto put = [client = &client_, ttl = ttl_, call, answered](PutOptions options) {
-    for (const RowValue& value : call->work->row.values) {
-      options.expires_at_ms = value.expires_at_ms;
-      options.ttl = value.expires_at_ms ? std::nullopt : ttl;
-      client->AsyncPut(
-          call->work->row.key, value.bytes, options,
-          [answered](const absl::StatusOr<PutResult>& result) { answered(result.status(), Effect::kWrite); });
-    }
-  };
-  {
-    absl::MutexLock lock(&work.mutex);
-    work.left = work.row.values.size();
-  }
-  if (work.row.values.size() == 1 && !again) return put(PutOptions{});
-  const auto replace = [call, answered, put](const absl::StatusOr<GetResult>& before) {
-    if (before.ok()) {
-      PutOptions options;
-      options.context = before->context;
-      return put(options);
-    }
-    {
-      absl::MutexLock lock(&call->work->mutex);
-      call->work->left = 1;  // none of them is sent
-    }
-    answered(before.status(), Effect::kRead);
-  };
-  if (!again) return client_.AsyncGet(work.row.key, {}, replace);
-  // A write that broke off may lie on one replica alone, and would stay as a sibling where a quorum misses
-  // it.
-  client_.AsyncGet(work.row.key, {.r = Replicas::All()},
-                   [client = &client_, call, replace](const absl::StatusOr<GetResult>& of_all) {
-                     if (of_all.ok()) return replace(of_all);
-                     client->AsyncGet(call->work->row.key, {}, replace);
-                   });
+  done({.failure = judged, .code = ExitCodeOf(judged, Effect::kRead)});
 }
 
 void Import::Look(const Work& work) {
@@ -151,12 +96,12 @@ void Import::Look(const Work& work) {
   if (!work.row.status.ok()) return Failed(work.row, work.row.status, kUsage);
   if (work.row.values.empty()) return;  // they had expired
   keys_.erase(work.row.key);
-  absl::MutexLock lock(&work.mutex);
-  imported_ += work.written;
-  unavailable_ = work.code == kUnavailable ? unavailable_ + 1 : 0;
-  if (work.failure.ok()) return;
-  if (!missed_ && work.code != kUsage) missed_ = Answered(1);
-  Failed(work.row, work.failure, work.code);
+  const RowOutcome& outcome = work.outcome;
+  imported_ += outcome.written;
+  unavailable_ = outcome.code == kUnavailable ? unavailable_ + 1 : 0;
+  if (outcome.failure.ok()) return;
+  if (!missed_ && outcome.code != kUsage) missed_ = Answered(1);
+  Failed(work.row, outcome.failure, outcome.code);
 }
 
 Import::Settled Import::Answered(uint64_t but) const {

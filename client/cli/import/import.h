@@ -23,8 +23,7 @@ uint64_t DropExpired(Row& row, uint64_t now_ms);
 
 // For one thread. Bounded in calls and in bytes.
 //
-// Rows of one key are written one after another, so that the last one stays. Siblings are written with the
-// context of a read from before all of them, so that each is kept.
+// Rows of one key are written one after another, so that the last one stays.
 class Import {
  public:
   // `rejects` may be null; else it gets every row that was not written, with the reason, as JSON lines that
@@ -57,7 +56,6 @@ class Import {
   struct Work;
   using Calls = InOrder<std::shared_ptr<Work>>;
 
-  void Begin(const std::shared_ptr<Calls::Call>& call, bool again);
   const absl::StatusOr<ClusterClock>& AskClock();
   void Look(const Work& work);
   Settled Answered(uint64_t but) const;  // but for the last so many answers
