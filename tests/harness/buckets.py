@@ -30,11 +30,12 @@ def need_minio():
 
 def environment_for(port):
     """The variables that lead a program to this port. The empty ones hide the settings of whoever runs the test."""
-    hidden = ("AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_ENDPOINT_URL_S3", "AWS_CA_BUNDLE", "AWS_MAX_ATTEMPTS")
-    return {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_REGION": "us-east-1",
+    hidden = ("AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_ENDPOINT_URL_S3", "AWS_CA_BUNDLE", "AWS_MAX_ATTEMPTS",
+              *(name for name in os.environ if name.startswith(("AWS_", "S3_"))))
+    return {**dict.fromkeys(hidden, ""), "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_REGION": "us-east-1",
             "AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY,
             "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
-            "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "*", **dict.fromkeys(hidden, "")}
+            "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "*"}
 
 
 class Minio:
@@ -56,6 +57,7 @@ class Minio:
             self._log = stack.enter_context(open(os.path.join(home, "log"), "a+"))
             settings = {"PATH": os.environ["PATH"], "HOME": home, "MINIO_SITE_REGION": self.region,
                         "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY,
+                        "MINIO_DOMAIN": "s3.localhost", "MINIO_KMS_SECRET_KEY": "dummy:" + "A" * 43 + "=",
                         "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off", "MINIO_BROWSER": "off"}
             self.process = stack.enter_context(subprocess.Popen(
                 [*DIE_WITH_PARENT, "minio", "server", "--address", f"127.0.0.1:{self.port}", os.path.join(home, "data")],

@@ -77,13 +77,16 @@ bool HasDotPart(const std::string& path) {
 
 bool IsRegion(const std::string& text) { return IsWord(text, "-_", kRegionBytesMax); }
 
-std::string BucketUrl(const std::string& endpoint, const std::string& region, const std::string& bucket) {
-  if (!endpoint.empty()) return endpoint + "/" + bucket;
-  const std::string host =
-      "s3." + region + (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+std::string BucketUrl(const std::string& endpoint, const std::string& region, const std::string& bucket,
+                      Addressing addressing) {
+  std::string url = endpoint;
+  if (url.empty())
+    url = "https://s3." + region + (region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
   // Amazon's certificate covers one label before the host, and some old bucket names are no labels.
   const bool is_label = bucket.find_first_of("._") == bucket.npos && absl::AsciiStrToLower(bucket) == bucket;
-  return is_label ? "https://" + bucket + "." + host : "https://" + host + "/" + bucket;
+  const bool in_host =
+      endpoint.empty() ? is_label && addressing != Addressing::kPath : addressing == Addressing::kVirtual;
+  return in_host ? url.insert(url.find("//") + 2, bucket + ".") : url + "/" + bucket;
 }
 
 std::string PathAndQuery(const std::string& key, const std::map<std::string, std::string>& query) {

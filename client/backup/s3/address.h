@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -22,8 +23,12 @@ bool HasDotPart(const std::string& path);
 // Whether `text` can be a region, which becomes part of a host name.
 bool IsRegion(const std::string& text);
 
+// Where a URL has the bucket. kAuto: in the host name at Amazon, and in the path elsewhere.
+enum class Addressing : uint8_t { kAuto, kPath, kVirtual };
+
 // Has no '/' at its end. An empty `endpoint` means Amazon's.
-std::string BucketUrl(const std::string& endpoint, const std::string& region, const std::string& bucket);
+std::string BucketUrl(const std::string& endpoint, const std::string& region, const std::string& bucket,
+                      Addressing addressing = Addressing::kAuto);
 
 // What follows the bucket's URL. It is sorted and encoded as Signature Version 4 demands.
 std::string PathAndQuery(const std::string& key, const std::map<std::string, std::string>& query = {});

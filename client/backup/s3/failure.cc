@@ -18,7 +18,7 @@ using Code = absl::StatusCode;
 constexpr size_t kErrorNameBytesMax = 64;
 
 struct Meaning {
-  std::array<std::string_view, 6> names;  // error codes of S3, and statuses of HTTP
+  std::array<std::string_view, 8> names;  // error codes of S3, and statuses of HTTP
   Code code;
   const char* what;
   const char* advice;
@@ -61,7 +61,7 @@ constexpr Meaning kMeanings[] = {
      "the clocks of this machine and of the service are too far apart",
      "correct the one that is wrong"},
     {{"InvalidObjectState"},
-     Code::kFailedPrecondition,
+     Code::kDataLoss,
      "the object is archived",
      "restore it from its storage class first, with `aws s3api restore-object`"},
     {{"ObjectLocked"}, Code::kFailedPrecondition, "the object is locked", "wait until its retention ends"},
@@ -73,11 +73,24 @@ constexpr Meaning kMeanings[] = {
      Code::kFailedPrecondition,
      "the object is too large for the service or a proxy",
      "raise their limit"},
-    {{"501"},
+    {{"NotImplemented", "501"},
      Code::kFailedPrecondition,
      "the service lacks a feature",
-     "use one that has conditional writes and ListObjectsV2"},
-    {{"SlowDown", "Throttling", "RequestLimitExceeded", "429", "503"},
+     "check that it has ListObjectsV2, and any server-side encryption or storage class that you have set"},
+    {{"SecondLevelDomainForbidden", "PathStyleDomainForbidden", "VirtualHostDomainRequired"},
+     Code::kFailedPrecondition,
+     "the service wants the bucket in the host name",
+     "set S3_ADDRESSING_STYLE=virtual"},
+    {{"InvalidStorageClass"},
+     Code::kFailedPrecondition,
+     "the service has no such storage class",
+     "correct S3_STORAGE_CLASS or storage_class"},
+    {{"KMS.NotFoundException", "KMS.DisabledException", "KMS.KMSInvalidStateException"},
+     Code::kFailedPrecondition,
+     "the KMS key is missing or disabled",
+     "enable it, or correct S3_SSE_KMS_KEY_ID or sse_kms_key_id"},
+    {{"SlowDown", "RequestLimitExceeded", "TooManyRequestsException", "BandwidthLimitExceeded",
+      "LimitExceededException", "PriorRequestNotComplete", "429", "503"},
      Code::kUnavailable,
      "the service is overloaded or not ready",
      "try again later"},
@@ -85,7 +98,8 @@ constexpr Meaning kMeanings[] = {
      Code::kUnavailable,
      "another request is changing the object",
      "try again later"},
-    {{"RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch", "408"},
+    {{"RequestTimeout", "RequestTimeoutException", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch",
+      "408"},
      Code::kUnavailable,
      "the request did not arrive intact",
      "check the network"},
@@ -101,13 +115,15 @@ constexpr Meaning kRefused = {{},
 
 // The error code decides first: 403 alone can be a wrong key, a wrong clock, a quota or an archived object.
 const Meaning& MeaningOf(const std::string& error_name, int status) {
-  if (status / 100 == 2) return kMalformed;
+  if (status / 100 == 2 && error_name.empty()) return kMalformed;
+  // Throttling has many names, and often the status 400.
+  if (absl::StrContains(error_name, "Throttl")) return MeaningOf("SlowDown", status);
   for (const std::string& name : {error_name, std::to_string(status)}) {
     for (const Meaning& meaning : kMeanings) {
       if (!name.empty() && std::ranges::count(meaning.names, name) > 0) return meaning;
     }
   }
-  return status >= 500 ? kServerError : kRefused;
+  return status >= 500 || status / 100 == 2 ? kServerError : kRefused;
 }
 
 bool IsSafeToShow(const std::string& name, const Keys& keys) {
@@ -132,8 +148,9 @@ Failure DiagnoseAnswer(const Reply& reply, const Keys& keys) {
                      .text = absl::StrCat(meaning.what, " (HTTP ", reply.status,
                                           IsSafeToShow(name, keys) ? " " + name : "", "); ", meaning.advice)};
   if (meaning.code == Code::kPermissionDenied || meaning.code == Code::kUnauthenticated) {
-    failure.text += " in " + (keys.file.empty() ? "the AWS_ variables" : keys.file);
+    failure.text += " in " + keys.origin();
   }
+  failure.unsupported = reply.status == 501 || name == "NotImplemented";
   const std::string region = reply.bucket_region.empty() ? error.child_value("Region") : reply.bucket_region;
   if ((reply.status / 100 == 3 || reply.status == 400) && IsRegion(region)) failure.region = region;
   return failure;

@@ -83,6 +83,8 @@ const char* NameOf(Method method) {
 
 HeaderList HeadersOf(const std::string& url, const Request& request, const Settings& settings) {
   Headers headers = request.headers;
+  if (request.method == Method::kPut)
+    headers.insert(settings.put_headers.begin(), settings.put_headers.end());
   headers["x-amz-content-sha256"] = Sha256Hex(request.body);
   // A bucket with object lock demands a checksum besides, and only this one is known to all services.
   // OpenSSL in FIPS mode has no MD5.
@@ -166,6 +168,7 @@ Reply Perform(CURL* curl, Transfer& transfer) {
           .content_range = ReplyHeader(curl, "Content-Range"),
           .bucket_region = ReplyHeader(curl, "x-amz-bucket-region"),
           .date = ReplyHeader(curl, "Date"),
+          .expiration = ReplyHeader(curl, "x-amz-expiration"),
           .breakdown = BreakdownOf(code),
           .reason = code == CURLE_ABORTED_BY_CALLBACK ? "stalled for " + absl::FormatDuration(transfer.stall)
                                                       : curl_easy_strerror(code)};

@@ -22,6 +22,7 @@ struct Request {
   Headers headers = {};
   std::string_view body = {};
   size_t reply_bytes_max = 16 << 20;  // a page of a listing takes at most 4 MiB
+  bool may_be_denied = false;         // a denial is expected, and no reason to renew the keys
 };
 
 // Why there is no whole reply.
@@ -33,6 +34,7 @@ struct Reply {
   std::string content_range = {};
   std::string bucket_region = {};
   std::string date = {};
+  std::string expiration = {};
   Breakdown breakdown = Breakdown::kNone;
   std::string reason = {};  // for the breakdown; never text of the service
 

@@ -5,6 +5,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 
@@ -12,6 +13,7 @@ namespace gyre::backup::s3 {
 namespace {
 
 constexpr std::streamsize kIniBytesMax = 1 << 20;
+constexpr char kCommandSetting[] = "credential_process";  // its quotes and comments are left to the shell
 
 std::string AsPlainLines(std::string text) {
   // PowerShell writes UTF-16. Keys, regions and endpoints are ASCII, so every other byte of them is zero.
@@ -46,6 +48,12 @@ std::string SectionName(absl::string_view heading) {
   return name;
 }
 
+bool IsAssignment(absl::string_view line) {
+  const size_t sign = line.find_first_of("=:");
+  return sign != line.npos && std::ranges::all_of(absl::StripAsciiWhitespace(line.substr(0, sign)),
+                                                  [](char c) { return absl::ascii_isalnum(c) || c == '_'; });
+}
+
 }  // namespace
 
 absl::StatusOr<Ini> ParseIni(std::string text) {
@@ -53,6 +61,8 @@ absl::StatusOr<Ini> ParseIni(std::string text) {
   IniSection* section = nullptr;
   std::string parent;  // the last name without a value, and a dot
   size_t parent_indent = 0;
+  std::string last;  // the name whose value a line with more indentation continues
+  size_t last_indent = 0;
   int number = 0;
   for (const absl::string_view whole : absl::StrSplit(AsPlainLines(std::move(text)), '\n')) {
     ++number;
@@ -61,6 +71,13 @@ absl::StatusOr<Ini> ParseIni(std::string text) {
     if (line[0] == '[' && line.find(']') != line.npos) {
       section = &ini[SectionName(line)];
       parent.clear();
+      last.clear();
+      continue;
+    }
+    // A setting that is indented by mistake stays a setting. But a command's argument may look like one.
+    const size_t indent = whole.find_first_not_of(" \t");
+    if (!last.empty() && indent > last_indent && (last == kCommandSetting || !IsAssignment(line))) {
+      absl::StrAppend(&(*section)[last], " ", line);
       continue;
     }
     const size_t sign = line.find_first_of("=:");
@@ -69,9 +86,11 @@ absl::StatusOr<Ini> ParseIni(std::string text) {
           absl::StrCat("line ", number, " is neither a [profile] nor a `name = value` below one"));
     }
     const std::string name = absl::AsciiStrToLower(absl::StripAsciiWhitespace(line.substr(0, sign)));
-    const size_t indent = whole.find_first_not_of(" \t");
     if (indent <= parent_indent) parent.clear();
-    (*section)[parent + name] = Unquoted(WithoutComment(line.substr(sign + 1)));
+    last = parent + name;
+    last_indent = indent;
+    const absl::string_view value = absl::StripAsciiWhitespace(line.substr(sign + 1));
+    (*section)[last] = last == kCommandSetting ? std::string(value) : Unquoted(WithoutComment(value));
     if (parent.empty() && WithoutComment(line).size() == sign + 1) {
       parent = name + ".";
       parent_indent = indent;

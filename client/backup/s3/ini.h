@@ -11,8 +11,8 @@ namespace gyre::backup::s3 {
 using IniSection = std::map<std::string, std::string>;
 using Ini = std::map<std::string, IniSection>;
 
-// Accepts byte order marks, any line ends, comments and quotes. An error has the number of the line and never
-// its text, which may be a key.
+// Accepts byte order marks, any line ends, comments and quotes. A value may go on in indented lines, which
+// are joined by spaces. An error has the number of the line and never its text, which may be a key.
 absl::StatusOr<Ini> ParseIni(std::string text);
 
 // A file that is absent counts as empty.

@@ -2,10 +2,13 @@
 #include "client/backup/s3/replies.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <pugixml.hpp>
+
+#include "client/backup/s3/rules.h"
 
 namespace gyre::backup::s3 {
 namespace {
@@ -44,12 +47,24 @@ std::optional<ListPage> ParseListPage(const std::string& xml) {
   for (const pugi::xml_node entry : root.children("Contents")) {
     ObjectInfo& object = page.objects.emplace_back();
     object.name = encoded ? DecodeListedKey(entry.child_value("Key")) : entry.child_value("Key");
+    object.archived = IsArchiveClass(entry.child_value("StorageClass"));
     if (object.name.empty() || !absl::SimpleAtoi(entry.child_value("Size"), &object.bytes) ||
         !absl::ParseTime(absl::RFC3339_full, entry.child_value("LastModified"), &object.written, nullptr)) {
       return std::nullopt;
     }
   }
   return page;
+}
+
+bool IsErrorDocument(const std::string& body) {
+  pugi::xml_document document;
+  return absl::StartsWith(absl::StripLeadingAsciiWhitespace(body), "<") &&
+         document.load_buffer(body.data(), body.size()) && document.child("Error");
+}
+
+bool ConfirmsChange(const Reply& reply) {
+  return !absl::StrContains(reply.body, "<Error") &&
+         !absl::StrContains(absl::AsciiStrToLower(reply.body), "<html");
 }
 
 bool HoldsRange(const Reply& reply, uint64_t offset, uint64_t bytes_max) {

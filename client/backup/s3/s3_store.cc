@@ -7,6 +7,7 @@
 
 #include "client/backup/s3/address.h"
 #include "client/backup/s3/replies.h"
+#include "client/backup/s3/rules.h"
 #include "client/backup/s3/service.h"
 
 namespace gyre::backup {
@@ -22,7 +23,9 @@ constexpr int kListPagesMax = 1'000'000;
 class BucketStore final : public ObjectStore {
  public:
   BucketStore(Location location, Settings settings)
-      : location_(std::move(location)), service_(location_.bucket, std::move(settings)) {}
+      : location_(std::move(location)),
+        warnings_(settings.warnings),
+        service_(location_.bucket, std::move(settings)) {}
 
   std::string location() const override {
     std::string url = UrlOf("");
@@ -32,15 +35,7 @@ class BucketStore final : public ObjectStore {
 
   absl::StatusOr<std::string> Read(const std::string& name, uint64_t offset, uint64_t bytes_max) override {
     assert(bytes_max > 0);
-    offset = std::min(offset, kRangeMax);
-    bytes_max = std::min(bytes_max, kRangeMax);
-    const Request request = {
-        .target = TargetOf(name),
-        .headers = {{"range", absl::StrCat("bytes=", offset, "-", offset + bytes_max - 1)}},
-        .reply_bytes_max = kObjectBytesMax};
-    auto reply = service_.Call("read " + UrlOf(name), request, [&](const Reply& got) {
-      return got.status == 200 || HoldsRange(got, offset, bytes_max);
-    });
+    auto reply = Get(name, offset, bytes_max);
     if (absl::IsOutOfRange(reply.status())) return std::string();
     if (!reply.ok()) return reply.status();
     // HTTP allows a service to ignore the range, and send the whole object.
@@ -50,7 +45,7 @@ class BucketStore final : public ObjectStore {
 
   absl::Status Create(const std::string& name, std::string_view content) override {
     for (int round = 0; round < kCreateRoundsMax; ++round) {
-      absl::Status status = Put(name, content, {{"if-none-match", "*"}});
+      absl::Status status = PutIfAbsent(name, content);
       if (!absl::IsAlreadyExists(status)) return status;
       // It may be our own write, whose reply was lost. The ETag cannot tell: under encryption it is no hash.
       const auto present = Read(name, 0, content.size() + 1);
@@ -96,16 +91,64 @@ class BucketStore final : public ObjectStore {
     const auto reply = service_.Call("list " + UrlOf(""), {.target = PathAndQuery("", query)},
                                      [](const Reply&) { return true; });
     if (!reply.ok()) return reply.status();
-    absl::Time time;
-    if (absl::ParseTime("%a, %d %b %Y %H:%M:%S GMT", reply->date, &time, nullptr)) return time;
+    if (const std::optional<absl::Time> time = ParseHttpDate(reply->date)) return *time;
     return absl::FailedPreconditionError("the replies of " + location() + " have no valid Date header");
   }
+
+  // The header needs no further permission. But only the rules tell when an object will be archived.
+  absl::StatusOr<absl::Time> ReadableUntil(const ObjectInfo& object) override {
+    const auto reply = Get(object.name, 0, 1);
+    if (!reply.ok() && !absl::IsOutOfRange(reply.status())) return reply.status();
+    const auto rules = Rules();
+    if (!rules.ok()) return rules.status();
+    return std::min(EndByHeader(reply.ok() ? reply->expiration : ""),
+                    EndByRules(*rules, {location_.prefix + object.name, object.bytes, object.written}));
+  }
+
+  std::vector<std::string> warnings() const override { return warnings_; }
 
  private:
   std::string UrlOf(const std::string& name) const {
     return "s3://" + location_.bucket + "/" + location_.prefix + name;
   }
   std::string TargetOf(const std::string& name) const { return PathAndQuery(location_.prefix + name); }
+
+  absl::StatusOr<Reply> Get(const std::string& name, uint64_t offset, uint64_t bytes_max) {
+    offset = std::min(offset, kRangeMax);
+    bytes_max = std::min(bytes_max, kRangeMax);
+    const Request request = {
+        .target = TargetOf(name),
+        .headers = {{"range", absl::StrCat("bytes=", offset, "-", offset + bytes_max - 1)}},
+        .reply_bytes_max = kObjectBytesMax};
+    return service_.Call("read " + UrlOf(name), request, [&](const Reply& got) {
+      return got.status == 200 ? !IsErrorDocument(got.body) : HoldsRange(got, offset, bytes_max);
+    });
+  }
+
+  // None if the keys may not read them, or the service has no such call.
+  absl::StatusOr<std::vector<Rule>> Rules() {
+    const absl::MutexLock lock(&mutex_);
+    if (rules_) return *rules_;
+    const auto reply = service_.Call("read the lifecycle rules of s3://" + location_.bucket,
+                                     {.target = PathAndQuery("", {{"lifecycle", ""}}), .may_be_denied = true},
+                                     [](const Reply& got) { return !IsErrorDocument(got.body); });
+    if (absl::IsUnavailable(reply.status())) return rules_.emplace(reply.status());
+    return rules_.emplace(ParseRules(reply.ok() ? reply->body : ""));
+  }
+
+  absl::Status PutIfAbsent(const std::string& name, std::string_view content) {
+    if (has_conditional_writes_) {
+      absl::Status status = Put(name, content, {{"if-none-match", "*"}});
+      if (!absl::IsUnimplemented(status)) return status;
+    }
+    absl::Status status = Read(name, 0, 1).status();
+    if (status.ok())
+      return absl::AlreadyExistsError(UrlOf(name) + " exists; check who else writes to this prefix");
+    if (absl::IsNotFound(status)) status = Put(name, content, {});
+    // Only now is it certain that the service has refused the condition, and not another header.
+    if (status.ok()) has_conditional_writes_ = false;
+    return status;
+  }
 
   absl::Status Put(const std::string& name, std::string_view content, Headers headers) {
     if (content.size() > kObjectBytesMax) {
@@ -140,7 +183,11 @@ class BucketStore final : public ObjectStore {
   }
 
   const Location location_;
+  const std::vector<std::string> warnings_;
   Service service_;
+  std::atomic<bool> has_conditional_writes_ = true;
+  absl::Mutex mutex_;
+  std::optional<absl::StatusOr<std::vector<Rule>>> rules_ ABSL_GUARDED_BY(mutex_);  // asked for once
 };
 
 }  // namespace

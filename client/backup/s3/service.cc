@@ -7,6 +7,7 @@
 #include <random>
 
 #include "client/backup/s3/address.h"
+#include "client/backup/s3/replies.h"
 #include "client/backup/s3/retry.h"
 
 namespace gyre::backup::s3 {
@@ -39,16 +40,19 @@ absl::StatusOr<Reply> Service::Call(const std::string& action, const Request& re
   int corrections = 0;
   while (true) {
     const Settings settings = CurrentSettings();
-    Reply reply = http_.Send(BucketUrl(settings.endpoint, settings.region, bucket_), request, settings,
-                             StallLimit(settings, answered_));
+    Reply reply = http_.Send(BucketUrl(settings.endpoint, settings.region, bucket_, settings.addressing),
+                             request, settings, StallLimit(settings, answered_));
     if (reply.ok() && accept(reply)) {
       answered_ = succeeded_ = true;
       return reply;
     }
     // A web server that shows its page for every URL is no service that is worth waiting for.
     if (reply.status != 0 && !reply.ok()) answered_ = true;
-    const Failure failure = Diagnose(reply, settings.keys);
-    if (corrections < kCorrectionsMax && Correct(failure, settings)) {
+    Failure failure = Diagnose(reply, settings.keys);
+    if (failure.unsupported && request.headers.contains("if-none-match"))
+      failure.code = absl::StatusCode::kUnimplemented;
+    const bool denied = failure.code == absl::StatusCode::kPermissionDenied;
+    if (!(denied && request.may_be_denied) && corrections < kCorrectionsMax && Correct(failure, settings)) {
       ++corrections;
       continue;
     }
@@ -65,6 +69,9 @@ absl::StatusOr<Reply> Service::Call(const std::string& action, const Request& re
                            (expired && succeeded_ && !settings.keys.file.empty());
     const auto pause = transient ? PauseAfter(attempts, settings, Chance()) : std::nullopt;
     if (!pause) {
+      // An ignored role or endpoint is the likely cause, and the command may end before it shows any warning.
+      if (denied && !succeeded_ && !settings.warnings.empty())
+        failure.text += ". Note that " + settings.warnings.front();
       return absl::Status(
           expired ? absl::StatusCode::kPermissionDenied : failure.code,
           absl::StrCat("cannot ", action, " at ", EndpointToShow(settings.endpoint, reply),
@@ -75,7 +82,7 @@ absl::StatusOr<Reply> Service::Call(const std::string& action, const Request& re
 }
 
 absl::Status Service::Call(const std::string& action, const Request& request) {
-  return Call(action, request, [](const Reply&) { return true; }).status();
+  return Call(action, request, ConfirmsChange).status();
 }
 
 Settings Service::CurrentSettings() {
@@ -83,7 +90,7 @@ Settings Service::CurrentSettings() {
   return settings_;
 }
 
-bool Service::Correct(const Failure& failure, const Settings& used) {
+bool Service::Correct(Failure& failure, const Settings& used) {
   const absl::MutexLock lock(&mutex_);
   if (!failure.region.empty() && failure.region != used.region) {
     settings_.region = failure.region;
@@ -93,7 +100,12 @@ bool Service::Correct(const Failure& failure, const Settings& used) {
   if (failure.code != absl::StatusCode::kUnauthenticated &&
       failure.code != absl::StatusCode::kPermissionDenied)
     return false;
-  if (const auto fresh = LoadSettings(ProcessEnvironment); fresh.ok()) settings_.keys = fresh->keys;
+  if (settings_.keys != used.keys) return true;  // another thread has renewed them
+  if (const auto fresh = LoadSettings(ProcessEnvironment); fresh.ok()) {
+    settings_.keys = fresh->keys;
+  } else {
+    absl::StrAppend(&failure.text, ". There are no newer keys: ", fresh.status().message());
+  }
   return settings_.keys != used.keys;
 }
 

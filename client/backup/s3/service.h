@@ -21,14 +21,17 @@ class Service {
 
   // The first successful reply that `accept` finds well-formed. The request may take effect more than once.
   // Errors are those of ObjectStore, and OUT_OF_RANGE. They begin with "cannot " and `action`.
+  // UNIMPLEMENTED: the request is conditional, and the service may not support that.
   absl::StatusOr<Reply> Call(const std::string& action, const Request& request,
                              absl::FunctionRef<bool(const Reply&)> accept);
+  // For a write or a removal.
   absl::Status Call(const std::string& action, const Request& request);
 
  private:
   Settings CurrentSettings();
   // Takes the bucket's real region, or renewed keys. False if there is nothing better than what was `used`.
-  bool Correct(const Failure& failure, const Settings& used);
+  // If the keys cannot be renewed, it adds the reason to `failure`.
+  bool Correct(Failure& failure, const Settings& used);
 
   const std::string bucket_;
   Http http_;

@@ -5,9 +5,13 @@
 #include <absl/strings/numbers.h>
 #include <algorithm>
 #include <cstdlib>
+#include <nlohmann/json.hpp>
 
 #include "client/backup/s3/address.h"
+#include "client/backup/s3/ignored.h"
 #include "client/backup/s3/ini.h"
+#include "client/backup/s3/rules.h"
+#include "client/backup/store/command_output.h"
 
 namespace gyre::backup::s3 {
 namespace {
@@ -46,11 +50,12 @@ absl::StatusOr<Profile> LoadProfile(const Environment& environment) {
   auto config = ReadIni(config_path);
   if (!config.ok()) return config.status();
 
-  const std::string name = FirstGiven({environment("AWS_PROFILE"), "default"});
+  const char* const variable = environment("AWS_PROFILE").empty() ? "AWS_DEFAULT_PROFILE" : "AWS_PROFILE";
+  const std::string name = FirstGiven({environment(variable), "default"});
   const std::string heading = config->contains("profile " + name) ? "profile " + name : name;
   if (name != "default" && !credentials->contains(name) && !config->contains(heading)) {
     return absl::FailedPreconditionError("the profile " + name + " is neither in " + credentials_path +
-                                         " nor in " + config_path + "; add it, or correct AWS_PROFILE");
+                                         " nor in " + config_path + "; add it, or correct " + variable);
   }
   IniSection values = (*credentials)[name];
   Keys keys = KeysIn(values, credentials_path);
@@ -60,6 +65,28 @@ absl::StatusOr<Profile> LoadProfile(const Environment& environment) {
   values["endpoint_url"] = FirstGiven({(*config)["services " + values["services"]]["s3.endpoint_url"],
                                        values["s3.endpoint_url"], values["endpoint_url"]});
   return Profile{.name = name, .values = values, .keys = keys};
+}
+
+// Their Expiration is not needed, because the command runs again when the service refuses them.
+absl::StatusOr<Keys> KeysOfProcess(const std::string& command, const std::string& profile) {
+  const std::string process = "the credential_process of the profile " + profile;
+  const absl::StatusOr<std::string> output = CommandOutput(command);
+  if (!output.ok()) {
+    return absl::PermissionDeniedError(process + " " + std::string(output.status().message()) +
+                                       "; run it by hand to see why");
+  }
+  nlohmann::json fields = nlohmann::json::parse(*output, nullptr, /*allow_exceptions=*/false);
+  if (!fields.is_object()) fields = nlohmann::json::object();
+  const auto text = [&](const char* name) {
+    return fields[name].is_string() ? fields[name].get<std::string>() : "";
+  };
+  Keys keys = {.id = text("AccessKeyId"),
+               .secret = text("SecretAccessKey"),
+               .token = text("SessionToken"),
+               .file = process};
+  if (fields["Version"] == 1 && !keys.id.empty() && !keys.secret.empty()) return keys;
+  return absl::PermissionDeniedError(
+      process + " must print a JSON object with \"Version\": 1, AccessKeyId and SecretAccessKey");
 }
 
 absl::StatusOr<Keys> FindKeys(const Environment& environment, const Profile& profile) {
@@ -73,14 +100,15 @@ absl::StatusOr<Keys> FindKeys(const Environment& environment, const Profile& pro
   }
   if (!keys.id.empty()) return keys;
   if (!profile.keys.id.empty() && !profile.keys.secret.empty()) return profile.keys;
-  for (const char* source : {"role_arn", "sso_session", "sso_start_url", "credential_process"}) {
-    if (!profile.values.contains(source)) continue;
+  if (const auto command = profile.values.find("credential_process"); command != profile.values.end())
+    return KeysOfProcess(command->second, profile.name);
+  if (const std::string source = UnsupportedKeySource(environment, profile.values); !source.empty()) {
     return absl::PermissionDeniedError("the profile " + profile.name + " gets its keys by " + source +
-                                       ", which is not supported; set the variables that `aws configure "
-                                       "export-credentials --format env` prints");
+                                       ", which is not supported; " + kExportKeys);
   }
   return absl::PermissionDeniedError(
-      "there are no keys; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put both below [" +
+      "there are no keys, and gyre asks no metadata service; set AWS_ACCESS_KEY_ID and "
+      "AWS_SECRET_ACCESS_KEY, or put both below [" +
       profile.name + "] in " + profile.keys.file);
 }
 
@@ -103,6 +131,53 @@ absl::Status CheckSettings(const Settings& settings) {
         "the endpoint is malformed; write AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or endpoint_url as "
         "https://HOST[:PORT], without keys or a query");
   }
+  return absl::OkStatus();
+}
+
+// `name` is in the profile, usually below "s3 =", or in the variable S3_NAME.
+std::string S3Setting(const std::string& name, const Environment& environment, IniSection& values) {
+  return FirstGiven(
+      {environment(("S3_" + absl::AsciiStrToUpper(name)).c_str()), values["s3." + name], values[name]});
+}
+
+absl::Status SetAddressing(const std::string& style, Settings& settings) {
+  if (style.empty() || style == "auto") return absl::OkStatus();
+  if (style != "path" && style != "virtual")
+    return absl::FailedPreconditionError(
+        "S3_ADDRESSING_STYLE or addressing_style must be auto, path or virtual");
+  settings.addressing = style == "path" ? Addressing::kPath : Addressing::kVirtual;
+  if (style == "path" || settings.endpoint.empty()) return absl::OkStatus();
+  const std::string host = settings.endpoint.substr(settings.endpoint.find("//") + 2);
+  if (host.starts_with('[') || host.find_first_not_of("0123456789.:") == host.find('/')) {
+    settings.addressing = Addressing::kPath;
+    settings.warnings.emplace_back(
+        "gyre ignores the addressing style virtual, because the endpoint is an IP address; use its host "
+        "name, or the style path");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SetPutHeaders(const Environment& environment, IniSection& values, Settings& settings) {
+  const std::string storage_class = S3Setting("storage_class", environment, values);
+  const std::string key = S3Setting("sse_kms_key_id", environment, values);
+  const std::string sse = FirstGiven({S3Setting("sse", environment, values), key.empty() ? "" : "aws:kms"});
+  if (!std::ranges::all_of(storage_class + key, absl::ascii_isgraph)) {
+    return absl::FailedPreconditionError(
+        "the storage class or the id of the KMS key holds a space or a special character; copy it again");
+  }
+  if (IsArchiveClass(storage_class)) {
+    return absl::FailedPreconditionError(
+        "a backup reads what it has written, so S3_STORAGE_CLASS or storage_class cannot be an archive; use "
+        "a class like STANDARD_IA or GLACIER_IR");
+  }
+  if (!sse.empty() && sse != "aws:kms" && sse != "aws:kms:dsse" && (sse != "AES256" || !key.empty())) {
+    return absl::FailedPreconditionError(
+        "S3_SSE or sse must be aws:kms or aws:kms:dsse, or AES256 if there is no KMS key");
+  }
+  settings.put_headers = {{"x-amz-storage-class", storage_class},
+                          {"x-amz-server-side-encryption", sse},
+                          {"x-amz-server-side-encryption-aws-kms-key-id", key}};
+  std::erase_if(settings.put_headers, [](const auto& header) { return header.second.empty(); });
   return absl::OkStatus();
 }
 
@@ -148,7 +223,11 @@ absl::StatusOr<Settings> LoadSettings(const Environment& environment) {
     }
     settings.stall = absl::Seconds(seconds);
   }
-  if (auto status = CheckSettings(settings); !status.ok()) return status;
+  settings.warnings = IgnoredSettings(environment, values, settings);
+  absl::Status status = CheckSettings(settings);
+  if (status.ok()) status = SetAddressing(S3Setting("addressing_style", environment, values), settings);
+  if (status.ok()) status = SetPutHeaders(environment, values, settings);
+  if (!status.ok()) return status;
   return settings;
 }
 

@@ -4,8 +4,12 @@
 #include <absl/status/statusor.h>
 #include <absl/time/time.h>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
+#include <vector>
+
+#include "client/backup/s3/address.h"
 
 namespace gyre::backup::s3 {
 
@@ -13,8 +17,9 @@ struct Keys {
   std::string id;
   std::string secret;
   std::string token;  // empty unless the keys are temporary
-  std::string file;   // where they are from; empty for the environment
+  std::string file;   // the file or command that can renew them, for messages; empty for the environment
 
+  std::string origin() const { return file.empty() ? "the AWS_ variables" : file; }
   bool operator==(const Keys&) const = default;
 };
 
@@ -25,13 +30,17 @@ struct Settings {
   std::string ca_bundle;  // empty for the system's authorities
   std::optional<int> attempts_max;
   std::optional<absl::Duration> stall;
+  Addressing addressing = Addressing::kAuto;
+  std::map<std::string, std::string> put_headers;  // for the storage class and server-side encryption
+  std::vector<std::string> warnings;               // about ignored settings
 };
 
 // The value of a variable, which is empty if it is not set.
 using Environment = std::function<std::string(const char* name)>;
 std::string ProcessEnvironment(const char* name);
 
-// A variable is stronger than the credentials file, which is stronger than the config file.
+// A variable is stronger than the credentials file, which is stronger than the config file. Without other
+// keys it runs the profile's credential_process, for up to two minutes. It asks no metadata service.
 // PERMISSION_DENIED if there are no usable keys, FAILED_PRECONDITION if anything else is wrong.
 absl::StatusOr<Settings> LoadSettings(const Environment& environment);
 

@@ -1,6 +1,7 @@
 // Walks to each file folder by folder, without following links.
 #include "client/backup/store/directory_store.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_split.h>
 #include <algorithm>
@@ -59,6 +60,25 @@ absl::Status Failed(const std::string& what, const std::string& path, int error 
 
 std::string FileOf(const std::string& name) { return name.substr(name.rfind('/') + 1); }
 
+// Other tools take b2:bucket or host:folder for remote storage. A time of day, as in night-03:00, is neither.
+std::vector<std::string> SchemeWarnings(const std::string& path) {
+  const size_t colon = path.find(':');
+  if (colon == 0 || colon >= path.find('/')) return {};
+  const bool is_time = colon >= 2 && absl::ascii_isdigit(path[colon - 2]) &&
+                       absl::ascii_isdigit(path[colon - 1]) && absl::ascii_isdigit(path[colon + 1]);
+  if (is_time) return {};
+  return {"gyre knows no storage " + path.substr(0, colon + 1) +
+          " and takes the location for a directory on this machine. For a bucket, write s3://BUCKET/PREFIX "
+          "and set AWS_ENDPOINT_URL. For a directory, begin with ./"};
+}
+
+absl::Status FailedAtRoot(const std::string& what, const std::string& path) {
+  absl::Status status = Failed(what, path);
+  for (const std::string& warning : SchemeWarnings(path))
+    status = {status.code(), absl::StrCat(status.message(), "; ", warning)};
+  return status;
+}
+
 class DirectoryStore final : public ObjectStore {
  public:
   DirectoryStore(std::string path, Fd root) : path_(std::move(path)), root_(std::move(root)) {}
@@ -77,6 +97,7 @@ class DirectoryStore final : public ObjectStore {
   absl::Status Remove(const std::string& name) override;
   absl::Status List(const std::string& folder, absl::FunctionRef<bool(const ObjectInfo&)> visit) override;
   absl::StatusOr<absl::Time> Now() override;
+  std::vector<std::string> warnings() const override { return SchemeWarnings(path_); }
 
  private:
   absl::StatusOr<Fd> OpenFolderOf(const std::string& name, bool create) const;
@@ -202,10 +223,10 @@ absl::StatusOr<absl::Time> DirectoryStore::Now() {
 absl::StatusOr<std::unique_ptr<ObjectStore>> OpenDirectory(const std::string& path, bool create) {
   if (path.empty()) return absl::InvalidArgumentError("the directory of the backup has an empty name");
   const bool made = create && mkdir(path.c_str(), kDirectoryMode) == 0;
-  if (create && !made && errno != EEXIST) return Failed("make", path);
+  if (create && !made && errno != EEXIST) return FailedAtRoot("make", path);
   Fd root(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (root.get() < 0 && errno == ENOTDIR) return absl::FailedPreconditionError(path + " is not a directory");
-  if (root.get() < 0) return Failed("open", path);
+  if (root.get() < 0) return FailedAtRoot("open", path);
   if (made) fsync(Fd(openat(root.get(), "..", kAsFolder)).get());  // where the parent may be read
   if (flock(root.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
     return absl::FailedPreconditionError(path +

@@ -9,7 +9,7 @@
 //   PERMISSION_DENIED    the storage is read-only, or refuses the credentials
 //   RESOURCE_EXHAUSTED   it is full
 //   UNAVAILABLE          it has failed or hung in all attempts; a change may have been made
-//   DATA_LOSS            the disk cannot read the object
+//   DATA_LOSS            the disk cannot read the object, or it is archived; either may pass
 //   FAILED_PRECONDITION  anything else that the operator has to put right
 #pragma once
 
@@ -19,13 +19,17 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace gyre::backup {
+
+class SecretKey;
 
 struct ObjectInfo {
   std::string name;
   uint64_t bytes = 0;
-  absl::Time written;  // by the storage's clock
+  absl::Time written;     // by the storage's clock
+  bool archived = false;  // its storage class cannot be read without a request to restore it
 };
 
 class ObjectStore {
@@ -38,7 +42,8 @@ class ObjectStore {
   // The bytes from `offset` on. They are fewer than `bytes_max`, or none, only where the object ends.
   // REQUIRES: bytes_max > 0.
   virtual absl::StatusOr<std::string> Read(const std::string& name, uint64_t offset, uint64_t bytes_max) = 0;
-  // ALREADY_EXISTS if an object with other content has that name; it stays as it is.
+  // ALREADY_EXISTS if an object with other content has that name; it stays as it is. On a service without
+  // conditional writes, two calls at the same moment may both succeed, and the later one wins.
   virtual absl::Status Create(const std::string& name, std::string_view content) = 0;
   virtual absl::Status Replace(const std::string& name, std::string_view content) = 0;
   // OK also if there is no such object.
@@ -49,6 +54,19 @@ class ObjectStore {
   // The storage's clock, read without storing anything, so it works when the storage is full. It may be a
   // second behind. FAILED_PRECONDITION if the storage does not show it.
   virtual absl::StatusOr<absl::Time> Now() = 0;
+
+  // A store that wraps another must pass the following three on.
+
+  // When a lifecycle rule will remove or archive an object that List has shown, by the storage's clock. The
+  // infinite future if no such rule is known. It may cost a request, and has the errors of Read.
+  virtual absl::StatusOr<absl::Time> ReadableUntil(const ObjectInfo& /*object*/) {
+    return absl::InfiniteFuture();
+  }
+  // Sentences about what the operator has asked for, and this store ignores. They are fixed when it is
+  // opened.
+  virtual std::vector<std::string> warnings() const { return {}; }
+  // The key that seals the chunks in packs, or nullptr in a plain repository. It lives as long as the store.
+  virtual const SecretKey* key() const { return nullptr; }
 };
 
 }  // namespace gyre::backup

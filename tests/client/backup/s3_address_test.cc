@@ -31,11 +31,16 @@ TEST(S3Address, AMalformedOneIsRefusedAndNotRepeated) {
   EXPECT_FALSE(ParseLocation("s3://b/" + std::string(900, 'p')).ok());
 }
 
-TEST(S3Address, OnlyAmazonHasTheBucketInTheHostName) {
+TEST(S3Address, ByDefaultOnlyAmazonHasTheBucketInTheHostName) {
   EXPECT_EQ(BucketUrl("http://127.0.0.1:9000", "r", "b"), "http://127.0.0.1:9000/b");
   EXPECT_EQ(BucketUrl("", "eu-west-1", "b"), "https://b.s3.eu-west-1.amazonaws.com");
   EXPECT_EQ(BucketUrl("", "eu-west-1", "a.b"), "https://s3.eu-west-1.amazonaws.com/a.b");
   EXPECT_EQ(BucketUrl("", "cn-north-1", "b"), "https://b.s3.cn-north-1.amazonaws.com.cn");
+}
+
+TEST(S3Address, TheAddressingStyleCanBeChosen) {
+  EXPECT_EQ(BucketUrl("https://host:9000", "r", "b", Addressing::kVirtual), "https://b.host:9000");
+  EXPECT_EQ(BucketUrl("", "r", "b", Addressing::kPath), "https://s3.r.amazonaws.com/b");
 }
 
 TEST(S3Address, AQueryIsSortedAndEncoded) {

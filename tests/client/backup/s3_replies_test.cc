@@ -3,6 +3,7 @@
 
 #include "client/backup/s3/failure.h"
 #include "client/backup/s3/replies.h"
+#include "client/backup/s3/rules.h"
 
 namespace gyre::backup::s3 {
 namespace {
@@ -51,7 +52,10 @@ TEST(S3Replies, TheErrorCodeDecidesBeforeTheStatus) {
       {404, "", kFailedPrecondition},
       {403, "AccessDenied", kPermissionDenied},
       {403, "RequestTimeTooSkewed", kFailedPrecondition},
-      {403, "InvalidObjectState", kFailedPrecondition},
+      {403, "InvalidObjectState", kDataLoss},
+      {200, "InternalError", kUnavailable},
+      {400, "ThrottlingException", kUnavailable},
+      {400, "KMS.ThrottlingException", kUnavailable},
       {403, "QuotaExceeded", kResourceExhausted},
       {400, "XMinioAdminBucketQuotaExceeded", kResourceExhausted},
       {400, "RequestTimeout", kUnavailable},
@@ -61,6 +65,39 @@ TEST(S3Replies, TheErrorCodeDecidesBeforeTheStatus) {
       {507, "", kResourceExhausted}};
   for (const auto& [status, name, code] : rows)
     EXPECT_EQ(Diagnose(ErrorReply(status, name), {}).code, code) << status << name;
+}
+
+TEST(S3Replies, OnlyRulesThatMakeTheObjectUnreadableCount) {
+  const auto days = [](const std::string& rule, const std::string& status = "Enabled") {
+    const absl::Time end = EndByRules(ParseRules("<LifecycleConfiguration><Rule><Status>" + status +
+                                                 "</Status>" + rule + "</Rule></LifecycleConfiguration>"),
+                                      {.name = "shop/packs/1", .bytes = 100, .written = absl::UnixEpoch()});
+    return end == absl::InfiniteFuture() ? -1 : (end - absl::UnixEpoch()) / absl::Hours(24);
+  };
+  const std::string month = "<Expiration><Days>30</Days></Expiration>";
+  const std::pair<std::string, int> rows[] = {
+      {month + "<Filter/>", 30},
+      {month + "<Prefix>logs/</Prefix>", -1},
+      {month + "<Prefix/><Filter><Prefix>logs/</Prefix></Filter>", -1},
+      {month +
+           "<Filter><And><Prefix>sh</Prefix><ObjectSizeGreaterThan>99</ObjectSizeGreaterThan></And></Filter>",
+       30},
+      {month + "<Filter><ObjectSizeGreaterThan>100</ObjectSizeGreaterThan></Filter>", -1},
+      {month + "<Filter><ObjectSizeLessThan>100</ObjectSizeLessThan></Filter>", -1},
+      {month + "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>", -1},
+      {month + "<Transition><Days>9</Days><StorageClass>GLACIER_IR</StorageClass></Transition>", 30},
+      {month + "<Transition><Days>0</Days><StorageClass>DEEP_ARCHIVE</StorageClass></Transition>", 0},
+      {"<Expiration><Date>1970-01-05T00:00:00Z</Date></Expiration>", 4},
+      {"<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>", -1},
+      {"<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>", -1}};
+  for (const auto& [rule, expected] : rows) EXPECT_EQ(days(rule), expected) << rule;
+  EXPECT_EQ(days(month, "Disabled"), -1);
+}
+
+TEST(S3Replies, AHeaderMayHaveTheExpiry) {
+  EXPECT_EQ(EndByHeader(R"(rule-id="a", expiry-date="Fri, 02 Jan 1970 00:00:00 GMT")"),
+            absl::FromUnixSeconds(86400));
+  EXPECT_EQ(EndByHeader("NotImplemented"), absl::InfiniteFuture());
 }
 
 TEST(S3Replies, AnInternalErrorCanBeAFullDisk) {

@@ -28,6 +28,11 @@ TEST(S3Ini, KeepsNestedValuesApart) {
             (IniSection{{"s3", ""}, {"s3.region", "a"}, {"region", "b"}}));
 }
 
+TEST(S3Ini, JoinsTheLinesOfAValue) {
+  EXPECT_EQ(ParseIni("[p]\ncredential_process = 'a b' 'c'\n  d=e\nx = 1\n  --y=2\n  region = r").value()["p"],
+            (IniSection{{"credential_process", "'a b' 'c' d=e"}, {"x", "1 --y=2"}, {"region", "r"}}));
+}
+
 class S3Settings : public testing::Test {
  protected:
   using Variables = std::map<std::string, std::string>;
@@ -81,6 +86,60 @@ TEST_F(S3Settings, TheMoreSpecificEndpointWins) {
   EXPECT_EQ(Load({{"AWS_ENDPOINT_URL", "http://c"}})->endpoint, "http://c");
   EXPECT_EQ(Load({{"AWS_ENDPOINT_URL", "http://c"}, {"AWS_ENDPOINT_URL_S3", "http://d"}})->endpoint,
             "http://d");
+}
+
+TEST_F(S3Settings, AProcessSuppliesKeysIfNothingElseDoes) {
+  Save(".aws/config", "[default]\ncredential_process = false\n[profile p]\ncredential_process = cat\n '" +
+                          home_ + "/my keys' 2>&1");
+  EXPECT_EQ(Load({}).value().keys.id, "id");
+  ExpectRefused({{"AWS_PROFILE", "p"}}, "credential_process of the profile p has exited with code 1");
+  Save("my keys", R"({"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": null})");
+  EXPECT_EQ(Load({{"AWS_DEFAULT_PROFILE", "p"}}).value().keys,
+            (Keys{"a", "b", "", "the credential_process of the profile p"}));
+  EXPECT_EQ(Load({{"AWS_DEFAULT_PROFILE", "p"}, {"AWS_PROFILE", "default"}}).value().keys.id, "id");
+  for (const char* output :
+       {"", "hush", "[1]", R"({"Version": 2, "AccessKeyId": "a", "SecretAccessKey": "hush"})",
+        R"({"Version": 1, "AccessKeyId": 5, "SecretAccessKey": "hush"})"}) {
+    Save("my keys", output);
+    ExpectRefused({{"AWS_PROFILE", "p"}}, "must print a JSON object");
+  }
+}
+
+TEST_F(S3Settings, WritesGetTheirHeaders) {
+  EXPECT_EQ(Load({}).value().put_headers, Variables());
+  Save(".aws/config", "[default]\ns3 =\n  storage_class = STANDARD_IA\n  sse_kms_key_id = a");
+  EXPECT_EQ(Load({{"S3_SSE_KMS_KEY_ID", "b"}}).value().put_headers,
+            (Variables{{"x-amz-storage-class", "STANDARD_IA"},
+                       {"x-amz-server-side-encryption", "aws:kms"},
+                       {"x-amz-server-side-encryption-aws-kms-key-id", "b"}}));
+  ExpectRefused({{"S3_SSE", "AES256"}}, "if there is no KMS key");
+  ExpectRefused({{"S3_SSE", "hush"}}, "S3_SSE");
+  ExpectRefused({{"S3_STORAGE_CLASS", "glacier"}}, "cannot be an archive");
+  ExpectRefused({{"S3_STORAGE_CLASS", "a\nhush"}}, "special character");
+  ExpectRefused({{"S3_ADDRESSING_STYLE", "hush"}}, "auto, path or virtual");
+}
+
+TEST_F(S3Settings, IgnoredOnesAreWarnedOf) {
+  const auto warnings = [&](const std::string& profile, const Variables& variables = {}) {
+    Save(".aws/config", "[default]\n" + profile);
+    return Load(variables).value().warnings;
+  };
+  const auto ignores = [](const std::string& name) {
+    return testing::ElementsAre(testing::StartsWith("gyre ignores " + name));
+  };
+  EXPECT_THAT(
+      warnings("output=json\nuse_fips_endpoint=false\ns3=\n multipart_threshold=1\n[profile q]\nrole_arn=r"),
+      testing::IsEmpty());
+  EXPECT_THAT(warnings("role_arn=r"), ignores("role_arn"));
+  Variables exported = {{"AWS_ACCESS_KEY_ID", "a"}, {"AWS_SECRET_ACCESS_KEY", "b"}};
+  EXPECT_THAT(warnings("role_arn=r", exported), ignores("role_arn"));
+  exported["AWS_SESSION_TOKEN"] = "c";
+  EXPECT_THAT(warnings("role_arn=r", exported), testing::IsEmpty());
+  EXPECT_THAT(warnings("", {{"AWS_USE_FIPS_ENDPOINT", "true"}}), ignores("AWS_USE_FIPS_ENDPOINT"));
+  EXPECT_THAT(warnings("use_fips_endpoint=true\nendpoint_url=https://a"), testing::IsEmpty());
+  EXPECT_THAT(warnings("s3=\n server_side_encryption=AES256"), ignores("s3.server_side_encryption"));
+  EXPECT_THAT(warnings("endpoint_url=http://127.0.0.1:9\ns3=\n addressing_style=virtual"),
+              ignores("the addressing"));
 }
 
 TEST_F(S3Settings, AnErrorNamesItsCauseAndNoKey) {

@@ -52,6 +52,35 @@ class AgainstMinio(StoreTest):
             self.assertEqual(len(self.call(proxy, "backups/faults", "contract", "fill=80", "list=")), 80)
         self.assertEqual(set(proxy.faults), set(proxy.KINDS))
 
+    def test_the_contract_holds_with_the_bucket_in_the_host_name(self):
+        # libcurl takes every name below localhost for loopback, and asks no name server.
+        self.call(self.minio, "backups/virtual", "contract", "create=x", S3_ADDRESSING_STYLE="virtual",
+                  AWS_ENDPOINT_URL=f"http://s3.localhost:{self.minio.port}")
+        self.assertEqual(self.call(self.minio, "backups/virtual", "list="), ["x"])
+
+    def test_the_contract_holds_without_conditional_writes(self):
+        with FaultyProxy(self.minio, seed=1, rate=0) as proxy:
+            usual, refusals = proxy.answer, [error_reply(400, "NotImplemented"), reply(501)]
+            proxy.answer = lambda request: refusals.pop() if request.headers["If-None-Match"] else usual(request)
+            for left in (1, 0):
+                self.call(proxy, "backups/unconditional", "contract", S3_STALL_SECONDS="60")
+                self.assertEqual(len(refusals), left)
+
+    def test_objects_get_their_storage_class_and_encryption(self):
+        for sse, variables in (("AES256", {"S3_SSE": "AES256"}), ("aws:kms", {"S3_SSE_KMS_KEY_ID": "dummy"})):
+            self.call(self.minio, "backups/" + sse, "contract", "create=x", S3_STORAGE_CLASS="REDUCED_REDUNDANCY", **variables)
+            head = self.minio.s3.head_object(Bucket=BUCKET, Key=sse + "/x")
+            self.assertEqual((head["StorageClass"], head["ServerSideEncryption"]), ("REDUCED_REDUNDANCY", sse))
+        self.call(self.minio, "backups/class", "create=x", S3_STORAGE_CLASS="CHEAP", fails=("correct S3_STORAGE_CLASS",))
+
+    def test_a_lifecycle_rule_is_seen(self):
+        self.minio.s3.create_bucket(Bucket="ruled")
+        self.assertEqual(self.call(self.minio, "ruled/p", "create=a", "create=b", "days="), ["inf", "inf"])
+        self.minio.s3.put_object(Bucket="ruled", Key="p/b-empty")  # a range of it has no header, so only the rules tell
+        self.minio.s3.put_bucket_lifecycle_configuration(Bucket="ruled", LifecycleConfiguration={
+            "Rules": [{"Status": "Enabled", "Filter": {"Prefix": "p/b"}, "Expiration": {"Days": 30}}]})
+        self.assertEqual(self.call(self.minio, "ruled/p", "days="), ["inf", "30", "30"])
+
     def test_a_listing_has_all_pages(self):
         names = sorted(map(str, range(1050)))
         self.assertEqual(self.call(self.minio, "backups/many +", "fill=1050", "list="), names)
@@ -128,6 +157,37 @@ class AgainstScripts(StoreTest):
     def test_a_create_survives_a_lost_reply_a_conflict_and_a_removal(self):
         self.play([b"", reply(412), reply(200, b"abc")], "create=abc")
         self.play([error_reply(409, "ConditionalRequestConflict"), reply(412), error_reply(404, "NoSuchKey"), reply(200)], "create=abc")
+
+    def test_errors_with_the_status_200_or_400_are_repeated(self):
+        errors = [error_reply(200, "InternalError"), error_reply(400, "ThrottlingException")]
+        for step, lines in (("create=abc", []), ("remove=abc", []), ("read=abc", ["bc"])):
+            self.assertEqual(self.play([*errors, reply(200, b"abc")], step), lines)
+        self.play([reply(200, b"<!DOCTYPE html><html>Sign in</html>"), reply(200)], "create=abc")
+
+    def test_a_write_never_goes_without_the_encryption_that_was_asked_for(self):
+        self.play([reply(501), error_reply(404, "NoSuchKey"), reply(501)], "create=x", S3_SSE="AES256",
+                  fails=("FAILED_PRECONDITION", "server-side encryption"))
+        self.assertEqual(self.last_headers["x-amz-server-side-encryption"], "AES256")
+
+    def test_a_service_that_wants_the_bucket_in_the_host_name_gets_it(self):
+        def answer(request):
+            return reply(200) if request.headers["Host"].startswith("backups.") else error_reply(403, "SecondLevelDomainForbidden")
+
+        with Endpoint(answer) as endpoint:
+            endpoint.environment["AWS_ENDPOINT_URL"] = f"http://localhost:{endpoint.server_port}"
+            self.call(endpoint, "backups", "create=x", fails=("set S3_ADDRESSING_STYLE=virtual",))
+            self.call(endpoint, "backups", "create=x", S3_ADDRESSING_STYLE="virtual")
+
+    def test_a_credential_process_runs_again_only_when_its_keys_are_refused(self):
+        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "config")
+        keys = json.dumps({"Version": 1, "AccessKeyId": ACCESS_KEY, "SecretAccessKey": SECRET_KEY, "SessionToken": "run-%s"})
+        config.write_text(f"[default]\ncredential_process = echo >>{config}.runs;\n  printf '{keys}' $(wc -l <{config}.runs)")
+        self.play([reply(200), error_reply(400, "ExpiredToken"), reply(200), reply(200)], "create=a", "create=b", "create=c",
+                  AWS_ACCESS_KEY_ID="", AWS_SECRET_ACCESS_KEY="", AWS_CONFIG_FILE=str(config))
+        self.assertEqual(self.last_headers["x-amz-security-token"], "run-2")
+
+    def test_a_denial_names_the_role_that_was_ignored(self):
+        self.play([reply(403)], "list=", AWS_ROLE_ARN="dummy", fails=("PERMISSION_DENIED", "ignores AWS_ROLE_ARN"))
 
     def test_a_part_is_never_taken_for_the_whole(self):
         whole = reply(200, b"abc")

@@ -4,8 +4,10 @@
 //   fill=COUNT                     creates and reads that many objects, in 16 threads
 //   create=NAME, remove=NAME       an object that holds its name
 //   read=NAME, list=FOLDER         print an object from its second byte on, and names
+//   days=FOLDER                    prints for how many days each object stays readable
 //   now                            prints the storage's time, in seconds since 1970
 #include <absl/time/clock.h>
+#include <cmath>
 #include <cstdlib>
 #include <iostream>
 #include <map>
@@ -116,6 +118,14 @@ void Step(ObjectStore& store, const std::string& step) {
   if (step.starts_with("read=")) {
     std::cout << Read(store, argument, 1) << "\n";
     return;
+  }
+  if (step.starts_with("days=")) {
+    return Must(store.List(argument, [&](const ObjectInfo& object) {
+      const absl::StatusOr<absl::Time> end = store.ReadableUntil(object);
+      Must(end.status());
+      std::cout << std::floor(absl::ToDoubleHours(*end - object.written) / 24) << "\n";
+      return true;
+    }));
   }
   if (step == "now") {
     std::cout << absl::ToUnixSeconds(Now(store)) << "\n";
