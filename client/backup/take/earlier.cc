@@ -6,14 +6,20 @@
 
 #include "client/backup/format/names.h"
 #include "client/backup/repository/chunks.h"
+#include "client/backup/take/lifecycle.h"
 
 namespace gyre::backup {
 namespace {
 
 class Earlier {
  public:
-  Earlier(ObjectStore& store, const EarlierOptions& options, ChunkIndex& index, StoredPacks packs)
-      : store_(store), options_(options), index_(index), usable_(std::move(packs)) {}
+  Earlier(ObjectStore& store, const EarlierOptions& options, ChunkIndex& index, StoredPacks packs,
+          absl::btree_set<uint64_t> short_lived)
+      : store_(store),
+        options_(options),
+        index_(index),
+        usable_(std::move(packs)),
+        unwanted_(std::move(short_lived)) {}
 
   absl::Status AddGeneration(const Generation& generation, absl::Time written) {
     const absl::StatusOr<Manifest> manifest = Manifest::Open(store_, generation, note_);
@@ -34,6 +40,7 @@ class Earlier {
     if (!chunks.ok()) return Passing(IgnoreDamage, chunks.status(), {});
     absl::Status status;
     for (const ChunkRef& chunk : *chunks) {
+      NoteKeyspace(chunk);
       if (status.ok() && options_.verify && IsUsable(chunk) && !index_.Find(chunk.sha256).ok())
         status = verifier_.Add(chunk);
     }
@@ -49,7 +56,14 @@ class Earlier {
   }
 
  private:
-  bool IsUsable(const ChunkRef& chunk) const { return CheckIsStored(store_, usable_, chunk).ok(); }
+  bool IsUsable(const ChunkRef& chunk) const {
+    return !unwanted_.contains(chunk.pack) && CheckIsStored(store_, usable_, chunk).ok();
+  }
+
+  void NoteKeyspace(const ChunkRef& chunk) {
+    if (keyspaces_.try_emplace(chunk.pack, chunk.mark.keyspace).first->second != chunk.mark.keyspace)
+      unwanted_.insert(chunk.pack);
+  }
 
   absl::Status Add(ChunkRef chunk, const std::string& node, bool sum_holds) {
     if (!sum_holds) chunk.mark.sum.clear();
@@ -64,15 +78,24 @@ class Earlier {
 
   absl::Status JudgePacks(const Manifest& manifest, absl::Time written) {
     uint64_t bytes = 0;
+    absl::btree_map<uint64_t, uint32_t> keyspace_of;
+    std::set<uint64_t> mixed;  // release 0.4 wrote packs with several keyspaces
     const absl::StatusOr<ChunkTotals> walked = WalkChunks(manifest, note_, [&](const ChunkRef& chunk) {
       options_.progress("checking earlier backups", bytes += chunk.bytes, manifest.generation.bytes);
+      const uint32_t keyspace = chunk.mark.keyspace;
+      if (!manifest.generation.packed_apart &&
+          keyspace_of.emplace(chunk.pack, keyspace).first->second != keyspace)
+        mixed.insert(chunk.pack);
       ++used_[chunk.pack].chunks;
       used_[chunk.pack].bytes += chunk.bytes;
-      if (!IsUsable(chunk)) return Reject(chunk);
+      NoteKeyspace(chunk);
+      if (!CheckIsStored(store_, usable_, chunk).ok()) return Reject(chunk);
+      if (usable_[chunk.pack].archived) return absl::OkStatus();
       return options_.verify || usable_[chunk.pack].written > written ? verifier_.Add(chunk)
                                                                       : absl::OkStatus();
     });
     if (!walked.ok()) return walked.status();
+    for (const uint64_t pack : mixed) usable_.erase(pack);
     absl::erase_if(usable_, [&](const auto& pack) {
       return used_.contains(pack.first) && used_[pack.first].bytes < pack.second.bytes / 2;
     });
@@ -83,7 +106,9 @@ class Earlier {
   const EarlierOptions& options_;
   ChunkIndex& index_;
   StoredPacks usable_;
-  absl::btree_map<uint64_t, ChunkTotals> used_;  // of each pack, by the generation
+  absl::btree_set<uint64_t> unwanted_;             // packs that are not shared although they are sound
+  absl::btree_map<uint64_t, uint32_t> keyspaces_;  // the first one seen in each pack
+  absl::btree_map<uint64_t, ChunkTotals> used_;    // of each pack, by the generation
   std::set<uint64_t> damaged_packs_;
   std::set<std::string> damaged_parts_;  // of the manifest
   const OnDamage note_ = [this](const absl::Status& why, const Stretch& /*rows*/) {
@@ -101,6 +126,8 @@ absl::StatusOr<uint64_t> AddEarlierChunks(ObjectStore& store, const History& his
                                           const EarlierOptions& options, ChunkIndex& index) {
   absl::StatusOr<StoredPacks> packs = ListPacks(store);
   if (!packs.ok()) return packs.status();
+  auto short_lived = ShortLivedPacks(store, history, options.retention, *packs);
+  if (!short_lived.ok()) return short_lived.status();
   const Generation* const latest = history.Latest();
   const absl::Time written = latest != nullptr ? history.written.at(latest->number) : absl::InfinitePast();
   std::vector<std::string> pages;
@@ -113,7 +140,7 @@ absl::StatusOr<uint64_t> AddEarlierChunks(ObjectStore& store, const History& his
     return true;
   });
   if (!history.damaged.empty()) pages.clear();  // they may be of such a generation, and be long unchecked
-  Earlier earlier(store, options, index, *std::move(packs));
+  Earlier earlier(store, options, index, *std::move(packs), *std::move(short_lived));
   if (status.ok() && latest != nullptr) status = earlier.AddGeneration(*latest, written);
   for (size_t i = 0; status.ok() && i < pages.size(); ++i) status = earlier.AddInterrupted(pages[i]);
   if (!status.ok()) return status;

@@ -10,12 +10,15 @@ struct EarlierOptions {
   uint32_t chunk_rows = 0;  // of the new backup
   bool verify = false;      // all chunks are read, and no sum is believed
   Progress progress = ShowNothing;
+  Retention retention = {};  // under which the new generation will be kept
 };
 
-// Adds those of the latest generation, and of backups that were interrupted since. It leaves out a pack that
-// is damaged or missing. It also leaves out one that is less than half in use, so that its space comes back
-// when the generations that use it are gone. Returns how many chunks and parts of the manifest damage has
-// cost.
+// Adds those of the latest generation, and of backups that were interrupted since. Returns how many chunks
+// and parts of the manifest damage has cost. It leaves out a pack that
+// - is damaged or missing,
+// - is archived, or would not outlive the new generation (lifecycle.h),
+// - is less than half in use, so that its space comes back when the generations that use it are gone, or
+// - holds several keyspaces, as those of 0.4 may. A dropped keyspace would keep the others' rows for ever.
 //
 // A pack is read only if it was changed after that generation was written.
 absl::StatusOr<uint64_t> AddEarlierChunks(ObjectStore& store, const History& history,
