@@ -38,6 +38,23 @@ def total(items):
     return sum(int(item["n"]["N"]) for item in items)
 
 
+def with_length(text):
+    assert len(text) < 128
+    return bytes([len(text)]) + text
+
+
+def leave_locks(node, front, name):
+    """As dead fronts do, in the bytes of the manual: the deletion of account 0 is committed, and that of account 1 pending."""
+    table_id = front.must("DescribeTable", TableName=name)["Table"]["TableId"]
+    keyspace = f"dynamodb.{name}.{table_id[-12:]}"
+    for row_key, state in ((b"0\xff", b"\x01"), (b"1\xff", b"\x00")):
+        token, attempt, never_old = (name.encode() + row_key).ljust(16), b"a" * 16, b"\x80" * 7 + b"\x01"
+        target = b"".join(map(with_length, (name.encode(), table_id.encode(), row_key)))
+        node.put(b"t." + token.hex().encode(), b"\x01" + state + attempt + never_old + b"h" * 32 + target, keyspace="dynamodb")
+        item = b"\x01\x00\x01\x02id\x01\x01" + row_key[:1]
+        node.put(row_key, b"\x02" + token + attempt + b"\x00" + with_length(item) + b"\x00\x00", keyspace=keyspace)
+
+
 class AnyFront:
     """Sends each request once, to one of the fronts."""
 

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "client/backup/encryption/encrypted_store.h"
 #include "client/backup/format/names.h"
 #include "client/backup/store/directory_store.h"
 
@@ -24,7 +25,7 @@ std::unique_ptr<ObjectStore> OpenStateFolder(bool create) {
 }  // namespace
 
 absl::StatusOr<std::optional<Place>> Bookmark::Load() {
-  if (std::unique_ptr<ObjectStore> here = OpenStateFolder(/*create=*/false)) {
+  if (std::unique_ptr<ObjectStore> here = EncryptedLike(repository_, OpenStateFolder(/*create=*/false))) {
     if (std::optional<Place> place = DecodePlace(here->Read(name_, 0, kPlaceBytesMax).value_or(""))) {
       here_ = std::move(here);
       return place;
@@ -42,7 +43,7 @@ bool Bookmark::Save(const Place& place) {
   if (here_ == nullptr && !repository_refuses_) {
     if (repository_.Replace(kRestores + name_, text).ok()) return true;
     repository_refuses_ = true;
-    here_ = OpenStateFolder(/*create=*/true);
+    here_ = EncryptedLike(repository_, OpenStateFolder(/*create=*/true));
   }
   return here_ != nullptr && here_->Replace(name_, text).ok();
 }

@@ -4,19 +4,20 @@
 #include <algorithm>
 #include <set>
 
+#include "client/backup/encryption/encrypted_store.h"
 #include "client/backup/repository/chunks.h"
 #include "client/backup/repository/lease.h"
-#include "client/backup/repository/retention.h"
+#include "client/backup/repository/owner.h"
 #include "client/backup/restore/fit.h"
+#include "client/backup/restore/live_catalog.h"
 #include "client/backup/restore/new_keyspaces.h"
-#include "client/backup/restore/table.h"
+#include "client/backup/restore/table_plan.h"
+#include "client/backup/restore/warnings.h"
 #include "client/backup/restore/write_rows.h"
 #include "ring/features.h"
 
 namespace gyre::backup {
 namespace {
-
-std::string NameOf(const Generation& generation) { return "generation " + std::to_string(generation.number); }
 
 absl::Status WithAdvice(const absl::Status& status, const std::string& advice) {
   return {status.code(), std::string(status.message()) + advice};
@@ -32,21 +33,23 @@ class Restoring {
   absl::Status Choose();
   absl::StatusOr<bool> Open(const Generation& generation);
   absl::Status CheckIsNoBackupOfItself(const ClusterInfo& cluster, const Place& interrupted) const;
-  absl::Status CheckFits(const ClusterInfo& cluster, Client& client);
+  absl::Status ReadCatalog(const SavedKeyspace& keyspace);
+  absl::Status Plan(const ClusterInfo& cluster, LiveCatalog& catalog, bool owns_keyspaces);
+  absl::StatusOr<Place> Prepare(const ClusterInfo& cluster, LiveCatalog& catalog, Bookmark& bookmark);
   absl::Status Verify(const ClusterInfo& cluster);
   absl::Status Write(const ClusterInfo& cluster, Client& client);
   absl::Status Explained(const absl::Status& status) const;
-  bool HasAllEntries() const;
-  void Warn() const;
+  absl::Status FinishTables(LiveCatalog& catalog, const ClusterClock& clock, bool has_all_rows);
   RestoreWriter::Mode ChooseMode(const ClusterInfo& cluster) const;
-  Generation with_catalog() const;
+  Generation with_empty_keyspaces() const;
 
   ObjectStore& store_;
   const RestoreOptions& options_;
   History history_;
   std::unique_ptr<Lease> lease_;  // nullptr: the repository takes no writes
   Manifest manifest_;
-  std::optional<SavedTable> table_;
+  std::optional<SavedCatalog> saved_catalog_;  // It is read only if the selection touches a table.
+  TablePlan tables_;
   ChunkTotals totals_;
   std::optional<Place> place_;  // set once it writes
   RestoreResult result_;
@@ -61,13 +64,12 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
   const absl::StatusOr<ClusterInfo> cluster = options_.cluster.Status();
   if (!cluster.ok()) return cluster.status();
   absl::StatusOr<Client> client = Client::Connect(options_.cluster.OfClient());
-  absl::Status status = client.ok() ? CheckFits(*cluster, *client) : client.status();
-  if (status.ok()) status = Write(*cluster, *client);
+  absl::Status status = client.ok() ? Write(*cluster, *client) : client.status();
   if (!status.ok()) return Explained(status);
   result_.generation = manifest_.generation;
-  result_.keys = place_->keys;
-  result_.written = std::min(place_->written, place_->keys - place_->kept);  // some were written twice
-  result_.kept = place_->kept;
+  WarnOfCounts(options_, TotalOf(result_.counts));
+  if (const std::string advice = AdoptionAdvice(store_, history_, cluster->cluster_id); !advice.empty())
+    options_.warn(advice);
   result_.chunks = totals_.chunks;
   result_.bytes = totals_.bytes;
   return result_;
@@ -82,7 +84,7 @@ absl::Status Restoring::Choose() {
   if (!candidates.ok()) return candidates.status();
   for (const Generation* const generation : *candidates) {
     const auto is_of_table = [&](const KeyspaceInfo& each) {
-      return SavedTable::MayUse(selection.table, each.name);
+      return TableMayUse(selection.table, each.name);
     };
     if (!selection.table.empty() && std::ranges::none_of(generation->keyspaces, is_of_table)) continue;
     const absl::StatusOr<bool> has_it = Open(*generation);
@@ -97,7 +99,7 @@ absl::Status Restoring::Choose() {
 // False if it lacks the table.
 absl::StatusOr<bool> Restoring::Open(const Generation& generation) {
   const Selection& selection = options_.selection;
-  lease_ = Lease::Take(store_, generation.manifest).value_or(nullptr);
+  if (!options_.dry_run) lease_ = Lease::Take(store_, generation.manifest).value_or(nullptr);
   manifest_ = Manifest::Begin(store_, generation);
   SelectKeyspaces(selection, manifest_.generation);
   result_.skipped.clear();
@@ -105,27 +107,55 @@ absl::StatusOr<bool> Restoring::Open(const Generation& generation) {
       Manifest::Open(store_, manifest_.generation, on_damage_, options_.progress);
   if (!manifest.ok()) return manifest.status();
   manifest_ = *std::move(manifest);
+  saved_catalog_.reset();
+  const auto catalog = std::ranges::find_if(generation.keyspaces, IsCatalog);
+  if (catalog == generation.keyspaces.end() ||
+      std::ranges::none_of(manifest_.generation.keyspaces, IsGatewayKeyspace))
+    return selection.table.empty();
+  if (absl::Status status = ReadCatalog(*catalog); !status.ok()) return status;
   if (selection.table.empty()) return true;
-  absl::StatusOr<std::optional<SavedTable>> table = SavedTable::Find(
-      manifest_, selection.table, selection.as.empty() ? selection.table : selection.as, on_damage_);
-  if (!table.ok()) return table.status();
-  table_ = *std::move(table);
-  if (table_) table_->SelectKeyspaces(manifest_.generation);
-  if (!table_ && !result_.skipped.empty()) return absl::DataLossError(result_.skipped.front().why);
-  return table_.has_value();
+  const auto table = saved_catalog_->tables.find(selection.table);
+  const bool has_it = table != saved_catalog_->tables.end() &&
+                      (!table->second.ok() || generation.Keyspace(table->second->keyspace()) != nullptr);
+  if (!has_it && !result_.skipped.empty()) return absl::DataLossError(result_.skipped.front().why);
+  return has_it;
 }
 
-Generation Restoring::with_catalog() const {
+absl::Status Restoring::ReadCatalog(const SavedKeyspace& keyspace) {
+  std::vector<SavedKeyspace> selected = std::exchange(manifest_.generation.keyspaces, {keyspace});
+  absl::StatusOr<SavedCatalog> catalog = ReadSavedCatalog(manifest_, on_damage_);
+  manifest_.generation.keyspaces = std::move(selected);
+  if (!catalog.ok()) return catalog.status();
+  saved_catalog_ = *std::move(catalog);
+  return absl::OkStatus();
+}
+
+Generation Restoring::with_empty_keyspaces() const {
   Generation generation = manifest_.generation;
-  if (table_) generation.keyspaces.push_back(table_->catalog());
+  std::ranges::copy(tables_.empty_keyspaces, std::back_inserter(generation.keyspaces));
   return generation;
 }
 
-absl::Status Restoring::CheckFits(const ClusterInfo& cluster, Client& client) {
-  absl::Status status = CheckKeyspaces(with_catalog(), cluster);
-  const bool has_tables =
-      table_ && std::ranges::count(cluster.keyspaces, table_->catalog().name, &KeyspaceInfo::name) > 0;
-  return status.ok() && has_tables ? table_->CheckIsFree(client) : status;
+absl::Status Restoring::Plan(const ClusterInfo& cluster, LiveCatalog& catalog, bool owns_keyspaces) {
+  if (saved_catalog_) {
+    const absl::StatusOr<Descriptions> live =
+        std::ranges::any_of(cluster.keyspaces, IsCatalog) ? catalog.ReadAll() : Descriptions();
+    if (!live.ok()) return live.status();
+    absl::StatusOr<TablePlan> plan =
+        PlanTables({options_.selection, manifest_, *saved_catalog_, cluster, *live, owns_keyspaces});
+    if (!plan.ok()) return plan.status();
+    tables_ = *std::move(plan);
+    manifest_.generation.keyspaces = tables_.keyspaces;
+  }
+  for (const auto& table : tables_.missing) result_.created_tables.push_back(table.name);
+  for (const auto& table : tables_.live) result_.live_tables.push_back(table.name);
+  result_.left_out_tables = tables_.left_out;
+  const Generation wanted = with_empty_keyspaces();
+  for (const SavedKeyspace& keyspace : wanted.keyspaces) {
+    if (std::ranges::count(cluster.keyspaces, keyspace.name, &KeyspaceInfo::name) == 0)
+      result_.created_keyspaces.push_back(keyspace.name);
+  }
+  return CheckKeyspaces(wanted, cluster);
 }
 
 // A restore of `orders` is interrupted, and the nightly backup saves half of `orders`. The same command would
@@ -164,44 +194,6 @@ absl::Status Restoring::Verify(const ClusterInfo& cluster) {
   return totals.ok() ? verifier.Flush() : totals.status();
 }
 
-bool Restoring::HasAllEntries() const {
-  const Generation& generation = manifest_.generation;
-  return generation.held && result_.skipped.empty() &&
-         std::ranges::all_of(generation.keyspaces, &SavedKeyspace::whole);
-}
-
-void Restoring::Warn() const {
-  const Generation& generation = manifest_.generation;
-  const Selection& selection = options_.selection;
-  if (!selection.generation && !selection.at_ms && generation.number != history_.generations.back().number)
-    options_.warn("the newest backup with the selected data is " + NameOf(generation) + ", of " +
-                  TimeText(generation.made_at_ms));
-  // A keyspace or a table that was dropped has often been created again, and is empty in the newest
-  // generation.
-  const auto is_selected = [&](const std::string& name) {
-    return table_ ? SavedTable::MayUse(selection.table, name) : std::ranges::count(selection.only, name) > 0;
-  };
-  for (const auto& [number, names] : LastCopies(history_.generations)) {
-    if (selection.generation || number >= generation.number || std::ranges::none_of(names, is_selected))
-      continue;
-    options_.warn("this is " + NameOf(generation) +
-                  ". An earlier keyspace or table of the same name was dropped or lost; to restore that one, "
-                  "use --generation " +
-                  std::to_string(number));
-  }
-  if (table_ && !HasAllEntries())
-    options_.warn("the table's indexes refuse queries until a gateway has compared them with the items");
-  if (!generation.held && std::ranges::any_of(generation.keyspaces, &SavedKeyspace::linearizable))
-    options_.warn(
-        NameOf(generation) +
-        " is not a point-in-time backup: it may have a write, and lack an earlier one to another key");
-  for (const SavedKeyspace& keyspace : generation.keyspaces) {
-    if (keyspace.whole) continue;
-    options_.warn(NameOf(generation) + " may lack keys of " + keyspace.name +
-                  "; an earlier generation may have them");
-  }
-}
-
 RestoreWriter::Mode Restoring::ChooseMode(const ClusterInfo& cluster) const {
   if (options_.overwrite) return RestoreWriter::Mode::kOverwrite;
   for (const NodeStatus& node : cluster.nodes) {
@@ -215,37 +207,77 @@ RestoreWriter::Mode Restoring::ChooseMode(const ClusterInfo& cluster) const {
   return RestoreWriter::Mode::kKeep;
 }
 
-absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
-  Bookmark bookmark(store_, PlaceName(cluster.cluster_id, IdOfSelection(options_.selection)));
+// Everything that can refuse the restore comes here, before anything is written. Returns where to begin.
+absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog& catalog,
+                                         Bookmark& bookmark) {
   const absl::StatusOr<std::optional<Place>> loaded = bookmark.Load();
   if (!loaded.ok()) return loaded.status();
   const std::optional<Place>& interrupted = *loaded;
   absl::Status status = interrupted ? CheckIsNoBackupOfItself(cluster, *interrupted) : absl::OkStatus();
+  const bool was_begun = interrupted && interrupted->manifest == manifest_.identity;
+  if (status.ok()) status = Plan(cluster, catalog, was_begun && !interrupted->leftovers);
   if (status.ok()) status = Verify(cluster);
   if (!status.ok()) return status;
-  Warn();
-  result_.resumed = interrupted && interrupted->manifest == manifest_.identity &&
-                    interrupted->overwrite == options_.overwrite;
+  WarnOfGeneration(options_, history_, manifest_.generation);
+  std::ranges::for_each(tables_.warnings, options_.warn);
+  result_.resumed = was_begun && interrupted->overwrite == options_.overwrite;
   if (result_.resumed && options_.overwrite) {
     options_.warn(
         "resuming an interrupted restore, which overwrites no key a second time. If restored keys have "
         "changed since, run it once more");
   }
   Place place = result_.resumed ? *interrupted : NewPlace(manifest_.identity, options_.overwrite);
-  if (!bookmark.Save(place))
-    options_.warn(
-        "the checkpoint of this restore cannot be saved. If it is interrupted, repeat it with --overwrite");
-  if (status = MakeKeyspaces(options_.cluster, with_catalog().keyspaces); !status.ok()) return status;
+  place.leftovers = tables_.has_leftovers;
+  return place;
+}
+
+absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
+  Bookmark bookmark(store_,
+                    PlaceName(cluster.cluster_id, HiddenIn(store_, IdOfSelection(options_.selection))));
+  LiveCatalog catalog(client, options_.wait);
+  absl::StatusOr<Place> place = Prepare(cluster, catalog, bookmark);
+  if (!place.ok()) return place.status();
+  const absl::StatusOr<ClusterClock> clock = ClusterClock::Ask(options_.cluster.Admin());
+  if (!clock.ok()) return clock.status();
+  if (!options_.dry_run) {
+    if (!bookmark.Save(*place))
+      options_.warn(
+          "the checkpoint of this restore cannot be saved. If it is interrupted, repeat it with --overwrite");
+    if (absl::Status made = MakeKeyspaces(options_.cluster, with_empty_keyspaces().keyspaces); !made.ok())
+      return made;
+  }
   MergedRows rows(manifest_, on_damage_);
-  const auto show = [&] { options_.progress("writing", rows.rows_read(), totals_.rows); };
-  const auto amend = [&](MergedRow& row) {
-    if (table_) table_->Unwrap(row);
+  const auto show = [&] {
+    options_.progress(options_.dry_run ? "comparing" : "writing", rows.rows_read(), totals_.rows);
   };
-  status = WriteRows({options_.cluster, client, bookmark, result_.resumed, show, amend, ChooseMode(cluster)},
-                     rows, place_.emplace(std::move(place)));
-  if (status.ok() && table_) status = table_->Publish(client, HasAllEntries());
+  const absl::StatusOr<CountsByKeyspace> counts =
+      WriteRows({options_, client, *clock, tables_.rows, bookmark, result_.resumed,
+                 manifest_.generation.made_at_ms, show, ChooseMode(cluster)},
+                rows, place_.emplace(*std::move(place)));
+  if (counts.ok()) result_.counts = *counts;
+  absl::Status status = counts.status();
+  if (options_.dry_run) return status;
+  // A cluster that has stayed busy must not make the operator wait a second time.
+  if (!absl::IsResourceExhausted(status)) status.Update(FinishTables(catalog, *clock, counts.ok()));
   if (status.ok()) bookmark.Remove();
   return status;
+}
+
+// A live table needs its repair even if only some rows were written.
+absl::Status Restoring::FinishTables(LiveCatalog& catalog, const ClusterClock& clock, bool has_all_rows) {
+  const auto naming = [](const std::string& table, const absl::Status& status) {
+    return absl::Status(status.code(), "table " + table + ": " + std::string(status.message()));
+  };
+  for (const auto& table : tables_.live) {
+    if (absl::Status status = catalog.RequestRepair(table); !status.ok()) return naming(table.name, status);
+  }
+  if (!has_all_rows) return absl::OkStatus();
+  for (auto& table : tables_.missing) {
+    if (!result_.skipped.empty()) DistrustIndexes(table);
+    if (absl::Status status = catalog.Publish(table, clock.NowMs()); !status.ok())
+      return naming(table.name, status);
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Restoring::Explained(const absl::Status& status) const {
@@ -254,8 +286,14 @@ absl::Status Restoring::Explained(const absl::Status& status) const {
     if (now.ok() && !now->Has(manifest_.generation.number))
       return absl::AbortedError("a prune has removed " + NameOf(manifest_.generation) +
                                 " meanwhile; restore another one");
+    const auto is_trimmed = [&](const Generation& each) {
+      return each.number == manifest_.generation.number && each.trimmed != manifest_.generation.trimmed;
+    };
+    if (now.ok() && std::ranges::any_of(now->generations, is_trimmed))
+      return absl::AbortedError("a prune has trimmed " + NameOf(manifest_.generation) +
+                                " meanwhile; restore another one");
   }
-  if (place_) {
+  if (place_ && !options_.dry_run) {
     return WithAdvice(status, "; " + std::to_string(place_->written) +
                                   " keys or more were written, and the same command resumes the restore");
   }

@@ -3,7 +3,9 @@
 
 #include "client/backup/cluster_access.h"
 #include "client/backup/repository/damage.h"
+#include "client/backup/restore/counts.h"
 #include "client/backup/restore/selection.h"
+#include "client/backup/restore/throttle.h"
 
 namespace gyre::backup {
 
@@ -12,15 +14,19 @@ struct RestoreOptions {
   Selection selection;
   bool overwrite = false;     // keys that the cluster has
   bool skip_damaged = false;  // what can be read is restored, and the result names the rest
+  bool dry_run = false;       // Changes neither the cluster nor the repository, and returns what it would do.
+  BusyWait wait;
   Progress progress = ShowNothing;
   std::function<void(const std::string& sentence)> warn = [](const std::string&) {};
 };
 
 struct RestoreResult {
   Generation generation;  // with the keyspaces that were selected
-  uint64_t keys = 0;      // in those
-  uint64_t written = 0;   // of them; a restore that was interrupted counts with what went before
-  uint64_t kept = 0;      // were in the cluster already, and were left as they are
+  CountsByKeyspace counts;
+  std::vector<std::string> created_keyspaces;
+  std::vector<std::string> created_tables;
+  std::vector<std::string> live_tables;
+  std::vector<std::string> left_out_tables;
   uint64_t chunks = 0;
   uint64_t bytes = 0;                 // of the chunks
   bool resumed = false;               // it went on where an earlier one was interrupted
@@ -30,13 +36,13 @@ struct RestoreResult {
 // All selected chunks are verified first: nothing is written from a generation that is damaged, nor from one
 // that does not fit into the cluster (fit.h). Keyspaces that the cluster lacks are made. A key is written if
 // it is not there, or with `overwrite` if it is another: all its siblings, with their times of expiry. Keys
-// that only the cluster has are left alone.
+// that only the cluster has are left alone. table_plan.h says what becomes of DynamoDB tables.
 //
 // The next attempt goes on where this one stops. It reads what this one has written, too, and writes again
 // what is gone. The repository may be read-only.
 //
 // Errors, beside those of the repository and of Candidates: FAILED_PRECONDITION: it does not fit;
-// UNAVAILABLE: a key could not be read or written.
+// UNAVAILABLE: a key could not be read or written; RESOURCE_EXHAUSTED: the cluster stayed busy.
 absl::StatusOr<RestoreResult> Restore(ObjectStore& store, const RestoreOptions& options);
 
 }  // namespace gyre::backup

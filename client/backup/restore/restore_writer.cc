@@ -2,7 +2,7 @@
 #include "client/backup/restore/restore_writer.h"
 
 #include <algorithm>
-#include <atomic>
+#include <numeric>
 #include <optional>
 #include <random>
 #include <utility>
@@ -34,73 +34,31 @@ std::optional<std::vector<size_t>> Lacking(const std::vector<Value>& found,
   return lacking;
 }
 
-// A large key counts as several, so that some 16 MiB are under way: more would only wait, and be refused.
-// So does a key that must be read first, because too many reads would time out on a slow disk.
-int WeightOf(const RestoreWriter::Key& key) {
-  constexpr size_t kBytesOfOne = 4 << 10;
-  constexpr size_t kWeightOfRead = 4;
-  size_t bytes = 0;
-  for (const RestoreWriter::Version& version : key.versions) bytes += version.bytes.size();
-  return static_cast<int>(std::max(1 + bytes / kBytesOfOne, key.absent ? 0 : kWeightOfRead));
-}
-
 }  // namespace
 
-// One key under way.
-struct RestoreWriter::Job {
-  Key key;
-  bool anew = false;                   // its write ids have been changed
-  std::atomic<bool> replaced = false;  // Some put has left no value: another write has won.
-  std::atomic<size_t> puts_left = 0;
-  absl::Mutex mutex;
-  absl::Status failure ABSL_GUARDED_BY(mutex);
-};
-
-bool RestoreWriter::Write(Key key) {
-  if (const absl::MutexLock lock(&mutex_); !failure_.ok()) return false;
-  if (const std::optional<size_t> range = RangeForPage(key)) {
-    AddToPage(std::move(key), *range);
-  } else {
-    ClosePage();  // a node refuses a page that has another row among its keys
-    WriteSingly(std::move(key));
-  }
-  return true;
-}
-
-void RestoreWriter::WriteSingly(Key key) {
-  {
-    absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(
-        +[](RestoreWriter* self)
-             ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->in_flight_ < kInFlightMax; },
-        this));
-    if (!failure_.ok()) return;
-    in_flight_ += WeightOf(key);
-  }
-  auto job = std::make_shared<Job>();
-  job->key = std::move(key);
-  if (const std::optional<std::string>& absent = job->key.absent) {
-    Read(job, {.context = *absent});
-  } else {
-    Get(job);
-  }
+// The application may have written the key during the pause, so it is read again. But a put that may have had
+// an effect keeps its context: that of a new read would supersede the siblings before it.
+void RestoreWriter::Retry(const std::shared_ptr<Job>& job) {
+  const bool repeats_put = job->may_be_stored && !job->puts.empty() && job->key.linearizable_version == 0;
+  repeats_put ? Put(job) : Get(job);
 }
 
 void RestoreWriter::Get(const std::shared_ptr<Job>& job) {
+  job->puts.clear();
   const GetOptions options{.keyspace = job->key.keyspace, .r = Replicas::Quorum()};
   client_.AsyncGet(job->key.key, options, [this, job](absl::StatusOr<GetResult> found) {
+    if (found.ok()) return Read(job, *std::move(found));
     // A read has no effect, whatever became of it.
-    if (!found.ok()) return Done(*job, absl::UnavailableError(found.status().message()), false);
-    Read(job, *found);
+    const absl::Status& status = found.status();
+    Failed(job, absl::IsResourceExhausted(status) ? status : absl::UnavailableError(status.message()));
   });
 }
 
 // An interrupted restore wrote the key, and then somebody deleted it, or dropped its keyspace. The replicas
 // still remember the write ids, so no retry would write it again. It gets other ids.
-void RestoreWriter::BeginAnew(const Job& failed) {
-  auto job = std::make_shared<Job>();
-  job->key = failed.key;
+void RestoreWriter::BeginAnew(const std::shared_ptr<Job>& job) {
   job->anew = true;
+  job->replaced = false;
   std::random_device random;
   for (Version& version : job->key.versions)
     std::ranges::generate(version.write_id, [&] { return static_cast<char>(random()); });
@@ -110,80 +68,66 @@ void RestoreWriter::BeginAnew(const Job& failed) {
 // With the context of this read a version supersedes what was read and nothing else. The others of an
 // interrupted attempt must stay, so that those which are lacking are put as a retry without a context, which
 // supersedes nothing.
-void RestoreWriter::Read(const std::shared_ptr<Job>& job, const GetResult& found) {
-  const std::vector<Version>& versions = job->key.versions;
-  const std::optional<std::vector<size_t>> lacking = Lacking(found.values, versions);
-  const bool same = lacking && lacking->empty();
-  const bool complete = job->key.begun && lacking && found.found();
-  if (same) return Done(*job, absl::OkStatus(), job->key.begun);
-  if (found.found() && !complete && (mode_ != Mode::kOverwrite || job->key.done))
-    return Done(*job, absl::OkStatus(), false);
-  std::vector<size_t> all(versions.size());
-  for (size_t i = 0; i < all.size(); ++i) all[i] = i;
-  const std::vector<size_t>& puts = complete ? *lacking : all;
-  job->puts_left = puts.size();
-  for (const size_t version : puts) {
-    Put(job, version, complete ? std::nullopt : std::optional(found.context), job->key.begun);
+void RestoreWriter::Read(const std::shared_ptr<Job>& job, GetResult found) {
+  const Key& key = job->key;
+  if (key.interpret != nullptr) key.interpret(key.versions.front(), found.values);
+  if (std::ranges::equal(found.values, key.versions, Same)) return Done(*job, job->may_be_stored);
+  const bool overwrites = ModeOf(key) == Mode::kOverwrite && !key.done;
+  const bool in_order = std::ranges::mismatch(found.values, key.versions, Same).in1 == found.values.end();
+  if (key.begun && found.found() && (in_order || !overwrites))
+    job->puts = Lacking(found.values, key.versions).value_or(std::vector<size_t>());
+  job->context.reset();
+  if (job->puts.empty()) {
+    job->differs = found.found();
+    if (found.found() && !overwrites) return Done(*job, false);
+    job->puts.resize(key.versions.size());
+    std::iota(job->puts.begin(), job->puts.end(), 0);
+    job->context = std::move(found.context);
   }
+  dry_run_ ? Done(*job, true) : Put(job);
 }
 
-void RestoreWriter::Put(const std::shared_ptr<Job>& job, size_t version,
-                        const std::optional<std::string>& context, bool may_have_been_sent) {
-  const Version& what = job->key.versions[version];
+// Siblings get their order from their arrival, and a map takes the last one for a field's value. So each put
+// waits for the one before.
+void RestoreWriter::Put(const std::shared_ptr<Job>& job) {
+  const Version& what = job->key.versions[job->puts.front()];
   PutOptions options{.keyspace = job->key.keyspace,
-                     .context = context,
+                     .context = job->context,
                      .expires_at_ms = what.expires_at_ms,
                      .write_id = what.write_id,
-                     .may_have_been_sent = may_have_been_sent,
+                     .may_have_been_sent = job->key.begun || (job->may_be_stored && job->failures > 0),
                      .beyond_partition_limit = true};
   if (job->key.linearizable_version != 0) {  // the read has told what an interrupted attempt did
     options.write_id.clear();
     options.may_have_been_sent = false;
     options.version_above = job->key.linearizable_version;
-  } else if (mode_ == Mode::kKeep) {
+  } else if (ModeOf(job->key) == Mode::kKeep) {
     options.context = kRestoreContext;
+  } else if (job->puts.front() > 0) {
+    // A coordinator whose clock is behind may lack the sibling before. For a retry it reads a quorum first.
+    options.may_have_been_sent = true;
   }
-  client_.AsyncPut(job->key.key, what.bytes, options, [this, job](const absl::StatusOr<PutResult>& put) {
-    if (VersionFound(put.status()))
-      return Done(*job, absl::OkStatus(), false);  // written meanwhile: that stays
-    absl::Status failure;
-    {
-      absl::MutexLock lock(&job->mutex);
-      if (!put.ok()) job->failure.Update(put.status());
-      failure = job->failure;
-    }
-    if (put.ok() && !put->expires_at_ms) job->replaced = true;
-    if (--job->puts_left != 0) return;
-    if ((absl::IsUnknown(failure) || job->replaced) && job->key.begun && !job->anew) return BeginAnew(*job);
-    Done(*job, failure, mode_ != Mode::kKeep || job->key.linearizable_version != 0 || !job->replaced);
-  });
+  client_.AsyncPut(job->key.key, what.bytes, options,
+                   [this, job](const absl::StatusOr<PutResult>& put) { AfterPut(job, put); });
 }
 
-void RestoreWriter::Done(const Job& job, const absl::Status& status, bool written) {
-  absl::MutexLock lock(&mutex_);
-  in_flight_ -= WeightOf(job.key);
-  if (!status.ok()) {
-    if (!failure_.ok()) return;
-    failure_ = absl::Status(status.code(), "key \"" + job.key.key.substr(0, 100) + "\" of keyspace " +
-                                               job.key.keyspace + ": " + std::string(status.message()));
-    return;
+void RestoreWriter::AfterPut(const std::shared_ptr<Job>& job, const absl::StatusOr<PutResult>& put) {
+  const Key& key = job->key;
+  if (VersionFound(put.status())) {
+    // A deleted item's stub may just have expired, or been shortened. That is no write of the application.
+    if (key.interpret != nullptr && !job->differs && !std::exchange(job->anew, true)) return Get(job);
+    job->differs = true;
+    return Done(*job, false);  // It was written meanwhile, and that stays.
   }
-  if (written || !job.key.done) ++(written ? counts_.written : counts_.kept);
-}
-
-absl::Status RestoreWriter::Drain() {
-  ClosePage();
-  EndPages(0);
-  absl::MutexLock lock(&mutex_);
-  mutex_.Await(absl::Condition(
-      +[](RestoreWriter* self) ABSL_EXCLUSIVE_LOCKS_REQUIRED(self->mutex_) { return self->in_flight_ == 0; },
-      this));
-  return failure_;
-}
-
-RestoreWriter::Counts RestoreWriter::counts() const {
-  absl::MutexLock lock(&mutex_);
-  return counts_;
+  job->may_be_stored |= put.ok() || OutcomeUnknown(put.status());
+  job->replaced |= put.ok() && !put->expires_at_ms;
+  if ((absl::IsUnknown(put.status()) || job->replaced) && key.begun && !job->anew) return BeginAnew(job);
+  if (!put.ok()) return Failed(job, put.status());
+  job->puts.erase(job->puts.begin());
+  if (!job->puts.empty()) return Put(job);
+  const bool has_lost = ModeOf(key) == Mode::kKeep && key.linearizable_version == 0 && job->replaced;
+  job->differs |= has_lost;
+  Done(*job, !has_lost);
 }
 
 }  // namespace gyre::backup

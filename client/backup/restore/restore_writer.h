@@ -17,6 +17,8 @@
 #include <string>
 #include <vector>
 
+#include "client/backup/restore/counts.h"
+#include "client/backup/restore/throttle.h"
 #include "client/transport/page_sender.h"
 #include "gyre/client.h"
 
@@ -35,14 +37,13 @@ class RestoreWriter {
     std::vector<Version> versions;  // at least one
     // An attempt that was interrupted may have written some of its versions already.
     bool begun = false;
-    // It has written it whole: it is written again where it is gone, and not counted where it is there.
+    // That attempt has finished with it. It is written again only if it is gone.
     bool done = false;
     uint64_t linearizable_version = 0;       // which the new one has to exceed; 0: another kind of keyspace
     std::optional<std::string> absent = {};  // its context, where it is known not to be there: it is not read
-  };
-  struct Counts {
-    uint64_t written = 0;
-    uint64_t kept = 0;
+    bool overwrite = false;                  // As Mode::kOverwrite, for this key alone.
+    // May change the values that a read has found, before they are compared with the first version.
+    void (*interpret)(const Version& saved, std::vector<Value>& found) = nullptr;
   };
 
   // What becomes of a key that the cluster has.
@@ -52,29 +53,43 @@ class RestoreWriter {
     kOverwrite,
   };
 
-  // Without a `sender` it makes no pages.
-  RestoreWriter(Client client, Mode mode, std::unique_ptr<PageSender> sender = nullptr)
-      : client_(std::move(client)), mode_(mode), sender_(std::move(sender)) {}
+  // Without a `sender` it makes no pages. With `dry_run` it only reads, and counts what it would write.
+  RestoreWriter(Client client, Mode mode, std::unique_ptr<PageSender> sender = nullptr, BusyWait wait = {},
+                bool dry_run = false)
+      : client_(std::move(client)),
+        mode_(mode),
+        sender_(dry_run ? nullptr : std::move(sender)),
+        wait_(std::move(wait)),
+        dry_run_(dry_run) {}
   ~RestoreWriter() { Drain().IgnoreError(); }
 
-  // Starts to write one. Waits while many are under way. False once one has failed.
+  // Starts to write one. Waits while many are under way, or the cluster is busy. False once one has failed.
   // REQUIRES: within a keyspace, each key comes after the one before in the order of a scan.
   bool Write(Key key);
   // Waits until all are written. The first failure, which names its key.
   absl::Status Drain();
   // Of all so far. To be called after Drain.
-  Counts counts() const;
+  CountsByKeyspace counts_by_keyspace() const;
+  KeyCounts counts() const { return TotalOf(counts_by_keyspace()); }
 
  private:
-  // The more puts are under way, the more of them share a message and a sync. Beyond this nothing is gained.
-  static constexpr int kInFlightMax = 4096;
   static constexpr size_t kPagesMax = 16;          // under way
   static constexpr size_t kPageKeysMin = 32;       // fewer are cheaper as single puts
   static constexpr size_t kPageBytes = 256 << 10;  // a page ends with the key that reaches this
   // After a page has failed, so many keys go as single puts. The number doubles until a page succeeds.
   static constexpr uint64_t kPauseKeysMin = 4096;
   static constexpr uint64_t kPauseKeysMax = 1 << 20;
-  struct Job;
+  // One key under way. It has one call in flight at a time, so it needs no lock.
+  struct Job {
+    Key key;
+    bool may_be_stored = false;  // A put of this run may have had an effect.
+    bool anew = false;           // Its write ids have been changed.
+    bool replaced = false;       // Some put has left no value: another write has won.
+    bool differs = false;
+    int failures = 0;
+    std::vector<size_t> puts = {};  // The positions of the versions that are still to be put.
+    std::optional<std::string> context = {};
+  };
   struct Page {
     std::vector<Key> keys;
     size_t range = 0;
@@ -89,18 +104,25 @@ class RestoreWriter {
   void EndPages(size_t left_max);
   void EndPage(Page page);
   void PausePages();
+  // restore_writer_flow.cc
+  void WriteSingly(Key key, bool may_be_stored = false);
+  bool AwaitTurn(bool until_idle);
+  void Failed(const std::shared_ptr<Job>& job, const absl::Status& status);
+  void Done(const Job& job, bool written);
   // restore_writer.cc
-  void WriteSingly(Key key);
+  Mode ModeOf(const Key& key) const { return key.overwrite ? Mode::kOverwrite : mode_; }
+  void Retry(const std::shared_ptr<Job>& job);
   void Get(const std::shared_ptr<Job>& job);
-  void BeginAnew(const Job& failed);
-  void Read(const std::shared_ptr<Job>& job, const GetResult& found);
-  void Put(const std::shared_ptr<Job>& job, size_t version, const std::optional<std::string>& context,
-           bool may_have_been_sent);
-  void Done(const Job& job, const absl::Status& status, bool written);
+  void BeginAnew(const std::shared_ptr<Job>& job);
+  void Read(const std::shared_ptr<Job>& job, GetResult found);
+  void Put(const std::shared_ptr<Job>& job);
+  void AfterPut(const std::shared_ptr<Job>& job, const absl::StatusOr<PutResult>& put);
 
   Client client_;
   const Mode mode_;
   const std::unique_ptr<PageSender> sender_;
+  const BusyWait wait_;
+  const bool dry_run_;
   Page open_;
   std::deque<Page> sent_;  // the oldest first
   bool must_refresh_ = true;
@@ -109,7 +131,10 @@ class RestoreWriter {
   mutable absl::Mutex mutex_;
   int in_flight_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mutex_);
-  Counts counts_ ABSL_GUARDED_BY(mutex_);
+  Throttle throttle_ ABSL_GUARDED_BY(mutex_){wait_.limit};
+  std::vector<std::shared_ptr<Job>> parked_ ABSL_GUARDED_BY(mutex_);  // They wait for a retry.
+  absl::Status refusal_ ABSL_GUARDED_BY(mutex_);  // Why a key was parked since the last pause, or OK.
+  CountsByKeyspace counts_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace gyre::backup

@@ -63,7 +63,7 @@ void RestoreWriter::EndPage(Page page) {
   if (status.ok()) {
     next_pause_keys_ = kPauseKeysMin;
     const absl::MutexLock lock(&mutex_);
-    counts_.written += page.keys.size();
+    counts_[page.keys.front().keyspace].written += page.keys.size();
     return;
   }
   PausePages();
@@ -73,7 +73,7 @@ void RestoreWriter::EndPage(Page page) {
     } else {
       key.begun = true;  // a get could find it on a single replica, but a retry waits for W
     }
-    WriteSingly(std::move(key));
+    WriteSingly(std::move(key), /*may_be_stored=*/!absl::IsFailedPrecondition(status));
   }
 }
 

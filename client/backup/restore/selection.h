@@ -16,10 +16,12 @@ struct Selection {
   // At most one of these two. Without them it is the newest generation that has what is selected.
   std::optional<uint64_t> generation;
   std::optional<uint64_t> at_ms;  // the newest of that time or before, since 1970
+  std::string prefix = {};        // Only keys that begin with it.
+  bool no_expiry = false;  // Values never expire, so those that have expired since the backup come back.
 };
 
 // The generations that may be meant, the newest first; at least one. They point into `history`.
-// INVALID_ARGUMENT: none fits, or `as` comes without exactly one keyspace or table.
+// INVALID_ARGUMENT: none fits, or the selection makes no sense.
 // DATA_LOSS: one whose head is damaged may be meant.
 absl::StatusOr<std::vector<const Generation*>> Candidates(const ObjectStore& store, const History& history,
                                                           const Selection& selection);

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <random>
 
-#include "client/admin/cluster_clock.h"
 #include "client/backup/format/chunk_content.h"
 #include "client/backup/restore/restore_writer.h"
 #include "client/backup/restore/vacancy.h"
@@ -38,55 +37,88 @@ RestoreWriter::Key KeyOf(const MergedRow& row, const std::vector<const gyre::Ver
   return key;
 }
 
+// nullopt: the row has nothing to restore. A value that had expired before the backup is no part of it, even
+// if the nodes had yet to erase it.
+std::optional<RestoreWriter::Key> KeyToRestore(const RowsTarget& target, MergedRow& row,
+                                               const std::string& attempt,
+                                               std::map<std::string, uint64_t>& expired) {
+  const Selection& selection = target.options.selection;
+  if (!row.key.starts_with(selection.prefix)) return std::nullopt;
+  const TableRows::Rule rule = target.tables.Amend(row);
+  const bool drops_expiry = selection.no_expiry || rule.drops_expiry;
+  const uint64_t now_ms = target.clock.NowMs();
+  const uint64_t then_ms = std::min(target.made_at_ms, now_ms);
+  const std::vector<const gyre::Version*> versions =
+      VisibleVersions(row.record, drops_expiry ? then_ms : now_ms);
+  if (versions.empty()) {
+    if (!VisibleVersions(row.record, then_ms).empty()) ++expired[row.keyspace->name];
+    return std::nullopt;
+  }
+  RestoreWriter::Key key = KeyOf(row, versions, attempt);
+  if (drops_expiry) {
+    for (RestoreWriter::Version& version : key.versions) version.expires_at_ms = 0;
+    // An index entry must not expire before its item. Its value never changes, so this undoes no write.
+    key.overwrite = rule.kind == TableRows::Kind::kEntries && versions.front()->expires_ms != 0;
+  }
+  if (rule.kind == TableRows::Kind::kItems) key.interpret = InterpretLiveItem;
+  return key;
+}
+
 }  // namespace
 
 Place NewPlace(const std::string& manifest, bool overwrite) {
   return {.manifest = manifest, .overwrite = overwrite, .restore = DrawId()};
 }
 
-absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place) {
+absl::StatusOr<CountsByKeyspace> WriteRows(const RowsTarget& target, MergedRows& rows, Place& place) {
+  const RestoreOptions& options = target.options;
   const Place before = place;
   // For keys that an earlier attempt wrote. Where one is gone since, that write was superseded, and stays
   // dead.
   const std::string this_attempt = DrawId();
-  const absl::StatusOr<std::vector<KeyspaceInfo>> keyspaces = target.cluster.Admin().Keyspaces();
+  const absl::StatusOr<std::vector<KeyspaceInfo>> keyspaces = options.cluster.Admin().Keyspaces();
   if (!keyspaces.ok()) return keyspaces.status();
-  const absl::StatusOr<ClusterClock> clock = ClusterClock::Ask(target.cluster.Admin());
-  if (!clock.ok()) return clock.status();
   Vacancy vacancy(target.client);
-  RestoreWriter writer(target.client, target.mode, MakePageSender(target.cluster.OfClient()));
+  RestoreWriter writer(target.client, target.mode, MakePageSender(options.cluster.OfClient()), options.wait,
+                       options.dry_run);
   const auto drain = [&] {
     absl::Status status = writer.Drain();
-    place.written = before.written + writer.counts().written;
-    place.kept = before.kept + writer.counts().kept;
+    place.written = std::min(before.written + writer.counts().written, place.keys);
+    place.kept = place.keys - place.written;
     return status;
   };
+  std::map<std::string, uint64_t> expired;
   MergedRow row;
-  for (uint64_t keys = 0, unsaved = 0;;) {
+  for (uint64_t seen = 0, unsaved = 0;;) {
     const absl::StatusOr<bool> more = rows.Next(row);
     if (!more.ok()) return more.status();
-    if (!*more) return drain();
-    target.amend(row);
-    const std::vector<const gyre::Version*> versions = VisibleVersions(row.record, clock->NowMs());
-    if (versions.empty()) continue;
+    if (!*more) break;
+    if (++seen % kShowAfterKeys == 0) target.show();
     const bool done = row.row_key <= before.row_key;
-    RestoreWriter::Key key = KeyOf(row, versions, done ? this_attempt : place.restore);
-    key.done = done;
-    key.begun = !done && target.resumed && place.keys - before.keys < before.ahead;
-    const auto there = std::ranges::find(*keyspaces, key.keyspace, &KeyspaceInfo::name);
+    std::optional<RestoreWriter::Key> key =
+        KeyToRestore(target, row, done ? this_attempt : place.restore, expired);
+    if (!key) continue;
+    key->done = done;
+    key->begun = !done && target.resumed && place.keys - before.keys < before.ahead;
+    const auto there = std::ranges::find(*keyspaces, key->keyspace, &KeyspaceInfo::name);
     // A linearizable value that a scan does not show may still be decided.
-    if (there != keyspaces->end() && key.linearizable_version == 0)
-      key.absent = vacancy.ContextIfAbsent(key.keyspace, there->id, PositionOf(row.row_key).token, key.key);
-    if (!writer.Write(std::move(key))) return drain();
-    if (++keys % kShowAfterKeys == 0) target.show();
+    if (there != keyspaces->end() && key->linearizable_version == 0)
+      key->absent =
+          vacancy.ContextIfAbsent(key->keyspace, there->id, PositionOf(row.row_key).token, key->key);
+    if (there == keyspaces->end() && options.dry_run) key->absent.emplace();
+    if (!writer.Write(*std::move(key))) break;
     if (done) continue;
     ++place.keys;
-    if (++unsaved < place.ahead) continue;
+    if (options.dry_run || ++unsaved < place.ahead) continue;
     if (absl::Status status = drain(); !status.ok()) return status;
     place.ahead = std::min(2 * std::exchange(unsaved, 0), kKeysPerSaveMax);
     place.row_key = row.row_key;
     target.bookmark.Save(place);
   }
+  if (absl::Status status = drain(); !status.ok()) return status;
+  CountsByKeyspace counts = writer.counts_by_keyspace();
+  for (const auto& [keyspace, keys] : expired) counts[keyspace].expired = keys;
+  return counts;
 }
 
 }  // namespace gyre::backup

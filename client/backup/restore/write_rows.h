@@ -1,10 +1,11 @@
 // Hands the rows of a generation to the cluster, and saves how far it is.
 #pragma once
 
-#include "client/backup/cluster_access.h"
+#include "client/admin/cluster_clock.h"
 #include "client/backup/repository/merged_rows.h"
 #include "client/backup/restore/bookmark.h"
-#include "client/backup/restore/restore_writer.h"
+#include "client/backup/restore/restore.h"
+#include "client/backup/restore/table_rows.h"
 
 namespace gyre::backup {
 
@@ -12,15 +13,17 @@ namespace gyre::backup {
 Place NewPlace(const std::string& manifest, bool overwrite);
 
 struct RowsTarget {
-  const ClusterAccess& cluster;  // it has the keyspaces
+  const RestoreOptions& options;  // Its cluster has the keyspaces, unless this is a dry run.
   const Client& client;
+  const ClusterClock& clock;
+  const TableRows& tables;
   Bookmark& bookmark;
-  bool resumed;                           // an earlier attempt has left the place
-  std::function<void()> show;             // is called now and then
-  std::function<void(MergedRow&)> amend;  // may change each row before it is written
+  bool resumed;                // An earlier attempt has left the place.
+  uint64_t made_at_ms;         // The time of the generation.
+  std::function<void()> show;  // Is called now and then.
   RestoreWriter::Mode mode;
 };
 // Advances `place`, also if it fails later.
-absl::Status WriteRows(const RowsTarget& target, MergedRows& rows, Place& place);
+absl::StatusOr<CountsByKeyspace> WriteRows(const RowsTarget& target, MergedRows& rows, Place& place);
 
 }  // namespace gyre::backup

@@ -1,6 +1,7 @@
 // cluster restore: writes a generation, or a part of it, into the cluster.
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_cat.h>
+#include <absl/strings/str_join.h>
 #include <memory>
 
 #include "client/backup/restore/restore.h"
@@ -11,52 +12,99 @@
 namespace gyre::cli {
 namespace {
 
-void Restore(Session& session, const std::string& location, backup::RestoreOptions options) {
+Json KeyCountsJson(const backup::KeyCounts& counts) {
+  return {{"keys", counts.keys()},
+          {"written", counts.written},
+          {"kept", counts.kept},
+          {"differing", counts.differing},
+          {"expired", counts.expired}};
+}
+
+Json RestoreJson(const backup::RestoreOptions& options, const backup::RestoreResult& restored,
+                 const std::vector<std::string>& warnings) {
+  Json keyspaces = Json::array();
+  for (const auto& [name, counts] : restored.counts)
+    keyspaces.emplace_back(Json{{"name", name}}).update(KeyCountsJson(counts));
+  Json json = {{"generation", restored.generation.number}, {"nodes", restored.generation.nodes.size()}};
+  json.update(KeyCountsJson(TotalOf(restored.counts)));
+  json.update(Json{{"bytes", restored.bytes},
+                   {"files", restored.chunks},
+                   {"resumed", restored.resumed},
+                   {"held", restored.generation.held},
+                   {"dry_run", options.dry_run},
+                   {"keyspaces", keyspaces},
+                   {"created_keyspaces", restored.created_keyspaces},
+                   {"created_tables", restored.created_tables},
+                   {"live_tables", restored.live_tables},
+                   {"left_out_tables", restored.left_out_tables},
+                   {"warnings", warnings},
+                   {"skipped", DamageJson(restored.skipped)}});
+  return json;
+}
+
+void PrintRestored(const Session& session, const backup::RestoreOptions& options, const std::string& location,
+                   const backup::RestoreResult& restored) {
+  const backup::KeyCounts total = TotalOf(restored.counts);
+  const char* const were = options.dry_run ? "would be" : "were";
+  if (options.dry_run) {
+    Table table = {{"KEYSPACE", "WRITE", "KEEP", "DIFFERING", "EXPIRED"}};
+    for (const auto& [name, each] : restored.counts)
+      table.push_back({name, std::to_string(each.written), std::to_string(each.kept),
+                       std::to_string(each.differing), std::to_string(each.expired)});
+    session.Print(table);
+  }
+  session.Print(absl::StrCat(options.dry_run ? "dry run of " : "restored ", location, ": of ", total.keys(),
+                             " keys ", total.written, " ", were, " written, and ", total.kept, " ", were,
+                             " kept as they are in the cluster"));
+  session.Print(absl::StrCat("that was generation ", restored.generation.number, ", of ",
+                             backup::TimeText(restored.generation.made_at_ms)));
+  const auto print_created = [&](const char* what, const std::vector<std::string>& names) {
+    if (!names.empty())
+      session.Print(absl::StrCat(what, " that ", were, " created: ", absl::StrJoin(names, ", ")));
+  };
+  if (options.dry_run) print_created("keyspaces", restored.created_keyspaces);
+  print_created("tables", restored.created_tables);
+  if (total.differing > 0)
+    session.Print(absl::StrCat("keys that differed from the backup: ", total.differing,
+                               options.overwrite ? "" : "; to replace them, add --overwrite"));
+  if (restored.resumed)
+    session.Note("this resumes an interrupted restore; the keys that it wrote count as kept");
+  session.PrintSentences("skipped:", DamageSentences(restored.skipped));
+}
+
+void Restore(Session& session, const std::string& location, const PassphraseFlags& passphrase,
+             backup::RestoreOptions options) {
   if (session.keyspace != "default" && options.selection.only.empty() && options.selection.table.empty())
     session.Note(
         "all keyspaces of the backup are restored, regardless of -k; to choose one, use --only KEYSPACE");
-  const std::unique_ptr<backup::ObjectStore> store = OpenOrFail(session, location, /*create=*/false);
+  const std::unique_ptr<backup::ObjectStore> store =
+      OpenOrFail(session, location, passphrase, /*create=*/false);
   if (store == nullptr) return;
   ProgressLine line;
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = store->warnings();
   options.cluster = AccessOf(session);
   options.progress = ShowOn(line);
   options.warn = [&](const std::string& sentence) {
     line.Clear();
     session.Note(warnings.emplace_back(sentence));
   };
+  bool is_announced = false;
+  options.wait.pause = [&](absl::Duration time, const absl::Status& why) {
+    if (time >= backup::Throttle::kPauseMax && !std::exchange(is_announced, true)) {
+      line.Clear();
+      session.Note(absl::StrCat("waiting for the cluster, for up to ",
+                                absl::FormatDuration(options.wait.limit), ": ", why.message()));
+    }
+    absl::SleepFor(time);
+  };
   const absl::StatusOr<backup::RestoreResult> restored = backup::Restore(*store, options);
   line.Clear();
-  if (!restored.ok()) return session.Fail(restored.status(), Effect::kWrite);
-  const backup::Generation& generation = restored->generation;
+  if (!restored.ok())
+    return session.Fail(restored.status(), options.dry_run ? Effect::kRead : Effect::kWrite);
   if (session.json) {
-    session.Print(Json{{"generation", generation.number},
-                       {"nodes", generation.nodes.size()},
-                       {"keys", restored->keys},
-                       {"written", restored->written},
-                       {"kept", restored->kept},
-                       {"bytes", restored->bytes},
-                       {"files", restored->chunks},
-                       {"resumed", restored->resumed},
-                       {"held", generation.held},
-                       {"warnings", warnings},
-                       {"skipped", DamageJson(restored->skipped)}});
+    session.Print(RestoreJson(options, *restored, warnings));
   } else {
-    session.Print(absl::StrCat("restored ", location, ": of ", restored->keys, " keys ", restored->written,
-                               " were written, and ", restored->kept,
-                               " were kept as they are in the cluster"));
-    session.Print(absl::StrCat("that was generation ", generation.number, ", of ",
-                               backup::TimeText(generation.made_at_ms)));
-    if (session.terminal && restored->kept > 0) {
-      session.Note(
-          options.overwrite
-              ? "the keys that were kept already had their values from the backup, or were written meanwhile"
-              : "the keys that were kept may differ from the backup; to replace them, add --overwrite");
-    }
-    if (restored->resumed)
-      session.Note(
-          "this resumed an interrupted restore, so some keys that were there already may count as written");
-    session.PrintSentences("skipped:", DamageSentences(restored->skipped));
+    PrintRestored(session, options, location, *restored);
   }
   if (restored->skipped.empty()) return;
   session.FailHere(absl::DataLossError(
@@ -71,7 +119,8 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
   const auto options = std::make_shared<backup::RestoreOptions>();
   backup::Selection& selection = options->selection;
   CLI::App& command = *cluster.add_subcommand("restore", "Restore a backup into a running cluster");
-  AddLocation(command, *location);
+  const auto passphrase = std::make_shared<PassphraseFlags>();
+  AddLocation(command, *location, *passphrase);
   CLI::Option* const generation =
       command
           .add_option("--generation", selection.generation,
@@ -95,13 +144,25 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
           ->type_name("KEYSPACE")
           ->allow_extra_args(false)
           ->check(NotEmpty());
-  command.add_option("--table", selection.table, "Restore only this DynamoDB table, with its indexes")
-      ->type_name("TABLE")
-      ->check(NotEmpty())
-      ->excludes(only);
+  CLI::Option* const table =
+      command.add_option("--table", selection.table, "Restore only this DynamoDB table, with its indexes")
+          ->type_name("TABLE")
+          ->check(NotEmpty())
+          ->excludes(only);
   command.add_option("--as", selection.as, "Restore the table, or the one keyspace, under this name")
       ->type_name("NAME")
       ->check(NotEmpty());
+  command.add_option("--prefix", selection.prefix, "Restore only keys with this prefix")
+      ->type_name("PREFIX")
+      ->check(NotEmpty())
+      ->excludes(table);
+  command.add_flag("--no-expiry", selection.no_expiry,
+                   "Restore keys without their expiry, also those that have expired since the backup");
+  command.add_flag("--dry-run", options->dry_run,
+                   "Only count the keys that would be written, and those that differ");
+  const auto wait_ms = std::make_shared<std::optional<uint64_t>>();
+  AddDuration(command, "--wait", *wait_ms,
+              "How long to wait while the cluster is too busy for any key (default: 5m)");
   command.add_flag("--overwrite", options->overwrite, "Also replace keys that exist in the cluster");
   command.add_flag("--skip-damaged", options->skip_damaged,
                    "Continue past damage in the backup, list it, and exit with 1");
@@ -110,12 +171,16 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
           "written. Keys that exist keep their values unless you give --overwrite. Keys that are not in the "
           "backup are never deleted. If a restore is interrupted, repeat the command to resume.",
           {{"Bring back missing keys from the newest backup", "gyre cluster restore ./backups"},
+           {"See what that would change", "gyre cluster restore ./backups --dry-run"},
            {"Set the keys of one keyspace back to their values in an older generation",
             "gyre backups list ./backups\n"
             "gyre cluster restore ./backups --generation 2 --only orders --overwrite"},
            {"Restore a keyspace beside the original, to compare them",
             "gyre cluster restore ./backups --only orders --as orders-restored"}});
-  command.callback([&session, location, options] { Restore(session, *location, *options); });
+  command.callback([&session, location, passphrase, options, wait_ms] {
+    if (*wait_ms) options->wait.limit = absl::Milliseconds(**wait_ms);
+    Restore(session, *location, *passphrase, *options);
+  });
 }
 
 }  // namespace gyre::cli

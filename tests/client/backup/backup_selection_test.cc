@@ -38,6 +38,13 @@ TEST_F(BackupSelection, ADamagedHeadIsNotSkippedInSilence) {
     EXPECT_TRUE(absl::IsDataLoss(Chosen(selection).status()));
 }
 
+TEST_F(BackupSelection, ATrimmedGenerationIsNotRestoredWhole) {
+  all_[1].trimmed.emplace();
+  EXPECT_EQ(Chosen({.only = {"carts"}}).value(), 2U);
+  EXPECT_EQ(Chosen({.at_ms = kNow + 2}).value(), 1U);
+  EXPECT_TRUE(absl::IsInvalidArgument(Chosen({.generation = 2}).status()));
+}
+
 TEST_F(BackupSelection, WhatCannotBeMeantIsRefused) {
   EXPECT_EQ(MessageOf(Chosen({.only = {"carts"}, .generation = 3}).status()),
             "generation 3 of memory has no keyspace carts; it has: apples");
@@ -61,6 +68,8 @@ TEST_F(BackupSelection, EachSelectionHasItsOwnId) {
   EXPECT_EQ(IdOfSelection({.only = {"a", "b"}}), IdOfSelection({.only = {"b", "a"}}));
   EXPECT_NE(IdOfSelection({.only = {"a", "b"}}), IdOfSelection({.only = {"a"}, .as = "b"}));
   EXPECT_NE(IdOfSelection({.only = {"a"}}), IdOfSelection({.table = "a"}));
+  EXPECT_NE(IdOfSelection({.prefix = "a"}), IdOfSelection({.prefix = "b"}));
+  EXPECT_NE(IdOfSelection({.prefix = "a"}), IdOfSelection({.prefix = "a", .no_expiry = true}));
 }
 
 TEST_F(BackupSelection, AGenerationStaysByCountOrByAgeOrAsALastCopy) {

@@ -33,7 +33,15 @@ const Case kCases[] = {
     {"all siblings", {}, {kMilk, kBread}, false, false, {"milk", "bread"}, true, 1},
     {"what is there is kept", {kFoundOther}, {kMilk}, false, false, {}, false, 0},
     {"also when it is one of the siblings", {kFoundMilk}, {kMilk, kBread}, false, false, {}, false, 0},
-    {"what is equal needs no write", {kFoundBread, kFoundMilk}, {kMilk, kBread}, false, true, {}, false, 0},
+    {"another order is another value",
+     {kFoundBread, kFoundMilk},
+     {kMilk, kBread},
+     false,
+     true,
+     {"milk", "bread"},
+     true,
+     1},
+    {"what is equal needs no write", {kFoundMilk, kFoundBread}, {kMilk, kBread}, false, true, {}, false, 0},
     {"the same bytes with another expiry are another",
      {kFoundBread},
      {{"bread", 6, {}}},
@@ -59,7 +67,7 @@ const Case kCases[] = {
      false,
      1},
     {"also when overwriting", {kFoundMilk}, {kMilk, kBread}, true, true, {"bread"}, false, 1},
-    {"what an interrupted attempt wrote counts", {kFoundMilk}, {kMilk}, true, false, {}, false, 1},
+    {"what an interrupted attempt wrote is kept", {kFoundMilk}, {kMilk}, true, false, {}, false, 0},
     {"what came meanwhile is kept", {kFoundOther}, {kMilk}, true, false, {}, false, 0},
     {"what came beside it, too", {kFoundMilk, kFoundOther}, {kMilk}, true, false, {}, false, 0},
     {"equal siblings are counted", {kFoundMilk}, {kMilk, kMilk}, true, false, {"milk"}, false, 1},
@@ -87,7 +95,7 @@ TEST(RestoreWriter, WritesByWhatItFinds) {
       const auto& put = std::get<PutRequest>(connection->sent[i + 1].request);
       EXPECT_EQ(put.value, c.puts[i]) << c.what;
       EXPECT_EQ(put.keyspace, "k");
-      EXPECT_EQ(put.retry, c.begun) << c.what;
+      EXPECT_EQ(put.retry, c.begun || i > 0) << c.what;
       EXPECT_EQ(put.context.has_value(), c.with_context) << c.what;
       EXPECT_EQ(put.write_id, std::string(16, c.puts[i][0])) << c.what;
       EXPECT_EQ(put.expires_at_ms, c.puts[i] == "bread" ? 5u : 0u) << c.what;
@@ -138,6 +146,53 @@ TEST(RestoreWriter, AFailureNamesItsKeyAndEndsIt) {
   const absl::Status failure = writer.Drain();
   EXPECT_TRUE(absl::IsInvalidArgument(failure));
   EXPECT_EQ(failure.message(), "key \"cart\" of keyspace k: value has too many bytes");
+}
+
+struct RestoreRetries : testing::Test {
+  absl::Status Write(std::vector<Version> versions) {
+    writer.Write({.keyspace = "k", .key = "cart", .versions = std::move(versions)});
+    return writer.Drain();
+  }
+  const PutRequest& PutAt(size_t i) const { return std::get<PutRequest>(mock->sent.at(i).request); }
+
+  const AttemptResult absent = {.fate = Fate::kAnswered, .reply = GetResult{.context = "absent"}};
+  const AttemptResult stored = {.fate = Fate::kAnswered, .reply = PutResult{.expires_at_ms = 0}};
+  const AttemptResult busy = {.fate = Fate::kAnswered, .status = absl::ResourceExhaustedError("overloaded")};
+  std::shared_ptr<MockConnection> mock = std::make_shared<MockConnection>(1);
+  absl::Duration paused;
+  RestoreWriter writer{Client(mock, {}),
+                       RestoreWriter::Mode::kKeepIfSeen,
+                       nullptr,
+                       {.pause = [this](absl::Duration time, const absl::Status&) { paused += time; }}};
+};
+
+TEST_F(RestoreRetries, ASiblingWaitsForTheOneBefore) {
+  mock->script = {busy, absent, busy, absent, stored, busy, stored};
+  ASSERT_EQ(Write({kMilk, kBread}), absl::OkStatus());
+  EXPECT_EQ(PutAt(2).value + PutAt(4).value + PutAt(5).value + PutAt(6).value, "milkmilkbreadbread");
+  EXPECT_EQ(PutAt(6).context, "absent");
+  EXPECT_EQ(writer.counts(), KeyCounts{.written = 1});
+}
+
+TEST_F(RestoreRetries, AWriteDuringThePauseStays) {
+  mock->script = {absent, busy, {.fate = Fate::kAnswered, .reply = GetResult{.values = {kFoundOther}}}};
+  ASSERT_EQ(Write({kMilk}), absl::OkStatus());
+  EXPECT_EQ(writer.counts(), (KeyCounts{.kept = 1, .differing = 1}));
+}
+
+TEST_F(RestoreRetries, APutOfUnknownOutcomeIsRepeatedTwiceWithItsId) {
+  mock->script = {absent};
+  mock->when_unscripted = {.fate = Fate::kAnswered, .status = absl::UnknownError("outcome unknown")};
+  EXPECT_TRUE(absl::IsUnknown(Write({kMilk})));
+  ASSERT_EQ(mock->sent.size(), 4U);
+  EXPECT_TRUE(PutAt(2).retry);
+  EXPECT_EQ(PutAt(2).write_id, kMilk.write_id);
+}
+
+TEST_F(RestoreRetries, TheWaitEndsAtItsLimit) {
+  mock->when_unscripted = busy;
+  EXPECT_TRUE(absl::IsResourceExhausted(Write({kMilk})));
+  EXPECT_EQ(paused, absl::Minutes(5));
 }
 
 // The first letter of a key is its range.

@@ -105,9 +105,15 @@ class BackupTest(ClusterTest):
         self.assertEqual(taken["bytes"], sum(pack.stat().st_size for pack in self.files("packs/*/*")))
         with Cluster(5) as target:
             restored = self.restore(target)
+            warning, = restored.pop("warnings")
+            self.assertIn("--adopt", warning)
+            self.assertEqual([(each["name"], each["written"]) for each in restored.pop("keyspaces")],
+                             [("default", keys - 40), ("wins", 40)])
             self.assertEqual(restored, {"nodes": 3, "keys": keys, "written": keys, "kept": 0,
                                         "bytes": taken["bytes"], "files": taken["files"], "resumed": False,
-                                        "generation": 1, "held": False, "warnings": [], "skipped": []})
+                                        "generation": 1, "held": False, "skipped": [], "differing": 0, "expired": 0,
+                                        "dry_run": False, "created_keyspaces": ["wins"], "created_tables": [],
+                                        "live_tables": [], "left_out_tables": []})
             self.assert_same(target)
             made = {k.name: k for k in target.nodes[0].topology().keyspaces}["wins"]
             self.assertEqual((made.n, made.conflict, made.ttl_ms, made.strict), (2, "last-write-wins", HOUR_MS, True))
@@ -294,8 +300,8 @@ class BackupTest(ClusterTest):
                 target.nodes[0].delete(key)
             restored = self.restore(target)
             self.assertIs(restored["resumed"], True)
-            self.assertEqual(restored["kept"], 0)
-            self.assertIn(restored["written"] - taken["keys"], range(len(lost) + 1))
+            self.assertEqual((restored["written"] + restored["kept"], restored["differing"]), (taken["keys"], 0))
+            self.assertIn(restored["written"] - len(lost), range(taken["keys"] - before + 1))
             self.assertFalse(os.path.exists(place))
             self.assert_same(target)
         replies = self.nodes[0].session([{"delete": kv_pb2.DeleteRequest(key=b"many-%d" % i)} for i in range(MANY)])

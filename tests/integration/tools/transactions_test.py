@@ -6,15 +6,10 @@ import re
 import sys
 import unittest
 
-from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, open_accounts, total, transfer
+from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, leave_locks, open_accounts, total, transfer
 from cluster import ENVIRONMENT, Cluster, run, skip, wait_until
 from fronts import FRONT_0_3, PROGRAM, RELEASED, Front, Unsigned, aws_environment
 from pages import blocks, read
-
-
-def with_length(text):
-    assert len(text) < 128
-    return bytes([len(text)]) + text
 
 
 class Transactions(unittest.TestCase):
@@ -37,17 +32,6 @@ class Transactions(unittest.TestCase):
         mended = run([PROGRAM, "--endpoints", self.cluster.endpoints(), "--mend-indexes", *flags])
         self.assertEqual(mended.code, 0, mended)
         return mended.stdout.decode()
-
-    def leave_locks(self, name):
-        """As dead fronts do, in the bytes of the manual: the deletion of account 0 is committed, and that of account 1 pending."""
-        node, table_id = self.cluster.nodes[0], self.client.must("DescribeTable", TableName=name)["Table"]["TableId"]
-        keyspace = f"dynamodb.{name}.{table_id[-12:]}"
-        for row_key, state in ((b"0\xff", b"\x01"), (b"1\xff", b"\x00")):
-            token, attempt, never_old = (name.encode() + row_key).ljust(16), b"a" * 16, b"\x80" * 7 + b"\x01"
-            target = b"".join(map(with_length, (name.encode(), table_id.encode(), row_key)))
-            node.put(b"t." + token.hex().encode(), b"\x01" + state + attempt + never_old + b"h" * 32 + target, keyspace="dynamodb")
-            item = b"\x01\x00\x01\x02id\x01\x01" + row_key[:1]
-            node.put(row_key, b"\x02" + token + attempt + b"\x00" + with_length(item) + b"\x00\x00", keyspace=keyspace)
 
     def ids(self, name, client=None):
         return sorted(by_id((client or self.client).all_items("Scan", TableName=name)))
@@ -82,7 +66,7 @@ class Transactions(unittest.TestCase):
     def test_one_table_is_restored_with_what_was_committed_and_without_its_stream(self):
         open_accounts(self.client, "saved", 4, **STREAM)
         self.client.must("DeleteItem", TableName="saved", Key=key(3))
-        self.leave_locks("saved")
+        leave_locks(self.cluster.nodes[0], self.client, "saved")
         backup = os.path.join(self.cluster.directory, "backup")
         self.assertEqual(self.cluster.cli("cluster", "backup", backup).code, 0)
         for record in self.cluster.nodes[0].scan(keyspace="dynamodb", prefix=b"t."):  # as ten minutes after their ends
@@ -105,7 +89,7 @@ class Transactions(unittest.TestCase):
         wait_until("its stream has gone", lambda: "LatestStreamArn" not in self.client.must("DescribeTable", TableName="back")["Table"], 90)
         accounts = [{"TableName": "back", "Key": key(number)} for number in (2, 3)]
         self.client.must("TransactWriteItems", TransactItems=[add(accounts[0], 1)])
-        self.leave_locks("back")
+        leave_locks(self.cluster.nodes[0], self.client, "back")
         self.front.kill()
         self.addCleanup(self.front.start)
         with Front(self.cluster, program=FRONT_0_3) as released:

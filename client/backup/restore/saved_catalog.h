@@ -1,0 +1,32 @@
+// What a generation knows about DynamoDB tables: the rows of its keyspace `dynamodb`.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "client/backup/repository/manifest.h"
+#include "client/dynamodb/description/table_codec.h"
+#include "client/dynamodb/format/row.h"
+
+namespace gyre::backup {
+
+// By the table's name. An error is that of ParseTable.
+using Descriptions = std::map<std::string, absl::StatusOr<dynamodb::TableDescription>>;
+
+struct SavedCatalog {
+  SavedKeyspace keyspace;
+  Descriptions tables;
+  std::set<dynamodb::LockOwner> committed;  // The locks of these transactions count with their new sides.
+};
+
+// False for an application's own keyspace that happens to have the catalog's name.
+bool IsCatalog(const KeyspaceInfo& keyspace);
+// Whether a gateway may have created it, judging by its name.
+bool IsGatewayKeyspace(const KeyspaceInfo& keyspace);
+// Whether a table of that name could have a keyspace of that name.
+bool TableMayUse(const std::string& table, const std::string& keyspace);
+
+// REQUIRES: the catalog is the only keyspace of `manifest`.
+absl::StatusOr<SavedCatalog> ReadSavedCatalog(const Manifest& manifest, const OnDamage& on_damage);
+
+}  // namespace gyre::backup

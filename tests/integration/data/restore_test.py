@@ -1,0 +1,96 @@
+"""What a restore counts and warns of: dry runs, prefixes, expired keys, interruptions, and a busy cluster."""
+
+import pathlib
+import tempfile
+import unittest
+
+from backing_up import Repository, contents, load
+from cases import ClusterTest
+from cluster import Cluster
+from wall_clocks import HOUR, WallClock, need_wall_clocks
+
+
+def counts(result):
+    return {name: result[name] for name in ("written", "kept", "differing", "expired") if result[name]}
+
+
+class Restores(ClusterTest):
+    NODES = 1
+
+    def setUp(self):
+        super().setUp()
+        self.repository = Repository(self.enterContext(tempfile.TemporaryDirectory()))
+        self.node = self.nodes[0]
+
+    def files(self):
+        return {path: path.stat().st_mtime_ns for path in pathlib.Path(self.repository.location).rglob("*")}
+
+    def test_a_dry_run_changes_nothing_and_counts_as_the_restore_does(self):
+        def state():
+            return contents(self.node), self.files(), [each.name for each in self.node.topology().keyspaces]
+
+        load(self.node, b"cart", 100)
+        load(self.node, b"user", 5)
+        saved = contents(self.node)
+        self.repository.backup(self.cluster)
+        for key in (b"cart-1", b"cart-2", b"user-1"):
+            self.node.delete(key)
+        self.node.put(b"cart-3", b"newer")
+        for flags, want in ((("--prefix", "user-"), {"written": 1, "kept": 4}),
+                            ((), {"written": 2, "kept": 103, "differing": 1}),
+                            (("--overwrite",), {"written": 1, "kept": 104, "differing": 1}),
+                            (("--as", "copy"), {"written": 105})):
+            before = state()
+            planned = self.repository.restore(self.cluster, "--only", "default", *flags, "--dry-run")
+            self.assertEqual((counts(planned), planned["warnings"], state()), (want, [], before))
+            self.assertEqual(self.repository.restore(self.cluster, "--only", "default", *flags), {**planned, "dry_run": False})
+        self.assertEqual(contents(self.node), saved)
+        warning, = self.repository.restore(self.cluster, "--prefix", "kart")["warnings"]
+        self.assertIn("begins with the prefix", warning)
+
+    def test_expired_keys_are_counted_and_can_come_back(self):
+        self.cluster.create_keyspace("orders", n=1, ttl_ms=HOUR * 1000)
+        load(self.node, b"order", 7, keyspace="orders")
+        self.node.put(b"later", b"v", keyspace="orders", ttl_ms=9 * HOUR * 1000)
+        self.node.put(b"long-gone", b"v", keyspace="orders", expires_at_ms=10 ** 12)
+        self.repository.backup(self.cluster)
+        clock, target = self.enterContext(WallClock()), Cluster(1)
+        clock.set_ahead(2 * HOUR)
+        target.nodes[0].through = clock.through
+        with target:
+            for flags, want, advice in (((), {"written": 1, "expired": 7}, "add --no-expiry"),
+                                        (("--no-expiry",), {"written": 7, "kept": 1, "differing": 1}, "--overwrite"),
+                                        (("--no-expiry", "--overwrite"), {"written": 1, "kept": 7, "differing": 1}, "--adopt")):
+                restored = self.repository.restore(target, "--only", "orders", *flags)
+                self.assertEqual(counts(restored), want)
+                self.assertIn(advice, restored["warnings"][0])
+            self.assertEqual([expiry for (_, expiry), in contents(target.nodes[0], "orders").values()], [0] * 8)
+            self.assert_exit(2, self.repository.run("restore", "--no-expiry", cluster=target), "--only")
+
+    def test_a_resumed_restore_counts_only_what_it_writes(self):
+        self.cluster.create_keyspace("photos", n=1)
+        load(self.node, b"small", 20, keyspace="photos")
+        self.node.put(b"large", b"x" * 2000, keyspace="photos")
+        self.repository.backup(self.cluster)
+        with Cluster(1, {"limits": {"value_bytes": "1KiB"}}) as target:
+            self.assertIn("resumes the restore", self.repository.run("restore", "--only", "photos", cluster=target).stderr)
+            load(target.nodes[0], b"small", 20, keyspace="photos")
+            target.nodes[0].put(b"large", b"smaller", keyspace="photos")
+            target.nodes[0].delete(b"small-1", keyspace="photos")
+            restored = self.repository.restore(target, "--only", "photos")
+        self.assertEqual((restored["resumed"], counts(restored)), (True, {"written": 1, "kept": 20, "differing": 1}))
+
+    def test_it_waits_for_a_busy_cluster(self):
+        for name in ("linearizable", "siblings"):
+            self.cluster.create_keyspace(name, n=1, conflict=name)
+            load(self.node, b"key", 1000, keyspace=name)
+        self.repository.backup(self.cluster)
+        with Cluster(1, {"limits": {"requests_in_flight": 16}}) as target:
+            for name in ("linearizable", "siblings"):
+                self.assertEqual(counts(self.repository.restore(target, "--only", name)), {"written": 1000})
+                self.assertEqual(contents(target.nodes[0], name), contents(self.node, name))
+
+
+if __name__ == "__main__":
+    need_wall_clocks()
+    unittest.main()
