@@ -25,6 +25,7 @@ class LaneNetwork : public Network {
   void WantLayout(NodeId from) override {
     if (ControlThread* control = control_.load()) control->WantLayout(from);
   }
+  bool HasBacklog() const override { return courier_.HasJobs(); }
   void SetControl(ControlThread* control) { control_ = control; }
   // After the lane has ended: returns when all that it said is handed on.
   void Flush() { courier_.Stop(); }

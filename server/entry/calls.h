@@ -14,7 +14,7 @@
 
 namespace gyre {
 
-// Told the results of its own calls, on the lane's thread. Must not block.
+// Told the results of its own calls, in a turn of the lane, which may run on any thread. Must not block.
 class Waiter {
  public:
   virtual ~Waiter() = default;

@@ -14,7 +14,7 @@
 
 namespace gyre {
 
-// Threads: thread-safe. Each `done` is called once: on the lane's thread, or by End.
+// Threads: thread-safe. Each `done` is called once: in a turn of the lane, or by End.
 class UnaryCalls : public Waiter {
  public:
   using Done = std::function<void(CallResult)>;

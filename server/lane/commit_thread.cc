@@ -29,7 +29,7 @@ constexpr double kPressureToResume = 0.75;
 
 }  // namespace
 
-CommitThread::CommitThread(Store& store, Options options, Inbox<Input>& lane)
+CommitThread::CommitThread(Store& store, Options options, LaneInbox& lane)
     : store_(store),
       options_(std::move(options)),
       lane_(lane),
@@ -97,6 +97,7 @@ void CommitThread::CommitNow(Batch batch) {
   for (const RowCommit& row : batch.rows) rows_since_step_ += row.after ? CostOfRow(*row.after) : 1;
   recounting_ = recounting_ || store_.CountsPartitions();
   TellFullPartitions();
+  const LaneInbox::BorrowedTurn turn = lane_.Borrow(rows.size(), bytes);
   lane_.Push(Committed{std::move(status), std::move(batch.rows), batch.actor, batch.cuts,
                        batch.moves.has_value(), std::move(batch.voter)});
 }

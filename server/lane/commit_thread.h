@@ -2,7 +2,8 @@
 // in one order with them: recounts, saved sums, digests. It watches the disk, and slows writes down or has
 // them refused. Reads it leaves to the readers.
 //
-// Threads: the methods of Disk from the lane's thread; Run from any thread but this one.
+// Threads: the methods of Disk from the thread that has the lane's turn, which may be this one; Run from any
+// thread but this one.
 #pragma once
 
 #include <absl/base/thread_annotations.h>
@@ -21,6 +22,7 @@
 #include <vector>
 
 #include "server/lane/inbox.h"
+#include "server/lane/lane_inbox.h"
 #include "server/lane/machine_clock.h"
 #include "server/lane/pulse.h"
 #include "server/lane/readers.h"
@@ -43,7 +45,7 @@ class CommitThread : public Disk {
     Clock* clock = nullptr;  // rows expire by it; null: by the machine's
   };
   // Answers go to `lane`, which must outlive this.
-  CommitThread(Store& store, Options options, Inbox<Input>& lane);
+  CommitThread(Store& store, Options options, LaneInbox& lane);
   ~CommitThread() override { Stop(); }
 
   std::optional<absl::StatusOr<RecordBytes>> ReadCachedRow(const std::string& row_key) override {
@@ -119,7 +121,7 @@ class CommitThread : public Disk {
 
   Store& store_;
   const Options options_;
-  Inbox<Input>& lane_;
+  LaneInbox& lane_;
   MachineClock clock_;
   Readers readers_;
   Inbox<Job> jobs_;

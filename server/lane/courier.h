@@ -12,7 +12,7 @@
 
 namespace gyre {
 
-// For one caller. Jobs run in the order in which they are given.
+// For one caller at a time. Jobs run in the order in which they are given.
 class Courier {
  public:
   static constexpr size_t kWorthAWakeUp = 400;  // messages
@@ -28,6 +28,11 @@ class Courier {
       if (!jobs_.empty() || (messages >= kWorthAWakeUp && !stopping_)) return jobs_.push_back(std::move(job));
     }
     job();
+  }
+
+  bool HasJobs() const {
+    const absl::MutexLock lock(&mutex_);
+    return !jobs_.empty();
   }
 
   // Returns when all jobs are done.
@@ -57,7 +62,7 @@ class Courier {
     }
   }
 
-  absl::Mutex mutex_;
+  mutable absl::Mutex mutex_;
   std::deque<std::function<void()>> jobs_ ABSL_GUARDED_BY(mutex_);  // the first stays while it runs
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_{[this] { Loop(); }};

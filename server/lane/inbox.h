@@ -58,14 +58,6 @@ class Inbox {
     return !closed_;
   }
 
-  // As Drain, for what still arrives after Close.
-  void DrainLate(absl::Duration timeout, std::vector<T>& out) {
-    absl::MutexLock lock(&mutex_);
-    const auto ready = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !items_.empty(); };
-    if (!ready()) mutex_.AwaitWithTimeout(absl::Condition(&ready), timeout);
-    Take(out);
-  }
-
  private:
   void Take(std::vector<T>& out) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     quiet_ = 0;

@@ -2,7 +2,7 @@
 //
 // A turn drains everything that waits, steps the core, starts one disk batch and sends one batch of messages
 // per peer. While the disk syncs, the next batch grows: that is the group commit. NOT thread-safe: one thread
-// drives it.
+// at a time drives it.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>

@@ -10,7 +10,7 @@
 
 namespace gyre {
 
-LaneThread::LaneThread(NodeConfig config, ActorClock clock, Runtime runtime, Inbox<Input>& inbox,
+LaneThread::LaneThread(NodeConfig config, ActorClock clock, Runtime runtime, LaneInbox& inbox,
                        std::shared_ptr<Pulse> pulse)
     : runtime_(runtime),
       inbox_(inbox),
@@ -30,27 +30,45 @@ void LaneThread::Loop() {
   NameThisThread("lane");
   std::vector<Input> inputs;
   pulse_->Beat();
-  while (inbox_.Drain(UntilNextTurn(), inputs)) Turn(inputs);
+  LaneInbox::NextTurn next = {.within = lane_->next_deadline() ? absl::ZeroDuration() : kIdle};
+  while (inbox_.Drain(next.within, inputs, next.may_be_borrowed ? this : nullptr)) next = TakeOwnTurn(inputs);
   inputs.push_back(Drain{});
   const absl::Time give_up = SteadyNow() + kPatience;
-  Turn(inputs);
+  next = TakeOwnTurn(inputs);
   while (!lane_->idle() && SteadyNow() < give_up) {
-    inbox_.DrainLate(std::min(UntilNextTurn(), give_up - SteadyNow()), inputs);
-    Turn(inputs);
+    inbox_.DrainLate(std::min(next.within, give_up - SteadyNow()), inputs);
+    next = TakeOwnTurn(inputs);
   }
   pulse_->Pause();
 }
 
-void LaneThread::Turn(std::vector<Input>& inputs) {
-  lane_->Turn(inputs);
+// One comes at least every kIdle, and waits for a borrowed turn to end. So its beat vouches for those, too.
+LaneInbox::NextTurn LaneThread::TakeOwnTurn(std::vector<Input>& inputs) {
+  if (std::exchange(was_borrowed_, false)) timer_paused_until_ = runtime_.clock.Read().steady + kTimerPause;
+  const LaneInbox::NextTurn next = Turn(inputs);
   pulse_->Beat();
+  return next;
 }
 
-absl::Duration LaneThread::UntilNextTurn() {
+LaneInbox::NextTurn LaneThread::TakeBorrowedTurn(std::vector<Input>& inputs) {
+  was_borrowed_ = true;
+  return Turn(inputs);
+}
+
+LaneInbox::NextTurn LaneThread::Turn(std::vector<Input>& inputs) {
+  const Micros begun = runtime_.clock.Read().steady;
+  const size_t count = inputs.size();
+  lane_->Turn(inputs);
+  const bool small = std::max(count, lane_->node().calls_in_flight()) <= LaneInbox::kBorrowedInputsMax;
+  small_turns_ = small ? small_turns_ + 1 : 0;
+
   const std::optional<Micros> due = lane_->next_deadline();
-  if (!due) return kIdle;
-  const Micros wait = *due - runtime_.clock.Read().steady;
-  return std::min(absl::Microseconds(wait.value), kIdle);
+  if (due && *due <= begun) return {};  // the turn has left work undone
+  const absl::Duration within =
+      due ? absl::Microseconds((std::max(*due, timer_paused_until_) - runtime_.clock.Read().steady).value)
+          : kIdle;
+  return {.within = std::min(within, kIdle),
+          .may_be_borrowed = small_turns_ >= kSmallTurnsToLend && !runtime_.network.HasBacklog()};
 }
 
 }  // namespace gyre

@@ -23,7 +23,7 @@ int64_t SleepsOfThisThread() {
 
 }  // namespace
 
-Readers::Readers(Store& store, Clock& clock, Inbox<Input>& lane, size_t cores)
+Readers::Readers(Store& store, Clock& clock, LaneInbox& lane, size_t cores)
     : store_(store), clock_(clock), lane_(lane), cores_(std::max<size_t>(2, cores)) {}
 
 void Readers::ReadRows(std::vector<std::string> row_keys) {

@@ -24,7 +24,7 @@
 
 #include "server/lane/answers.h"
 #include "server/lane/growing_threads.h"
-#include "server/lane/inbox.h"
+#include "server/lane/lane_inbox.h"
 #include "server/lane/read_pace.h"
 #include "server/lane/runtime.h"
 #include "storage/store.h"
@@ -44,7 +44,7 @@ class Readers {
   static constexpr Micros kWaitMax = Seconds(1);
 
   // All three must outlive this. Answers go to `lane`.
-  Readers(Store& store, Clock& clock, Inbox<Input>& lane, size_t cores = 2);
+  Readers(Store& store, Clock& clock, LaneInbox& lane, size_t cores = 2);
   ~Readers() { Stop(); }
 
   // As in Disk.
@@ -82,7 +82,7 @@ class Readers {
 
   Store& store_;
   Clock& clock_;
-  Inbox<Input>& lane_;
+  LaneInbox& lane_;
   const size_t cores_;
   std::atomic<uint64_t> refused_ = 0;
   std::atomic<bool> reads_wait_ = true;  // ReadPace::DelaysCachedRows, for the lane

@@ -27,6 +27,8 @@ class Network {
   virtual void Reply(std::vector<Outbox::Reply> replies) = 0;
   // This peer knows more of the layouts: somebody should ask it.
   virtual void WantLayout(NodeId from) = 0;
+  // Whether messages or replies of earlier turns are still being encoded. The next turn may wait for them.
+  virtual bool HasBacklog() const { return false; }
 };
 
 // What a read of a row counts for where memory is limited.

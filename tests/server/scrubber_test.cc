@@ -73,7 +73,7 @@ class Scrubs : public testing::Test, public Clock {
   uint64_t rate_ = Headroom::kRateMax;
   RocksWorld world_;
   StoreDamage damage_;
-  Inbox<Input> lane_;
+  LaneInbox lane_;
   std::optional<Store> store_;
   std::optional<CommitThread> disk_;
   std::optional<Scrubber> scrubber_;

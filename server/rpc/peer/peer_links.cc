@@ -38,14 +38,15 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
   cluster_id_ = layouts.view->layout.cluster_id;
   large_ = IsLarge(layouts.view->layout);
   outsider_ = !layouts.MayLink(self_);
-  std::erase_if(ending_, [](const auto& link) { return link->ended(); });
+  // Send may hold a link on one of gRPC's threads, where it must not be destroyed.
+  std::erase_if(ending_, [](const auto& link) { return link->ended() && link.use_count() == 1; });
   for (const auto& [id, info] : known) {
     if (id == self_ || !layouts.MayLink(id) || info.peer_address.empty()) continue;
     Peer& peer = PeerOf(id);
     if (peer.link != nullptr && peer.address != info.peer_address) peer.link->Cancel();  // it moved
     if (peer.link != nullptr && peer.link->up()) peer.failures = 0;
     if (peer.link != nullptr && peer.link->ended()) {
-      peer.link = nullptr;
+      ending_.push_back(std::exchange(peer.link, nullptr));
       peer.retry_at = now + RetryAfter(peer.failures++);
     }
     peer.address = info.peer_address;

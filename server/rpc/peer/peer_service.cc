@@ -149,7 +149,11 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     return absl::OkStatus();
   }
 
+  // As in Session, a borrowed turn comes before the next read.
   void Deliver() {
+    const size_t count =
+        static_cast<size_t>(frame_->messages_size()) + static_cast<size_t>(frame_->stored_size());
+    const size_t bytes = count <= Lanes::kBorrowedInputsMax ? frame_->ByteSizeLong() : 0;  // it visits each
     std::vector<Input> inputs;
     inputs.reserve(static_cast<size_t>(frame_->messages_size()) + 1);
     const Micros now = backend_.clock.Read().steady;
@@ -168,6 +172,7 @@ class Incoming final : public grpc::ServerBidiReactor<v1::Frame, v1::LinkWelcome
     }
     backend_.counters.peer_frames_received.fetch_add(1, std::memory_order_relaxed);
     backend_.counters.peer_messages_received.fetch_add(received, std::memory_order_relaxed);
+    const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(count, bytes);
     backend_.lanes.ToKeys(std::move(inputs));
   }
 

@@ -55,9 +55,11 @@ class Running {
     inbox_.Push(NewLayouts{{*MakeView(FirstLayout({{kSelf, ""}}))}});
   }
   void Push(uint64_t ticket, Call call) {
+    const LaneInbox::BorrowedTurn turn = inbox_.Borrow(1, 0);
     inbox_.Push(ClientCall{{ticket}, std::move(call), clock_.Read().steady + Seconds(60)});
   }
   Replies& replies() { return replies_; }
+  const LaneInbox& inbox() const { return inbox_; }
   CommitThread& disk() { return disk_; }
   const LaneStats& stats() const { return stats_; }
   // True when nothing was under way any more.
@@ -70,7 +72,7 @@ class Running {
 
  private:
   MachineClock clock_;
-  Inbox<Input> inbox_;
+  LaneInbox inbox_;
   Replies replies_;
   LaneStats stats_;
   Store store_;
@@ -128,6 +130,18 @@ TEST(LaneThread, AnswersEveryCallOnceAndKeepsWhatItAcknowledged) {
   ASSERT_TRUE(verified.ok());
   EXPECT_EQ(verified->rows, rows);
   EXPECT_EQ(verified->differences, 0u);
+}
+
+// The turn goes from the caller's thread to the commit thread, and at deadlines to the lane's own.
+TEST(LaneThread, LendsItsTurnsToSingleCalls) {
+  MemoryEngine engine;
+  Running node(engine);
+  for (uint64_t call = 0; call < 200; ++call) {
+    node.Push(call, PutOf(call));
+    EXPECT_TRUE(node.replies().Await(call + 1).at(call).status.ok());
+  }
+  EXPECT_TRUE(node.End());
+  EXPECT_GT(node.inbox().borrowed_time(), absl::ZeroDuration());
 }
 
 // Calls that are pushed while the node ends are answered too, well or with "shutting down".

@@ -73,7 +73,7 @@ class ReadersTest : public testing::Test, protected Clock {
   MemoryEngine* const memory_ = new MemoryEngine();
   WatchedEngine engine_{std::unique_ptr<Engine>(memory_), [this](const absl::Status&) { Blocked(); }};
   Store store_{engine_};
-  Inbox<Input> inbox_;
+  LaneInbox inbox_;
   std::map<std::string, absl::StatusCode> answers_;
   Readers readers_{store_, *this, inbox_};
 };
