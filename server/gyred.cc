@@ -410,6 +410,7 @@ absl::Status RunningNode::TellReady() {
 }
 
 void RunningNode::Tend() {
+  servers_->KeepPollerAwake();
   TellReady().IgnoreError();
   if (absl::Status stall = DiskAnswers(kDiskPatience); !stall.ok()) disk_.Stalls(std::move(stall));
   if (const std::shared_ptr<const View> view = state_.view()) {

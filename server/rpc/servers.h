@@ -7,6 +7,7 @@
 #include <string>
 
 #include "proto/parked_poller.h"
+#include "proto/poller_nudge.h"
 #include "server/rpc/admin/admin_service.h"
 #include "server/rpc/base/acceptor.h"
 #include "server/rpc/base/backend.h"
@@ -35,6 +36,8 @@ class RpcServers {
   // What grpc.health.v1.Health says at the client port from now on; at first, that this node does not serve.
   // One thread at a time.
   void SetServing(bool serving);
+  // To be called twice a second, by one thread. Gossip would do as well, but a node may have no living peer.
+  void KeepPollerAwake() { nudge_.Nudge(); }
   // No new calls; those under way may end for a moment, then they are cancelled. Idempotent. The lane must
   // have ended.
   void Stop();
@@ -55,6 +58,7 @@ class RpcServers {
   Listening client_port_;
   Listening peer_port_;
   std::unique_ptr<ParkedPoller> parked_;
+  PollerNudge nudge_;
   bool serving_ = false;  // as last told
 };
 
