@@ -2,7 +2,10 @@
 #pragma once
 
 #include <absl/status/status.h>
+#include <cstdint>
+#include <optional>
 #include <string>
+#include <utility>
 
 namespace gyre {
 
@@ -22,6 +25,8 @@ class StorePlace {
   const std::string path_;
   const std::string file_;
   const int open_;  // so that no other file gets its number; -1: there is nothing to compare with
+  // Those of open_. Every commit checks, and this saves it a system call.
+  std::optional<std::pair<uint64_t, uint64_t>> device_and_inode_;
 };
 
 }  // namespace gyre
