@@ -44,6 +44,9 @@ endif()
 add_executable(bench_many_keys programs/many_keys.cc)
 target_link_libraries(bench_many_keys PRIVATE gyre_client)
 
+add_executable(blocking_load programs/blocking_load.cc)
+target_link_libraries(blocking_load PRIVATE gyre_client)
+
 if(GYRE_BUILD_DYNAMODB)
   add_executable(dynamodb_load EXCLUDE_FROM_ALL programs/dynamodb_load.cc)
   target_link_libraries(dynamodb_load PRIVATE gyre_dynamodb_http)
@@ -57,4 +60,4 @@ add_executable(scale_sim programs/scale_sim.cc)
 target_link_libraries(scale_sim PRIVATE gyre_sim_world gyre_rpc ${GYRE_ALLOCATOR})
 gyre_build_fast(scale_sim)
 
-gyre_use_rpc_pch(unary_load ceiling lanes placement bench_many_keys)
+gyre_use_rpc_pch(unary_load ceiling lanes placement bench_many_keys blocking_load)

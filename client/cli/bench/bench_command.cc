@@ -18,7 +18,6 @@
 #include "client/cli/bench/register_load.h"
 #include "client/cli/bench/report.h"
 #include "client/cli/bench/workload.h"
-#include "proto/parked_poller.h"
 
 namespace gyre::cli {
 namespace {
@@ -179,7 +178,6 @@ class Bench {
       in_flight_ = flags_.in_flight;
     }
     for (uint64_t i = 0; i < flags_.in_flight; ++i) StartOne(Clock::now());
-    parked_.emplace();
     while (Clock::now() < end_) {
       std::unique_lock lock(mutex_);
       changed_.wait_for(lock, kPauseAfterFailure, [&] { return in_flight_ == 0 && resting_ == 0; });
@@ -307,7 +305,6 @@ class Bench {
   std::atomic<uint64_t> operations_{0};
   std::atomic<uint64_t> refused_{0};  // by their conditions
   Histogram latency_;
-  std::optional<ParkedPoller> parked_;  // what measures takes no more of the processors than it must
 
   std::mutex mutex_;  // guards what follows
   std::condition_variable changed_;

@@ -90,6 +90,7 @@ class Gyre(System):
         super().__init__(directory)
         self.cluster = Cluster(3, settings={"storage": {"durability": durability}})
         self.runs = itertools.count()
+        self.through = []  # a command that runs the load generator
 
     def __enter__(self):
         self.cluster.__enter__()
@@ -102,13 +103,16 @@ class Gyre(System):
         return [node.process.pid for node in self.cluster.nodes]
 
     def load(self, op, in_flight, seconds, rate=0):
+        if in_flight == 1 and not rate and op in ("put", "get"):  # an application would block, which costs a thread switch
+            return json.loads(checked([*self.through, os.environ["BLOCKING_LOAD"], op, str(seconds), str(KEYS), str(VALUE_BYTES),
+                                       *(node.address for node in self.cluster.nodes)], seconds + PATIENCE))
         pace = ["--rate", str(rate)] if rate else []
         op, keys = op_and_keys(op)
         keyspace = f"exact{next(self.runs)}" if op == "cas" else "default"
         if op == "cas":  # keys are absent at first
             self.cluster.create_keyspace(keyspace, n=3, conflict="linearizable")
-        result = json.loads(checked([GYRE, "--endpoints", self.cluster.endpoints(), "-k", keyspace, "-o", "json", "bench", "--op", op,
-                                     "--keys", keys, "--value-bytes", str(VALUE_BYTES), "--in-flight", str(in_flight),
+        result = json.loads(checked([*self.through, GYRE, "--endpoints", self.cluster.endpoints(), "-k", keyspace, "-o", "json", "bench",
+                                     "--op", op, "--keys", keys, "--value-bytes", str(VALUE_BYTES), "--in-flight", str(in_flight),
                                      "--seconds", str(seconds), *pace], seconds + PATIENCE))
         result["errors"] = sum(result["errors"].values())
         return result
@@ -131,8 +135,8 @@ class Unary(Gyre):
     name = "unary"
 
     def load(self, op, in_flight, seconds, rate=0):
-        return json.loads(checked([os.environ["UNARY_LOAD"], "gyre-" + op, str(in_flight), str(seconds), str(rate), str(KEYS),
-                                   str(VALUE_BYTES), *(node.address for node in self.cluster.nodes)], seconds + PATIENCE))
+        return json.loads(checked([*self.through, os.environ["UNARY_LOAD"], "gyre-" + op, str(in_flight), str(seconds), str(rate),
+                                   str(KEYS), str(VALUE_BYTES), *(node.address for node in self.cluster.nodes)], seconds + PATIENCE))
 
 
 class Etcd(System):
