@@ -50,16 +50,17 @@ struct LockOptions {
 /// The token is also the only guard after a machine was suspended: its steady clock stood still, so `held()`
 /// can be true for some seconds after it wakes.
 ///
-/// Waiters are served in the order in which they came. The queue is kept in a second key: ".gyre-waiters:"
-/// followed by the lock's key. The last try of a `wait`, and so a `wait` of 0, takes a free lock even if
-/// others are queued. It is not reentrant: a second Acquire waits for the first.
+/// Waiters are served in the order in which they came. Their queue is kept beside the lock, in keys that
+/// begin with ".gyre-". The last try of a `wait`, and so a `wait` of 0, takes a free lock even if others are
+/// queued. It is not reentrant: a second Acquire waits for the first.
 ///
 /// Threads: every method may be called from any thread. Ownership: it keeps a copy of the client. A lock that
 /// was moved from may only be destroyed or assigned to.
 class GYRE_EXPORT Lock {
  public:
-  /// Waits until the key is absent, and takes it. A waiter watches the key, and reads it once a second.
-  /// Where it may not watch, as without the permission to scan, it reads about seven times a second.
+  /// Waits until the key is absent, and takes it. A watch wakes the waiter when its turn has come. Without
+  /// the permission to scan it polls instead. It leaves the queue before it returns, which can take some
+  /// seconds longer than `wait` or `stop` if no node answers.
   ///
   /// When `wait` is over: ABORTED, which names the holder, or UNAVAILABLE. CANCELLED after `stop`.
   /// INVALID_ARGUMENT for wrong options, or a keyspace that is not linearizable. It needs the permissions to

@@ -2,8 +2,9 @@
 #include "gyre/lock.h"
 
 #include <gtest/gtest.h>
+#include <stdexcept>
 
-#include "client/calls/lock_line.h"
+#include "client/lock/queue.h"
 #include "gyre/testing/in_memory.h"
 
 namespace {
@@ -23,7 +24,12 @@ struct LockTest : testing::Test {
     const auto* const get = std::get_if<gyre::GetRequest>(&request);
     return get != nullptr && get->key == key;
   }
-  static constexpr char kLine[] = ".gyre-waiters:k";
+  void AddDeadWaiters(int count) {
+    for (int i = 0; i < count; ++i) ASSERT_TRUE(gyre::LockQueue(client, "locks", "k").Join("dead", 0));
+  }
+  // The front ticket, and the length in nine digits.
+  std::string Counter() { return client.Get(kLine)->values.at(0).bytes; }
+  static constexpr char kLine[] = ".gyre-queue:k";
 
   InMemory cluster;
   gyre::Client client = cluster.Connect({.keyspace = "locks"});
@@ -101,58 +107,35 @@ TEST_F(LockTest, AWaiterOnlyReadsTheLockAndLeavesTheLineWhenItIsStopped) {
 }
 
 TEST_F(LockTest, WhoFindsAFreeLockAndALineGoesToItsEnd) {
-  ASSERT_TRUE(client.Put(kLine, "waiting: dead").ok());
+  AddDeadWaiters(1);
   EXPECT_TRUE(Take().ok()) << "a single try heeds no line";
   std::string line;
   const auto on_wait = [&](const absl::Status&) {
-    line = client.Get(kLine)->values.at(0).bytes;
+    line = Counter();
     cluster.Advance(1s);
   };
   EXPECT_TRUE(gyre::Lock::Acquire(client, "k", {.on_wait = on_wait}).ok());
-  EXPECT_TRUE(line.starts_with("waiting: dead ")) << line;
+  EXPECT_EQ(line, "1000000002");
   EXPECT_FALSE(client.Get(kLine)->found());
 }
 
-TEST_F(LockTest, EachWaiterAheadHasHalfASecondAndAllTogetherTwo) {
-  const gyre::TimePoint start;
-  std::vector<gyre::LockLine> waiters;
-  for (uint64_t i = 0; i < 7; ++i) waiters.emplace_back(client, "locks", "k", i).Join(start, {});
-  const auto whose_turn = [&](std::chrono::milliseconds time) {
-    std::string turns;
-    for (gyre::LockLine& each : waiters) turns += each.IsMyTurn(start + time, {}) ? 'x' : '.';
-    return turns;
-  };
-  EXPECT_EQ(whose_turn(0ms), "x......");
-  EXPECT_EQ(whose_turn(500ms), "xx.....");
-  EXPECT_EQ(whose_turn(1999ms), "xxxx...");
-  EXPECT_EQ(whose_turn(2000ms), "xxxxxxx");
-  waiters[1].Leave(/*taken=*/true);
-  waiters[0].Join(start + 5s, {});  // it was paused, and finds that it has lost its place
-  EXPECT_EQ(whose_turn(5s), "..x....");
-  for (size_t i = 2; i < waiters.size(); ++i) waiters[i].Leave(/*taken=*/false);
-  EXPECT_EQ(whose_turn(5s), "x......");
-}
-
-TEST_F(LockTest, ADeadWaiterLosesItsTurnAlthoughOthersJumpTheLine) {
-  ASSERT_TRUE(client.Put(kLine, "waiting: dead").ok());
-  const gyre::TimePoint start;
-  gyre::LockLine waiter(client, "locks", "k", 1);
-  EXPECT_FALSE(waiter.IsMyTurn(start, {}));
-  waiter.LockIsHeld(start + 400ms);
-  EXPECT_FALSE(waiter.IsMyTurn(start + 1000ms, {}));
-  EXPECT_TRUE(waiter.IsMyTurn(start + 1100ms, {}));
+TEST_F(LockTest, AWaiterWhoseCallbackThrowsLeavesTheLine) {
+  const gyre::Lock lock = Take().value();
+  const auto on_wait = [](const absl::Status&) { throw std::runtime_error("no time"); };
+  EXPECT_THROW(gyre::Lock::Acquire(client, "k", {.on_wait = on_wait}).IgnoreError(), std::runtime_error);
+  EXPECT_FALSE(client.Get(kLine)->found());
 }
 
 TEST_F(LockTest, AShortWaitTakesAFreeLockAndRemovesTheFirstWhoLetItLie) {
-  ASSERT_TRUE(client.Put(kLine, "waiting: a b c d").ok());
+  AddDeadWaiters(4);
   const auto on_wait = [&](const absl::Status&) { cluster.Advance(2s); };
   EXPECT_TRUE(gyre::Lock::Acquire(client, "k", {.wait = 1900ms, .on_wait = on_wait}).ok());
-  EXPECT_EQ(client.Get(kLine)->values.at(0).bytes, "waiting: b c d");
+  EXPECT_EQ(Counter(), "2000000004");
 }
 
 TEST_F(LockTest, ALockWorksWithoutItsLine) {
   ASSERT_TRUE(client.Put(kLine, "somebody's data").ok());
-  for (const std::string& key : {std::string("k"), std::string(4096, 'k')}) {
+  for (const std::string& key : {std::string("k"), std::string(4080, 'k'), std::string(4096, 'k')}) {
     gyre::Lock first = gyre::Lock::Acquire(client, key).value();
     const auto on_wait = [&](const absl::Status&) { first.Release().IgnoreError(); };
     EXPECT_TRUE(gyre::Lock::Acquire(client, key, {.on_wait = on_wait}).ok());
