@@ -14,6 +14,7 @@
 #include "client/cli/base/session.h"
 #include "client/cli/lock/guard.h"
 #include "client/cli/lock/guarded_command.h"
+#include "client/cli/lock/signal_stop.h"
 #include "gyre/lock.h"
 
 namespace gyre::cli {
@@ -50,6 +51,7 @@ void CatchSignals() {
   action.sa_sigaction = [](int number, siginfo_t* info, void*) {
     signals_caught |= 1U << number;
     if (number == SIGINT && info->si_code == SI_KERNEL) ctrl_c_typed = true;
+    SignalStop::Request();
   };
   for (const int number : kSignalsPassedOn) {
     // What was ignored, as by nohup, stays so for the command, too.
@@ -57,6 +59,11 @@ void CatchSignals() {
     if (sigaction(number, nullptr, &before) == 0 && before.sa_handler != SIG_IGN)
       sigaction(number, &action, nullptr);
   }
+}
+
+void DieOf(int number) {
+  std::signal(number, SIG_DFL);
+  std::raise(number);
 }
 
 // These two throw what becomes exit code 2.
@@ -76,6 +83,10 @@ LockOptions LockOptionsOf(const LockFlags& flags) {
 // Says why it waits, because a wrong address would otherwise look like a busy lock.
 absl::StatusOr<Lock> TakeLock(const Session& session, const Client& client, const std::string& key,
                               LockOptions options) {
+  // A waiter that just died of a signal would stay in the queue, and delay the others.
+  const SignalStop stop;
+  CatchSignals();
+  options.stop = stop.token();
   options.on_wait = [&](const absl::Status& why) { session.Note("waiting: " + std::string(why.message())); };
   return Lock::Acquire(client, key, options);
 }
@@ -171,13 +182,17 @@ void RunLocked(Session& session, const LockFlags& flags) {
   const absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   absl::StatusOr<Lock> lock = TakeLock(session, *client, flags.key, options);
+  if (const unsigned signals = signals_caught; signals != 0) {
+    if (lock.ok()) lock->Release().IgnoreError();
+    session.exit_code = kSignalled + std::countr_zero(signals);  // process 1 survives its own signal
+    return DieOf(std::countr_zero(signals));
+  }
   if (!lock.ok()) {
     session.Fail(lock.status(), Effect::kRead);
     if (absl::IsAborted(lock.status())) session.exit_code = flags.conflict_exit_code;
     return;
   }
 
-  CatchSignals();
   auto command = GuardedCommand::Start(flags.command, "GYRE_LOCK_TOKEN=" + std::to_string(lock->token()),
                                        lock->safe_until() - kKillAhead);
   if (!command.ok()) {
@@ -191,10 +206,7 @@ void RunLocked(Session& session, const LockFlags& flags) {
   command->reset();  // its children must not go on without the lock
 
   ReleaseLock(session, *lock);
-  const int fatal = supervision.FatalSignal(code);
-  if (fatal == 0) return;
-  std::signal(fatal, SIG_DFL);
-  std::raise(fatal);
+  if (const int fatal = supervision.FatalSignal(code); fatal != 0) DieOf(fatal);
 }
 
 }  // namespace
