@@ -80,6 +80,14 @@ struct InMemory::State {
         request);
   }
 
+  absl::StatusOr<KeyspaceRules> RulesOf(const std::string& name) {
+    const std::lock_guard lock(mutex);
+    if (faults_left == kAlways && !fails && fault != Fault::kTooFewReplicas) return FaultOfTest();
+    const auto keyspace = keyspaces.find(name);
+    if (keyspace == keyspaces.end()) return NoSuchKeyspace(name);
+    return keyspace->second.Rules();
+  }
+
   // A retry of a write that was done gets the first answer.
   AttemptResult Once(const std::string& write, const std::function<AttemptResult()>& carry_out) {
     if (const auto known = done.find(write); known != done.end()) return {.reply = known->second};
@@ -137,6 +145,10 @@ class InMemory::Link final : public Connection {
       const std::lock_guard lock(state->mutex);
       state->changes[keyspace].EndWait(number);
     });
+  }
+  void AskRules(PeerId, const std::string& name,
+                const std::function<void(absl::StatusOr<KeyspaceRules>)>& done) override {
+    done(state_->RulesOf(name));
   }
 
   TimePoint Now() override { return state_->clock.Now(); }

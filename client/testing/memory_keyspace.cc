@@ -75,6 +75,15 @@ uint64_t VersionOf(const std::vector<Value>& siblings) {
 MemoryKeyspace::MemoryKeyspace(InMemory::Keyspace settings)
     : settings_(std::move(settings)), partition_{settings_.partition_until, settings_.partition_bytes} {}
 
+KeyspaceRules MemoryKeyspace::Rules() const {
+  KeyspaceRules rules = {.name = settings_.name,
+                         .partition_until = settings_.partition_until,
+                         .partition_bytes = settings_.partition_bytes};
+  if (settings_.conflict == InMemory::Conflict::kLastWriteWins) rules.conflict = "last-write-wins";
+  if (linearizable()) rules.conflict = "linearizable";
+  return rules;
+}
+
 std::string MemoryKeyspace::PlaceOf(const std::string& key) const {
   return absl::StrCat(absl::Hex(partition_.TokenOf(key).value, absl::kZeroPad16), key);
 }

@@ -21,6 +21,7 @@ class MemoryKeyspace {
  public:
   explicit MemoryKeyspace(InMemory::Keyspace settings);
 
+  KeyspaceRules Rules() const;
   bool linearizable() const { return settings_.conflict == InMemory::Conflict::kLinearizable; }
 
   AttemptResult Answer(const PutRequest& put, uint64_t now_ms);

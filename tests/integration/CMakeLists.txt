@@ -3,7 +3,7 @@
 # `basic` tests need no root and no outside tool, and tests/run runs them without --all.
 set(basic backup filling handoff moves operators pause quorum sdk security siblings zones)
 # `quiet` ones mostly wait, so more of them run at once.
-set(quiet clock_set_back clock_steps collect console give_up handoff help leaving lock names node_names only_replica pause quorum rotten_files scrub sdk
+set(quiet clock_set_back clock_steps collect console give_up handoff help idle_pollers leaving lock names node_names only_replica pause quorum restore_tables rotten_files scrub sdk
     second_fault space status take_over transactions upgrade watchdog)
 set(stubs ${PROJECT_BINARY_DIR}/generated/python)
 file(MAKE_DIRECTORY ${stubs})
@@ -40,6 +40,12 @@ add_executable(crowd programs/sdk/crowd.cc)
 target_link_libraries(crowd PRIVATE gyre_client)
 gyre_cold(sdk_contract lock_holder steady_load crowd)
 gyre_use_rpc_pch(sdk_contract lock_holder steady_load crowd)
+
+# Many clients of one set, for collections_test.py.
+add_executable(shoppers programs/sdk/shoppers.cc)
+target_link_libraries(shoppers PRIVATE gyre_client)
+gyre_cold(shoppers)
+gyre_use_rpc_pch(shoppers)
 
 # Makes a silent loss, for backup_loss_test.py.
 add_executable(erase_rows programs/erase_rows.cc)

@@ -15,6 +15,7 @@
 #include "client/cli/base/text.h"
 #include "client/cli/data/gzip.h"
 #include "client/cli/data/many_keys.h"
+#include "client/collections/row_sum.h"
 #include "ring/partition.h"
 
 namespace gyre::cli {
@@ -112,6 +113,8 @@ struct RangeFlags {
   std::string w;
   bool base64 = false;
   bool count = false;
+  bool latest = false;
+  bool sum = false;
   bool erase = false;
   bool sure = false;
 };
@@ -158,16 +161,27 @@ RangeOptions RangeOptionsOf(const Session& session, const RangeFlags& flags) {
   return options;
 }
 
+void PrintSum(Session& session, Client& client, const RangeOptions& options) {
+  RowSum sum;
+  const absl::Status status = client.Range(options, [&](const ScanRow& row) { return sum.Add(row); });
+  if (!status.ok()) return session.Fail(status, Effect::kRead);
+  const absl::StatusOr<int64_t> total = sum.Total();
+  if (!total.ok()) return session.Fail(total.status(), Effect::kRead);
+  session.Print(session.json ? Json{{"sum", *total}} : Json(*total));
+}
+
 void ReadRange(Session& session, const RangeFlags& flags) {
   const RangeOptions options = RangeOptionsOf(session, flags);
   if (flags.erase) return DeleteRange(session, options, flags.sure, {.w = ReplicasOf("-w", flags.w)});
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
+  if (flags.sum) return PrintSum(session, *client, options);
   uint64_t rows = 0;
   RowPrinter printer(session, options.keys_only);
   const absl::Status status = client->Range(options, [&](const ScanRow& row) {
     ++rows;
-    if (!flags.count) printer.Print(row);
+    if (flags.count) return true;
+    flags.latest ? printer.Print({row.key, {row.values.back()}}) : printer.Print(row);
     return std::ferror(stdout) == 0;
   });
   if (!status.ok()) return session.Fail(status, Effect::kRead);
@@ -194,8 +208,12 @@ void AddRangeCommand(CLI::App& app, Session& session) {
   range->add_option("-r", flags->r, kReadQuorumHelp)->type_name("COUNT")->check(NotEmpty());
   CLI::Option* keys = range->add_flag("--keys-only", options.keys_only, "Omit the values");
   CLI::Option* count = range->add_flag("--count", flags->count, "Print only the number of keys");
-  CLI::Option* erase =
-      range->add_flag("--delete", flags->erase, "Delete the keys, after confirmation")->excludes(keys, count);
+  CLI::Option* latest =
+      range->add_flag("--latest", flags->latest, "Of conflicting values, print only the latest");
+  CLI::Option* sum = range->add_flag("--sum", flags->sum, "Print only the sum of the keys' latest values")
+                         ->excludes(keys, count);
+  CLI::Option* erase = range->add_flag("--delete", flags->erase, "Delete the keys, after confirmation")
+                           ->excludes(keys, count, latest, sum);
   range->add_flag("--yes", flags->sure, "Do not ask for confirmation")->needs(erase);
   range->add_option("-w", flags->w, kWriteQuorumHelp)->type_name("COUNT")->check(NotEmpty())->needs(erase);
   Explain(*range,
@@ -205,7 +223,11 @@ void AddRangeCommand(CLI::App& app, Session& session) {
           {{"List a customer's orders", "gyre -k orders range customer42/"},
            {"List the last ten", "gyre -k orders range customer42/ --reverse --limit 10"},
            {"Count those of January",
-            "gyre -k orders range --from customer42/2026-01 --to customer42/2026-02 --count"}});
+            "gyre -k orders range --from customer42/2026-01 --to customer42/2026-02 --count"},
+           {"Record two sales, and add them up",
+            "gyre -k orders put sold-may/order-812 3\n"
+            "gyre -k orders put sold-may/order-813 4\n"
+            "gyre -k orders range sold-may/ --sum"}});
   range->callback([&session, flags] { ReadRange(session, *flags); });
 }
 

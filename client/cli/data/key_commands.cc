@@ -32,6 +32,7 @@ struct Flags {
   std::string ttl;
   bool strict = false;
   bool siblings = false;
+  bool latest = false;
   bool if_absent = false;
   bool keep_expiry = false;
   std::optional<uint64_t> if_version;
@@ -219,6 +220,12 @@ void PrintJson(Session& session, const std::string& key, const GetResult& get) {
   if (!get.found() && session.exit_code == kDone) session.exit_code = kKeyNotFound;
 }
 
+// The context still covers all siblings, so a put with it replaces the hidden ones, too.
+GetResult ShownSiblings(GetResult get, const Flags& flags) {
+  if (flags.latest && get.found()) get.values.erase(get.values.begin(), get.values.end() - 1);
+  return get;
+}
+
 void Get(Session& session, Flags& flags) {
   const GetOptions options{.keyspace = {},
                            .r = ReplicasOf("-r", flags.replicas),
@@ -228,7 +235,7 @@ void Get(Session& session, Flags& flags) {
   if (std::optional<KeyList> keys = KeysOf(flags)) {
     return GetMany(session, *std::move(keys), options, [&](const std::string& key, const GetResult& get) {
       Remember(session, key, get.context);
-      PrintJson(session, key, get);
+      PrintJson(session, key, ShownSiblings(get, flags));
     });
   }
   const std::string key = KeyOf(flags);
@@ -237,8 +244,8 @@ void Get(Session& session, Flags& flags) {
   const auto get = client->Get(key, options);
   if (!get.ok()) return session.Fail(get.status(), Effect::kRead);
   Remember(session, key, get->context);
-  if (!session.json) return PrintText(session, key, *get, flags.siblings);
-  PrintJson(session, key, *get);
+  if (!session.json) return PrintText(session, key, ShownSiblings(*get, flags), flags.siblings);
+  PrintJson(session, key, ShownSiblings(*get, flags));
 }
 
 void Delete(Session& session, Flags& flags) {
@@ -404,6 +411,8 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     AddKeys(*get, *flags);
     AddReplicas(*get, *flags, "-r");
     get->add_flag("--siblings", flags->siblings, "Print all conflicting values, one per line");
+    get->add_flag("--latest", flags->latest, "Of conflicting values, print only the latest")
+        ->excludes("--siblings");
     Explain(*get,
             "For one key, get prints the exact bytes of its value. For several, it prints one line of JSON "
             "each. It exits with 3 if a key is missing.\n"
@@ -413,6 +422,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
             "that context. It replaces exactly the siblings that you read.",
             {{"Read a key", "gyre get greeting"},
              {"List the siblings of a key", "gyre get cart --siblings"},
+             {"Read the latest sibling, and ignore the others", "gyre get cart --latest"},
              {"Resolve siblings: read them with their context, then write the merged value",
               "gyre get cart -o json > cart.json\n"
               "jq -r '.values[].value' cart.json\n"

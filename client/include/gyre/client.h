@@ -237,6 +237,10 @@ class GYRE_EXPORT Client {
   /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. It is the default until a node has
   /// answered.
   std::chrono::milliseconds ClockDrift() const;
+  /// Asks a node for the rules of a keyspace; empty: the client's. It needs no quorum, and any permission in
+  /// that keyspace is enough.
+  absl::StatusOr<KeyspaceRules> RulesOf(const std::string& keyspace,
+                                        std::optional<std::chrono::milliseconds> timeout = {});
 
   /// Runs `start_calls` on this thread. The asynchronous calls that it starts, of any client, are sent
   /// together when it returns: one message to each node. An event loop saves much by this. `start_calls`
@@ -245,6 +249,7 @@ class GYRE_EXPORT Client {
 
  private:
   friend class Lock;
+  friend class WatchedMap;
   struct Handle;  ///< shuts the connection down when the last client goes
   std::shared_ptr<Handle> handle_;
   std::string keyspace_;

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <stop_token>
 #include <string>
 #include <variant>
 #include <vector>
@@ -111,6 +112,8 @@ struct ChangesRequest {
   std::string position = {};
   std::chrono::milliseconds wait{0};
   std::chrono::milliseconds timeout{0};  ///< for one node's answer, including `wait`
+  uint64_t first_cluster_id = 0;
+  std::stop_token stop = {};  ///< nobody needs the answer any more: the poll may end with CANCELLED
 };
 /// The keys that have changed on one node.
 struct ChangesReply {
@@ -122,6 +125,7 @@ struct ChangesReply {
     uint32_t replicas = 0;
     std::vector<uint64_t> nodes = {};
     std::vector<uint64_t> given_up = {};
+    uint64_t first_cluster_id = 0;
   };
   std::vector<std::string> keys = {};
   std::string position = {};
@@ -224,6 +228,15 @@ class GYRE_EXPORT Connection {
                           const std::function<void(absl::StatusOr<ChangesReply>)>& done) {
     done(absl::FailedPreconditionError("this connection cannot watch: it must override AskChanges"));
   }
+  /// Makes one attempt of Client::RulesOf. Calls `done` exactly once, possibly before it returns. Unless this
+  /// is overridden, Sets and Maps cannot be opened. REQUIRES: the peer came from Pick.
+  virtual void AskRules(PeerId, const std::string& /*keyspace*/,
+                        const std::function<void(absl::StatusOr<KeyspaceRules>)>& done) {
+    done(absl::FailedPreconditionError("this connection knows no keyspaces: it must override AskRules"));
+  }
+  /// The id that the cluster had before any take-over; 0: not known. It changes when another cluster takes
+  /// the place of the one at the endpoints.
+  virtual uint64_t FirstClusterId() { return 0; }
 };
 
 }  // namespace sdk_v1

@@ -191,6 +191,14 @@ struct UpdateOptions {
   std::stop_token stop = {};
 };
 
+/// The settings of a keyspace that never change.
+struct KeyspaceRules {
+  std::string name = {};
+  std::string conflict = "siblings";  ///< or "last-write-wins", or "linearizable"
+  std::string partition_until = {};   ///< the delimiter that ends a partition's name; empty: none
+  uint32_t partition_bytes = 0;       ///< the length of a partition's name; 0: not fixed
+};
+
 /// Why a call failed, where a program needs to know more than the code.
 enum class Reason : uint8_t {
   kUntold,          ///< no reason was given; nodes of 0.2 never give one

@@ -33,7 +33,8 @@ struct SiblingsOfRow : ::testing::Test {
     }
   }
 
-  std::shared_ptr<mocks::MockConnection> mock = std::make_shared<::testing::NiceMock<mocks::MockConnection>>();
+  std::shared_ptr<mocks::MockConnection> mock =
+      std::make_shared<::testing::NiceMock<mocks::MockConnection>>();
   Client client{mock, {}};
   std::deque<std::shared_ptr<Exchange>> sent;
   Row row;

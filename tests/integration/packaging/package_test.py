@@ -20,7 +20,7 @@ SAID = {
     "hello": "milk\n",
     "first_steps": "bread,milk\n",
     "fresh_settings": "2 settings\n",
-    "shopping_cart": "bread\neggs\nmilk\n",
+    "shopping_cart": "bread\neggs\n",
     "leader_election": "".join(f"term {term}, step {step}\n" for term in (1, 2, 3) for step in (1, 2)),
     "rate_limiter": "admitted, 2 left\nadmitted, 1 left\nadmitted, 0 left\nrefused\n",
     "prometheus": "# TYPE gyre_client_call_seconds summary\n" + "".join(
@@ -30,9 +30,11 @@ SAID = {
     "session_store": "begun: ada\nunused for a second: nobody\nlogged out: nobody\n",
 }
 AROUND_THE_PIECES = """
+#include <gyre/collections.h>
 #include <gyre/lock.h>
 #include <gyre/testing/in_memory.h>
 #include <gyre/typed.h>
+#include <gyre/watched_map.h>
 #include <iostream>
 #include <set>
 using Cart = std::set<std::string>;
@@ -82,6 +84,7 @@ class Package(ClusterTest):
         self.assertEqual({name.removesuffix(".cc") for name in os.listdir(source) if name.endswith(".cc")}, set(SAID))
         build = self.built(source)
         self.cluster.create_keyspace("exact", n=3, conflict="linearizable")
+        self.cluster.create_keyspace("shop", n=3, partition_until=b"/")
         for key in (b"shop/colour", b"shop/closed"):
             self.nodes[0].put(key, b"yes")
         said = {name: self.tool(os.path.join(build, name), self.nodes[0].address) for name in SAID}

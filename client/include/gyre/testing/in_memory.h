@@ -70,7 +70,8 @@ class GYRE_EXPORT InMemory {
 
   /// The next `attempts` meet this fault, counting only those that `which` accepts (unset: all). It replaces
   /// the fault that was asked for before. `which` must not call this cluster or its clients. The long polls
-  /// of a watch do not count as attempts: they meet a fault only with kAlways and without `which`.
+  /// of a watch and Client::RulesOf do not count as attempts: they meet a fault only with kAlways and without
+  /// `which`.
   void Fail(Fault fault, uint64_t attempts = kAlways, std::function<bool(const Request&)> which = {});
   /// Removes the fault that Fail has set.
   void Mend();
