@@ -38,6 +38,8 @@ gyre_tests(server                NEEDS gyre_server gyre_describe)
 gyre_tests(client          BASIC NEEDS gyre_client)
 gyre_tests(client/testing        NEEDS gyre_client)
 gyre_tests(client/backup         NEEDS gyre_backup)
+# The linker keeps the first copy of a template. With the tests' unoptimised JSON parser, 400 nights take three times as long.
+gyre_link_first(tests_client_backup gyre_tools_piece)
 gyre_tests(client/cli            NEEDS gyre_cli)
 if(GYRE_BUILD_DYNAMODB)
   gyre_tests(client/dynamodb NEEDS gyre_dynamodb)

@@ -29,7 +29,7 @@ bool AsksForSomething(const std::string& value) {
 // Empty if the setting is in neither place.
 std::string SpellingInUse(const std::string& name, const Environment& environment,
                           const IniSection& profile) {
-  const std::string variable = "AWS_" + absl::AsciiStrToUpper(name);
+  std::string variable = "AWS_" + absl::AsciiStrToUpper(name);
   if (const std::string value = environment(variable.c_str()); !value.empty())
     return AsksForSomething(value) ? variable : "";
   return profile.contains(name) && AsksForSomething(profile.at(name)) ? name : "";

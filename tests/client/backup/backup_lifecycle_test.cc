@@ -73,8 +73,8 @@ class BackupLifecycle : public testing::Test {
   // The rows that a restore without options selects and reads.
   Contents Restored() {
     const std::unique_ptr<ObjectStore> store = Open();
-    const History history = ReadHistory(*store).value();
-    const Generation& chosen = *Candidates(*store, history, {}).value().front();
+    history_ = ReadHistory(*store).value();
+    const Generation& chosen = *Candidates(*store, history_, {}).value().front();
     Contents contents;
     for (const SavedKeyspace& keyspace : chosen.keyspaces) {
       Generation part = chosen;
@@ -90,6 +90,7 @@ class BackupLifecycle : public testing::Test {
   Unlocking unlocking_;
   std::optional<FakeCluster> cluster_{std::in_place, 7};
   uint32_t last_id_ = 0;
+  History history_;  // as the last restore has read it
   PruneResult pruned_;
   std::vector<std::string> warnings_;
 };
@@ -237,7 +238,7 @@ class FourHundredNights : public BackupLifecycle {
       ASSERT_TRUE(Restored() == OfCluster());
       CheckOlderGenerations(night);
     }
-    EXPECT_GE(broken_, kNights - 35);
+    EXPECT_FALSE(history_.Has(kNights - 40));  // a last copy, which only the rule can have taken
     // A night writes 5 values, and the other 40 are stored again about every three weeks.
     EXPECT_LT(added_bytes, kNights * 8 * kValueBytes);
   }
@@ -282,14 +283,19 @@ class FourHundredNights : public BackupLifecycle {
     EXPECT_FALSE(warned_in_.contains(night));
   }
 
+  // Each must have all its objects, unless it was warned of a week ago.
   void CheckOlderGenerations(uint64_t night) {
-    const auto found = Check(*Open(), {.quick = true}).value().generations;
-    broken_ += std::erase_if(sound_, [&](uint64_t number) {
-      if (found.contains(number) && found.at(number).empty()) return false;
-      EXPECT_TRUE(warned_in_.contains(number) && warned_in_[number] + 7 <= night)
-          << number << " broke without a week's notice";
-      return true;
+    std::erase_if(sound_, [&](uint64_t number) {
+      return warned_in_.contains(number) && warned_in_[number] + 7 <= night;
     });
+    const std::unique_ptr<ObjectStore> store = Open();
+    const StoredPacks packs = ListPacks(*store).value();
+    for (const uint64_t number : sound_) {
+      ASSERT_NE(history_.Find(number), nullptr) << number;
+      const Manifest manifest = Manifest::Open(*store, *history_.Find(number), StopAtDamage).value();
+      const auto is_stored = [&](const ChunkRef& chunk) { return CheckIsStored(*store, packs, chunk); };
+      EXPECT_EQ(WalkChunks(manifest, StopAtDamage, is_stored).status(), absl::OkStatus()) << number;
+    }
   }
 
   // Three copies of `default`: the current one, the one before, and that of the lost cluster. A week of
@@ -310,9 +316,8 @@ class FourHundredNights : public BackupLifecycle {
     EXPECT_LT(other_bytes, 200'000u);
   }
 
-  std::set<uint64_t> sound_;                // generations that neither a prune nor the rule has taken
+  std::set<uint64_t> sound_;                // generations that the operator counts on
   std::map<uint64_t, uint64_t> warned_in_;  // by generation: the night of its first warning
-  uint64_t broken_ = 0;
 };
 
 TEST_F(FourHundredNights, Plain) { Play(""); }

@@ -128,7 +128,8 @@ class Buckets(ClusterTest):
     def test_each_command_warns_of_an_ignored_setting(self):
         bucket = self.enterContext(RuledBucket())
         repository = Repository("s3://backups/shop", {**bucket.environment, "AWS_ROLE_ARN": "arn:aws:iam::1:role/dummy"})
-        for result in (repository.backup(self.cluster), repository.restore(self.cluster), *map(repository.must, ("list", "check", "prune"))):
+        results = [repository.backup(self.cluster), repository.restore(self.cluster)]
+        for result in (*results, *map(repository.must, ("list", "check", "prune"))):
             self.assertIn("gyre ignores AWS_ROLE_ARN", " ".join(result["warnings"]))
 
     def test_a_scheme_of_another_tool_is_warned_of(self):
