@@ -14,6 +14,8 @@ namespace gyre::backup {
 namespace {
 
 constexpr uint64_t kBackupFormat = 3;
+// Nothing but an unknown format stops every prune of release 0.4. Format 4 is the encryption around a head.
+constexpr uint64_t kCalendarFormat = 5;
 
 Json ReplicasJson(const std::optional<Replicas>& replicas) {
   if (!replicas) return "quorum";
@@ -77,27 +79,23 @@ KeyspaceInfo TakeKeyspace(const Json& json) {
           .partition_bytes = json.contains("partition_bytes") ? Take<uint32_t>(json, "partition_bytes") : 0};
 }
 
-// Release 0.4 ignores these fields.
 void AddOptionalFields(const Generation& head, Json& json) {
-  const Retention& retention = head.retention;
-  if (head.stops_old_prunes || retention.has_calendar()) {
-    json["keep"] = kKeepEverything.count;
-    json["keep_for_ms"] = kKeepEverything.age_ms;
-    json["retention"] = {{"keep", retention.count},
-                         {"keep_for_ms", retention.age_ms},
-                         {"daily", retention.daily},
-                         {"weekly", retention.weekly},
-                         {"monthly", retention.monthly}};
+  if (head.stops_old_prunes) {
+    json["format"] = kCalendarFormat;
+    json["keep_daily"] = head.retention.daily;
+    json["keep_weekly"] = head.retention.weekly;
+    json["keep_monthly"] = head.retention.monthly;
   }
   if (head.packed_apart) json["packed_apart"] = true;
   if (head.trimmed) json["trimmed"] = {{"packs", head.trimmed->packs}, {"pages", head.trimmed->pages}};
 }
 
 void TakeOptionalFields(const Json& json, Generation& head) {
-  head.stops_old_prunes = json.contains("retention");
+  head.stops_old_prunes = Take<uint64_t>(json, "format") == kCalendarFormat;
   if (head.stops_old_prunes) {
-    const auto take = [&](const char* name) { return Take<uint64_t>(json["retention"], name); };
-    head.retention = {take("keep"), take("keep_for_ms"), take("daily"), take("weekly"), take("monthly")};
+    head.retention.daily = Take<uint64_t>(json, "keep_daily");
+    head.retention.weekly = Take<uint64_t>(json, "keep_weekly");
+    head.retention.monthly = Take<uint64_t>(json, "keep_monthly");
   }
   head.packed_apart = json.contains("packed_apart") && Take<bool>(json, "packed_apart");
   if (!json.contains("trimmed")) return;
@@ -137,7 +135,8 @@ absl::StatusOr<Generation> DecodeHead(std::string_view line, bool old) {
   try {
     const Json json = ParseObject(line);
     const auto format = Take<uint64_t>(json, "format");
-    if (old ? format == 1 || format == 2 : format == kBackupFormat) return TakeHead(json, old);
+    if (old ? format == 1 || format == 2 : format == kBackupFormat || format == kCalendarFormat)
+      return TakeHead(json, old);
     if (old || format < kBackupFormat) throw Wrong{"its format number is not one that any release writes"};
     return absl::UnimplementedError("has format " + std::to_string(format) +
                                     ", which a later version wrote; use that version");

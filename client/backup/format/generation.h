@@ -25,9 +25,6 @@ struct Retention {
   bool operator==(const Retention&) const = default;
 };
 
-// Release 0.4 knows only `count` and `age_ms`. Where it would remove too much by them, a head shows it these.
-inline constexpr Retention kKeepEverything = {UINT32_MAX, uint64_t{365'000} * 24 * 3600 * 1000};
-
 // The lists of what a trimmed generation still uses, each by its SHA-256 in hexadecimal digits.
 struct TrimLists {
   std::string packs;
@@ -59,7 +56,7 @@ struct Generation {
   uint64_t bytes = 0;                    // of its chunks, each counted once
   uint64_t added_bytes = 0;              // of those that its run has stored
   Retention retention;                   // for the repository, until a later generation has another
-  bool stops_old_prunes = false;         // release 0.4 sees kKeepEverything; calendar counts imply this
+  bool stops_old_prunes = false;         // release 0.4 refuses it; calendar counts need this
   bool packed_apart = false;             // a pack has chunks of one keyspace only; false before 0.5
   std::optional<TrimLists> trimmed;      // set: a prune has taken keyspaces out of `keyspaces`
 

@@ -53,6 +53,8 @@ std::string TrimListName(uint64_t manifest, std::string_view sha256_hex) {
   return FolderOfManifest(manifest) + HexOf(IdAt(sha256_hex).value_or(0)) + ".list";
 }
 
+std::string RefusalName(uint64_t manifest) { return FolderOfManifest(manifest) + "refused"; }
+
 std::string PackName(uint64_t pack) { return kPacks + HexOf(pack).substr(0, 2) + "/" + HexOf(pack); }
 
 std::string OldChunkName(std::string_view sha256) {

@@ -40,6 +40,7 @@ std::string NodeManifestName(uint64_t manifest, size_t node);
 std::string PageName(uint64_t manifest, uint64_t page);
 std::string PackListName(uint64_t manifest);
 std::string TrimListName(uint64_t manifest, std::string_view sha256_hex);
+std::string RefusalName(uint64_t manifest);
 std::string PackName(uint64_t pack);
 std::string OldChunkName(std::string_view sha256);
 

@@ -4,13 +4,14 @@
 #include <absl/strings/str_join.h>
 #include <algorithm>
 
+#include "client/backup/encryption/encrypted_store.h"
 #include "client/backup/format/names.h"
 #include "client/backup/format/place.h"
 #include "client/backup/prune/sweep.h"
 #include "client/backup/prune/trim.h"
 #include "client/backup/repository/check.h"
 #include "client/backup/repository/lease.h"
-#include "client/backup/repository/retention.h"
+#include "client/backup/repository/owner.h"
 
 namespace gyre::backup {
 namespace {
@@ -18,17 +19,53 @@ namespace {
 // By number: the keyspaces that remain of a generation. With none, it is removed.
 using PrunePlan = std::map<uint64_t, std::vector<std::string>>;
 
+// For the cluster whose newest generation is `last`. Later ones make its generations expire. Those of a copy
+// that had the repository in between take no place of theirs.
+PrunePlan PlanOfCluster(const History& history, const Generation& last, const Retention& retention) {
+  std::vector<Generation> counted;
+  for (const Generation& each : history.generations) {
+    if (each.cluster_id == last.cluster_id || &each > &last) counted.push_back(each);
+  }
+  PrunePlan plan = Trimmable(counted, retention);
+  for (const uint64_t number : Expired(counted, retention)) plan[number] = {};
+  std::erase_if(plan,
+                [&](const auto& each) { return history.Find(each.first)->cluster_id != last.cluster_id; });
+  return plan;
+}
+
+// Whether the nightly job of a former owner may not have run since `last`. This goes by the storage's clock,
+// because that of a copy for staging may be set to any date.
+bool MayYetBeRefused(const History& history, const Generation& last) {
+  constexpr absl::Duration kBacksUpWithin = absl::Hours(36);
+  const auto head = history.written.find(last.number);
+  return head != history.written.end() && history.written.rbegin()->second - head->second < kBacksUpWithin;
+}
+
+std::string StillRunsWarning(const Generation& last) {
+  return "cluster " + HexOf(last.cluster_id) +
+         " has tried to back up since this repository was adopted, so none of its generations expire. Give "
+         "each cluster a repository of its own. To let them expire, stop its backups, and remove "
+         "generation " +
+         std::to_string(last.number) + " with gyre backups forget";
+}
+
 // A cluster that has adopted the repository may be a mere copy, so its retention cannot shorten the history
 // of a former owner.
-PrunePlan PlanByRetention(const History& history, const std::optional<Retention>& given) {
+absl::StatusOr<PrunePlan> PlanByRetention(ObjectStore& store, const History& history,
+                                          const RetentionChange& given, PruneResult& result) {
   PrunePlan plan;
   for (const auto& [cluster, own] : RetentionsByCluster(history.generations)) {
-    const Retention retention = given.value_or(LongerOf(own, history.retention()));
-    PrunePlan of_all = Trimmable(history.generations, retention);
-    for (const uint64_t number : Expired(history.generations, retention)) of_all[number] = {};
-    for (auto& [number, remaining] : of_all) {
-      if (history.Find(number)->cluster_id == cluster) plan[number] = std::move(remaining);
+    const Generation& last = *LastOfCluster(history, cluster);
+    if (cluster != OwnerOf(history)) {
+      const absl::StatusOr<bool> still_runs = WasRefusedAfter(store, last);
+      if (!still_runs.ok()) return still_runs.status();
+      if (*still_runs) {
+        result.warnings.push_back(StillRunsWarning(last));
+        continue;
+      }
+      if (given == RetentionChange() && MayYetBeRefused(history, last)) continue;
     }
+    plan.merge(PlanOfCluster(history, last, given.AppliedTo(LongerOf(own, history.retention()))));
   }
   return plan;
 }
@@ -43,8 +80,8 @@ void SpareMixedPacks(const History& history, PrunePlan& plan, PruneResult& resul
   if (mixed.empty()) return;
   result.warnings.push_back(
       "a generation from before 0.5 that is the last copy of a dropped keyspace stays beyond the retention, "
-      "with "
-      "all its other keyspaces. Restore what you still need, and remove these with gyre backups forget: " +
+      "with all its other keyspaces. Restore what you still need, and remove these with gyre backups "
+      "forget: " +
       absl::StrJoin(mixed, " "));
 }
 
@@ -52,8 +89,7 @@ std::string NotInFavourOf(uint64_t number, const absl::Status& damage) {
   return std::string(damage.message()) + ", so nothing is removed in favour of generation " +
          std::to_string(number) +
          ". Put that file back, or restore what you need of it with --skip-damaged and then remove it with "
-         "gyre "
-         "backups forget";
+         "gyre backups forget";
 }
 
 // No later backup can fetch the rows of a last copy again. So it is read before an earlier copy goes, and if
@@ -95,7 +131,9 @@ absl::StatusOr<PrunePlan> PlanPrune(ObjectStore& store, const History& history, 
   }
   // A damaged head may have asked for a longer retention.
   if (!plan.empty() || !history.damaged.empty()) return plan;
-  plan = PlanByRetention(history, options.retention);
+  absl::StatusOr<PrunePlan> expired = PlanByRetention(store, history, options.retention, result);
+  if (!expired.ok()) return expired;
+  plan = *std::move(expired);
   SpareMixedPacks(history, plan, result);
   if (plan.empty()) return plan;
   const uint64_t newest = history.generations.back().number;
@@ -119,9 +157,10 @@ bool IsAbandoned(absl::Time written, absl::Time now, const History& history) {
   });
 }
 
-// Adds the manifests of restores that were interrupted lately.
+// Adds the manifests of restores that were interrupted lately. No restore can resume from a damaged
+// checkpoint, so that keeps nothing. But one that the storage cannot read now may be sound.
 absl::Status AddInterrupted(ObjectStore& store, const History& history, absl::Time now,
-                            std::set<uint64_t>& manifests) {
+                            std::set<uint64_t>& manifests, PruneResult& result) {
   std::vector<std::string> names;
   absl::Status status = store.List(kRestores, [&](const ObjectInfo& object) {
     if (object.name.ends_with(".json") && !IsAbandoned(object.written, now, history))
@@ -130,9 +169,17 @@ absl::Status AddInterrupted(ObjectStore& store, const History& history, absl::Ti
   });
   for (const std::string& name : names) {
     const absl::StatusOr<std::string> text = store.Read(name, 0, kPlaceBytesMax);
-    if (!absl::IsNotFound(text.status())) status.Update(text.status());
-    if (const std::optional<Place> place = DecodePlace(text.value_or("")))
+    if (const std::optional<Place> place = DecodePlace(text.value_or(""))) {
       manifests.insert(place->manifest_id());
+    } else if (text.ok() || IsBrokenSeal(text.status())) {
+      result.warnings.push_back(std::string(DamageOf(store, name, "is damaged").message()) +
+                                ", so no generation is kept for that interrupted restore. Delete the file");
+    } else if (absl::IsDataLoss(text.status())) {
+      status.Update(absl::DataLossError(std::string(text.status().message()) +
+                                        ". Finish that interrupted restore, or delete the file"));
+    } else if (!absl::IsNotFound(text.status())) {
+      status.Update(text.status());
+    }
   }
   return status;
 }
@@ -150,7 +197,7 @@ absl::Status PruneHeads(ObjectStore& store, const PruneOptions& options, PruneRe
   absl::StatusOr<std::set<uint64_t>> leased = LeasedManifests(store, options.now, DeadLeases::kIgnore);
   if (!leased.ok()) return leased.status();
   if (options.forget.empty()) {
-    if (absl::Status status = AddInterrupted(store, *history, options.now, *leased); !status.ok())
+    if (absl::Status status = AddInterrupted(store, *history, options.now, *leased, result); !status.ok())
       return status;
   }
   for (const auto& [number, remaining] : *plan) {

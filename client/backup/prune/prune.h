@@ -4,18 +4,18 @@
 // beside backups, restores and other prunes. docs/design/backups.md says why that is safe.
 #pragma once
 
-#include <optional>
 #include <set>
 
 #include "client/backup/repository/repository.h"
+#include "client/backup/repository/retention.h"
 
 namespace gyre::backup {
 
 struct PruneOptions {
-  std::optional<Retention> retention;  // unset: the repository's
-  std::set<uint64_t> forget;           // if any: these generations go, whatever they hold, and no others
-  bool dry_run = false;                // nothing is changed, and no bytes are counted
-  absl::Time now;                      // by this machine's clock, which may be wrong
+  RetentionChange retention;  // for this run only
+  std::set<uint64_t> forget;  // if any: these generations go, whatever they hold, and no others
+  bool dry_run = false;       // nothing is changed, and no bytes are counted
+  absl::Time now;             // by this machine's clock, which may be wrong
 };
 
 struct PruneResult {

@@ -63,7 +63,7 @@ uint64_t OwnerOf(const History& history) {
 
 std::string AdoptionAdvice(const ObjectStore& store, const History& history, uint64_t cluster_id) {
   if (OwnerOf(history) == 0 || OwnerOf(history) == cluster_id) return "";
-  if (std::ranges::count(history.generations, cluster_id, &Generation::cluster_id) > 0) {
+  if (LastOfCluster(history, cluster_id) != nullptr) {
     return "another cluster has adopted " + store.location() +
            ", which now refuses backups of this one. If that was a mistake, stop its backups, and add "
            "--adopt to the next gyre cluster backup of this cluster";
@@ -72,6 +72,24 @@ std::string AdoptionAdvice(const ObjectStore& store, const History& history, uin
          " belongs to another cluster, and refuses backups of this one. If this cluster replaces that one, "
          "add --adopt to its next gyre cluster backup. If it is a copy, as for staging, give it a repository "
          "of its own";
+}
+
+const Generation* LastOfCluster(const History& history, uint64_t cluster_id) {
+  const std::vector<Generation>& all = history.generations;
+  const auto last = std::ranges::find(all.rbegin(), all.rend(), cluster_id, &Generation::cluster_id);
+  return last == all.rend() ? nullptr : &*last;
+}
+
+absl::Status NoteRefusal(ObjectStore& store, const History& history, uint64_t cluster_id) {
+  const Generation* const last = LastOfCluster(history, cluster_id);
+  return last == nullptr ? absl::OkStatus() : store.Replace(RefusalName(last->manifest), "\n");
+}
+
+absl::StatusOr<bool> WasRefusedAfter(ObjectStore& store, const Generation& last) {
+  absl::Status status = store.Read(RefusalName(last.manifest), 0, 1).status();
+  if (absl::IsNotFound(status)) return false;
+  if (status.ok() || absl::IsDataLoss(status)) return true;
+  return status;
 }
 
 absl::Status AsOwner(ObjectStore& store, const Lease& lease, uint64_t cluster_id, const ClaimOptions& options,

@@ -18,6 +18,15 @@ uint64_t OwnerOf(const History& history);
 // What the operator of this cluster has to do about backups. Empty if the repository takes them.
 std::string AdoptionAdvice(const ObjectStore& store, const History& history, uint64_t cluster_id);
 
+// The newest generation of that cluster; nullptr if it has none.
+const Generation* LastOfCluster(const History& history, uint64_t cluster_id);
+
+// Nothing tells a replacement from a copy for staging, except that the original of a copy still runs. So a
+// former owner whose backup is refused leaves a note with its last generation. Other clusters write nothing.
+absl::Status NoteRefusal(ObjectStore& store, const History& history, uint64_t cluster_id);
+// Whether the cluster of `last` has left such a note.
+absl::StatusOr<bool> WasRefusedAfter(ObjectStore& store, const Generation& last);
+
 struct ClaimOptions {
   // With --adopt, the owner when the backup began. A third cluster that has adopted since is not displaced.
   std::optional<uint64_t> adopts_from;

@@ -40,7 +40,7 @@ struct History {
   // The newest that is not from before 0.4; nullptr: there is none.
   const Generation* Latest() const;
   uint64_t highest_number() const { return written.empty() ? 0 : written.rbegin()->first; }
-  Retention retention() const { return RememberedRetention(generations); }
+  Retention retention() const { return Latest() != nullptr ? Latest()->retention : Retention(); }
 };
 absl::StatusOr<History> ReadHistory(ObjectStore& store);
 // One of the two copies. A generation is there as long as either is.

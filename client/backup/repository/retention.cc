@@ -36,33 +36,20 @@ void KeepLastOfPeriods(std::span<const Generation> generations, uint64_t count,
   }
 }
 
-bool InheritsRules(const Generation& head) {
-  return !head.stops_old_prunes &&
-         (head.retention.count == kKeepEverything.count || head.retention.age_ms == kKeepEverything.age_ms);
-}
-
-Retention RetentionAfter(const Generation& head, const std::optional<Retention>& before) {
-  if (!before || !InheritsRules(head)) return head.retention;
-  Retention after = *before;
-  if (head.retention.count != kKeepEverything.count) after.count = head.retention.count;
-  if (head.retention.age_ms != kKeepEverything.age_ms) after.age_ms = head.retention.age_ms;
-  return after;
-}
-
 // Last copies are not considered here.
 std::set<uint64_t> KeptByRules(std::span<const Generation> generations, const Retention& retention) {
   std::set<uint64_t> kept;
   for (const auto& [number, age_ms] : AgesMs(generations)) {
     if (age_ms < retention.age_ms) kept.insert(number);
   }
-  const size_t newest = std::min<uint64_t>(std::max<uint64_t>(retention.count, 1), generations.size());
-  for (const Generation& each : generations.last(newest)) kept.insert(each.number);
+  if (!generations.empty()) kept.insert(generations.back().number);
+  uint64_t counted = 0;
+  for (auto each = generations.rbegin(); each != generations.rend(); ++each) {
+    if (!each->trimmed && ++counted <= retention.count) kept.insert(each->number);
+  }
   KeepLastOfPeriods(generations, retention.daily, SameDay, kept);
   KeepLastOfPeriods(generations, retention.weekly, MondayOf, kept);
   KeepLastOfPeriods(generations, retention.monthly, FirstOfMonth, kept);
-  // While release 0.4 takes the backups, only an earlier head records the rules.
-  const auto records = std::find_if_not(generations.rbegin(), generations.rend(), InheritsRules);
-  if (records != generations.rend()) kept.insert(records->number);
   return kept;
 }
 
@@ -78,18 +65,11 @@ Retention LongerOf(const Retention& a, const Retention& b) {
           std::max(a.weekly, b.weekly), std::max(a.monthly, b.monthly)};
 }
 
-Retention RememberedRetention(std::span<const Generation> generations) {
-  return generations.empty() ? Retention()
-                             : RetentionsByCluster(generations).at(generations.back().cluster_id);
-}
-
 std::map<uint64_t, Retention> RetentionsByCluster(std::span<const Generation> generations) {
   std::map<uint64_t, Retention> retentions;
-  std::optional<Retention> hidden;  // the last that a head has hidden from release 0.4
   Retention current;
   for (const Generation& each : generations) {
-    if (each.stops_old_prunes) hidden = each.retention;
-    if (!each.is_old()) current = RetentionAfter(each, hidden);
+    if (!each.is_old()) current = each.retention;
     retentions[each.cluster_id] = current;
   }
   return retentions;

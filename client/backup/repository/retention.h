@@ -28,9 +28,6 @@ Retention LongerOf(const Retention& a, const Retention& b);
 
 // `generations` has the oldest first, and the results go by their numbers.
 
-// That of the newest head. If release 0.4 has copied kKeepEverything into it, earlier heads say what was
-// meant.
-Retention RememberedRetention(std::span<const Generation> generations);
 // By cluster id: the retention that each cluster had at its last generation.
 std::map<uint64_t, Retention> RetentionsByCluster(std::span<const Generation> generations);
 

@@ -60,6 +60,7 @@ class Earlier {
     return !unwanted_.contains(chunk.pack) && CheckIsStored(store_, usable_, chunk).ok();
   }
 
+  // Release 0.4 wrote packs with several keyspaces, which a trim could not free.
   void NoteKeyspace(const ChunkRef& chunk) {
     if (keyspaces_.try_emplace(chunk.pack, chunk.mark.keyspace).first->second != chunk.mark.keyspace)
       unwanted_.insert(chunk.pack);
@@ -78,14 +79,8 @@ class Earlier {
 
   absl::Status JudgePacks(const Manifest& manifest, absl::Time written) {
     uint64_t bytes = 0;
-    absl::btree_map<uint64_t, uint32_t> keyspace_of;
-    std::set<uint64_t> mixed;  // release 0.4 wrote packs with several keyspaces
     const absl::StatusOr<ChunkTotals> walked = WalkChunks(manifest, note_, [&](const ChunkRef& chunk) {
       options_.progress("checking earlier backups", bytes += chunk.bytes, manifest.generation.bytes);
-      const uint32_t keyspace = chunk.mark.keyspace;
-      if (!manifest.generation.packed_apart &&
-          keyspace_of.emplace(chunk.pack, keyspace).first->second != keyspace)
-        mixed.insert(chunk.pack);
       ++used_[chunk.pack].chunks;
       used_[chunk.pack].bytes += chunk.bytes;
       NoteKeyspace(chunk);
@@ -95,7 +90,6 @@ class Earlier {
                                                                       : absl::OkStatus();
     });
     if (!walked.ok()) return walked.status();
-    for (const uint64_t pack : mixed) usable_.erase(pack);
     absl::erase_if(usable_, [&](const auto& pack) {
       return used_.contains(pack.first) && used_[pack.first].bytes < pack.second.bytes / 2;
     });

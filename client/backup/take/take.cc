@@ -46,12 +46,12 @@ absl::Status CheckSameCluster(const ObjectStore& store, const History& history, 
 std::string AdoptionWarning(const History& history, uint64_t cluster_id) {
   if (OwnerOf(history) == 0 || OwnerOf(history) == cluster_id) {
     return "no other cluster owned this repository. Leave --adopt out of regular backups, or a copy of the "
-           "job could take "
-           "the repository away from this cluster";
+           "job could take the repository away from this cluster";
   }
   return "the repository now belongs to this cluster, and refuses backups of cluster " +
          HexOf(OwnerOf(history)) +
-         ". That cluster's generations expire as before, except its last: generation " +
+         ". That cluster's generations expire as before, unless it still tries to back up. Its last does "
+         "not: generation " +
          std::to_string(history.generations.back().number) +
          " stays until you remove it with gyre backups forget";
 }
@@ -66,16 +66,26 @@ void SetRetention(const History& history, const RetentionChange& change, Generat
   // Whoever believes that the age is months may have lowered the counts, too.
   if (const Retention longer = LongerOf(retention, before); change.age_in_minutes && longer != retention) {
     const uint64_t minutes = retention.age_ms / 60'000;
-    warnings.push_back(
-        absl::Substitute("in --keep-for $0m the unit is minutes, so the retention was not shortened. For "
-                         "months write $0mo. If you mean "
-                         "minutes, give the same flags to gyre backups prune, or write $1s",
-                         minutes, minutes * 60));
+    warnings.push_back(absl::Substitute(
+        "in --keep-for $0m the unit is minutes, so the retention was not shortened. For "
+        "months write $0mo. If you mean minutes, give the same flags to gyre backups prune, or write $1s",
+        minutes, minutes * 60));
     retention = longer;
   }
-  // Release 0.4 would apply this retention to the generations of former owners.
-  for (const auto& [cluster, own] : by_cluster)
-    generation.stops_old_prunes |= cluster != generation.cluster_id && LongerOf(own, retention) != retention;
+}
+
+// Release 0.4 knows no calendar counts, and would apply the newest retention to former owners, too.
+bool OldPrunesWouldErase(const History& history, const Generation& next) {
+  return next.retention.has_calendar() ||
+         std::ranges::any_of(RetentionsByCluster(history.generations), [&](const auto& each) {
+           return each.first != next.cluster_id && LongerOf(each.second, next.retention) != next.retention;
+         });
+}
+
+// Whether release 0.4 has written to the repository, and can still use it.
+bool ServesOldRelease(const History& history) {
+  return !std::ranges::all_of(history.generations, &Generation::packed_apart) &&
+         std::ranges::none_of(history.generations, &Generation::stops_old_prunes);
 }
 
 std::vector<SavedKeyspace> KeyspacesOf(const std::map<std::string, FetchedNode>& nodes,
@@ -151,6 +161,7 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
     claim_.adopts_from = OwnerOf(*history);
     result_.warnings.push_back(AdoptionWarning(*history, cluster.cluster_id));
   } else if (absl::Status status = CheckSameCluster(store_, *history, cluster); !status.ok()) {
+    NoteRefusal(store_, *history, cluster.cluster_id).IgnoreError();
     return status;
   }
   Generation& generation = manifest_.generation;
@@ -160,6 +171,12 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   generation.chunk_rows = ChunkRows(cluster, history->Latest(), store_.key() != nullptr);
   generation.packed_apart = true;
   SetRetention(*history, options_.retention, generation, result_.warnings);
+  generation.stops_old_prunes = OldPrunesWouldErase(*history, generation);
+  if (generation.stops_old_prunes && ServesOldRelease(*history)) {
+    result_.warnings.emplace_back(
+        "this repository now needs gyre 0.5 or later, because a prune by 0.4 would remove generations that "
+        "have to stay");
+  }
   const absl::StatusOr<uint64_t> damaged = AddEarlierChunks(
       store_, *history, {generation.chunk_rows, options_.verify, options_.progress, generation.retention},
       index_);

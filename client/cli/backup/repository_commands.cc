@@ -150,8 +150,8 @@ void CheckGenerations(Session& session, const OpenedRepository& repository, cons
 
 void PruneGenerations(Session& session, const OpenedRepository& repository, const RepositoryFlags& flags) {
   const backup::Retention retention = flags.retention.AppliedTo(repository.history.retention());
-  backup::PruneOptions options = {.dry_run = flags.dry_run, .now = absl::Now()};
-  if (flags.retention != backup::RetentionChange()) options.retention = retention;
+  const backup::PruneOptions options = {
+      .retention = flags.retention, .dry_run = flags.dry_run, .now = absl::Now()};
   const absl::StatusOr<backup::PruneResult> pruned = backup::Prune(repository.store, options);
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   if (pruned->blocked) return session.FailHere(absl::DataLossError(pruned->postponed));

@@ -92,7 +92,7 @@ size_t ChunksStored(MemoryStore& store) {
 }
 
 absl::StatusOr<PruneResult> KeepOne(ObjectStore& store, absl::Duration ahead = {}) {
-  return Prune(store, {.retention = Retention{1, 0}, .now = absl::Now() + ahead});
+  return Prune(store, {.retention = {.count = 1, .age_ms = 0}, .now = absl::Now() + ahead});
 }
 
 // The storage's clock has moved on, too.

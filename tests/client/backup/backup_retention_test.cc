@@ -51,18 +51,24 @@ TEST(BackupCalendar, APeriodKeepsItsLastCompleteGeneration) {
   EXPECT_THAT(Expired(all, kThreeMonths), ElementsAre(1, 3));
 }
 
-TEST(BackupCalendar, TheRulesOutlastHeadsOfTheLastRelease) {
-  std::vector<Generation> all = GenerationsInMonths({1, 1, 1});
-  all[0].retention = kThreeMonths;
-  all[0].parts = {"packs"};
-  const std::string head = EncodeGeneration(all[0]);
-  EXPECT_THAT(head, HasSubstr(R"("keep":4294967295,"keep_for_ms":31536000000000,)"));
-  all[0] = DecodeGeneration(head).value();
-  all[1].retention = all[2].retention = kKeepEverything;
-  EXPECT_EQ(RememberedRetention(all), kThreeMonths);
-  EXPECT_THAT(Expired(all, kThreeMonths), ElementsAre(2));
-  all[2].retention.count = 5;
-  EXPECT_EQ(RememberedRetention(all), (Retention{.count = 5, .age_ms = 0, .monthly = 3}));
+TEST(BackupCalendar, OnlyItsHeadsHaveAFormatThatTheLastReleaseRefuses) {
+  MemoryStore store;
+  FakeCluster cluster(7);
+  const auto head = [&](const RetentionChange& change) {
+    return EncodeGeneration(cluster.BackUp(store, {.retention = change}).value().generation);
+  };
+  EXPECT_THAT(head({.count = 1, .age_ms = 2}), HasSubstr(R"("format":3,)"));
+  EXPECT_THAT(head({.daily = 3, .weekly = 4, .monthly = 5}), HasSubstr(R"("format":5,)"));
+  EXPECT_EQ(DecodeGeneration(head({})).value().retention, (Retention{1, 2, 3, 4, 5}));
+  EXPECT_THAT(head({.daily = 0, .weekly = 0, .monthly = 0}), HasSubstr(R"("format":3,)"));
+}
+
+TEST(BackupTrimmable, ATrimmedGenerationTakesNoPlaceAmongTheNewest) {
+  std::vector<Generation> all = {GenerationOf(1, {"apples"}), GenerationOf(2, {"carts"}),
+                                 GenerationOf(3, {"apples"})};
+  all[1].trimmed.emplace();
+  EXPECT_THAT(Expired(all, {2, 0}), ElementsAre());
+  EXPECT_THAT(Expired(all, {1, 0}), ElementsAre(1));
 }
 
 TEST(BackupMinutes, TheyLengthenARetentionButNeverShortenIt) {

@@ -73,11 +73,12 @@ class Retention(ClusterTest):
             self.new.backup(restored, "--adopt", *KEEP_ONE)
             wait_until("the alert is armed", lambda: restored.nodes[0].metric("gyre_last_backup_timestamp_seconds") > 0)
             self.assertEqual(self.new.backup(restored)["warnings"], [])
-        for repository in (self.new, self.old) if "CLI_RELEASED" in os.environ else (self.new,):
-            self.assert_json_error(1, repository.run("backup", cluster=self.cluster), "another cluster")
-            repository.must("prune")
+        if "CLI_RELEASED" in os.environ:
+            self.assert_json_error(1, self.old.run("prune"), "a later version")
+        self.assertEqual(self.new.must("prune", *KEEP_ONE, "--dry-run")["removed"], [1])
+        self.assert_json_error(1, self.new.run("backup", cluster=self.cluster), "another cluster")
+        self.assertIn("has tried to back up", str(self.new.must("prune", *KEEP_ONE)["warnings"]))
         self.assertEqual(self.new.numbers(), [1, 2, 4])
-        self.assertEqual(self.new.must("prune", *KEEP_ONE)["removed"], [1])
 
     @needs_released
     def test_the_last_release_prunes_nothing_that_the_calendar_keeps(self):
@@ -92,14 +93,16 @@ class Retention(ClusterTest):
                 node.stop()
                 clock.set_ahead(to_noon + days * DAY)
                 cluster.start()
-                self.new.backup(cluster, *KEEP_ONE, "--keep-daily", 1, "--keep-weekly", 2, "--keep-monthly", 3)
-            for flags in ((), KEEP_ONE[:2], KEEP_ONE[2:]):
-                self.assertEqual(self.old.must("prune", *flags)["removed"], [])
-            self.old.backup(cluster)
-            self.old.backup(cluster, "--keep-for", "0s")
-            self.assertEqual(self.new.must("prune")["removed"], [4])
+                if days == 0:
+                    self.old.backup(cluster)
+                    continue
+                taken = self.new.backup(cluster, *KEEP_ONE, "--keep-daily", 1, "--keep-weekly", 2, "--keep-monthly", 3)
+                self.assertEqual("needs gyre 0.5" in str(taken["warnings"]), days == 40)
+            for flags in ((), KEEP_ONE):
+                self.assert_json_error(1, self.old.run("prune", *flags), "a later version")
+                self.assert_json_error(1, self.old.run("backup", *flags, cluster=cluster), "a later version")
             self.new.backup(cluster)
-        self.assertEqual(self.new.numbers(), [1, 2, 6])
+        self.assertEqual(self.new.numbers(), [1, 2, 4])
         self.new.must("check")
         listed = self.new.must("list")
         self.assertEqual([listed["keep" + each] for each in ("", "_for_ms", "_daily", "_weekly", "_monthly")], [1, 0, 1, 2, 3])
