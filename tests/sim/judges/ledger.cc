@@ -106,7 +106,9 @@ void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const R
   });
   for (const Version& version : record.versions) {
     Value& value = entry.values[version.value];
-    if (std::ranges::count(value.dots, version.dot) == 0) value.dots.push_back(version.dot);
+    if (std::ranges::count(value.dots, version.dot) > 0) continue;
+    value.dots.push_back(version.dot);
+    if (world_.sets()) NoteLaterAdds(entry, version.dot, value);
   }
   if (!minted) return;
   std::set<std::string> puts;
@@ -133,7 +135,7 @@ void Ledger::Written(NodeId writer, Entry& entry, const Record& record, const st
         std::ranges::count(record.superseded, value.write_id, &SupersededWrite::write_id) == 0)
       continue;
     value.replaced = entry.may_replace;
-    value.replaced_by = puts;
+    value.replaced_by.insert(puts.begin(), puts.end());
     if (value.forgetful_writers.contains(writer)) value.may_vanish = Excuse::kForgetfulWriter;
   }
 }

@@ -108,6 +108,7 @@ class Ledger {
 
   // Members of sets: ledger_sets.cc.
   static void RemoveAsked(Entry& entry, const CausalContext& context);
+  static void NoteLaterAdds(const Entry& entry, const Dot& dot, Value& add);
   bool MayBeAbsent(Entry& entry, const std::string& add);
   void JudgeMember(Entry& entry, bool present);
 
