@@ -1,6 +1,7 @@
 // Renames each object, and seals it whole.
 #include "client/backup/encryption/encrypted_store.h"
 
+#include <absl/strings/match.h>
 #include <algorithm>
 
 #include "client/backup/encryption/sealed.h"
@@ -11,6 +12,7 @@ namespace {
 
 constexpr uint64_t kSealedObjectBytesMax =
     (uint64_t{1} << 30) + kSealedHeaderBytes + SecretKey::kBoxOverheadBytes;
+constexpr char kBrokenSeal[] = " is damaged: it was changed, cut, or swapped with another file";
 
 bool PassesUnsealed(const std::string& name) { return name.starts_with(kPacks) || name.starts_with(kLeases); }
 
@@ -22,10 +24,7 @@ absl::StatusOr<std::string> EncryptedStore::Read(const std::string& name, uint64
   const absl::StatusOr<std::string> sealed = store_->Read(EncryptedName(name), 0, kSealedObjectBytesMax);
   if (!sealed.ok()) return sealed.status();
   std::optional<std::string> content = OpenObject(unlocked_.key, name, *sealed);
-  if (!content) {
-    return absl::DataLossError(location() + "/" + EncryptedName(name) +
-                               " is damaged: it was changed, cut, or swapped with another file");
-  }
+  if (!content) return absl::DataLossError(location() + "/" + EncryptedName(name) + kBrokenSeal);
   content->erase(0, offset);
   content->resize(std::min<uint64_t>(content->size(), bytes_max));
   return *std::move(content);
@@ -69,6 +68,10 @@ std::vector<std::string> EncryptedStore::warnings() const {
   std::vector<std::string> all = store_->warnings();
   all.insert(all.end(), unlocked_.warnings.begin(), unlocked_.warnings.end());
   return all;
+}
+
+bool IsBrokenSeal(const absl::Status& status) {
+  return absl::IsDataLoss(status) && absl::EndsWith(status.message(), kBrokenSeal);
 }
 
 std::unique_ptr<ObjectStore> EncryptedLike(const ObjectStore& repository,

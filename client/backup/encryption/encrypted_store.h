@@ -39,6 +39,9 @@ class EncryptedStore final : public ObjectStore {
   const UnlockedKey unlocked_;
 };
 
+// Whether Read has failed because of the object's bytes. Unlike a DATA_LOSS of the storage, that lasts.
+bool IsBrokenSeal(const absl::Status& status);
+
 // For what a command keeps outside of `repository`: `store`, encrypted with the repository's key if that has
 // one. nullptr stays nullptr.
 std::unique_ptr<ObjectStore> EncryptedLike(const ObjectStore& repository, std::unique_ptr<ObjectStore> store);

@@ -24,7 +24,8 @@ std::array<std::string, 2> NamesOfKeyFile(const std::string& file) {
 struct KeyFolder {
   std::map<std::string, std::string> sound;    // contents by name
   std::map<std::string, std::string> damaged;  // reasons by name
-  std::vector<std::string> unfinished;         // what interrupted writes have left
+  std::set<std::string> unreadable;     // the damaged files that are archived, or that the disk cannot read
+  std::vector<std::string> unfinished;  // what interrupted writes have left
 
   bool empty() const { return sound.empty() && damaged.empty(); }
   bool Has(const std::string& name, const std::string& file) const {
@@ -57,6 +58,7 @@ absl::StatusOr<KeyFolder> ReadKeyFolderOnce(ObjectStore& store) {
   }
   for (const std::string& name : names) {
     absl::StatusOr<std::string> file = store.Read(name, 0, kKeyFileBytesMax);
+    if (absl::IsDataLoss(file.status())) folder.unreadable.insert(name);
     if (file.ok()) status = CheckKeyFile(*file);
     if (file.ok() && !status.ok())
       file = absl::Status(status.code(), store.location() + "/" + name + " " + std::string(status.message()));
@@ -244,9 +246,16 @@ absl::Status ReplaceKeyFiles(ObjectStore& store, const SecretKey& key, std::stri
   const absl::StatusOr<KeyFolder> before = ReadKeyFolder(store);
   if (!before.ok()) return before.status();
   if (absl::Status status = WriteKeyFile(store, *before, *successor); !status.ok()) return status;
+  // An unreadable file may be the last copy of another key, unless its name shows that it holds this one.
+  std::set<std::string> unknown = before->unreadable;
+  for (const std::string& file : before->FilesOf(key.id())) {
+    for (const std::string& name : NamesOfKeyFile(file)) unknown.erase(name);
+  }
   // A damaged or unfinished copy may still yield the key to the old passphrase.
   std::vector<std::string> outdated = before->unfinished;
-  for (const auto& [name, why] : before->damaged) outdated.push_back(name);
+  for (const auto& [name, why] : before->damaged) {
+    if (!unknown.contains(name)) outdated.push_back(name);
+  }
   for (const auto& [name, file] : before->sound) {
     if (KeyIdIn(file) == key.id()) outdated.push_back(name);
   }
@@ -256,7 +265,10 @@ absl::Status ReplaceKeyFiles(ObjectStore& store, const SecretKey& key, std::stri
                                  std::string(status.message())};
     }
   }
-  return absl::OkStatus();
+  if (unknown.empty()) return absl::OkStatus();
+  return absl::DataLossError("the new passphrase works, but an old one may open a key file that stays: " +
+                             before->damaged.at(*unknown.begin()) +
+                             ". Delete that file if gyre backups check finds all generations sound");
 }
 
 }  // namespace gyre::backup

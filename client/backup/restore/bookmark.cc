@@ -35,7 +35,9 @@ absl::StatusOr<std::optional<Place>> Bookmark::Load() {
   if (absl::IsNotFound(text.status()))
     text = repository_.Read(name_, 0, kPlaceBytesMax);  // where 0.3 keeps it
   if (absl::IsUnavailable(text.status())) return text.status();
-  return DecodePlace(text.value_or(""));
+  std::optional<Place> place = DecodePlace(text.value_or(""));
+  was_damaged_ = !place && (text.ok() || absl::IsDataLoss(text.status()));
+  return place;
 }
 
 bool Bookmark::Save(const Place& place) {

@@ -18,6 +18,8 @@ class Bookmark {
 
   // nullopt: no restore was interrupted, or its place is damaged.
   absl::StatusOr<std::optional<Place>> Load();
+  // Whether Load has found a damaged or unreadable place in the repository.
+  bool was_damaged() const { return was_damaged_; }
   // False if it can be kept nowhere. The restore works all the same.
   bool Save(const Place& place);
   void Remove();
@@ -27,6 +29,7 @@ class Bookmark {
   const std::string name_;
   std::unique_ptr<ObjectStore> here_;  // gyre's folder in XDG_STATE_HOME or ~/.local/state, once that is used
   bool repository_refuses_ = false;
+  bool was_damaged_ = false;
 };
 
 }  // namespace gyre::backup

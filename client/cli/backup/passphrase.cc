@@ -60,6 +60,21 @@ absl::StatusOr<std::string> PassphraseIn(const absl::StatusOr<std::string>& give
   return text;
 }
 
+// For a new passphrase it runs twice. A command that generates one, or prints a time beside it, would lock
+// the repository for ever.
+absl::StatusOr<std::string> PassphraseOfCommand(const std::string& command, bool is_new) {
+  const auto run = [&]() -> absl::StatusOr<std::string> {
+    const absl::StatusOr<std::string> output = backup::CommandOutput(command);
+    if (output.ok()) return PassphraseIn(output, "the output of the passphrase command", is_new);
+    return absl::FailedPreconditionError("the passphrase command " + std::string(output.status().message()));
+  };
+  absl::StatusOr<std::string> first = run();
+  if (!first.ok() || !is_new || run() == first) return first;
+  return absl::InvalidArgumentError(
+      "the passphrase command did not print the same passphrase twice, so nothing was changed. Save the "
+      "passphrase first, and give that file, or a command that looks it up");
+}
+
 // Each of these mistakes would otherwise create a plain repository in silence.
 absl::Status TakePassphraseVariables(PassphraseFlags& flags) {
   for (const auto& [name, field] : {std::pair("GYRE_PASSPHRASE_FILE", &flags.file),
@@ -101,11 +116,7 @@ absl::StatusOr<std::string> ReadPassphrase(const PassphraseFlags& flags, bool is
   if (!flags.file.empty())
     return PassphraseIn(ReadInput(flags.file, 4 * kPassphraseBytesMax), "the passphrase file " + flags.file,
                         is_new);
-  if (!flags.command.empty()) {
-    const absl::StatusOr<std::string> output = backup::CommandOutput(flags.command);
-    if (output.ok()) return PassphraseIn(output, "the output of the passphrase command", is_new);
-    return absl::FailedPreconditionError("the passphrase command " + std::string(output.status().message()));
-  }
+  if (!flags.command.empty()) return PassphraseOfCommand(flags.command, is_new);
   if (!SomebodyCanBeAsked()) {
     return absl::InvalidArgumentError(
         "an encrypted repository needs a passphrase, and there is no terminal to ask for it; give --" +

@@ -31,8 +31,7 @@ void ChangePassphrase(Session& session, const PassphraseChange& change) {
   if (!running.ok() || !running->empty()) {
     session.Note(
         warnings.emplace_back("a backup may be running, and may bring the old passphrase back. When it has "
-                              "ended, gyre backups list "
-                              "warns if it did"));
+                              "ended, gyre backups list warns if it did"));
   }
   if (session.json) return session.Print(Json{{"changed", true}, {"warnings", warnings}});
   session.Print("changed the passphrase of " + change.location);
@@ -51,9 +50,9 @@ void AddPassphraseCommand(CLI::App& backups, Session& session) {
           "rewritten. The key itself stays the same, so if the old passphrase has leaked, begin a new "
           "repository.",
           {{"Take an encrypted backup, and change its passphrase",
-            "openssl rand -base64 24 > old.txt\n"
+            "(umask 077; set -C; openssl rand -base64 24 > old.txt)\n"
             "gyre cluster backup ./vault --passphrase-file old.txt\n"
-            "openssl rand -base64 24 > new.txt\n"
+            "(umask 077; set -C; openssl rand -base64 24 > new.txt)\n"
             "gyre backups passphrase ./vault --passphrase-file old.txt --new-passphrase-file new.txt"}});
   command.callback([&session, change] { ChangePassphrase(session, *change); });
 }

@@ -5,11 +5,25 @@
 #include <fstream>
 
 #include "client/backup/encryption/encrypted_store.h"
+#include "client/backup/prune/prune.h"
 #include "client/backup/restore/bookmark.h"
-#include "tests/client/backup/backup_world.h"
+#include "tests/client/backup/fake_cluster.h"
 
 namespace gyre::backup {
 namespace {
+
+class PartlyUnreadableStore final : public MemoryStore {
+ public:
+  PartlyUnreadableStore(const MemoryStore& real, std::set<std::string> names)
+      : MemoryStore(real), names_(std::move(names)) {}
+  absl::StatusOr<std::string> Read(const std::string& name, uint64_t offset, uint64_t bytes_max) override {
+    if (names_.contains(name)) return absl::DataLossError(name + " is archived");
+    return MemoryStore::Read(name, offset, bytes_max);
+  }
+
+ private:
+  const std::set<std::string> names_;
+};
 
 class BackupKeys : public testing::Test {
  protected:
@@ -17,7 +31,7 @@ class BackupKeys : public testing::Test {
   using Opened = absl::StatusOr<std::unique_ptr<ObjectStore>>;
 
   Opened Open(const std::string& passphrase, const Hook& hook = absl::OkStatus) {
-    auto store = std::make_unique<MemoryStore>(real_);
+    auto store = std::make_unique<PartlyUnreadableStore>(real_, unreadable_);
     store->before = hook;
     return OpenRepositoryIn(std::move(store), /*create=*/true,
                             {.required = true, .passphrase = [&](bool) { return passphrase; }, .cost = 1});
@@ -61,6 +75,7 @@ class BackupKeys : public testing::Test {
   static absl::Status Kill() { return absl::UnavailableError("killed"); }
 
   MemoryStore real_;
+  std::set<std::string> unreadable_;  // applies to the stores that Open returns from then on
 };
 
 TEST_F(BackupKeys, AKilledFirstBackupCanBeRepeated) {
@@ -189,6 +204,49 @@ TEST_F(BackupKeys, TheKeyOfAnotherRepositoryIsNeitherUsedNorRemoved) {
     if (!foreign.contains(name)) real_.objects().erase(name);
   }
   EXPECT_THAT(MessageOf(Open("old").status()), testing::HasSubstr("belong to different repositories"));
+}
+
+// The whole repository is archived, and the operator puts the wrong copy of the key files back.
+TEST_F(BackupKeys, AChangeKeepsAnUnreadableFileThatMayHoldAnotherKey) {
+  ASSERT_TRUE(Open("old").ok());
+  const auto foreign = std::exchange(real_.objects(), {});
+  ASSERT_TRUE(AddHead(Open("old")).ok());
+  for (const auto& [name, object] : real_.objects()) unreadable_.insert(name);
+  real_.objects().insert(foreign.begin(), foreign.end());
+  EXPECT_THAT(MessageOf(Change(Open("old"), "new")), testing::HasSubstr("a key file that stays"));
+  unreadable_.clear();
+  EXPECT_EQ(HeadsFor("old"), 1U);
+}
+
+TEST_F(BackupKeys, AChangeRemovesAnUnreadableCopyOfItsOwnKeyFile) {
+  ASSERT_TRUE(AddHead(Open("old")).ok());
+  unreadable_ = {KeyFiles()[0]};
+  EXPECT_EQ(Change(Open("old"), "new"), absl::OkStatus());
+  EXPECT_EQ(KeyFiles().size(), 2U);
+}
+
+TEST_F(BackupKeys, AnUnreadableCheckpointStopsAPruneButADamagedOneDoesNot) {
+  const std::unique_ptr<ObjectStore> store = Open("old").value();
+  FakeCluster cluster(7);
+  cluster.keyspaces[1] = {"default", {{"key", Put(1, "v")}}};
+  for (int i = 0; i < 2; ++i, cluster.now_ms += 1000)
+    ASSERT_TRUE(cluster.BackUp(*store, {.retention = {.count = 1, .age_ms = 0}}).ok());
+  ASSERT_TRUE(
+      Bookmark(*store, PlaceName(7)).Save({.manifest = HexOf(ReadHistory(*store)->Find(1)->manifest)}));
+  const PruneOptions keep_one = {.now = absl::Now()};
+  const std::string name = EncryptedName(kRestores + PlaceName(7));
+
+  unreadable_ = {name};
+  EXPECT_THAT(MessageOf(Prune(*Open("old").value(), keep_one).status()),
+              testing::HasSubstr("delete the file"));
+  EXPECT_THAT(Prune(*store, keep_one).value().in_use, testing::ElementsAre(1));
+
+  real_.objects()[name].content.pop_back();
+  const PruneResult pruned = Prune(*store, keep_one).value();
+  EXPECT_THAT(pruned.removed, testing::ElementsAre(1));
+  EXPECT_THAT(pruned.warnings, testing::ElementsAre(testing::HasSubstr(name + " is damaged")));
+  real_.objects().erase(name);
+  EXPECT_THAT(Prune(*Open("old").value(), keep_one).value().warnings, testing::IsEmpty());
 }
 
 TEST_F(BackupKeys, BoundsTheNumberOfKeyFiles) {

@@ -5,7 +5,9 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import signal
+import subprocess
 import tempfile
 import termios
 import unittest
@@ -13,7 +15,7 @@ import unittest
 from backing_up import ALL, LONG_SECONDS, Repository, contents, saved_nodes
 from buckets import BUCKET, Minio, need_minio
 from cases import ClusterTest
-from cluster import ENVIRONMENT, GYRE
+from cluster import ENVIRONMENT, GYRE, GYRED
 from encrypting import PASSPHRASE, SAMPLE_KEY, WITH_PASSPHRASE, Key, cheap_key_files, load_orders
 from pages import read
 from terminal import Terminal
@@ -209,6 +211,34 @@ class Encrypted(ClusterTest):
         self.addCleanup(self.cluster.drop_keyspace, "copy")
         self.assertEqual(list(dict(found).values()), [True, False], "the names must differ, too")
         self.assertTrue(self.directory.restore(self.cluster, *AS_COPY)["resumed"])
+
+    def test_a_damaged_checkpoint_gets_warnings_and_stops_nothing(self):
+        self.begin(self.directory)
+        plain = InDirectory(self.home / "plain")
+        plain.backup(self.cluster)
+        for repository, folder in ((plain, "restores"), (self.directory, "encrypted-restores")):
+            name = f"{folder}/restore-{self.nodes[0].topology().cluster_id:016x}.json"
+            repository.write({name: b"damaged"})
+            warning, = repository.must("prune")["warnings"]
+            self.assertIn(name + " is damaged", warning)
+            restored = repository.run("restore", cluster=self.cluster)
+            self.assert_exit(0, restored)
+            self.assertIn("interrupted restore is damaged", json.loads(restored.stdout)["warnings"][0])
+            self.assertEqual(repository.must("prune")["warnings"], [])
+
+    def test_a_command_that_generates_a_passphrase_locks_nothing(self):
+        generate, words = "cat /proc/sys/kernel/random/uuid", "the same passphrase twice"
+        self.assert_exit(2, self.directory.run("backup", "--passphrase-command", generate, cluster=self.cluster), words)
+        self.assertEqual(self.directory.objects(), {})
+        objects = self.begin(self.directory)
+        self.assert_exit(2, self.directory.run("passphrase", "--new-passphrase-command", generate), words)
+        self.assertTrue(self.directory.objects() == objects)
+
+    def test_a_node_accepts_all_variables_of_the_command_line(self):
+        names = re.findall(r"GYRE_[A-Z_]+", subprocess.check_output([GYRE, "help", "environment"], env=ENVIRONMENT, text=True))
+        self.assertIn("GYRE_PASSPHRASE_FILE", names)
+        variables = dict.fromkeys([*names, "GYRE_PASSPHRASE"], "x")
+        subprocess.check_output([GYRED, "--check-config"], env={**ENVIRONMENT, **variables}, cwd=self.home)
 
     def test_passphrase_files_as_people_save_them(self):
         self.begin(self.directory)
