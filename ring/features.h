@@ -63,6 +63,10 @@ inline constexpr Feature kKeyspacesInRebalance = {4, "a change of keyspaces duri
 // An older node lists no changes, and does not know the call.
 inline constexpr Feature kWatching = {4, "a watch needs", "Upgrade it, or poll"};
 
+// An older node neither relays a watcher's long poll, nor answers one that a peer relays.
+inline constexpr Feature kRelayedWatch = {5, "a watch through another node needs",
+                                          "Upgrade it, or let the client reach each node's own address"};
+
 // An older node never rebuilds a store that has the only replica of some keys.
 inline constexpr Feature kAcceptDamage = {5, "accepting damage needs", "Upgrade it first"};
 

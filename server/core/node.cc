@@ -42,7 +42,7 @@ Node::Node(Config config, ActorClock clock)
       refill_(replica_, exchange_, refilled_, config.filling ? config.refill : std::nullopt),
       catch_up_({replica_, acceptor_, coordinator_.proposer(), exchange_, dropper_, movement_},
                 config.damage_accepted),
-      feed_(replica_.holdings(), clock_, config.limits.watch_bytes, config.self.value ^ config.first_op) {
+      feed_(replica_.holdings(), clock_, config.limits.watch_bytes, config.self, config.first_op) {
   replica_.holdings().SetOrphans(std::move(config.orphans));
 }
 
@@ -57,13 +57,14 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
   const size_t replies = out.replies.size();
   std::visit(Overloaded{
                  [&](ClientCall& call) {
-                   if (std::holds_alternative<ChangesCall>(call.call))
-                     return StepQuestion(turn, std::move(call));
+                   if (auto* const poll = std::get_if<ChangesCall>(&call.call))
+                     return StepQuestion(turn, {.id = call.ticket.value}, std::move(*poll), call.deadline);
                    const Origin origin = Origin::OfClient(call);
                    if (absl::Status status = ServesClients(); !status.ok())
                      return coordinator_.Refuse(turn, origin, std::move(status));
                    coordinator_.Begin(turn, origin, std::move(call.call), call.deadline);
                  },
+                 [&](PollCancelled& poll) { feed_.Cancel(turn, {.id = poll.ticket.value}); },
                  [&](FromPeer& message) { StepFromPeer(turn, std::move(message)); },
                  [&](Confirmations& stored) { StepConfirmations(turn, stored); },
                  [&](RowRead& read) { StepRowRead(now, turn, std::move(read)); },
@@ -111,10 +112,10 @@ void Node::Step(Now now, Input&& input, Outbox& out) {
   if (out.replies.size() > replies) NoticeReplies(turn, replies);
 }
 
-void Node::StepQuestion(const Turn& turn, ClientCall&& call) {
+void Node::StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Micros deadline) {
   if (absl::Status status = ServesClients(); !status.ok())
-    return turn.out.replies.push_back({.ticket = call.ticket, .result = {.status = std::move(status)}});
-  feed_.Ask(turn, call.ticket, std::get<ChangesCall>(std::move(call.call)), call.deadline);
+    return ChangeFeed::Refuse(turn, poller, std::move(status));
+  feed_.Ask(turn, poller, std::move(call), deadline);
 }
 
 // What one job has found out, and another waits for.

@@ -116,7 +116,7 @@ class Node {
   bool OwesOthers() const;
   Turn TurnAt(Now reading, Outbox& out);
   bool Hears(const Turn& turn, const FromPeer& input);
-  void StepQuestion(const Turn& turn, ClientCall&& call);
+  void StepQuestion(const Turn& turn, Poller poller, ChangesCall&& call, Micros deadline);
   void StepPeerUp(const Turn& turn, NodeId node);
   void StepPeerDown(const Turn& turn, NodeId node);
   void StepAnnounceStop(const Turn& turn);

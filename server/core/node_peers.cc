@@ -43,6 +43,8 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                  [&](peer::Forward& forward) {
                    if (input.arrived == Micros{}) input.arrived = turn.now.steady;
                    const Micros deadline = input.arrived + forward.timeout;
+                   if (auto* const poll = std::get_if<ChangesCall>(&forward.call))
+                     return StepQuestion(turn, {from, op}, std::move(*poll), deadline);
                    const Origin origin = Origin::OfPeer(input, forward.call);
                    if (draining_) return coordinator_.Refuse(turn, origin, ShutsDown());
                    // Its caller has gone on, and a delete would now meet what was written since.
@@ -55,7 +57,12 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                      return ahead_.push_back(std::move(input));
                    coordinator_.Begin(turn, origin, std::move(forward.call), deadline);
                  },
+                 [&](peer::CancelPoll&) {
+                   feed_.Cancel(turn, {from, op});
+                 },
                  [&](peer::ForwardReply& reply) {
+                   if (PollRelay::Owns(op))
+                     return feed_.relay().Answered(turn, from, op, std::move(reply.result));
                    coordinator_.ForwardReply(turn, from, op, std::move(reply.result));
                  },
                  [&](peer::StoreRow& store) {
@@ -156,6 +163,7 @@ void Node::StepPeerDown(const Turn& turn, NodeId node) {
   for (Streams* const streams : {&moved_, &refilled_}) streams->PeerLost(node);
   waiting_pages_.PeerLost(node);
   catch_up_.PeerLost(node);
+  feed_.relay().PeerLost(turn, node);
 }
 
 // An older copy speaks to nobody.

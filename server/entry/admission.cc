@@ -20,11 +20,11 @@ constexpr size_t kCopiesOfPage = 4;
 constexpr size_t kCallBytes = 1024;         // whatever it is
 constexpr size_t kSmallCost = 8 << 10;      // so small ones do not wait behind others
 constexpr size_t kGetBytesLeast = 1 << 10;  // however small the last ones were
-// A watcher's question waits in the lane nearly all the time, and the lane bounds its memory. All that wait
-// there cost less than any other call, so that they keep none from its turn.
+// A watcher's question waits in the lane nearly all the time, and the lane bounds its memory. A node with
+// nothing but questions counts as idle, so that they keep no call from its turn.
 constexpr size_t kQuestionCost = 1;
-constexpr size_t kIdleBytes = ChangesCall::kWaitingMax * kQuestionCost;
-static_assert(kIdleBytes <= kCallBytes);
+constexpr size_t kIdleBytes = (ChangesCall::kWaitingMax + ChangesCall::kRelayedMax) * kQuestionCost;
+static_assert(kIdleBytes < kSmallCost);
 
 size_t PayloadOf(const Call& call) {
   const auto add = [](size_t sum, const std::string& context) { return sum + context.size(); };
@@ -222,6 +222,12 @@ void Admission::Drop(Share& share) {
     std::erase(line_, &share);
   }
   Refuse(share, std::move(taken));
+}
+
+void Admission::CancelPoll(Ticket ticket) {
+  std::vector<Input> one;
+  one.emplace_back(PollCancelled{ticket});
+  lanes_.ToKeys(std::move(one));
 }
 
 // Charged first, as who is answered gives the cost back.

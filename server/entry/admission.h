@@ -74,6 +74,8 @@ class Admission {
   void Tick();
   // Refuses all that waits of one whose client is gone. REQUIRES: its lock is not held.
   void Drop(Share& share);
+  // Ends a watcher's long poll whose client is gone, if it still waits in the lane. REQUIRES: as for Drop.
+  void CancelPoll(Ticket ticket);
   // From now on nobody waits: the lane is about to refuse whatever comes.
   void End();
 

@@ -130,6 +130,9 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&lane] { return lane.Read().watch.bytes; });
   gauge("gyre_watch_questions_waiting", "Watch long polls waiting for a change; at most 1,024.",
         [&lane] { return lane.Read().watch.waiting; });
+  gauge("gyre_watch_questions_relayed",
+        "Watch long polls that this node is relaying to others; at most 2,048.",
+        [&lane] { return lane.Read().watch.relayed; });
   total("gyre_watch_entries_total", "Key changes recorded for watchers.",
         [&lane] { return lane.Read().watch.entries; });
   total("gyre_watch_questions_total", "Watch long polls received.",
@@ -274,11 +277,17 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   metrics.AddFamily(
       Metrics::Kind::kCounter, "gyre_thread_busy_seconds_total",
       "CPU time by thread. The event loop (lane) and the commit thread are saturated at a rate of 1.",
-      [times = ThreadTimes()]() mutable {
+      [times = ThreadTimes(), &lanes = parts.lanes]() mutable {
         Metrics::Samples samples;
-        for (const auto& [thread, seconds] : times.Read()) samples.push_back({{{"thread", thread}}, seconds});
+        for (const auto& [thread, seconds] : times.Read()) {
+          const double borrowed = thread == "lane" ? absl::ToDoubleSeconds(lanes.borrowed_time()) : 0;
+          samples.push_back({{{"thread", thread}}, seconds + borrowed});
+        }
         return samples;
       });
+  total("gyre_lane_borrowed_seconds_total",
+        "Elapsed time of the event loop's turns that gRPC's threads and the commit thread took.",
+        [&lanes = parts.lanes] { return absl::ToDoubleSeconds(lanes.borrowed_time()); });
   gauge("gyre_nodes_known", "Nodes known through gossip, this one included.",
         [&state] { return state.known()->size(); });
   if (parts.certificate != nullptr) {

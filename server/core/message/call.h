@@ -111,10 +111,12 @@ struct PutPageCall {
     return sum;
   }
 };
-// The node that is asked answers it alone, so no coordinator sees it.
+// One node answers it alone, so no coordinator sees it.
 struct ChangesCall {
   static constexpr uint32_t kWaitMsMax = 10'000;
   static constexpr size_t kWaitingMax = 1024;  // at one node
+  static constexpr size_t kRelayedMax =
+      2 * kWaitingMax;  // So as many watchers reach three replicas through one.
   std::string keyspace;
   std::string prefix;
   std::string position;
@@ -123,6 +125,8 @@ struct ChangesCall {
   NodeId node = {};
   uint64_t sources_version = 0;
   bool sources_only = false;
+  bool relay = false;
+  uint64_t first_cluster_id = 0;
 };
 using Call = std::variant<PutCall, GetCall, DeleteCall, ScanCall, PutPageCall, ChangesCall>;
 
@@ -164,6 +168,7 @@ struct ChangesResult {
     uint32_t replicas = 0;
     std::vector<uint64_t> nodes = {};
     std::vector<uint64_t> given_up = {};
+    uint64_t first_cluster_id = 0;
   };
   std::vector<std::string> keys;
   std::string position;

@@ -57,6 +57,7 @@ struct Forward {
 struct ForwardReply {
   CallResult result;
 };
+struct CancelPoll {};
 struct StoreRow {
   std::string row_key;
   RecordBytes record;
@@ -215,7 +216,7 @@ struct Message {
   std::variant<peer::Forward, peer::ForwardReply, peer::StoreRow, peer::StoreReply, peer::FetchRow,
                peer::FetchReply, peer::FetchPage, peer::FetchPageReply, peer::CompareSums,
                peer::CompareSumsReply, peer::CompareRows, peer::CompareRowsReply, peer::CutState,
-               peer::Propose, peer::Vote, peer::Reach, peer::StorePage>
+               peer::Propose, peer::Vote, peer::Reach, peer::StorePage, peer::CancelPoll>
       body;
 };
 
@@ -246,6 +247,10 @@ struct ClientCall {
   Call call;
   Micros deadline;
   Micros arrived = {};
+};
+// The client of this ChangesCall has left. If the call still waits, it is answered with CANCELLED.
+struct PollCancelled {
+  Ticket ticket;
 };
 struct FromPeer {
   NodeId from;
@@ -386,10 +391,10 @@ struct BulkDone {
 // An operator's word: a node that is closed goes on without what too many replicas have lost.
 struct AcceptLoss {};
 
-using Input =
-    std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
-                 StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint, EraseRow,
-                 ControlMoves, FullPartitions, AcceptLoss, Confirmations, BulkDone, AnnounceStop, NewLimits>;
+using Input = std::variant<ClientCall, FromPeer, RowRead, PageRead, Committed, PeerUp, PeerDown, NewLayouts,
+                           StoreHealth, Drain, ResumeWrite, SumsRead, RepairNow, AwaitHints, ResumeHint,
+                           EraseRow, ControlMoves, FullPartitions, AcceptLoss, Confirmations, BulkDone,
+                           AnnounceStop, NewLimits, PollCancelled>;
 
 // Everything the core wants done, in order. Filled by Step and Tick, emptied by the lane.
 struct Outbox {

@@ -11,12 +11,13 @@
 namespace gyre {
 namespace {
 
-void RefuseQuestion(const Turn& turn, Ticket ticket, absl::Status why) {
-  turn.out.replies.push_back({.ticket = ticket, .result = {.status = std::move(why)}});
+void ReplyToPoller(const Turn& turn, Poller poller, CallResult result) {
+  if (poller.relay) return turn.Send(poller.relay, poller.id, peer::ForwardReply{std::move(result)});
+  turn.out.replies.push_back({.ticket = {poller.id}, .result = std::move(result)});
 }
 
 absl::StatusOr<const KeyspaceSpec*> WatchedKeyspace(const Turn& turn, const ChangesCall& call) {
-  if (call.node && call.node != turn.self) {
+  if (call.node && call.node != turn.self && !call.relay) {
     return absl::UnavailableError("this is node " + ToString(turn.self) + ", and not " + ToString(call.node) +
                                   "; fetch the topology again");
   }
@@ -30,18 +31,25 @@ absl::StatusOr<const KeyspaceSpec*> WatchedKeyspace(const Turn& turn, const Chan
 
 }  // namespace
 
-void ChangeFeed::Ask(const Turn& turn, Ticket ticket, ChangesCall call, Micros deadline) {
+void ChangeFeed::Ask(const Turn& turn, Poller poller, ChangesCall call, Micros deadline) {
+  if (poller.relay) call.relay = false;  // A poll makes one hop at most.
+  if (call.relay && call.node && call.node != turn.self)
+    return Relay(turn, poller, std::move(call), deadline);
   ++numbers_.questions;
+  if (turn.view() != nullptr && call.first_cluster_id != 0 &&
+      call.first_cluster_id != FirstClusterIdOf(turn.layouts)) {
+    call.sources_version = 0;
+    call.wait_ms = 0;
+  }
   const absl::StatusOr<const KeyspaceSpec*> keyspace = WatchedKeyspace(turn, call);
-  if (!keyspace.ok()) return RefuseQuestion(turn, ticket, keyspace.status());
+  if (!keyspace.ok()) return Refuse(turn, poller, keyspace.status());
   const std::optional<ListPosition> position = DecodePosition(call.position);
   if (!position && !call.position.empty()) {
-    return RefuseQuestion(
-        turn, ticket,
-        absl::InvalidArgumentError(
-            "position is not one that a node has returned; leave it out to begin at the end"));
+    return Refuse(turn, poller,
+                  absl::InvalidArgumentError(
+                      "position is not one that a node has returned; leave it out to begin at the end"));
   }
-  Question question = {ticket, (*keyspace)->id, std::move(call)};
+  Question question = {poller, (*keyspace)->id, std::move(call)};
   const ChangesCall& asked = question.call;
   if (asked.sources_only) return Answer(turn, question, {});
 
@@ -53,13 +61,37 @@ void ChangeFeed::Ask(const Turn& turn, Ticket ticket, ChangesCall call, Micros d
     return Answer(turn, question, std::move(result));
   if (waiting_.size() >= ChangesCall::kWaitingMax) {
     ++numbers_.refused;
-    return RefuseQuestion(
-        turn, ticket,
+    return Refuse(
+        turn, poller,
         absl::ResourceExhaustedError("1,024 watchers wait at node " + ToString(turn.self) +
                                      " already, its limit; let fewer watchers share wider prefixes"));
   }
   const Micros until = turn.now.steady + Millis(std::min(asked.wait_ms, ChangesCall::kWaitMsMax));
   waiting_.Add(std::move(question), std::min(until, deadline));
+}
+
+void ChangeFeed::Relay(const Turn& turn, Poller poller, ChangesCall call, Micros deadline) {
+  // Only the named node may end a watch by saying that its keyspace is gone: this may be another cluster.
+  if (const absl::Status known = WatchedKeyspace(turn, call).status(); !known.ok())
+    return Refuse(turn, poller, absl::UnavailableError(known.message()));
+  if (relay_.size() < ChangesCall::kRelayedMax)
+    return relay_.Begin(turn, {poller.id}, std::move(call), deadline);
+  ++numbers_.refused;
+  Refuse(turn, poller,
+         absl::ResourceExhaustedError("node " + ToString(turn.self) +
+                                      " relays 2,048 polls of watchers already, "
+                                      "its limit; let fewer watchers share wider prefixes"));
+}
+
+void ChangeFeed::Refuse(const Turn& turn, Poller poller, absl::Status why) {
+  ReplyToPoller(turn, poller, {.status = std::move(why)});
+}
+
+void ChangeFeed::Cancel(const Turn& turn, Poller poller) {
+  const bool waited = waiting_.Remove(poller);
+  if (poller.relay) return;
+  const absl::Status why = absl::CancelledError("the watcher has left");
+  waited ? Refuse(turn, poller, why) : relay_.Cancel(turn, {poller.id}, why);
 }
 
 // The time is part of the id, because two lives have the same seed if the wall clock repeats itself.
@@ -104,9 +136,8 @@ void ChangeFeed::Answer(const Turn& turn, const Question& question, ChangesResul
     result.sources = std::make_shared<const ChangesResult::Sources>(
         SourcesOf(turn.layouts, *turn.view()->Keyspace(question.keyspace), question.call));
   }
-  turn.out.replies.push_back(
-      {.ticket = question.ticket,
-       .result = {.result = std::move(result), .layout_epoch = turn.view()->layout.epoch}});
+  ReplyToPoller(turn, question.poller,
+                {.result = std::move(result), .layout_epoch = turn.view()->layout.epoch});
 }
 
 void ChangeFeed::AnswerWithoutNews(const Turn& turn, const Question& question) {
@@ -184,17 +215,19 @@ void ChangeFeed::LayoutsChanged(const Turn& turn) {
     if (watched_.contains(question.keyspace)) {
       AnswerWithoutNews(turn, question);
     } else {  // it gets an error, or a gap if a new keyspace has the name
-      Ask(turn, question.ticket, std::move(question.call), turn.now.steady);
+      Ask(turn, question.poller, std::move(question.call), turn.now.steady);
     }
   }
 }
 
 void ChangeFeed::RefuseWaiting(const Turn& turn, const absl::Status& why) {
-  for (const Question& question : waiting_.TakeAll()) RefuseQuestion(turn, question.ticket, why);
+  for (const Question& question : waiting_.TakeAll()) Refuse(turn, question.poller, why);
+  relay_.CancelAll(turn, why);
 }
 
 void ChangeFeed::Tick(const Turn& turn) {
   allowance_ = {};
+  relay_.Tick(turn);
   if (watched_.empty()) return;
   for (const Question& question : waiting_.TakeDue(turn.now.steady)) AnswerWithoutNews(turn, question);
   if (turn.now.steady < sweep_at_) return;
@@ -206,6 +239,7 @@ WatchNumbers ChangeFeed::numbers() const {
   WatchNumbers numbers = numbers_;
   numbers.lists = watched_.size();
   numbers.waiting = waiting_.size();
+  numbers.relayed = relay_.size();
   return numbers;
 }
 

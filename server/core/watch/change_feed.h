@@ -9,6 +9,7 @@
 #include "server/core/message/turn.h"
 #include "server/core/replica/holdings.h"
 #include "server/core/watch/change_list.h"
+#include "server/core/watch/poll_relay.h"
 #include "server/core/watch/waiting_questions.h"
 
 namespace gyre {
@@ -17,6 +18,7 @@ struct WatchNumbers {
   uint64_t lists = 0;
   uint64_t bytes = 0;
   uint64_t waiting = 0;
+  uint64_t relayed = 0;  // These wait at other nodes.
   // These rise from the start of the node.
   uint64_t entries = 0;
   uint64_t questions = 0;
@@ -31,12 +33,21 @@ class ChangeFeed {
   static constexpr size_t kReplyKeysMax = 1000;
   static constexpr size_t kReplyBytesMax = 64 << 10;  // the key that reaches this is the last
 
-  // `seed` must differ from that of every other node and life. The references must outlive this.
-  ChangeFeed(const Holdings& holdings, const AgreedClock& clock, size_t bytes_max, uint64_t seed)
-      : holdings_(holdings), clock_(clock), bytes_max_(bytes_max), ids_(seed) {}
+  // `first_op` must differ from that of the node's other process runs. The references must outlive this.
+  ChangeFeed(const Holdings& holdings, const AgreedClock& clock, size_t bytes_max, NodeId self, OpId first_op)
+      : holdings_(holdings),
+        clock_(clock),
+        bytes_max_(bytes_max),
+        ids_(self.value ^ first_op),
+        relay_(first_op) {}
 
-  // Answers `ticket` once, by `deadline` at the latest.
-  void Ask(const Turn& turn, Ticket ticket, ChangesCall call, Micros deadline);
+  // Answers `poller` once, by `deadline` at the latest.
+  void Ask(const Turn& turn, Poller poller, ChangesCall call, Micros deadline);
+  // Answers a poll that was never passed to Ask.
+  static void Refuse(const Turn& turn, Poller poller, absl::Status why);
+  // Frees the place of a poll that still waits. A client gets CANCELLED, and a peer no answer.
+  void Cancel(const Turn& turn, Poller poller);
+  PollRelay& relay() { return relay_; }
   // To be called in the step that lets reads see the batch.
   void Committed(const Turn& turn, const gyre::Committed& batch);
   void LayoutsChanged(const Turn& turn);
@@ -46,7 +57,9 @@ class ChangeFeed {
 
   // To be called in each turn of the lane.
   void Tick(const Turn& turn);
-  std::optional<Micros> next_deadline() const { return waiting_.next_deadline(); }
+  std::optional<Micros> next_deadline() const {
+    return Earlier(waiting_.next_deadline(), relay_.next_deadline());
+  }
 
   WatchNumbers numbers() const;
 
@@ -64,6 +77,7 @@ class ChangeFeed {
     size_t bytes = 4 << 20;
   };
 
+  void Relay(const Turn& turn, Poller poller, ChangesCall call, Micros deadline);
   Watched& Open(const Turn& turn, uint32_t keyspace);
   bool IsNews(const RowCommit& row) const;
   ChangesResult Read(const Watched& watched, const ChangesCall& call, ListPosition from);
@@ -76,6 +90,7 @@ class ChangeFeed {
   const AgreedClock& clock_;
   size_t bytes_max_;
   SplitMix ids_;
+  PollRelay relay_;
   std::map<uint32_t, Watched> watched_;  // by keyspace
   WaitingQuestions waiting_;             // each is at the end of its list: no later entry is for it
   Allowance allowance_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "ring/features.h"
 #include "server/core/layout/replica_set.h"
 
 namespace gyre {
@@ -12,6 +13,11 @@ namespace gyre {
 uint64_t SourcesVersionOf(const Layouts& layouts) {
   const Layout& layout = layouts.view->layout;
   return uint64_t{layout.former_ids.size()} << 48 | layout.epoch << 1 | (layouts.moving() ? 0 : 1);
+}
+
+uint64_t FirstClusterIdOf(const Layouts& layouts) {
+  const Layout& layout = layouts.view->layout;
+  return layout.former_ids.empty() ? layout.cluster_id : layout.former_ids.front();
 }
 
 ChangesResult::Sources SourcesOf(const Layouts& layouts, const KeyspaceSpec& keyspace,
@@ -34,10 +40,16 @@ ChangesResult::Sources SourcesOf(const Layouts& layouts, const KeyspaceSpec& key
   ChangesResult::Sources sources = {.version = SourcesVersionOf(layouts),
                                     .placement = layouts.moving() ? 0 : placement | 1,
                                     .keyspace_id = keyspace.id,
-                                    .replicas = static_cast<uint32_t>(replicas)};
+                                    .replicas = static_cast<uint32_t>(replicas),
+                                    .first_cluster_id = FirstClusterIdOf(layouts)};
   for (const NodeId node : nodes)
     (layouts.GaveUp(node) ? sources.given_up : sources.nodes).push_back(node.value);
   return sources;
+}
+
+absl::Status TakesRelayedPolls(NodeId source, std::string_view version) {
+  if (!Predates(feature::kRelayedWatch, version)) return absl::OkStatus();
+  return absl::UnavailableError(WhyHeldBack(feature::kRelayedWatch, "node " + ToString(source), version));
 }
 
 }  // namespace gyre

@@ -8,15 +8,25 @@ WaitingQuestions::Subject WaitingQuestions::SubjectOf(const Question& question) 
 }
 
 void WaitingQuestions::Add(Question question, Micros until) {
+  Remove(question.poller);
   const Id id = {until, ++added_};
+  by_poller_[question.poller] = id;
   const Question& kept = by_time_[id] = std::move(question);
   by_subject_.emplace(SubjectOf(kept), id);
   if (!kept.call.whole_key) ++lengths_[kept.call.prefix.size()];
 }
 
+bool WaitingQuestions::Remove(Poller poller) {
+  const auto found = by_poller_.find(poller);
+  if (found == by_poller_.end()) return false;
+  Take(found->second);
+  return true;
+}
+
 WaitingQuestions::Question WaitingQuestions::Take(Id id) {
   auto taken = by_time_.extract(id);
   Question& question = taken.mapped();
+  by_poller_.erase(question.poller);
   by_subject_.erase({SubjectOf(question), id});
   const size_t length = question.call.prefix.size();
   if (!question.call.whole_key && --lengths_[length] == 0) lengths_.erase(length);

@@ -94,6 +94,27 @@ GetResult ToGet(v1::GetReply& reply) {
   return get;
 }
 
+ChangesResult ToChanges(v1::ChangesReply& reply) {
+  ChangesResult result = {.position = std::move(*reply.mutable_position()),
+                          .gap = reply.gap(),
+                          .overrun = reply.overrun(),
+                          .at_end = reply.at_end(),
+                          .newest_counter = reply.newest_counter(),
+                          .cut_of_all = reply.cut_of_all()};
+  for (std::string& key : *reply.mutable_keys()) result.keys.push_back(std::move(key));
+  if (!reply.has_sources()) return result;
+  const v1::ChangesReply::Sources& sources = reply.sources();
+  result.sources = std::make_shared<const ChangesResult::Sources>(
+      ChangesResult::Sources{.version = sources.version(),
+                             .placement = sources.placement(),
+                             .keyspace_id = sources.keyspace_id(),
+                             .replicas = sources.replicas(),
+                             .nodes = {sources.nodes().begin(), sources.nodes().end()},
+                             .given_up = {sources.given_up().begin(), sources.given_up().end()},
+                             .first_cluster_id = sources.first_cluster_id()});
+  return result;
+}
+
 void SetCount(const std::optional<ReplicaCount>& count, auto mutable_field) {
   if (count) FromReplicaCount(*count, *mutable_field());
 }
@@ -251,7 +272,9 @@ absl::StatusOr<Call> ToCall(v1::ChangesRequest&& request) {
                      .whole_key = request.whole_key(),
                      .node = NodeId{request.node()},
                      .sources_version = request.sources_version(),
-                     .sources_only = request.sources_only()};
+                     .sources_only = request.sources_only(),
+                     .relay = request.relay(),
+                     .first_cluster_id = request.first_cluster_id()};
 }
 
 absl::StatusOr<Call> ToCall(v1::SessionRequest&& request) {
@@ -339,6 +362,18 @@ void FromCall(PutCall&& call, v1::AddRequest& request) {
   FromAttempt(call, request);
 }
 
+void FromCall(ChangesCall&& call, v1::ChangesRequest& request) {
+  request.set_keyspace(std::move(call.keyspace));
+  request.set_prefix(std::move(call.prefix));
+  request.set_position(std::move(call.position));
+  request.set_wait_ms(call.wait_ms);
+  request.set_whole_key(call.whole_key);
+  request.set_node(call.node.value);
+  request.set_sources_version(call.sources_version);
+  request.set_sources_only(call.sources_only);
+  request.set_first_cluster_id(call.first_cluster_id);
+}
+
 void FromCall(GetCall&& call, v1::GetRequest& request) {
   request.set_keyspace(std::move(call.keyspace));
   request.set_key(std::move(call.key));
@@ -397,6 +432,7 @@ void FromResult(ChangesResult&& result, uint64_t layout_epoch, v1::ChangesReply&
   sources.set_version(result.sources->version);
   sources.set_placement(result.sources->placement);
   sources.set_keyspace_id(result.sources->keyspace_id);
+  sources.set_first_cluster_id(result.sources->first_cluster_id);
   sources.set_replicas(result.sources->replicas);
   for (const uint64_t node : result.sources->nodes) sources.add_nodes(node);
   for (const uint64_t node : result.sources->given_up) sources.add_given_up(node);
@@ -450,6 +486,7 @@ CallResult ToResult(v1::SessionReply&& reply) {
         WithAcks(std::move(failed.status), {static_cast<int>(acks.got()), static_cast<int>(acks.needed())});
     return failed;
   }
+  if (reply.has_changes()) return {.result = ToChanges(*reply.mutable_changes())};
   if (reply.has_get()) return {.result = ToGet(*reply.mutable_get())};
   if (const v1::AddReply& add = reply.add(); reply.has_add()) {
     return {.result = WriteResult{.context = add.context(),

@@ -25,6 +25,7 @@ absl::StatusOr<Call> ToCall(v1::SessionRequest&& request);
 void FromCall(PutCall&& call, v1::PutRequest& request);
 void FromCall(DeleteCall&& call, v1::DeleteRequest& request);
 void FromCall(PutCall&& call, v1::AddRequest& request);
+void FromCall(ChangesCall&& call, v1::ChangesRequest& request);
 void FromCall(GetCall&& call, v1::GetRequest& request);
 
 void FromResult(WriteResult&& result, uint64_t layout_epoch, v1::PutReply& reply);

@@ -35,6 +35,11 @@ class Answer : public grpc::ServerUnaryReactor {
     admission_.Answered(share_, cost, bytes);
     Finish(status);
   }
+  // To be called before gRPC gets the reactor.
+  void SetPoll(Ticket ticket) { poll_ = ticket; }
+  void OnCancel() override {
+    if (poll_) admission_.CancelPoll(*poll_);
+  }
   void OnDone() override {
     admission_.Left(share_, bytes_);
     delete this;
@@ -44,6 +49,7 @@ class Answer : public grpc::ServerUnaryReactor {
   Admission& admission_;
   Admission::Share& share_;
   size_t bytes_ = 0;
+  std::optional<Ticket> poll_;  // Set for a long poll, which would keep its place for ten seconds.
 };
 
 }  // namespace
@@ -61,6 +67,7 @@ template <typename Result, typename Request, typename Reply>
 grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
                                           const grpc::ByteBuffer& request, grpc::ByteBuffer* reply) {
   backend_.counters.unary_calls.fetch_add(1, std::memory_order_relaxed);
+  const size_t bytes = request.Length();
   Request parsed;
   if (absl::Status status = Parse(request, parsed); !status.ok()) return Finished(context, status);
   auto* const reactor = new Answer(backend_.admission, share_);  // deletes itself
@@ -74,7 +81,7 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
       FromResult(std::get<Result>(std::move(result.result)), result.layout_epoch, wire);
       *reply = Serialize(wire);
       if constexpr (std::is_same_v<Result, GetResult>) backend_.admission.NoteGets(reply->Length(), 1);
-    } else {
+    } else if (!absl::IsCancelled(result.status)) {
       backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
       if (result.refusal) {
         v1::Refusal wire;
@@ -95,10 +102,13 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   const auto expect = [&](std::span<const size_t> costs) {
     const auto place = unary_->Add(std::bind_front(done, costs[0]), std::is_same_v<Result, WriteResult>);
     if (!place) done(0, {.status = ShutsDown()});
+    if (place && std::is_same_v<Result, ChangesResult>)
+      reactor->SetPoll(Calls::TicketFor(unary_number_, *place));
     return place;
   };
   std::vector<Entry::Request> one;
   one.push_back({ToCall(std::move(parsed)), MillisLeft(context->deadline())});
+  const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(1, bytes);
   backend_.entry.Submit({unary_number_, backend_.access.RightsOf(*context).get(), share_}, std::move(one),
                         expect);
   return reactor;

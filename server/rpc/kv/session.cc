@@ -21,6 +21,7 @@ std::shared_ptr<Session> Session::Start(Backend& backend, grpc::CallbackServerCo
 
 void Session::OnReadDone(bool ok) {
   absl::Status parsed;
+  const size_t bytes = incoming_.Length();
   if (ok) {
     parsed = Parse(incoming_, *batch_);
     incoming_.Clear();
@@ -35,7 +36,7 @@ void Session::OnReadDone(bool ok) {
     }
     looking_ = true;
   }
-  SubmitBatch();
+  SubmitBatch(bytes);
   bool gone = false;
   {
     const absl::MutexLock lock(&mutex_);
@@ -45,31 +46,35 @@ void Session::OnReadDone(bool ok) {
     if (!gone) FinishIfOver();
   }
   if (!gone) return;
-  backend_.admission.Drop(share_);  // its client left while these were submitted
+  DropCalls();  // its client left while these were submitted
   const absl::MutexLock lock(&mutex_);
   FinishIfOver();
 }
 
-void Session::SubmitBatch() {
+// A borrowed turn comes before the next read, because gRPC 1.51 sends a window update when a read starts. The
+// call need not wait for that. Meanwhile looking_ keeps this session alive.
+void Session::SubmitBatch(size_t bytes) {
   const auto count = static_cast<size_t>(batch_->requests_size());
   backend_.counters.session_calls.fetch_add(count, std::memory_order_relaxed);
-  std::vector<uint64_t> ids;
+  std::vector<Asked> asked;
   std::vector<Entry::Request> requests;
-  ids.reserve(count);
+  asked.reserve(count);
   requests.reserve(count);
   for (v1::SessionRequest& request : *batch_->mutable_requests()) {
-    ids.push_back(request.id());
+    asked.push_back({.id = request.id(), .is_poll = request.has_changes()});
     const int64_t timeout_ms = request.timeout_ms();
     requests.push_back({ToCall(std::move(request)), timeout_ms});
   }
   batch_.Clear();
   const std::shared_ptr<const Rights> rights =
       backend_.access.RightsOf(*context_);  // a reload may change them
+  const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(count, bytes);
   backend_.entry.Submit({number_, rights.get(), share_}, std::move(requests),
                         [&](std::span<const size_t> costs) {
                           const absl::MutexLock lock(&mutex_);
                           const uint32_t first = next_place_;
-                          for (size_t i = 0; i < count; ++i) asked_[next_place_++] = {ids[i], costs[i]};
+                          for (size_t i = 0; i < count; ++i)
+                            asked_[next_place_++] = {asked[i].id, costs[i], asked[i].is_poll};
                           return first;
                         });
 }
@@ -182,7 +187,19 @@ void Session::OnCancel() {
     DropReplies();
     FinishIfOver();
   }
+  DropCalls();
+}
+
+void Session::DropCalls() {
   backend_.admission.Drop(share_);
+  std::vector<Ticket> polls;
+  {
+    const absl::MutexLock lock(&mutex_);
+    for (const auto& [place, asked] : asked_) {
+      if (asked.is_poll) polls.push_back(Calls::TicketFor(number_, place));
+    }
+  }
+  for (const Ticket ticket : polls) backend_.admission.CancelPoll(ticket);
 }
 
 void Session::GiveUpStalled() {

@@ -42,7 +42,8 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   static constexpr size_t kBytesPerSecondLeast = 64 << 10;
 
   Session(Backend& backend, grpc::CallbackServerContext* context) : backend_(backend), context_(context) {}
-  void SubmitBatch() ABSL_LOCKS_EXCLUDED(mutex_);
+  void SubmitBatch(size_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
+  void DropCalls() ABSL_LOCKS_EXCLUDED(mutex_);
   size_t AddReply(uint64_t id, CallResult result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Notify(v1::SessionReplies::Notice notice) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ReadNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -53,6 +54,7 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   struct Asked {
     uint64_t id = 0;  // the client's
     size_t cost = 0;  // given back with its answer
+    bool is_poll = false;
   };
   struct Outgoing {
     ArenaMessage<v1::SessionReplies> message;

@@ -41,10 +41,11 @@ absl::Status ToRows(google::protobuf::RepeatedPtrField<v1::Row>& from, std::vect
 
 absl::StatusOr<peer::Forward> ToForward(v1::ForwardCall&& from) {
   if (from.call_case() == v1::ForwardCall::CALL_NOT_SET) return Refused("a forwarded call is empty");
-  absl::StatusOr<Call> call = from.has_put()   ? ToCall(std::move(*from.mutable_put()))
-                              : from.has_add() ? ToCall(std::move(*from.mutable_add()))
-                              : from.has_get() ? ToCall(std::move(*from.mutable_get()))
-                                               : ToCall(std::move(*from.mutable_delete_()));
+  absl::StatusOr<Call> call = from.has_put()       ? ToCall(std::move(*from.mutable_put()))
+                              : from.has_add()     ? ToCall(std::move(*from.mutable_add()))
+                              : from.has_changes() ? ToCall(std::move(*from.mutable_changes()))
+                              : from.has_get()     ? ToCall(std::move(*from.mutable_get()))
+                                                   : ToCall(std::move(*from.mutable_delete_()));
   if (!call.ok()) return call.status();
   return peer::Forward{*std::move(call), Millis(from.timeout_ms())};
 }
@@ -272,6 +273,9 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       message.body = peer::Reach{said.reach(), said.of_you(), said.votes(), said.asks(), said.answers()};
       return message;
     }
+    case v1::PeerMessage::kCancelPoll:
+      message.body = peer::CancelPoll{};
+      return message;
     case v1::PeerMessage::BODY_NOT_SET:
       break;
   }

@@ -125,11 +125,12 @@ struct ToWire {
                           },
                           [&](GetCall& get) { FromCall(std::move(get), *call.mutable_get()); },
                           [&](DeleteCall& del) { FromCall(std::move(del), *call.mutable_delete_()); },
-                          [](ChangesCall&) { assert(false); },  // it is about the node that is asked
+                          [&](ChangesCall& poll) { FromCall(std::move(poll), *call.mutable_changes()); },
                           [](PutPageCall&) { assert(false); },  // a node that is no replica refuses it
                           [](ScanCall&) { assert(false); }},    // any node coordinates a scan
                from.call);
   }
+  void operator()(peer::CancelPoll&) const { to.mutable_cancel_poll(); }
   void operator()(peer::ForwardReply& from) const {
     FromResult(std::move(from.result), *to.mutable_forward_reply()->mutable_reply());
   }
@@ -217,8 +218,17 @@ size_t WireBytes(const Message& message) {
   if (const auto* reply = std::get_if<peer::ForwardReply>(&message.body)) {
     const auto* const get = std::get_if<GetResult>(&reply->result.result);
     if (get != nullptr && !get->values.empty()) return 2 * kSmall + get->values.front().value.size();
+    if (const auto* const changes = std::get_if<ChangesResult>(&reply->result.result)) {
+      size_t bytes = 3 * kSmall;
+      if (const auto& all = changes->sources)
+        bytes += sizeof(NodeId) * (all->nodes.size() + all->given_up.size());
+      for (const std::string& key : changes->keys) bytes += sizeof(key) + key.size();
+      return bytes;
+    }
   }
   if (const auto* forward = std::get_if<peer::Forward>(&message.body)) {
+    if (const auto* poll = std::get_if<ChangesCall>(&forward->call))
+      return 2 * kSmall + poll->keyspace.size() + poll->prefix.size() + poll->position.size();
     const auto* put = std::get_if<PutCall>(&forward->call);
     return kSmall + kKeyBytesMax + (put ? put->value.size() : 0);
   }

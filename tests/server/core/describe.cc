@@ -119,6 +119,7 @@ std::string Describe(const Message& message) {
                    return "forward within " + std::to_string(forward.timeout.value) +
                           " us: " + Describe(forward.call);
                  },
+                 [](const peer::CancelPoll&) { return std::string("cancel the poll"); },
                  [](const peer::ForwardReply& reply) { return "forwarded: " + Describe(reply.result); },
                  [](const peer::StoreRow& store) {
                    return (store.repair ? "repair " : "store ") + DescribeRowKey(store.row_key) +
@@ -240,6 +241,7 @@ std::string Describe(const Input& input) {
             return "from " + ToString(stored.from) + " stored " + std::to_string(stored.ops.size()) + " rows";
           },
           [](const BulkDone& done) { return std::to_string(done.bytes) + " bytes were read in bulk"; },
+          [](const PollCancelled&) { return std::string("a poll is cancelled"); },
           [](const AcceptLoss&) { return std::string("accept the loss"); },
           [](const ControlMoves&) { return std::string("control movement"); },
           [](const EraseRow& asked) { return "erase " + DescribeRowKey(asked.row_key); },

@@ -180,6 +180,45 @@ TEST_F(ChangeFeedTest, ANewLayoutADropAndAStopEndTheWait) {
   EXPECT_EQ(Heard(), "UNAVAILABLE");
 }
 
+TEST_F(ChangeFeedTest, ACancelledPollFreesItsPlace) {
+  Wait();
+  for (int i = 0; i < 2; ++i) Answer(kB, tickets, peer::Forward{ChangesCall{.wait_ms = 5000}, Seconds(9)});
+  Answer(kC, tickets, peer::CancelPoll{});
+  EXPECT_EQ(numbers().waiting, 2u);
+  for (int i = 0; i < 2; ++i) Step(PollCancelled{{tickets}});
+  EXPECT_EQ(Heard(), "CANCELLED");
+  Answer(kB, tickets, peer::CancelPoll{});
+  EXPECT_EQ(numbers().waiting, 0u);
+}
+
+TEST_F(ChangeFeedTest, ARelayedPollEndsByItsAnswerItsClientOrItsDeadline) {
+  Sent();
+  Wait({.node = kB, .relay = true});
+  AnswerFirst(peer::ForwardReply{{.result = ChangesResult{.keys = {"cart"}, .at_end = true}}});
+  EXPECT_EQ(Heard(), "OK changed: cart");
+  Wait({.node = kB, .relay = true});
+  Step(PollCancelled{{tickets}});
+  Settle();
+  EXPECT_EQ(Heard(), "CANCELLED");
+  EXPECT_TRUE(std::holds_alternative<peer::CancelPoll>(Sent().at(1).message.body));
+  Wait({.node = kB, .relay = true});
+  TickAfter(Seconds(11));
+  EXPECT_EQ(numbers().relayed, 1u);
+  TickAfter(Seconds(1));
+  EXPECT_EQ(Heard(), "UNAVAILABLE");
+}
+
+TEST_F(ChangeFeedTest, RelayedPollsAreBoundedMakeOneHopAndEndWithTheirLink) {
+  Answer(kC, 1, peer::Forward{ChangesCall{.node = kB, .relay = true}, Seconds(1)});
+  EXPECT_EQ(numbers().relayed, 0u);
+  for (size_t i = 0; i <= ChangesCall::kRelayedMax; ++i) Wait({.node = kB, .relay = true});
+  EXPECT_EQ(Heard(), "RESOURCE_EXHAUSTED");
+  Step(PeerDown{kB});
+  EXPECT_EQ(std::exchange(out.replies, {}).size(), ChangesCall::kRelayedMax);
+  Wait({.node = kB, .relay = true});
+  EXPECT_EQ(Heard(), "UNAVAILABLE");
+}
+
 TEST_F(ChangeFeedTest, AKeyOrAPartitionHasOnlyItsReplicasAsSources) {
   const Layouts layouts = {ThreeNodes({{.name = "parts", .n = 2, .partition = {.until = "/"}}})};
   const KeyspaceSpec& parts = *layouts.view->Keyspace("parts");
