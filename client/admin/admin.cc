@@ -141,8 +141,9 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
   const auto credentials = MakeCredentials(tls_);
   if (!credentials.ok()) return credentials.status();
   for (const std::string& endpoint : endpoints) {
+    const Credentials for_node = ForOneNode(*credentials);
     // With pings, because streams have no deadline.
-    const auto channel = ChannelTo(endpoint, credentials->channel,
+    const auto channel = ChannelTo(endpoint, for_node.channel,
                                    {.receive_bytes_max = kAnswerBytesMax,
                                     .keepalive_ms = kKeepaliveMs,
                                     .keepalive_timeout_ms = kKeepaliveMs});
@@ -154,7 +155,7 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
     const grpc::Status status = stubs->kv->Topology(&context, {}, &stubs->reached);
     if (status.ok()) return stubs;
     // One that is silent outweighs those that refuse.
-    const absl::Status why = NotReached(endpoint, *credentials, status);
+    const absl::Status why = NotReached(endpoint, for_node, status);
     if (absl::IsDeadlineExceeded(why) || !absl::IsDeadlineExceeded(failure)) failure = why;
   }
   return failure;

@@ -1,7 +1,9 @@
 // Mutual TLS by files that may be replaced.
 #include "client/base/credentials.h"
 
+#include <absl/synchronization/mutex.h>
 #include <array>
+#include <chrono>
 #include <grpcpp/security/tls_credentials_options.h>
 #include <map>
 #include <mutex>
@@ -12,6 +14,30 @@
 
 namespace gyre {
 inline namespace sdk_v1 {
+
+// Counts the handshakes in which one node has shown a valid certificate, since it last answered. Thread-safe.
+class UnansweredHandshakes {
+ public:
+  void Add() { Set(InARow() + 1); }
+  void Clear() { Set(0); }
+  // gRPC reconnects about once a second, so a longer pause ends the row.
+  int InARow() {
+    const absl::MutexLock lock(&mutex_);
+    return std::chrono::steady_clock::now() - last_ < std::chrono::seconds(3) ? count_ : 0;
+  }
+
+ private:
+  void Set(int count) {
+    const absl::MutexLock lock(&mutex_);
+    count_ = count;
+    last_ = std::chrono::steady_clock::now();
+  }
+
+  absl::Mutex mutex_;
+  int count_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::chrono::steady_clock::time_point last_ ABSL_GUARDED_BY(mutex_);
+};
+
 namespace {
 
 // What this process uses of each set of files. Of the process and not of a client, as operators' calls each
@@ -32,8 +58,42 @@ absl::StatusOr<std::shared_ptr<const KeptCertificate::Current>> InUse(const Cert
   return kept.current();
 }
 
+void SetCertificates(const CertificatePem& pem, grpc::experimental::TlsChannelCredentialsOptions& options) {
+  options.set_certificate_provider(std::make_shared<grpc::experimental::StaticDataCertificateProvider>(
+      pem.ca, std::vector<grpc::experimental::IdentityKeyCertPair>{{pem.key, pem.certificate}}));
+  options.watch_root_certs();
+  options.watch_identity_key_cert_pairs();
+}
+
+// gRPC calls it once the node's chain is verified. It replaces gRPC's check of the host name, so it must make
+// that check itself.
+class NotingVerifier final : public grpc::experimental::ExternalCertificateVerifier {
+ public:
+  using Check = grpc::experimental::TlsCustomVerificationCheckRequest;
+  explicit NotingVerifier(std::shared_ptr<UnansweredHandshakes> handshakes)
+      : handshakes_(std::move(handshakes)) {}
+
+  bool Verify(Check* check, std::function<void(grpc::Status)> done, grpc::Status* verdict) override {
+    handshakes_->Add();
+    return host_name_.Verify(check, std::move(done), verdict);
+  }
+  void Cancel(Check* check) override { host_name_.Cancel(check); }
+
+ private:
+  const std::shared_ptr<UnansweredHandshakes> handshakes_;
+  grpc::experimental::HostNameCertificateVerifier host_name_;
+};
+
 bool Says(const std::string& message, std::string_view words) {
   return message.find(words) != std::string::npos;
+}
+
+// A forwarder whose node is down closes the socket, too, and gRPC has the same words for both. But it shows
+// no certificate first. A node that dies or starts at that moment does, so once the credentials have worked,
+// one handshake proves nothing.
+bool FollowsHandshake(const Credentials& credentials) {
+  return credentials.handshakes != nullptr &&
+         credentials.handshakes->InARow() >= (*credentials.accepted ? 4 : 1);
 }
 
 }  // namespace
@@ -43,14 +103,28 @@ absl::StatusOr<Credentials> MakeCredentials(const std::optional<TlsFiles>& tls) 
   if (!tls) return Credentials{};
   const auto current = InUse({.ca = tls->ca, .certificate = tls->certificate, .key = tls->key});
   if (!current.ok()) return current.status();
-  const CertificatePem& pem = (*current)->pem;
   grpc::experimental::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(std::make_shared<grpc::experimental::StaticDataCertificateProvider>(
-      pem.ca, std::vector<grpc::experimental::IdentityKeyCertPair>{{pem.key, pem.certificate}}));
-  options.watch_root_certs();
-  options.watch_identity_key_cert_pairs();
-  return Credentials{
-      .channel = grpc::experimental::TlsCredentials(options), .tls = tls, .certificate = *current};
+  SetCertificates((*current)->pem, options);
+  return Credentials{.channel = grpc::experimental::TlsCredentials(options),
+                     .tls = tls,
+                     .certificate = *current,
+                     .accepted = std::make_shared<std::atomic<bool>>(false)};
+}
+
+Credentials ForOneNode(Credentials credentials) {
+  if (credentials.certificate == nullptr) return credentials;
+  credentials.handshakes = std::make_shared<UnansweredHandshakes>();
+  grpc::experimental::TlsChannelCredentialsOptions options;
+  SetCertificates(credentials.certificate->pem, options);
+  options.set_certificate_verifier(NotingVerifier::Create<NotingVerifier>(credentials.handshakes));
+  credentials.channel = grpc::experimental::TlsCredentials(options);
+  return credentials;
+}
+
+void NoteAccepted(const Credentials& credentials) {
+  if (credentials.handshakes == nullptr) return;
+  credentials.handshakes->Clear();
+  *credentials.accepted = true;
 }
 
 absl::Status NotReached(const std::string& address, const Credentials& credentials,
@@ -73,15 +147,16 @@ absl::Status NotReached(const std::string& address, const Credentials& credentia
                                       " is not trusted, or its certificate names another host: " + why);
   }
   const bool closed_at_once = Says(why, "failed to connect") && Says(why, "Socket closed");
-  if (closed_at_once && credentials.tls) {
+  if (closed_at_once && FollowsHandshake(credentials)) {
     return absl::UnauthenticatedError("node " + address +
                                       " closed the connection after the handshake: it does not trust this "
                                       "client's certificate (" +
                                       why + ")");
   }
-  return absl::UnavailableError(
-      "node " + address + " cannot be reached: " + why +
-      (closed_at_once ? "; if it serves with TLS, the client needs certificates, too" : ""));
+  return absl::UnavailableError("node " + address + " cannot be reached: " + why +
+                                (closed_at_once && !credentials.tls
+                                     ? "; if it serves with TLS, the client needs certificates, too"
+                                     : ""));
 }
 
 }  // namespace sdk_v1

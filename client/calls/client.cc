@@ -157,6 +157,24 @@ Client::Callback<Result> AfterWrite(std::shared_ptr<SessionContexts> contexts, s
   };
 }
 
+// If a keyspace was dropped and created again, the nodes refuse the contexts that this client remembers of
+// the old one. Those are the oldest, from `first_remembered` on. So the get is repeated with one fewer each
+// time.
+Client::Callback<GetResult> SheddingOldContexts(std::shared_ptr<Connection> connection, GetRequest request,
+                                                size_t first_remembered, Call::Settings settings,
+                                                Client::Callback<GetResult> done) {
+  if (request.contexts.size() == first_remembered) return done;
+  request.contexts.erase(request.contexts.begin() + static_cast<ptrdiff_t>(first_remembered));
+  return [connection = std::move(connection), request = std::move(request), first_remembered,
+          settings = std::move(settings), done = std::move(done)](absl::StatusOr<GetResult> result) {
+    if (!absl::IsInvalidArgument(result.status()) ||
+        result.status().message().find("another key or keyspace") == std::string::npos)
+      return done(std::move(result));
+    StartCall<GetResult>(connection, request, settings,
+                         SheddingOldContexts(connection, request, first_remembered, settings, done));
+  };
+}
+
 }  // namespace
 
 Client::Client(std::shared_ptr<Connection> connection, const Options& options)
@@ -238,6 +256,9 @@ void Client::AsyncGet(std::string key, const GetOptions& options, Callback<GetRe
   }
   Call::Settings settings{
       .kind = CallKind::kRead, .timeout = options.timeout.value_or(timeout_), .tracker = handle_->tracker};
+  if (handle_->contexts != nullptr)
+    done =
+        SheddingOldContexts(handle_->connection, request, options.context ? 1 : 0, settings, std::move(done));
   if (handle_->hedging.after.count() > 0 && Check(request, settings.timeout).ok()) {
     return StartHedgedGet(handle_->connection, std::move(request), std::move(settings), handle_->hedging,
                           std::move(done));

@@ -17,7 +17,9 @@ struct Client::Handle {
   Handle(std::shared_ptr<Connection> owned, const Options& options)
       : connection(std::move(owned)),
         hedging{options.hedge_after, std::make_shared<HedgeBudget>(options.hedge_budget)},
-        contexts(options.read_your_writes ? std::make_shared<SessionContexts>() : nullptr),
+        contexts(options.read_your_writes
+                     ? std::make_shared<SessionContexts>([of = connection] { return of->FirstClusterId(); })
+                     : nullptr),
         tracker(std::make_shared<Tracker>(options.observer)) {}
   Handle(const Handle&) = delete;
   Handle& operator=(const Handle&) = delete;

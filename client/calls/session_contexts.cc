@@ -6,7 +6,15 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
+void SessionContexts::FollowCluster() {
+  const uint64_t before = std::exchange(cluster_, cluster_id_());
+  if (before == 0 || before == cluster_) return;
+  places_.clear();
+  seen_.clear();
+}
+
 SessionContexts::Seen& SessionContexts::Entry(Name name) {
+  FollowCluster();
   if (const auto place = places_.find(name); place != places_.end()) {
     seen_.splice(seen_.begin(), seen_, place->second);
     return seen_.front();
@@ -42,6 +50,7 @@ void SessionContexts::Read(const std::string& keyspace, const std::string& key,
 
 std::vector<std::string> SessionContexts::Of(const std::string& keyspace, const std::string& key) {
   const std::lock_guard lock(mutex_);
+  FollowCluster();
   const auto place = places_.find(Name(keyspace, key));
   if (place == places_.end()) return {};
   seen_.splice(seen_.begin(), seen_, place->second);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <list>
 #include <map>
 #include <mutex>
@@ -20,6 +22,11 @@ class SessionContexts {
   static constexpr size_t kKeysMax = 65536;
   static constexpr size_t kContextsMax = 8;  // of a key
 
+  // `cluster_id` is as Connection::FirstClusterId. All is forgotten when it changes, because another cluster
+  // would never catch up with these contexts.
+  explicit SessionContexts(std::function<uint64_t()> cluster_id = [] { return 0; })
+      : cluster_id_(std::move(cluster_id)) {}
+
   void Wrote(const std::string& keyspace, const std::string& key, const std::string& context);
   // `asked` are the contexts that the read was asked to see.
   void Read(const std::string& keyspace, const std::string& key, const std::vector<std::string>& asked,
@@ -33,13 +40,16 @@ class SessionContexts {
     Name name;
     std::vector<std::string> contexts;  // the newest last
   };
+  void FollowCluster();  // REQUIRES: mutex_ is held.
   // The entry of a key, made if there is none, and now the last used. REQUIRES: mutex_ is held.
   Seen& Entry(Name name);
   static void Add(Seen& seen, const std::string& context);
 
+  const std::function<uint64_t()> cluster_id_;
   std::mutex mutex_;      // guards what follows
   std::list<Seen> seen_;  // the last used first
   std::map<Name, std::list<Seen>::iterator> places_;
+  uint64_t cluster_ = 0;
 };
 
 }  // namespace sdk_v1

@@ -24,9 +24,12 @@ class WatchRun::Mailbox {
     letters_.push_back(std::move(letter));
   }
   // Waits until there is one, or `stop`.
-  std::vector<Letter> Take(const std::stop_token& stop) {
+  void Await(const std::stop_token& stop) {
     const std::stop_callback on_stop(stop, [this] { Post([](WatchRun&) {}); });
     const absl::MutexLock lock(&mutex_, absl::Condition(this, &Mailbox::HasLetters));
+  }
+  std::vector<Letter> Take() {
+    const absl::MutexLock lock(&mutex_);
     return std::exchange(letters_, {});
   }
 
@@ -37,15 +40,31 @@ class WatchRun::Mailbox {
   std::vector<Letter> letters_ ABSL_GUARDED_BY(mutex_);
 };
 
-WatchRun::WatchRun(Client client, std::shared_ptr<Connection> connection, Watcher::Settings settings)
+WatchRun::WatchRun(Client client, std::shared_ptr<Connection> connection, Watcher::Settings settings,
+                   std::function<void(const absl::Status&)> on_freshness)
     : client_(std::move(client)),
       connection_(std::move(connection)),
       mailbox_(std::make_shared<Mailbox>()),
-      watcher_(std::move(settings), connection_->Now()) {}
+      watcher_(std::move(settings), connection_->Now()),
+      on_freshness_(std::move(on_freshness)) {}
+
+WatchRun::~WatchRun() {
+  for (auto& [id, poll] : polls_) poll.request_stop();
+}
+
+std::optional<WatchEvent> WatchRun::TakeEvent() {
+  std::optional<WatchEvent> event = watcher_.TakeEvent();
+  const bool warns = !freshness().ok() || (warned_ && event);
+  if (std::exchange(warned_, warns) != warns && on_freshness_) on_freshness_(freshness());
+  return event;
+}
 
 absl::StatusOr<std::optional<WatchEvent>> WatchRun::Next(TimePoint deadline, const std::stop_token& stop) {
   while (!stop.stop_requested()) {
-    if (std::optional<WatchEvent> event = watcher_.TakeEvent()) return event;
+    if (std::optional<WatchEvent> event = TakeEvent()) return event;
+    // Answers that came while the program was busy must not count as overdue.
+    for (const Mailbox::Letter& letter : mailbox_->Take()) letter(*this);
+    if (std::optional<WatchEvent> event = TakeEvent()) return event;
     if (!watcher_.status().ok()) return watcher_.status();
     if (shut_down_) return absl::CancelledError("the client's connection was shut down");
     const TimePoint now = connection_->Now();
@@ -53,8 +72,8 @@ absl::StatusOr<std::optional<WatchEvent>> WatchRun::Next(TimePoint deadline, con
     Watcher::Calls calls = watcher_.Advance(now);
     WakeAt(std::min(calls.again, deadline));
     Client::Together([&] { Start(std::move(calls)); });
-    if (std::optional<WatchEvent> event = watcher_.TakeEvent()) return event;
-    for (const Mailbox::Letter& letter : mailbox_->Take(stop)) letter(*this);
+    if (std::optional<WatchEvent> event = TakeEvent()) return event;
+    mailbox_->Await(stop);
   }
   return StoppedByToken();
 }
@@ -63,14 +82,20 @@ template <typename Result>
 Client::Callback<Result> WatchRun::AnswerTo(Watcher::CallId id) const {
   return [mailbox = mailbox_, id](absl::StatusOr<Result> result) {
     mailbox->Post([id, result = std::move(result)](WatchRun& run) mutable {
+      run.polls_.erase(id);
       run.watcher_.Answered(run.connection_->Now(), id, std::move(result));
     });
   };
 }
 
 void WatchRun::Start(Watcher::Calls calls) {
-  for (const auto& [id, question] : calls.questions)
+  for (const Watcher::CallId id : calls.cancelled) {
+    if (auto poll = polls_.extract(id)) poll.mapped().request_stop();
+  }
+  for (auto& [id, question] : calls.questions) {
+    question.stop = polls_[id].get_token();
     connection_->AskChanges(question, AnswerTo<ChangesReply>(id));
+  }
   for (auto& [id, get] : calls.gets) {
     client_.AsyncGet(std::move(get.key), {.keyspace = get.keyspace, .r = get.r, .strict = get.strict},
                      AnswerTo<GetResult>(id));
@@ -109,7 +134,8 @@ absl::Status Client::Watch(const WatchOptions& options, const std::function<bool
                 .prefix = prefix,
                 .whole_key = options.key.has_value(),
                 .from_now = options.from_now,
-                .patience = timeout_});
+                .patience = timeout_},
+               options.on_freshness);
   for (;;) {
     const absl::StatusOr<std::optional<WatchEvent>> next = run.Next(TimePoint::max(), options.stop);
     if (!next.ok()) return next.status();

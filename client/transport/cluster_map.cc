@@ -67,5 +67,18 @@ ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const st
   return map;
 }
 
+absl::StatusOr<KeyspaceRules> RulesIn(const v1::Topology& topology, const std::string& keyspace) {
+  if (topology.cluster_id() == 0)
+    return absl::UnavailableError("node " + topology.answered_by() + " belongs to no cluster yet; try again");
+  for (const v1::Keyspace& each : topology.keyspaces()) {
+    if (each.name() == keyspace)
+      return KeyspaceRules{keyspace, each.conflict(), each.partition_until(), each.partition_bytes()};
+  }
+  const std::string missing = "keyspace \"" + keyspace + "\" does not exist";
+  if (topology.hidden_keyspaces() > 0)
+    return absl::PermissionDeniedError(missing + ", or this client has no permission in it");
+  return WithReason(absl::InvalidArgumentError(missing), Reason::kNoSuchKeyspace);
+}
+
 }  // namespace sdk_v1
 }  // namespace gyre

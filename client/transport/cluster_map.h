@@ -31,5 +31,8 @@ struct ClusterMap {
 // and gets no peer.
 ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const std::string&)> peer_of);
 
+// Fails as a call in that keyspace would.
+absl::StatusOr<KeyspaceRules> RulesIn(const v1::Topology& topology, const std::string& keyspace);
+
 }  // namespace sdk_v1
 }  // namespace gyre

@@ -16,7 +16,9 @@
 #include "client/transport/cluster_map.h"
 #include "client/transport/lineage.h"
 #include "client/transport/peer.h"
+#include "client/transport/poll_router.h"
 #include "client/transport/routing.h"
+#include "proto/poller_nudge.h"
 #include "ring/rendezvous.h"
 
 namespace gyre {
@@ -35,6 +37,8 @@ constexpr milliseconds kAvoidFirst{1000};    // a node that failed, doubled with
 constexpr milliseconds kAvoidMax{8000};
 constexpr int kPausePerStall = 20;  // so long a node is left alone for each moment that it kept calls waiting
 constexpr size_t kAsked = 4;        // nodes asked for a topology before giving up until the next cause
+// If nodes show only older layouts for so long, the whole cluster was set back to an earlier copy.
+constexpr milliseconds kBehindMax{30'000};
 constexpr size_t kPeersMax = 2 * Ring::kMembersMax;
 
 const std::string& KeyspaceNameOf(const Request& request) {
@@ -84,7 +88,9 @@ class GrpcConnection final : public Connection,
     // Channels must not die on gRPC's own threads, and only an idle connection is certain of that. Where it
     // is not idle, a thread of its own waits.
     if (running_->Wait(milliseconds(0))) return;
-    std::thread([peers = std::move(peers_), running = running_] { running->Wait(kEndBoundLate); }).detach();
+    std::thread([peers = std::move(peers_), nudge = std::move(nudge_), running = running_] {
+      running->Wait(kEndBoundLate);
+    }).detach();
   }
 
   void Shutdown() override {
@@ -98,6 +104,17 @@ class GrpcConnection final : public Connection,
     timer_->Stop();
     // On one of gRPC's own threads the wait would be for itself.
     if (!Cork::Active()) running_->Wait(kEndBound);
+  }
+
+  // Until Shutdown. A watch needs it as much as a session does.
+  void KeepPollerAwake() {
+    timer_->RunAt(Clock::now() + PollerNudge::kEvery, [weak = weak_from_this()](Wake wake) {
+      const std::shared_ptr<GrpcConnection> self = weak.lock();
+      if (self == nullptr || wake == Wake::kStopped) return;
+      self->running_->Enter();
+      self->nudge_->Nudge([running = self->running_] { running->Leave(); });
+      self->KeepPollerAwake();
+    });
   }
 
   void AddEndpoints() {
@@ -126,7 +143,11 @@ class GrpcConnection final : public Connection,
         peer = routing.Pick(KeyspaceNameOf(request), KeyOf(request), now, avoid_until_, avoid, score);
         stale = now - topology_at_ > (all_up_ && !serving_ ? options_.topology_age_max : kUnwellAgeMax);
       }
-      if (!peer) peer = PickAny(endpoints_, now, avoid_until_, avoid);
+      // Behind a forwarded port no member can be reached, and a call gives up before it has tried them all.
+      if (!peer || avoid.size() == kAsked) {
+        const std::optional<PeerId> endpoint = PickAny(endpoints_, now, avoid_until_, avoid);
+        if (endpoint && (!peer || now >= avoid_until_[*endpoint])) peer = endpoint;
+      }
     }
     if (stale) Refresh(std::nullopt);
     return peer;
@@ -137,6 +158,17 @@ class GrpcConnection final : public Connection,
   }
 
   void AskChanges(const ChangesRequest& request, const ChangesDone& done) override;
+  void AskRules(PeerId id, const std::string& keyspace,
+                const std::function<void(absl::StatusOr<KeyspaceRules>)>& done) override {
+    PeerOf(id)->AskTopology([weak = weak_from_this(), id, keyspace, done](const grpc::Status& status,
+                                                                          const v1::Topology& topology) {
+      const std::shared_ptr<GrpcConnection> self = weak.lock();
+      if (self == nullptr) return done(absl::CancelledError("the client was destroyed"));
+      if (status.ok() && self->OnTopology(id, topology)) return done(RulesIn(topology, keyspace));
+      self->Avoid(id, kAvoidFirst);
+      done(self->PeerOf(id)->WhyNotReached(status));
+    });
+  }
 
   std::string AddressOf(PeerId peer) override { return PeerOf(peer)->address(); }
   TimePoint Now() override { return Clock::now(); }
@@ -165,6 +197,11 @@ class GrpcConnection final : public Connection,
   uint64_t NodeTimeAt(TimePoint time) override {
     const std::lock_guard lock(mutex_);
     return node_epoch_ ? static_cast<uint64_t>((time - *node_epoch_) / milliseconds(1)) : 0;
+  }
+
+  uint64_t FirstClusterId() override {
+    const std::lock_guard lock(mutex_);
+    return lineage_.first_cluster_id();
   }
 
   bool OnTopology(PeerId peer, const v1::Topology& topology) override;
@@ -240,7 +277,8 @@ class GrpcConnection final : public Connection,
     return id;
   }
 
-  void Follow(const v1::Topology& topology);  // REQUIRES: mutex_ is held
+  bool ReplacesCluster(PeerId stranger) const;  // REQUIRES: mutex_ is held
+  void Follow(const v1::Topology& topology);    // REQUIRES: mutex_ is held
   // Asks for a topology, `first` first; soon if one was asked for only just now.
   void Refresh(std::optional<PeerId> first);
   void RefreshLater(TimePoint time);
@@ -255,9 +293,11 @@ class GrpcConnection final : public Connection,
   const GrpcConnectionOptions options_;
   const std::shared_ptr<Timer> timer_;
   const std::shared_ptr<Running> running_;
+  std::unique_ptr<PollerNudge> nudge_ = std::make_unique<PollerNudge>();  // used on the timer's thread
   const Outstanding::Count in_flight_ = std::make_shared<std::atomic<size_t>>(0);
   const std::shared_ptr<Pace> pace_ = std::make_shared<Pace>();
   const std::shared_ptr<Congestion> congestion_ = std::make_shared<Congestion>();
+  const std::shared_ptr<PollRouter> polls_ = std::make_shared<PollRouter>();
   std::atomic<uint64_t> epoch_{0};            // of routing_; 0: none
   std::atomic<uint64_t> stamp_offset_ms_{0};  // modulo 2^64
 
@@ -269,7 +309,9 @@ class GrpcConnection final : public Connection,
   std::vector<Lineage::Origin> origins_;      // by PeerId: of the last topology that it told
   std::map<std::string, PeerId> ids_;         // by address
   std::vector<PeerId> endpoints_;
+  std::optional<PeerId> last_reached_;  // The node whose topology came last.
   Lineage lineage_;
+  std::optional<TimePoint> behind_since_;  // Since then every topology was older than routing_.
   std::optional<Routing> routing_;
   std::string layout_digest_;          // of routing_
   std::optional<Routing> serving_;     // as in ClusterMap
@@ -293,6 +335,15 @@ class GrpcConnection final : public Connection,
   std::mt19937_64 random_;  // guarded by random_mutex_
 };
 
+// A member's old address may pass to a node of another cluster, which must not get this client's writes. But
+// a new client would use whatever the endpoints lead to. So this one does, too, once its own cluster is gone.
+bool GrpcConnection::ReplacesCluster(PeerId stranger) const {
+  return std::ranges::count(endpoints_, stranger) > 0 && std::ranges::none_of(peers_, [&](const auto& each) {
+           const Lineage::Origin& origin = origins_[each->id()];
+           return origin.cluster != 0 && !lineage_.IsStranger(origin) && each->HasSession();
+         });
+}
+
 bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
   const Lineage::Origin origin = Lineage::OriginOf(topology);
   std::vector<std::shared_ptr<Peer>> disowned;
@@ -300,12 +351,23 @@ bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
     const std::lock_guard lock(mutex_);
     origins_[peer] = origin;
     if (lineage_.Disowns(origin)) return false;
+    const bool replaced = lineage_.IsStranger(origin);
+    if (replaced && !ReplacesCluster(peer)) return false;
+    if (replaced) {
+      drift_ = milliseconds(0);
+      stamp_offset_ms_ = 0;
+    }
+    if (origin.cluster != 0) last_reached_ = peer;
     drift_ = std::max(drift_, milliseconds(topology.clock_drift_ms()));
     if (topology.now_ms() != 0) node_epoch_ = Clock::now() - milliseconds(topology.now_ms());
     if (topology.nodes().empty()) return true;  // this client has that layout already
     if (origin.cluster == 0) return true;       // not formed: there is nothing to place keys by
     const bool behind = routing_ && topology.layout_epoch() < routing_->epoch();
-    if (behind && !lineage_.IsSucceededBy(origin)) return true;
+    if (behind && !replaced && !lineage_.IsSucceededBy(origin)) {
+      if (!behind_since_) behind_since_ = Clock::now();
+      if (Clock::now() - *behind_since_ < kBehindMax) return true;
+    }
+    behind_since_.reset();
     Follow(topology);
     for (PeerId id = 0; id < peers_.size(); ++id) {
       // A kept node told the former id when it was probed, and is a member still.
@@ -348,13 +410,19 @@ void GrpcConnection::Follow(const v1::Topology& topology) {
 
 void GrpcConnection::AskChanges(const ChangesRequest& request, const ChangesDone& done) {
   if (request.node == 0) return AskForSources(request, {}, absl::UnavailableError("no node is known"), done);
-  std::shared_ptr<Peer> peer;
+  PollRouter::Paths paths;
+  bool stale = false;
   {
     const std::lock_guard lock(mutex_);
-    if (const auto known = by_node_.find(request.node); known != by_node_.end()) peer = peers_[known->second];
+    if (const auto known = by_node_.find(request.node); known != by_node_.end())
+      paths.direct = peers_[known->second];
+    if (last_reached_) paths.relays.push_back(peers_[*last_reached_]);
+    for (const PeerId endpoint : endpoints_) paths.relays.push_back(peers_[endpoint]);
+    stale = Clock::now() - topology_at_ > options_.topology_age_max;
   }
-  if (peer != nullptr) return peer->AskChanges(request, done);
-  done(absl::UnavailableError("the address of node " + ToString(NodeId{request.node}) + " is not known yet"));
+  if (paths.relays.empty()) return done(absl::UnavailableError("no node is known"));
+  if (stale) Refresh(std::nullopt);
+  polls_->Ask(request, paths, done);
 }
 
 // A watcher asks this at its start, and while a source fails. It then needs the sources' addresses, too.
@@ -368,28 +436,31 @@ void GrpcConnection::AskForSources(const ChangesRequest& request, std::vector<Pe
     std::optional<PeerId> id =
         tried.size() < kAsked ? PickAny(members_, now, avoid_until_, tried) : std::nullopt;
     if (!id) id = PickAny(endpoints_, now, avoid_until_, tried);
+    if (tried.empty() && last_reached_ && now >= avoid_until_[*last_reached_]) id = last_reached_;
     if (id && !ended_) peer = peers_[*id];
-    has_addresses = routing_ && now - topology_at_ <= kUnwellAgeMax;
+    has_addresses = routing_ && now - topology_at_ <= kUnwellAgeMax && id == last_reached_;
   }
   if (peer == nullptr) return done(failure);
   tried.push_back(peer->id());
   const auto answered = [weak = weak_from_this(), request, tried = std::move(tried),
                          done](absl::StatusOr<ChangesReply> reply) {
-    const absl::Status& status = reply.status();
-    const bool of_node =
-        absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsUnauthenticated(status);
-    const std::shared_ptr<GrpcConnection> self = of_node ? weak.lock() : nullptr;
-    self == nullptr ? done(std::move(reply)) : self->AskForSources(request, tried, status, done);
+    const std::shared_ptr<GrpcConnection> self = weak.lock();
+    if (self == nullptr || request.stop.stop_requested()) return done(std::move(reply));
+    // A watch must follow the same cluster as its gets.
+    const uint64_t cluster = reply.ok() && reply->sources ? reply->sources->first_cluster_id : 0;
+    if (cluster != 0 && cluster != self->FirstClusterId()) {
+      self->Refresh(tried.back());
+      reply = absl::UnavailableError("node " + self->AddressOf(tried.back()) + " belongs to another cluster");
+    }
+    if (!PollRouter::IsUnreached(reply.status())) return done(std::move(reply));
+    self->AskForSources(request, tried, reply.status(), done);
   };
   if (has_addresses) return peer->AskChanges(request, answered);
   peer->AskTopology([weak = weak_from_this(), peer, request, answered](const grpc::Status& status,
                                                                        const v1::Topology& topology) {
     const std::shared_ptr<GrpcConnection> self = weak.lock();
     if (self == nullptr) return answered(absl::CancelledError("the client was destroyed"));
-    if (!status.ok()) return answered(NotReached(peer->address(), self->options_.credentials, status));
-    if (!self->OnTopology(peer->id(), topology))
-      return answered(
-          absl::UnavailableError("node " + peer->address() + " was declared dead by its cluster"));
+    if (!status.ok() || !self->OnTopology(peer->id(), topology)) return answered(peer->WhyNotReached(status));
     peer->AskChanges(request, answered);
   });
 }
@@ -417,6 +488,7 @@ void GrpcConnection::Refresh(std::optional<PeerId> first) {
         if (tried.size() == before) add(PickAny(endpoints_, now, avoid_until_, tried));
         if (tried.size() == before) break;
       }
+      add(PickAny(endpoints_, now, avoid_until_, tried));  // All members may be gone, or out of reach.
       for (auto peer = tried.rbegin(); peer != tried.rend(); ++peer) asked.push_back(peers_[*peer]);
     }
   }
@@ -481,6 +553,7 @@ void GrpcConnection::RefreshDone() {
 std::shared_ptr<Connection> MakeGrpcConnection(GrpcConnectionOptions options) {
   auto connection = std::make_shared<GrpcConnection>(std::move(options));
   connection->AddEndpoints();  // nodes point back to it, so it must be shared first
+  connection->KeepPollerAwake();
   return connection;
 }
 

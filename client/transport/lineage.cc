@@ -26,6 +26,11 @@ bool Lineage::IsSucceededBy(const Origin& origin) const {
   return std::ranges::count(origin.former, cluster_) > 0;
 }
 
+bool Lineage::IsStranger(const Origin& origin) const {
+  return cluster_ != 0 && origin.cluster != 0 && origin.cluster != cluster_ && !IsSucceededBy(origin) &&
+         !Disowns(origin);
+}
+
 void Lineage::Follow(const v1::Topology& topology) {
   cluster_ = topology.cluster_id();
   former_.assign(topology.former_cluster_ids().begin(), topology.former_cluster_ids().end());

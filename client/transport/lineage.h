@@ -32,6 +32,9 @@ class Lineage {
   // Whether it has taken over from the cluster that is followed. Its topology then counts, whatever the
   // epoch.
   bool IsSucceededBy(const Origin& origin) const;
+  // Whether it belongs to a cluster that has nothing to do with the one that is followed.
+  bool IsStranger(const Origin& origin) const;
+  uint64_t first_cluster_id() const { return former_.empty() ? cluster_ : former_.front(); }
   // From now on this is the cluster.
   void Follow(const v1::Topology& topology);
 

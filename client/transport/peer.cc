@@ -41,9 +41,10 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseco
 }
 
 absl::Status Disowned(const std::string& address) {
-  return absl::UnavailableError("node " + address +
-                                " was declared dead by its cluster, and is sent no calls: stop it for good, "
-                                "and take it out of the endpoints");
+  return absl::UnavailableError(
+      "node " + address +
+      " was declared dead by its cluster, or belongs to another one, and is sent no calls: take it out of "
+      "the endpoints, and if it was declared dead, stop it for good");
 }
 
 void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl::Status& status) {
@@ -63,8 +64,9 @@ Peer::Peer(PeerId id, std::string address, Environment environment)
       outstanding_(environment_.in_flight) {}
 
 v1::Kv::Stub& Peer::Stub() {
-  if (stub_ == nullptr)
-    stub_ = v1::Kv::NewStub(MakeChannel(address_, environment_.connect_timeout, credentials_.channel));
+  if (stub_ != nullptr) return *stub_;
+  credentials_ = ForOneNode(std::move(credentials_));
+  stub_ = v1::Kv::NewStub(MakeChannel(address_, environment_.connect_timeout, credentials_.channel));
   return *stub_;
 }
 
@@ -235,16 +237,20 @@ void Peer::OnEnded(uint64_t stream, const grpc::Status& why) {
 }
 
 template <typename WireReply, typename WireRequest, typename Start>
-void Peer::Ask(WireRequest request, milliseconds timeout, Start start,
+void Peer::Ask(WireRequest request, milliseconds timeout, const std::stop_token& stop, Start start,
                std::function<void(const grpc::Status&, const grpc::ClientContext&, WireReply&)> done) {
   struct Unary {
     grpc::ClientContext context;
     WireRequest request;
     WireReply reply;
+    std::optional<std::stop_callback<std::function<void()>>> on_stop;
   };
   auto ask = std::make_shared<Unary>();
   ask->request = std::move(request);
   ask->context.set_deadline(std::chrono::system_clock::now() + timeout);
+  ask->on_stop.emplace(stop, [weak = std::weak_ptr(ask)] {
+    if (const std::shared_ptr<Unary> alive = weak.lock()) alive->context.TryCancel();
+  });
   environment_.running->Enter();
   v1::Kv::Stub* stub = nullptr;
   {
@@ -256,6 +262,10 @@ void Peer::Ask(WireRequest request, milliseconds timeout, Start start,
   }
   start(*stub, &ask->context, &ask->request, &ask->reply,
         [self = shared_from_this(), ask, done = std::move(done)](const grpc::Status& status) mutable {
+          if (status.ok()) {
+            const std::lock_guard lock(self->mutex_);
+            NoteAccepted(self->credentials_);
+          }
           {
             const Cork cork;
             done(status, ask->context, ask->reply);
@@ -275,7 +285,7 @@ void Peer::AskTopology(std::function<void(const grpc::Status&, const v1::Topolog
   request.set_brief(true);
   request.set_known_digest(std::move(known_digest));
   Ask<v1::TopologyReply>(
-      std::move(request), environment_.connect_timeout,
+      std::move(request), environment_.connect_timeout, /*stop=*/{},
       [](v1::Kv::Stub& stub, auto... call) { stub.async()->Topology(std::move(call)...); },
       [done = std::move(done)](const grpc::Status& status, const grpc::ClientContext&,
                                v1::TopologyReply& reply) { done(status, reply.topology()); });
@@ -286,12 +296,12 @@ void Peer::AskChanges(const ChangesRequest& request, std::function<void(absl::St
   v1::ChangesRequest wire;
   ToWire(request, wire);
   Ask<v1::ChangesReply>(
-      std::move(wire), request.timeout,
+      std::move(wire), request.timeout, request.stop,
       [](v1::Kv::Stub& stub, auto... call) { stub.async()->Changes(std::move(call)...); },
       [this, done = std::move(done)](const grpc::Status& status, const grpc::ClientContext& context,
                                      v1::ChangesReply& reply) {
         if (!status.ok()) {
-          question_failed_ = true;
+          if (status.error_code() != grpc::StatusCode::CANCELLED) question_failed_ = true;
           return done(FailureOfQuestion(status, context));
         }
         if (const std::shared_ptr<PeerHost> host = environment_.host.lock())
@@ -315,10 +325,30 @@ absl::Status Peer::FailureOfQuestion(const grpc::Status& status, const grpc::Cli
     }
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
       return absl::ResourceExhaustedError(status.error_message());
+    case grpc::StatusCode::UNAVAILABLE:
+      // A node of 0.4 answers so to a poll that it should relay.
+      if (status.error_message().starts_with("this is node "))
+        return absl::UnavailableError(
+            WhyHeldBack(feature::kRelayedWatch, "node " + address_, "an older one"));
+      // These are the words of a node that relays, so it was reached.
+      if (status.error_message().starts_with("node ") ||
+          status.error_message().starts_with(feature::kRelayedWatch.needs))
+        return absl::UnavailableError(status.error_message());
+      [[fallthrough]];
     default:
-      const std::lock_guard lock(mutex_);
-      return NotReached(address_, credentials_, status);
+      return WhyNotReached(status);
   }
+}
+
+absl::Status Peer::WhyNotReached(const grpc::Status& status) {
+  if (status.ok()) return Disowned(address_);
+  const std::lock_guard lock(mutex_);
+  return NotReached(address_, credentials_, status);
+}
+
+bool Peer::HasSession() {
+  const std::lock_guard lock(mutex_);
+  return state_ == State::kOpen;
 }
 
 // Without a session the next connection may have another certificate; those that are open stay. gRPC must not
@@ -337,6 +367,7 @@ void Peer::RenewChannel() {
   {
     const std::lock_guard lock(mutex_);
     if (state_ == State::kClosed || credentials_.certificate != known.certificate) return;
+    now->accepted = credentials_.accepted;
     credentials_ = *std::move(now);
     gone = std::exchange(replaced_stub_, std::move(stub_));
   }

@@ -75,6 +75,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   // As Connection::AskChanges. It is a unary call: in the session, its long wait would look like a node that
   // hangs.
   void AskChanges(const ChangesRequest& request, std::function<void(absl::StatusOr<ChangesReply>)> done);
+  // As NotReached, for the status of AskTopology. OK stands for a topology that the host has rejected.
+  absl::Status WhyNotReached(const grpc::Status& status);
+  bool HasSession();
   // Writes what is queued if the stream is ready for it.
   void Flush();
   // Breaks the session, if there is one, so that the node is probed again before its next call.
@@ -87,9 +90,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   // sent.
   enum class State : uint8_t { kIdle, kProbing, kOpen, kClosed };
 
-  // Makes a unary call that Shutdown can end.
+  // Makes a unary call that Shutdown or `stop` can end.
   template <typename WireReply, typename WireRequest, typename Start>
-  void Ask(WireRequest request, std::chrono::milliseconds timeout, Start start,
+  void Ask(WireRequest request, std::chrono::milliseconds timeout, const std::stop_token& stop, Start start,
            std::function<void(const grpc::Status&, const grpc::ClientContext&, WireReply&)> done);
   absl::Status FailureOfQuestion(const grpc::Status& status, const grpc::ClientContext& context);
 

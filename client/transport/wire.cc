@@ -262,6 +262,8 @@ void ToWire(const ChangesRequest& request, v1::ChangesRequest& wire) {
   wire.set_prefix(request.prefix);
   wire.set_whole_key(request.whole_key);
   wire.set_node(request.node);
+  wire.set_relay(true);
+  wire.set_first_cluster_id(request.first_cluster_id);
   wire.set_sources_only(request.node == 0);
   wire.set_sources_version(request.sources_version);
   wire.set_position(request.position);
@@ -282,7 +284,8 @@ ChangesReply FromWire(v1::ChangesReply& wire) {
                      .keyspace_id = sources.keyspace_id(),
                      .replicas = sources.replicas(),
                      .nodes = {sources.nodes().begin(), sources.nodes().end()},
-                     .given_up = {sources.given_up().begin(), sources.given_up().end()}};
+                     .given_up = {sources.given_up().begin(), sources.given_up().end()},
+                     .first_cluster_id = sources.first_cluster_id()};
   }
   return reply;
 }

@@ -7,22 +7,27 @@ namespace gyre {
 inline namespace sdk_v1 {
 
 void OwedGets::Plan(Keys::iterator key, TimePoint time) {
-  if (const auto before = std::exchange(key->second.due, time)) by_time_.erase({*before, key->first});
-  by_time_.emplace(time, key->first);
+  auto& queue = by_time_[key->second.queue()];
+  if (const auto before = std::exchange(key->second.due, time)) queue.erase({*before, key->first});
+  queue.emplace(time, key->first);
 }
 
-void OwedGets::Listed(TimePoint now, const std::string& key, uint32_t replicas) {
+void OwedGets::Listed(TimePoint now, const std::string& key, uint32_t replicas, TimePoint since) {
   const auto [place, is_new] = keys_.try_emplace(key);
   Owed& owed = place->second;
-  if (is_new) Plan(place, now + gather_);
-  ++owed.entries;
+  if (is_new) {
+    owed.age = ages_.insert(since);
+    Plan(place, now + gather_);
+  }
+  if (++owed.entries == 1) owed.next_since = since;
   if (owed.entries == replicas && !owed.busy && owed.due > now) Plan(place, now);
 }
 
-std::string OwedGets::TakeNext() {
-  assert(!by_time_.empty());
-  std::string key(by_time_.begin()->second);
-  by_time_.erase(by_time_.begin());
+std::string OwedGets::TakeNext(Queue queue) {
+  assert(!by_time_[queue].empty());
+  std::string key(by_time_[queue].begin()->second);
+  by_time_[queue].erase(by_time_[queue].begin());
+  ++under_way_[queue];
   Owed& owed = keys_.at(key);
   owed.due.reset();
   owed.entries = 0;
@@ -30,26 +35,39 @@ std::string OwedGets::TakeNext() {
   return key;
 }
 
-void OwedGets::Succeeded(TimePoint now, const std::string& key) {
+OwedGets::Keys::iterator OwedGets::EndGet(const std::string& key) {
   const auto place = keys_.find(key);
   assert(place != keys_.end());
-  place->second.failing_since.reset();
-  if (place->second.entries > 0) return Plan(place, now + gather_);
+  assert(!place->second.due);
+  --under_way_[place->second.queue()];
+  return place;
+}
+
+void OwedGets::Succeeded(TimePoint now, const std::string& key) {
+  const auto place = EndGet(key);
+  Owed& owed = place->second;
+  owed.failing_since.reset();
+  ages_.erase(owed.age);
+  if (owed.entries > 0) {
+    owed.age = ages_.insert(owed.next_since);
+    return Plan(place, now + gather_);
+  }
   keys_.erase(place);
 }
 
 TimePoint::duration OwedGets::Failed(TimePoint now, const std::string& key, std::chrono::milliseconds pause) {
-  const auto place = keys_.find(key);
-  assert(place != keys_.end());
-  Plan(place, now + pause);
+  const auto place = EndGet(key);
   const TimePoint since = place->second.failing_since.value_or(now);
   place->second.failing_since = since;
+  Plan(place, now + pause);
   return now - since;
 }
 
-void OwedGets::Clear() {
-  by_time_.clear();
-  keys_.clear();
+void OwedGets::Abandoned(TimePoint now, const std::string& key) { Plan(EndGet(key), now); }
+
+void OwedGets::Clear(Queue queue) {
+  for (const auto& [due, key] : std::exchange(by_time_[queue], {}))
+    ages_.erase(keys_.extract(std::string(key)).mapped().age);
 }
 
 }  // namespace sdk_v1

@@ -9,7 +9,7 @@ namespace gyre {
 inline namespace sdk_v1 {
 
 // A state is its writes, and not its context. The context also changes when a tombstone is collected.
-bool ToldKeys::IsNews(const std::string& key, const GetResult& state) {
+bool ToldKeys::IsNews(const std::string& key, const GetResult& state, bool may_hold_others) {
   uint64_t writes = 0;
   for (const Value& value : state.values)
     writes += TokenOf(value.dot).value ^ TokenOf(value.bytes).value << 1;
@@ -17,7 +17,7 @@ bool ToldKeys::IsNews(const std::string& key, const GetResult& state) {
   if (const auto known = states_.find(name); known != states_.end())
     return std::exchange(known->second, writes) != writes;
   // The first get after a new key's first entry may not find it yet.
-  if (complete_ && !state.found()) return false;
+  if (complete_ && !may_hold_others && !state.found()) return false;
   states_.emplace(name, writes);
   in_order_.push_back(name);
   if (in_order_.size() > kKeysMax) {

@@ -19,8 +19,9 @@ class ToldKeys {
   // `complete`: the program holds no key but those that it will be told.
   explicit ToldKeys(bool complete) : complete_(complete) {}
 
-  // Notes the state. False if the program is known to have it.
-  bool IsNews(const std::string& key, const GetResult& state);
+  // Notes the state. False if the program is known to have it. `may_hold_others`: it may still go by
+  // its copy from before a reset.
+  bool IsNews(const std::string& key, const GetResult& state, bool may_hold_others = false);
 
  private:
   bool complete_;

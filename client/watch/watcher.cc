@@ -15,6 +15,7 @@ constexpr milliseconds kWatchPauseFirst{50};
 constexpr milliseconds kWatchPauseMax{1000};
 constexpr milliseconds kFailedReadPause{250};
 constexpr milliseconds kLookUpPause{5000};
+constexpr milliseconds kRescanPauseMin{5000};
 
 bool EndsAWatch(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status) ||
@@ -43,24 +44,60 @@ Watcher::Calls Watcher::Advance(TimePoint now) {
   if (!status_.ok()) return calls;
   LookUp(now, calls);
   if (sources_.empty()) return calls;
-  AdvancePhase(now);
-  if (phase_ == Phase::kScanning) {
-    Scan(now, calls);
-  } else {
-    AskSources(now, calls);
-    GetOwed(now, calls);
-  }
+  AdvancePhase(now, calls);
+  if (phase_ == Phase::kScanning || phase_ == Phase::kStalled) Scan(now, calls);
+  if (phase_ != Phase::kScanning) AskSources(now, calls);
+  if (ReadsLists()) GetOwed(now, calls);
+  calls.again = std::min(calls.again, JudgeFreshness(now));
+  calls.cancelled = std::exchange(cancelled_, {});
   return calls;
 }
 
-void Watcher::AdvancePhase(TimePoint now) {
+void Watcher::AdvancePhase(TimePoint now, Calls& calls) {
   const auto is_noted = [](const auto& each) { return each.second.noted || each.second.given_up; };
-  if (phase_ != Phase::kNoting || !std::ranges::all_of(sources_, is_noted)) return;
-  phase_ = Phase::kScanning;
-  if (!std::exchange(skips_scan_, false)) return;
-  phase_ = Phase::kFollowing;
-  listed_at_ = now;
-  events_.push_back({.kind = WatchEvent::Kind::kStarted});
+  if (phase_ == Phase::kNoting && std::ranges::all_of(sources_, is_noted)) {
+    phase_ = std::exchange(skips_scan_, false) ? Phase::kFollowing : Phase::kScanning;
+    scan_begun_ = scan_advanced_ = now;
+    if (phase_ == Phase::kFollowing) events_.push_back({.kind = WatchEvent::Kind::kStarted});
+  }
+  if (phase_ == Phase::kScanning && HasCome(scan_advanced_ + kLateAfter, now, calls))
+    phase_ = Phase::kStalled;
+}
+
+// Returns when the verdict changes if no answer comes. A reset that runs smoothly leaves it as it is.
+TimePoint Watcher::JudgeFreshness(TimePoint now) {
+  if (!ReadsLists()) return TimePoint::max();
+  const TimePoint unread_since = UnreadSince();
+  const TimePoint since = std::min(unread_since, owed_.oldest());
+  if (phase_ == Phase::kFollowing && since > now - kLateAfter) {
+    freshness_ = absl::OkStatus();
+    if (owed_.size(OwedGets::kRetries) == 0) read_failure_ = absl::OkStatus();
+    return since == TimePoint::max() ? since : since + kLateAfter;
+  }
+  if (!freshness_.ok()) return TimePoint::max();
+  std::string why = "its keys have been waiting for 3 seconds to be read";
+  if (!read_failure_.ok()) why = "some keys cannot be read: " + std::string(read_failure_.message());
+  if (unread_since <= now - kLateAfter) why = WhyUnread(unread_since);
+  freshness_ = absl::UnavailableError("the watch may be late: " + why);
+  return TimePoint::max();
+}
+
+// Since when so many lists are unread that the rest may be no majority of some key's replicas.
+TimePoint Watcher::UnreadSince() const {
+  std::vector<TimePoint> times;
+  times.reserve(sources_.size());
+  for (const auto& [node, source] : sources_) times.push_back(source.unread_since);
+  const size_t harmless = (std::max(replicas_, 1u) - 1) / 2;
+  if (times.size() <= harmless) return TimePoint::max();
+  std::nth_element(times.begin(), times.begin() + static_cast<ptrdiff_t>(harmless), times.end());
+  return times[harmless];
+}
+
+std::string Watcher::WhyUnread(TimePoint since) const {
+  for (const auto& [node, source] : sources_) {
+    if (source.unread_since <= since && !source.failure.ok()) return std::string(source.failure.message());
+  }
+  return "the nodes' lists of changes are overdue; they hang, or the watch is slower than the writes";
 }
 
 ChangesRequest Watcher::QuestionFor(uint64_t node, bool waits) const {
@@ -70,7 +107,8 @@ ChangesRequest Watcher::QuestionFor(uint64_t node, bool waits) const {
           .node = node,
           .sources_version = sources_version_,
           .wait = waits ? kQuestionWait : milliseconds(0),
-          .timeout = waits ? kQuestionWait + kSilentAfter : kPromptTimeout};
+          .timeout = waits ? kQuestionWait + kSilentAfter : kPromptTimeout,
+          .first_cluster_id = first_cluster_id_};
 }
 
 GetRequest Watcher::GetOf(std::string key) const {
@@ -85,8 +123,10 @@ void Watcher::LookUp(TimePoint now, Calls& calls) {
 }
 
 void Watcher::AskSources(TimePoint now, Calls& calls) {
-  if (owed_.size() >= kOwedMax) return;
   const bool noting = phase_ == Phase::kNoting;
+  const bool is_full = owed_.size(OwedGets::kFirstTries) >= kOwedMax;
+  if (is_full && !noting) return;
+  const bool skips_to_end = noting && (is_full || overruns_ > 0);
   const CallId end_wanted_from = std::max(listed_before_, gaps_.passed_before().value_or(0));
   for (auto& [node, source] : sources_) {
     if (source.asked || source.given_up) continue;
@@ -95,7 +135,8 @@ void Watcher::AskSources(TimePoint now, Calls& calls) {
     const bool waits = !noting && !source.position.empty() && source.failures == source.refusals &&
                        source.read_to_end_by >= end_wanted_from;
     ChangesRequest request = QuestionFor(node, waits);
-    if (!noting) request.position = source.position;
+    if (!skips_to_end) request.position = source.position;
+    source.unread_since = std::min(source.unread_since, now + request.wait);
     if (source.failures == 0) source.due = now + request.wait;
     source.asked = true;
     questions_[next_call_] = node;
@@ -106,6 +147,7 @@ void Watcher::AskSources(TimePoint now, Calls& calls) {
 void Watcher::Scan(TimePoint now, Calls& calls) {
   if (page_ != 0 || !HasCome(page_at_, now, calls)) return;
   page_ = next_call_++;
+  got_since_page_.clear();
   if (settings_.whole_key) return calls.gets.push_back({page_, GetOf(settings_.prefix)});
   calls.page = {page_,
                 {.keyspace = settings_.keyspace,
@@ -116,10 +158,31 @@ void Watcher::Scan(TimePoint now, Calls& calls) {
 }
 
 void Watcher::GetOwed(TimePoint now, Calls& calls) {
-  while (gets_.size() < kGetsMax && HasCome(owed_.next_due(), now, calls)) {
-    const std::string& key = gets_[next_call_] = owed_.TakeNext();
-    calls.gets.push_back({next_call_++, GetOf(key)});
-  }
+  const auto send = [&](OwedGets::Queue queue, size_t gets_max) {
+    while (owed_.under_way(queue) < gets_max && HasCome(owed_.next_due(queue), now, calls)) {
+      const std::string& key = gets_[next_call_] = owed_.TakeNext(queue);
+      calls.gets.push_back({next_call_++, GetOf(key)});
+    }
+  };
+  const auto fails = [](const auto& each) { return !each.second.failure.ok(); };
+  const bool in_outage = 2 * std::ranges::count_if(sources_, fails) >= replicas_;
+  send(OwedGets::kFirstTries, in_outage ? kGetsInOutageMax : kGetsMax);
+  send(OwedGets::kRetries, kGetsMax);
+}
+
+void Watcher::CancelQuestions(auto of_node) {
+  std::erase_if(questions_, [&](const auto& each) {
+    if (of_node(each.second)) cancelled_.push_back(each.first);
+    return of_node(each.second);
+  });
+}
+
+void Watcher::AbandonGets(auto of_key) {
+  std::erase_if(gets_, [&](const auto& each) {
+    if (!of_key(each.second)) return false;
+    owed_.Abandoned(scan_advanced_, each.second);
+    return true;
+  });
 }
 
 void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ChangesReply> reply) {
@@ -145,14 +208,18 @@ void Watcher::LookedUp(TimePoint now, const absl::StatusOr<ChangesReply>& reply)
 
 void Watcher::Heard(TimePoint now, CallId id, uint64_t node, ChangesReply reply) {
   Source& source = sources_.at(node);
-  const bool following = phase_ == Phase::kFollowing;
+  const bool following = ReadsLists();
   const bool gap = reply.gap || source.silent || (following && source.position.empty());
+  const TimePoint unread_since = std::min(source.unread_since, now);
+  // A warning stays in force until the keys that it was about are reported.
+  const TimePoint since = freshness_.ok() ? now : unread_since;
   source = {.position = std::move(reply.position),
             .noted = true,
-            .read_to_end_by = reply.at_end ? id : source.read_to_end_by};
-  for (const std::string& key : reply.keys) owed_.Listed(now, key, replicas_);
+            .read_to_end_by = reply.at_end ? id : source.read_to_end_by,
+            .unread_since = reply.at_end ? TimePoint::max() : unread_since};
+  for (const std::string& key : reply.keys) owed_.Listed(now, key, replicas_, since);
   if (gap) Gap(node, reply.newest_counter);
-  if (reply.overrun && phase_ == Phase::kNoting && ++overruns_ > kOverrunsMax) {
+  if (reply.overrun && following && phase_ == Phase::kNoting && ++overruns_ > kOverrunsMax) {
     status_ = absl::ResourceExhaustedError(
         "the watch of keyspace \"" + settings_.keyspace +
         "\" was reset three times in a row, and has fallen behind the writes again; take its events faster, "
@@ -171,6 +238,8 @@ void Watcher::NotHeard(TimePoint now, uint64_t node, const absl::Status& why) {
   Source& source = sources_.at(node);
   source.noted = true;
   source.due = std::min(source.due, now);
+  source.unread_since = std::min(source.unread_since, now);
+  source.failure = why;
   source.ask_at = now + std::min(kWatchPauseMax, kWatchPauseFirst * (1 << std::min(source.failures, 5)));
   ++source.failures;
   source.refusals = absl::IsResourceExhausted(why) ? source.refusals + 1 : 0;
@@ -182,10 +251,22 @@ void Watcher::NotHeard(TimePoint now, uint64_t node, const absl::Status& why) {
     Gap(node, /*counter=*/0);  // it tells one when it returns, and until then no gap closes
   }
   // The nodes may be well, and only out of this client's reach. Then no reset would come by their return.
-  if (now - listed_at_ >= kDoubtMax && 2 * SilentSources() > sources_.size()) Reset();
+  if (phase_ == Phase::kFollowing && now >= rescan_at_ && 2 * SilentSources() > sources_.size()) Reset();
+}
+
+void Watcher::ForgetCluster() {
+  Reset();
+  CancelQuestions([](uint64_t) { return true; });
+  sources_.clear();
+  gaps_.Close();
+  sources_version_ = 0;
 }
 
 void Watcher::Follow(const ChangesReply::Sources& sources, uint64_t newest_counter) {
+  if (const uint64_t cluster = sources.first_cluster_id; cluster != 0) {
+    if (first_cluster_id_ != 0 && first_cluster_id_ != cluster) ForgetCluster();
+    first_cluster_id_ = cluster;
+  }
   if (sources.version <= sources_version_) return;
   const bool first = std::exchange(sources_version_, sources.version) == 0;
   if (std::exchange(keyspace_id_, sources.keyspace_id) != sources.keyspace_id && !first) {
@@ -193,7 +274,8 @@ void Watcher::Follow(const ChangesReply::Sources& sources, uint64_t newest_count
                                          "\" was dropped, and another has its name now; begin a new watch");
     return;
   }
-  if (first && !settings_.from_now) events_.push_back({.kind = WatchEvent::Kind::kReset});
+  if (first && !skips_scan_ && !std::exchange(reset_came_last_, true))
+    events_.push_back({.kind = WatchEvent::Kind::kReset});
   replicas_ = sources.replicas;
 
   std::map<uint64_t, Source> before = std::exchange(sources_, {});
@@ -206,13 +288,14 @@ void Watcher::Follow(const ChangesReply::Sources& sources, uint64_t newest_count
   }
   for (const uint64_t node : sources.given_up) {
     const auto known = before.extract(node);
-    sources_[node] = {.given_up = true, .silent = true};
+    sources_[node] = {.given_up = true,
+                      .silent = true,
+                      .unread_since = TimePoint::min(),
+                      .failure = absl::UnavailableError("a replica was declared dead; replace or remove it")};
     if (known.empty() || !known.mapped().silent) changed.push_back(node);
   }
   for (const auto& [node, source] : before) changed.push_back(node);
-  std::erase_if(questions_, [&](const auto& each) {
-    return before.contains(each.second) || sources_.at(each.second).given_up;
-  });
+  CancelQuestions([&](uint64_t node) { return before.contains(node) || sources_.at(node).given_up; });
   for (const uint64_t node : changed) Gap(node, newest_counter);
   // After a rebalance a key's majority may show another value, although no node has stored anything new.
   if (sources.placement != 0 && std::exchange(placement_, sources.placement) != sources.placement) Reset();
@@ -237,13 +320,14 @@ size_t Watcher::SilentSources() const {
       std::ranges::count_if(sources_, [](const auto& each) { return each.second.silent; }));
 }
 
+// Keys that are known to have changed stay owed, because the scan may stall before it reaches them.
 void Watcher::Reset() {
   if (std::exchange(phase_, Phase::kNoting) == Phase::kNoting) return;  // the scan is still to come
-  events_.push_back({.kind = WatchEvent::Kind::kReset});
+  if (!std::exchange(reset_came_last_, true)) events_.push_back({.kind = WatchEvent::Kind::kReset});
   for (auto& [node, source] : sources_) source.asked = source.noted = false;
-  questions_.clear();
-  gets_.clear();
-  owed_.Clear();
+  CancelQuestions([](uint64_t) { return true; });
+  AbandonGets([](const std::string&) { return true; });
+  owed_.Clear(OwedGets::kRetries);
   told_ = ToldKeys(/*complete=*/true);
   cursor_.clear();
   page_ = 0;
@@ -258,11 +342,13 @@ void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<GetResult> got) 
   if (get.empty() || !status_.ok()) return;
   if (got.ok()) {
     owed_.Succeeded(now, get.mapped());
+    if (page_ != 0) got_since_page_.insert(get.mapped());
     return Tell(std::move(get.mapped()), *std::move(got));
   }
   ReadFailed(got.status());
   // The key has changed, and the program must not go on trusting its copy.
-  if (owed_.Failed(now, get.mapped(), kFailedReadPause) >= kDoubtMax) Reset();
+  const bool fails_for_long = owed_.Failed(now, get.mapped(), kFailedReadPause) >= kDoubtMax;
+  if ((fails_for_long && phase_ == Phase::kFollowing) || owed_.size(OwedGets::kRetries) > kOwedMax) Reset();
 }
 
 void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ScanPage> page) {
@@ -272,12 +358,22 @@ void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ScanPage> page) 
     page_at_ = now + kWatchPauseMax;
     return ReadFailed(page.status());
   }
-  for (ScanRow& row : page->rows) Tell(std::move(row.key), {std::move(row.values), std::move(row.context)});
+  // Of a row and a get that overlap, either may be the older one. So only the first to arrive is reported.
+  scan_advanced_ = now;
+  std::erase_if(page->rows, [&](const ScanRow& row) { return got_since_page_.contains(row.key); });
+  AbandonGets([&](const std::string& key) { return std::ranges::count(page->rows, key, &ScanRow::key) > 0; });
+  for (ScanRow& row : page->rows) {
+    if (settings_.repeats || !row.values.empty())
+      Tell(std::move(row.key), {std::move(row.values), std::move(row.context)});
+  }
   cursor_ = std::move(page->next_cursor);
   if (!cursor_.empty()) return;
+  if (phase_ == Phase::kScanning) owed_.Clear(OwedGets::kFirstTries);  // They were listed before the scan.
   events_.push_back({.kind = WatchEvent::Kind::kListed});
+  reset_came_last_ = false;
   phase_ = Phase::kFollowing;
-  listed_at_ = now;
+  JudgeFreshness(now);
+  rescan_at_ = now + std::clamp<TimePoint::duration>(10 * (now - scan_begun_), kRescanPauseMin, kDoubtMax);
   listed_before_ = next_call_;
 }
 
@@ -285,12 +381,14 @@ void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ScanPage> page) 
 // drop.
 void Watcher::ReadFailed(const absl::Status& why) {
   wants_look_up_ = true;
+  read_failure_ = why;
   if (absl::IsPermissionDenied(why) || absl::IsUnauthenticated(why)) status_ = why;
 }
 
 void Watcher::Tell(std::string key, GetResult state) {
-  if (settings_.repeats || told_.IsNews(key, state))
-    events_.push_back({.key = std::move(key), .state = std::move(state)});
+  if (!settings_.repeats && !told_.IsNews(key, state, /*may_hold_others=*/phase_ == Phase::kStalled)) return;
+  reset_came_last_ = false;
+  events_.push_back({.key = std::move(key), .state = std::move(state)});
 }
 
 }  // namespace sdk_v1

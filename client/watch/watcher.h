@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,9 @@ class Watcher {
   static constexpr std::chrono::seconds kSilentAfter{10};  // an answer that is so long overdue
   static constexpr std::chrono::seconds kDoubtMax{30};  // so long it may be unable to follow, until a reset
   static constexpr size_t kGetsMax = 64;                // under way
+  // A get of an unreadable key lasts for its whole timeout, so there are more while some may be unreadable.
+  static constexpr size_t kGetsInOutageMax = 512;
+  static constexpr std::chrono::seconds kLateAfter{3};  // Then the program is warned.
   static constexpr size_t kOwedMax = 4096;              // beyond, entries are left in the nodes' lists
   static constexpr int kOverrunsMax = 3;                // resets in a row
   static constexpr int kRefusalsMax = 12;               // in a row by one node, which takes eight seconds
@@ -56,6 +60,7 @@ class Watcher {
       ScanRequest request;  // the driver settles its rows
     };
     std::vector<Question> questions;
+    std::vector<CallId> cancelled;  // Earlier questions, whose answers are no longer needed.
     std::vector<Get> gets;
     std::optional<Page> page;
     TimePoint again = TimePoint::max();  // when Advance has more to do, if no answer comes before
@@ -71,11 +76,14 @@ class Watcher {
 
   // Not OK: the watch has failed, and makes no more calls.
   const absl::Status& status() const { return status_; }
+  // Not OK: changes may be late. The program is to learn that before the next event, but OK only after the
+  // last.
+  const absl::Status& freshness() const { return freshness_; }
 
  private:
-  // A reset notes the ends of the lists, and then scans. No list is read during the scan, or else an older
-  // page could be told after a newer get.
-  enum class Phase : uint8_t { kNoting, kScanning, kFollowing };
+  // A reset notes the ends of the lists, and then scans. No list is read during the scan, unless it is
+  // stalled: a page that cannot be read must not hold up the changes of other keys.
+  enum class Phase : uint8_t { kNoting, kScanning, kStalled, kFollowing };
   struct Source {
     std::string position;  // empty: it has never answered
     bool given_up = false;
@@ -87,9 +95,15 @@ class Watcher {
     int failures = 0;  // these two in a row
     int refusals = 0;
     CallId read_to_end_by = 0;
+    TimePoint unread_since = TimePoint::max();  // The end of its list has been due since then.
+    absl::Status failure = {};                  // How its last question ended.
   };
 
-  void AdvancePhase(TimePoint now);
+  bool ReadsLists() const { return phase_ >= Phase::kStalled; }
+  void AdvancePhase(TimePoint now, Calls& calls);
+  TimePoint JudgeFreshness(TimePoint now);
+  TimePoint UnreadSince() const;
+  std::string WhyUnread(TimePoint since) const;
   void AskSources(TimePoint now, Calls& calls);
   void LookUp(TimePoint now, Calls& calls);
   void Scan(TimePoint now, Calls& calls);
@@ -105,19 +119,27 @@ class Watcher {
   void Gap(uint64_t node, uint64_t counter);
   void CloseGaps(uint64_t cut_of_all);
   void Reset();
+  void ForgetCluster();
+  void CancelQuestions(auto of_node);
+  void AbandonGets(auto of_key);
   void Tell(std::string key, GetResult state);
   size_t SilentSources() const;
 
   const Settings settings_;
   const TimePoint begun_;
   absl::Status status_;
+  absl::Status freshness_;
+  absl::Status read_failure_;  // The last error of a get or a page, until the watch has caught up.
   std::deque<WatchEvent> events_;
+  bool reset_came_last_ = false;  // Of all events so far. Another one would say nothing new.
   CallId next_call_ = 1;
+  std::vector<CallId> cancelled_;
 
   std::map<uint64_t, Source> sources_;    // by node
   std::map<CallId, uint64_t> questions_;  // under way, with their nodes
-  uint64_t sources_version_ = 0;          // these four as in ChangesReply::Sources
+  uint64_t sources_version_ = 0;          // these five as in ChangesReply::Sources
   uint64_t placement_ = 0;
+  uint64_t first_cluster_id_ = 0;
   uint32_t keyspace_id_ = 0;
   uint32_t replicas_ = 0;
   // Any node is asked for the sources at the start, and after a failure: all known ones may be gone.
@@ -130,9 +152,12 @@ class Watcher {
   std::string cursor_;
   CallId page_ = 0;  // under way; 0: none
   TimePoint page_at_;
-  TimePoint listed_at_;
-  CallId listed_before_ = 0;  // the first call after the scan
-  int overruns_ = 0;          // resets since it last caught up
+  TimePoint scan_begun_;
+  TimePoint scan_advanced_;               // The time of its last page, or else of its start.
+  std::set<std::string> got_since_page_;  // The page that is under way may have older states of these keys.
+  TimePoint rescan_at_;                   // It counts only while most sources are silent.
+  CallId listed_before_ = 0;              // the first call after the scan
+  int overruns_ = 0;                      // resets since it last caught up
 
   OpenGaps gaps_;
   OwedGets owed_{settings_.gather};

@@ -6,8 +6,10 @@
 
 #include "gyre/admin.h"
 #include "gyre/client.h"
+#include "gyre/collections.h"
 #include "gyre/connection.h"
 #include "gyre/lock.h"
+#include "gyre/watched_map.h"
 
 namespace gyre {
 namespace {
@@ -68,13 +70,20 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(GetResult), 64u);
   EXPECT_EQ(sizeof(ScanRow), 96u);
   EXPECT_EQ(sizeof(ScanPage), 56u);
+  EXPECT_EQ(sizeof(KeyspaceRules), 104u);
+  EXPECT_EQ(sizeof(CollectionOptions), 120u);
+  EXPECT_EQ(sizeof(Maps), 176u);
+  EXPECT_EQ(sizeof(Sets), 176u);
+  EXPECT_EQ(sizeof(WatchedMapOptions), 80u);
+  EXPECT_EQ(sizeof(WatchedMap), 16u);
+  EXPECT_EQ(sizeof(WatchedMap::Contents), 64u);
   EXPECT_EQ(sizeof(PutEntry), 104u);
   EXPECT_EQ(sizeof(CallEvent), 88u);
   EXPECT_EQ(sizeof(LockOptions), 144u);
-  EXPECT_EQ(sizeof(WatchOptions), 120u);
+  EXPECT_EQ(sizeof(WatchOptions), 152u);
   EXPECT_EQ(sizeof(WatchEvent), 104u);
-  EXPECT_EQ(sizeof(ChangesRequest), 136u);
-  EXPECT_EQ(sizeof(ChangesReply), 160u);
+  EXPECT_EQ(sizeof(ChangesRequest), 152u);
+  EXPECT_EQ(sizeof(ChangesReply), 168u);
 }
 
 }  // namespace

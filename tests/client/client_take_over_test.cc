@@ -112,11 +112,35 @@ TEST_F(TakeOverTest, ANewNodeAtTheAddressOfALostOneGetsCalls) {
   while (Ask(client) != "lost") ASSERT_LT(std::chrono::steady_clock::now(), deadline);
 }
 
+TEST_F(TakeOverTest, AnotherClusterAtAMembersAddressGetsNoCalls) {
+  kept.SetTopology(Both(kOldCluster, 5, kKeptId));
+  lost.SetTopology(Both(/*cluster=*/3, 9, "c"));
+  Client of_one = Connect({kept.address()});
+  Client of_both = Connect({kept.address(), lost.address()});
+  for (int key = 0; key < 50; ++key) EXPECT_EQ(Ask(of_one) + Ask(of_both), "keptkept");
+  kept.Stop();
+  EXPECT_FALSE(of_one.Get("k").ok());
+  EXPECT_EQ(lost.sessions(), 0);
+}
+
+TEST_F(TakeOverTest, TheEndpointServesWhenManyMembersAreOutOfReach) {
+  lost.Stop();
+  const std::string port = lost.address().substr(lost.address().rfind(':'));
+  v1::Topology topology = Both(kOldCluster, 5, kKeptId);
+  topology.clear_nodes();
+  for (uint64_t i = 10; i < 40; ++i)
+    AddNode(topology, "00000000000000" + std::to_string(i), "127.0.0." + std::to_string(i) + port, i << 58);
+  kept.SetTopology(topology);
+  Client client = *Client::Connect({.endpoints = {kept.address()}, .timeout = std::chrono::seconds(20)});
+  for (int key = 0; key < 10; ++key) EXPECT_EQ(Ask(client, std::to_string(key)), "kept");
+}
+
 TEST_F(TakeOverTest, TheLineageTellsSuccessorsFromThoseLeftBehind) {
   Lineage lineage;
   lineage.Follow(NewSide());
   const auto verdict = [&](const Lineage::Origin& origin) -> std::string {
     if (lineage.Disowns(origin)) return "disowned";
+    if (lineage.IsStranger(origin)) return "stranger";
     return lineage.IsSucceededBy(origin) ? "successor" : "by its epoch";
   };
   EXPECT_EQ(verdict({kNewCluster, {kOldCluster}, kKeptId}), "by its epoch");
@@ -124,7 +148,7 @@ TEST_F(TakeOverTest, TheLineageTellsSuccessorsFromThoseLeftBehind) {
   EXPECT_EQ(verdict({kNewCluster, {kOldCluster}, kLostId}), "disowned") << "it was given up";
   EXPECT_EQ(verdict({3, {kOldCluster}, "c"}), "disowned") << "a take-over of the lost side";
   EXPECT_EQ(verdict({3, {kOldCluster, kNewCluster}, "c"}), "successor");
-  EXPECT_EQ(verdict({3, {}, "c"}), "by its epoch") << "a cluster that was formed again from nothing";
+  EXPECT_EQ(verdict({3, {}, "c"}), "stranger") << "a cluster that was formed again from nothing";
   EXPECT_EQ(verdict({0, {}, "c"}), "by its epoch") << "a node that has joined none yet";
 }
 

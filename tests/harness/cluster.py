@@ -152,6 +152,7 @@ class Node:
         self.log_path = os.path.join(directory, "gyred.log")
         self.client_port, self.peer_port, self.http_port = ports
         self.address = f"{host}:{self.client_port}"
+        self.advertised = None  # what clients are told in place of `address`
         self.peer_address = f"{host}:{self.peer_port}"
         self.credentials = None  # of the channels to it
         self.program = GYRED
@@ -171,6 +172,14 @@ class Node:
             sections.setdefault(section, {}).update(values)
         with open(self.config, "w", encoding="utf-8") as file:
             file.write(to_toml(sections))
+
+    def advertise(self, port):
+        """From its next start on, it tells clients this port."""
+        self.advertised = f"{self.host}:{port}"
+        with open(self.config, encoding="utf-8") as file:
+            text = file.read()
+        with open(self.config, "w", encoding="utf-8") as file:
+            file.write(text.replace("[listen]\n", f'[listen]\nadvertise_client = "{self.advertised}"\n'))
 
     # --- the process
 
@@ -404,6 +413,12 @@ class Cluster:
                 file.write(text.replace("[node]\n", f'[node]\nname = "node-{node.index}"\n'))
         return self
 
+    def hidden(self):
+        """Before they start, the nodes advertise ports on which nobody listens."""
+        for node, port in zip(self.nodes, free_ports(len(self.nodes))):
+            node.advertise(port)
+        return self
+
     def __enter__(self):
         try:
             self.start()
@@ -448,7 +463,7 @@ class Cluster:
     def wait_connected(self, nodes=None, seconds=READY_SECONDS):
         """Until each of these nodes (all) sees each of them up, and takes calls."""
         nodes = nodes or self.nodes
-        addresses = {node.address for node in nodes}
+        addresses = {node.advertised or node.address for node in nodes}
 
         def connected(node):
             node.check_running()

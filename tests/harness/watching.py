@@ -12,9 +12,9 @@ from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE
 class Printing:
     """A program whose lines are taken one by one. Nobody reads its output before the first `line`. A context that ends it."""
 
-    def __init__(self, arguments):
+    def __init__(self, arguments, environment=ENVIRONMENT):
         self.process = subprocess.Popen([*DIE_WITH_PARENT, *arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                        stderr=subprocess.PIPE, env=ENVIRONMENT)
+                                        stderr=subprocess.PIPE, env=environment)
         self.printed_at = 0.0  # the last line that was taken, by time.monotonic
         self._lines = queue.Queue()
         self._reader = threading.Thread(target=self._read)
@@ -48,8 +48,8 @@ class Printing:
 class Watch(Printing):
     """`gyre watch`, and the copy that a script would keep by it."""
 
-    def __init__(self, cluster, *words):
-        super().__init__([GYRE, "--endpoints", cluster.endpoints(), "--timeout", "30s", "-o", "json", "watch", *words])
+    def __init__(self, cluster, *words, nodes=None):
+        super().__init__([GYRE, "--endpoints", cluster.endpoints(nodes), "--timeout", "30s", "-o", "json", "watch", *words])
         self.copy = {}
         self.listed = False
 

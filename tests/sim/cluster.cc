@@ -110,7 +110,7 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
 
 // ---- the clients' way in
 
-void Cluster::Ask(Question question) {
+Ticket Cluster::Ask(Question question) {
   const uint64_t ticket = ++last_ticket_;
   SimNode& node = *nodes_[question.node];
   const Micros timeout = question.timeout;
@@ -120,7 +120,7 @@ void Cluster::Ask(Question question) {
     const CallResult refused = {.status = absl::UnavailableError("connection refused")};
     world_.In(Millis(1), [this, ticket, refused] { Finish(ticket, &refused); });
     waiting.answered = true;
-    return;
+    return {ticket};
   }
   world_.In(world_.random().Between({50}, {500}), [this, ticket, timeout] {
     Waiting& asked = waiting_.at(ticket);
@@ -133,6 +133,7 @@ void Cluster::Ask(Question question) {
     asked.node->Push(ClientCall{{ticket}, std::move(call), asked.node->Steady() + timeout});
   });
   world_.In(timeout + kAnswerSlack, [this, ticket] { CheckAnswered(ticket); });
+  return {ticket};
 }
 
 void Cluster::CheckAnswered(uint64_t ticket) {

@@ -39,7 +39,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
     bool as_page = false;  // the node gets this put as a page of one row; the judges see the put
     bool judged = true;    // false: the ledger does not see it, and its answer is no cue for a crash
   };
-  void Ask(Question question);
+  Ticket Ask(Question question);
 
   // Lets things go wrong until `end`, then ends every fault.
   // Told before a node loses its disk, or some of what is on it.

@@ -51,6 +51,14 @@ void PrintEvent(const Session& session, const WatchEvent& event) {
   session.Print(line);
 }
 
+// On stderr also as JSON, because a script may take every line of stdout for an event that it knows.
+void PrintFreshness(const Session& session, const absl::Status& late) {
+  const std::string message = late.ok() ? "the watch is up to date again" : std::string(late.message());
+  if (!session.json) return session.Note(message);
+  const Json json = {{"up_to_date", late.ok()}, {"message", message}};
+  std::fprintf(stderr, "%s\n", json.dump(-1, ' ', false, Json::error_handler_t::replace).c_str());
+}
+
 // Without this, `gyre watch | head -1` would last until the next change, which may never come.
 void EndWhenNobodyReads(const std::stop_token& stop) {
   constexpr int kLookEveryMs = 100;
@@ -67,6 +75,7 @@ void WatchKeys(Session& session, const WatchFlags& flags) {
   WatchOptions options = {.prefix = flags.base64 ? BytesOfBase64("--prefix", flags.prefix) : flags.prefix,
                           .from_now = flags.from_now};
   if (!flags.key.empty()) options.key = flags.base64 ? BytesOfBase64("KEY", flags.key) : flags.key;
+  options.on_freshness = [&](const absl::Status& late) { PrintFreshness(session, late); };
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const std::jthread pipe_guard(EndWhenNobodyReads);
@@ -97,7 +106,8 @@ void AddWatchCommand(CLI::App& app, Session& session) {
   Explain(*watch,
           "Each line is an event. \"put\" and \"delete\" give the latest state of a key, so quick changes "
           "may be merged. \"reset\" begins a listing of all watched keys, and \"listed\" ends it. The "
-          "listing is repeated whenever a change may have been missed.",
+          "listing is repeated whenever a change may have been missed. While changes may be late, a line on "
+          "stderr says why.",
           {{"Follow all keys with a prefix", "gyre watch --prefix config/", Given::kInterrupt},
            {"Wait until a key exists", "gyre watch greeting --limit 1"}});
   watch->callback([&session, flags] { WatchKeys(session, *flags); });

@@ -1,7 +1,9 @@
 // The options and events of Client::Watch.
 #pragma once
 
+#include <absl/status/status.h>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -18,6 +20,11 @@ struct WatchOptions {
   std::string prefix = {};              ///< or only the keys that begin with this
   bool from_now = false;                ///< skip the initial listing: begin with kStarted, not kReset
   std::stop_token stop = {};            ///< ends the watch with CANCELLED
+  /// Called with UNAVAILABLE and the cause when changes may be late, and with OK once the watch has caught
+  /// up. The warning comes 3 seconds after connections break or a changed key cannot be read, and within 13
+  /// if nodes hang. A copy is up to date if no warning is in force, and no kReset awaits its kListed. It runs
+  /// on the watch's thread, between events.
+  std::function<void(const absl::Status&)> on_freshness = {};
 };
 
 /// One event of a watch.

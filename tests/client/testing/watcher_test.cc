@@ -55,18 +55,22 @@ struct WatcherTest : ::testing::Test {
   void Step() {
     const Watcher::Calls calls = watcher.Advance(now);
     questions += calls.questions.size();
+    cancelled += calls.cancelled.size();
     gets += calls.gets.size();
     for (const auto& question : calls.questions) waiting.emplace_back(now + question.request.wait, question);
     waiting.remove_if([&](const auto& each) { return Answers(each.second, now >= each.first); });
     for (const auto& [id, get] : calls.gets) {
       absl::StatusOr<GetResult> got = Read(get.key, get.r);
       if (!read_failure.ok()) got = read_failure;
+      if (get.key.starts_with("lost")) got = absl::UnavailableError("no majority");
+      if (get.key.starts_with("hung")) continue;
       late.emplace_back([this, call = id, got] { watcher.Answered(now, call, got); });
     }
     if (calls.page) {
       absl::StatusOr<ScanPage> page = ScanPage{{{"cart", Read("cart", calls.page->request.r).values}}};
       if (!read_failure.ok()) page = read_failure;
-      late.emplace_back([this, call = calls.page->id, page] { watcher.Answered(now, call, page); });
+      last_page = [this, call = calls.page->id, page] { watcher.Answered(now, call, page); };
+      if (!pages_hang) late.push_back(last_page);
     }
     for (; !reads_are_slow && !late.empty(); late.pop_back()) late.back()();  // the oldest comes last
   }
@@ -86,7 +90,8 @@ struct WatcherTest : ::testing::Test {
       reply->gap = reply->overrun || asked.position[0] != node.life;
       if (!reply->gap) reply->keys.assign(node.list.begin() + static_cast<ptrdiff_t>(from), node.list.end());
     }
-    if (asked.sources_version < sources.version) reply->sources = sources;
+    if (asked.sources_version < sources.version || asked.first_cluster_id != sources.first_cluster_id)
+      reply->sources = sources;
     if (!node.refusal.ok()) reply = node.refusal;
     if (!node.up) reply = absl::UnavailableError("down");
     if (reply.ok() && !waited && !reply->gap && reply->keys.empty() && !reply->sources) return false;
@@ -107,10 +112,13 @@ struct WatcherTest : ::testing::Test {
   Replica& a = nodes[1];
   Replica& b = nodes[2];
   Replica& c = nodes[3];
-  ChangesReply::Sources sources = {.version = 1, .placement = 1, .replicas = 3, .nodes = {1, 2, 3}};
+  ChangesReply::Sources sources = {
+      .version = 1, .placement = 1, .replicas = 3, .nodes = {1, 2, 3}, .first_cluster_id = 7};
   uint64_t cut = 0;
   bool reads_are_slow = false;
   absl::Status read_failure;
+  bool pages_hang = false;
+  std::function<void()> last_page;  // Delivers it.
 
   TimePoint now;
   Watcher watcher{{}, now};
@@ -118,6 +126,7 @@ struct WatcherTest : ::testing::Test {
   std::vector<std::function<void()>> late;
   size_t questions = 0;
   size_t gets = 0;
+  size_t cancelled = 0;
 };
 
 TEST_F(WatcherTest, AnIdleOneAsksEachNodeOnceInTenSeconds) {
@@ -199,7 +208,8 @@ TEST_F(WatcherTest, ASilentNodeHasAGap) {
 }
 
 TEST_F(WatcherTest, NoGapClosesWhileANodeIsGivenUp) {
-  sources = {.version = 2, .placement = 1, .replicas = 3, .nodes = {2, 3}, .given_up = {1}};
+  sources = {
+      .version = 2, .placement = 1, .replicas = 3, .nodes = {2, 3}, .given_up = {1}, .first_cluster_id = 7};
   cut = kCounter;
   EXPECT_EQ(Run(60s), "");
   b.Stores("cart", 2);
@@ -208,7 +218,7 @@ TEST_F(WatcherTest, NoGapClosesWhileANodeIsGivenUp) {
 }
 
 TEST_F(WatcherTest, ARebalanceResetsOnceAtItsEnd) {
-  sources = {.version = 2, .placement = 0, .replicas = 3, .nodes = {1, 2, 3, 4}};
+  sources = {.version = 2, .placement = 0, .replicas = 3, .nodes = {1, 2, 3, 4}, .first_cluster_id = 7};
   EXPECT_EQ(Run(), "");
   sources.version = sources.placement = 3;
   EXPECT_EQ(Run(60s), "reset cart=1 listed");
@@ -235,6 +245,18 @@ TEST_F(WatcherTest, AResetTellsNothingOlderAfterSomethingNewer) {
   EXPECT_EQ(Run(), "cart=3 listed cart=4");
 }
 
+TEST_F(WatcherTest, AGetFromBeforeAResetBringsNoDeletedKeyBack) {
+  reads_are_slow = true;
+  a.Stores("tea", 1);
+  Run();
+  a.Stores("tea", 0);
+  a.Restarts();
+  b.Restarts();
+  EXPECT_EQ(Run(), "reset");
+  reads_are_slow = false;
+  EXPECT_EQ(Run(), "cart=1 listed");
+}
+
 TEST_F(WatcherTest, AGetIsRepeatedAndAfterHalfAMinuteTheProgramIsWarned) {
   read_failure = absl::UnavailableError("no majority");
   a.Stores("cart", 2);
@@ -252,7 +274,7 @@ TEST_F(WatcherTest, OneThatCannotReachMostNodesScansAgainAndAgain) {
   a.refusal = b.refusal = absl::UnavailableError("no route");
   EXPECT_EQ(Run(15s), "reset cart=1 listed");
   a.Stores("cart", 2);
-  EXPECT_EQ(Run(30s), "reset cart=2 listed");
+  EXPECT_EQ(Run(5s), "reset cart=2 listed");
 }
 
 TEST_F(WatcherTest, OneThatNeverCatchesUpFails) {
@@ -294,6 +316,85 @@ TEST_F(WatcherTest, OneThatIsBehindLeavesEntriesWithTheNodes) {
   Run(20s);
   EXPECT_EQ(gets, Watcher::kGetsMax);
   EXPECT_EQ(questions, 0u);
+}
+
+TEST_F(WatcherTest, TwoUnreadListsWarnUntilTheirKeysAreReported) {
+  a.refusal = absl::UnavailableError("no route");
+  Run(4s);
+  EXPECT_TRUE(watcher.freshness().ok());
+  b.refusal = a.refusal;
+  b.Stores("cart", 2);
+  Run(2900ms);
+  EXPECT_TRUE(watcher.freshness().ok());
+  Run(200ms);
+  EXPECT_EQ(watcher.freshness().message(), "the watch may be late: no route");
+  a.refusal = b.refusal = {};
+  reads_are_slow = true;
+  EXPECT_EQ(Run(2s), "");
+  EXPECT_FALSE(watcher.freshness().ok());
+  reads_are_slow = false;
+  EXPECT_EQ(Run(), "cart=2");
+  EXPECT_TRUE(watcher.freshness().ok());
+}
+
+TEST_F(WatcherTest, NodesThatHangCauseAWarningWithinThirteenSeconds) {
+  a.slow = b.slow = true;
+  Run(13s);
+  EXPECT_FALSE(watcher.freshness().ok());
+}
+
+TEST_F(WatcherTest, KeysThatCannotBeReadHoldUpNoOthers) {
+  for (size_t i = 0; i < Watcher::kOwedMax; ++i) a.Stores("lost" + std::to_string(i), 1);
+  Run(4s);
+  EXPECT_EQ(watcher.freshness().message(), "the watch may be late: some keys cannot be read: no majority");
+  b.up = c.up = false;
+  for (size_t i = 0; i < 2 * Watcher::kGetsMax; ++i) a.Stores("hung" + std::to_string(i), 1);
+  Run();
+  a.Stores("cart", 2);
+  EXPECT_EQ(Run(50ms), "cart=2");
+}
+
+TEST_F(WatcherTest, AStalledScanHoldsUpNoChangesAndReportsNothingOlderAfterThem) {
+  pages_hang = true;
+  c.Stores("tea", 1);
+  a.rows["tea"] = 1;
+  a.Restarts();
+  b.Restarts();
+  EXPECT_EQ(Run(4s), "reset tea=1");
+  EXPECT_EQ(cancelled, 1u);
+  EXPECT_FALSE(watcher.freshness().ok());
+  for (Replica* each : {&a, &b}) each->Stores("cart", 0);
+  EXPECT_EQ(Run(), "cart") << "the program may still hold it from before the reset";
+  last_page();
+  EXPECT_EQ(Run(), "listed");
+  EXPECT_TRUE(watcher.freshness().ok());
+}
+
+TEST_F(WatcherTest, AGetThatAPageOvertakesIsRepeated) {
+  read_failure = absl::UnavailableError("no majority");
+  a.Restarts();
+  b.Restarts();
+  EXPECT_EQ(Run(4500ms), "reset");
+  read_failure = {};
+  reads_are_slow = true;
+  a.Stores("cart", 2);
+  Run(100ms);
+  a.Stores("cart", 3);
+  Run();
+  ASSERT_EQ(late.size(), 2u);
+  reads_are_slow = false;
+  EXPECT_EQ(Run(), "cart=3 listed");
+}
+
+TEST_F(WatcherTest, AnotherClusterIsFollowedWhateverItsVersion) {
+  sources = {
+      .version = 1, .placement = 1, .keyspace_id = 9, .replicas = 1, .nodes = {4}, .first_cluster_id = 8};
+  a.refusal = b.refusal = c.refusal = absl::UnavailableError("no link");
+  EXPECT_EQ(Run(60s), "reset cart=1 listed");
+  a.rows["cart"] = 2;
+  nodes[4].Stores("cart", 2);
+  EXPECT_EQ(Run(), "cart=2");
+  EXPECT_TRUE(watcher.freshness().ok());
 }
 
 TEST(ToldKeysTest, TheDeleteOfAForgottenKeyIsNews) {

@@ -1,6 +1,7 @@
 """What the SDK builds on in real nodes, the contract that InMemory shares with them, and `gyre lock`."""
 
 import os
+import shutil
 import signal
 import subprocess
 import unittest
@@ -8,7 +9,10 @@ import unittest
 import grpc
 
 from cases import ClusterTest
-from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, Cluster, kv_pb2, run, wait_until
+from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, Cluster, free_ports, kv_pb2, run, wait_until
+from relays import Relays
+from secured import SecuredCluster
+from watching import Printing
 
 CONTRACT = os.environ.get("SDK_CONTRACT", os.path.join(os.path.dirname(GYRED), "tests/integration/sdk_contract"))
 
@@ -21,22 +25,80 @@ def is_gone(pid):
         return True
 
 
+def create_keyspaces(cluster):
+    cluster.create_keyspace("exact", n=len(cluster.nodes), conflict="linearizable")
+    cluster.create_keyspace("latest", n=3, conflict="last-write-wins")
+    cluster.create_keyspace("brief", n=3, ttl_ms=3_600_000)
+    cluster.create_keyspace("sorted", n=3, partition_until=b"/")
+
+
+class Contract(unittest.TestCase):
+    CASES = 27
+
+    def assert_holds(self, skipped, steps=None, **setting):
+        """`steps`: what to do when the program prints each of these lines."""
+        program = self.enterContext(Printing([CONTRACT, "--gtest_brief=1"], {**ENVIRONMENT, **setting}))
+        lines = [""]
+        while not lines[-1].startswith("[  PASSED  ]"):
+            lines.append(program.line(seconds=180))
+            if steps and lines[-1] in steps:
+                steps[lines[-1]]()
+        code, said = program.end()
+        self.assertEqual((code, lines[-1]), (0, f"[  PASSED  ] {self.CASES - skipped} tests."), "\n".join([*lines, said]))
+
+    def started(self, cluster):
+        create_keyspaces(self.enterContext(cluster))
+        return cluster
+
+    def test_the_contract_holds_in_memory(self):
+        self.assert_holds(skipped=4)
+
+    def test_the_contract_holds_directly(self):
+        self.assert_holds(skipped=2, CONTRACT_NODE=self.started(Cluster(3)).nodes[0].address)
+
+    def test_the_contract_holds_through_one_forwarded_port(self):
+        cluster = self.started(Cluster(3).hidden())
+        port, = free_ports(1)
+        self.enterContext(Relays({port: cluster.nodes[0].client_port}))
+        self.assert_holds(skipped=2, CONTRACT_NODE=f"127.0.0.1:{port}")
+
+    def test_the_contract_holds_with_tls_behind_forwarders_across_an_outage(self):
+        cluster = self.started(SecuredCluster(3).hidden())
+        self.enterContext(Relays({int(node.advertised.split(":")[1]): node.client_port for node in cluster.nodes}))
+
+        def start():
+            cluster.start()
+            cluster.nodes[0].put(b"whole", b"")
+
+        self.assert_holds(skipped=1, steps={"kill the nodes": cluster.kill_all, "start the nodes": start},
+                          CONTRACT_NODE=cluster.nodes[0].advertised, CONTRACT_CERTIFICATES=cluster.authority.directory)
+
+    def test_the_contract_holds_on_a_single_node_that_is_replaced(self):
+        cluster = self.started(Cluster(1))
+        node, = cluster.nodes
+
+        def replace():
+            node.close()
+            shutil.rmtree(node.data_dir)
+            cluster.start()
+            node.put(b"whole", b"")
+
+        def await_poll():
+            wait_until("the watch polls the new node", lambda: node.metric("gyre_watch_questions_waiting") == 1)
+            create_keyspaces(cluster)  # Only now, so that the client has met a lower epoch than it knew.
+            node.put(b"polled", b"")
+
+        self.assert_holds(skipped=1, steps={"replace the cluster": replace, "await a poll": await_poll},
+                          CONTRACT_NODE=node.address, CONTRACT_REPLACES="1")
+
+
 class Sdk(ClusterTest):
     SETTINGS = {"log": {"slow_request_ms": 200}}
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster.create_keyspace("exact", n=3, conflict="linearizable")
-        cls.cluster.create_keyspace("latest", n=3, conflict="last-write-wins")
-        cls.cluster.create_keyspace("brief", n=3, ttl_ms=3_600_000)
-        cls.cluster.create_keyspace("sorted", n=3, partition_until=b"/")
-
-    def test_the_contract_holds_in_memory_and_on_nodes(self):
-        for where in ({}, {"CONTRACT_NODE": self.nodes[0].address}):
-            result = run([CONTRACT, "--gtest_brief=1"], seconds=180, environment={**ENVIRONMENT, **where})
-            self.assertEqual(result.code, 0, f"{where}\n{result.stdout.decode()}{result.stderr}")
-            self.assertIn(b"[  PASSED  ] 17 tests.", result.stdout)
+        create_keyspaces(cls.cluster)
 
     def test_forwarded_calls_keep_their_bounds_and_tell_what_they_found(self):
         for node in self.nodes:  # two of them forward

@@ -1,6 +1,7 @@
 """`gyre watch` and the waiters for a lock, on real nodes. With WATCH_AT_SIZE=1 it also runs the cases that take minutes."""
 
 import collections
+import json
 import os
 import pathlib
 import signal
@@ -11,7 +12,7 @@ import unittest
 import grpc
 
 from cases import ClusterTest
-from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, kv_pb2, run, wait_until
+from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, kv_pb2, kv_pb2_grpc, open_channel, run, wait_until
 from losing import put_keys, set_rate, wipe_store
 from moving import add_node, change, id_of
 from secured import SecuredCluster
@@ -132,6 +133,20 @@ class Faults(unittest.TestCase):
             wait_asked(victim)
             self.assertEqual(events_of_puts(watch, other, name + b"-back"), ["put"] * 100)
 
+    def test_while_some_keys_cannot_be_read_the_changes_of_others_arrive(self):
+        cluster = self.enterContext(Cluster(2))
+        node, victim = cluster.nodes
+        cluster.create_keyspace("spread", n=1)
+        victim.kill()
+        watch = self.enterContext(Watch(cluster, "-k", "spread"))
+        self.assertFalse(json.loads(watch.process.stderr.readline())["up_to_date"])
+        puts = [kv_pb2.PutRequest(keyspace="spread", key=b"%d" % i, strict=True) for i in range(50)]
+        replies = node.session([{"put": put} for put in puts])
+        missing = {put.key.decode() for put, reply in zip(puts, replies) if reply.code == 0}
+        self.assertIn(len(missing), range(1, 50))
+        while missing:
+            missing.discard(json.loads(watch.line()).get("key"))
+
     def test_without_the_permission_to_scan_a_watch_ends_and_a_waiter_polls(self):
         cluster = self.enterContext(SecuredCluster(1, permissions=["shop * read+write+delete+scan"]))
         node = cluster.nodes[0]
@@ -183,6 +198,48 @@ class Faults(unittest.TestCase):
         holders = [self.enterContext(Printing([program, "--endpoints", cluster.endpoints(), "-k", "exact", "lock", "job", "--", *alone]))
                    for program in (GYRE, older) * 3]
         self.assertEqual([holder.end()[0] for holder in holders], [0] * 6)
+
+
+class ThroughOnePort(unittest.TestCase):
+    def test_polls_are_relayed_within_their_permissions_and_free_their_places(self):
+        cluster = self.enterContext(SecuredCluster(3, permissions=["shop * read+scan", "guest * read"]).hidden())
+        first, second, _ = cluster.nodes
+        cluster.create_keyspace("spread", n=1)
+        shop = cluster.authority.flags(cluster.authority.user("client", "shop"))
+        with Watch(cluster, *shop, "-k", "spread", nodes=[first]) as watch:
+            watch.until()
+            self.assertEqual(events_of_puts(watch, second, b"k", keyspace="spread"), ["put"] * 100)
+        wait_until("its polls have ended", lambda: total(cluster, WAITING) == 0)
+
+        poll = kv_pb2.ChangesRequest(node=int(second.id, 16), relay=True, wait_ms=10_000)
+        batch = kv_pb2.SessionBatch(requests=[kv_pb2.SessionRequest(changes=poll, timeout_ms=20_000)])
+        for begin in (lambda: first.kv.Changes.future(poll, timeout=20), lambda: first.kv.Session(iter([batch]))):
+            call = begin()
+            wait_asked(second)
+            call.cancel()
+            wait_until("it ends before its time", lambda: second.metric(WAITING) + first.metric("gyre_watch_questions_relayed") == 0, 7)
+
+        guest = cluster.authority.credentials(cluster.authority.user("client", "guest"))
+        with open_channel(first.client_port, guest) as channel, self.assertRaisesRegex(grpc.RpcError, "no permission to scan"):
+            kv_pb2_grpc.KvStub(channel).Changes(poll, timeout=20)
+        for command in (["get", "k"], ["cluster", "status"]):  # The certificate names only 127.0.0.1.
+            self.assertEqual(cluster.cli("--endpoints", f"localhost:{first.client_port}", *command, nodes=[]).code, 5)
+
+    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "needs the last release")
+    def test_beside_nodes_of_0_4_it_warns_until_they_are_upgraded(self):
+        cluster = Cluster(3).hidden()
+        new, *old = cluster.nodes
+        for node in old:
+            node.program = os.environ["GYRED_RELEASED"]
+        self.enterContext(cluster)
+        watches = [self.enterContext(Watch(cluster, nodes=[node])) for node in (new, old[0])]
+        for watch in watches:
+            self.assertRegex(json.loads(watch.process.stderr.readline())["message"], "may be late.*needs version 0.5.0.*Upgrade it")
+        old[0].stop()
+        old[0].program = GYRED
+        cluster.start()
+        for watch in watches:
+            self.assertTrue(json.loads(watch.process.stderr.readline())["up_to_date"])
 
 
 class AtSize(unittest.TestCase):
@@ -273,4 +330,4 @@ class AtSize(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(defaultTest=None if AT_SIZE else ["Watching", "Faults"])
+    unittest.main(defaultTest=None if AT_SIZE else ["Watching", "Faults", "ThroughOnePort"])

@@ -88,6 +88,8 @@ void Watchers::Judge(int replicas_min) {
       return world_.Violated(NameOfWatcher(client) + " goes on reading although the writes have ended");
     if (!client.status.ok())
       return world_.Violated(NameOfWatcher(client) + " has failed: " + client.status.ToString());
+    if (!world_.Await([&] { return !client.warned; }, Seconds(30), Seconds(1)))
+      return world_.Violated(NameOfWatcher(client) + " still warns that it may be late");
     Compare(client, keyspace);
   }
 }

@@ -36,8 +36,8 @@ ChangesReply ForSdk(const ChangesResult& from) {
   ChangesReply reply = {from.keys,   from.position,       from.gap,       from.overrun,
                         from.at_end, from.newest_counter, from.cut_of_all};
   if (const auto& all = from.sources)
-    reply.sources = {all->version,  all->placement, all->keyspace_id,
-                     all->replicas, all->nodes,     all->given_up};
+    reply.sources = {all->version, all->placement, all->keyspace_id,     all->replicas,
+                     all->nodes,   all->given_up,  all->first_cluster_id};
   return reply;
 }
 
@@ -80,6 +80,8 @@ class Driver : public std::enable_shared_from_this<Driver> {
     }
     client_.status = watcher_.status();
     const Watcher::Calls calls = watcher_.Advance(Now());
+    client_.warned = !watcher_.freshness().ok();
+    for (const Watcher::CallId id : calls.cancelled) Cancel(id);
     for (const auto& [id, question] : calls.questions) Ask(id, question);
     for (const auto& [id, get] : calls.gets) {
       AskUnjudged(cluster_, cluster_.AnyLiving(), GetCall{get.keyspace, get.key, CountOf(get.r), get.strict},
@@ -114,6 +116,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     return [self = shared_from_this(), id](CallResult result) {
       self->world_.In(
           self->world_.random().Skewed({0}, self->slowness_), [self, id, result = std::move(result)] {
+            self->polls_.erase(id);
             using Answer = absl::StatusOr<decltype(ForSdk(Result()))>;
             self->watcher_.Answered(
                 self->Now(), id,
@@ -131,9 +134,19 @@ class Driver : public std::enable_shared_from_this<Driver> {
                         .whole_key = question.whole_key,
                         .node = NodeId{question.node},
                         .sources_version = question.sources_version,
-                        .sources_only = question.node == 0};
-    AskUnjudged(cluster_, question.node == 0 ? cluster_.AnyLiving() : question.node - 1, std::move(call),
-                Millis(question.timeout.count()), AnswerTo<ChangesResult>(id));
+                        .sources_only = question.node == 0,
+                        .relay = true,
+                        .first_cluster_id = question.first_cluster_id};
+    const size_t node = question.node == 0 || behind_balancer_ ? cluster_.AnyLiving() : question.node - 1;
+    polls_[id] = {node, AskUnjudged(cluster_, node, std::move(call), Millis(question.timeout.count()),
+                                    AnswerTo<ChangesResult>(id))};
+  }
+
+  void Cancel(Watcher::CallId id) {
+    const auto poll = polls_.find(id);
+    if (poll == polls_.end()) return;
+    const auto [node, ticket] = poll->second;
+    if (cluster_.node(node).alive()) cluster_.node(node).Push(PollCancelled{ticket});
   }
 
   void Take(const WatchEvent& event) {
@@ -159,6 +172,8 @@ class Driver : public std::enable_shared_from_this<Driver> {
   WatchingClient& client_;
   Watcher watcher_;
   const Micros slowness_ = world_.random().Chance(0.5) ? Seconds(2) : Micros{};
+  const bool behind_balancer_ = world_.random().Chance(0.5);  // Each poll reaches any node, which relays it.
+  std::map<Watcher::CallId, std::pair<size_t, Ticket>> polls_;  // Under way, with the nodes that were asked.
   std::set<TimePoint> alarms_;
   bool replaced_ = false;
 };
@@ -169,18 +184,19 @@ void BeginWatch(World& world, Cluster& cluster, WatchingClient& client) {
   std::make_shared<Driver>(world, cluster, client)->Advance();
 }
 
-void AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
-                 std::function<void(CallResult)> done) {
-  cluster.Ask({.node = node,
-               .call = std::move(call),
-               .timeout = timeout,
-               .answered = [](const CallResult&) {},
-               .done =
-                   [done = std::move(done)](const CallResult* result) {
-                     done(result != nullptr ? *result
-                                            : CallResult{.status = absl::UnavailableError("no answer came")});
-                   },
-               .judged = false});
+Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
+                   std::function<void(CallResult)> done) {
+  return cluster.Ask({.node = node,
+                      .call = std::move(call),
+                      .timeout = timeout,
+                      .answered = [](const CallResult&) {},
+                      .done =
+                          [done = std::move(done)](const CallResult* result) {
+                            done(result != nullptr
+                                     ? *result
+                                     : CallResult{.status = absl::UnavailableError("no answer came")});
+                          },
+                      .judged = false});
 }
 
 void AskSettledPage(Cluster& cluster, const ScanCall& call, std::function<void(CallResult)> done) {

@@ -24,6 +24,7 @@ struct WatchingClient {
   WatchedKeys keys;
   KeyCopy copy = {};
   bool listed = false;  // no reset is under way
+  bool warned = false;  // It was told that changes may be late.
   absl::Status status = {};
   Micros last_read_at = {};  // when it last sent a get, or asked for a page
 };
@@ -32,8 +33,8 @@ struct WatchingClient {
 void BeginWatch(World& world, Cluster& cluster, WatchingClient& client);
 
 // A call that no judge of histories or of the ledger sees.
-void AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
-                 std::function<void(CallResult)> done);
+Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
+                   std::function<void(CallResult)> done);
 // One page, with a get for each row that is unsettled.
 void AskSettledPage(Cluster& cluster, const ScanCall& call, std::function<void(CallResult)> done);
 

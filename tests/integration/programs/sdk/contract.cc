@@ -1,13 +1,19 @@
-// What a program may expect of a cluster. sdk_test.py runs these tests twice: against InMemory, and against
-// the real nodes that CONTRACT_NODE names, which have the same keyspaces.
+// What a program may expect of a cluster. sdk_test.py runs these tests against InMemory, and in each setting
+// against the real nodes that CONTRACT_NODE names, which have the same keyspaces.
+#include <cstdio>
 #include <cstdlib>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <map>
+#include <mutex>
 #include <poll.h>
 #include <set>
 
+#include "gyre/admin.h"
+#include "gyre/collections.h"
 #include "gyre/lock.h"
 #include "gyre/testing/in_memory.h"
+#include "gyre/watched_map.h"
 
 namespace {
 
@@ -18,6 +24,19 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::UnorderedElementsAre;
 using Strings = std::vector<std::string>;
+
+std::optional<gyre::TlsFiles> TlsOfSetting() {
+  const char* const directory = std::getenv("CONTRACT_CERTIFICATES");
+  if (directory == nullptr) return std::nullopt;
+  const std::string in = directory;
+  return gyre::TlsFiles{in + "/ca.pem", in + "/admin-root.pem", in + "/admin-root-key.pem"};
+}
+
+// A line for the script that runs the nodes.
+void AskScript(const char* line) {
+  std::puts(line);
+  std::fflush(stdout);
+}
 
 class Contract : public testing::Test {
  protected:
@@ -32,8 +51,17 @@ class Contract : public testing::Test {
   }
   gyre::Client In(const std::string& keyspace) {
     if (node_ == nullptr) return memory_.Connect({.keyspace = keyspace});
-    return gyre::Client::Connect({.endpoints = {node_}, .keyspace = keyspace, .timeout = 20s}).value();
+    const std::lock_guard lock(mutex_);
+    if (!clients_.contains(keyspace))
+      clients_.emplace(keyspace, gyre::Client::Connect(OptionsFor(keyspace)).value());
+    return clients_.at(keyspace);
   }
+  static void TearDownTestSuite() { clients_.clear(); }
+  bool in_memory() const { return node_ == nullptr; }
+  gyre::Options OptionsFor(const std::string& keyspace) const {
+    return {.endpoints = {node_}, .keyspace = keyspace, .timeout = 20s, .tls = TlsOfSetting()};
+  }
+  gyre::AdminClient Admin() const { return {{node_}, 20s, TlsOfSetting()}; }
   // Lets time pass until the key is gone. False if it is still there after half a minute.
   bool Expires(gyre::Client& client) {
     for (int i = 0; i < 300 && client.Get(key)->found(); ++i)
@@ -58,7 +86,148 @@ class Contract : public testing::Test {
  private:
   const char* const node_ = std::getenv("CONTRACT_NODE");
   InMemory memory_;
+  static inline std::mutex mutex_;
+  static inline std::map<std::string, gyre::Client> clients_;  // By keyspace. They live through all tests.
 };
+
+// It comes first, so that all other tests use clients that have seen the outage.
+TEST_F(Contract, WatchesAndWaitersOutlastAnOutage) {
+  if (!TlsOfSetting()) GTEST_SKIP();
+  const Strings keyspaces = {"default", "exact", "latest", "brief", "sorted"};
+  for (const std::string& keyspace : keyspaces) ASSERT_TRUE(In(keyspace).Get(key).ok());
+  ASSERT_TRUE(In("exact").Put(key, "another").ok());
+  std::promise<void> waits;
+  auto waiter = std::async(std::launch::async, [&] {
+    return gyre::Lock::Acquire(In("exact"), key,
+                               {.wait = 150s, .on_wait = [&](const auto&) { waits.set_value(); }})
+        .status();
+  });
+  ASSERT_EQ(waits.get_future().wait_for(60s), std::future_status::ready);
+  bool stopped = false;
+  bool warned = false;
+  const auto on_freshness = [&](const absl::Status& late) {
+    if (late.ok() || !stopped || std::exchange(warned, true)) return;
+    std::vector<absl::Status> failures = {late, Admin().ClusterStatus().status()};
+    for (const std::string& keyspace : keyspaces) failures.push_back(In(keyspace).Get(key).status());
+    for (const absl::Status& failure : failures) {
+      EXPECT_EQ(failure.code(), Code::kUnavailable);
+      EXPECT_THAT(failure.ToString(), testing::Not(testing::HasSubstr("certificate")));
+    }
+    AskScript("start the nodes");
+  };
+  const auto take = [&](const gyre::WatchEvent& event) {
+    if (event.kind == gyre::WatchEvent::Kind::kListed && !std::exchange(stopped, true))
+      AskScript("kill the nodes");
+    return !event.state.found();
+  };
+  EXPECT_EQ(In("default").Watch({.key = "whole", .on_freshness = on_freshness}, take), absl::OkStatus());
+  for (const std::string& keyspace : keyspaces) {  // A client reconnects within about two seconds.
+    for (int i = 0; i < 300 && !In(keyspace).Get(key).ok(); ++i) poll(nullptr, 0, 100);
+  }
+  EXPECT_TRUE(In("exact").Delete(key).ok());
+  EXPECT_EQ(waiter.get(), absl::OkStatus());
+}
+
+TEST_F(Contract, AClientOutlastsItsCluster) {
+  if (std::getenv("CONTRACT_REPLACES") == nullptr) GTEST_SKIP();
+  gyre::Options options = OptionsFor("default");
+  options.read_your_writes = true;
+  gyre::Client client = gyre::Client::Connect(options).value();
+  ASSERT_TRUE(client.Put(key, "old").ok());
+  bool asked = false;
+  const auto take = [&](const gyre::WatchEvent& event) {
+    if (event.kind == gyre::WatchEvent::Kind::kListed && !std::exchange(asked, true))
+      AskScript("replace the cluster");
+    if (event.key == "whole") {
+      EXPECT_THAT(Values(client), IsEmpty());
+      AskScript("await a poll");
+    }
+    return event.key != "polled";
+  };
+  EXPECT_EQ(client.Watch({}, take), absl::OkStatus());
+}
+
+TEST_F(Contract, AClientOutlastsItsKeyspace) {
+  if (in_memory()) GTEST_SKIP();
+  gyre::Options options = OptionsFor("again");
+  options.read_your_writes = true;
+  gyre::Client client = gyre::Client::Connect(options).value();
+  for (const char* conflict : {"siblings", "last-write-wins"}) {
+    ASSERT_TRUE(Admin().CreateKeyspace({.name = "again", .n = 3, .conflict = conflict}).ok());
+    const auto all_know_it = [&] { return In("again").Put("probe", "", {.w = gyre::Replicas::All()}).ok(); };
+    for (int i = 0; i < 300 && !all_know_it(); ++i) poll(nullptr, 0, 100);
+    EXPECT_EQ(client.RulesOf("again").value().conflict, conflict);
+    ASSERT_EQ(client.Put(key, conflict).status(), absl::OkStatus());
+    EXPECT_THAT(Values(client), ElementsAre(conflict));
+    const absl::Status end = client.Watch({.from_now = true}, [&](const gyre::WatchEvent& event) {
+      return event.kind != gyre::WatchEvent::Kind::kStarted || Admin().DropKeyspace("again").ok();
+    });
+    EXPECT_EQ(gyre::ReasonOf(end), gyre::Reason::kNoSuchKeyspace) << end;
+  }
+}
+
+TEST_F(Contract, AnOperatorsCallsAreAnswered) {
+  if (in_memory()) GTEST_SKIP();
+  using gyre::AdminClient;
+  AdminClient admin = Admin();
+  for (const absl::Status& status :
+       {admin.Keyspaces().status(), admin.HiddenKeyspaces().status(), admin.NowMs().status(),
+        admin.Locate("default", key).status(), admin.Moves().status(), admin.ControlMoves({.paused = false}),
+        admin.Digests("default").status(), admin.Repair(AdminClient::Repairing::kLook).status(),
+        admin.Hints(/*wait=*/false).status(), admin.NodeDump("default", key).status(),
+        admin.NodeVerify().status(), admin.NodeCompact(/*start=*/true).status(), admin.NodeStats().status(),
+        admin.NoteBackup(1s)})
+    EXPECT_EQ(status, absl::OkStatus());
+  // These would change the cluster, so they get as far as the node's refusal.
+  EXPECT_EQ(admin.SetKeyspace({.name = "missing"}).status().code(), Code::kNotFound);
+  for (const absl::Status& status :
+       {admin.Plan({.remove = {"nobody"}}).status(), admin.Apply({}, /*force=*/false).status(),
+        admin.AbortMove().status(), admin.AcceptLoss(), admin.AcceptDamage("nobody"),
+        admin.GiveUp({"nobody"}, AdminClient::Deciding::kPreview).status(),
+        admin.TakeOver({"nobody"}, AdminClient::Deciding::kPreview).status()})
+    EXPECT_THAT(status.code(), testing::AnyOf(Code::kInvalidArgument, Code::kFailedPrecondition)) << status;
+}
+
+TEST_F(Contract, CallsWithCallbacksAndFuturesDoTheSame) {
+  gyre::Client client = In("exact");
+  const auto append = [](const Strings& values) { return std::optional(values.at(0) + "0"); };
+  Strings seen;
+  const auto await = [&] { ASSERT_TRUE(client.Flush(60s).ok()); };
+  const auto succeeds = [](const auto& result) { EXPECT_TRUE(result.ok()); };
+  client.AsyncPut(key, "1", {}, succeeds);
+  await();
+  client.AsyncAdd(key, 1, {}, succeeds);
+  await();
+  client.AsyncUpdate(key, append, {}, succeeds);
+  await();
+  succeeds(client.StartUpdate(key, append).get());
+  succeeds(client.Update(key, append));
+  client.AsyncGet(key, {}, [&](const auto& got) { seen.push_back(got.value().values.at(0).bytes); });
+  await();
+  EXPECT_THAT(seen, ElementsAre("2000"));
+  client.AsyncDelete(key, {}, succeeds);
+  await();
+  EXPECT_FALSE(client.StartGet(key).get().value().found());
+  EXPECT_TRUE(client.StartDelete(key).get().value().was_absent);
+  EXPECT_EQ(client.ClockDrift(), 2s);
+}
+
+TEST_F(Contract, ManyKeysAreReadAndDeletedAtOnce) {
+  gyre::Client client = In("sorted");
+  const std::string prefix = key + "/";
+  for (const char* name : {"a", "b", "c", "d"}) ASSERT_TRUE(client.Put(prefix + name, name).ok());
+  ASSERT_TRUE(client.DeleteMany({prefix + "a", prefix + "c"}).ok());
+  std::string seen;
+  const auto visit = [&](const gyre::ScanRow& row) { return !seen.append(row.values.at(0).bytes).empty(); };
+  EXPECT_TRUE(client.Scan({.prefix = prefix}, visit).ok());
+  EXPECT_TRUE(client.Range({.prefix = prefix, .reverse = true}, visit).ok());
+  EXPECT_EQ(seen, "bddb");
+  const auto has_two = [](const auto& page) { EXPECT_EQ(page.value().rows.size(), 2u); };
+  client.AsyncScan({.prefix = prefix}, "", has_two);
+  client.AsyncRange({.prefix = prefix}, "", has_two);
+  ASSERT_TRUE(client.Flush(std::chrono::steady_clock::now() + 60s).ok());
+  EXPECT_EQ(client.DeletePrefix(prefix).value(), 2u);
+}
 
 TEST_F(Contract, WhatNoClusterServesIsRefused) {
   gyre::Client client = In("default");
@@ -292,6 +461,79 @@ TEST_F(Contract, AWrongWatchTellsNothing) {
                                           {.keyspace = "\xff"}})
     EXPECT_EQ(In("default").Watch(wrong, take).code(), Code::kInvalidArgument);
   EXPECT_EQ(gyre::ReasonOf(In("missing").Watch({}, take)), gyre::Reason::kNoSuchKeyspace);
+}
+
+TEST_F(Contract, SetsAndMapsNeedSiblingsAndPartitions) {
+  EXPECT_EQ(In("exact").RulesOf("").value().conflict, "linearizable");
+  for (const auto& [keyspace, why] : {std::pair("default", "not partitioned"),
+                                      {"latest", "last-write-wins"},
+                                      {"exact", "linearizable"},
+                                      {"missing", "does not exist"}}) {
+    const absl::Status refused = gyre::Sets::Open(In("sorted"), {.keyspace = keyspace}).status();
+    EXPECT_EQ(refused.code(), Code::kInvalidArgument);
+    EXPECT_THAT(std::string(refused.message()),
+                testing::ContainsRegex(why + std::string(".*gyre keyspace create .* --partition-until /")));
+  }
+}
+
+TEST_F(Contract, ASetHoldsAnyBytes) {
+  gyre::Client client = In("sorted");
+  ASSERT_TRUE(client.Put(key + "2/tea", "").ok());
+  gyre::Sets sets = gyre::Sets::Open(client).value();
+  const std::string binary("\xff\0/", 3);
+  for (const std::string& member : Strings{"milk", "milk", "", "a/b", binary})
+    ASSERT_TRUE(sets.Add(key, member).ok());
+  EXPECT_TRUE(sets.Contains(key, "milk").value());
+  EXPECT_TRUE(sets.Remove(key, "milk").ok() && sets.Remove(key, "never").ok());
+  EXPECT_FALSE(sets.Contains(key, "milk").value());
+  for (const absl::Status& wrong :
+       {sets.Add(key + "/a", "c"), sets.Remove(key + "/a", "b"), sets.Clear(key + "/a"),
+        sets.Members(key + "/a").status(), sets.Add(key, std::string(4096, 'm'))})
+    EXPECT_EQ(wrong.code(), Code::kInvalidArgument);
+  EXPECT_THAT(sets.Members(key).value(), ElementsAre("", "a/b", binary));
+  ASSERT_TRUE(sets.Clear(key).ok());
+  EXPECT_THAT(sets.Members(key).value(), IsEmpty());
+  EXPECT_THAT(sets.Members(key + "2").value(), ElementsAre("tea"));
+}
+
+TEST_F(Contract, AMapShowsAndSumsTheLatestSiblings) {
+  gyre::Client client = In("sorted");
+  gyre::Maps maps = gyre::Maps::Open(client, {.w = gyre::Replicas::All()}).value();
+  const gyre::PutOptions beside = {.w = gyre::Replicas::All(), .context = client.Get(key + "/c")->context};
+  for (const char* value : {"many", "-3"}) ASSERT_TRUE(client.Put(key + "/c", value, beside).ok());
+  ASSERT_TRUE(maps.Put(key, "b", "2").ok());
+  EXPECT_EQ(maps.Get(key, "c").value(), "-3");
+  EXPECT_EQ(maps.Get(key, "a").value(), std::nullopt);
+  EXPECT_THAT(maps.Fields(key).value(), ElementsAre(testing::Pair("b", "2"), testing::Pair("c", "-3")));
+  ASSERT_TRUE(maps.Put(key, "a", std::to_string(INT64_MAX)).ok());
+  EXPECT_EQ(maps.Sum(key).value(), INT64_MAX - 1);
+  ASSERT_TRUE(maps.Remove(key, "c").ok());
+  EXPECT_EQ(maps.Sum(key).status().code(), Code::kOutOfRange);
+  for (const char* wrong : {"", "1 ", "1.5", "9223372036854775808"}) {
+    ASSERT_TRUE(maps.Put(key, "a", wrong).ok());
+    EXPECT_EQ(maps.Sum(key).status().code(), Code::kFailedPrecondition) << wrong;
+  }
+  ASSERT_TRUE(maps.Clear(key).ok());
+  EXPECT_EQ(maps.Sum(key).value(), 0);
+}
+
+TEST_F(Contract, AWatchedMapFollowsPutsDeletesAndExpiry) {
+  gyre::Client client = In("latest");
+  ASSERT_TRUE(client.Put(key + "a", "1").ok());
+  const gyre::WatchedMap map = gyre::WatchedMap::Open(client, {.prefix = key}).value();
+  const auto becomes = [&](const std::map<std::string, std::string>& values) {
+    for (auto now = map.Snapshot(); now.values != values || !now.status.ok(); now = map.Snapshot()) {
+      if (!map.WaitForChange(now.revision, 20s).ok()) return false;
+    }
+    return true;
+  };
+  EXPECT_EQ(map.Get(key + "a"), "1");
+  ASSERT_TRUE(client.Put(key, "2").ok() && client.Delete(key + "a").ok());
+  EXPECT_TRUE(becomes({{key, "2"}}));
+  ASSERT_TRUE(client.Put(key, "3", {.ttl = 1s}).ok());
+  ASSERT_TRUE(Expires(client));
+  EXPECT_TRUE(becomes({}));
+  EXPECT_EQ(gyre::ReasonOf(gyre::WatchedMap::Open(In("missing")).status()), gyre::Reason::kNoSuchKeyspace);
 }
 
 TEST_F(Contract, ALockHasOneHolderAtATime) {
