@@ -59,7 +59,8 @@ LaneInbox::NextTurn LaneThread::Turn(std::vector<Input>& inputs) {
   const Micros begun = runtime_.clock.Read().steady;
   const size_t count = inputs.size();
   lane_->Turn(inputs);
-  const bool small = std::max(count, lane_->node().calls_in_flight()) <= LaneInbox::kBorrowedInputsMax;
+  const bool small =
+      count <= LaneInbox::kBorrowedInputsMax && lane_->node().calls_in_flight() <= kCallsOfSmallTurnMax;
   small_turns_ = small ? small_turns_ + 1 : 0;
 
   const std::optional<Micros> due = lane_->next_deadline();

@@ -40,6 +40,8 @@ class LaneThread final : LaneInbox::Lender {
   // Under load some turns are small by chance, and borrowing them would split batches. So the turn is lent
   // only after this many small ones in a row.
   static constexpr uint64_t kSmallTurnsToLend = 16;
+  // With three calls in flight on each node, shared frames already save more than borrowing does.
+  static constexpr size_t kCallsOfSmallTurnMax = 2;
 
   void Loop();
   LaneInbox::NextTurn TakeOwnTurn(std::vector<Input>& inputs);
