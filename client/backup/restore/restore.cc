@@ -1,6 +1,7 @@
 // The steps of a restore, in their order.
 #include "client/backup/restore/restore.h"
 
+#include <absl/strings/str_join.h>
 #include <algorithm>
 #include <set>
 
@@ -33,6 +34,7 @@ class Restoring {
   absl::Status Choose();
   absl::StatusOr<bool> Open(const Generation& generation);
   absl::Status CheckIsNoBackupOfItself(const ClusterInfo& cluster, const Place& interrupted) const;
+  absl::Status CheckMixesNoGenerations(const Place& interrupted) const;
   absl::Status ReadCatalog(const SavedKeyspace& keyspace);
   absl::Status Plan(const ClusterInfo& cluster, LiveCatalog& catalog, bool owns_keyspaces);
   absl::StatusOr<Place> Prepare(const ClusterInfo& cluster, LiveCatalog& catalog, Bookmark& bookmark);
@@ -67,7 +69,7 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
   absl::Status status = client.ok() ? Write(*cluster, *client) : client.status();
   if (!status.ok()) return Explained(status);
   result_.generation = manifest_.generation;
-  WarnOfCounts(options_, TotalOf(result_.counts));
+  WarnOfCounts(options_, history_, result_);
   if (const std::string advice = AdoptionAdvice(store_, history_, cluster->cluster_id); !advice.empty())
     options_.warn(advice);
   result_.chunks = totals_.chunks;
@@ -174,6 +176,16 @@ absl::Status Restoring::CheckIsNoBackupOfItself(const ClusterInfo& cluster, cons
   return absl::OkStatus();
 }
 
+// The operator stops a restore of generation 1, and starts one of generation 2. A missing table would appear
+// with items of both. Leftovers of unknown origin only get a warning, because they may be a last copy.
+absl::Status Restoring::CheckMixesNoGenerations(const Place& interrupted) const {
+  if (tables_.leftovers.empty() || interrupted.leftovers) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "an interrupted restore of another generation has left unfinished tables, and mixing the two would "
+      "split transactions. Finish that restore, or first remove these keyspaces with gyre keyspace drop: " +
+      absl::StrJoin(tables_.leftovers, ", "));
+}
+
 // With skip_damaged no chunk has to be read twice.
 absl::Status Restoring::Verify(const ClusterInfo& cluster) {
   std::set<uint32_t> with_rows;
@@ -212,10 +224,16 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog
                                          Bookmark& bookmark) {
   const absl::StatusOr<std::optional<Place>> loaded = bookmark.Load();
   if (!loaded.ok()) return loaded.status();
+  if (bookmark.was_damaged()) {
+    options_.warn(
+        "the checkpoint of an interrupted restore is damaged, so this one begins again. Without --overwrite, "
+        "a key that was being written then may lack some of its siblings");
+  }
   const std::optional<Place>& interrupted = *loaded;
   absl::Status status = interrupted ? CheckIsNoBackupOfItself(cluster, *interrupted) : absl::OkStatus();
   const bool was_begun = interrupted && interrupted->manifest == manifest_.identity;
   if (status.ok()) status = Plan(cluster, catalog, was_begun && !interrupted->leftovers);
+  if (status.ok() && interrupted) status = CheckMixesNoGenerations(*interrupted);
   if (status.ok()) status = Verify(cluster);
   if (!status.ok()) return status;
   WarnOfGeneration(options_, history_, manifest_.generation);
@@ -227,7 +245,7 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog
         "changed since, run it once more");
   }
   Place place = result_.resumed ? *interrupted : NewPlace(manifest_.identity, options_.overwrite);
-  place.leftovers = tables_.has_leftovers;
+  place.leftovers = !tables_.leftovers.empty();
   return place;
 }
 
@@ -257,6 +275,8 @@ absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
   if (counts.ok()) result_.counts = *counts;
   absl::Status status = counts.status();
   if (options_.dry_run) return status;
+  const uint64_t kept = TotalOf(result_.counts).kept;
+  result_.written_earlier = kept - std::min(kept, place_->kept);
   // A cluster that has stayed busy must not make the operator wait a second time.
   if (!absl::IsResourceExhausted(status)) status.Update(FinishTables(catalog, *clock, counts.ok()));
   if (status.ok()) bookmark.Remove();

@@ -21,8 +21,11 @@ struct RestoreOptions {
 };
 
 struct RestoreResult {
-  Generation generation;  // with the keyspaces that were selected
-  CountsByKeyspace counts;
+  Generation generation;    // with the keyspaces that were selected
+  CountsByKeyspace counts;  // of this run
+  // Keys that this run has kept, and that interrupted ones wrote; 0 for a dry run. Shortly behind their
+  // checkpoint, every key with the backup's value counts, since nothing tells who wrote it.
+  uint64_t written_earlier = 0;
   std::vector<std::string> created_keyspaces;
   std::vector<std::string> created_tables;
   std::vector<std::string> live_tables;

@@ -78,7 +78,7 @@ void RestoreWriter::Read(const std::shared_ptr<Job>& job, GetResult found) {
     job->puts = Lacking(found.values, key.versions).value_or(std::vector<size_t>());
   job->context.reset();
   if (job->puts.empty()) {
-    job->differs = found.found();
+    job->differs = found.found() && !key.overwrite;
     if (found.found() && !overwrites) return Done(*job, false);
     job->puts.resize(key.versions.size());
     std::iota(job->puts.begin(), job->puts.end(), 0);

@@ -41,7 +41,7 @@ class RestoreWriter {
     bool done = false;
     uint64_t linearizable_version = 0;       // which the new one has to exceed; 0: another kind of keyspace
     std::optional<std::string> absent = {};  // its context, where it is known not to be there: it is not read
-    bool overwrite = false;                  // As Mode::kOverwrite, for this key alone.
+    bool overwrite = false;                  // As Mode::kOverwrite, but it never counts as differing.
     // May change the values that a read has found, before they are compared with the first version.
     void (*interpret)(const Version& saved, std::vector<Value>& found) = nullptr;
   };
@@ -71,6 +71,8 @@ class RestoreWriter {
   // Of all so far. To be called after Drain.
   CountsByKeyspace counts_by_keyspace() const;
   KeyCounts counts() const { return TotalOf(counts_by_keyspace()); }
+  // The kept keys, without those that an interrupted attempt has counted already or may have written.
+  uint64_t newly_kept() const;
 
  private:
   static constexpr size_t kPagesMax = 16;          // under way
@@ -135,6 +137,7 @@ class RestoreWriter {
   std::vector<std::shared_ptr<Job>> parked_ ABSL_GUARDED_BY(mutex_);  // They wait for a retry.
   absl::Status refusal_ ABSL_GUARDED_BY(mutex_);  // Why a key was parked since the last pause, or OK.
   CountsByKeyspace counts_ ABSL_GUARDED_BY(mutex_);
+  uint64_t newly_kept_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace gyre::backup

@@ -104,6 +104,7 @@ void RestoreWriter::Done(const Job& job, bool written) {
   KeyCounts& counts = counts_[job.key.keyspace];
   ++(written ? counts.written : counts.kept);
   if (job.differs) ++counts.differing;
+  if (!written && !job.key.done && (job.differs || !job.key.begun)) ++newly_kept_;
 }
 
 absl::Status RestoreWriter::Drain() {
@@ -117,6 +118,11 @@ absl::Status RestoreWriter::Drain() {
 CountsByKeyspace RestoreWriter::counts_by_keyspace() const {
   const absl::MutexLock lock(&mutex_);
   return counts_;
+}
+
+uint64_t RestoreWriter::newly_kept() const {
+  const absl::MutexLock lock(&mutex_);
+  return newly_kept_;
 }
 
 }  // namespace gyre::backup

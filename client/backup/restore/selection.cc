@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 
+#include "ring/rules.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::backup {
@@ -40,6 +41,11 @@ absl::Status CheckSelection(const Selection& selection, const std::set<std::stri
       (name.size() < 3 || name.size() > 255 || !std::ranges::all_of(name, is_allowed)))
     return absl::InvalidArgumentError(
         "the name of a table must have 3 to 255 letters, digits and any of _ - .");
+  // The cluster checks this, too, but a dry run does not ask it.
+  if (selection.table.empty() &&
+      (name.size() > rules::kKeyspaceNameBytesMax || !std::ranges::all_of(name, is_allowed)))
+    return absl::InvalidArgumentError(
+        "--as: the name of a keyspace must have 1 to 64 letters, digits and any of _ - .");
   return absl::OkStatus();
 }
 

@@ -38,6 +38,7 @@ class TablePlanner {
   void Claim(const std::string& name, const std::string& new_name, TableRows::Rule rule);
   void Drop(const std::string& name);
   void FitReplicas();
+  void WarnOfUnusedKeyspaces();
 
   const SavedKeyspace* Selected(const std::string& name) const {
     return in_.manifest.generation.Keyspace(name);
@@ -78,6 +79,7 @@ absl::StatusOr<TablePlan> TablePlanner::Run() {
   if (std::ranges::any_of(plan_.missing, &Description::has_stream_on))
     plan_.empty_keyspaces.emplace_back(in_.saved.keyspace).name = dynamodb::kStreamsKeyspace;
   FitReplicas();
+  WarnOfUnusedKeyspaces();
   plan_.rows.committed = in_.saved.committed;
   return std::move(plan_);
 }
@@ -207,11 +209,12 @@ void TablePlanner::PlanMissing(const Description& saved, Description target) {
       .urgent = lacks_expiry || (saved.walk && saved.walk->urgent) ||
                 std::ranges::count(target.indexes, State::kFilling, &dynamodb::Index::state) > 0};
   if (ClusterHas(target.keyspace()) && !in_.owns_keyspaces) {
-    plan_.has_leftovers = target.walk->urgent = true;
+    plan_.leftovers.push_back(target.keyspace());
+    target.walk->urgent = true;
     has_all_entries = false;
     Warn(target.name, "also gets the items that are left in the keyspace " + target.keyspace() +
-                          ", as by an abandoned restore. To get only those of this backup, delete the table "
-                          "afterwards, and restore it again");
+                          ", as by an abandoned restore. That may split transactions. To get only the items "
+                          "of this backup, delete the table afterwards, and restore it again");
   }
   if (!target.walk->urgent && !target.needs_routine_walks()) target.walk.reset();
   if (!has_all_entries && !target.indexes.empty()) {
@@ -245,7 +248,8 @@ bool TablePlanner::ClaimKeyspaces(const Description& saved, const Description& t
     if (index.is_kept())
       Claim(saved.KeyspaceOf(index), target.KeyspaceOf(index), {Kind::kEntries, drops_expiry});
   }
-  const bool lacks_expiry = expires && (drops_expiry || saved.stream);
+  // A backfill may have been setting the rows' expiry during the backup.
+  const bool lacks_expiry = expires && (drops_expiry || saved.stream || (saved.walk && saved.walk->urgent));
   if (lacks_expiry)
     Warn(target.name,
          "has a time to live, so a gateway deletes the restored items that are overdue. They are not counted "
@@ -285,6 +289,27 @@ void TablePlanner::FitReplicas() {
   plan_.warnings.push_back(
       "this cluster has too few members for the tables' replicas, so their keyspaces get N = " +
       std::to_string(members) + ". After adding nodes, raise it with gyre cluster plan --keyspace-n");
+}
+
+// An abandoned restore with other flags has given the table another id, but its indexes the same keyspaces.
+// So the operator cannot tell which of its keyspaces are safe to drop.
+void TablePlanner::WarnOfUnusedKeyspaces() {
+  for (const KeyspaceInfo& keyspace : in_.cluster.keyspaces) {
+    const auto may_use = [&](const Description& table) { return TableMayUse(table.name, keyspace.name); };
+    const auto uses = [&](const Description& table) {
+      return table.keyspace() == keyspace.name || std::ranges::any_of(table.indexes, [&](const auto& index) {
+               return table.KeyspaceOf(index) == keyspace.name;
+             });
+    };
+    const auto live_uses = [&](const auto& live) {
+      return live.second.ok() ? uses(*live.second) : TableMayUse(live.first, keyspace.name);
+    };
+    if (std::ranges::none_of(plan_.missing, may_use) || std::ranges::any_of(plan_.missing, uses) ||
+        std::ranges::any_of(in_.live, live_uses))
+      continue;
+    plan_.warnings.push_back("no table uses the keyspace " + keyspace.name +
+                             ". If an abandoned restore has left it, remove it with gyre keyspace drop");
+  }
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ struct TablePlan {
   std::vector<dynamodb::TableDescription> missing;  // for LiveCatalog::Publish
   std::vector<dynamodb::TableDescription> live;     // for LiveCatalog::RequestRepair
   std::vector<std::string> left_out;                // names of tables
-  bool has_leftovers = false;  // A missing table's keyspace may have items from elsewhere.
+  std::vector<std::string> leftovers;  // Keyspaces of missing tables that may have items from elsewhere.
   std::vector<std::string> warnings;
 };
 

@@ -43,17 +43,27 @@ void WarnOfGeneration(const RestoreOptions& options, const History& history, con
   }
 }
 
-void WarnOfCounts(const RestoreOptions& options, const KeyCounts& counts) {
+void WarnOfCounts(const RestoreOptions& options, const History& history, const RestoreResult& result) {
+  const Selection& selection = options.selection;
+  const KeyCounts counts = TotalOf(result.counts);
   if (counts.expired > 0) {
     options.warn(
         "the restore leaves out keys that have expired since the backup: " + std::to_string(counts.expired) +
         ". To bring them back, add --no-expiry, with --only, --table or --prefix");
   }
-  if (options.selection.no_expiry && !options.overwrite && counts.differing > 0)
+  if (selection.no_expiry && !options.overwrite && counts.differing > 0)
     options.warn(
         "keys that the cluster still has keep their expiry. --overwrite gives them the backup's values "
         "without one");
-  if (!options.selection.prefix.empty() && counts.keys() + counts.expired == 0)
+  // A wrong time to live is often noticed only after the next backup, which has no trace of the lost keys.
+  const bool passes_over_older = !selection.generation && !selection.at_ms &&
+                                 result.generation.number != history.generations.front().number;
+  const bool found_nothing = counts.written + result.written_earlier + counts.differing == 0;
+  if (selection.no_expiry && (passes_over_older || found_nothing))
+    options.warn(NameOf(result.generation) + " lacks the keys that expired before " +
+                 TimeText(result.generation.made_at_ms) +
+                 ". For those, choose an older one with --generation");
+  if (!selection.prefix.empty() && counts.keys() + counts.expired == 0)
     options.warn("no selected key of this generation begins with the prefix");
 }
 

@@ -7,7 +7,7 @@ namespace gyre::backup {
 
 // `generation` is the chosen one, with the selected keyspaces.
 void WarnOfGeneration(const RestoreOptions& options, const History& history, const Generation& generation);
-void WarnOfCounts(const RestoreOptions& options, const KeyCounts& counts);
+void WarnOfCounts(const RestoreOptions& options, const History& history, const RestoreResult& result);
 
 inline std::string NameOf(const Generation& generation) {
   return "generation " + std::to_string(generation.number);

@@ -83,8 +83,10 @@ absl::StatusOr<CountsByKeyspace> WriteRows(const RowsTarget& target, MergedRows&
                        options.dry_run);
   const auto drain = [&] {
     absl::Status status = writer.Drain();
-    place.written = std::min(before.written + writer.counts().written, place.keys);
-    place.kept = place.keys - place.written;
+    place.kept = before.kept + writer.newly_kept();
+    place.written = place.keys - place.kept;
+    // After a failure, some keys are neither written nor kept.
+    if (!status.ok()) place.written = std::min(place.written, before.written + writer.counts().written);
     return status;
   };
   std::map<std::string, uint64_t> expired;

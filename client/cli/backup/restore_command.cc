@@ -12,6 +12,14 @@
 namespace gyre::cli {
 namespace {
 
+// A script may check that a restore into an empty cluster has written every key, however often it resumed.
+backup::KeyCounts CountsOfAllRuns(const backup::RestoreResult& restored) {
+  backup::KeyCounts total = TotalOf(restored.counts);
+  total.written += restored.written_earlier;
+  total.kept -= restored.written_earlier;
+  return total;
+}
+
 Json KeyCountsJson(const backup::KeyCounts& counts) {
   return {{"keys", counts.keys()},
           {"written", counts.written},
@@ -26,7 +34,7 @@ Json RestoreJson(const backup::RestoreOptions& options, const backup::RestoreRes
   for (const auto& [name, counts] : restored.counts)
     keyspaces.emplace_back(Json{{"name", name}}).update(KeyCountsJson(counts));
   Json json = {{"generation", restored.generation.number}, {"nodes", restored.generation.nodes.size()}};
-  json.update(KeyCountsJson(TotalOf(restored.counts)));
+  json.update(KeyCountsJson(CountsOfAllRuns(restored)));
   json.update(Json{{"bytes", restored.bytes},
                    {"files", restored.chunks},
                    {"resumed", restored.resumed},
@@ -44,7 +52,7 @@ Json RestoreJson(const backup::RestoreOptions& options, const backup::RestoreRes
 
 void PrintRestored(const Session& session, const backup::RestoreOptions& options, const std::string& location,
                    const backup::RestoreResult& restored) {
-  const backup::KeyCounts total = TotalOf(restored.counts);
+  const backup::KeyCounts total = CountsOfAllRuns(restored);
   const char* const were = options.dry_run ? "would be" : "were";
   if (options.dry_run) {
     Table table = {{"KEYSPACE", "WRITE", "KEEP", "DIFFERING", "EXPIRED"}};
@@ -62,13 +70,16 @@ void PrintRestored(const Session& session, const backup::RestoreOptions& options
     if (!names.empty())
       session.Print(absl::StrCat(what, " that ", were, " created: ", absl::StrJoin(names, ", ")));
   };
-  if (options.dry_run) print_created("keyspaces", restored.created_keyspaces);
+  if (options.dry_run || !options.selection.prefix.empty())
+    print_created("keyspaces", restored.created_keyspaces);
   print_created("tables", restored.created_tables);
   if (total.differing > 0)
     session.Print(absl::StrCat("keys that differed from the backup: ", total.differing,
                                options.overwrite ? "" : "; to replace them, add --overwrite"));
   if (restored.resumed)
-    session.Note("this resumes an interrupted restore; the keys that it wrote count as kept");
+    session.Note(options.dry_run ? "this would resume an interrupted restore"
+                                 : "this resumed an interrupted restore, so some keys that were there "
+                                   "already may count as written");
   session.PrintSentences("skipped:", DamageSentences(restored.skipped));
 }
 

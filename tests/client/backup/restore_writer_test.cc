@@ -180,6 +180,15 @@ TEST_F(RestoreRetries, AWriteDuringThePauseStays) {
   EXPECT_EQ(writer.counts(), (KeyCounts{.kept = 1, .differing = 1}));
 }
 
+// Otherwise the restore advises --overwrite, which would undo the writes to a live table.
+TEST_F(RestoreRetries, AnIndexEntryThatLosesItsExpiryDoesNotDiffer) {
+  mock->script = {{.fate = Fate::kAnswered, .reply = GetResult{.values = {kFoundBread}}}, stored};
+  writer.Write(
+      {.keyspace = "k", .key = "entry", .versions = {{"bread", 0, kBread.write_id}}, .overwrite = true});
+  ASSERT_EQ(writer.Drain(), absl::OkStatus());
+  EXPECT_EQ(writer.counts(), KeyCounts{.written = 1});
+}
+
 TEST_F(RestoreRetries, APutOfUnknownOutcomeIsRepeatedTwiceWithItsId) {
   mock->script = {absent};
   mock->when_unscripted = {.fate = Fate::kAnswered, .status = absl::UnknownError("outcome unknown")};

@@ -90,6 +90,31 @@ TEST_F(RestoredTable, ItemsOfAnAbandonedRestoreAreWarnedOf) {
   EXPECT_THAT(Planned({}, /*owns_keyspaces=*/true).value().warnings, ElementsAre());
 }
 
+TEST_F(RestoredTable, OnlyAKeyspaceThatNoTableUsesIsCalledUnused) {
+  orders.indexes[0].id = "bbbbbbbbbbbb";
+  manifest.generation.keyspaces[3].name = orders.KeyspaceOf(orders.indexes[0]);
+  cluster.keyspaces = {{.name = "dynamodb.orders.aaaaaaaaaaaa"},
+                       {.name = "dynamodb.orders.bbbbbbbbbbbb"},
+                       {.name = "dynamodb-streams"}};
+  EXPECT_THAT(Planned().value().warnings,
+              ElementsAre(HasSubstr("no table uses the keyspace dynamodb.orders.aaaaaaaaaaaa")));
+
+  const std::string stem(40, 'a');  // Keyspaces have only so much of a table's name.
+  cluster.keyspaces = {{.name = "dynamodb." + stem + ".aaaaaaaaaaaa"}};
+  live[stem + "1"] = dynamodb::TableDescription{.name = stem + "1", .id = "aaaaaaaaaaaa"};
+  EXPECT_THAT(Planned({.as = stem + "2", .table = "orders"}).value().warnings, ElementsAre());
+  live[stem + "1"] = absl::DataLossError("unreadable");
+  EXPECT_THAT(Planned({.as = stem + "2", .table = "orders"}).value().warnings, ElementsAre());
+}
+
+TEST_F(RestoredTable, ATimeToLiveThatWasJustSwitchedOnIsWarnedOf) {
+  orders.expiry_attribute = "until";
+  EXPECT_THAT(Planned().value().warnings, ElementsAre());
+  orders.walk.emplace();
+  EXPECT_THAT(Planned().value().warnings,
+              ElementsAre(HasSubstr("deletes the restored items that are overdue")));
+}
+
 TEST_F(RestoredTable, ALiveOneGetsRowsOnlyInTheKeyspacesThatItUses) {
   live["orders"] = orders;
   EXPECT_EQ(Planned({.only = {"dynamodb.orders.t"}}).value().live.size(), 1U);

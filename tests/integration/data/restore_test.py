@@ -47,6 +47,21 @@ class Restores(ClusterTest):
         self.assertEqual(contents(self.node), saved)
         warning, = self.repository.restore(self.cluster, "--prefix", "kart")["warnings"]
         self.assertIn("begins with the prefix", warning)
+        for name in ("a/b", "a" * 65):
+            refused = self.repository.run("restore", "--only", "default", "--as", name, "--dry-run", cluster=self.cluster)
+            self.assert_exit(2, refused, "1 to 64 letters")
+
+    def test_it_warns_of_keys_that_expired_before_the_backup(self):
+        self.cluster.create_keyspace("visits", n=1)
+        self.node.put(b"ada", b"v", keyspace="visits")
+        self.repository.backup(self.cluster)
+        self.node.put(b"ada", b"v", keyspace="visits", expires_at_ms=10 ** 12)
+        self.node.put(b"bob", b"v", keyspace="visits")
+        self.repository.backup(self.cluster)
+        self.node.delete(b"bob", keyspace="visits")
+        for flags, want in (((), (1, [True])), (("--generation", 2), (0, [True])), (("--generation", 1), (1, []))):
+            restored = self.repository.restore(self.cluster, "--only", "visits", "--no-expiry", *flags)
+            self.assertEqual((restored["written"], ["an older one" in each for each in restored["warnings"]]), want)
 
     def test_expired_keys_are_counted_and_can_come_back(self):
         self.cluster.create_keyspace("orders", n=1, ttl_ms=HOUR * 1000)
@@ -67,7 +82,7 @@ class Restores(ClusterTest):
             self.assertEqual([expiry for (_, expiry), in contents(target.nodes[0], "orders").values()], [0] * 8)
             self.assert_exit(2, self.repository.run("restore", "--no-expiry", cluster=target), "--only")
 
-    def test_a_resumed_restore_counts_only_what_it_writes(self):
+    def test_a_resumed_restore_counts_all_runs_in_its_totals(self):
         self.cluster.create_keyspace("photos", n=1)
         load(self.node, b"small", 20, keyspace="photos")
         self.node.put(b"large", b"x" * 2000, keyspace="photos")
@@ -78,7 +93,8 @@ class Restores(ClusterTest):
             target.nodes[0].put(b"large", b"smaller", keyspace="photos")
             target.nodes[0].delete(b"small-1", keyspace="photos")
             restored = self.repository.restore(target, "--only", "photos")
-        self.assertEqual((restored["resumed"], counts(restored)), (True, {"written": 1, "kept": 20, "differing": 1}))
+        self.assertEqual((restored["resumed"], counts(restored)), (True, {"written": 20, "kept": 1, "differing": 1}))
+        self.assertEqual(counts(restored["keyspaces"][0]), {"written": 1, "kept": 20, "differing": 1})
 
     def test_it_waits_for_a_busy_cluster(self):
         for name in ("linearizable", "siblings"):

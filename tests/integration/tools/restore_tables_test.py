@@ -1,12 +1,13 @@
 """DynamoDB tables are restored while a gateway runs: missing ones, and live ones."""
 
 import os
+import re
 import tempfile
 import unittest
 
 from backing_up import Repository
 from bank import STREAM, AnyFront, Consumer, by_id, key, leave_locks, open_accounts
-from cluster import Cluster, skip, wait_until
+from cluster import GYRE, Cluster, run, skip, wait_until
 from fronts import PROGRAM, Front, Unsigned, table
 
 
@@ -47,6 +48,23 @@ class RestoredTables(unittest.TestCase):
             copied = self.repository.restore(self.cluster, "--table", "savings", "--as", "copy")
             self.assertEqual((copied["written"], self.ids("copy")), (written, ["1", "2"]))
             self.assertIn(warning, copied["warnings"][0])
+
+    def test_a_missing_table_gets_no_items_of_another_generation(self):
+        with Cluster(1) as source, Front(source, "--replicas", "1") as front:
+            client = Unsigned(front.port)
+            open_accounts(client, "savings", 2)
+            client.must("PutItem", TableName="savings", Item={**key(2), "photo": {"S": "x" * 5000}})  # It interrupts the restore.
+            self.repository.backup(source)
+            for number in (1, 2):
+                client.must("DeleteItem", TableName="savings", Key=key(number))
+            self.repository.backup(source)
+        self.assertIn("resumes the restore", self.repository.run("restore", "--generation", 1, cluster=self.cluster).stderr)
+        refused = self.repository.run("restore", cluster=self.cluster)
+        self.assertEqual(refused.code, 1)
+        keyspace, = re.findall(r'gyre keyspace drop: ([^"]+)', refused.stderr)
+        self.assertEqual(run([GYRE, "--endpoints", self.cluster.endpoints(), "keyspace", "drop", keyspace, "--yes"]).code, 0)
+        self.repository.restore(self.cluster)
+        self.assertEqual(self.ids("savings"), ["0"])
 
     def test_a_deleted_table_comes_back_from_a_trimmed_and_encrypted_generation(self):
         self.repository.environment["GYRE_PASSPHRASE_COMMAND"] = "echo a passphrase for this test"
