@@ -31,7 +31,8 @@ LockAcquisition::LockAcquisition(Client client, std::shared_ptr<Connection> conn
                         .name = holding.value(),
                         .stop = options.stop,
                         .now = [this] { return connection_->Now(); },
-                        .random = [this] { return connection_->Random(); }}) {}
+                        .random = [this] { return connection_->Random(); },
+                        .connection = connection_.get()}) {}
 
 absl::Status LockAcquisition::Run() {
   for (bool first = true;; first = false) {
@@ -86,7 +87,8 @@ bool LockAcquisition::Sleep() {
     if (!event) return true;
     if (event->kind != WatchEvent::Kind::kKey) {
       watch_works_ = event->kind != WatchEvent::Kind::kReset;
-      return true;  // the key may have changed while it was not watched
+      waiter_.WatchBegan();
+      return true;
     }
     if (waiter_.Changed(std::move(event->state))) return true;
   }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "client/base/callbacks.h"
+#include "ring/rules.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -25,6 +26,7 @@ constexpr std::chrono::milliseconds kLockQueueTimeout{2000};
 constexpr int kDrawsMax = 4;
 constexpr int kWakesMax = 16;
 constexpr int64_t kPlacesAtOnceMax = 4096;
+constexpr int64_t kSkippedPlacesMax = 1024;  // deleting more would delay the next holder; they expire
 
 LockTickets TicketsIn(int64_t counter) {
   return {.front = counter / kFrontUnit, .end = counter / kFrontUnit + counter % kFrontUnit};
@@ -39,6 +41,8 @@ LockQueue::LockQueue(Client client, std::string keyspace, std::string lock_key)
       counter_key_(kLockCounterPrefix + lock_key_) {}
 
 std::optional<LockTickets> LockQueue::Read(const std::stop_token& stop) {
+  // With room for a counter but not for a place, nobody could queue behind a dead waiter and skip it.
+  if (!rules::CheckKey(PlaceOf(kLockCounterMax / kFrontUnit)).ok()) return std::nullopt;
   const absl::StatusOr<GetResult> read = Get(counter_key_, stop);
   if (!read.ok()) return std::nullopt;
   counter_version_ = read->version();
@@ -85,7 +89,10 @@ std::optional<LockTickets> LockQueue::DrawTicket(uint64_t random) {
 std::optional<LockTickets> LockQueue::Skip(LockTickets queue, int64_t count) {
   const std::optional<LockTickets> after = CallNext(queue, queue.front + count);
   // This wakes those that are alive, and they join again.
-  if (after) client_.DeleteMany(PlacesOf(queue.front, queue.front + count), OfDelete()).IgnoreError();
+  const int64_t end = queue.front + count;
+  if (after)
+    client_.DeleteMany(PlacesOf(std::max(queue.front, end - kSkippedPlacesMax), end), OfDelete())
+        .IgnoreError();
   return after;
 }
 
@@ -126,9 +133,8 @@ std::optional<int64_t> LockQueue::FirstWithPlace(int64_t from, int64_t end) {
     for (const absl::StatusOr<GetResult>& place :
          client_.GetMany(PlacesOf(from, std::min(end, from + count)),
                          {.keyspace = keyspace_, .timeout = kLockQueueTimeout})) {
-      // A key that is too long is nobody's place.
-      if (!place.ok() && !absl::IsInvalidArgument(place.status())) return std::nullopt;
-      if (place.ok() && place->found()) return from;
+      if (!place.ok()) return std::nullopt;
+      if (place->found()) return from;
       ++from;
     }
   }

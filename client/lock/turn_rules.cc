@@ -16,16 +16,17 @@ constexpr milliseconds kJoinAgainAfter{1000};
 // A queue that can be read but not written must not keep everybody from a free lock.
 constexpr int kFailedSkipsMax = 2;
 
-// The pause between two looks grows with the tickets ahead, so that a long queue costs little more than a
-// short one.
-struct LookPace {
-  milliseconds per_ticket;
-  milliseconds least;
-  milliseconds most;
-  milliseconds After(int64_t tickets) const { return std::clamp(per_ticket * tickets, least, most); }
-};
-constexpr LookPace kWatchingPace = {milliseconds(125), milliseconds(1000), milliseconds(5000)};
-constexpr LookPace kPollingPace = {milliseconds(25), milliseconds(50), milliseconds(5000)};
+// Any waiter may be the only living one, so the pauses between its looks follow from kDelayMax. After a held
+// lock, one look notices a stall. In a moving queue it takes two, which find the same front.
+constexpr milliseconds kFirstSkipBy = TurnRules::kDelayMax - TurnRules::kSingleSkips * TurnRules::kShortTurn;
+constexpr milliseconds kPauseWhileHeld = kFirstSkipBy - TurnRules::kTurn;
+constexpr milliseconds kPauseWhileMoving = (kFirstSkipBy - TurnRules::kShortTurn) / 2;
+constexpr milliseconds kPauseOfFirst{1000};
+
+// A waiter also reads the queue to learn its own rank. Without a watch, nothing else tells it of its turn.
+constexpr milliseconds kQueuePausePerTicket{25};
+constexpr milliseconds kQueuePauseMin{50};
+constexpr milliseconds kQueuePauseMax{5000};
 
 // `now` if the node has not sent its time.
 TimePoint ExpiryOfLock(TimePoint now, const GetResult& held) {
@@ -36,13 +37,36 @@ TimePoint ExpiryOfLock(TimePoint now, const GetResult& held) {
 
 }  // namespace
 
+bool TurnRules::MayRest(TimePoint now) const {
+  return role_ == Role::kQueued && !stall_.free_since && !QueueIsDue(now);
+}
+
+bool TurnRules::StartsWithQueue(TimePoint now) const {
+  return role_ == Role::kQueued && (!was_held_ || stall_.holders >= kHoldersMax || QueueIsDue(now));
+}
+
+bool TurnRules::QueueIsDue(TimePoint now) const { return now >= queue_read_at_ + QueuePause(); }
+
+milliseconds TurnRules::QueuePause() const {
+  if (watched_) return kQueuePauseMax;
+  return std::clamp(kQueuePausePerTicket * (ticket_ - front_), kQueuePauseMin, kQueuePauseMax);
+}
+
+TimePoint TurnRules::TurnEnds() const {
+  return stall_.free_since ? *stall_.free_since + kTurn - stall_.used : TimePoint::max();
+}
+
 bool TurnRules::NeedsLock(const std::optional<LockTickets>& queue) const {
-  return role_ != Role::kQueued || !queue || queue->front == front_ || ticket_ >= queue->end ||
+  return was_held_ || !queue || queue->front == front_ || ticket_ >= queue->end ||
          ticket_ - queue->front <= kNearFront;
 }
 
 TurnRules::Step TurnRules::Decide(TimePoint now, const LockSight& sight) {
-  if (sight.queue) Follow(*sight.queue);
+  if (sight.queue) {
+    queue_read_at_ = now;
+    Follow(*sight.queue);
+    if (!sight.lock) stall_.unread_since = now;
+  }
   NoteLock(now, sight);
   if (role_ == Role::kFirst) return DecideAsFirst(now, sight);
   // The queue gives only order, so the lock must work without it.
@@ -52,8 +76,7 @@ TurnRules::Step TurnRules::Decide(TimePoint now, const LockSight& sight) {
     if (now < join_at_) return without_queue;
     return sight.is_free() && sight.queue->empty() && !sight.old_waiters ? Step::kTake : Step::kJoin;
   }
-  const bool turn_is_over = now - stall_.free_since.value_or(now) >= kTurn || stall_.holders > kHoldersMax;
-  if (!turn_is_over) return Step::kWait;
+  if (now < TurnEnds() && stall_.holders <= kHoldersMax) return Step::kWait;
   return stall_.failed_skips < kFailedSkipsMax || !sight.is_free() ? Step::kSkip : Step::kTake;
 }
 
@@ -68,11 +91,21 @@ void TurnRules::Follow(const LockTickets& queue) {
 }
 
 void TurnRules::NoteLock(TimePoint now, const LockSight& sight) {
-  if (sight.is_free() && !stall_.free_since) stall_.free_since = now;
-  if (!sight.is_held()) return;
+  if (!sight.lock) return;
+  was_held_ = sight.is_held();
+  const std::optional<TimePoint> unread_since = std::exchange(stall_.unread_since, std::nullopt);
+  if (sight.is_free()) {
+    if (stall_.free_since) return;
+    stall_.free_since = now;
+    // It may have been free all that time, or only for a moment.
+    if (unread_since) stall_.used = std::min<TimePoint::duration>(now - *unread_since, kTurn - kShortTurn);
+    return;
+  }
+  // A holder that has jumped the queue only interrupts the turn.
+  stall_.used += now - std::exchange(stall_.free_since, std::nullopt).value_or(now);
   expires_at_ = ExpiryOfLock(now, *sight.lock);
   const std::string& holder = sight.lock->values.front().bytes;
-  stall_ = {.holder = holder, .holders = stall_.holders + (holder == stall_.holder ? 0 : 1)};
+  if (std::exchange(stall_.holder, holder) != holder) ++stall_.holders;
   yields_until_.reset();
 }
 
@@ -95,15 +128,19 @@ void TurnRules::Joined(TimePoint now, const std::optional<LockTickets>& queue) {
   Follow(*queue);
 }
 
-// 1, 1, 4, 16 and so on, because a process can die with hundreds of waiters.
-int64_t TurnRules::to_skip() const {
-  return std::min(ticket_ - front_, int64_t{1} << 2 * std::clamp(stall_.skips - 1, 0, 5));
-}
+int64_t TurnRules::to_skip() const { return stall_.skips < kSingleSkips ? 1 : ticket_ - front_; }
 
 void TurnRules::Skipped(TimePoint now, const std::optional<LockTickets>& queue) {
   const Stall before = stall_;
-  if (queue) Follow(*queue);
-  stall_ = queue ? Stall{.skips = before.skips + 1} : Stall{.failed_skips = before.failed_skips + 1};
+  if (queue) {
+    Follow(*queue);
+    // With this head start the next skip is this waiter's, too. Only it knows how many there have been.
+    stall_ = {.holders = kHoldersMax / 2, .skips = before.skips + 1};
+    // If the skip's calls were slow, those of the waiter that it has woken will be slow, too.
+    if (before.free_since) stall_.used = kTurn - kShortTurn - (now - queue_read_at_);
+  } else {
+    stall_ = {.skips = before.skips, .failed_skips = before.failed_skips + 1};
+  }
   if (before.free_since) stall_.free_since = now;
 }
 
@@ -112,21 +149,19 @@ std::optional<int64_t> TurnRules::IdleFront(TimePoint now) const {
   return front_;
 }
 
-TimePoint TurnRules::NextLook(TimePoint now, bool watched, uint64_t random) const {
+TimePoint TurnRules::NextLook(TimePoint now, bool watched, uint64_t random) {
   const TimePoint poll_at = now + milliseconds(50 + random % 200);
   if (role_ == Role::kOutside) return poll_at;
-  watched = watched && times_skipped_ == 0;  // it may have missed its turn because its watch is late
+  watched_ = watched && times_skipped_ == 0;  // it may have missed its turn because its watch is late
   if (role_ == Role::kFirst) {
     if (yields_until_ > now) return *yields_until_;
     // An expiry makes no event, and neither does a put of this waiter that has failed.
-    return watched && !stall_.free_since ? std::clamp(expires_at_, poll_at, now + kWatchingPace.least)
-                                         : poll_at;
+    return watched_ && !stall_.free_since ? std::clamp(expires_at_, poll_at, now + kPauseOfFirst) : poll_at;
   }
-  milliseconds pause = (watched ? kWatchingPace : kPollingPace).After(ticket_ - front_);
-  // Waiters that came together should not look together, or nobody would notice a stall in between.
-  if (watched) pause -= pause * static_cast<int>(random % 256) / 1024;
-  if (!stall_.free_since) return now + pause;
-  const TimePoint turn_ends = *stall_.free_since + kTurn;
+  milliseconds pause = was_held_ ? kPauseWhileHeld : kPauseWhileMoving;
+  // Waiters that came together should not look together.
+  pause = std::min(pause - milliseconds(random % 64), QueuePause());
+  const TimePoint turn_ends = TurnEnds();
   return std::min(now + pause, turn_ends > now ? turn_ends : poll_at);
 }
 

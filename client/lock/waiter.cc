@@ -12,19 +12,24 @@ inline namespace sdk_v1 {
 LockWaiter::LockWaiter(Client client, Settings settings)
     : client_(std::move(client)),
       settings_(std::move(settings)),
-      queue_(client_, settings_.keyspace, settings_.key) {}
+      queue_(client_, settings_.keyspace, settings_.key),
+      companions_(settings_.connection, settings_.keyspace, settings_.key) {}
 
 absl::StatusOr<LockSight> LockWaiter::Look() {
   using enum TurnRules::Role;
   if (reported_)
     return LockSight{.lock = std::exchange(reported_, std::nullopt), .old_waiters = old_waiters_};
+  const TimePoint now = settings_.now();
+  if (rules_.MayRest(now) && companions_.OneIsAhead()) return LockSight{};
+  const bool starts_with_queue = rules_.StartsWithQueue(now);
   std::optional<LockTickets> queue;
-  if (rules_.role() == kQueued) queue = queue_.Read(settings_.stop);
+  if (starts_with_queue) queue = queue_.Read(settings_.stop);
   if (!rules_.NeedsLock(queue)) return LockSight{.queue = queue};
   absl::StatusOr<LockSight> sight = LookAtLock();
   if (!sight.ok()) return sight;
   // A newcomer reads the lock first, so that an error ends its look after one call.
-  if (rules_.role() == kOutside) queue = queue_.Read(settings_.stop);
+  if (rules_.role() == kOutside || (rules_.role() == kQueued && !starts_with_queue && sight->is_free()))
+    queue = queue_.Read(settings_.stop);
   if (queue && (queue->empty() || queue->front == queue_.ticket()))
     old_waiters_ = queue_.ReadOldLine(settings_.stop);
   if (settings_.stop.stop_requested()) return StoppedByToken();
@@ -53,6 +58,7 @@ bool LockWaiter::Act(const LockSight& sight) {
   } else if (step == kSkip) {
     const std::optional<LockTickets> queue = queue_.Skip(*sight.queue, rules_.to_skip());
     rules_.Skipped(settings_.now(), queue);
+    return sight.is_free() && rules_.role() == TurnRules::Role::kFirst;
   } else if (step == kTakeFromOldWaiters) {
     queue_.RemoveOldLine();
   }
@@ -66,6 +72,7 @@ void LockWaiter::LostRace(const LockSight& sight) {
 // If all waits are shorter than a turn, nobody would ever skip a dead waiter, and it would delay each of
 // them.
 void LockWaiter::Leave(bool has_taken) {
+  companions_.SetTicket(0);
   queue_.Leave(has_taken ? rules_.IdleFront(settings_.now()) : std::nullopt);
 }
 
@@ -79,8 +86,15 @@ bool LockWaiter::Changed(GetResult state) {
     reported_ = std::move(state);
     return true;
   }
-  if (!state.found()) queue_.PlaceIsGone();
-  return !state.found();
+  if (state.found()) return false;
+  queue_.PlaceIsGone();
+  rules_.Woken();
+  return true;
+}
+
+TimePoint LockWaiter::NextLook(bool watched) {
+  companions_.SetTicket(queue_.ticket());
+  return rules_.NextLook(settings_.now(), watched, settings_.random());
 }
 
 }  // namespace sdk_v1

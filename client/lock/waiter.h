@@ -6,6 +6,7 @@
 #include <stop_token>
 #include <string>
 
+#include "client/lock/companions.h"
 #include "client/lock/queue.h"
 #include "client/lock/turn_rules.h"
 
@@ -23,6 +24,7 @@ class LockWaiter {
     std::stop_token stop = {};  // ends its reads, except those of Leave
     std::function<TimePoint()> now = {};
     std::function<uint64_t()> random = {};
+    const void* connection = nullptr;  // as for LockCompanions
   };
 
   LockWaiter(Client client, Settings settings);
@@ -42,14 +44,16 @@ class LockWaiter {
   std::string WatchedKey() const;
   // Takes a state of that key from the watch. True: look now.
   bool Changed(GetResult state);
-  TimePoint NextLook(bool watched) const {
-    return rules_.NextLook(settings_.now(), watched, settings_.random());
-  }
+  // The watch has begun, or begun again, so it may have missed a change.
+  void WatchBegan() { rules_.Woken(); }
+  // When to look again. From now on its companions count on it to do so.
+  TimePoint NextLook(bool watched);
 
  private:
   Client client_;
   const Settings settings_;
   LockQueue queue_;
+  LockCompanions companions_;
   TurnRules rules_;
   std::optional<GetResult> reported_;  // the lock's state from the watch, which saves the next look a read
   bool old_waiters_ = false;

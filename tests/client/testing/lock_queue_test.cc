@@ -20,6 +20,8 @@ struct LockQueueTest : testing::Test {
   using Numbers = std::vector<int>;
   static constexpr char kCounter[] = ".gyre-queue:k";
   struct Member {
+    Member(const gyre::Client& client, const gyre::LockWaiter::Settings& settings)
+        : waiter(client, settings) {}
     gyre::LockWaiter waiter;
     TimePoint look_at = {};
     std::string watched = {};
@@ -30,21 +32,29 @@ struct LockQueueTest : testing::Test {
     EXPECT_TRUE(cluster.CreateKeyspace({"locks", InMemory::Conflict::kLinearizable}).ok());
     cluster.Fail(Fault::kUnreachable, InMemory::kAlways, [this](const gyre::Request& request) {
       ++calls;
-      if (const auto* put = std::get_if<gyre::PutRequest>(&request)) written.push_back(put->key);
-      if (const auto* erase = std::get_if<gyre::DeleteRequest>(&request)) written.push_back(erase->key);
+      NoteWrite(request);
       return false;
     });
   }
 
+  // False: it is no write.
+  bool NoteWrite(const gyre::Request& request) {
+    const size_t before = written.size();
+    if (const auto* put = std::get_if<gyre::PutRequest>(&request)) written.push_back(put->key);
+    if (const auto* erase = std::get_if<gyre::DeleteRequest>(&request)) written.push_back(erase->key);
+    return written.size() > before;
+  }
   void Hold(TimePoint::duration time) {
     ASSERT_TRUE(client.Put("k", std::to_string(random()), {.if_absent = true}).ok());
     release_at = now + time;
   }
-  void Arrive(int count) {
+  void Arrive(int count, const void* connection = nullptr) {
     for (int i = 0; i < count; ++i) {
-      members.push_back(
-          {{client,
-            {.keyspace = "locks", .key = "k", .now = [this] { return now; }, .random = std::ref(random)}}});
+      members.emplace_back(client, gyre::LockWaiter::Settings{.keyspace = "locks",
+                                                              .key = "k",
+                                                              .now = [this] { return now; },
+                                                              .random = std::ref(random),
+                                                              .connection = connection});
       Look(static_cast<int>(members.size()) - 1);
     }
   }
@@ -58,13 +68,17 @@ struct LockQueueTest : testing::Test {
   void Look(int number) {
     Member& member = members[number];
     if (member.waiter.Act(member.waiter.Look().value()) && !client.Get("k")->found()) {
-      Hold(1ms);
+      longest_free = std::max(longest_free, now - released_at);
+      Hold(hold);
       served.push_back(number);
       member.runs = false;
       return member.waiter.Leave(/*has_taken=*/true);
     }
     const std::string key = watching ? member.waiter.WatchedKey() : "";
-    member.look_at = std::exchange(member.watched, key) == key ? member.waiter.NextLook(watching) : now;
+    member.look_at = member.waiter.NextLook(watching);
+    if (std::exchange(member.watched, key) == key) return;
+    member.waiter.WatchBegan();
+    member.look_at = now;
   }
   // Returns how many waiters it has woken.
   int ReportWrites() {
@@ -96,6 +110,7 @@ struct LockQueueTest : testing::Test {
   void Release() {
     ASSERT_TRUE(client.Delete("k").ok());
     release_at = TimePoint::max();
+    released_at = now;
   }
   int Keys() {
     int keys = 0;
@@ -116,6 +131,9 @@ struct LockQueueTest : testing::Test {
   bool watching = true;
   TimePoint now;
   TimePoint release_at = TimePoint::max();
+  TimePoint released_at;
+  TimePoint::duration hold = 1ms;
+  TimePoint::duration longest_free = {};
   std::deque<Member> members;
   Numbers served;
 };
@@ -138,15 +156,27 @@ TEST_F(LockQueueTest, ACrowdIsServedInOrderAtACostThatDoesNotGrow) {
   }
 }
 
-TEST_F(LockQueueTest, ALongHoldCostsFewReadsAndItsReleaseWakesOneWaiter) {
+TEST_F(LockQueueTest, ALongHoldCostsAboutAGetASecondEachAndItsReleaseWakesOneWaiter) {
   Hold(1h);
   Arrive(300);
   Play(5s);
   calls = 0;
   Play(20s);
-  EXPECT_LE(calls / 20, 180);
+  EXPECT_LE(calls / 20, 330);
   Release();
   EXPECT_EQ(ReportWrites(), 1);
+  EXPECT_EQ(Play(), 300ms);
+  EXPECT_EQ(served, From(0, 300));
+}
+
+TEST_F(LockQueueTest, OfTheWaitersOfOneConnectionOnlyTheForemostLooksOften) {
+  Hold(1h);
+  Arrive(300, &client);
+  Play(5s);
+  calls = 0;
+  Play(20s);
+  EXPECT_LE(calls / 20, 125);
+  Release();
   EXPECT_EQ(Play(), 300ms);
   EXPECT_EQ(served, From(0, 300));
 }
@@ -168,8 +198,8 @@ TEST_F(LockQueueTest, WaitersThatLeaveInAnyOrderDelayNobody) {
   }
 }
 
-TEST_F(LockQueueTest, ANewcomerSkipsADeadWaiterInHalfASecondAndThreeHundredInThree) {
-  for (const auto& [dead, time] : {std::pair(1, 501ms), {2, 1001ms}, {6, 1501ms}, {300, 3001ms}}) {
+TEST_F(LockQueueTest, TheFirstDeadWaiterHasHalfASecondAndAllTogetherLessThanOne) {
+  for (const auto& [dead, time] : {std::pair(1, 501ms), {2, 626ms}, {3, 751ms}, {4, 876ms}, {1000, 876ms}}) {
     members.clear();
     Hold(1h);
     Arrive(dead);
@@ -181,13 +211,53 @@ TEST_F(LockQueueTest, ANewcomerSkipsADeadWaiterInHalfASecondAndThreeHundredInThr
   }
 }
 
-TEST_F(LockQueueTest, SingleDeathsKeepTheOrderOfTheOthers) {
+// The lock is released at any moment between two looks, after a long hold or in a moving queue.
+TEST_F(LockQueueTest, AnyNumberOfDeadWaitersDelayTheNextHolderByTwoSecondsAtMost) {
+  for (int seed = 0; seed < 200; ++seed) {
+    SCOPED_TRACE(seed);
+    random.seed(seed);
+    watching = seed % 3 != 0;
+    hold = std::chrono::milliseconds(1 + random() % 400);
+    const int before = static_cast<int>(random() % 6);
+    const int dead = seed % 50 == 0 ? 300 : 1 + static_cast<int>(random() % 40);
+    const int after = seed % 2 == 0 ? 1 : 10;
+    const void* const connection = seed % 5 == 0 ? &client : nullptr;
+    members.clear();
+    served.clear();
+    Hold(std::chrono::milliseconds(random() % 3000));
+    Arrive(before, connection);
+    Arrive(dead);
+    Kill(From(before, before + dead));
+    if (seed % 7 < 3) Release();
+    Arrive(after, connection);
+    Play();
+    ASSERT_LE(longest_free / 1ms, 2000);
+    ASSERT_EQ(std::ssize(served), before + after);
+    ASSERT_EQ(Keys(), 0);
+  }
+}
+
+TEST_F(LockQueueTest, ADeadCrowdIsSkippedAlthoughTheLockIsNeverSeenFree) {
+  Hold(1h);
+  Arrive(105);
+  Kill(From(0, 100));
+  for (int i = 0; i < 40; ++i) {
+    Release();
+    Hold(1h);
+    Play(500ms);
+  }
+  Release();
+  Play(0ms);
+  EXPECT_EQ(served.size(), 1U);
+}
+
+TEST_F(LockQueueTest, UpToThreeDeathsInARowKeepTheOrderOfTheOthers) {
   Hold(10s);
   Arrive(100);
-  Kill({0, 40, 41, 70});
-  EXPECT_LE(Play().count(), 20'000);
+  Kill({0, 40, 41, 42, 70});
+  EXPECT_LE(Play().count(), 16'000);
   Numbers living = From(1, 100);
-  std::erase_if(living, [](int each) { return each == 40 || each == 41 || each == 70; });
+  std::erase_if(living, [](int each) { return (each >= 40 && each <= 42) || each == 70; });
   EXPECT_EQ(served, living);
 }
 
@@ -211,7 +281,7 @@ TEST_F(LockQueueTest, ADeadWaiterLosesItsTurnAlthoughOthersJumpTheQueue) {
   for (int i = 0; i < gyre::TurnRules::kHoldersMax; ++i) {
     Release();
     Hold(1h);
-    Play(1s);
+    Play(1125ms);
   }
   Release();
   EXPECT_EQ(Play(), 1ms);
@@ -242,6 +312,32 @@ TEST_F(LockQueueTest, AllAreServedWhateverHappensToTheOthersAndToTheQueue) {
     Play();
     EXPECT_FALSE(client.Get(kCounter)->found());
   }
+}
+
+TEST_F(LockQueueTest, ALostAnswerToAnyWriteOfTheQueueCostsNoMoreThanADeadWaiter) {
+  for (int lost = 0; lost < 16; ++lost) {
+    SCOPED_TRACE(lost);
+    int writes = 0;
+    cluster.Fail(Fault::kAnswerLost, InMemory::kAlways, [&](const gyre::Request& request) {
+      return NoteWrite(request) && written.back() != "k" && writes++ == lost;
+    });
+    members.clear();
+    served.clear();
+    Hold(3s);
+    Arrive(5);
+    Kill({2});
+    Play();
+    cluster.Mend();
+    EXPECT_GT(writes, lost);
+    EXPECT_EQ(served.size(), 4U);
+    EXPECT_LE(longest_free / 1ms, 2000);
+    EXPECT_FALSE(client.Get(kCounter)->found());
+  }
+}
+
+TEST_F(LockQueueTest, AKeyThatLeavesNoRoomForAPlaceHasNoQueue) {
+  EXPECT_TRUE(gyre::LockQueue(client, "locks", std::string(4073, 'k')).Read({}));
+  EXPECT_FALSE(gyre::LockQueue(client, "locks", std::string(4074, 'k')).Read({}));
 }
 
 TEST_F(LockQueueTest, WaitersOfTheLastReleaseGetEveryOtherTurn) {
@@ -283,6 +379,25 @@ TEST_F(TurnRulesTest, AnOutageDoesNotCountAgainstTheFirstWaiter) {
   EXPECT_EQ(FreeAt(9s), Step::kWait);
   EXPECT_EQ(FreeAt(9499ms), Step::kWait);
   EXPECT_EQ(FreeAt(9500ms), Step::kSkip);
+}
+
+TEST_F(TurnRulesTest, AHolderThatJumpsTheQueueOnlyInterruptsATurn) {
+  gyre::GetResult held;
+  held.values.emplace_back().version = 1;
+  EXPECT_EQ(FreeAt(0s), Step::kWait);
+  EXPECT_EQ(rules.Decide(TimePoint(400ms), {.lock = held}), Step::kWait);
+  EXPECT_EQ(FreeAt(1000ms), Step::kWait);
+  EXPECT_EQ(FreeAt(1099ms), Step::kWait);
+  EXPECT_EQ(FreeAt(1100ms), Step::kSkip);
+}
+
+TEST_F(TurnRulesTest, ASlowSkipLengthensTheNextTurn) {
+  rules.Joined({}, gyre::LockTickets{1, 9});
+  EXPECT_EQ(FreeAt(0s, {1, 9}), Step::kWait);
+  EXPECT_EQ(FreeAt(500ms, {1, 9}), Step::kSkip);
+  rules.Skipped(TimePoint(800ms), gyre::LockTickets{2, 9});
+  EXPECT_EQ(FreeAt(1224ms, {2, 9}), Step::kWait);
+  EXPECT_EQ(FreeAt(1225ms, {2, 9}), Step::kSkip);
 }
 
 TEST_F(TurnRulesTest, AQueueThatCannotBeWrittenKeepsNobodyFromAFreeLock) {
