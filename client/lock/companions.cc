@@ -1,7 +1,7 @@
 // The table has one entry for each waiter with a ticket.
 #include "client/lock/companions.h"
 
-#include <mutex>
+#include <absl/synchronization/mutex.h>
 #include <set>
 #include <utility>
 
@@ -9,8 +9,8 @@ namespace gyre {
 inline namespace sdk_v1 {
 
 struct LockCompanions::Table {
-  std::mutex mutex;
-  std::multiset<std::pair<Group, int64_t>> tickets;
+  absl::Mutex mutex;
+  std::multiset<std::pair<Group, int64_t>> tickets ABSL_GUARDED_BY(mutex);
 };
 
 // Never destroyed, because a thread may still wait while the process exits.
@@ -26,7 +26,7 @@ LockCompanions::LockCompanions(const void* connection, std::string keyspace, std
 void LockCompanions::SetTicket(int64_t ticket) {
   if (ticket == ticket_) return;
   Table& table = TheTable();
-  const std::lock_guard lock(table.mutex);
+  const absl::MutexLock lock(&table.mutex);
   if (ticket != 0) table.tickets.emplace(group_, ticket);
   if (ticket_ != 0) table.tickets.erase(table.tickets.find({group_, ticket_}));
   ticket_ = ticket;
@@ -35,7 +35,7 @@ void LockCompanions::SetTicket(int64_t ticket) {
 bool LockCompanions::OneIsAhead() const {
   if (ticket_ == 0) return false;
   Table& table = TheTable();
-  const std::lock_guard lock(table.mutex);
+  const absl::MutexLock lock(&table.mutex);
   return table.tickets.lower_bound({group_, 0})->second < ticket_;
 }
 
