@@ -105,7 +105,15 @@ class BucketStore final : public ObjectStore {
                     EndByRules(*rules, {location_.prefix + object.name, object.bytes, object.written}));
   }
 
-  std::vector<std::string> warnings() const override { return warnings_; }
+  std::vector<std::string> warnings() const override {
+    std::vector<std::string> all = warnings_;
+    if (rules_are_denied_) {
+      all.push_back("the keys may not read the lifecycle rules of s3://" + location_.bucket +
+                    ", so a rule that archives objects could break this backup unnoticed; grant them "
+                    "s3:GetLifecycleConfiguration");
+    }
+    return all;
+  }
 
  private:
   std::string UrlOf(const std::string& name) const {
@@ -133,6 +141,7 @@ class BucketStore final : public ObjectStore {
                                      {.target = PathAndQuery("", {{"lifecycle", ""}}), .may_be_denied = true},
                                      [](const Reply& got) { return !IsErrorDocument(got.body); });
     if (absl::IsUnavailable(reply.status())) return rules_.emplace(reply.status());
+    rules_are_denied_ = absl::IsPermissionDenied(reply.status());
     return rules_.emplace(ParseRules(reply.ok() ? reply->body : ""));
   }
 
@@ -186,6 +195,7 @@ class BucketStore final : public ObjectStore {
   const std::vector<std::string> warnings_;
   Service service_;
   std::atomic<bool> has_conditional_writes_ = true;
+  std::atomic<bool> rules_are_denied_ = false;
   absl::Mutex mutex_;
   std::optional<absl::StatusOr<std::vector<Rule>>> rules_ ABSL_GUARDED_BY(mutex_);  // asked for once
 };

@@ -62,8 +62,8 @@ class ObjectStore {
   virtual absl::StatusOr<absl::Time> ReadableUntil(const ObjectInfo& /*object*/) {
     return absl::InfiniteFuture();
   }
-  // Sentences about what the operator has asked for, and this store ignores. They are fixed when it is
-  // opened.
+  // Sentences about what the operator has asked for, and this store ignores. ReadableUntil adds one
+  // if it may not see all rules.
   virtual std::vector<std::string> warnings() const { return {}; }
   // The key that seals the chunks in packs, or nullptr in a plain repository. It lives as long as the store.
   virtual const SecretKey* key() const { return nullptr; }

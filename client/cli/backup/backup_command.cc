@@ -83,6 +83,7 @@ void Backup(Session& session, const BackupFlags& flags) {
   const std::unique_ptr<backup::ObjectStore> store =
       OpenOrFail(session, flags.location, flags.passphrase, /*create=*/true);
   if (store == nullptr) return;
+  const std::vector<std::string> shown = store->warnings();  // by OpenOrFail
   NodeLabels labels;
   const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags, labels);
   if (!taken.ok()) return session.Fail(taken.status(), Effect::kRead);
@@ -100,8 +101,10 @@ void Backup(Session& session, const BackupFlags& flags) {
   if (pruned->blocked)
     warnings.emplace_back("damage keeps prunes from freeing space: run gyre backups check");
   std::ranges::copy(backup::LifecycleWarnings(*store), std::back_inserter(warnings));
+  for (const std::string& warning : store->warnings()) {
+    if (session.json || std::ranges::count(shown, warning) == 0) warnings.push_back(warning);
+  }
   if (session.json) {
-    std::ranges::copy(store->warnings(), std::back_inserter(warnings));  // people have seen them already
     return session.Print(Json{{"generation", generation.number},
                               {"nodes", generation.nodes.size()},
                               {"keys", generation.keys()},

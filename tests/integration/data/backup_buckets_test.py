@@ -125,6 +125,15 @@ class Buckets(ClusterTest):
             self.assertEqual(repository.restore(self.cluster)["keys"], 10)
         self.assertIn("restore-object", repository.run("restore", "--generation", 1, cluster=self.cluster).stderr)
 
+    def test_a_backup_warns_until_it_may_read_the_rules(self):
+        load(self.nodes[0], b"key", 10)
+        bucket = self.enterContext(RuledBucket())
+        repository = Repository("s3://backups/shop", bucket.environment)
+        [warning] = repository.backup(self.cluster, "--keep", 1, "--keep-for", "1d")["warnings"]
+        self.assertIn("grant them s3:GetLifecycleConfiguration", warning)
+        bucket.archives = True  # such a bucket shows its rules
+        self.assertEqual(repository.backup(self.cluster)["warnings"], [])
+
     def test_each_command_warns_of_an_ignored_setting(self):
         bucket = self.enterContext(RuledBucket())
         repository = Repository("s3://backups/shop", {**bucket.environment, "AWS_ROLE_ARN": "arn:aws:iam::1:role/dummy"})
