@@ -204,6 +204,7 @@ class GrpcConnection final : public Connection,
     return lineage_.first_cluster_id();
   }
 
+  void Vet(PeerId peer, const v1::Topology& topology, std::function<void(const v1::Topology&)> then) override;
   bool OnTopology(PeerId peer, const v1::Topology& topology) override;
   std::string LayoutDigest() override {
     const std::lock_guard lock(mutex_);
@@ -277,8 +278,10 @@ class GrpcConnection final : public Connection,
     return id;
   }
 
-  bool ReplacesCluster(PeerId stranger) const;  // REQUIRES: mutex_ is held
-  void Follow(const v1::Topology& topology);    // REQUIRES: mutex_ is held
+  std::vector<std::shared_ptr<Peer>> WitnessesAgainst(PeerId stranger) const;  // REQUIRES: mutex_ is held
+  bool MayReplaceCluster(PeerId stranger) const;                               // REQUIRES: mutex_ is held
+  bool ReplacesCluster(PeerId stranger) const;                                 // REQUIRES: mutex_ is held
+  void Follow(const v1::Topology& topology);                                   // REQUIRES: mutex_ is held
   // Asks for a topology, `first` first; soon if one was asked for only just now.
   void Refresh(std::optional<PeerId> first);
   void RefreshLater(TimePoint time);
@@ -311,6 +314,7 @@ class GrpcConnection final : public Connection,
   std::vector<PeerId> endpoints_;
   std::optional<PeerId> last_reached_;  // The node whose topology came last.
   Lineage lineage_;
+  uint64_t unopposed_ = 0;  // Another cluster, for which Vet has found no node of this one alive. 0: none.
   std::optional<TimePoint> behind_since_;  // Since then every topology was older than routing_.
   std::optional<Routing> routing_;
   std::string layout_digest_;          // of routing_
@@ -337,11 +341,66 @@ class GrpcConnection final : public Connection,
 
 // A member's old address may pass to a node of another cluster, which must not get this client's writes. But
 // a new client would use whatever the endpoints lead to. So this one does, too, once its own cluster is gone.
-bool GrpcConnection::ReplacesCluster(PeerId stranger) const {
+bool GrpcConnection::MayReplaceCluster(PeerId stranger) const {
   return std::ranges::count(endpoints_, stranger) > 0 && std::ranges::none_of(peers_, [&](const auto& each) {
            const Lineage::Origin& origin = origins_[each->id()];
            return origin.cluster != 0 && !lineage_.IsStranger(origin) && each->HasSession();
          });
+}
+
+bool GrpcConnection::ReplacesCluster(PeerId stranger) const {
+  return origins_[stranger].cluster == unopposed_ && !ended_ && MayReplaceCluster(stranger);
+}
+
+// Other endpoints count too, because behind forwarded ports no member can be reached.
+std::vector<std::shared_ptr<Peer>> GrpcConnection::WitnessesAgainst(PeerId stranger) const {
+  std::vector<std::shared_ptr<Peer>> witnesses;
+  std::vector<PeerId> taken = {stranger};
+  for (const std::vector<PeerId>* const group : {&members_, &endpoints_}) {
+    for (size_t i = 0; i < kAsked; ++i) {
+      const std::optional<PeerId> id = PickAny(*group, Clock::now(), avoid_until_, taken);
+      if (!id) break;
+      taken.push_back(*id);
+      witnesses.push_back(peers_[*id]);
+    }
+  }
+  return witnesses;
+}
+
+// A cluster may be well although this client has no session with it. So some of its nodes are probed at once.
+void GrpcConnection::Vet(PeerId peer, const v1::Topology& topology,
+                         std::function<void(const v1::Topology&)> then) {
+  std::vector<std::shared_ptr<Peer>> witnesses;
+  {
+    const std::lock_guard lock(mutex_);
+    if (lineage_.IsStranger(Lineage::OriginOf(topology)) && MayReplaceCluster(peer)) {
+      witnesses = WitnessesAgainst(peer);
+      if (witnesses.empty()) unopposed_ = topology.cluster_id();
+    }
+  }
+  if (witnesses.empty()) return then(topology);
+  struct Round {
+    v1::Topology topology;
+    std::function<void(const v1::Topology&)> then;
+    size_t awaited = 0;  // guarded by mutex_; 0 once it is decided
+  };
+  const auto round = std::make_shared<Round>(Round{topology, std::move(then), witnesses.size()});
+  for (const std::shared_ptr<Peer>& witness : witnesses) {
+    witness->AskUnvetted(
+        [self = shared_from_this(), round](const grpc::Status& status, const v1::Topology& told) {
+          {
+            const std::lock_guard lock(self->mutex_);
+            if (round->awaited == 0) return;
+            const Lineage::Origin origin = Lineage::OriginOf(told);
+            const bool is_ours = status.ok() && origin.cluster != 0 && !self->lineage_.IsStranger(origin) &&
+                                 !self->lineage_.Disowns(origin);
+            round->awaited = is_ours ? 0 : round->awaited - 1;
+            if (round->awaited > 0) return;
+            self->unopposed_ = is_ours ? 0 : round->topology.cluster_id();
+          }
+          round->then(round->topology);
+        });
+  }
 }
 
 bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
@@ -357,7 +416,10 @@ bool GrpcConnection::OnTopology(PeerId peer, const v1::Topology& topology) {
       drift_ = milliseconds(0);
       stamp_offset_ms_ = 0;
     }
-    if (origin.cluster != 0) last_reached_ = peer;
+    if (origin.cluster != 0) {
+      last_reached_ = peer;
+      unopposed_ = 0;
+    }
     drift_ = std::max(drift_, milliseconds(topology.clock_drift_ms()));
     if (topology.now_ms() != 0) node_epoch_ = Clock::now() - milliseconds(topology.now_ms());
     if (topology.nodes().empty()) return true;  // this client has that layout already

@@ -280,6 +280,20 @@ void Peer::Ask(WireRequest request, milliseconds timeout, const std::stop_token&
 
 void Peer::AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
                        std::string known_digest) {
+  AskUnvetted(
+      [self = shared_from_this(), done = std::move(done)](const grpc::Status& status,
+                                                          const v1::Topology& topology) {
+        const std::shared_ptr<PeerHost> host = self->environment_.host.lock();
+        if (!status.ok() || host == nullptr) return done(status, topology);
+        // `done` may rely on this peer being alive.
+        host->Vet(self->id_, topology,
+                  [self, done](const v1::Topology& vetted) { done(grpc::Status::OK, vetted); });
+      },
+      std::move(known_digest));
+}
+
+void Peer::AskUnvetted(std::function<void(const grpc::Status&, const v1::Topology&)> done,
+                       std::string known_digest) {
   RenewChannel();
   v1::TopologyRequest request;
   request.set_brief(true);

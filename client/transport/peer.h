@@ -30,6 +30,10 @@ inline namespace sdk_v1 {
 class PeerHost {
  public:
   virtual ~PeerHost() = default;
+  // Finds out what OnTopology needs to judge this topology, and calls `then`: mostly at once, and at the
+  // latest after a connect timeout.
+  virtual void Vet(PeerId peer, const v1::Topology& topology,
+                   std::function<void(const v1::Topology&)> then) = 0;
   // False when the node is no longer of the cluster: it must get no calls.
   virtual bool OnTopology(PeerId peer, const v1::Topology& topology) = 0;
   virtual std::string LayoutDigest() = 0;  // of the topology that it routes by; empty: none
@@ -71,6 +75,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptions options);
   // Asks the node for its topology, within the connect timeout. `known_digest`: as in TopologyRequest.
   void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
+                   std::string known_digest = {});
+  // The same, without PeerHost::Vet.
+  void AskUnvetted(std::function<void(const grpc::Status&, const v1::Topology&)> done,
                    std::string known_digest = {});
   // As Connection::AskChanges. It is a unary call: in the session, its long wait would look like a node that
   // hangs.

@@ -1,8 +1,10 @@
 // A client follows a take-over, and sends nothing to the nodes that were left behind.
 #include <chrono>
+#include <future>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/transport/grpc_connection.h"
 #include "client/transport/lineage.h"
 #include "gyre/client.h"
 #include "tests/client/fake_kv.h"
@@ -121,6 +123,46 @@ TEST_F(TakeOverTest, AnotherClusterAtAMembersAddressGetsNoCalls) {
   kept.Stop();
   EXPECT_FALSE(of_one.Get("k").ok());
   EXPECT_EQ(lost.sessions(), 0);
+}
+
+// The client learns its cluster from the endpoint `lost`, and opens no session. Then another cluster is
+// there.
+class ReusedEndpointTest : public TakeOverTest {
+ protected:
+  void SetUp() override {
+    kept.SetTopology(Both(kOldCluster, 5, kKeptId));
+    lost.SetTopology(Both(kOldCluster, 5, kLostId));
+    Probe();
+    ASSERT_EQ(connection->FirstClusterId(), kOldCluster);
+    lost.SetTopology(Both(kNewCluster, 1, "c"));
+  }
+  void TearDown() override { connection->Shutdown(); }
+  void Probe() {
+    const auto done = std::make_shared<std::promise<void>>();
+    const std::future<void> answered = done->get_future();
+    connection->AskRules(PeerId{0}, "default", [done](const auto&) { done->set_value(); });
+    answered.wait();
+  }
+
+  const std::shared_ptr<Connection> connection =
+      MakeGrpcConnection({.endpoints = {lost.address()}, .connect_timeout = std::chrono::seconds(10)});
+};
+
+TEST_F(ReusedEndpointTest, AClientStaysWhileAMemberAnswers) {
+  Probe();
+  EXPECT_EQ(connection->FirstClusterId(), kOldCluster);
+}
+
+TEST_F(ReusedEndpointTest, TheFirstProbeFollowsIfNoMemberCanBeReached) {
+  kept.Stop();
+  Probe();
+  EXPECT_EQ(connection->FirstClusterId(), kNewCluster);
+}
+
+TEST_F(ReusedEndpointTest, TheFirstProbeFollowsIfAllMembersWereReplaced) {
+  kept.SetTopology(Both(kNewCluster, 1, "d"));
+  Probe();
+  EXPECT_EQ(connection->FirstClusterId(), kNewCluster);
 }
 
 TEST_F(TakeOverTest, TheEndpointServesWhenManyMembersAreOutOfReach) {
