@@ -58,10 +58,11 @@ void Watcher::AdvancePhase(TimePoint now, Calls& calls) {
   if (phase_ == Phase::kNoting && std::ranges::all_of(sources_, is_noted)) {
     phase_ = std::exchange(skips_scan_, false) ? Phase::kFollowing : Phase::kScanning;
     scan_begun_ = scan_advanced_ = now;
+    stall_at_ = TimePoint::max();
+    if (phase_ == Phase::kScanning) listed_before_ = next_call_;
     if (phase_ == Phase::kFollowing) events_.push_back({.kind = WatchEvent::Kind::kStarted});
   }
-  if (phase_ == Phase::kScanning && HasCome(scan_advanced_ + kLateAfter, now, calls))
-    phase_ = Phase::kStalled;
+  if (phase_ == Phase::kScanning && HasCome(stall_at_, now, calls)) phase_ = Phase::kStalled;
 }
 
 // Returns when the verdict changes if no answer comes. A reset that runs smoothly leaves it as it is.
@@ -97,6 +98,7 @@ std::string Watcher::WhyUnread(TimePoint since) const {
   for (const auto& [node, source] : sources_) {
     if (source.unread_since <= since && !source.failure.ok()) return std::string(source.failure.message());
   }
+  if (since == scan_begun_) return "it has yet to read the changes that were made during its listing";
   return "the nodes' lists of changes are overdue; they hang, or the watch is slower than the writes";
 }
 
@@ -119,7 +121,10 @@ void Watcher::LookUp(TimePoint now, Calls& calls) {
   if (!wants_look_up_ || look_up_ != 0 || !HasCome(look_up_at_, now, calls)) return;
   wants_look_up_ = false;
   look_up_ = next_call_++;
-  calls.questions.push_back({look_up_, QuestionFor(/*node=*/0, /*waits=*/false)});
+  ChangesRequest request = QuestionFor(/*node=*/0, /*waits=*/false);
+  // Without a version a node also tells older sources. But it then cannot know that it lacks a new keyspace.
+  if (!confirms_drop_) request.sources_version = 0;
+  calls.questions.push_back({look_up_, std::move(request)});
 }
 
 void Watcher::AskSources(TimePoint now, Calls& calls) {
@@ -147,6 +152,8 @@ void Watcher::AskSources(TimePoint now, Calls& calls) {
 void Watcher::Scan(TimePoint now, Calls& calls) {
   if (page_ != 0 || !HasCome(page_at_, now, calls)) return;
   page_ = next_call_++;
+  stall_at_ = std::min(stall_at_, now + kLateAfter);
+  if (phase_ == Phase::kScanning) calls.again = std::min(calls.again, stall_at_);
   got_since_page_.clear();
   if (settings_.whole_key) return calls.gets.push_back({page_, GetOf(settings_.prefix)});
   calls.page = {page_,
@@ -197,13 +204,29 @@ void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ChangesReply> re
 
 void Watcher::LookedUp(TimePoint now, const absl::StatusOr<ChangesReply>& reply) {
   look_up_ = 0;
+  if (!reply.ok()) wants_look_up_ = true;
+  confirms_drop_ = !confirms_drop_ && !sources_.empty() && absl::IsInvalidArgument(reply.status());
+  if (confirms_drop_) return;
   look_up_at_ = now + (sources_.empty() ? kFailedReadPause : kLookUpPause);
-  if (reply.ok() && reply->sources) Follow(*reply->sources, reply->newest_counter);
+  if (reply.ok() && reply->sources) {
+    Follow(*reply->sources, reply->newest_counter);
+    CheckForSetBack(now, *reply->sources, reply->newest_counter);
+  }
   if (EndsAWatch(reply.status())) status_ = reply.status();
   if (!sources_.empty()) return;
   wants_look_up_ = true;
   if (now - begun_ < settings_.patience) return;
   status_ = reply.ok() ? absl::InternalError("the answer to a watch names no node to ask") : reply.status();
+}
+
+// One node may lag for a moment. If older sources persist, the cluster was set back to an earlier copy.
+void Watcher::CheckForSetBack(TimePoint now, const ChangesReply::Sources& sources, uint64_t newest_counter) {
+  if (sources.version >= sources_version_) return behind_since_.reset();
+  wants_look_up_ = true;
+  if (!behind_since_) behind_since_ = now;
+  if (now - *behind_since_ < kDoubtMax) return;
+  ForgetCluster();
+  Follow(sources, newest_counter);
 }
 
 void Watcher::Heard(TimePoint now, CallId id, uint64_t node, ChangesReply reply) {
@@ -219,6 +242,7 @@ void Watcher::Heard(TimePoint now, CallId id, uint64_t node, ChangesReply reply)
             .unread_since = reply.at_end ? TimePoint::max() : unread_since};
   for (const std::string& key : reply.keys) owed_.Listed(now, key, replicas_, since);
   if (gap) Gap(node, reply.newest_counter);
+  if (reply.gap && !reply.overrun) wants_look_up_ = true;  // It may have restarted from an earlier copy.
   if (reply.overrun && following && phase_ == Phase::kNoting && ++overruns_ > kOverrunsMax) {
     status_ = absl::ResourceExhaustedError(
         "the watch of keyspace \"" + settings_.keyspace +
@@ -268,6 +292,7 @@ void Watcher::Follow(const ChangesReply::Sources& sources, uint64_t newest_count
     first_cluster_id_ = cluster;
   }
   if (sources.version <= sources_version_) return;
+  behind_since_.reset();
   const bool first = std::exchange(sources_version_, sources.version) == 0;
   if (std::exchange(keyspace_id_, sources.keyspace_id) != sources.keyspace_id && !first) {
     status_ = absl::InvalidArgumentError("keyspace \"" + settings_.keyspace +
@@ -360,6 +385,7 @@ void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ScanPage> page) 
   }
   // Of a row and a get that overlap, either may be the older one. So only the first to arrive is reported.
   scan_advanced_ = now;
+  stall_at_ = TimePoint::max();
   std::erase_if(page->rows, [&](const ScanRow& row) { return got_since_page_.contains(row.key); });
   AbandonGets([&](const std::string& key) { return std::ranges::count(page->rows, key, &ScanRow::key) > 0; });
   for (ScanRow& row : page->rows) {
@@ -372,6 +398,11 @@ void Watcher::Answered(TimePoint now, CallId id, absl::StatusOr<ScanPage> page) 
   events_.push_back({.kind = WatchEvent::Kind::kListed});
   reset_came_last_ = false;
   phase_ = Phase::kFollowing;
+  // A key of the first page may have changed long ago.
+  for (auto& [node, source] : sources_) {
+    if (source.read_to_end_by < listed_before_)
+      source.unread_since = std::min(source.unread_since, scan_begun_);
+  }
   JudgeFreshness(now);
   rescan_at_ = now + std::clamp<TimePoint::duration>(10 * (now - scan_begun_), kRescanPauseMin, kDoubtMax);
   listed_before_ = next_call_;

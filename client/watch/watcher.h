@@ -112,6 +112,7 @@ class Watcher {
   GetRequest GetOf(std::string key) const;
 
   void LookedUp(TimePoint now, const absl::StatusOr<ChangesReply>& reply);
+  void CheckForSetBack(TimePoint now, const ChangesReply::Sources& sources, uint64_t newest_counter);
   void Heard(TimePoint now, CallId id, uint64_t node, ChangesReply reply);
   void NotHeard(TimePoint now, uint64_t node, const absl::Status& why);
   void ReadFailed(const absl::Status& why);
@@ -146,17 +147,20 @@ class Watcher {
   bool wants_look_up_ = true;
   CallId look_up_ = 0;  // under way; 0: none
   TimePoint look_up_at_;
+  bool confirms_drop_ = false;  // The last look-up found no such keyspace, but its node may just lag.
+  std::optional<TimePoint> behind_since_;  // Since then every look-up has shown older sources.
 
   Phase phase_ = Phase::kNoting;
   bool skips_scan_ = settings_.from_now;
   std::string cursor_;
   CallId page_ = 0;  // under way; 0: none
   TimePoint page_at_;
+  TimePoint stall_at_ = TimePoint::max();  // Set by the first request for each page.
   TimePoint scan_begun_;
   TimePoint scan_advanced_;               // The time of its last page, or else of its start.
   std::set<std::string> got_since_page_;  // The page that is under way may have older states of these keys.
   TimePoint rescan_at_;                   // It counts only while most sources are silent.
-  CallId listed_before_ = 0;              // the first call after the scan
+  CallId listed_before_ = 0;              // the first call after the scan, or of it while it runs
   int overruns_ = 0;                      // resets since it last caught up
 
   OpenGaps gaps_;

@@ -18,6 +18,7 @@ struct WatcherTest : ::testing::Test {
     char life = 'a';
     absl::Status refusal;  // of questions
     bool up = true;
+    bool lacks_keyspace = false;
     bool slow = false;  // it leaves questions unanswered
 
     void Stores(const std::string& key, int write) {
@@ -68,6 +69,7 @@ struct WatcherTest : ::testing::Test {
     }
     if (calls.page) {
       absl::StatusOr<ScanPage> page = ScanPage{{{"cart", Read("cart", calls.page->request.r).values}}};
+      page->next_cursor = next_cursor;
       if (!read_failure.ok()) page = read_failure;
       last_page = [this, call = calls.page->id, page] { watcher.Answered(now, call, page); };
       if (!pages_hang) late.push_back(last_page);
@@ -92,6 +94,9 @@ struct WatcherTest : ::testing::Test {
     }
     if (asked.sources_version < sources.version || asked.first_cluster_id != sources.first_cluster_id)
       reply->sources = sources;
+    if (node.lacks_keyspace)
+      reply = asked.sources_version == 0 ? absl::InvalidArgumentError("unknown")
+                                         : absl::UnavailableError("not yet");
     if (!node.refusal.ok()) reply = node.refusal;
     if (!node.up) reply = absl::UnavailableError("down");
     if (reply.ok() && !waited && !reply->gap && reply->keys.empty() && !reply->sources) return false;
@@ -118,6 +123,7 @@ struct WatcherTest : ::testing::Test {
   bool reads_are_slow = false;
   absl::Status read_failure;
   bool pages_hang = false;
+  std::string next_cursor;
   std::function<void()> last_page;  // Delivers it.
 
   TimePoint now;
@@ -395,6 +401,64 @@ TEST_F(WatcherTest, AnotherClusterIsFollowedWhateverItsVersion) {
   nodes[4].Stores("cart", 2);
   EXPECT_EQ(Run(), "cart=2");
   EXPECT_TRUE(watcher.freshness().ok());
+}
+
+TEST_F(WatcherTest, ALongScanWarnsUntilTheChangesDuringItAreReported) {
+  next_cursor = "more";
+  a.Restarts();
+  b.Restarts();
+  EXPECT_EQ(Run(), "reset cart=1");
+  a.Stores("tea", 1);
+  EXPECT_EQ(Run(60s), "");
+  next_cursor.clear();
+  EXPECT_EQ(Run(10ms), "listed");
+  EXPECT_FALSE(watcher.freshness().ok());
+  reads_are_slow = true;
+  Run();
+  EXPECT_FALSE(watcher.freshness().ok());
+  reads_are_slow = false;
+  EXPECT_EQ(Run(20ms), "tea=1");
+  EXPECT_TRUE(watcher.freshness().ok());
+}
+
+TEST_F(WatcherTest, ASlowProgramDoesNotStallAScan) {
+  next_cursor = "more";
+  a.Restarts();
+  b.Restarts();
+  EXPECT_EQ(Run(), "reset cart=1");
+  now += 10s;
+  Run();
+  EXPECT_TRUE(watcher.freshness().ok());
+  EXPECT_EQ(watcher.Advance(now).again, now + 3s);
+  Run(3010ms);
+  EXPECT_FALSE(watcher.freshness().ok()) << "that page never came";
+}
+
+TEST_F(WatcherTest, AClusterThatWasSetBackIsFollowedAfterHalfAMinute) {
+  sources.version = 9;
+  Run(5s);
+  sources.version = 5;
+  sources.nodes = {3, 4, 5};
+  for (Replica* each : {&a, &b, &c}) each->Restarts();
+  EXPECT_EQ(Run(29s), "reset cart=1 listed");
+  EXPECT_EQ(Run(2s), "reset cart=1 listed");
+  a.rows["cart"] = 2;
+  nodes[4].Stores("cart", 2);
+  EXPECT_EQ(Run(60s), "cart=2");
+}
+
+TEST_F(WatcherTest, ANodeThatLagsNeitherResetsNorEndsIt) {
+  a.up = false;
+  for (const uint64_t version : {9u, 5u, 9u, 5u, 9u}) {
+    sources.version = version;
+    EXPECT_EQ(Run(20s), "");
+  }
+  nodes[0].lacks_keyspace = true;  // It answers the look-ups.
+  Run(20s);
+  EXPECT_TRUE(watcher.status().ok());
+  nodes[0].refusal = absl::InvalidArgumentError("dropped");
+  Run(6s);
+  EXPECT_EQ(watcher.status(), nodes[0].refusal);
 }
 
 TEST(ToldKeysTest, TheDeleteOfAForgottenKeyIsNews) {
