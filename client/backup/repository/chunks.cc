@@ -48,7 +48,8 @@ absl::StatusOr<StoredPacks> ListPacks(ObjectStore& store) {
   StoredPacks packs;
   absl::Status status = store.List(kPacks, [&](const ObjectInfo& object) {
     const std::optional<uint64_t> pack = PackOfName(object.name);
-    if (pack && object.name == PackName(*pack)) packs[*pack] = {object.bytes, object.written, object.archived};
+    if (pack && object.name == PackName(*pack))
+      packs[*pack] = {object.bytes, object.written, object.archived};
     return true;
   });
   if (!status.ok()) return status;
