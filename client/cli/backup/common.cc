@@ -104,8 +104,10 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
     session.Print("freed " +
                   (session.terminal ? HumanBytes(result.freed_bytes) : SizeText(result.freed_bytes)));
   if (!result.in_use.empty())
-    session.Print("kept for a restore that runs, or was interrupted: " + GenerationsText(result.in_use));
-  if (!result.postponed.empty()) session.Print("unused files stay until a later prune: " + result.postponed);
+    session.PrintWrapped("kept for a restore that runs, or was interrupted: " +
+                         GenerationsText(result.in_use));
+  if (!result.postponed.empty())
+    session.PrintWrapped("unused files stay until a later prune: " + result.postponed);
 }
 
 std::string GenerationsText(const std::vector<uint64_t>& numbers) {

@@ -114,7 +114,7 @@ void ListGenerations(Session& session, OpenedRepository repository, const Reposi
   } else {
     PrintGenerations(session, history, flags.keyspaces);
     PrintLastCopies(session, repository);
-    session.Print(RetentionText(history.retention()));
+    session.PrintWrapped(RetentionText(history.retention()));
   }
   for (const auto& [number, why] : history.damaged)
     session.FailHere(absl::DataLossError(absl::StrCat("generation ", number, " cannot be restored: ", why)));

@@ -61,21 +61,21 @@ void PrintRestored(const Session& session, const backup::RestoreOptions& options
                        std::to_string(each.differing), std::to_string(each.expired)});
     session.Print(table);
   }
-  session.Print(absl::StrCat(options.dry_run ? "dry run of " : "restored ", location, ": of ", total.keys(),
-                             " keys ", total.written, " ", were, " written, and ", total.kept, " ", were,
-                             " kept as they are in the cluster"));
+  session.PrintWrapped(absl::StrCat(options.dry_run ? "dry run of " : "restored ", location, ": of ",
+                                    total.keys(), " keys ", total.written, " ", were, " written, and ",
+                                    total.kept, " ", were, " kept as they are in the cluster"));
   session.Print(absl::StrCat("that was generation ", restored.generation.number, ", of ",
                              backup::TimeText(restored.generation.made_at_ms)));
   const auto print_created = [&](const char* what, const std::vector<std::string>& names) {
     if (!names.empty())
-      session.Print(absl::StrCat(what, " that ", were, " created: ", absl::StrJoin(names, ", ")));
+      session.PrintWrapped(absl::StrCat(what, " that ", were, " created: ", absl::StrJoin(names, ", ")));
   };
   if (options.dry_run || !options.selection.prefix.empty())
     print_created("keyspaces", restored.created_keyspaces);
   print_created("tables", restored.created_tables);
   if (total.differing > 0)
-    session.Print(absl::StrCat("keys that differed from the backup: ", total.differing,
-                               options.overwrite ? "" : "; to replace them, add --overwrite"));
+    session.PrintWrapped(absl::StrCat("keys that differed from the backup: ", total.differing,
+                                      options.overwrite ? "" : "; to replace them, add --overwrite"));
   if (restored.resumed)
     session.Note(options.dry_run ? "this would resume an interrupted restore"
                                  : "this resumed an interrupted restore, so some keys that were there "
