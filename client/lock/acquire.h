@@ -19,6 +19,7 @@ class LockAcquisition {
   LockAcquisition(Client client, std::shared_ptr<Connection> connection, std::string key,
                   const LockOptions& options, LockHolding& holding);
   // Leaves the queue, also if LockOptions::on_wait has thrown.
+  // NOLINTNEXTLINE(bugprone-exception-escape): std::visit throws only for a request without a value.
   ~LockAcquisition() { waiter_.Leave(/*has_taken=*/false); }
   LockAcquisition(const LockAcquisition&) = delete;
   LockAcquisition& operator=(const LockAcquisition&) = delete;

@@ -222,7 +222,7 @@ size_t WireBytes(const Message& message) {
       size_t bytes = 3 * kSmall;
       if (const auto& all = changes->sources)
         bytes += sizeof(NodeId) * (all->nodes.size() + all->given_up.size());
-      for (const std::string& key : changes->keys) bytes += sizeof(key) + key.size();
+      for (const std::string& key : changes->keys) bytes += sizeof(std::string) + key.size();
       return bytes;
     }
   }
