@@ -9,7 +9,7 @@ import unittest
 import grpc
 
 from cases import ClusterTest
-from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, Cluster, free_ports, kv_pb2, run, wait_until
+from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, Cluster, free_ports, kv_pb2, wait_until
 from relays import Relays
 from secured import SecuredCluster
 from watching import Printing
