@@ -280,8 +280,16 @@ void Ledger::RowDurable(SimNode& node, const RowCommit& change) {
   for (const Version& version : before.versions) {
     Value& value = entry.values[version.value];
     if (value.replaced || HasValue(after, version.value) || cluster_.IsGone(node.id())) continue;
-    if (!Holds(node, entry, version.value))
-      Erased(node, entry, version.value, value, {change.cause, OldestValueOf(before)});
+    if (Holds(node, entry, version.value)) continue;
+    // Written() goes by a put's highest attempt. A crash may have taken that before it reached any disk.
+    // Then a write that wins against the last stored attempt replaces the value.
+    if (entry.rule == ConflictRule::kLastWriteWins && value.dots.size() > 1 &&
+        version.dot < after.seen.Highest()) {
+      value.holders.erase(node.id());
+      value.replaced = !FindHolders(entry, version.value, value);
+      continue;
+    }
+    Erased(node, entry, version.value, value, {change.cause, OldestValueOf(before)});
   }
 }
 

@@ -28,5 +28,10 @@ TEST(WatchSim, LocksWorkAgainAfterSplitClocksAreCorrected) {
   EXPECT_EQ(Simulate({.seed = 494, .watchers = true}).violations, std::vector<std::string>());
 }
 
+// A crash takes the first attempt of a put. Its retry, and the put that replaces it, get lower timestamps.
+TEST(WatchSim, ALaterPutReplacesARetryWhoseFirstAttemptWasLost) {
+  EXPECT_EQ(Simulate({.seed = 293, .watchers = true}).violations, std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace gyre::sim
