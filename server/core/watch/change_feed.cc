@@ -149,7 +149,8 @@ void ChangeFeed::AnswerWithoutNews(const Turn& turn, const Question& question) {
 // if a full replica takes such a row, it had lost it, and a get may have missed it.
 bool ChangeFeed::IsNews(const RowCommit& row) const {
   // A node that refills answers reads in some ranges, so a watcher may hold the value that it drops now.
-  if (row.cause == RowCause::kVetted) return holdings_.full_ranges().Contain(row.row_key);
+  // Today's full ranges do not tell: a new layout or the end of the refill may have cleared them since.
+  if (row.cause == RowCause::kVetted) return true;
   if (Erases(row.cause) || row.after == nullptr || SameRecord(row.before, row.after)) return false;
   if (NewestCounter(*row.after) > holdings_.cuts().forgotten) return true;
   return row.cause != RowCause::kStreamed && !holdings_.filling(row.row_key);

@@ -18,9 +18,12 @@ TEST(WatchSim, InStorms) { PlayWithWatchers(Edition::kLosses, 3); }
 TEST(WatchSim, InRecoveries) { PlayWithWatchers(Edition::kRecoveries, 3); }
 
 // N is 2. One replica has silently lost a row. The other refills, shows the row to a watcher, and drops it.
+// Its refill ends before that is on disk.
 TEST(WatchSim, AValueThatIsVettedAwayIsTold) {
-  EXPECT_EQ(Simulate({.seed = 339, .edition = Edition::kRecoveries, .watchers = true}).violations,
-            std::vector<std::string>());
+  for (const uint64_t seed : {110u, 339u}) {
+    EXPECT_EQ(Simulate({.seed = seed, .edition = Edition::kRecoveries, .watchers = true}).violations,
+              std::vector<std::string>());
+  }
 }
 
 // No majority of the clocks agrees, and the operator corrects all of them at once.
