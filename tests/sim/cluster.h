@@ -146,6 +146,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   std::vector<SimNode*> ReplicasOf(const std::string& keyspace, const std::string& key);
   // Who may hold a key now: its replicas, but while data moves, or may, anybody.
   std::vector<SimNode*> HoldersOf(const std::string& keyspace, const std::string& key);
+  bool healed() const { return healed_; }
   Invariants& invariants() { return invariants_; }
   ExpiryBound& expiry_bound() { return expiry_bound_; }
 

@@ -26,6 +26,12 @@ TEST(WatchSim, AValueThatIsVettedAwayIsTold) {
   }
 }
 
+// One member is left, beside three nodes that wait to be added.
+TEST(WatchSim, TheWarningEndsOnceOnlyMembersAreAsked) {
+  EXPECT_EQ(Simulate({.seed = 84, .edition = Edition::kRecoveries, .watchers = true}).violations,
+            std::vector<std::string>());
+}
+
 // No majority of the clocks agrees, and the operator corrects all of them at once.
 TEST(WatchSim, LocksWorkAgainAfterSplitClocksAreCorrected) {
   EXPECT_EQ(Simulate({.seed = 494, .watchers = true}).violations, std::vector<std::string>());

@@ -13,6 +13,17 @@ namespace {
 
 constexpr Micros kReadTimeout = Seconds(2);
 
+// A node that is no member serves no keys. During the faults a client may reach one. Afterwards it must not,
+// or its watch would rightly go on warning.
+size_t AnyEndpoint(Cluster& cluster) {
+  const size_t any = cluster.AnyLiving();
+  if (!cluster.healed()) return any;
+  std::vector<SimNode*> members = cluster.Members();
+  std::erase_if(members, [](const SimNode* node) { return !node->alive(); });
+  if (members.empty() || std::ranges::count(members, &cluster.node(any)) > 0) return any;
+  return members[any % members.size()]->id().value - 1;
+}
+
 ReplicaCount CountOf(const std::optional<Replicas>& r) {
   return {r == Replicas::Quorum() ? ReplicaCount::How::kQuorum : ReplicaCount::How::kOne};
 }
@@ -47,7 +58,7 @@ void Settle(Cluster& cluster, const std::string& keyspace, CallResult page,
   const auto& rows = std::get<ScanResult>(page.result).rows;
   const auto row = std::ranges::find_if(rows, [](const auto& each) { return each.unsettled; });
   if (row == rows.end()) return done(std::move(page));
-  AskUnjudged(cluster, cluster.AnyLiving(), GetCall{keyspace, row->key}, kReadTimeout,
+  AskUnjudged(cluster, AnyEndpoint(cluster), GetCall{keyspace, row->key}, kReadTimeout,
               [&cluster, keyspace, page, done,
                place = static_cast<size_t>(row - rows.begin())](CallResult got) mutable {
                 if (!got.status.ok()) return done(std::move(got));
@@ -84,7 +95,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     for (const Watcher::CallId id : calls.cancelled) Cancel(id);
     for (const auto& [id, question] : calls.questions) Ask(id, question);
     for (const auto& [id, get] : calls.gets) {
-      AskUnjudged(cluster_, cluster_.AnyLiving(), GetCall{get.keyspace, get.key, CountOf(get.r), get.strict},
+      AskUnjudged(cluster_, AnyEndpoint(cluster_), GetCall{get.keyspace, get.key, CountOf(get.r), get.strict},
                   kReadTimeout, AnswerTo<NodeGetResult>(id));
     }
     if (calls.page) {
@@ -137,7 +148,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
                         .sources_only = question.node == 0,
                         .relay = true,
                         .first_cluster_id = question.first_cluster_id};
-    const size_t node = question.node == 0 || behind_balancer_ ? cluster_.AnyLiving() : question.node - 1;
+    const size_t node = question.node == 0 || behind_balancer_ ? AnyEndpoint(cluster_) : question.node - 1;
     polls_[id] = {node, AskUnjudged(cluster_, node, std::move(call), Millis(question.timeout.count()),
                                     AnswerTo<ChangesResult>(id))};
   }
@@ -200,7 +211,7 @@ Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
 }
 
 void AskSettledPage(Cluster& cluster, const ScanCall& call, std::function<void(CallResult)> done) {
-  AskUnjudged(cluster, cluster.AnyLiving(), call, kReadTimeout,
+  AskUnjudged(cluster, AnyEndpoint(cluster), call, kReadTimeout,
               [&cluster, keyspace = call.keyspace, done = std::move(done)](CallResult page) {
                 Settle(cluster, keyspace, std::move(page), done);
               });
