@@ -202,6 +202,13 @@ TEST_F(BackupRounds, RestartsInDifferentRoundsAddUp) {
   EXPECT_EQ(rounds.moment().left_out, Ids("5"));
 }
 
+TEST_F(BackupRounds, ALaterSnapshotDoesNotMakeUpForAMemberThatIsLeftOut) {
+  options.skip_down = true;
+  EXPECT_EQ(Take(), "12345");
+  EXPECT_EQ(Renew("4"), "4");
+  EXPECT_FALSE(rounds.LeaveOut(Ids("5")));
+}
+
 TEST_F(BackupRounds, ARenewedMemberAndALossyOneAddUpIfRowsCanHaveMoved) {
   for (const int hints : {0, 1}) {
     RoundsWorld world;

@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <set>
 
+#include "client/admin/admin_backup.h"
 #include "gyre/admin.h"
 #include "gyre/collections.h"
 #include "gyre/lock.h"
@@ -166,10 +167,22 @@ TEST_F(Contract, AClientOutlastsItsKeyspace) {
   }
 }
 
+std::string BackedUpRows(gyre::AdminClient& admin) {
+  const std::unique_ptr<gyre::NodeBackup> backup = admin.Backup(/*chunk_rows=*/16).value();
+  backup->Begin(/*hold=*/true);
+  EXPECT_EQ(backup->AwaitHead(), absl::OkStatus());
+  backup->GoOn();
+  backup->AwaitHeld();
+  std::string rows;
+  for (gyre::BackupChunk chunk; backup->Next(chunk).value();) rows += chunk.content;
+  return rows;
+}
+
 TEST_F(Contract, AnOperatorsCallsAreAnswered) {
   if (in_memory()) GTEST_SKIP();
   using gyre::AdminClient;
   AdminClient admin = Admin();
+  ASSERT_TRUE(In("default").Put(key, "v", {.w = gyre::Replicas::All()}).ok());
   for (const absl::Status& status :
        {admin.Keyspaces().status(), admin.HiddenKeyspaces().status(), admin.NowMs().status(),
         admin.Locate("default", key).status(), admin.Moves().status(), admin.ControlMoves({.paused = false}),
@@ -178,6 +191,7 @@ TEST_F(Contract, AnOperatorsCallsAreAnswered) {
         admin.NodeVerify().status(), admin.NodeCompact(/*start=*/true).status(), admin.NodeStats().status(),
         admin.NoteBackup(1s)})
     EXPECT_EQ(status, absl::OkStatus());
+  EXPECT_THAT(BackedUpRows(admin), testing::HasSubstr(key));
   // These would change the cluster, so they get as far as the node's refusal.
   EXPECT_EQ(admin.SetKeyspace({.name = "missing"}).status().code(), Code::kNotFound);
   for (const absl::Status& status :
