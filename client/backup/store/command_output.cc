@@ -34,7 +34,11 @@ absl::StatusOr<pid_t> SpawnShell(const std::string& command, int output, bool ow
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+#if __GLIBC_PREREQ(2, 34)
   posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+#else
+  for (int file = STDERR_FILENO + 1; file < 1024; ++file) posix_spawn_file_actions_addclose(&files, file);
+#endif
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t signals;
