@@ -183,6 +183,9 @@ struct CutState {
   bool releases = false;    // the receiver stops, and no call of the sender needs it any more
   bool owes_hints = false;  // to the receiver
   uint64_t ahead = 0;  // The highest counter that it knows of, if that lies in the future. 0.4 sends none.
+  // The bounds of the time that the sender has checked, at the moment of `wall_ms`. Zero: it lends none.
+  uint64_t checked_least_ms = 0;
+  uint64_t checked_most_ms = 0;
 };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
 struct Propose {

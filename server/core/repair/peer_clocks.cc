@@ -14,6 +14,12 @@ void PeerClocks::Stamp(Now now, NodeId node, peer::CutState& state) const {
   state.echo = echoes ? clock->second.its_steady + (now.steady - clock->second.heard_at) : Micros{};
 }
 
+void PeerClocks::Lend(Now now, const AgreedClock& clock, peer::CutState& state) {
+  if (!clock.median) return;
+  state.checked_least_ms = now.wall_ms + static_cast<uint64_t>(clock.median->least - now.wall_offset_ms());
+  state.checked_most_ms = now.wall_ms + static_cast<uint64_t>(clock.median->most - now.wall_offset_ms());
+}
+
 bool PeerClocks::Heard(Now now, NodeId node, const peer::CutState& state) {
   const int64_t least = Now{now.steady, state.wall_ms, now.slept_ms}.wall_offset_ms();
   // Steady clocks run at slightly different rates. An echo that is further ahead is of an earlier boot.
@@ -22,7 +28,12 @@ bool PeerClocks::Heard(Now now, NodeId node, const peer::CutState& state) {
   if (state.echo != Micros{} && state.echo < now.steady + kAheadMax) {
     most = least + std::max<int64_t>((now.steady - state.echo).value / 1000, 0);
   }
-  const bool first = clocks_.insert_or_assign(node, Clock{{least, most}, now.steady, state.steady}).second;
+  Clock heard = {{least, most}, now.steady, state.steady};
+  if (state.checked_least_ms != 0 && state.checked_least_ms <= state.checked_most_ms) {
+    heard.lent = {least + static_cast<int64_t>(state.checked_least_ms - state.wall_ms),
+                  most + static_cast<int64_t>(state.checked_most_ms - state.wall_ms)};
+  }
+  const bool first = clocks_.insert_or_assign(node, heard).second;
   return first || state.echo == Micros{};
 }
 
@@ -64,6 +75,24 @@ void PeerClocks::Agree(Now now, NodeId self, std::span<const NodeId> members, Ag
              (clock.median->most + drift < median.least || clock.median->least - drift > median.most)) {
     clock.median.reset();  // a majority contradicts it, as after both clocks of this machine stood still
   }
+  if (!clock.median) clock.median = Borrow(now, members, median, drift);
+}
+
+// The lender's steady clock may have stood still, as in a paused virtual machine. So this node's own clock
+// must agree. That also keeps the bounds within twice the drift, however often they are passed on.
+std::optional<AgreedClock::Offsets> PeerClocks::Borrow(Now now, std::span<const NodeId> members,
+                                                       AgreedClock::Offsets median, int64_t drift_ms) const {
+  const int64_t own = now.wall_offset_ms();
+  std::optional<AgreedClock::Offsets> best;
+  for (const NodeId node : members) {
+    const Clock* const other = Find(now, node);
+    if (other == nullptr || !other->lent) continue;
+    const auto [least, most] = *other->lent;
+    if (own < most - drift_ms || own > least + drift_ms) continue;
+    if (most + drift_ms < median.least || least - drift_ms > median.most) continue;
+    if (!best || most - least < best->most - best->least) best = other->lent;
+  }
+  return best;
 }
 
 bool PeerClocks::ConfirmStep(Now now, int64_t step_ms, std::span<const NodeId> members,

@@ -22,6 +22,9 @@ class PeerClocks {
  public:
   // Sets the clocks of a message that leaves for `node` now.
   void Stamp(Now now, NodeId node, peer::CutState& state) const;
+  // Adds the checked time, if there is one. A region that is cut off may hear no majority of clocks, so its
+  // members borrow that time from each other after a restart.
+  static void Lend(Now now, const AgreedClock& clock, peer::CutState& state);
   // Returns whether the sender is to be answered at once: its last message cannot have had an echo.
   bool Heard(Now now, NodeId node, const peer::CutState& state);
   // Its next life may have another clock.
@@ -46,8 +49,12 @@ class PeerClocks {
   struct Clock {
     AgreedClock::Offsets offsets;
     Micros heard_at;
-    Micros its_steady;  // The sender's steady clock in that message.
+    Micros its_steady;                              // The sender's steady clock in that message.
+    std::optional<AgreedClock::Offsets> lent = {};  // Its checked time, widened by the age of that message.
   };
+  // The narrowest lent time that fits this node's clock, and the `median` as far as that is known.
+  std::optional<AgreedClock::Offsets> Borrow(Now now, std::span<const NodeId> members,
+                                             AgreedClock::Offsets median, int64_t drift_ms) const;
   const Clock* Find(Now now, NodeId node) const;
 
   std::map<NodeId, Clock> clocks_;

@@ -362,6 +362,8 @@ void StableCut::Publish(const Turn& turn) {
 void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
   peer::CutState state = published_;
   clocks_.Stamp(turn.now, node, state);
+  if (turn.view() != nullptr && !turn.view()->layout.regions.empty())
+    PeerClocks::Lend(turn.now, parts_.clock, state);
   parts_.restarts.Stamp(node, state);
   if (const uint64_t newest = parts_.replica.clock().newest();
       newest > CounterOfMillis(turn.time_ms + drift_ms_))

@@ -232,8 +232,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       const v1::CutState& state = from.cut_state();
       if (std::max({state.ready(), state.confirmed(), state.exchanged(), state.cut(), state.all(),
                     state.kept_cut()}) > kCounterMax ||
-          std::max({state.wall_ms(), state.steady_us() / 1000, state.echo_us() / 1000}) >
-              MillisOfCounter(kCounterMax)) {
+          std::max({state.wall_ms(), state.steady_us() / 1000, state.echo_us() / 1000,
+                    state.checked_least_ms(), state.checked_most_ms()}) > MillisOfCounter(kCounterMax)) {
         return Refused("a counter or a clock is out of range");
       }
       message.body = peer::CutState{.wall_ms = state.wall_ms(),
@@ -249,7 +249,9 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                     .stopping = state.stopping(),
                                     .releases = state.releases(),
                                     .owes_hints = state.owes_hints(),
-                                    .ahead = state.ahead()};
+                                    .ahead = state.ahead(),
+                                    .checked_least_ms = state.checked_least_ms(),
+                                    .checked_most_ms = state.checked_most_ms()};
       return message;
     }
     case v1::PeerMessage::kPropose: {

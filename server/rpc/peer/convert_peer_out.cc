@@ -88,6 +88,8 @@ struct ToWire {
     state.set_stopping(from.stopping);
     state.set_releases(from.releases);
     state.set_ahead(from.ahead);
+    state.set_checked_least_ms(from.checked_least_ms);
+    state.set_checked_most_ms(from.checked_most_ms);
     state.set_owes_hints(from.owes_hints);
     state.set_steady_us(static_cast<uint64_t>(from.steady.value));
     state.set_echo_us(static_cast<uint64_t>(from.echo.value));
