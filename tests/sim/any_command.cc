@@ -7,20 +7,21 @@
 
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/losses.h"
+#include "tests/sim/regions/region_layout.h"
 
 namespace gyre::sim {
 
 // A node whose join was aborted comes first.
-MemberChanges::Newcomer AnyCommand::Newcomer(std::vector<NodeId>& spare) {
-  if (spare.empty()) spare.push_back(cluster_.AddNode());
+MemberChanges::Newcomer AnyCommand::Newcomer(std::vector<NodeId>& spare, const std::string& region) {
+  if (spare.empty() || cluster_.RegionOf(spare.back()) != region) spare.push_back(cluster_.AddNode(region));
   const NodeId node = spare.back();
   spare.pop_back();
   cluster_.Resume(cluster_.node(node.value - 1));
-  return {node, cluster_.DrawZone(), 1 + static_cast<uint32_t>(world_.random().Below(2))};
+  return {node, cluster_.DrawZone(), 1 + static_cast<uint32_t>(world_.random().Below(2)), region};
 }
 
 MemberChanges AnyCommand::Draw(Change change, const Layout& layout) {
-  constexpr size_t kMembersMax = 6;
+  const size_t members_max = world_.regions() ? 8 : 6;
   Random& random = world_.random();
   const std::vector<NodeId> members = MembersOf(layout);
   std::vector<NodeId> spare;
@@ -31,17 +32,17 @@ MemberChanges AnyCommand::Draw(Change change, const Layout& layout) {
   MemberChanges changes;
   switch (change) {
     case Change::kAdd:
-      for (size_t left = 1 + random.Below(3); left > 0 && members.size() + changes.add.size() < kMembersMax;
+      for (size_t left = 1 + random.Below(3); left > 0 && members.size() + changes.add.size() < members_max;
            --left)
-        changes.add.push_back(Newcomer(spare));
+        changes.add.push_back(Newcomer(spare, cluster_.DrawRegion()));
       break;
     case Change::kReplaceOne:
-      changes.replace.push_back({any, Newcomer(spare)});
+      changes.replace.push_back({any, Newcomer(spare, cluster_.RegionOf(any))});
       break;
     case Change::kReplaceRunning:
       for (const NodeId node : members) {
         if (cluster_.node(node.value - 1).alive() && changes.replace.size() < 3)
-          changes.replace.push_back({node, Newcomer(spare)});
+          changes.replace.push_back({node, Newcomer(spare, cluster_.RegionOf(node))});
       }
       break;
     case Change::kRemove:
@@ -54,6 +55,7 @@ MemberChanges AnyCommand::Draw(Change change, const Layout& layout) {
       changes.zone[any] = cluster_.DrawZone();
       break;
     case Change::kReplicas: {
+      if (world_.regions()) return DrawRegrouping(random, layout);
       const std::string& name = layout.keyspaces[random.Below(layout.keyspaces.size())].name;
       changes.keyspace_n[name] = 1 + static_cast<int>(random.Below(3));
       break;
@@ -62,6 +64,9 @@ MemberChanges AnyCommand::Draw(Change change, const Layout& layout) {
       std::ranges::set_intersection(members, layout.given_up, std::back_inserter(changes.remove));
       break;
   }
+  if (!world_.regions()) return changes;
+  for (const auto& newcomer : changes.add) changes.tokens[newcomer.node] = kTokensWithRegions;
+  for (const auto& [node, weight] : changes.weight) changes.tokens[node] = weight * kTokensWithRegions;
   return changes;
 }
 
@@ -175,10 +180,11 @@ std::optional<std::string> AnyCommand::CreateKeyspace() {
   constexpr ConflictRule kRules[] = {ConflictRule::kSiblings, ConflictRule::kLastWriteWins,
                                      ConflictRule::kLinearizable};
   Random& random = world_.random();
-  const KeyspaceSpec keyspace = {.name = "new-" + std::to_string(++created_),
-                                 .n = static_cast<int>(1 + random.Below(4)),
-                                 .conflict = kRules[random.Below(std::size(kRules))],
-                                 .partition = DrawPartitionRule(world_)};
+  KeyspaceSpec keyspace = {.name = "new-" + std::to_string(++created_),
+                           .n = static_cast<int>(1 + random.Below(4)),
+                           .conflict = kRules[random.Below(std::size(kRules))],
+                           .partition = DrawPartitionRule(world_)};
+  if (world_.regions()) keyspace = DrawCopies(random, cluster_.view().layout, keyspace);
   cluster_.NoteRegisterReplicas({.keyspaces = {keyspace}});
   if (!ChangeKeyspace(LayoutChange::Create{keyspace}, "keyspace create")) return std::nullopt;
   return keyspace.name;

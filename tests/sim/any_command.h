@@ -45,7 +45,7 @@ class AnyCommand {
 
  private:
   MemberChanges Draw(Change change, const Layout& layout);
-  MemberChanges::Newcomer Newcomer(std::vector<NodeId>& spare);
+  MemberChanges::Newcomer Newcomer(std::vector<NodeId>& spare, const std::string& region);
   bool Apply(SimNode& at, const View& base, MemberChanges changes);
   bool ApplyAnywhere(const MemberChanges& changes);
   bool ChangeKeyspace(LayoutChange::What what, const char* name);

@@ -23,7 +23,8 @@ Batch Run(const Campaign& campaign, unsigned threads) {
                      .edition = campaign.edition,
                      .losses = campaign.losses,
                      .watchers = campaign.watchers,
-                     .sets = campaign.sets},
+                     .sets = campaign.sets,
+                     .regions = campaign.regions},
                     seed % 75 == 0);
           if (campaign.fail_fast && !batch.failed.empty()) stop = true;
         }

@@ -19,6 +19,7 @@ struct Campaign {
   Edition edition = Options().edition;
   bool watchers = false;
   bool sets = false;
+  bool regions = false;
 };
 
 // Plays its seeds on `threads` threads; one seed of 75 is played twice.

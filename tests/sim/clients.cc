@@ -26,6 +26,7 @@ Clients::Clients(World& world, Cluster& cluster, size_t clients)
   for (size_t i = 0; i < clients; ++i) {
     clients_.push_back(std::make_unique<Client>());
     clients_.back()->number = i;
+    if (world.regions()) clients_.back()->region = cluster.node(cluster.AnyNodeIn("")).region();
   }
 }
 
@@ -102,6 +103,7 @@ void Clients::BeginScan(Client& client, const Key& key) {
                         random.Chance(0.5)};
   }
   scan->start = world_.now();
+  scan->region = client.region;
   ++client.outstanding;
   ScanOn(client, scan);
 }
@@ -110,6 +112,7 @@ std::optional<ReplicaCount> Clients::MaybeCount(const Key& key) {
   Random& random = world_.random();
   if (!random.Chance(0.15)) return std::nullopt;
   const auto how = static_cast<ReplicaCount::How>(random.Below(4));
+  if (world_.regions()) return ReplicaCount{how, 1};  // A higher number would not fit every group.
   return ReplicaCount{how,
                       1 + static_cast<int64_t>(random.Below(static_cast<uint64_t>(Replicas(key.keyspace))))};
 }
@@ -119,9 +122,25 @@ int Clients::Replicas(const std::string& keyspace) const {
   return std::min(spec.n, static_cast<int>(cluster_.first_members()));
 }
 
-int Clients::Needed(const std::string& keyspace, const std::optional<ReplicaCount>& asked, bool write) const {
+GroupCall Clients::CallAt(const std::string& keyspace, const std::string& region,
+                          const std::optional<ReplicaCount>& asked, bool write, Micros start) const {
   const KeyspaceSpec& spec = **FindKeyspace(cluster_.view(), keyspace);
-  return CountOf(asked ? *asked : write ? spec.w : spec.r, Replicas(keyspace));
+  return {spec.id, region, asked.value_or(write ? spec.w : spec.r), start};
+}
+
+int Clients::Needed(const std::string& keyspace, const GroupCall& call) const {
+  return world_.regions() ? cluster_.groups().Answers(call) : CountOf(call.count, Replicas(keyspace));
+}
+
+int Clients::NeededFor(EventId write, bool usual) const {
+  const std::string& keyspace = history_.event(write).key.keyspace;
+  const GroupCall& call = writes_.at(write);
+  return Needed(keyspace, usual ? CallAt(keyspace, call.region, std::nullopt, true, call.start) : call);
+}
+
+bool Clients::Meets(const GroupCall& read, EventId write) const {
+  return strict_ &&
+         cluster_.groups().Meet(writes_.at(write), read, cluster_.UnnoticedCopiesSince(read.start));
 }
 
 // An older copy that nobody has noticed answers without writes that it confirmed.
@@ -140,7 +159,7 @@ void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims
   if (context != nullptr) bytes = context->bytes;
   const std::optional<ReplicaCount> w = MaybeCount(key);
   ++client.outstanding;
-  const size_t node = random.Below(cluster_.size());
+  const size_t node = cluster_.AnyNodeIn(client.region);
   if (is_delete)
     return Attempt(
         client, event,
@@ -188,10 +207,11 @@ Outcome Clients::Judge(const CallResult* result) {
 }
 
 // A hint for a node that is given up goes to the other replicas, if these make the keyspace's quorum.
-int Clients::Lasting(const Key& key, int w, const WriteResult& written) const {
+int Clients::Lasting(EventId write, const WriteResult& written) const {
+  const int w = NeededFor(write);
   const bool may_be_given_up = cluster_.loses() || !cluster_.view().layout.given_up.empty();
   if (written.fallbacks == 0 || !may_be_given_up) return w;
-  return std::max(std::min(w, Needed(key.keyspace, std::nullopt, true)), w - written.fallbacks);
+  return std::max(std::min(w, NeededFor(write, /*usual=*/true)), w - written.fallbacks);
 }
 
 void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
@@ -199,27 +219,27 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   const std::optional<ReplicaCount> asked =
       std::holds_alternative<PutCall>(call) ? std::get<PutCall>(call).w : std::get<DeleteCall>(call).w;
   const Key key = history_.event(id).key;
-  const int w = Needed(key.keyspace, asked, true);
-  const auto answered = [this, id, key, w](const CallResult& result) {
+  writes_[id] = CallAt(key.keyspace, client.region, asked, true, history_.event(id).start);
+  const auto answered = [this, id, key](const CallResult& result) {
     if (!result.status.ok()) return;
     const auto& written = std::get<WriteResult>(result.result);
     if (written.fallbacks > 0) world_.Add(Count::kFallbacks);
     const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), key.keyspace);
     if (world_.losses())
       survivors_.Acknowledged(id, keyspace, written,
-                              strict_ && w >= Needed(key.keyspace, std::nullopt, true));
-    const int copies = Lasting(key, w, written);
+                              strict_ && NeededFor(id) >= NeededFor(id, /*usual=*/true));
+    const int copies = Lasting(id, written);
     cluster_.invariants().Acknowledged(
         history_.event(id), written, keyspace.id,
         MakeRowKey(keyspace.id, keyspace.partition.TokenOf(key.name).value, key.name), copies,
         cluster_.HoldersOf((*FindKeyspace(cluster_.view(), key.keyspace))->name, key.name), cluster_.Nodes());
   };
-  const auto done = [this, &client, id, call, key, w, node](const CallResult* result) {
+  const auto done = [this, &client, id, call, key, node](const CallResult* result) {
     Random& random = world_.random();
     const Outcome outcome = Judge(result);
-    history_.AttemptEnded(
-        id, outcome, outcome == Outcome::kOk ? Lasting(key, w, std::get<WriteResult>(result->result)) : w,
-        world_.now());
+    history_.AttemptEnded(id, outcome,
+                          outcome == Outcome::kOk ? Lasting(id, std::get<WriteResult>(result->result)) : 0,
+                          world_.now());
     const Event& event = history_.event(id);
     if (outcome == Outcome::kOk) {
       --client.outstanding;
@@ -228,13 +248,17 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
       known.claims = event.claims;
       // A context names only the last own write; those before it are covered by whoever has that one.
       const int n = Replicas(key.keyspace);
+      const bool majority_knows =
+          world_.regions()
+              ? Meets(CallAt(key.keyspace, client.region, ReplicaCount{}, false, world_.now()), id)
+              : NeededFor(id) + Majority(n) > n;
       const bool sure = strict_ && LeaversOf(key, world_.now()).empty() &&
-                        cluster_.UnnoticedCopiesSince(event.start) == 0 && w + n / 2 + 1 > n;
+                        cluster_.UnnoticedCopiesSince(event.start) == 0 && majority_knows;
       for (Claims::Claim& claim : known.claims) claim.sure = claim.sure && (sure || !claim.own);
-      known.claims.push_back({.event = id, .at = world_.now(), .r = n, .own = true, .sure = sure});
+      known.claims.push_back({.event = id, .at = world_.now(), .own = true, .sure = sure, .met = true});
       return;
     }
-    if (RepeatsRemove(event, outcome)) return Attempt(client, id, call, random.Below(cluster_.size()));
+    if (RepeatsRemove(event, outcome)) return Attempt(client, id, call, cluster_.AnyNodeIn(client.region));
     const auto* put = std::get_if<PutCall>(&call);
     if (put == nullptr || event.attempts >= kAttemptsMax || random.Chance(0.3)) {
       --client.outstanding;
@@ -245,7 +269,7 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
     // Those with a stamp do as the SDK does.
     again.retry = again.stamp_ms == 0 || event.unknown;
     again.begun_ms = again.stamp_ms;
-    const size_t to = random.Chance(0.5) ? node : random.Below(cluster_.size());
+    const size_t to = random.Chance(0.5) ? node : cluster_.AnyNodeIn(client.region);
     world_.In(random.Between({0}, Millis(300)),
               [this, &client, id, again, to] { Attempt(client, id, again, to); });
   };
@@ -253,11 +277,17 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   cluster_.Ask({.node = node, .call = call, .timeout = timeout, .answered = answered, .done = done});
 }
 
-void Clients::Explain(History::Read read) {
+void Clients::Explain(History::Read read, const GroupCall& call) {
   const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), read.key.keyspace);
   read.spoiled = cluster_.invariants().IsSpoiled(
       MakeRowKey(keyspace.id, keyspace.partition.TokenOf(read.key.name).value, read.key.name));
   read.leavers = LeaversOf(read.key, read.start);
+  if (world_.regions()) {
+    read.n = GroupOfCaller(keyspace, call.region).copies;
+    read.copies_in_group = [&](const Event& write) {
+      return read.converged || Meets(call, write.id) ? NeededFor(write.id) : 0;
+    };
+  }
   if (std::string sentence = history_.Check(read); !sentence.empty()) world_.Violated(sentence);
 }
 
@@ -265,33 +295,39 @@ void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r,
                   const std::function<void()>& then) {
   if (client != nullptr) ++client->outstanding;
   const Micros start = world_.now();
-  const auto done = [this, client, key, r, good, start, then](const CallResult* result) {
+  const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
+  const std::string region = client != nullptr ? client->region : "";
+  const size_t node = good == nullptr ? cluster_.AnyNodeIn(region) : cluster_.AnyLivingIn(region);
+  const auto done = [this, client, key, r, good, start, then, node](const CallResult* result) {
     if (client != nullptr) --client->outstanding;
     if (Judge(result) != Outcome::kOk) return;
     world_.Add(Count::kReads);
     const GetResult& get = std::get<GetResult>(result->result);
+    const GroupCall call = CallAt(key.keyspace, cluster_.node(node).region(), r, false, start);
     History::Read read = {.key = key,
                           .start = start,
                           .end = world_.now(),
-                          .r = Promised(Needed(key.keyspace, r, false), good != nullptr, start),
+                          .r = Promised(Needed(key.keyspace, call), good != nullptr, start),
                           .n = Replicas(key.keyspace),
                           .rule = (*FindKeyspace(cluster_.view(), key.keyspace))->conflict};
     for (const ReadValue& value : get.values) read.values.push_back(value.value);
     read.all_expired = all_expired_;
     read.converged = good != nullptr && world_.losses();
-    Explain(read);
+    Explain(read, call);
     if (good != nullptr) ++*good;
     if (client == nullptr || !world_.ok()) return;
     Claims& known = client->contexts[key];
     known.bytes = get.context;
     known.claims.clear();
-    for (const std::string& value : read.values)
-      known.claims.push_back({.event = history_.OfValue(value)->id, .at = start, .r = read.r});
+    for (const std::string& value : read.values) {
+      const EventId event = history_.OfValue(value)->id;
+      known.claims.push_back({.event = event, .at = start, .r = read.r});
+      if (world_.regions()) known.claims.back().met = read.converged || Meets(call, event);
+    }
     if (then) then();
   };
-  const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
   cluster_.Ask(
-      {.node = good == nullptr ? world_.random().Below(cluster_.size()) : cluster_.AnyLiving(),
+      {.node = node,
        .call =
            GetCall{.keyspace = key.keyspace, .key = key.name, .r = r, .strict = strict_ || good != nullptr},
        .timeout = good != nullptr ? Seconds(5) : timeout,
@@ -324,7 +360,7 @@ void Clients::ScanOn(Client& client, const std::shared_ptr<Scan>& scan) {
     world_.Add(scan->call.range ? Count::kRanges : Count::kScans);
     CheckScan(*scan);
   };
-  cluster_.Ask({.node = world_.random().Below(cluster_.size()),
+  cluster_.Ask({.node = cluster_.AnyNodeIn(client.region),
                 .call = scan->call,
                 .timeout = Seconds(1),
                 .answered = [](const CallResult&) {},
@@ -335,13 +371,15 @@ void Clients::CheckScan(const Scan& scan) {
   for (const Key& key : history_.Keys()) {
     if (key.keyspace != scan.call.keyspace || !scan.Covers(key.name)) continue;
     const auto row = scan.rows.find(key.name);
+    const GroupCall call = CallAt(key.keyspace, scan.region, std::nullopt, false, scan.start);
     Explain({.key = key,
              .values = row == scan.rows.end() ? std::vector<std::string>() : row->second,
              .start = scan.start,
              .end = world_.now(),
-             .r = Promised(Needed(scan.call.keyspace, std::nullopt, false), false, scan.start),
+             .r = Promised(Needed(key.keyspace, call), false, scan.start),
              .n = Replicas(scan.call.keyspace),
-             .rule = (*FindKeyspace(cluster_.view(), scan.call.keyspace))->conflict});
+             .rule = (*FindKeyspace(cluster_.view(), scan.call.keyspace))->conflict},
+            call);
   }
 }
 
@@ -349,6 +387,8 @@ void Clients::DeleteSome() {
   Client& client = *clients_.front();
   const ReplicaCount all = {ReplicaCount::How::kAll, 0};
   client.contexts.clear();
+  if (world_.regions())
+    client.region = cluster_.node(cluster_.AnyLivingIn("")).region();  // Its own may be lost.
   size_t read = 0;
   for (const Key& key : history_.Keys()) {
     if (world_.random().Chance(0.5)) Get(&client, key, all, &read);
@@ -361,7 +401,7 @@ void Clients::DeleteSome() {
     Attempt(client, event,
             DeleteCall{
                 .keyspace = key.keyspace, .key = key.name, .w = all, .strict = true, .context = claims.bytes},
-            cluster_.AnyLiving());
+            cluster_.AnyLivingIn(client.region));
   }
   world_.RunUntil(world_.now() + Seconds(6));
 }

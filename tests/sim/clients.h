@@ -34,11 +34,13 @@ class Clients {
  private:
   struct Client {
     size_t number = 0;
+    std::string region;  // It asks only the nodes there.
     int outstanding = 0;
     std::map<Key, Claims> contexts;
   };
   struct Scan {
     ScanCall call;
+    std::string region;
     Micros start;
     std::map<std::string, std::vector<std::string>> rows;
 
@@ -60,14 +62,20 @@ class Clients {
   void BeginScan(Client& client, const Key& key);
   void ScanOn(Client& client, const std::shared_ptr<Scan>& scan);
   void CheckScan(const Scan& scan);
-  void Explain(History::Read read);
+  void Explain(History::Read read, const GroupCall& call);
+  // Whether a read that ends now must meet that write, with regions.
+  bool Meets(const GroupCall& read, EventId write) const;
+  GroupCall CallAt(const std::string& keyspace, const std::string& region,
+                   const std::optional<ReplicaCount>& asked, bool write, Micros start) const;
   std::optional<ReplicaCount> MaybeCount(const Key& key);
-  int Needed(const std::string& keyspace, const std::optional<ReplicaCount>& asked, bool write) const;
+  int Needed(const std::string& keyspace, const GroupCall& call) const;
+  // The W of that write, or the W that it would have had by its keyspace.
+  int NeededFor(EventId write, bool usual = false) const;
   int Replicas(const std::string& keyspace) const;
   // How many replicas a read of `r` may be held to: without strict quorums none, until all is calm.
   int Promised(int r, bool after_all, Micros start) const;
-  // How many copies stay of a write that `w` nodes have acknowledged.
-  int Lasting(const Key& key, int w, const WriteResult& written) const;
+  // How many copies stay of a write that was acknowledged.
+  int Lasting(EventId write, const WriteResult& written) const;
   Outcome Judge(const CallResult* result);
   void DoubtOwnWrites();
   std::vector<Micros> LeaversOf(const Key& key, Micros since) const;
@@ -80,6 +88,7 @@ class Clients {
   bool strict_;  // quorums of primaries only
   size_t keys_;
   std::vector<std::unique_ptr<Client>> clients_;
+  std::map<EventId, GroupCall> writes_;
   uint64_t written_ = 0;
   std::map<NodeId, std::optional<Micros>> left_at_;  // nullopt: that member has yet to hand over.
   bool all_expired_ = false;

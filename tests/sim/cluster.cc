@@ -81,7 +81,9 @@ Layout Cluster::DrawForStorm(int& nodes, bool losses) {
 
 Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& without, bool losses)
     : world_(world), weather_(Weather::Draw(world.random())), invariants_(world) {
+  if (world_.regions()) nodes = 3;  // DrawRegions replaces these members.
   Layout layout = world_.recoveries() ? DrawForRecoveries(nodes) : DrawForStorm(nodes, losses);
+  if (world_.regions()) layout = DrawRegions(layout, nodes);
   first_members_ = layout.members.size();
   if (first_members_ >= kSparseFrom) {
     for (Member& member : layout.members)
@@ -101,6 +103,9 @@ Cluster::Cluster(World& world, int nodes, const std::vector<std::string>& withou
     by_id_[id] = nodes_.size();
     nodes_.push_back(std::make_unique<SimNode>(world_, host, weather_, id, i));
     controls_.push_back(std::make_unique<SimControl>(world_, control_host, *nodes_.back()));
+    if (world_.regions())
+      nodes_.back()->SetRegion(i <= first ? std::string(RegionOrDefault(view_->ring.RegionOf(id)))
+                                          : DrawRegion());
     if (i <= first) SimControl::Form(*nodes_.back(), view_->layout);
   }
   gone_.resize(nodes_.size());
@@ -176,7 +181,8 @@ void Cluster::Replied(SimNode& from, std::vector<Outbox::Reply> replies) {
     waiting.answered = true;
     waiting.question.answered(reply.result);
     const bool judged = waiting.question.judged;
-    if (judged) ledger_.Answered(waiting.question.call, reply.result);
+    if (judged) ledger_.Answered(from, waiting.question.call, reply.result);
+    if (judged && world_.regions()) CountAnswer(from, waiting.question.call, reply.result);
     if (judged && !healed_ && reply.result.status.ok() && world_.random().Chance(weather_.crash_at_answer)) {
       world_.In(Millis(1), [this, index = IndexOf(from.id())] {
         if (!healed_) Crash(index);
@@ -205,11 +211,13 @@ void Cluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Mess
   for (const Message& message : batch) world_.Observe(message.op * 31 + message.body.index());
   if (link(a, b).cut || !nodes_[b]->alive()) return;
   if (!healed_ && random.Chance(weather_.loss)) return world_.Add(Count::kLost, batch.size());
+  if (Overflows(from, *nodes_[b])) return world_.Add(Count::kLost, batch.size());
   const auto send = [&](std::vector<Message> what) {
     const bool slow = !healed_ && random.Chance(weather_.slow);
     const Micros delay = slow ? random.Between({100}, weather_.slow_max) : random.Skewed({100}, Millis(2));
     const Micros on_wire = healed_ ? Micros{} : link(a, b).wire.Carry(world_.now(), what);
-    world_.In(delay + on_wire,
+    const Micros across = sites_.Carry(world_.now(), from.region(), nodes_[b]->region(), what);
+    world_.In(delay + on_wire + across,
               [this, &from, b, layout, shared = std::make_shared<std::vector<Message>>(std::move(what))] {
                 Deliver(from, b, layout, *shared);
               });
@@ -289,6 +297,8 @@ void Cluster::Stop(size_t index, Store store) {
     store_damaged_ = true;
   }
   if (store == Store::kIsLost) ++stores_lost_;
+  if (store == Store::kIsLost && world_.regions() && view_->digest != complete_->digest)
+    world_.Add(Count::kStoresLostInMoves);
   was_away_.insert(index);
   switch (store) {
     case Store::kStays:
@@ -393,6 +403,7 @@ void Cluster::BeginFaults(Micros end) {
     for (size_t from = 0; from < nodes_.size(); ++from) link(from, far).wire = wire;
   }
   if (loses()) BeginLosses(end);
+  BeginRegionFaults(end);
   Repeat(weather_.crash, end, [this] { Crash(AnyNode()); });
   Repeat(world_.losses() ? weather_.crash : Micros{}, end, [this, &random] {
     const size_t index = AnyNode();
@@ -438,6 +449,7 @@ void Cluster::BeginFaults(Micros end) {
 void Cluster::Heal() {
   world_.Trace("net", [] { return std::string("all faults end"); });
   healed_ = true;
+  sites_.EndRateLimits();
   for (Link& each : links_) each.cut = false;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     controls_[i]->SetRelease(kOwnLevel);

@@ -12,11 +12,12 @@
 #include "server/core/layout/plan.h"
 #include "server/core/layout/replica_set.h"
 #include "tests/sim/judges/expiry_bound.h"
+#include "tests/sim/judges/groups.h"
 #include "tests/sim/judges/invariants.h"
 #include "tests/sim/judges/ledger.h"
 #include "tests/sim/world/control.h"
 #include "tests/sim/world/node.h"
-#include "tests/sim/world/wire.h"
+#include "tests/sim/world/sites.h"
 
 namespace gyre::sim {
 
@@ -86,7 +87,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   // A violation unless each copy that a member can tell from its stable cut was noticed.
   void CheckCopiesNoticed();
   // Starts a node with an empty disk.
-  NodeId AddNode();
+  NodeId AddNode(const std::string& region);
   // A node that was given up runs again, though no client gets to it.
   void Haunt(NodeId node);
   // What `gyre cluster status` at that node rests on. REQUIRES: it runs, and has a layout.
@@ -124,6 +125,20 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void AcceptDamage(NodeId damaged);
   void CutOneWay(const SimNode& from, const SimNode& to);  // in place of an earlier cut
   void RunOldVersion(SimNode& node);
+
+  // Regions: regions/cluster_regions.cc. Without them, every region's name is empty.
+  const std::string& RegionOf(NodeId node) const { return nodes_[IndexOf(node)]->region(); }
+  std::string DrawRegion();  // for a new node
+  // The node that a client of that region asks; "" is any region. The first may be no member, or gone. The
+  // second is so only if the region has no living member.
+  size_t AnyNodeIn(const std::string& region);
+  size_t AnyLivingIn(const std::string& region);
+  // Cuts some region off, in one direction or both. Returns what mends that.
+  std::function<void()> CutOffRegion();
+  // All members of some region die. False if no intact member would be left.
+  bool KillRegion();
+  const Sites& sites() const { return sites_; }
+  const Groups& groups() const { return groups_; }
 
   Ledger& ledger() { return ledger_; }
   size_t size() const { return nodes_.size(); }
@@ -190,6 +205,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
     invariants_.TurnEnded(node);
     expiry_bound_.TurnEnded(node);
     ledger_.TurnEnded(node);
+    if (world_.regions()) groups_.Note(node.id(), node.lane().node().layouts(), world_.now());
     NoticeRecovered(node);
   }
 
@@ -218,6 +234,14 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   void Leaves(NodeId node);
   void LeavesNoMore(size_t index);
   void End(size_t index);
+  // Regions: regions/cluster_regions.cc.
+  Layout DrawRegions(const Layout& plain, int& nodes);
+  size_t AnyOfRegion(const std::string& region, bool members_first);
+  void BeginRegionFaults(Micros end);
+  bool Overflows(const SimNode& from, const SimNode& to);
+  std::optional<MemberChanges> DrawChangesWithRegions(const Layout& layout, const std::vector<NodeId>& spare);
+  void CountRebalance(const View& before, const View& after);  // It has ended.
+  void CountAnswer(const SimNode& node, const Call& call, const CallResult& result);
   // Lasting losses: cluster_losses.cc.
   void DrawLosses(bool surely);
   void BeginLosses(Micros end);
@@ -247,6 +271,8 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
   Invariants invariants_;
   Ledger ledger_{world_, *this};
   ExpiryBound expiry_bound_{world_};
+  Groups groups_;
+  Sites sites_;
   std::shared_ptr<const View> view_;
   size_t first_members_ = 0;
   size_t replicas_max_ = 0;  // of any keyspace: so many members there are always

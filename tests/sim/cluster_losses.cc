@@ -95,6 +95,7 @@ std::vector<size_t> Cluster::DrawVictims() {
 
 void Cluster::Strike() {
   Random& random = world_.random();
+  if (world_.regions() && weather_.deaths && random.Chance(0.4) && KillRegion()) return;
   std::vector<size_t> victims = DrawVictims();
   if (victims.empty()) return;
   victims.resize(random.Chance(0.4) ? 1 : 1 + random.Below(victims.size()));
@@ -239,7 +240,7 @@ void Cluster::Lost(bool silently) {
   if (world_.losses()) lost_();
 }
 
-NodeId Cluster::AddNode() {
+NodeId Cluster::AddNode(const std::string& region) {
   const NodeId id{nodes_.size() + 1};
   if (nodes_.size() == kNodesMax) {
     world_.Violated("the operator needs new nodes without end");
@@ -251,6 +252,7 @@ NodeId Cluster::AddNode() {
   nodes_.push_back(std::make_unique<SimNode>(world_, host, weather_, id, static_cast<int>(id.value)));
   controls_.push_back(std::make_unique<SimControl>(world_, control_host, *nodes_.back()));
   gone_.push_back(false);
+  nodes_.back()->SetRegion(region);
   if (healed_) nodes_.back()->Heal();
   Start(nodes_.size() - 1);
   return id;
@@ -273,7 +275,7 @@ ClusterStatistics Cluster::StatisticsAt(SimNode& node) {
   return StatisticsFrom(membership.layouts(), membership.known(), membership.steps(), [&](NodeId id) {
     const std::optional<Micros> heard = membership.last_heard(id);
     const Layouts& layouts = membership.layouts();
-    const bool outside = world_.recoveries() &&
+    const bool outside = world_.only_members_link() &&
                          (layouts.view == nullptr || !layouts.MayLink(id) || !layouts.MayLink(node.id()));
     const bool linked = outside ? heard && node.Steady() - *heard < Seconds(3)
                                 : link(IndexOf(node.id()), IndexOf(id)).believed;

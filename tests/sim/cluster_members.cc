@@ -6,6 +6,7 @@
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/regions/region_layout.h"
 
 namespace gyre::sim {
 namespace {
@@ -42,7 +43,9 @@ const View& Cluster::view() {
     const auto& complete = layouts.moving() && !layouts.view->layout.abort ? layouts.other : layouts.view;
     // The old placement keeps its epoch when it gets a new keyspace.
     const auto age = [](const View& of) { return std::pair(of.layout.epoch, of.layout.keyspace_ids_used); };
-    if (age(*complete) > age(*complete_)) complete_ = complete;
+    if (age(*complete) <= age(*complete_)) continue;
+    if (world_.regions()) CountRebalance(*complete_, *complete);
+    complete_ = complete;
   }
   if (view_->layout.given_up.size() != given_up) NoticeGivenUp();
   ever_moved_ = ever_moved_ || view_->layout.fence > 0;
@@ -90,7 +93,7 @@ void Cluster::Told(SimNode& from, const std::string& to_address, control::Messag
     const auto deliver = [&](control::Message sent) {
       const bool slow = !healed_ && random.Chance(weather_.slow);
       const Micros delay = slow ? random.Between({100}, weather_.slow_max) : random.Skewed({100}, Millis(5));
-      world_.In(delay,
+      world_.In(delay + sites_.Distance(from.region(), nodes_[b]->region()),
                 [this, b, sent = std::move(sent)]() mutable { controls_[b]->Receive(std::move(sent)); });
     };
     if (!healed_ && random.Chance(weather_.doubled)) deliver(message);
@@ -124,6 +127,7 @@ void Cluster::End(size_t index) {
 }
 
 void Cluster::AddKeyspace(KeyspaceSpec keyspace, std::function<void()> done) {
+  if (world_.regions()) keyspace = DrawCopies(world_.random(), CompleteView().layout, std::move(keyspace));
   replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
   const auto answered = [this, keyspace, done = std::move(done)](const absl::Status& status) {
     const bool there = status.ok() || status.code() == absl::StatusCode::kAlreadyExists;
@@ -161,7 +165,7 @@ bool Cluster::MayChange(const View& base, MemberChanges& changes) {
   for (const auto& replacement : changes.replace) leavers.push_back(replacement.old);
   if (leavers.empty()) return LosesNothing(base, changes);
   const size_t leaver = IndexOf(leavers.front());
-  if (!healed_ && random.Chance(0.95)) {
+  if (!healed_ && random.Chance(world_.regions() ? 0.5 : 0.95)) {
     CrashFor(leaver, Store::kStays, random.Between(world_.Slowly(Seconds(2)), world_.Slowly(Seconds(8))));
   }
   if (LosesNothing(base, changes)) return true;
@@ -184,6 +188,7 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
     const bool removed = std::ranges::binary_search(layout.removed, id);
     if (!gone_[i] && !member && !removed) spare.push_back(id);
   }
+  if (world_.regions()) return DrawChangesWithRegions(layout, spare);
   const NodeId member = layout.members[random.Below(layout.members.size())].id;
   const bool may_shrink = layout.members.size() > std::max(replicas_max_, first_members_ - 1);
   MemberChanges changes;
@@ -269,8 +274,8 @@ void Cluster::LeavesNoMore(size_t index) {
 
 // An abort is refused once reads have switched, so most attempts come early.
 void Cluster::MaybeAbortSoon() {
-  if (!world_.random().Chance(0.85)) return;
-  world_.In(world_.random().Skewed({0}, Millis(300)), [this] { AbortMove(5); });
+  if (!world_.random().Chance(world_.regions() ? 0.5 : 0.85)) return;
+  world_.In(world_.random().Skewed({0}, Millis(world_.regions() ? 6000 : 300)), [this] { AbortMove(5); });
 }
 
 void Cluster::AbortMove(int attempts) {

@@ -4,6 +4,7 @@
 
 #include "server/core/layout/layout_line.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/regions/region_layout.h"
 
 namespace gyre::sim {
 
@@ -51,7 +52,7 @@ SimNode* Cluster::AnyRunningMember() {
 }
 
 bool Cluster::MayLink(size_t a, size_t b) {
-  if (!world_.recoveries()) return true;
+  if (!world_.only_members_link()) return true;
   return std::ranges::all_of(std::array{a, b}, [&](size_t end) {
     if (!controls_[end]->running()) return false;
     const Layouts& layouts = controls_[end]->layouts();
@@ -73,7 +74,7 @@ void Cluster::BeginTroubles() {
 
 void Cluster::MaybeKeepOneAway() {
   absent_.reset();
-  if (first_members_ < kSparseFrom || healed_ || world_.random().Chance(0.3)) return;
+  if (first_members_ < kSparseFrom || world_.regions() || healed_ || world_.random().Chance(0.3)) return;
   const std::vector<size_t> victims = DrawVictims();
   if (victims.empty()) return;
   absent_ = victims.front();
@@ -93,7 +94,7 @@ void Cluster::EndTroubles() {
 
 void Cluster::NoteRegisterReplicas(const Layout& layout) {
   for (const KeyspaceSpec& keyspace : layout.keyspaces) {
-    if (keyspace.linearizable()) registers_n_min_ = std::min(registers_n_min_, keyspace.n);
+    if (keyspace.linearizable()) registers_n_min_ = std::min(registers_n_min_, CopiesInAll(keyspace));
   }
 }
 

@@ -66,11 +66,14 @@ int main(int argc, char** argv) {
   app.add_flag("--watchers", options.watchers, "programs watch the keys, and their copies are judged");
   app.add_flag("--sets", options.sets, "clients add and remove members of sets, which are judged")
       ->excludes("--recoveries", "--put-pages", "--aftermath");
+  app.add_flag("--regions", options.regions, "the members are at distant sites, with clients at each")
+      ->excludes("--nodes", "--aftermath");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
   app.add_option_function<int>(
          "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },
          "as regressions.txt says: 1 draws no partitions, 2 no linearizable keyspace, 3 no lasting losses")
       ->check(CLI::Range(1, 4))
+      ->excludes("--regions")
       ->excludes(many)
       ->excludes(long_one);
   std::vector<std::string> kinds;
@@ -116,7 +119,8 @@ int main(int argc, char** argv) {
                                         .losses = options.losses,
                                         .edition = options.edition,
                                         .watchers = options.watchers,
-                                        .sets = options.sets},
+                                        .sets = options.sets,
+                                        .regions = options.regions},
                                        threads);
     return Conclude(batch, options, std::chrono::steady_clock::now() - begun);
   }
@@ -144,7 +148,8 @@ int main(int argc, char** argv) {
                                .fail_fast = fail_fast,
                                .edition = options.edition,
                                .watchers = options.watchers,
-                               .sets = options.sets};
+                               .sets = options.sets,
+                               .regions = options.regions};
   Batch batch = gyre::sim::Run(seeds, threads);
   const uint64_t seeds_max = until_valid ? 3 * batch.seeds : 0;
   while (batch.seeds < seeds_max && batch.failed.empty() && !batch.Emptiness().empty()) {
@@ -158,7 +163,8 @@ int main(int argc, char** argv) {
                                                       .edition = options.edition,
                                                       .losses = options.losses,
                                                       .watchers = options.watchers,
-                                                      .sets = options.sets})
+                                                      .sets = options.sets,
+                                                      .regions = options.regions})
                                     .c_str());
     return 1;
   }

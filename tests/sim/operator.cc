@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tests/sim/regions/region_layout.h"
+
 namespace gyre::sim {
 namespace {
 
@@ -100,11 +102,14 @@ bool Operator::Confirm(SimNode& at, const absl::StatusOr<Farewell>& farewell, La
 bool Operator::Replace(SimNode& at, const Advice& advice, const ClusterStatistics& statistics) {
   const Layouts& layouts = cluster_.Control(at).layouts();
   if (layouts.moving()) return false;
+  if (world_.regions() && world_.random().Chance(0.6) && RemoveLostRegion(at, statistics)) return true;
   MemberChanges changes;
   for (const NodeId old : advice.nodes) {
     NodeId& fresh = replacements_[old];
-    if (!fresh || cluster_.IsGone(fresh) || layouts.HasMember(fresh)) fresh = cluster_.AddNode();
-    changes.replace.push_back({old, {.node = fresh, .zone = cluster_.DrawZone()}});
+    if (!fresh || cluster_.IsGone(fresh) || layouts.HasMember(fresh))
+      fresh = cluster_.AddNode(cluster_.RegionOf(old));
+    changes.replace.push_back(
+        {old, {.node = fresh, .zone = cluster_.DrawZone(), .region = cluster_.RegionOf(old)}});
   }
   const absl::StatusOr<Plan> plan = MakePlan(*layouts.view, changes, statistics);
   if (!plan.ok() || !plan->obstacles.empty()) {
@@ -117,6 +122,16 @@ bool Operator::Replace(SimNode& at, const Advice& advice, const ClusterStatistic
     world_.Violated("replacing nodes that are given up needs force: " + plan->loss.front());
   Run(at, LayoutChange::Members{changes, layouts.view->digest, 0, layouts.view->layout.epoch},
       Count::kReplaced, [] {});
+  return true;
+}
+
+// The runbook's other way, for a site that is not rebuilt.
+bool Operator::RemoveLostRegion(SimNode& at, const ClusterStatistics& statistics) {
+  const View& base = *cluster_.Control(at).layouts().view;
+  const absl::StatusOr<Plan> plan = MakePlan(base, PlanWithoutLostRegion(base.layout), statistics);
+  if (!plan.ok() || !plan->obstacles.empty() || !plan->loss.empty()) return false;
+  cluster_.NoteRegisterReplicas(plan->next);
+  Run(at, LayoutChange::Members{plan->changes, base.digest, 0, base.layout.epoch}, Count::kMovements, [] {});
   return true;
 }
 

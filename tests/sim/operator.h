@@ -26,6 +26,7 @@ class Operator {
   bool GiveUp(SimNode& at, const Advice& advice, const ClusterStatistics& statistics);
   bool TakeOver(SimNode& at, const Advice& advice, const ClusterStatistics& statistics);
   bool Replace(SimNode& at, const Advice& advice, const ClusterStatistics& statistics);
+  bool RemoveLostRegion(SimNode& at, const ClusterStatistics& statistics);
   bool Confirm(SimNode& at, const absl::StatusOr<Farewell>& farewell, LayoutChange::What what, Count count);
   void Run(SimNode& at, LayoutChange::What what, Count count, std::function<void()> done);
 

@@ -5,6 +5,7 @@
 
 #include "tests/sim/any_command.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/regions/local_calls.h"
 #include "tests/sim/resting_keys.h"
 #include "tests/sim/troubles.h"
 #include "tests/sim/watch/watchers.h"
@@ -28,6 +29,12 @@ class Recoveries {
     keys_.PutAgain(40);
     Wait(Seconds(1));
     Judge();
+    if (world_.regions()) {
+      Round(DrawTroublesOfRegions);
+      Round(DrawTroubles);
+      Round(DrawTroublesOfRegions);
+      return JudgeLocalCalls(world_, cluster_);
+    }
     for (int round = 0; round < kRounds; ++round) Round(DrawTroubles);
     if (newcomers_die_last) Round(DrawDeathOfNewcomers);
     if (keyspaces_change_last) Round(DrawKeyspacesInRebalance);
@@ -143,6 +150,16 @@ class Recoveries {
         return Shrink(Loss::kOlderCopy);
       case Trouble::kStayerLosesDisk:
         return StayerLosesDisk();
+      case Trouble::kCutOffRegion:
+        join_regions_ = cluster_.CutOffRegion();
+        return;
+      case Trouble::kJoinRegions:
+        return join_regions_();
+      case Trouble::kKillRegion:
+        cluster_.KillRegion();
+        return;
+      case Trouble::kRegroup:
+        return command_.Rebalance(Change::kReplicas);
     }
   }
 
@@ -326,6 +343,7 @@ class Recoveries {
   Operator person_{world_, cluster_};
   Watchers watchers_{world_, cluster_};
   // Of this round.
+  std::function<void()> join_regions_;
   std::vector<SimNode*> veterans_;  // the members at its start
   std::vector<SimNode*> stayers_;   // The members that a plan of kShrink keeps.
 };

@@ -52,6 +52,7 @@ Options Reduced(Options failing) {
 std::string CommandOf(const Options& options) {
   std::string command = "gyre_sim --seed " + std::to_string(options.seed);
   if (options.nodes != 0) command += " --nodes " + std::to_string(options.nodes);
+  if (options.regions) command += " --regions";
   if (options.losses) command += " --losses";
   if (options.watchers) command += " --watchers";
   if (options.sets) command += " --sets";

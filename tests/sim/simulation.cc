@@ -14,6 +14,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/recoveries.h"
+#include "tests/sim/regions/local_calls.h"
 #include "tests/sim/register_clients.h"
 #include "tests/sim/watch/watchers.h"
 
@@ -26,6 +27,7 @@ constexpr Micros kFaultsLong = Seconds(60);  // so that stable cuts rise among t
 // minutes: stable cuts, what is forgotten, what expires; and outages last so long that it comes in the midst
 // of them.
 constexpr int64_t kSlower = 80;
+constexpr int64_t kSlowerWithRegions = 6;   // These clusters have twice the members.
 constexpr Micros kConverges = Seconds(30);  // in which anti-entropy makes all replicas equal
 constexpr Micros kCalm = Seconds(6);  // longer than any timeout of a client, and than any message is late
 
@@ -280,8 +282,17 @@ Micros Play(World& world, const Options& options) {
   ReadAll(world, cluster, clients);
   if (world.ok() && cluster.loses()) StrikeAfterCollection(world, cluster, clients, person, every_loss);
   if (world.ok()) clients.survivors().CheckTold(cluster.told());
+  JudgeLocalCalls(world, cluster);
   watchers.JudgeWhileOneStaysDown();
   return faults;
+}
+
+bool MustComeUp(const Batch& batch, Count kind) {
+  if (kind == Count::kMovements || kind == Count::kCollected) return true;
+  if (batch.regions)
+    return kind == Count::kAborts || (kind >= Count::kRegionCuts && kind <= Count::kLocalCalls);
+  return batch.recoveries ? kind >= Count::kDeaths && kind < Count::kWatchEvents
+                          : kind < Count::kSilentLosses;
 }
 
 }  // namespace
@@ -289,9 +300,11 @@ Micros Play(World& world, const Options& options) {
 Report Simulate(const Options& options) {
   if (options.edition == Edition::kAftermath) return PlayAftermath(options);
   const bool storm = options.edition < Edition::kRecoveries;
-  World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? kSlower : 1, options.edition,
+  const int64_t slower = options.regions ? kSlowerWithRegions : kSlower;
+  World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? slower : 1, options.edition,
               options.watchers);
   if (storm && options.sets) world.PlaySets();
+  if (options.regions) world.PlayRegions();
   const Micros faults = storm ? Play(world, options) : Micros{};
   if (!storm) PlayRecoveries(world, options);
   return {world.violations(), world.counts(), world.now(), faults, world.digest(), world.verdicts()};
@@ -305,6 +318,7 @@ void Batch::Run(const Options& options, bool twice) {
   ++seeds;
   aftermath = options.edition == Edition::kAftermath;
   recoveries = options.edition >= Edition::kRecoveries;
+  regions = options.regions;
   verdicts.Add(report.verdicts);
   simulated = simulated + report.simulated;
   for (size_t i = 0; i < counts.size(); ++i) counts[i] += report.counts[i];
@@ -318,6 +332,7 @@ void Batch::Add(const Batch& other) {
   seeds += other.seeds;
   aftermath = aftermath || other.aftermath;
   recoveries = recoveries || other.recoveries;
+  regions = regions || other.regions;
   verdicts.Add(other.verdicts);
   failed.insert(failed.end(), other.failed.begin(), other.failed.end());
   for (size_t i = 0; i < counts.size(); ++i) counts[i] += other.counts[i];
@@ -329,12 +344,10 @@ std::string Batch::Emptiness() const {
     const bool raced = counts[static_cast<size_t>(Count::kRestoreRaces)] >= seeds;
     return raced ? "" : "too little happened: few keys were both restored and written";
   }
-  for (size_t i = 0; i < static_cast<size_t>(Count::kWatchEvents); ++i) {
-    const auto kind = static_cast<Count>(i);
-    const bool of_both = kind == Count::kMovements || kind == Count::kCollected;
-    if (recoveries ? kind < Count::kDeaths && !of_both : kind >= Count::kSilentLosses) continue;
-    // Every kind must have come up about once in two seeds; of lasting losses, in twenty.
-    if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) ? 2 : 20) < seeds)
+  for (size_t i = 0; i < counts.size(); ++i) {
+    if (!MustComeUp(*this, static_cast<Count>(i))) continue;
+    // Every kind must have come up about once in two seeds; of lasting losses and regions, in twenty.
+    if (counts[i] * (i < static_cast<size_t>(Count::kDeaths) && !regions ? 2 : 20) < seeds)
       return "too little happened: " + std::to_string(counts[i]) + " " + kCountNames[i];
   }
   const uint64_t ok = counts[static_cast<size_t>(Count::kOk)];

@@ -22,6 +22,7 @@ struct Options {
   bool losses = false;    // there are lasting losses, and chance does not decide whether
   bool watchers = false;  // programs keep copies of the keys: watch/watchers.h
   bool sets = false;      // the clients of a storm add and remove members: clients_sets.cc
+  bool regions = false;   // the members are at several sites: regions/cluster_regions.cc
 };
 
 struct Report {
@@ -50,6 +51,7 @@ struct Batch {
   Verdicts verdicts;
   bool recoveries = false;
   bool aftermath = false;
+  bool regions = false;
 
   void Run(const Options& options, bool twice);
   void Add(const Batch& other);

@@ -50,6 +50,11 @@ enum class Trouble : uint8_t {
   kShrinkOntoEmpty,
   kShrinkOntoCopy,
   kStayerLosesDisk,
+  // Only by DrawTroublesOfRegions.
+  kCutOffRegion,
+  kJoinRegions,
+  kKillRegion,
+  kRegroup,
 };
 inline constexpr std::array kTroubleNames = {"stop a member",
                                              "stop the newcomers",
@@ -85,7 +90,11 @@ inline constexpr std::array kTroubleNames = {"stop a member",
                                              "shrink",
                                              "shrink onto an empty disk",
                                              "shrink onto an older copy",
-                                             "a member that stays loses its disk"};
+                                             "a member that stays loses its disk",
+                                             "cut off a region",
+                                             "join the regions",
+                                             "kill a region",
+                                             "change copies, homes or quorums"};
 
 inline Trouble DrawOneOf(Random& random, const std::vector<Trouble>& some) {
   return some[random.Below(some.size())];
@@ -146,6 +155,28 @@ inline std::vector<Trouble> DrawShrinkingBelowN(Random& random) {
   };
   std::vector<Trouble> troubles = plots[random.Below(std::size(plots))];
   if (random.Chance(0.7)) troubles.insert(troubles.begin(), kRaiseN);
+  troubles.push_back(kGets);
+  return troubles;
+}
+
+// A region is cut off or lost, or keyspaces change their groups, and a second trouble meets that.
+inline std::vector<Trouble> DrawTroublesOfRegions(Random& random) {
+  using enum Trouble;
+  const auto loss = [&] { return DrawOneOf(random, {kLoseDisk, kLoseDisk, kOlderCopy, kSilentLoss, kRot}); };
+  const auto end = [&] { return DrawOneOf(random, {kAbort, kFinishMoves}); };
+  const std::vector<Trouble> plots[] = {
+      {kCutOffRegion, kPuts, loss(), kDeleteAndRest, loss()},
+      {kCutOffRegion, loss(), loss(), kPuts, kGets, kJoinRegions, DrawAny(random)},
+      {kCutOffRegion, kPuts, kJoinRegions, kRegroup, DrawAny(random), end()},
+      {kCutOffRegion, kPuts, DrawOneOf(random, {kKillRegion, kGiveUp}), kFollowAdvice},
+      {kPauseMoves, kRegroup, kPuts, loss(), end(), kRegroup},
+      {kPauseMoves, kRegroup, kStopMember, kPuts, kCreateKeyspace, kPuts, end(), kStartAll},
+      {kPauseMoves, kRegroup, kPuts, kCutOffRegion, kAbort, kDeleteAndRest, kJoinRegions, kRegroup},
+      {kRegroup, kPuts, kKillRegion, kFollowAdvice},
+      {kRegroup, loss(), kGets, kFinishMoves, kRegroup, loss()},
+      {kAdd, kFinishMoves, kRegroup, kFinishMoves, kDeleteAndRest, kOlderCopy, kRegroup},
+  };
+  std::vector<Trouble> troubles = plots[random.Below(std::size(plots))];
   troubles.push_back(kGets);
   return troubles;
 }

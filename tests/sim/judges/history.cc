@@ -137,9 +137,7 @@ std::string History::Check(const Read& read) const {
   const std::vector<bool> explains = Explaining(read, shown_bits);
   for (const EventId id : found->second) {
     const Event& put = events_[id];
-    if (put.is_delete || put.expires || !put.acked || *put.acked >= read.start || Kept(put, read) <= 0 ||
-        read.r + put.w <= read.n)
-      continue;
+    if (put.is_delete || put.expires || !MustSee(put, read)) continue;
     if (Has(shown_bits, put.number)) continue;
     if (std::ranges::any_of(found->second, [&](EventId other) {
           return explains[events_[other].number] && MayReplace(events_[other], put, read.rule);
@@ -187,9 +185,7 @@ std::vector<bool> History::Explaining(const Read& read, const Bits& shown) const
 bool History::Resurrected(const Event& value, const Read& read) const {
   for (const EventId id : by_key_.at(read.key)) {
     const Event& by = events_[id];
-    if (!by.acked || *by.acked >= read.start || Kept(by, read) <= 0 || read.r + by.w <= read.n ||
-        !by.MustSupersede(value))
-      continue;
+    if (!by.MustSupersede(value) || !MustSee(by, read)) continue;
     if (value.attempts == 1) return true;
     // Where the last write wins nothing remembers that a retried put was superseded: an attempt that was on
     // its way for long is a new write when it arrives, and the last.
@@ -200,7 +196,7 @@ bool History::Resurrected(const Event& value, const Read& read) const {
       if (other != id && !Has(by.surely, link.number)) continue;
       for (const Claims::Claim& claim : link.claims) {
         if (claim.event == value.id && claim.sure && value.pending == 0 && value.acked &&
-            value.end < claim.at && Kept(value, read) > 0 && claim.r + value.w > read.n)
+            value.end < claim.at && Kept(value, read) > 0 && claim.met.value_or(claim.r + value.w > read.n))
           return true;
       }
     }

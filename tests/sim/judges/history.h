@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -25,9 +26,11 @@ struct Claims {
   struct Claim {
     EventId event = 0;
     Micros at;         // the read that showed it began then
-    int r = 0;         // how many replicas that read asked; of an own write: all
+    int r = 0;         // how many replicas that read asked
     bool own = false;  // not read but written, by the client itself
     bool sure = true;  // false: an own write that no quorum need know
+    // In place of `r`, for an own write and with regions: whether the client had to meet the event.
+    std::optional<bool> met = {};
   };
   std::string bytes;  // what the cluster gave
   std::vector<Claim> claims;
@@ -100,6 +103,9 @@ class History {
     // A member that leaves may be away with a write that it has confirmed. For each such member, this is when
     // it last had a record of the key in hand. It cannot have confirmed a write that began later.
     std::vector<Micros> leavers = {};
+    // With regions, in place of `r` and `n`: the copies of a write in the group that this read has asked, or
+    // 0 if the two quorums need not meet.
+    std::function<int(const Event&)> copies_in_group = {};
   };
   std::string Check(const Read& read) const;
 
@@ -112,7 +118,12 @@ class History {
   static int Kept(const Event& event, const Read& read) {
     if (read.converged && event.survives) return 1;
     const auto may_hold = [&](Micros handled_at) { return handled_at >= event.start; };
-    return event.kept() - static_cast<int>(std::ranges::count_if(read.leavers, may_hold));
+    const int elsewhere = read.copies_in_group ? std::max(event.w - read.copies_in_group(event), 0) : 0;
+    return event.kept() - elsewhere - static_cast<int>(std::ranges::count_if(read.leavers, may_hold));
+  }
+  static bool MustSee(const Event& event, const Read& read) {
+    return event.acked && *event.acked < read.start && Kept(event, read) > 0 &&
+           (read.copies_in_group || read.r + event.w > read.n);
   }
   void DoubtOwnClaims(Event& event) const;
   bool Resurrected(const Event& value, const Read& read) const;

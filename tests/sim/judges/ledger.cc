@@ -140,10 +140,10 @@ void Ledger::Written(NodeId writer, Entry& entry, const Record& record, const st
   }
 }
 
-void Ledger::Answered(const Call& call, const CallResult& result) {
+void Ledger::Answered(const SimNode& node, const Call& call, const CallResult& result) {
   Entry* const entry = result.status.ok() ? EntryOf(call) : nullptr;
   if (entry == nullptr) return;
-  if (const auto* got = std::get_if<GetResult>(&result.result)) return JudgeGet(*entry, *got);
+  if (const auto* got = std::get_if<GetResult>(&result.result)) return JudgeGet(node, *entry, *got);
   if (const auto* put = std::get_if<PutCall>(&call)) {
     Value& value = entry->values[put->value];
     value.acknowledged = true;
@@ -164,7 +164,7 @@ void Ledger::Answered(const Call& call, const CallResult& result) {
   }
 }
 
-void Ledger::JudgeGet(Entry& entry, const GetResult& got) {
+void Ledger::JudgeGet(const SimNode& node, Entry& entry, const GetResult& got) {
   if (reads_ == Reads::kNothing) return;
   const bool calm = reads_ == Reads::kBothRules;
   if (calm && world_.sets() && entry.rule == ConflictRule::kSiblings) JudgeMember(entry, !got.values.empty());
@@ -175,6 +175,7 @@ void Ledger::JudgeGet(Entry& entry, const GetResult& got) {
     if (calm && !shown && value.may_return) ForgetLostDelete(entry, value);
     const bool broken = shown ? calm && value.deleted : value.must_stay() && (calm || value.settled);
     if (!broken || (!calm && MayBeHidden(value))) continue;
+    if (!calm && value.harm && value.harm->off_groups.contains(node.region())) continue;
     std::optional<Excuse> excuse = shown ? value.may_return : value.may_vanish;
     if (!excuse && shown && value.dots != value.deleted_dots && entry.rule != ConflictRule::kLinearizable)
       excuse = Excuse::kRetriedPut;

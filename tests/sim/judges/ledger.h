@@ -26,7 +26,7 @@ class Ledger {
   Ledger(World& world, Cluster& cluster) : world_(world), cluster_(cluster) {}
 
   void Asked(const Call& call);
-  void Answered(const Call& call, const CallResult& result);
+  void Answered(const SimNode& node, const Call& call, const CallResult& result);
   void RecordSeen(const SimNode& node, const std::string& row_key, const RecordBytes& bytes);
   void RowDurable(SimNode& node, const RowCommit& change);
   // Gyre has said that the node's disk is needed no more. REQUIRES: it no longer counts as living.
@@ -59,6 +59,9 @@ class Ledger {
     std::map<NodeId, LostCopy> lost;          // A node's entry ends when it holds the value again.
     bool off_replicas = false;                // Too few full replicas have kept it for a get to meet one.
     std::optional<uint64_t> silent_at_fence;  // A later rebalance may copy a silent loss to the new replicas.
+    // The same as `off_replicas`, for the gets of these regions. It takes a silent loss, because a group
+    // whose stores all refill must not answer.
+    std::set<std::string> off_groups;
   };
   struct Value {
     std::vector<Dot> dots;  // of its attempts
@@ -97,7 +100,7 @@ class Ledger {
 
   Entry* EntryOf(const Call& call);
   void Written(NodeId writer, Entry& entry, const Record& record, const std::set<std::string>& puts);
-  void JudgeGet(Entry& entry, const GetResult& got);
+  void JudgeGet(const SimNode& node, Entry& entry, const GetResult& got);
   std::vector<RecordBytes> RecordsOn(SimNode& node, const Entry& entry);
   bool Holds(SimNode& node, const Entry& entry, const std::string& text);
   bool FindHolders(const Entry& entry, const std::string& text, Value& value, bool silently = false);
@@ -117,6 +120,7 @@ class Ledger {
   void NoteLost(NodeId node, Value& value, bool silently);
   static void NoteHeld(NodeId node, const Entry& entry, Value& value);
   void LookAtReplicas(const Entry& entry, Value& value);
+  void LookAtGroups(const View& view, const Entry& entry, Value& value);
   void LookForRepair(const Entry& entry, const std::string& text, Value& value);
   void ForgetLostDelete(const Entry& entry, Value& value);
   bool MayBeHidden(const Value& value) const;

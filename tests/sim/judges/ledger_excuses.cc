@@ -79,6 +79,22 @@ void Ledger::LookAtReplicas(const Entry& entry, Value& value) {
   };
   harm.off_replicas = harm.off_replicas || too_few_hold(ReplicasIn(*complete, entry)) ||
                       (std::ranges::any_of(next, lost_after_sync) && too_few_hold(next));
+  for (const View* view : {newest, complete}) LookAtGroups(*view, entry, value);
+}
+
+void Ledger::LookAtGroups(const View& view, const Entry& entry, Value& value) {
+  RowKeyParts parts;
+  ParseRowKey(entry.row_key, parts);
+  const KeyspaceSpec* const keyspace = view.Keyspace(parts.keyspace);
+  if (keyspace == nullptr || !keyspace->local_quorums || !value.harm->silent_at_fence) return;
+  const std::vector<SimNode*> replicas = ReplicasIn(view, entry);
+  for (const std::string& region : view.layout.regions) {
+    const auto shows_it = [&, group = GroupOfCaller(*keyspace, region)](const SimNode* node) {
+      return node->region() == group.region && value.holders.contains(node->id()) &&
+             cluster_.IsFull(node->id());
+    };
+    if (std::ranges::none_of(replicas, shows_it)) value.harm->off_groups.insert(region);
+  }
 }
 
 // Whether a get of all replicas may lack it before the calm. A node that is only stopped is no cause.
@@ -107,7 +123,8 @@ void Ledger::LookForRepair(const Entry& entry, const std::string& text, Value& v
     const std::vector<SimNode*> replicas = ReplicasIn(*view, entry);
     if (replicas.empty() || !std::ranges::all_of(replicas, is_repaired)) return;
   }
-  if (MayBeHidden(value)) value.hidden_until = world_.now() + kLongestGet;
+  if (MayBeHidden(value) || (value.harm && !value.harm->off_groups.empty()))
+    value.hidden_until = world_.now() + kLongestGet;
   value.harm.reset();
   value.may_return.reset();
   // The put of a forgetful writer may still be on its way.

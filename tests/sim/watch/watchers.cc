@@ -13,7 +13,8 @@ VersionVector WritesOf(const RecordBytes& row) {
 }
 
 std::string NameOfWatcher(const WatchingClient& client) {
-  return "the watcher of " + client.keys.keyspace + ":" + client.keys.prefix;
+  return "the watcher of " + client.keys.keyspace + ":" + client.keys.prefix +
+         (client.keys.region.empty() ? "" : " in " + client.keys.region);
 }
 
 std::string ValuesInCopy(const KeyCopy& copy, const std::string& key) {
@@ -39,7 +40,10 @@ Watchers::Watchers(World& world, Cluster& cluster) : world_(world), cluster_(clu
     clients_.push_back({{kWatched, "1/"}});  // a partition, if it has any
     clients_.push_back({{kWatched, "1/1", /*whole_key=*/true}});
   }
-  for (WatchingClient& client : clients_) BeginWatch(world_, cluster_, client);
+  for (WatchingClient& client : clients_) {
+    if (world_.regions()) client.keys.region = cluster_.node(cluster_.AnyLivingIn("")).region();
+    BeginWatch(world_, cluster_, client);
+  }
 }
 
 void Watchers::Write(Micros end, Micros pause_max) {
@@ -79,7 +83,12 @@ void Watchers::Judge(int replicas_min) {
   constexpr Micros kQuiet = Seconds(6);
   for (const WatchingClient& client : clients_) {
     const KeyspaceSpec* const found = cluster_.view().Keyspace(client.keys.keyspace);
-    if (!world_.ok() || found == nullptr || found->n < replicas_min) continue;
+    if (!world_.ok() || found == nullptr || GroupOfCaller(*found, client.keys.region).copies < replicas_min)
+      continue;
+    const auto serves_it = [&](const SimNode* node) {
+      return node->alive() && node->region() == client.keys.region;
+    };
+    if (world_.regions() && std::ranges::none_of(cluster_.Members(), serves_it)) continue;
     const KeyspaceSpec keyspace = *found;  // the view may end while the world runs
     const auto rests = [&] {
       return !client.status.ok() || (client.listed && world_.now() - client.last_read_at > kQuiet);
@@ -121,7 +130,7 @@ std::optional<KeyCopy> Watchers::Scan(const WatchedKeys& keys) {
                    .mark_unsettled = true};
   for (int pages = 0; pages < 200; ++pages) {
     const auto page = std::make_shared<std::optional<CallResult>>();
-    AskSettledPage(cluster_, call, [page](CallResult result) { *page = std::move(result); });
+    AskSettledPage(cluster_, keys.region, call, [page](CallResult result) { *page = std::move(result); });
     if (!world_.Await([&] { return page->has_value(); }, Seconds(60), Millis(20))) break;
     const CallResult result = page->value_or(CallResult{});
     if (!result.status.ok()) continue;

@@ -15,7 +15,8 @@ constexpr Micros kReadTimeout = Seconds(2);
 
 // A node that is no member serves no keys. During the faults a client may reach one. Afterwards it must not,
 // or its watch would rightly go on warning.
-size_t AnyEndpoint(Cluster& cluster) {
+size_t AnyEndpoint(Cluster& cluster, const std::string& region) {
+  if (!region.empty()) return cluster.healed() ? cluster.AnyLivingIn(region) : cluster.AnyNodeIn(region);
   const size_t any = cluster.AnyLiving();
   if (!cluster.healed()) return any;
   std::vector<SimNode*> members = cluster.Members();
@@ -52,20 +53,20 @@ ChangesReply ForSdk(const ChangesResult& from) {
   return reply;
 }
 
-void Settle(Cluster& cluster, const std::string& keyspace, CallResult page,
+void Settle(Cluster& cluster, const std::string& region, const std::string& keyspace, CallResult page,
             const std::function<void(CallResult)>& done) {
   if (!page.status.ok()) return done(std::move(page));
   const auto& rows = std::get<ScanResult>(page.result).rows;
   const auto row = std::ranges::find_if(rows, [](const auto& each) { return each.unsettled; });
   if (row == rows.end()) return done(std::move(page));
-  AskUnjudged(cluster, AnyEndpoint(cluster), GetCall{keyspace, row->key}, kReadTimeout,
-              [&cluster, keyspace, page, done,
+  AskUnjudged(cluster, AnyEndpoint(cluster, region), GetCall{keyspace, row->key}, kReadTimeout,
+              [&cluster, region, keyspace, page, done,
                place = static_cast<size_t>(row - rows.begin())](CallResult got) mutable {
                 if (!got.status.ok()) return done(std::move(got));
                 auto& settled = std::get<ScanResult>(page.result).rows[place];
                 settled.values = std::get<NodeGetResult>(got.result).values;
                 settled.unsettled = false;
-                Settle(cluster, keyspace, std::move(page), done);
+                Settle(cluster, region, keyspace, std::move(page), done);
               });
 }
 
@@ -95,12 +96,13 @@ class Driver : public std::enable_shared_from_this<Driver> {
     for (const Watcher::CallId id : calls.cancelled) Cancel(id);
     for (const auto& [id, question] : calls.questions) Ask(id, question);
     for (const auto& [id, get] : calls.gets) {
-      AskUnjudged(cluster_, AnyEndpoint(cluster_), GetCall{get.keyspace, get.key, CountOf(get.r), get.strict},
-                  kReadTimeout, AnswerTo<NodeGetResult>(id));
+      AskUnjudged(cluster_, AnyEndpoint(cluster_, client_.keys.region),
+                  GetCall{get.keyspace, get.key, CountOf(get.r), get.strict}, kReadTimeout,
+                  AnswerTo<NodeGetResult>(id));
     }
     if (calls.page) {
       const auto& [id, scan] = *calls.page;
-      AskSettledPage(cluster_,
+      AskSettledPage(cluster_, client_.keys.region,
                      {.keyspace = scan.keyspace,
                       .prefix = scan.prefix,
                       .cursor = scan.cursor,
@@ -148,7 +150,9 @@ class Driver : public std::enable_shared_from_this<Driver> {
                         .sources_only = question.node == 0,
                         .relay = true,
                         .first_cluster_id = question.first_cluster_id};
-    const size_t node = question.node == 0 || behind_balancer_ ? AnyEndpoint(cluster_) : question.node - 1;
+    const bool through_any =
+        question.node == 0 || behind_balancer_ || cluster_.RegionOf(call.node) != client_.keys.region;
+    const size_t node = through_any ? AnyEndpoint(cluster_, client_.keys.region) : question.node - 1;
     polls_[id] = {node, AskUnjudged(cluster_, node, std::move(call), Millis(question.timeout.count()),
                                     AnswerTo<ChangesResult>(id))};
   }
@@ -210,10 +214,11 @@ Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
                       .judged = false});
 }
 
-void AskSettledPage(Cluster& cluster, const ScanCall& call, std::function<void(CallResult)> done) {
-  AskUnjudged(cluster, AnyEndpoint(cluster), call, kReadTimeout,
-              [&cluster, keyspace = call.keyspace, done = std::move(done)](CallResult page) {
-                Settle(cluster, keyspace, std::move(page), done);
+void AskSettledPage(Cluster& cluster, const std::string& region, const ScanCall& call,
+                    std::function<void(CallResult)> done) {
+  AskUnjudged(cluster, AnyEndpoint(cluster, region), call, kReadTimeout,
+              [&cluster, region, keyspace = call.keyspace, done = std::move(done)](CallResult page) {
+                Settle(cluster, region, keyspace, std::move(page), done);
               });
 }
 

@@ -15,6 +15,7 @@ struct WatchedKeys {
   std::string keyspace;
   std::string prefix = {};
   bool whole_key = false;
+  std::string region = {};  // The program reaches only the nodes there.
 };
 
 // The values of each key. Those with an expiry are left out, because it makes no event.
@@ -36,6 +37,7 @@ void BeginWatch(World& world, Cluster& cluster, WatchingClient& client);
 Ticket AskUnjudged(Cluster& cluster, size_t node, Call call, Micros timeout,
                    std::function<void(CallResult)> done);
 // One page, with a get for each row that is unsettled.
-void AskSettledPage(Cluster& cluster, const ScanCall& call, std::function<void(CallResult)> done);
+void AskSettledPage(Cluster& cluster, const std::string& region, const ScanCall& call,
+                    std::function<void(CallResult)> done);
 
 }  // namespace gyre::sim

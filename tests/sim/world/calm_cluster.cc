@@ -10,7 +10,7 @@ constexpr Micros kCalmDelay = {500};
 
 CalmCluster::CalmCluster(const Layout& first, uint64_t seed, bool tracing) : world_(seed, tracing) {
   for (size_t i = 0; i < first.members.size(); ++i) {
-    MakeNode();
+    MakeNode(first.members[i].region);
     SimControl::Form(node(i), first);
   }
   // Spread over a second, or all would send their regular messages at the same moment.
@@ -20,20 +20,21 @@ CalmCluster::CalmCluster(const Layout& first, uint64_t seed, bool tracing) : wor
   }
 }
 
-void CalmCluster::MakeNode() {
+void CalmCluster::MakeNode(const std::string& region) {
   SimNode::Host& host = *this;
   SimControl::Host& control_host = *this;
   const size_t index = size();
   nodes_.push_back(
       std::make_unique<SimNode>(world_, host, calm_, NodeId{index + 1}, static_cast<int>(index) + 1));
   node(index).SetLimits({});
+  node(index).SetRegion(region);
   node(index).Heal();
   controls_.push_back(std::make_unique<SimControl>(world_, control_host, node(index)));
   by_address_[SimControl::AddressOf(node(index))] = index;
 }
 
-size_t CalmCluster::AddNode() {
-  MakeNode();
+size_t CalmCluster::AddNode(const std::string& region) {
+  MakeNode(region);
   Start(size() - 1);
   return size() - 1;
 }
@@ -51,6 +52,7 @@ void CalmCluster::Link(size_t index, uint64_t life) {
   if (layouts.view == nullptr || !layouts.HasMember(node(index).id()))
     return world_.In(Millis(50), [this, index, life] { Link(index, life); });
   for (const size_t other : linked_) {
+    if (Parted(index, other)) continue;
     node(index).Push(PeerUp{node(other).id()});
     node(other).Push(PeerUp{node(index).id()});
   }
@@ -71,15 +73,33 @@ void CalmCluster::CutOff(size_t index) {
   }
 }
 
+void CalmCluster::Partition(std::set<size_t> side) {
+  side.swap(side_);
+  for (const size_t a : linked_) {
+    for (const size_t b : linked_) {
+      if (Parted(a, b) == (side.contains(a) != side.contains(b))) continue;
+      node(a).Push(Parted(a, b) ? Input(PeerDown{node(b).id()}) : Input(PeerUp{node(b).id()}));
+    }
+  }
+}
+
+void CalmCluster::CutOffRegion(const std::string& region) {
+  std::set<size_t> side;
+  for (size_t index = 0; index < size(); ++index) {
+    if (node(index).region() == region) side.insert(index);
+  }
+  Partition(std::move(side));
+}
+
 void CalmCluster::ReplaceDisk(size_t index) {
   Kill(index);
   node(index).LoseDisk();
   Start(index);
 }
 
-void CalmCluster::Send(size_t index, Call call, std::function<void(const CallResult&)> done) {
+void CalmCluster::Send(size_t index, Call call, std::function<void(const CallResult&)> done, Micros timeout) {
   calls_[++last_ticket_] = std::move(done);
-  node(index).Push(ClientCall{{last_ticket_}, std::move(call), node(index).Steady() + Seconds(2)});
+  node(index).Push(ClientCall{{last_ticket_}, std::move(call), node(index).Steady() + timeout});
 }
 
 void CalmCluster::Replied(SimNode&, std::vector<Outbox::Reply> replies) {
@@ -106,9 +126,11 @@ absl::Status CalmCluster::Change(size_t index, LayoutChange::What what) {
 }
 
 void CalmCluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<Message> batch) {
+  if (Parted(from.id().value - 1, to.value - 1)) return;
   if (on_frame && !on_frame(from.id().value - 1, to.value - 1, batch)) return;
   if (loses) std::erase_if(batch, std::bind_front(loses, from.id().value - 1, to.value - 1));
-  const Micros delay = kCalmDelay + inbound(to.value - 1).Carry(world_.now(), batch);
+  const Micros delay = kCalmDelay + inbound(to.value - 1).Carry(world_.now(), batch) +
+                       sites_.Carry(world_.now(), from.region(), node(to.value - 1).region(), batch);
   world_.In(delay, [this, sender = from.id(), to, layout, sent = std::move(batch)]() mutable {
     for (Message& message : sent) node(to.value - 1).Push(FromPeer{sender, layout, std::move(message)});
   });
@@ -116,8 +138,9 @@ void CalmCluster::Sent(SimNode& from, NodeId to, LayoutMark layout, std::vector<
 
 void CalmCluster::Told(SimNode& from, const std::string& to_address, control::Message message) {
   const size_t to = by_address_.at(to_address);
+  if (Parted(from.id().value - 1, to)) return;
   if (on_control && !on_control(from.id().value - 1, to, message)) return;
-  world_.In(kCalmDelay,
+  world_.In(kCalmDelay + sites_.Distance(from.region(), node(to).region()),
             [this, to, sent = std::move(message)]() mutable { control(to).Receive(std::move(sent)); });
 }
 

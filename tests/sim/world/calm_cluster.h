@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "tests/sim/world/control.h"
-#include "tests/sim/world/wire.h"
+#include "tests/sim/world/sites.h"
 
 namespace gyre::sim {
 
@@ -17,7 +17,7 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   // Starts the members of `first`, whose ids must be 1, 2 and so on.
   explicit CalmCluster(const Layout& first, uint64_t seed = 1, bool tracing = false);
   // Starts a node that is no member, and returns its number.
-  size_t AddNode();
+  size_t AddNode(const std::string& region = {});
 
   World& world() { return world_; }
   void Run(Micros time) { world_.RunUntil(world_.now() + time); }
@@ -33,9 +33,15 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   void Link(size_t index) { Link(index, node(index).life()); }
   // All links to that node share it.
   Wire& inbound(size_t index) { return inbound_[index]; }
+  Sites& sites() { return sites_; }
+  // Nothing passes between these nodes and the others, not even gossip. It replaces an earlier partition.
+  void Partition(std::set<size_t> side);
+  void CutOffRegion(const std::string& region);
+  void JoinRegions() { Partition({}); }
 
-  // The call has two seconds. `done` runs when the node answers.
-  void Send(size_t index, Call call, std::function<void(const CallResult&)> done);
+  // `done` runs when the node answers.
+  void Send(size_t index, Call call, std::function<void(const CallResult&)> done,
+            Micros timeout = Seconds(2));
   // Runs the cluster until the node has answered.
   CallResult Ask(size_t index, Call call);
   absl::Status Change(size_t index, LayoutChange::What what);
@@ -69,7 +75,8 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   ClusterStatistics StatisticsAt(SimNode&) override { return {}; }
   void Rebuilds(SimNode&, bool) override {}
 
-  void MakeNode();
+  void MakeNode(const std::string& region);
+  bool Parted(size_t a, size_t b) const { return side_.contains(a) != side_.contains(b); }
   void Link(size_t index, uint64_t life);
 
   World world_;
@@ -79,6 +86,8 @@ class CalmCluster final : private SimNode::Host, private SimControl::Host {
   std::map<std::string, size_t> by_address_;
   std::set<size_t> linked_;
   std::map<size_t, Wire> inbound_;
+  Sites sites_;
+  std::set<size_t> side_;
   uint64_t last_ticket_ = 0;
   std::map<uint64_t, std::function<void(const CallResult&)>> calls_;
 };

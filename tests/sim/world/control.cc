@@ -35,6 +35,8 @@ bool SimControl::Start(const std::vector<std::string>& seeds) {
                  .peer_address = AddressOf(node_),
                  .zone = "",
                  .generation = static_cast<uint64_t>(world_.now().value)};
+  config.self.machine = machine_;
+  config.self.region = node_.region();
   config.seeds = seeds;
   config.bootstrap_expect = 1000;  // no cluster forms by itself
   config.random_seed = world_.random().Next();

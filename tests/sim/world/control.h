@@ -54,6 +54,8 @@ class SimControl {
 
   // It says that it runs that release, so later gates of ring/features.h close. Its code stays today's.
   void SetRelease(ReleaseLevel level) { version_ = FirstVersionAt(level); }
+  // From its next start on.
+  void SetMachine(MachineLabel machine) { machine_ = std::move(machine); }
   // What it says of its rows, whatever its store holds.
   void SetRowCounts(std::map<uint32_t, RowTotals> rows) { rows_ = std::move(rows); }
   bool running() const { return membership_.has_value(); }
@@ -81,6 +83,7 @@ class SimControl {
   uint64_t life_ = 0;
   std::string version_ = FirstVersionAt(kOwnLevel);
   std::map<uint32_t, RowTotals> rows_;
+  MachineLabel machine_;
   RebuildNotice notice_;
   std::string obstacle_;  // why the rebuild waits
   bool damage_accepted_ = false;

@@ -37,6 +37,8 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
 
   // Instead of what chance gave it; limits from the next start on.
   void SetLimits(const NodeLimits& limits) { limits_ = limits; }
+  // Before its first start.
+  void SetRegion(std::string region) { region_ = std::move(region); }
   // How long a batch takes to become durable, at most, once this node is healed.
   void SetCommitMax(Micros most) { commit_max_healed_ = most; }
   // Its wall clock is right, until it jumps.
@@ -99,6 +101,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
 
   NodeId id() const { return id_; }
   const std::string& name() const { return name_; }
+  const std::string& region() const { return region_; }
   bool alive() const { return lane_ != nullptr; }
   bool paused() const { return world_.now() < paused_until_; }
   Micros paused_until() const { return paused_until_; }
@@ -145,6 +148,7 @@ class SimNode final : private Clock, private Network, private Disk, private Slow
   const Weather& weather_;
   const NodeId id_;
   const std::string name_;
+  std::string region_;
   NodeLimits limits_;
   MemoryEngine engine_;
   std::unique_ptr<Store> store_;

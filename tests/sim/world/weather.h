@@ -23,6 +23,8 @@ struct Weather {
   Micros pause;
   Micros clock_jump;
   Micros disk_full;
+  Micros region_cut;
+  Micros slow_link;        // between two regions
   Micros layout_change;    // of the members
   bool disk_lost = false;  // of one node, once
   bool rot = false;        // the same
@@ -91,6 +93,8 @@ inline constexpr FaultKind kFaultKinds[] = {
     {"disk_lost", [](Weather& w) { w.disk_lost = false; }},
     {"rot", [](Weather& w) { w.rot = false; }},
     {"far_node", [](Weather& w) { w.far_node = false; }},
+    {"region_cut", [](Weather& w) { w.region_cut = {}; }},
+    {"slow_link", [](Weather& w) { w.slow_link = {}; }},
     {"deaths", [](Weather& w) { w.deaths = false; }},
     {"stores_lost", [](Weather& w) { w.stores_lost = false; }},
     {"older_copies", [](Weather& w) { w.older_copies = false; }},

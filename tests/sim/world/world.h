@@ -78,6 +78,21 @@ enum class Count : uint8_t {
   // Only with sets.
   kMembersPresent,
   kMembersAbsent,
+  // Only with regions, from here on. A valid batch needs those up to kLocalCalls.
+  kRegionCuts,
+  kRegionCutsOneWay,
+  kRegionsLost,
+  kChangesOfCopies,
+  kChangesOfHome,
+  kChangesOfQuorums,
+  kFallbacksInMoves,
+  kStoresLostInMoves,
+  kMovesBesideEmptyMembers,
+  kCallsWithoutCopies,
+  kLocalCalls,
+  kSlowLinks,
+  kRegionsAdded,
+  kRegionsRemoved,
 };
 inline constexpr std::array kCountNames = {"ok",
                                            "refused",
@@ -134,7 +149,21 @@ inline constexpr std::array kCountNames = {"ok",
                                            "kB lacked behind slow links",
                                            "kB carried for them",
                                            "members of sets found present",
-                                           "found absent"};
+                                           "found absent",
+                                           "regions cut off",
+                                           "of them one way",
+                                           "regions lost for good",
+                                           "changes of copies",
+                                           "of homes",
+                                           "of kinds of quorum",
+                                           "writes on fallbacks in rebalances",
+                                           "stores lost in rebalances",
+                                           "rebalances beside members without copies",
+                                           "calls in regions without copies",
+                                           "local calls timed",
+                                           "slow links",
+                                           "regions added",
+                                           "regions removed"};
 using Counts = std::array<uint64_t, kCountNames.size()>;
 
 // What a seed draws. Those of regressions.txt are played as they were found.
@@ -164,6 +193,10 @@ class World {
   bool watchers() const { return watchers_; }
   bool sets() const { return sets_; }
   void PlaySets() { sets_ = true; }
+  bool regions() const { return regions_; }
+  void PlayRegions() { regions_ = true; }
+  // As in a real cluster, a node that is no member has no links.
+  bool only_members_link() const { return recoveries() || regions_; }
   int64_t wall_ms() const { return 1'700'000'000'000 + now_.value / 1000; }  // of a clock that is right
   // What lies so far apart, or lasts so long, where calls and faults come as fast as they can.
   Micros Slowly(Micros usual) const { return {usual.value * slower_}; }
@@ -229,6 +262,7 @@ class World {
   Edition edition_;
   bool watchers_;
   bool sets_ = false;
+  bool regions_ = false;
   Micros now_;
   uint64_t sequence_ = 0;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;
