@@ -4,14 +4,13 @@
 #include <absl/synchronization/mutex.h>
 #include <algorithm>
 #include <grpcpp/grpcpp.h>
-#include <map>
 #include <optional>
 #include <spdlog/spdlog.h>
-#include <sys/random.h>
 #include <utility>
 
 #include "proto/support/queued_log.h"
 #include "server/console/console.h"
+#include "server/core/layout/layout_line.h"
 #include "server/core/node_config.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/last_backup.h"
@@ -19,6 +18,7 @@
 #include "server/datadir/node_store.h"
 #include "server/datadir/occupied_space.h"
 #include "server/datadir/scrubber.h"
+#include "server/entry/share_timer.h"
 #include "server/keyspace_chores.h"
 #include "server/lane/answers.h"
 #include "server/lane/commit_thread.h"
@@ -27,6 +27,7 @@
 #include "server/lane/lane_thread.h"
 #include "server/lane_network.h"
 #include "server/node_facts.h"
+#include "server/node_membership.h"
 #include "server/node_sizes.h"
 #include "server/observe/healed_rows.h"
 #include "server/observe/http.h"
@@ -43,6 +44,7 @@
 #include "server/rpc/servers.h"
 #include "server/security/certificate_watch.h"
 #include "server/security/permissions.h"
+#include "server/settings/share_rules.h"
 #include "server/store_watch.h"
 #include "server/write_refusal.h"
 #include "storage/format/meta_codec.h"
@@ -71,11 +73,6 @@ HttpServer::Hooks NotReady(std::string why) {
           }};
 }
 
-uint64_t RandomSeed() {
-  uint64_t seed = 0;
-  return getrandom(&seed, sizeof seed, 0) == sizeof seed ? seed : 1;
-}
-
 class RunningNode : public Gyred {
  public:
   RunningNode(const Config& config, Identity identity, NodeStore opened, Lasting& lasting,
@@ -88,6 +85,7 @@ class RunningNode : public Gyred {
         http_(*lasting.http),
         recorder_(lasting.recorder),
         last_reload_failed_(lasting.last_reload_failed),
+        has_left_(lasting.has_left),
         certificate_(std::move(certificate)),
 
         engine_(std::move(opened_.engine)),
@@ -99,7 +97,7 @@ class RunningNode : public Gyred {
                .took = [this](absl::Duration time) { commit_seconds_.Observe(absl::ToDoubleSeconds(time)); },
                .turned = LogDisk,
                .pulse = watchdog_.commit(),
-               .cores = static_cast<size_t>(LookAtMachine(config.node.data_dir).cores),
+               .cores = static_cast<size_t>(OwnPartOfMachine(config).cores),
                .clock = &core_clock_},
               lanes_.of_the_lane()),
         links_(identity_.node(), clock_, lanes_, {counters_, credentials_, access()}),
@@ -120,8 +118,8 @@ class RunningNode : public Gyred {
 
  private:
   Access access() const { return Access(certificate_ ? &permissions_ : nullptr); }
-  absl::StatusOr<std::unique_ptr<Membership>> MakeMembership();
   NodeFactsValue Facts();
+  Presence PresenceNow() const;
   ControlThread::Hooks MembershipHooks();
   void Joined(const Layouts& layouts);
   void Removed(const std::string& why);
@@ -137,6 +135,7 @@ class RunningNode : public Gyred {
   HttpServer& http_;
   Recorder& recorder_;
   const std::atomic<bool>& last_reload_failed_;
+  std::atomic<bool>& has_left_;
   OccupiedSpace occupied_{identity_.data_dir()};
   MachineClock clock_;
   Lanes lanes_;
@@ -187,6 +186,7 @@ class RunningNode : public Gyred {
   std::optional<Backend> backend_;
   std::unique_ptr<RpcServers> servers_;
   std::unique_ptr<Console> console_;
+  std::optional<ShareTimer> share_timer_;  // once there has been a limit
   absl::Mutex ready_mutex_;
   bool drained_ = false;
   mutable absl::Mutex end_mutex_;
@@ -197,51 +197,6 @@ class RunningNode : public Gyred {
 // process numbers its operations from its generation, which rises with each start even if the clock was set
 // back.
 OpId FirstOpOf(uint64_t generation) { return (generation << 20) % (OpId{1} << kOpKindShift); }
-constexpr uint64_t kGenerationsOfAProcess = 1000;  // enough for a billion reports
-
-absl::StatusOr<std::unique_ptr<Membership>> RunningNode::MakeMembership() {
-  absl::StatusOr<std::map<std::string, std::string>> persisted = ControlThread::Load(*engine_);
-  if (!persisted.ok()) return persisted.status();
-  const uint64_t wall_ms = clock_.Read().wall_ms;
-  Membership::Config config;
-  config.self = {.id = identity_.node(),
-                 .address = config_.listen.advertise_client,
-                 .peer_address = config_.listen.advertise_peer,
-                 .zone = config_.node.zone,
-                 .weight = config_.node.weight,
-                 .generation = std::max(wall_ms, damage_.outlived() + 1),
-                 .name = config_.node.name};
-  config.seeds = config_.cluster.seeds;
-  config.bootstrap_expect = config_.cluster.bootstrap_expect;
-  config.random_seed = RandomSeed();
-  config.auto_join = config_.cluster.auto_join;
-  config.store = identity_.stores();
-  config.cluster_id = identity_.cluster();
-  config.filling = opened_.filling;
-  config.restarted = identity_.cluster() != 0;
-  absl::Status status;
-  auto membership = std::make_unique<Membership>(config, *persisted, &status);
-  if (!status.ok()) return status;
-  for (const auto& [id, info] : membership->known()) NameNodeInLog(id, info.name);
-  // An earlier process started by a clock that was ahead of this one. Leave room for its operations.
-  if (const uint64_t raised = membership->known().at(config.self.id).generation; raised > wall_ms) {
-    config.self.generation = std::max(raised, raised + kGenerationsOfAProcess);  // the sum may wrap
-    membership = std::make_unique<Membership>(config, *persisted, &status);
-  }
-  const uint64_t recorded = identity_.cluster();
-  // A take-over reaches the store first. If the node ended before it reached the identity, Joined does that.
-  if (membership->view() != nullptr && recorded != 0 && recorded != membership->view()->layout.cluster_id &&
-      !membership->view()->layout.Succeeds(recorded)) {
-    return absl::FailedPreconditionError("the store in " + identity_.store_dir() + " is of cluster " +
-                                         ToString(Token{membership->view()->layout.cluster_id}) +
-                                         " but the identity beside it is of cluster " +
-                                         ToString(Token{recorded}) + "; put back the right one");
-  }
-  if (const std::string removed = membership->removed(); !removed.empty()) {
-    return absl::FailedPreconditionError(removed + " (" + identity_.data_dir() + ")");
-  }
-  return membership;
-}
 
 NodeFactsValue RunningNode::Facts() {
   const Layouts layouts = state_.layouts();
@@ -253,6 +208,18 @@ NodeFactsValue RunningNode::Facts() {
   for (std::vector<NodeId>* const nodes : {&facts.cut_from, &facts.awaited_rebuilds})
     nodes->resize(std::min(nodes->size(), NodeFactsValue::kNodesMax));
   return facts;
+}
+
+Presence RunningNode::PresenceNow() const {
+  Presence presence = {.serves = entry_.stage() == Entry::Stage::kServing && watchdog_.alive().ok() &&
+                                 DiskAnswers({}).ok() && ReadinessOf(lane_stats_.Read()).ok()};
+  const Layouts layouts = state_.layouts();
+  if (layouts.view == nullptr) return presence;
+  presence.unlinked =
+      ParticipantsOf(layouts.view->layout, layouts.moving() ? &layouts.other->layout : nullptr);
+  std::erase_if(presence.unlinked,
+                [&](NodeId node) { return LivenessOf(node).state == Liveness::State::kUp; });
+  return presence;
 }
 
 ControlThread::Hooks RunningNode::MembershipHooks() {
@@ -271,9 +238,11 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
           },
       .facts = [this] { return Facts(); },
+      .presence = [this] { return PresenceNow(); },
       .log = Log,
       .warn = Warn,
       .removed = [this](const std::string& why) { Removed(why); },
+      .has_left = [this] { has_left_ = true; },
       .outlived = [this](uint64_t generation) { damage_.Outlived(generation); },
       .older_copy =
           [this](const std::string& how) {
@@ -310,8 +279,14 @@ absl::Status RunningNode::Serve() {
   NodeConfig node = {.self = identity_.node(), .limits = LimitsOf(config_), .filling = opened_.filling};
   std::optional<ActorState> actor;
   if (absl::Status status = LoadFacts(*engine_, node, actor); !status.ok()) return status;
-  absl::StatusOr<std::unique_ptr<Membership>> membership = MakeMembership();
+  absl::StatusOr<std::unique_ptr<Membership>> membership = LoadMembership(
+      config_, identity_, *engine_,
+      {.wall_ms = clock_.Read().wall_ms, .outlived = damage_.outlived(), .filling = opened_.filling});
   if (!membership.ok()) return membership.status();
+  if (const std::string removed = (*membership)->removed(); !removed.empty()) {
+    has_left_ = true;
+    return absl::FailedPreconditionError(removed + " (" + identity_.data_dir() + ")");
+  }
   node.first_op = FirstOpOf((*membership)->known().at(node.self).generation);
 
   lane_stats_.Publish({.filling = opened_.filling});
@@ -323,6 +298,7 @@ absl::Status RunningNode::Serve() {
   AddNodeMetrics(metrics_,
                  {counters_, lane_stats_, disk_, *engine_, state_, lanes_, admission_, links_, occupied_,
                   damage_, scrubber_, certificate_.get(), [this] { return backend_->outlook(); }});
+  AddShareMetrics(metrics_, entry_.shares());
   watchdog_.AddMetrics(metrics_);
   metrics_.AddCallback(
       Metrics::Kind::kGauge, "gyre_config_last_reload_successful",
@@ -374,12 +350,19 @@ absl::Status RunningNode::Serve() {
   }
   http_.Ask({.console = console,
              .metrics = [this] { return metrics_.Text(); },
-             .ready = [this] { return TellReady(); }});
+             .ready = [this] { return TellReady(); },
+             .is_member =
+                 [this] {
+                   const Layouts layouts = state_.layouts();
+                   return layouts.view != nullptr && layouts.HasMember(identity_.node());
+                 }});
   return absl::OkStatus();
 }
 
 void RunningNode::Reload(const Config& config) {
   permissions_.Set(*Permissions::Parse(config.security.permissions));
+  if (!config.limits.shares.empty() && !share_timer_) share_timer_.emplace(entry_.shares());
+  entry_.shares().SetRules(ShareRulesOf(config));
   chores_.Configure({config.limits.partition_rows, config.limits.partition_bytes});
   lanes_.ToAll(NewLimits{LimitsOf(config)});
 }
@@ -436,6 +419,7 @@ void RunningNode::Drain() {
     GiveNotice(*backend_);
   }
   entry_.Reach(Entry::Stage::kRefusing);
+  share_timer_.reset();
   admission_.End();
   healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
   scrubber_.Stop();

@@ -4,6 +4,7 @@
 
 #include <absl/strings/str_join.h>
 #include <absl/synchronization/mutex.h>
+#include <chrono>
 #include <cstdio>
 #include <signal.h>
 #include <spdlog/spdlog.h>
@@ -17,6 +18,7 @@
 #include "server/datadir/files.h"
 #include "server/datadir/identity.h"
 #include "server/datadir/node_store.h"
+#include "server/datadir/reset.h"
 #include "server/gyred.h"
 #include "server/node_sizes.h"
 #include "server/observe/log.h"
@@ -69,6 +71,70 @@ absl::Status CheckNamedFiles(const Config& config) {
                                  *self);
 }
 
+// With node.reset_after_removal, a node ends this long after its hand-over. By then the members know of that,
+// and whoever removed the node has usually stopped it.
+constexpr std::chrono::seconds kServeAfterLeaving{30};
+
+// Unless the node was told to end, the result is an error, so that a service manager starts the new node.
+absl::Status ResetAfterRemoval(const Config& config, bool told_to_end) {
+  absl::Status status = ResetRemovedNode(config.node.data_dir, SizesOf(config).rocks);
+  if (!status.ok() || told_to_end) return status;
+  return absl::FailedPreconditionError("this node has left its cluster; the next start makes a new node");
+}
+
+absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::string>& arguments,
+                              const std::vector<std::string>& environment) {
+  // Blocked before any thread starts, so that only the loop below sees them.
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGTERM);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGHUP);
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  signal(SIGPIPE, SIG_IGN);
+
+  const auto go_on = [] {
+    sigset_t pending;
+    sigpending(&pending);
+    return !sigismember(&pending, SIGTERM) && !sigismember(&pending, SIGINT);
+  };
+  const Config& config = invocation.config;
+  if (config.node.reset_after_removal) {
+    if (absl::Status status = LookAtEarlierResets(config.node.data_dir); !status.ok()) return status;
+  }
+  Lasting lasting = {.watchdog = {config.limits.thread_stall, go_on}};
+  const auto resets = [&] { return config.node.reset_after_removal && lasting.has_left; };
+  for (;;) {
+    absl::StatusOr<std::unique_ptr<Gyred>> node = Gyred::Start(config, lasting, go_on);
+    if (!node.ok() && resets()) return ResetAfterRemoval(config, /*told_to_end=*/false);
+    if (!node.ok()) return absl::IsCancelled(node.status()) ? absl::OkStatus() : node.status();
+    NotifyServiceManager("READY=1\nSTATUS=serving");
+    const timespec look_every = {.tv_sec = 0, .tv_nsec = 500'000'000};
+    bool told_to_end = false;
+    auto needed_at = std::chrono::steady_clock::now();
+    while (!told_to_end && (*node)->end().ok() && !(*node)->WantsNewStart()) {
+      const auto now = std::chrono::steady_clock::now();
+      if (!resets()) needed_at = now;
+      if (now - needed_at > kServeAfterLeaving) break;
+      (*node)->Tend();
+      const int caught = sigtimedwait(&signals, nullptr, &look_every);
+      if (caught == SIGHUP) {
+        const absl::StatusOr<Reloaded> reloaded = Reload(invocation, arguments, environment);
+        lasting.last_reload_failed = !reloaded.ok();
+        TakeReload(reloaded, invocation, **node);
+      }
+      told_to_end = caught == SIGTERM || caught == SIGINT;
+    }
+    if (told_to_end) lasting.watchdog.ProcessEnds();
+    NotifyServiceManager(told_to_end || resets() ? "STOPPING=1" : "STATUS=restarting with a new store");
+    (*node)->Drain();
+    absl::Status end = (*node)->end();
+    node->reset();
+    if (resets()) return ResetAfterRemoval(config, told_to_end);
+    if (told_to_end || !end.ok()) return end;
+  }
+}
+
 }  // namespace
 
 int RunProcess(int argc, char** argv) {
@@ -116,44 +182,7 @@ int RunProcess(int argc, char** argv) {
   if (invocation->action == Invocation::Action::kAcceptDamage)
     return ExitCode(AcceptDamageOffline(invocation->config));
 
-  // Blocked before any thread starts, so that only the loop below sees them.
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  sigaddset(&signals, SIGHUP);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  signal(SIGPIPE, SIG_IGN);
-
-  const auto go_on = [] {
-    sigset_t pending;
-    sigpending(&pending);
-    return !sigismember(&pending, SIGTERM) && !sigismember(&pending, SIGINT);
-  };
-  Lasting lasting = {.watchdog = {invocation->config.limits.thread_stall, go_on}};
-  for (;;) {
-    absl::StatusOr<std::unique_ptr<Gyred>> node = Gyred::Start(invocation->config, lasting, go_on);
-    if (!node.ok()) return ExitCode(absl::IsCancelled(node.status()) ? absl::OkStatus() : node.status());
-    NotifyServiceManager("READY=1\nSTATUS=serving");
-    const timespec look_every = {.tv_sec = 0, .tv_nsec = 500'000'000};
-    bool told_to_end = false;
-    while (!told_to_end && (*node)->end().ok() && !(*node)->WantsNewStart()) {
-      (*node)->Tend();
-      const int caught = sigtimedwait(&signals, nullptr, &look_every);
-      if (caught == SIGHUP) {
-        const absl::StatusOr<Reloaded> reloaded = Reload(*invocation, arguments, environment);
-        lasting.last_reload_failed = !reloaded.ok();
-        TakeReload(reloaded, *invocation, **node);
-      }
-      told_to_end = caught == SIGTERM || caught == SIGINT;
-    }
-    if (told_to_end) lasting.watchdog.ProcessEnds();
-    NotifyServiceManager(told_to_end ? "STOPPING=1" : "STATUS=restarting with a new store");
-    (*node)->Drain();
-    const absl::Status end = (*node)->end();
-    node->reset();
-    if (told_to_end || !end.ok()) return ExitCode(end);
-  }
+  return ExitCode(ServeUntilTheEnd(*invocation, arguments, environment));
 }
 
 }  // namespace gyre

@@ -45,7 +45,13 @@ class Server : public HttpServer {
   HttpAnswer Route(const HttpRequest& request) {
     if (request.path == "/livez") return Probe(alive_());
     const absl::ReaderMutexLock lock(&mutex_);
-    if (request.path == "/readyz") return Probe(hooks_.ready());
+    if (request.path == "/readyz") {
+      absl::Status ready = hooks_.ready();
+      if (request.query.contains("member") && !(hooks_.is_member && hooks_.is_member()))
+        ready.Update(
+            absl::UnavailableError("this node is no member: no plan has added it, or one has removed it"));
+      return Probe(ready);
+    }
     if (!hooks_.metrics) return Refusal(hooks_.ready());
     if (request.path == "/metrics")
       return {200, hooks_.metrics(), "text/plain; version=0.0.4; charset=utf-8"};

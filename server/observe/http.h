@@ -19,6 +19,7 @@ class HttpServer {
     HttpListener::Handler console;         // all other paths; nullptr: it is for nobody
     std::function<std::string()> metrics;  // the body of /metrics; nullptr: 503, as there is no node to show
     std::function<absl::Status()> ready;   // /readyz says 200 when OK, else 503 and the message
+    std::function<bool()> is_member = nullptr;  // /readyz?member=1 also needs this; nullptr: it is none
   };
 
   // INVALID_ARGUMENT when `address` is no HOST:PORT; UNAVAILABLE when it cannot be listened on.
