@@ -13,10 +13,12 @@ RUN ldd /usr/local/bin/gyre* | awk '$2 == "=>" { print $3 }' | sort -u | xargs r
     | sed 's|^/usr|*|' | xargs dpkg-query --search >/owners && cut -d: -f1 /owners | sort -u >/runtime-packages
 
 FROM debian:12-slim
+# The init containers of the Helm chart use curl, jq, openssl and gyre-certs.
 RUN --mount=from=build,source=/runtime-packages,target=/runtime-packages \
-    apt-get update && xargs apt-get install --yes --no-install-recommends ca-certificates </runtime-packages \
+    apt-get update && xargs apt-get install --yes --no-install-recommends ca-certificates curl jq openssl </runtime-packages \
     && rm -rf /var/lib/apt/lists/*
 COPY --from=build /usr/local/bin/gyred /usr/local/bin/gyre /usr/local/bin/gyre-dynamodb /usr/local/bin/
+COPY deploy/certs /usr/local/bin/gyre-certs
 RUN gyred --version && gyre version && gyre-dynamodb --version
 RUN install --directory --owner=65532 --group=65532 --mode=0750 /var/lib/gyre
 # By number, so that Kubernetes can see that it is not root.

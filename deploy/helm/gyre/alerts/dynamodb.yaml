@@ -1,0 +1,1 @@
+../../../prometheus/dynamodb-alerts.yaml

@@ -1,0 +1,34 @@
+{{- /* The rules that values.schema.json could not explain. This file renders nothing. */}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" (include "gyre.name" .)) }}
+{{- fail "the release's name becomes part of host names: begin it with a letter, and use no dots and at most 35 characters" }}
+{{- end }}
+{{- with .Values }}
+{{- if and (lt (int .nodes) 3) (not .join) }}
+{{- fail "nodes must be at least 3, so that a quorum is left while one pod restarts" }}
+{{- end }}
+{{- if and .join (not .region) }}
+{{- fail "join needs a region: a release removes all other members of its region, so each needs its own" }}
+{{- end }}
+{{- if and .join .tls.enabled (not .tls.authoritySecret) }}
+{{- fail "join needs tls.authoritySecret: copy the authority's Secret from the first region" }}
+{{- end }}
+{{- if and .dynamodb.enabled .tls.enabled (not .dynamodb.accessKeysSecret) }}
+{{- fail "set dynamodb.accessKeysSecret: without access keys, anybody could use the tables" }}
+{{- end }}
+{{- if and .backup.enabled (eq (empty .backup.s3) (empty .backup.volumeClaim)) }}
+{{- fail "set either backup.s3 or backup.volumeClaim" }}
+{{- end }}
+{{- $open := dict "node" "weight" "listen" "reflection" "security" "permissions" }}
+{{- range $section, $only := $open }}
+{{- range $name, $_ := get $.Values.settings $section | default dict }}
+{{- if ne $name $only }}
+{{- fail (printf "remove settings.%s.%s: the chart manages that section, except for %s" $section $name $only) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace (include "gyre.name" .) }}
+{{- if and $.Release.IsUpgrade (ne .data.tls (toString $.Values.tls.enabled)) }}
+{{- fail "tls.enabled cannot change pod by pod: uninstall the release, which keeps its volumes, and install it again" }}
+{{- end }}
+{{- end }}
