@@ -20,7 +20,7 @@ ScriptedCluster::ScriptedCluster(Options options) : world_(1, /*tracing=*/false)
   std::vector<FirstMember> members;
   const int count = options.members == 0 ? options.nodes : options.members;
   for (int i = 1; i <= count; ++i) members.push_back({.id = NodeId{static_cast<uint64_t>(i)}, .zone = ""});
-  Layout layout = FirstLayout(std::move(members));
+  Layout layout = options.layout ? *options.layout : FirstLayout(std::move(members));
   for (KeyspaceSpec& keyspace : options.keyspaces) layout = *WithKeyspace(layout, std::move(keyspace));
   view_ = *MakeView(std::move(layout));
   layouts_ = {.view = view_};
@@ -112,8 +112,7 @@ void ScriptedCluster::ExpectEqualReplicas() {
     RowKeyParts parts;
     ASSERT_TRUE(ParseRowKey(row_key, parts));
     const KeyspaceSpec& keyspace = *view_->Keyspace(parts.keyspace);
-    EXPECT_EQ(copies.size(), std::min(view_->layout.members.size(), static_cast<size_t>(keyspace.n)))
-        << parts.key;
+    EXPECT_EQ(copies.size(), view_->ReplicationOf(keyspace).copies()) << parts.key;
     for (const std::string& copy : copies) EXPECT_EQ(copy, copies.front()) << parts.key;
   }
 }

@@ -39,6 +39,7 @@ class ScriptedCluster final : private sim::SimNode::Host {
     int members = 0;  // of the first layout, the first of the nodes; 0: all
     NodeLimits limits = {};
     std::vector<KeyspaceSpec> keyspaces = {};  // beside "default"
+    std::optional<Layout> layout = {};         // the first one, instead of `members`; node i has the id i + 1
   };
   ScriptedCluster() : ScriptedCluster(Options()) {}
   explicit ScriptedCluster(Options options);

@@ -6,6 +6,7 @@
 #include <cassert>
 
 #include "ring/rendezvous.h"
+#include "server/core/message/far_replicas.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -153,19 +154,44 @@ void RegisterProposer::WakeBy(Round& round, Micros when) {
   wake_ = std::min(wake_.value_or(when), when);
 }
 
+// With three of five replicas in this region, no write waits for the other two, so writes could overfill the
+// link. A first attempt therefore leaves out those that are late. Returns how much longer the stage must wait
+// for the rest.
+Micros RegisterProposer::SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes) {
+  constexpr Micros kLagMax = Seconds(2);
+  round.spared = 0;
+  if (!turn.spans_regions()) return {};
+  const bool needed =
+      round.failures > 0 || NeedsFarReplicas(turn, round.replicas, MajoritiesOf(round.replicas));
+  Micros lag;
+  for (int slot = 0; slot < round.replicas.size(); ++slot) {
+    if (!turn.Up(round.replicas[slot]) || !turn.IsFar(round.replicas[slot])) continue;
+    LinkPace& pace = turn.PaceOf(round.replicas[slot]);
+    if (needed) lag = std::clamp(pace.Lag(turn.now.steady), lag, kLagMax);
+    if (!needed && pace.IsLate(turn.now.steady)) {
+      round.spared |= 1u << slot;
+    } else {
+      pace.Spend(round.row_key.size() + bytes);
+    }
+  }
+  return lag + lag;
+}
+
 void RegisterProposer::Ask(const Turn& turn, Round& round, Stage stage, const peer::Propose& question) {
   // A second round would send a large row again, after the first. So the row gets the time of a slow link.
   constexpr uint64_t kSlowLinkBytesPerSecond = 250'000;
-  const Micros transfer =
-      question.record ? TimeAtRate(question.record->size(), kSlowLinkBytesPerSecond) : Micros{};
+  const size_t bytes = question.record ? question.record->size() : 0;
+  const Micros transfer = TimeAtRate(bytes, kSlowLinkBytesPerSecond) + SpareOrAwaitFar(turn, round, bytes);
   Enter(turn, round, stage, Micros{kPatience.value * (1 + round.failures)} + transfer);
   Quorum& quorum = round.tally.quorum = MajoritiesOf(round.replicas);
   for (int slot = 0; slot < round.replicas.size(); ++slot) {
-    if (!turn.Up(round.replicas[slot])) quorum.No(slot);
+    const bool spared = (round.spared >> slot & 1) != 0;
+    if (spared) round.tally.codes[static_cast<size_t>(slot)] = absl::StatusCode::kUnavailable;
+    if (spared || !turn.Up(round.replicas[slot])) quorum.No(slot);
   }
   if (quorum.verdict() == Verdict::kLost) return Lost(turn, round);
-  for (const NodeId node : round.replicas.ids()) {
-    if (turn.Up(node)) turn.Send(node, round.op, question);
+  for (int slot = 0; slot < round.replicas.size(); ++slot) {
+    if (!quorum.Answered(slot)) turn.Send(round.replicas[slot], round.op, question);
   }
 }
 
@@ -199,8 +225,10 @@ void RegisterProposer::Count(const Turn& turn, Round& round, NodeId from, peer::
 
   assert(round.stage == Stage::kAccepting && round.proposed != nullptr);
   ++counters_.decided;
-  for (const NodeId node : round.replicas.ids()) {
-    if (!turn.Up(node)) replica_.Owe(turn, node, round.row_key, EmptyRecord());
+  for (int other = 0; other < round.replicas.size(); ++other) {
+    const NodeId node = round.replicas[other];
+    if (!turn.Up(node) || (round.spared >> other & 1) != 0)
+      replica_.Owe(turn, node, round.row_key, EmptyRecord());
   }
   Conclude(turn, round, std::exchange(round.proposed, nullptr));
 }

@@ -104,6 +104,7 @@ class RegisterProposer {
     uint64_t ballot = 0;
     uint64_t bar = 0;  // that the next ballot has to exceed
     int failures = 0;
+    Quorum::Slots spared = 0;  // Replicas behind a late link that this stage does without.
     Tally tally;
     std::shared_ptr<const Register> proposed;
   };
@@ -111,6 +112,7 @@ class RegisterProposer {
   void Begin(const Turn& turn, Round& round, bool may_read);
   void Enter(const Turn& turn, Round& round, Stage stage, Micros patience);
   void Ask(const Turn& turn, Round& round, Stage stage, const peer::Propose& question);
+  static Micros SpareOrAwaitFar(const Turn& turn, Round& round, size_t bytes);
   void Count(const Turn& turn, Round& round, NodeId from, peer::Vote vote);
   void CountRead(const Turn& turn, Round& round, int slot, const peer::Vote& vote);
   static bool FoundNothingToWrite(const Round& round);

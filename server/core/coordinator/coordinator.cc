@@ -89,7 +89,7 @@ void Coordinator::FetchReply(const Turn& turn, NodeId from, OpId id, peer::Fetch
           return BeginAnewSoon(turn, id, read);
         read.refused_for_room |= reply.code == absl::StatusCode::kResourceExhausted;
         if (!read.replied) {
-          fetch_latency_.Add(turn.now.steady - read.started);
+          read.latency->Add(turn.now.steady - read.started);
           if (!Hold(turn, id, read, reply.record ? reply.record->size() : 0)) return;
         }
         read.gather.Answer(turn, id, from, std::move(reply));
@@ -209,6 +209,7 @@ void Coordinator::OnTimer(const Turn& turn, OpId id) {
 void Coordinator::OnTimer(const Turn& turn, OpId id, WriteOp& op) {
   if (turn.now.steady < op.deadline) {
     if (op.In<WriteOp::AwaitingLayout>()) return BeginAnew(turn, id);
+    if (op.In<WriteOp::Replicating>()) return SendToSpared(turn, id, op);
     const auto* const reading = op.In<WriteOp::Reading>();
     if (reading == nullptr) return;
     if (turn.now.steady >= reading->optional_until.value_or(op.deadline))

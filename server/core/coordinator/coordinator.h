@@ -97,6 +97,7 @@ class Coordinator {
     GetCall call;
     Gather gather;
     Micros started;
+    LatencyQuantile* latency = nullptr;  // of reads like this one
     Micros deadline;
     VersionVector floor;            // the answer must cover this: the call's contexts
     bool behind = false;            // it begins anew, when this node has had time to learn the layout
@@ -169,6 +170,8 @@ class Coordinator {
              std::string context_after);
   absl::StatusOr<RecordBytes> BaseOf(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry*& row);
   void SendTo(const Turn& turn, OpId id, WriteOp& op, int slot);
+  bool Withholds(const Turn& turn, OpId id, WriteOp& op, int slot);
+  void SendToSpared(const Turn& turn, OpId id, WriteOp& op);
   void SettleWrite(const Turn& turn, OpId id, WriteOp& op);
   void EndWrite(const Turn& turn, OpId id);
   void FailWrite(const Turn& turn, OpId id, absl::Status status);
@@ -194,6 +197,7 @@ class Coordinator {
   void RefusePage(const Turn& turn, OpId id, PutPageOp& op, absl::Status status);
   // coordinator_read.cc
   void BeginRead(const Turn& turn, Origin origin, GetCall call, Micros deadline);
+  LatencyQuantile& LatencyOf(const Turn& turn, const ReplicaSet& readers, int need);
   void SettleRead(const Turn& turn, OpId id, ReadOp& op);
   void AskAgain(const Turn& turn, OpId id, uint64_t cut);
   void EndRead(const Turn& turn, OpId id, const absl::StatusOr<CutRecord>& merged);
@@ -292,6 +296,7 @@ class Coordinator {
   bool draining_ = false;
   FullPartitions full_;
   LatencyQuantile fetch_latency_;
+  LatencyQuantile far_fetch_latency_;  // of reads that need another region
   ReplicaRangesCache ranges_;
 };
 

@@ -73,12 +73,19 @@ void Coordinator::Extend(const Turn& turn, OpId id, WriteOp& op) {
   if (keyspace == nullptr) return;  // it was dropped
   auto& replicating = std::get<WriteOp::Replicating>(op.stage);
   Quorum& quorum = replicating.sent.quorum;
+  const std::string_view region = op.origin.region(turn);
+  if (!KnowsGroup(turn, *keyspace, region)) {  // The node that the client has asked has just left.
+    if (op.view->layout.fence == turn.view()->layout.fence) return;  // Its quorum includes this layout's.
+    Fail(turn, op.origin, OutcomeUnknown("the node that was asked has left the cluster"));
+    return EndWrite(turn, id);
+  }
+  replicating.spared = 0;
   const ReplicaSet old_replicas = op.replicas;
   const Quorum old_quorum = quorum;
   const Quorum::Slots to_resend = std::exchange(replicating.to_resend, 0);
   op.view = turn.view();
   op.keyspace = keyspace;
-  op.replicas = HoldersOf(turn, *keyspace, op.token, op.strict);
+  op.replicas = HoldersOf(turn, *keyspace, op.token, op.strict, region);
   // Too few that can be reached are no reason to give up: what was sent takes effect.
   PrepareQuorum(turn, op).IgnoreError();
   if (op.need.slots != op.replicas.first()) {  // there are fewer replicas now than must answer
@@ -94,6 +101,12 @@ void Coordinator::Extend(const Turn& turn, OpId id, WriteOp& op) {
       quorum.Yes(slot);
     } else if (sent && old_quorum.Answered(was)) {
       quorum.No(slot);
+    } else if (!sent && turn.layouts.Joins(op.replicas[slot]) && !turn.Up(op.replicas[slot])) {
+      // A newcomer gets its links only after the layout that adds it. SendToSpared waits for them, because
+      // this write can no longer be refused without effect.
+      if (replicating.spared == 0) AlarmAt(turn.now.steady + kLayoutPause, id);
+      replicating.spared |= 1u << slot;
+      replicating.to_resend |= 1u << slot;
     } else if (!sent && op.replicas[slot] != turn.self) {
       SendTo(turn, id, op, slot);
     }

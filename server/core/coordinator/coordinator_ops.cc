@@ -5,6 +5,7 @@
 
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/reason.h"
+#include "server/core/layout/machines/shared_machines.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -25,16 +26,16 @@ std::string CountText(const Quorum& quorum) {
   return std::to_string(quorum.acks()) + " of " + std::to_string(quorum.need()) + " replicas ";
 }
 
-// For each of `slots` that cannot be reached, the next of the layout's preference list that can.
+// For each of `slots` that cannot be reached, the next of its region's preference list that can.
 void StandIn(const Turn& turn, const View& view, Token token, Quorum::Slots slots, ReplicaSet& set) {
-  const std::span<const MemberIndex> preferences = view.ring.Preferences(token);
-  size_t next = 0;
   for (int slot = 0; slot < set.size(); ++slot) {
     if ((slots >> slot & 1) == 0 || turn.Up(set[slot])) continue;
-    const auto id = [&] { return view.ring.members()[preferences[next]].id; };
-    while (next < preferences.size() && (!turn.Up(id()) || set.SlotOf(id()) >= 0)) ++next;
-    if (next == preferences.size()) return;
-    set.StandIn(slot, id());
+    for (const MemberIndex member : view.ring.PreferencesIn(view.ring.RegionOf(set[slot]), token)) {
+      const NodeId id = view.ring.members()[member].id;
+      if (!turn.Up(id) || set.SlotOf(id) >= 0 || SharesMachine(turn.layouts, set, slot, id)) continue;
+      set.StandIn(slot, id);
+      break;
+    }
   }
 }
 
@@ -75,18 +76,34 @@ absl::Status ReadTimedOut(const Quorum& quorum) {
 }
 
 absl::StatusOr<int> NeededReplicas(const char* field, const std::optional<ReplicaCount>& asked,
-                                   const ReplicaCount& usual, const KeyspaceSpec& keyspace, int replicas) {
+                                   const ReplicaCount& usual, const KeyspaceSpec& keyspace, int replicas,
+                                   std::string_view region) {
+  const int n = keyspace.CopiesOfGroup(region);
   const ReplicaCount& count = asked ? *asked : usual;
-  if (absl::Status status = rules::CheckCount(field, count, keyspace.name, keyspace.n); !status.ok())
-    return status;
+  if (absl::Status status = rules::CheckCount(field, count, keyspace.name, n); !status.ok()) return status;
   const int need = CountOf(count, replicas);
   if (need == 0) {
     return WithAcks(absl::UnavailableError(std::string(field) + " is " + std::to_string(count.count) +
                                            " but the cluster has " + std::to_string(replicas) +
                                            " node(s); add nodes or ask for fewer replicas"),
-                    {0, CountOf(count, keyspace.n)});
+                    {0, CountOf(count, n)});
   }
   return need;
+}
+
+bool KnowsGroup(const Turn& turn, const KeyspaceSpec& keyspace, std::string_view region) {
+  if (!region.empty() || !turn.spans_regions()) return true;
+  const auto has_groups = [&](const View* view) {
+    const KeyspaceSpec* const there = view == nullptr ? nullptr : view->Keyspace(keyspace.id);
+    return there != nullptr && view->ReplicationOf(*there).has_several_groups();
+  };
+  return !has_groups(turn.view().get()) && !has_groups(turn.layouts.other.get());
+}
+
+absl::Status GroupIsUnknown() {
+  return WithAcks(absl::UnavailableError("the keyspace has local quorums, and the node that was asked is no "
+                                         "member; nothing was changed. Ask a member in your region"),
+                  {0, 1});
 }
 
 const KeyspaceSpec& AsRead(const Turn& turn, const KeyspaceSpec& keyspace) {
@@ -94,25 +111,27 @@ const KeyspaceSpec& AsRead(const Turn& turn, const KeyspaceSpec& keyspace) {
   return read == nullptr ? keyspace : *read;
 }
 
-ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict) {
-  ReplicaSet readers = ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), token);
+ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
+                     std::string_view region) {
+  ReplicaSet readers = ReplicaSet::ToRead(*turn.reads(), AsRead(turn, keyspace), token, region);
   if (!strict && !keyspace.strict) StandIn(turn, *turn.reads(), token, readers.first(), readers);
   return readers;
 }
 
-ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict) {
-  ReplicaSet holders = ReplicaSet::Of(*turn.view(), keyspace, token);
+ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
+                     std::string_view region) {
+  ReplicaSet holders = ReplicaSet::ToWrite(*turn.view(), keyspace, token, region);
   const bool sloppy = !strict && !keyspace.strict;
   Quorum::Slots by_other = 0;
   const View* const other = turn.layouts.other.get();
   if (const KeyspaceSpec* there = other == nullptr ? nullptr : other->Keyspace(keyspace.id)) {
-    holders.Join(ReplicaSet::Of(*other, *there, token));
+    holders.Join(ReplicaSet::ToWrite(*other, *there, token, region));
     // An old member stands in for an old replica. After an abort, nobody would wait for a newcomer's hints.
-    const auto only_other = static_cast<Quorum::Slots>(~holders.first());
+    const Quorum::Slots only_other = holders.second() & ~holders.first();
     by_other = turn.view()->layout.abort ? only_other : holders.second();
     if (sloppy) StandIn(turn, *other, token, by_other, holders);
   }
-  if (sloppy) StandIn(turn, *turn.view(), token, static_cast<Quorum::Slots>(~by_other), holders);
+  if (sloppy) StandIn(turn, *turn.view(), token, holders.first() & ~by_other, holders);
   return holders;
 }
 
@@ -207,7 +226,8 @@ std::string DescribeMissing(const Turn& turn, const ReplicaSet& replicas, Quorum
   return std::to_string(need) + " of " + size + " replicas are needed but only " + std::to_string(reachable) +
          " can be reached" +
          (fallbacks > 0 ? ", and " + std::to_string(fallbacks) + " fallback node(s)" : std::string()) +
-         " (down: " + missing + ")";
+         " (down: " + missing + ")" +
+         (turn.layouts.machines != nullptr ? ", and no two copies may count on one machine" : "");
 }
 
 }  // namespace gyre

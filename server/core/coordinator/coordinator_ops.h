@@ -5,6 +5,7 @@
 #include <absl/status/statusor.h>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "server/core/layout/layout.h"
 #include "server/core/layout/quorum.h"
@@ -29,15 +30,25 @@ absl::Status NotSeenYet();
 
 // The number of replicas that must answer: what was asked for, else what the keyspace says. INVALID_ARGUMENT
 // naming `field` when it can never be; UNAVAILABLE when the cluster has fewer nodes than that now.
-// `replicas`: how many replicas the key has.
+// `replicas`: how many replicas the key has in the group of `region`, which is Origin::region.
 absl::StatusOr<int> NeededReplicas(const char* field, const std::optional<ReplicaCount>& asked,
-                                   const ReplicaCount& usual, const KeyspaceSpec& keyspace, int replicas);
+                                   const ReplicaCount& usual, const KeyspaceSpec& keyspace, int replicas,
+                                   std::string_view region);
+// False if it matters from which region a call comes, and that is not known. W3 was removed, and a client in
+// the west still asks it. If that get went to the home, it would miss the puts that the west has
+// acknowledged.
+bool KnowsGroup(const Turn& turn, const KeyspaceSpec& keyspace, std::string_view region);
+// UNAVAILABLE with counts, for that case.
+absl::Status GroupIsUnknown();
 
 // Who answers for a key, and who must be told of it: the replicas by the layout that is read by, and by all
 // that are active. Unless `strict`, for each that cannot be reached the next node of the preference list that
 // can stands in, as far as there are such nodes (a sloppy quorum: DeCandia et al., "Dynamo", section 4.6).
-ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict);
-ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict);
+// Only the group of `region` is read, counts, and gets fallbacks, each from the region of its replica.
+ReplicaSet ReadersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
+                     std::string_view region);
+ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token, bool strict,
+                     std::string_view region);
 
 // The keyspace as the layout has it that is read by: its n may be another there.
 const KeyspaceSpec& AsRead(const Turn& turn, const KeyspaceSpec& keyspace);

@@ -89,11 +89,17 @@ absl::Status Coordinator::PreparePage(const Turn& turn, PutPageOp& op) const {
   }
   op.replicas = ReplicaSet::OfMembers(*turn.view(), holders);
   if (op.replicas.SlotOf(turn.self) < 0) return TakesNoPage("it is not a replica of the keys");
-  const int need = CountOf(keyspace.w, op.replicas.size());
-  const auto up = std::ranges::count_if(op.replicas.ids(), [&](NodeId node) { return turn.Up(node); });
+  const std::string_view region = op.origin.region(turn);
+  const Replication group = replication.GroupOf(region);
+  const Quorum::Slots slots = replication.SlotsOfGroup(region);
+  const int need = CountOf(keyspace.w, static_cast<int>(group.copies()));
+  int up = 0;
+  for (int slot = 0; slot < op.replicas.size(); ++slot) {
+    if ((slots >> slot & 1) != 0 && turn.Up(op.replicas[slot])) ++up;
+  }
   if (need == 0 || up < need) return TakesNoPage("too few replicas are up");
-  op.quorum = Quorum(op.replicas.size(), need);
-  op.vacant = Quorum(op.replicas.size(), ReadersBeforeRestore(replication));
+  op.quorum = Quorum(op.replicas.size(), {slots, static_cast<uint8_t>(need)}, {});
+  op.vacant = Quorum(op.replicas.size(), ReadersBeforeRestore(group));
   return absl::OkStatus();
 }
 
@@ -126,7 +132,9 @@ void Coordinator::OtherProbed(const Turn& turn, NodeId from, OpId id, PutPageOp&
 
 void Coordinator::ProbePage(const Turn& turn, OpId id, PutPageOp& op) {
   if (!op.vacant.all_answered()) return;
-  if (op.vacant.verdict() != Verdict::kMet)
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(op.origin.keyspace);
+  if (op.vacant.verdict() != Verdict::kMet ||
+      (keyspace != nullptr && UnreadRegion(*turn.view(), *keyspace, op.replicas.ids(), op.vacant)))
     return RefusePage(turn, id, op, TakesNoPage("too few replicas can be read"));
   if (replica_.probes().full())
     return RefusePage(turn, id, op, TakesNoPage("too many pages wait for its disk"));

@@ -6,6 +6,7 @@
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/message/far_replicas.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 
@@ -32,9 +33,11 @@ void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micro
   }
   if (absl::Status status = CheckKey(call.key); !status.ok()) return Fail(turn, origin, std::move(status));
   const Token token = (*keyspace)->partition.TokenOf(call.key);
-  const ReplicaSet replicas = ReadersOf(turn, **keyspace, token, call.strict);
+  const std::string_view region = origin.region(turn);
+  if (!KnowsGroup(turn, **keyspace, region)) return Fail(turn, origin, GroupIsUnknown());
+  const ReplicaSet replicas = ReadersOf(turn, **keyspace, token, call.strict, region);
   const absl::StatusOr<int> need =
-      NeededReplicas("r", call.r, (*keyspace)->r, AsRead(turn, **keyspace), replicas.size());
+      NeededReplicas("r", call.r, (*keyspace)->r, AsRead(turn, **keyspace), replicas.size(), region);
   if (!need.ok()) return Fail(turn, origin, need.status());
   if (call.contexts.size() > GetCall::kContextsMax) {
     return Fail(
@@ -51,9 +54,10 @@ void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micro
   }
   const OpId id = origin.op = next_op_++;
   std::string row_key = MakeRowKey((*keyspace)->id, token.value, call.key);
+  LatencyQuantile& latency = LatencyOf(turn, replicas, *need);
   // Most end before their hedge: only that sets the alarm of the deadline.
   const Micros alarm =
-      *need < replicas.size() ? std::min(turn.now.steady + fetch_latency_.p95(), deadline) : deadline;
+      *need < replicas.size() ? std::min(turn.now.steady + latency.p95(), deadline) : deadline;
   ReadOp& op = Add(id,
                    ReadOp{.origin = origin,
                           .view = turn.view(),
@@ -61,12 +65,19 @@ void Coordinator::BeginRead(const Turn& turn, Origin origin, GetCall call, Micro
                           .call = std::move(call),
                           .gather = Gather(replicas, *need, std::move(row_key)),
                           .started = turn.now.steady,
+                          .latency = &latency,
                           .deadline = deadline,
                           .floor = std::move(floor),
                           .held = HeldBytes(&answer_bytes_)},
                    alarm);
   op.gather.Start(turn, id, replica_.cuts());
   SettleRead(turn, id, op);
+}
+
+// With one estimate for both, local reads would hedge too late, or global ones always.
+LatencyQuantile& Coordinator::LatencyOf(const Turn& turn, const ReplicaSet& readers, int need) {
+  const bool crosses = turn.spans_regions() && NeedsFarReplicas(turn, readers, Quorum(readers.size(), need));
+  return crosses ? far_fetch_latency_ : fetch_latency_;
 }
 
 // Counts an answer that `op` is to hold. False where there is no room for it: then the operation has ended,

@@ -140,6 +140,7 @@ void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceS
   if (!command.ok()) return Fail(turn, origin, command.status());
 
   // All go to the first replica that is up, so that two compete only while they disagree on who that is.
+  // The replicas in the keyspace's home come first.
   const Token token = keyspace.partition.TokenOf(call.key);
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
   const int majority = Majority(replicas.size());

@@ -37,11 +37,14 @@ void Coordinator::BeginScan(const Turn& turn, Origin origin, ScanCall call, Micr
 void Coordinator::ReadRanges(const Turn& turn, ScanOp next, bool wide) {
   const KeyspaceSpec& keyspace = *next.keyspace;
   const KeyspaceSpec& read = AsRead(turn, keyspace);
+  const std::string_view region = next.origin.region(turn);
+  if (!KnowsGroup(turn, keyspace, region)) return Fail(turn, next.origin, GroupIsUnknown());
   ScanCall call = next.call;
   do {
-    absl::StatusOr<ScanPlan> plan = PlanScan(call, read, turn.reads(), ranges_);
+    absl::StatusOr<ScanPlan> plan = PlanScan(call, read, turn.reads(), region, ranges_);
     if (!plan.ok()) return Fail(turn, next.origin, plan.status());
-    const absl::StatusOr<int> need = NeededReplicas("r", call.r, keyspace.r, read, plan->replicas.size());
+    const absl::StatusOr<int> need =
+        NeededReplicas("r", call.r, keyspace.r, read, plan->replicas.size(), region);
     if (!need.ok()) return Fail(turn, next.origin, need.status());
     if (plan->page.after >= plan->page.end) break;
     next.page.Limit(plan->page);

@@ -1,9 +1,11 @@
 // Puts and deletes: from the record to the answer, and to the hints for those who did not take it.
+#include <bit>
 #include <utility>
 
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/coordinator.h"
 #include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/message/far_replicas.h"
 #include "storage/format/record_codec.h"
 
 namespace gyre {
@@ -33,11 +35,46 @@ void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
     sent.quorum.No(slot);
     return;
   }
+  if (turn.IsFar(op.replicas[slot]) && Withholds(turn, id, op, slot)) return;
   turn.Send(op.replicas[slot], id,
             peer::StoreRow{.row_key = op.row_key,
                            .record = sent.record,
                            .cut = op.own_key == op.row_key ? replica_.holdings().read_cut(op.row_key) : 0,
                            .hint_for = op.replicas.hint_for(slot)});
+}
+
+// A copy that no quorum waits for stays off a link that is full. EndWrite stores a hint instead.
+bool Coordinator::Withholds(const Turn& turn, OpId id, WriteOp& op, int slot) {
+  constexpr Micros kNearPatience = Millis(200);
+  auto& replicating = std::get<WriteOp::Replicating>(op.stage);
+  Quorum& quorum = replicating.sent.quorum;
+  const Quorum::Slots bit = 1u << slot;
+  LinkPace& pace = turn.PaceOf(op.replicas[slot]);
+  const bool late = pace.IsLate(turn.now.steady);
+  if (!op.replicas.Counts(slot) && (late || !pace.Admits())) {
+    quorum.No(slot);
+  } else if (late && (replicating.spared & bit) == 0 && !NeedsFarReplicas(turn, op.replicas, quorum)) {
+    if (replicating.spared == 0) AlarmAt(turn.now.steady + kNearPatience, id);
+    replicating.spared |= bit;
+  } else {
+    pace.Spend(op.row_key.size() + replicating.sent.record->size());
+    return false;
+  }
+  replicating.to_resend |= bit;  // It may count by the next layout.
+  return true;
+}
+
+void Coordinator::SendToSpared(const Turn& turn, OpId id, WriteOp& op) {
+  auto& replicating = std::get<WriteOp::Replicating>(op.stage);
+  for (int slot = 0; slot < op.replicas.size(); ++slot) {
+    const NodeId node = op.replicas[slot];
+    if ((replicating.spared >> slot & 1) == 0 || (turn.layouts.Joins(node) && !turn.Up(node))) continue;
+    SendTo(turn, id, op, slot);
+    replicating.spared &= ~(1u << slot);
+    replicating.to_resend &= ~(1u << slot);
+  }
+  if (replicating.spared != 0) AlarmAt(turn.now.steady + kLayoutPause, id);
+  SettleWrite(turn, id, op);
 }
 
 void Coordinator::StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId id,
@@ -69,7 +106,7 @@ void Coordinator::StoreReply(const Turn& turn, NodeId from, uint64_t fence, OpId
 
 void Coordinator::SettleWrite(const Turn& turn, OpId id, WriteOp& op) {
   auto& replicating = std::get<WriteOp::Replicating>(op.stage);
-  const Quorum& quorum = replicating.sent.quorum;
+  Quorum& quorum = replicating.sent.quorum;
   if (quorum.verdict() == Verdict::kPending) return;
   if (quorum.verdict() == Verdict::kMet) {
     int fallbacks = 0;
@@ -86,6 +123,8 @@ void Coordinator::SettleWrite(const Turn& turn, OpId id, WriteOp& op) {
   } else {
     Fail(turn, op.origin, WriteLost(quorum));
   }
+  for (Quorum::Slots left = replicating.spared; left != 0; left &= left - 1)
+    quorum.No(std::countr_zero(left));
   if (quorum.all_answered() || draining_) return EndWrite(turn, id);
   op.stage = WriteOp::Lingering{std::move(replicating.sent)};
   Linger(turn, id, op.sent()->record->size());

@@ -34,6 +34,17 @@ absl::Status KnowsNoConditions(const KeyspaceSpec& keyspace) {
                                     "gyre keyspace create NAME --conflict linearizable");
 }
 
+absl::Status ContextIsFromFuture(const WriteOp& op) {
+  if (op.view->ReplicationOf(*op.keyspace).has_several_groups()) {
+    return WithAcks(
+        absl::UnavailableError("context is from the future: no replica in this region has seen what it "
+                               "claims; nothing was changed. Try again, or read the key here"),
+        {0, op.need.need});
+  }
+  return absl::InvalidArgumentError(
+      "context is from the future: no replica has seen what it claims. Read the key again");
+}
+
 absl::Status TakeContext(const std::optional<std::string>& encoded, WriteOp& op) {
   if (!encoded) return absl::OkStatus();
   absl::StatusOr<CausalContext> context = DecodeContext(*encoded, op.keyspace->id, op.key());
@@ -67,24 +78,28 @@ void Coordinator::RouteWrite(const Turn& turn, Pool<Op>::Pointer made) {
   const Origin& origin = op.origin;
   op.token = op.keyspace->partition.TokenOf(op.key());
   op.row_key = MakeRowKey(op.keyspace->id, op.token.value, op.key());
-  op.replicas = HoldersOf(turn, *op.keyspace, op.token, op.strict);
+  const std::string_view region = origin.region(turn);
+  if (!KnowsGroup(turn, *op.keyspace, region)) return Fail(turn, origin, GroupIsUnknown());
+  op.replicas = HoldersOf(turn, *op.keyspace, op.token, op.strict, region);
   if (absl::Status status = PrepareQuorum(turn, op); !status.ok())
     return Fail(turn, origin, std::move(status));
-  // A primary, or where none is up, who stands in for one.
+  // A primary of the call's group, or where none is up, who stands in for one.
   const int own = op.replicas.SlotOf(turn.self);
   // Of those that are up, one whose clock is right.
   const bool hand_on = clock_is_off_ && !origin.forwarded_by;
   // And one that holds the key: a new replica, while it fetches, would have to read it from the others.
   const bool moving = turn.layouts.moving();
   const ReplicaSet readers =
-      moving ? ReplicaSet::Of(*turn.reads(), AsRead(turn, *op.keyspace), op.token) : ReplicaSet();
+      moving ? ReplicaSet::ToRead(*turn.reads(), AsRead(turn, *op.keyspace), op.token, region) : ReplicaSet();
   const auto rank = [&](int slot) {
+    if (!op.replicas.Counts(slot)) return 8;
     return (op.replicas.hint_for(slot) ? 4 : 0) + (moving && readers.SlotOf(op.replicas[slot]) < 0 ? 2 : 0) +
            (hand_on && slot == own ? 1 : 0);
   };
+  const auto order = [&](int slot) { return std::pair(rank(slot), turn.IsFar(op.replicas[slot])); };
   int best = -1;
   for (int slot = 0; slot < op.replicas.size(); ++slot) {
-    if (turn.Up(op.replicas[slot]) && (best < 0 || rank(slot) < rank(best))) best = slot;
+    if (turn.Up(op.replicas[slot]) && (best < 0 || order(slot) < order(best))) best = slot;
   }
   assert(best >= 0);  // enough of them are up
   const bool coordinates = own >= 0 && rank(own) <= rank(best);
@@ -138,8 +153,8 @@ absl::Status Coordinator::Prepare(const Turn&, WriteOp& op, const DeleteCall& de
 // How many of `replicas` must confirm, by each active layout; whether so many can be reached.
 absl::Status Coordinator::PrepareQuorum(const Turn& turn, WriteOp& op) const {
   const ReplicaSet& replicas = op.replicas;
-  const absl::StatusOr<int> need =
-      NeededReplicas("w", op.w, op.keyspace->w, *op.keyspace, std::popcount(replicas.first()));
+  const absl::StatusOr<int> need = NeededReplicas("w", op.w, op.keyspace->w, *op.keyspace,
+                                                  std::popcount(replicas.first()), op.origin.region(turn));
   if (!need.ok()) return need.status();
   op.need = {replicas.first(), static_cast<uint8_t>(*need)};
   op.need_other = {};
@@ -208,12 +223,7 @@ void Coordinator::Resume(const Turn& turn, OpId id) {
                          (put && put->keep_expiry);
   if (!found.record && (must_read || MayLackLastWrite(*op) || MayLoseByTime(turn, *op, record)))
     return ReadBeforeWrite(turn, id, *op, must_read);
-  if (from_future) {
-    return FailWrite(
-        turn, id,
-        absl::InvalidArgumentError(
-            "context is from the future: no replica has seen what it claims. Read the key again"));
-  }
+  if (from_future) return FailWrite(turn, id, ContextIsFromFuture(*op));
   if (op->is_retry() && EndsAsRetry(turn, id, *op, *row, *base, record)) return;
   // Before the actor mints for this row, it must be known whether the row holds all that the actor minted for
   // it.
@@ -357,7 +367,7 @@ void Coordinator::StoreChanged(const Turn& turn, OpId id, WriteOp& op, RowTable:
   if (bytes->size() > limits_.record_bytes && bytes->size() > bytes_before) {
     return FailWrite(turn, id, rules::RecordTooLarge(bytes->size()));
   }
-  if (op.own_key != op.row_key && !replica_.HintFits(op.own_key, row, bytes)) {
+  if (op.own_key != op.row_key && !replica_.HintFits(turn, op.own_key, row, bytes)) {
     return FailWrite(
         turn, id,
         absl::ResourceExhaustedError(

@@ -9,6 +9,24 @@
 #include "storage/format/context_codec.h"
 
 namespace gyre {
+namespace {
+
+absl::Status CheckRegionsRead(const WriteOp& op) {
+  const auto& reading = std::get<WriteOp::Reading>(op.stage);
+  const KeyspaceSpec* const keyspace = op.restores ? reading.view->Keyspace(op.keyspace->id) : nullptr;
+  if (keyspace == nullptr) return absl::OkStatus();
+  const Fanout& fanout = reading.gather->fanout();
+  const auto region = UnreadRegion(*reading.view, *keyspace, fanout.replicas().ids(), fanout.quorum());
+  if (!region) return absl::OkStatus();
+  return WithAcks(
+      absl::UnavailableError("a restore must not replace newer values, and too few replicas in region " +
+                             std::string(*region) +
+                             " can be read to rule that out; nothing was changed. "
+                             "Try again when they are back, or give them up"),
+      {0, op.need.need});
+}
+
+}  // namespace
 
 // A put without a context replaces what its coordinator holds, and around a restart that may be too little.
 bool Coordinator::MayLackLastWrite(const WriteOp& op) const {
@@ -29,12 +47,16 @@ bool Coordinator::MayLoseByTime(const Turn& turn, const WriteOp& op, const Recor
 
 // A read that is not `needed` must not make the write fail: with W = 1 it goes on without any peer.
 void Coordinator::ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool needed) {
-  const ReplicaSet readers = ReadersOf(turn, *op.keyspace, op.token, op.strict);
-  const int need = op.restores ? ReadersBeforeRestore(turn.reads()->ReplicationOf(AsRead(turn, *op.keyspace)))
+  const std::string_view region = op.origin.region(turn);
+  const KeyspaceSpec& keyspace = AsRead(turn, *op.keyspace);
+  const ReplicaSet readers = op.restores ? ReplicaSet::Of(*turn.reads(), keyspace, op.token)
+                                         : ReadersOf(turn, *op.keyspace, op.token, op.strict, region);
+  const int need = op.restores ? ReadersBeforeRestore(turn.reads()->ReplicationOf(keyspace).GroupOf(region))
                                : Majority(readers.size());
   WriteOp::Reading reading = {std::make_unique<Gather>(readers, need, op.row_key,
                                                        op.is_retry() ? op.put()->write_id : WriteId{},
                                                        op.keyspace->conflict == ConflictRule::kSiblings)};
+  if (op.restores) reading.view = turn.reads();
   if (!needed) {
     reading.optional_until =
         turn.now.steady + std::min(Seconds(1), Micros{(op.deadline - turn.now.steady).value / 4});
@@ -43,7 +65,7 @@ void Coordinator::ReadBeforeWrite(const Turn& turn, OpId id, WriteOp& op, bool n
   reading.gather->Start(turn, id, replica_.cuts());
   for (int i = 0; op.restores && i < readers.size(); ++i) reading.gather->AskNext(turn, id);
   op.stage = std::move(reading);
-  AlarmAt(turn.now.steady + fetch_latency_.p95(), id);
+  AlarmAt(turn.now.steady + LatencyOf(turn, readers, need).p95(), id);
   SettleGather(turn, id, op);
 }
 
@@ -61,6 +83,7 @@ void Coordinator::SettleGather(const Turn& turn, OpId id, WriteOp& op) {
                               {fanout.quorum().acks(), need}));
   }
   if (op.restores && fanout.waiting()) return;  // A write with W = 1 may be on any replica.
+  if (absl::Status status = CheckRegionsRead(op); !status.ok()) return FailWrite(turn, id, std::move(status));
   if (gather.MustAskAgain()) return AskAgain(turn, id, gather.highest_cut());
   absl::StatusOr<CutRecord> found = gather.Merged(op.keyspace->conflict);
   if (!found.ok()) return FailWrite(turn, id, found.status());

@@ -31,12 +31,14 @@ class Fanout {
   }
 
   // Asks one replica more (a hedge, or in place of one that failed), if there is one that was not asked: this
-  // node first, fallbacks last, and of the others last who was slow lately.
+  // node first, and fallbacks last. Of the others, those in this region come first, and among equals those
+  // that were not slow lately.
   void AskNext(const Turn& turn, auto ask) {
     const auto rank = [&](int slot) {
       const NodeId node = replicas_[slot];
       const int kind = replicas_.hint_for(slot) ? 2 : node == turn.self ? 0 : 1;
-      return std::tuple(kind, turn.laggards.Has(node, turn.now.steady), PlaceAt(turn.now.steady, node));
+      return std::tuple(kind, turn.IsFar(node), turn.laggards.Has(node, turn.now.steady),
+                        PlaceAt(turn.now.steady, node));
     };
     int next = -1;
     decltype(rank(0)) best;

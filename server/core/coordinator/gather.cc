@@ -46,7 +46,7 @@ Verdict Gather::Answer(const Turn& turn, OpId op, NodeId from, peer::FetchReply 
     if (const Version* const version = FindWrite(record, write_id_)) recall_.held = version->dot;
   }
   records_[static_cast<size_t>(slot)] = {std::move(reply.record), reply.cut};
-  good_ = static_cast<uint8_t>(good_ | 1u << slot);
+  good_ |= 1u << slot;
   return fanout_.Yes(turn, slot);
 }
 
@@ -64,7 +64,11 @@ absl::StatusOr<CutRecord> Gather::Merged(ConflictRule rule) const {
   return current ? *std::move(current) : outdated.value_or(CutRecord{});
 }
 
-uint64_t Gather::highest_cut() const { return std::ranges::max_element(records_, {}, &CutRecord::cut)->cut; }
+uint64_t Gather::highest_cut() const {
+  return std::ranges::max_element(records_.begin(), records_.begin() + fanout_.replicas().size(), {},
+                                  &CutRecord::cut)
+      ->cut;
+}
 
 bool Gather::MustAskAgain() const {
   if (highest_cut() <= highest_) return false;

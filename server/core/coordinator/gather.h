@@ -65,7 +65,7 @@ class Gather {
   uint64_t forgotten_ = 0;  // these two as in Cuts, at the start
   uint64_t highest_ = 0;
   bool marks_ = true;
-  uint8_t good_ = 0;  // bit per slot: records_ holds its answer
+  Quorum::Slots good_ = 0;  // bit per slot: records_ holds its answer
   std::array<CutRecord, Quorum::kReplicasMax> records_;
 };
 

@@ -2,8 +2,9 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
-#include "server/core/message/message.h"
+#include "server/core/message/turn.h"
 
 namespace gyre {
 
@@ -17,6 +18,12 @@ struct Origin {
   uint32_t keyspace = 0;  // once it is found
   Micros arrived;
   OpId op = 0;  // what works on it here, once something does
+
+  // The region of the node that the client has asked. It decides which replicas count (ring/replication.h).
+  // Empty if that node is no member, or the cluster has no regions.
+  std::string_view region(const Turn& turn) const {
+    return turn.layouts.RegionOf(forwarded_by ? forwarded_by : turn.self);
+  }
 
   static Origin OfClient(const ClientCall& call);
   static Origin OfPeer(const FromPeer& input, const Call& call);

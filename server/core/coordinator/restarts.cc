@@ -73,7 +73,7 @@ std::vector<NodeId> Restarts::stopping_peers() const {
 
 bool Restarts::Unsettles(const ReplicaSet& replicas) const {
   for (int slot = 0; !unsteady_.empty() && slot < replicas.size(); ++slot) {
-    if (unsteady_.contains(replicas.primary(slot))) return true;
+    if (replicas.Counts(slot) && unsteady_.contains(replicas.primary(slot))) return true;
   }
   return false;
 }

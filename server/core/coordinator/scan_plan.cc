@@ -23,7 +23,7 @@ std::string BehindAllWith(std::string prefix) {
 }
 
 absl::StatusOr<ScanPlan> PlanPartition(const ScanCall& call, const KeyspaceSpec& keyspace, const View& view,
-                                       std::string_view partition) {
+                                       std::string_view region, std::string_view partition) {
   const ScanCall::Range range = call.range.value_or(ScanCall::Range{});
   const Token token = TokenOf(partition);
   const auto row_key = [&](std::string_view key) { return MakeRowKey(keyspace.id, token.value, key); };
@@ -45,7 +45,7 @@ absl::StatusOr<ScanPlan> PlanPartition(const ScanCall& call, const KeyspaceSpec&
       page.after = call.cursor + '\0';
     }
   }
-  return ScanPlan{.replicas = ReplicaSet::Of(view, keyspace, token), .page = std::move(page)};
+  return ScanPlan{.replicas = ReplicaSet::ToRead(view, keyspace, token, region), .page = std::move(page)};
 }
 
 // The row key behind which a page of the ring begins.
@@ -58,7 +58,8 @@ std::string StartOfPage(const ScanCall& call, const KeyspaceSpec& keyspace) {
 }  // namespace
 
 absl::StatusOr<ScanPlan> PlanScan(const ScanCall& call, const KeyspaceSpec& keyspace,
-                                  const std::shared_ptr<const View>& view, ReplicaRangesCache& ranges) {
+                                  const std::shared_ptr<const View>& view, std::string_view region,
+                                  ReplicaRangesCache& ranges) {
   RowKeyParts at = {.keyspace = keyspace.id};
   if (!call.cursor.empty() &&
       (!ParseRowKey(call.cursor, at) || at.keyspace != keyspace.id || call.cursor.size() > kRowKeyBytesMax)) {
@@ -70,13 +71,14 @@ absl::StatusOr<ScanPlan> PlanScan(const ScanCall& call, const KeyspaceSpec& keys
   if (absl::Status status = rules::CheckScan(scan, keyspace.name, keyspace.partition); !status.ok())
     return status;
   const std::string_view partition = keyspace.partition.PartitionOf(call.beginning());
-  if (!partition.empty()) return PlanPartition(call, keyspace, *view, partition);
+  if (!partition.empty()) return PlanPartition(call, keyspace, *view, region, partition);
   std::string after = StartOfPage(call, keyspace);
   ParseRowKey(after, at);
   const ReplicaRange& range = RangeHolding(ranges.Of(view, keyspace), Token{at.token});
   const bool last = range.whole() || range.end < Token{at.token} || range.end.value >= call.last_token;
   const std::string end = RowKeyCeiling(keyspace.id, last ? call.last_token : range.end.value);
-  return ScanPlan{.replicas = ReplicaSet::OfMembers(*view, range.members),
+  return ScanPlan{.replicas = keyspace.local_quorums ? ReplicaSet::ToRead(*view, keyspace, range.end, region)
+                                                     : ReplicaSet::OfMembers(*view, range.members),
                   .page = {.after = std::move(after), .end = end},
                   .next_range = last ? "" : end};
 }

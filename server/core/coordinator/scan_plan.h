@@ -17,8 +17,9 @@ struct ScanPlan {
 };
 
 // Of one partition where the call names one, else of one range of the ring. `keyspace`: as `view` has it.
-// INVALID_ARGUMENT names the field.
+// The replicas are the group of `region`. INVALID_ARGUMENT names the field.
 absl::StatusOr<ScanPlan> PlanScan(const ScanCall& call, const KeyspaceSpec& keyspace,
-                                  const std::shared_ptr<const View>& view, ReplicaRangesCache& ranges);
+                                  const std::shared_ptr<const View>& view, std::string_view region,
+                                  ReplicaRangesCache& ranges);
 
 }  // namespace gyre

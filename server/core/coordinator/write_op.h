@@ -29,6 +29,7 @@ struct WriteOp {
   struct Reading {
     std::unique_ptr<Gather> gather;             // large, and few writes need one
     std::optional<Micros> optional_until = {};  // set: the write can do without it, and does from then on
+    std::shared_ptr<const View> view = {};      // For a put that restores: the layout by which it reads.
   };
   // It begins anew in a moment. A replica knows a later layout, or what was read does not fit the own row
   // yet.
@@ -43,7 +44,8 @@ struct WriteOp {
   struct Replicating {
     Sent sent;
     std::string context_after;    // for the reply, encoded
-    Quorum::Slots to_resend = 0;  // refused by who knows a layout that this node does not
+    Quorum::Slots to_resend = 0;  // A new layout sends to these: they know it already, or were left out.
+    Quorum::Slots spared = 0;  // They count, but their link is late. They get it only if the near ones fail.
   };
   // It was replied to, and waits for the other replicas: who does not confirm is owed a hint.
   struct Lingering {

@@ -5,6 +5,7 @@
 #include <array>
 #include <cassert>
 #include <span>
+#include <string_view>
 
 #include "ring/ring.h"
 #include "server/core/layout/layout.h"
@@ -16,8 +17,22 @@ class ReplicaSet {
  public:
   ReplicaSet() = default;
 
+  // The replicas in all regions. All of them count.
   static ReplicaSet Of(const View& view, const KeyspaceSpec& keyspace, Token token) {
     return OfMembers(view, view.ReplicationOf(keyspace).HoldersOf(token));
+  }
+  // Those that answer a read whose client has asked a node of `region`.
+  static ReplicaSet ToRead(const View& view, const KeyspaceSpec& keyspace, Token token,
+                           std::string_view region) {
+    return OfMembers(view, view.ReplicationOf(keyspace).GroupOf(region).HoldersOf(token));
+  }
+  // The replicas in all regions, of which only that group counts.
+  static ReplicaSet ToWrite(const View& view, const KeyspaceSpec& keyspace, Token token,
+                            std::string_view region) {
+    const Replication replication = view.ReplicationOf(keyspace);
+    ReplicaSet set = OfMembers(view, replication.HoldersOf(token));
+    set.first_ = replication.SlotsOfGroup(region);
+    return set;
   }
   // REQUIRES: at most Quorum::kReplicasMax.
   static ReplicaSet OfMembers(const View& view, std::span<const MemberIndex> members) {
@@ -37,13 +52,14 @@ class ReplicaSet {
         slot = size_++;
         ids_[static_cast<size_t>(slot)] = node;
       }
-      second_ = static_cast<Quorum::Slots>(second_ | 1u << slot);
+      if (other.InFirst(other.SlotOf(node))) second_ |= 1u << slot;
     }
   }
-  // The slots by the layout that it was made of, and by the one that joined: none, or all of that.
+  // The slots that count by the layout that it was made of, and by the one that has joined, if any.
   Quorum::Slots first() const { return first_; }
   Quorum::Slots second() const { return second_; }
   bool InFirst(int slot) const { return (first_ >> slot & 1) != 0; }
+  bool Counts(int slot) const { return ((first_ | second_) >> slot & 1) != 0; }
 
   // `node` takes the place of the primary in `slot`: it is a fallback, which holds a hint for it.
   void StandIn(int slot, NodeId node) {

@@ -4,14 +4,21 @@
 #include <algorithm>
 
 namespace gyre {
+namespace {
 
 // A probe's operation is the time at which it was sent, so unanswered probes take no memory.
+void SendProbe(Micros now, NodeId node, Outbox& out) {
+  out.sends.emplace_back(node, OfKind(OpKind::kHandoff, static_cast<OpId>(now.value)), peer::CompareSums{});
+}
+
+}  // namespace
+
 bool Links::IsLost(Micros now, NodeId node, Micros sent_at, Outbox& out) {
   Link& link = links_[node];
   if (sent_at < link.drained_before || now >= sent_at + kSilenceMax) return true;
   if (now < link.next_probe_at) return false;
   link.next_probe_at = now + kProbeEvery;
-  out.sends.emplace_back(node, OfKind(OpKind::kHandoff, static_cast<OpId>(now.value)), peer::CompareSums{});
+  SendProbe(now, node, out);
   return false;
 }
 
@@ -19,11 +26,24 @@ void Links::ProbeAnswered(Micros now, NodeId node, OpId op) {
   const Micros sent_at = {static_cast<int64_t>(op - OfKind(OpKind::kHandoff, 0))};
   if (sent_at > now) return;  // It was sent before this machine's last boot.
   Link& link = links_[node];
+  if (link.pace) link.pace->ProbeAnswered(now, sent_at);
   if (link.first) {
     if (sent_at < link.first->answered_at + kTimeToWork) return;
     link.drained_before = link.first->sent_at;
   }
   link.first = {sent_at, now};
+}
+
+LinkPace& Links::PaceOf(Micros now, NodeId node, Outbox& out) {
+  std::optional<LinkPace>& pace = links_[node].pace;
+  if (!pace) pace.emplace();
+  if (pace->Advance(now)) SendProbe(now, node, out);
+  return *pace;
+}
+
+bool Links::IsBacklogged(Micros now, NodeId node) const {
+  const auto link = links_.find(node);
+  return link != links_.end() && link->second.pace && link->second.pace->IsBacklogged(now);
 }
 
 size_t Links::Window(NodeId node) const {

@@ -16,6 +16,7 @@
 #include <map>
 #include <optional>
 
+#include "server/core/message/link_pace.h"
 #include "server/core/message/message.h"
 
 namespace gyre {
@@ -42,6 +43,11 @@ class Links {
   // halves while they are late.
   void Answered(NodeId node, size_t bytes, Micros took);
 
+  // For a node of another region. It probes the link if that is due. Valid until the link breaks.
+  LinkPace& PaceOf(Micros now, NodeId node, Outbox& out);
+  // As LinkPace::IsBacklogged. Never true within a region.
+  bool IsBacklogged(Micros now, NodeId node) const;
+
   void Broken(NodeId node) { links_.erase(node); }
 
  private:
@@ -57,6 +63,7 @@ class Links {
     Micros next_probe_at;
     std::optional<Probe> first;
     Micros drained_before;  // Each earlier request is answered or lost.
+    std::optional<LinkPace> pace;
   };
 
   std::map<NodeId, Link> links_;

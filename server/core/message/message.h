@@ -142,6 +142,7 @@ struct CompareSumsReply {
   bool filling = false;           // the receiver has lost its store
   bool knows_blocks = false;      // Always set. Only nodes of 0.4 read it.
   bool streamed_to = false;       // its rows are arriving in bulk: to compare now would send them twice
+  bool backlogged = false;        // as LinkPace says of its link to the asker
 };
 struct RowDigest {
   std::string row_key;
@@ -154,6 +155,7 @@ struct CompareRows {
   std::vector<RowDigest> rows;  // all that the sender has in between
   bool give_only = false;       // it will drop them: only what the receiver lacks travels
   uint64_t newer_than = 0;      // as in FetchPage, for both sides
+  bool quick = false;           // See quick_comparisons.h.
 };
 struct CompareRowsReply {
   absl::StatusCode code = absl::StatusCode::kOk;  // ABORTED, RESOURCE_EXHAUSTED: later

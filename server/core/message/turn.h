@@ -26,6 +26,19 @@ struct Turn {
   // By which rows are read and compared.
   const std::shared_ptr<const View>& reads() const { return layouts.reads(); }
   bool Up(NodeId node) const { return up.contains(node); }
+  // Whether an active layout has members in several regions.
+  bool spans_regions() const {
+    const auto spans = [](const View* layout) {
+      return layout != nullptr && layout->layout.regions.size() > 1;
+    };
+    return spans(layouts.view.get()) || spans(layouts.other.get());
+  }
+  // Whether `node` is in another region than this one. Nodes that are no members count as a region.
+  bool IsFar(NodeId node) const {
+    return spans_regions() && layouts.RegionOf(node) != layouts.RegionOf(self);
+  }
+  // REQUIRES: IsFar(node).
+  LinkPace& PaceOf(NodeId node) const { return links.PaceOf(now.steady, node, out); }
   // As Links::IsLost. Background work sends a request again only after this.
   bool IsLost(NodeId node, Micros sent_at) const {
     return node == self || !Up(node) || links.IsLost(now.steady, node, sent_at, out);

@@ -11,7 +11,9 @@ namespace gyre {
 
 void CatchUp::LayoutsChanged(const Turn& turn) {
   if (epoch_ != turn.view()->layout.epoch || moving_ != turn.layouts.moving()) return Plan(turn);
-  if (errand_ && !moving_) parts_.exchange.Ask(turn, *errand_);  // Movement has cancelled it, if it waited
+  if (moving_) return;
+  for (const auto& [id, errand] : errands_)
+    parts_.exchange.Ask(turn, errand);  // Movement has cancelled them.
 }
 
 void CatchUp::Plan(const Turn& turn) {
@@ -28,7 +30,7 @@ void CatchUp::Plan(const Turn& turn) {
                        last->layout.keyspaces == view.layout.keyspaces;
   if (!renewed) parts_.acceptor.CaughtUpIn({}, 0);
   if (registers_) neighbours_ = NeighboursOf(view, turn.self);
-  errand_.reset();
+  errands_.clear();
   question_ = 0;
   closed_ = false;
   if (!parts_.acceptor.forgot()) {
@@ -88,7 +90,7 @@ void CatchUp::Advance(const Turn& turn) {
       Ask(turn, Stage::kAsking);
     return;
   }
-  if (errand_) return;
+  if (!errands_.empty()) return;
   by_range_ = !AllAnswered(turn) || (!moving_ && parts_.replica.filling());
   if (by_range_) return AdvanceByRange(turn);
   closed_ = std::ranges::any_of(duties_, [&](const Duty& duty) { return IsHopeless(turn, duty); });
@@ -126,7 +128,7 @@ bool CatchUp::GoesByRange(const Turn& turn) const {
   if (WitnessesOf(turn) == Witnesses::kAllMembers) return false;
   if (parts_.replica.filling() && parts_.replica.holdings().full_ranges().empty()) return false;
   return std::ranges::any_of(turn.view()->layout.members, [&](const Member& member) {
-    return IsWitness(turn, member.id) && !turn.Up(member.id);
+    return IsWitness(turn, member.id) && (!turn.Up(member.id) || turn.IsFar(member.id));
   });
 }
 
@@ -200,29 +202,34 @@ void CatchUp::AcceptLoss(const Turn& turn) {
   }
 }
 
+// False: no comparison is under way.
 bool CatchUp::CompareNext(const Turn& turn) {
-  for (errand_duty_ = 0; errand_duty_ < duties_.size(); ++errand_duty_) {
-    const Duty& duty = duties_[errand_duty_];
-    if (IsMet(duty) || (by_range_ && !CanGoAhead(turn, duty))) continue;
+  const size_t at_once = turn.spans_regions() ? QuickComparisons::kAtOnce : 1;
+  for (Duty& duty : duties_) {
+    if (errands_.size() >= at_once) break;
+    if (duty.errand != 0 || IsMet(duty) || (by_range_ && !CanGoAhead(turn, duty))) continue;
     for (const NodeId node : duty.others) {
       if (!IsSource(duty, node) || IsAmong(duty.compared, node)) continue;
-      errand_ = {parts_.dropper.NewOp(), node, duty.keyspace, duty.range};
-      errand_->skips_unreadable = duty.loss_accepted;
-      parts_.exchange.Ask(turn, *errand_);
-      return true;
+      duty.errand = parts_.dropper.NewOp();
+      RepairTask& errand = errands_[duty.errand] = {duty.errand, node, duty.keyspace, duty.range};
+      errand.skips_unreadable = duty.loss_accepted;
+      parts_.exchange.Ask(turn, errand);
+      break;
     }
   }
-  return false;
+  return !errands_.empty();
 }
 
 void CatchUp::ErrandEnded(const Turn& turn, const Exchange::Outcome& end) {
-  const NodeId node = std::exchange(errand_, std::nullopt)->peer;
-  Duty& duty = duties_[errand_duty_];
+  const NodeId node = errands_.extract(end.id).mapped().peer;
+  const auto place = std::ranges::find(duties_, end.id, &Duty::errand);
+  Duty& duty = *place;
+  duty.errand = 0;
   if (!end.ok) {
     if (end.unreadable) duty.unreadable.insert(node);
     std::ranges::rotate(duty.others, duty.others.begin() + 1);  // another may do
     // The other ranges come first, so that one accepted loss covers all that are damaged.
-    std::ranges::rotate(duties_, duties_.begin() + static_cast<ptrdiff_t>(errand_duty_) + 1);
+    std::ranges::rotate(duties_, place + 1);
     advance_at_ = turn.now.steady + kRetryAfter;
     return;
   }
@@ -273,8 +280,9 @@ void CatchUp::PeerLost(NodeId node) {
 void CatchUp::Distrust(NodeId node) {
   for (Duty& duty : duties_) {
     if (!IsSource(duty, node)) std::erase(duty.compared, node);
+    if (duty.errand != 0 && !IsSource(duty, errands_.at(duty.errand).peer))
+      errands_.erase(std::exchange(duty.errand, 0));
   }
-  if (errand_ && !IsSource(duties_[errand_duty_], errand_->peer)) errand_.reset();
 }
 
 void CatchUp::Tell(const Turn& turn, NodeId node) {

@@ -7,9 +7,9 @@
 //   Checking    they say again that they vote, and their reach, of which the highest becomes its floor
 //
 // A node that forgot needs an answer from everybody who may count on its lost store: from all members, or
-// from its neighbours (Witnesses). While one of them is away, it goes through the same stages for the ranges
-// whose replicas all answer. That vote ends when the ring or the keyspaces change, because the lost store may
-// have voted by the next layout.
+// from its neighbours (Witnesses). While one of them is away or in another region, it goes through the same
+// stages for the ranges whose replicas all answer. That vote ends when the ring or the keyspaces change,
+// because the lost store may have voted by the next layout.
 //
 // Where too few voters are left, decided values may be gone. It then waits for an operator to accept that.
 // A voter that cannot read some rows of a range may have lost a decided value, too, and does not count there.
@@ -51,7 +51,7 @@ class CatchUp {
   void HeardOfEpoch(NodeId from, uint64_t epoch) { peers_[from].epoch = epoch; }
   void PeerUp(const Turn& turn, NodeId node);
   void PeerLost(NodeId node);
-  bool Owns(OpId errand) const { return errand_ && errand_->id == errand; }
+  bool Owns(OpId errand) const { return errands_.contains(errand); }
   void ErrandEnded(const Turn& turn, const Exchange::Outcome& end);
   // While closed: go on with what the replicas have that are left.
   void AcceptLoss(const Turn& turn);
@@ -77,6 +77,7 @@ class CatchUp {
     bool loss_accepted = false;
     std::set<NodeId> unreadable = {};  // voters that cannot read all of it
     bool votes = false;                // in this range, ahead of the others
+    OpId errand = 0;                   // its comparison that is under way
   };
   struct Peer {
     std::optional<uint64_t> epoch;
@@ -117,8 +118,7 @@ class CatchUp {
   std::vector<Duty> duties_;
   OpId question_ = 0;
   std::map<NodeId, Peer> peers_;
-  std::optional<RepairTask> errand_;
-  size_t errand_duty_ = 0;
+  std::map<OpId, RepairTask> errands_;  // One at a time, unless there are several regions.
   uint64_t floor_ = 0;
   bool closed_ = false;
   bool by_range_ = false;  // the comparisons under way are only for ranges that can go ahead

@@ -19,6 +19,7 @@ Movement::Movement(Replica& replica, Exchange& exchange, Dropper& dropper, Strea
 // Also when only what the others have done is news.
 void Movement::LayoutsChanged(const Turn& turn) {
   const Layouts& layouts = turn.layouts;
+  spans_regions_ = turn.spans_regions();
   can_fetch_ = layouts.moving() && layouts.all_acked;
   for (auto& [task, run] : runs_) run.next_at = {};
   const View& view = *layouts.view;
@@ -230,9 +231,19 @@ void Movement::BeginRuns() {
   for (size_t i = 0; i < tasks_.size() && runs_.size() < Streams::kAtOnce; ++i) {
     if (!tasks_[i].progress.done && !gives(tasks_[i].leaver)) runs_.try_emplace(i);
   }
-  for (size_t i = 0; i < tasks_.size() && runs_.size() < Streams::kAtOnce; ++i) {
+  for (size_t i = 0; i < tasks_.size() && runs_.size() < RunsMax(tasks_[i]); ++i) {
     if (!tasks_[i].progress.done) runs_.try_emplace(i);
   }
+}
+
+// A task that only compares spends its time waiting for other regions, so more of those run side by side. On
+// a store that refills they may fail again and again, and must leave room for its rounds.
+size_t Movement::RunsMax(const MoveTask& next) const {
+  if (!spans_regions_ || replica_.filling()) return Streams::kAtOnce;
+  const auto fetches = [&](const auto& each) { return !tasks_[each.first].progress.fetched; };
+  const bool has_room =
+      next.progress.fetched || std::cmp_less(std::ranges::count_if(runs_, fetches), Streams::kAtOnce);
+  return has_room ? QuickComparisons::kAtOnce : Streams::kAtOnce;
 }
 
 // Tasks that are done make room for the next ones.
@@ -298,7 +309,8 @@ bool Movement::ChooseSource(const Turn& turn, MoveTask& task, Run& run) {
   run.source_lost_at.reset();
   NodeId next = IsGiver(turn, task, run) ? task.leaver : NodeId{};
   for (const NodeId node : task.before) {
-    if (!next && turn.Up(node) && node != run.bad_giver) next = node;
+    const bool nearer = !next || (turn.IsFar(next) && !turn.IsFar(node));
+    if (nearer && turn.Up(node) && node != run.bad_giver) next = node;
   }
   if (!next) {
     run.bad_giver = {};  // there is nobody else: it may do by and by
@@ -351,6 +363,7 @@ void Movement::StreamMoved(const Turn& turn, const Streams::News& news) {
   if (news.kind == Kind::kDurable) progress.after = news.after;
   progress.fetched = news.kind == Kind::kComplete;
   progress.done = progress.fetched && !progress.mixed;
+  if (spans_regions_ && progress.fetched) BeginRuns();
   PersistSoon(turn);
   EndRuns(turn);
 }
@@ -369,7 +382,10 @@ std::vector<NodeId> Movement::ToCompare(const Turn& turn, const MoveTask& task, 
     return others.size() + (HasOwnRows(task) ? 1 : 0) >= needed ? others : task.before;
   }
   std::erase(others, task.leaver);
-  return others.empty() ? task.before : others;  // where one node held all, none but that one will do
+  // Where the leaver was a whole group, it alone has acknowledged writes, and no other node will do.
+  const bool local = turn.layouts.other->Keyspace(task.keyspace)->local_quorums;
+  const auto is_of_group = [&](NodeId node) { return !local || !turn.IsFar(node); };
+  return std::ranges::any_of(others, is_of_group) ? others : task.before;
 }
 
 void Movement::Compare(const Turn& turn, MoveTask& task, Run& run) {
@@ -383,7 +399,8 @@ void Movement::Compare(const Turn& turn, MoveTask& task, Run& run) {
     run.errands[id] = node;
     RepairTask errand = {id, node, task.keyspace, task.range};
     if (!IsGiver(turn, task, run)) {  // what one of them cannot read may come from another
-      errand.skips_unreadable = !task.progress.compared.empty() || (task.shrinks && HasOwnRows(task));
+      errand.skips_unreadable =
+          !task.progress.compared.empty() || ((task.shrinks || task.regroups) && HasOwnRows(task));
       errand.sources = sources.size();
     }
     exchange_.Ask(turn, errand);

@@ -7,6 +7,7 @@
 // dead, fills, or has not acked, or where the number of replicas falls, nobody's place is taken: then it
 // compares with every other replica of before (a repair on demand), after it fetched what it can from one
 // of them.
+// So does every replica when the copies, the home or the kind of quorum of a keyspace with regions change.
 //
 // The rows come by streams (streams.h). The place up to which they are durable is durable, too, and a later
 // life goes on from there.
@@ -82,6 +83,7 @@ class Movement {
   void ClearStrays(const Turn& turn);
   void AdoptOrphans(const Turn& turn);
   void BeginRuns();
+  size_t RunsMax(const MoveTask& next) const;
   void Advance(const Turn& turn, MoveTask& task, Run& run);
   void Fetch(const Turn& turn, MoveTask& task, Run& run);
   void Compare(const Turn& turn, MoveTask& task, Run& run);
@@ -109,6 +111,7 @@ class Movement {
   uint64_t epoch_ = 0;                     // of the newest layout that the tasks go by
   size_t given_up_ = 0;                    // how many nodes that one has given up
   Micros persist_at_;                      // progress is not saved before
+  bool spans_regions_ = false;
   bool unsaved_ = false;
   bool ready_ = false;
   bool clearing_ = false;  // the dropper was told what has to go before that

@@ -34,6 +34,7 @@ void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace,
               Resize resize, std::vector<MoveTask>& tasks) {
   const bool was = IsAmong(change.before, self);
   MoveTask task = {.keyspace = keyspace.id, .stays = was, .shrinks = resize == Resize::kFewerHolders};
+  task.regroups = resize == Resize::kRegrouped;
   task.orphan = std::ranges::all_of(change.before, [&](NodeId node) {
     return layouts.other->layout.GaveUp(node) || std::ranges::binary_search(layouts.view->layout.lost, node);
   });
@@ -42,7 +43,7 @@ void AddTasks(const Layouts& layouts, NodeId self, const KeyspaceSpec& keyspace,
       task.before.push_back(node);
   }
   for (const Replacement& each : change.replacements) {
-    if (each.newcomer == self && !task.shrinks) task.leaver = each.leaver;
+    if (each.newcomer == self && !task.shrinks && !task.regroups) task.leaver = each.leaver;
   }
   for (const TokenRange& piece : Unwrapped(change)) {
     task.range = piece;

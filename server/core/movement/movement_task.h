@@ -38,10 +38,11 @@ struct MoveTask {
   KeySpan span;
   NodeId leaver;  // whose place this node takes; zero: nobody's
   std::vector<NodeId>
-      before;            // the replicas before, most preferred first, without this node and those given up
-  bool stays = false;    // this node was one of them: the number of replicas changes
-  bool orphan = false;   // all of them were lost or given up when the rebalance began
-  bool shrinks = false;  // The range will have fewer holders (Resize::kFewerHolders).
+      before;             // the replicas before, most preferred first, without this node and those given up
+  bool stays = false;     // this node was one of them: the number of replicas changes
+  bool orphan = false;    // all of them were lost or given up when the rebalance began
+  bool shrinks = false;   // The range will have fewer holders (Resize::kFewerHolders).
+  bool regroups = false;  // Its copies, home or kind of quorum change (Resize::kRegrouped).
   MoveProgress progress;
 
   double FractionDone() const;  // of the range's tokens, that were fetched

@@ -18,7 +18,12 @@ void Refill::LayoutsChanged(const Turn& turn) {
   }
   const auto begin_of = [](const MoveTask& task) -> const std::string& { return task.span.begin; };
   std::ranges::sort(tasks_, {}, begin_of);
-  for (size_t i = 0; i < tasks_.size(); ++i) tasks_[i].leaver = tasks_[i].before[i % tasks_[i].before.size()];
+  for (size_t i = 0; i < tasks_.size(); ++i) {
+    std::vector<NodeId>& sources = tasks_[i].before;
+    const size_t far =
+        std::ranges::stable_partition(sources, [&](NodeId node) { return !turn.IsFar(node); }).size();
+    tasks_[i].leaver = sources[i % (far < sources.size() ? sources.size() - far : far)];
+  }
   for (const MoveProgress& saved : state_->progress) {
     const auto behind = std::ranges::upper_bound(tasks_, saved.after, {}, begin_of);
     if (behind != tasks_.begin() && saved.after < std::prev(behind)->span.end)
@@ -43,23 +48,34 @@ void Refill::AddTasks(const Turn& turn, uint32_t keyspace, const ReplicaRange& r
   } while (first != 0);
 }
 
-// Only a replica with the highest cut will do: the old rows of another may be refused (Holdings::Take). The
-// one that is being streamed from stays, if it may. Zero: there is none now.
-NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
+// The one that is being streamed from stays, if it may. Zero: there is none now.
+NodeId Refill::FirstSourceWith(const Turn& turn, size_t index, auto fits) const {
   const MoveTask& task = tasks_[index];
-  uint64_t highest = 0;
-  for (const NodeId node : task.before) {
-    if (!turn.layouts.GaveUp(node))
-      highest = std::max(highest, replica_.holdings().CutOfPeer(node).value_or(0));
-  }
   const auto will_do = [&](NodeId node) {
-    return IsAmong(task.before, node) && !failed_.contains({index, node}) && turn.Up(node) &&
-           replica_.holdings().CutOfPeer(node) == highest;
+    return IsAmong(task.before, node) && !failed_.contains({index, node}) && turn.Up(node) && fits(node);
   };
   if (running(index) && will_do(task.progress.source)) return task.progress.source;
   if (will_do(task.leaver)) return task.leaver;
   const auto other = std::ranges::find_if(task.before, will_do);
   return other == task.before.end() ? NodeId{} : *other;
+}
+
+// The old rows of a replica may be refused, unless it has the highest cut or the cut of all (Holdings::Take).
+// The highest may lie in another region for as long as the link is down, so the cut of all will do within
+// this one.
+NodeId Refill::SourceOf(const Turn& turn, size_t index) const {
+  const auto is_near_and_current = [&](NodeId node) {
+    return turn.spans_regions() && !turn.IsFar(node) &&
+           replica_.holdings().CutOfPeer(node) >= replica_.cuts().forgotten;
+  };
+  if (const NodeId near = FirstSourceWith(turn, index, is_near_and_current)) return near;
+  uint64_t highest = 0;
+  for (const NodeId node : tasks_[index].before) {
+    if (!turn.layouts.GaveUp(node))
+      highest = std::max(highest, replica_.holdings().CutOfPeer(node).value_or(0));
+  }
+  return FirstSourceWith(turn, index,
+                         [&](NodeId node) { return replica_.holdings().CutOfPeer(node) == highest; });
 }
 
 void Refill::Tick(const Turn& turn) {

@@ -56,6 +56,7 @@ class Refill {
 
   void AddTasks(const Turn& turn, uint32_t keyspace, const ReplicaRange& range);
   NodeId SourceOf(const Turn& turn, size_t index) const;
+  NodeId FirstSourceWith(const Turn& turn, size_t index, auto fits) const;
   void AdvanceAll(const Turn& turn);
   bool Advance(const Turn& turn, size_t index, Run& run);
   void Persist(const Turn& turn);

@@ -69,7 +69,7 @@ std::optional<Micros> Handoff::DeliveriesDue(const Pass& pass) const {
 }
 
 void Handoff::BeginDeliveries(const Turn& turn, NodeId node, Pass& pass) {
-  for (size_t left = kUnsentMax; left > 0 && DeliveriesDue(pass); --left) {
+  for (size_t left = kUnsentMax; left > 0 && DeliveriesDue(pass) && !MustWait(turn, node, pass); --left) {
     const OpId op = next_op_++;
     sent_[op] = {.target = node, .row_key = std::move(pass.queued.front()), .since = turn.now.steady};
     pass.queued.pop_front();
@@ -143,6 +143,16 @@ void Handoff::CountPage(const Turn& turn, const peer::FetchPageReply& page) {
   if (!page.complete) counted_to_ = page.rows.back().row_key;
 }
 
+// The rows that were read together have turned out to be large, or the link to another region is full.
+bool Handoff::MustWait(const Turn& turn, NodeId target, Pass& pass) {
+  if (pass.bytes >= pass.bytes_max) return true;
+  if (!turn.IsFar(target) || !turn.Up(target)) return false;
+  LinkPace& pace = turn.PaceOf(target);
+  if (pace.Admits()) return false;
+  pass.next = std::max(pass.next, pace.period_end());
+  return true;
+}
+
 void Handoff::Resume(const Turn& turn, OpId op) {
   const auto found = sent_.find(op);
   if (found == sent_.end()) return;  // the target went away meanwhile
@@ -154,8 +164,7 @@ void Handoff::Resume(const Turn& turn, OpId op) {
   const RowTable::Entry* const own = rows.Find(delivery.row_key);
   if (own == nullptr) return rows.Park(delivery.row_key, ResumeHint{op}, turn.out, {&hint_key, 1});
   if (hint->latest == nullptr) return End(op);
-  // The rows that were read together with this one have turned out to be large.
-  if (Pass& pass = passes_[delivery.target]; !delivery.sent && pass.bytes >= pass.bytes_max) {
+  if (Pass& pass = passes_[delivery.target]; !delivery.sent && MustWait(turn, delivery.target, pass)) {
     pass.queued.push_front(std::move(delivery.row_key));
     return End(op);
   }
@@ -208,8 +217,10 @@ void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable
   }
   // To a replica of now goes what was kept for the one of then, and no more.
   const CutRecord& sent = to_target ? *record : data;
-  for (const NodeId heir : delivery.to)
+  for (const NodeId heir : delivery.to) {
+    if (turn.IsFar(heir)) turn.PaceOf(heir).Spend(delivery.row_key.size() + sent.record->size());
     turn.Send(heir, op, peer::StoreRow{.row_key = delivery.row_key, .record = sent.record, .cut = sent.cut});
+  }
 }
 
 // Only a full replica of the key gets all its deletes, so only its row travels with a cut. Any other row may
@@ -247,13 +258,18 @@ std::vector<NodeId> Handoff::HeirsOf(const Turn& turn, const KeyspaceSpec& keysp
     const Replication replication = turn.reads()->ReplicationOf(keyspace);
     std::vector<NodeId> up = replication.NodesOf(replication.HoldersOf(token));
     std::erase_if(up, [&](NodeId node) { return !turn.Up(node); });
-    if (std::ranges::any_of(ids, is_away) || !replication.IsQuorum(Replication::Need::kWrite, up)) return {};
+    // Its write was promised as many copies as a quorum of the target's group has. They may lie in any
+    // region.
+    const size_t promised =
+        replication.GroupOf(turn.layouts.RegionOf(delivery.target)).QuorumSize(Replication::Need::kWrite);
+    if (std::ranges::any_of(ids, is_away) || up.size() < promised) return {};
     std::vector<NodeId> others(ids.begin(), ids.end());
     std::erase_if(others, [&](NodeId node) { return turn.layouts.GaveUp(node); });
     return others;
   }
   if (replicas.SlotOf(turn.self) >= 0) return {turn.self};
-  const auto up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node); });
+  auto up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node) && !turn.IsFar(node); });
+  if (up == ids.end()) up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node); });
   if (up == ids.end()) return {};
   return {*up};
 }

@@ -110,6 +110,7 @@ class Handoff {
                                        const RecordBytes& data) const;
   std::vector<NodeId> HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const;
   void Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint);
+  static bool MustWait(const Turn& turn, NodeId target, Pass& pass);
   void End(OpId op);
   void EndLost(const Turn& turn);
   void BeginPass(NodeId node, Pass pass);

@@ -85,8 +85,8 @@ class Holdings {
     return filling_ || (gaining() && gaining_.Meet(begin, end));
   }
   // A member that is away keeps this node filling. Meanwhile it answers clients in the ranges that it has
-  // compared with all their replicas, under the cut of those. For all else these ranges still count as
-  // filling.
+  // compared with enough replicas (refill_progress.h), under the cut of those. For all else these ranges
+  // still count as filling.
   void SetFullRanges(KeySpans spans) { full_ranges_ = std::move(spans); }
   const KeySpans& full_ranges() const { return full_ranges_; }
   uint64_t cut_of_full_ranges() const { return std::max(cuts_.full, cuts_.all); }

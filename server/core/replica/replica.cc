@@ -123,7 +123,8 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     if (IsEmptyRecord(merged)) merged = nullptr;
   }
   if (!HasRoomFor(store, row->latest, merged)) return answer(holdings_.room().code());
-  if (store.hint_for && !HintFits(key, *row, merged)) return answer(absl::StatusCode::kResourceExhausted);
+  if (store.hint_for && !HintFits(turn, key, *row, merged))
+    return answer(absl::StatusCode::kResourceExhausted);
   if (!below) NoticeOwnDots(row->latest, store.record);
   // A put may arrive after what has replaced it, and then no commit holds it.
   if (!below && merged != store.record) Remember(turn, *store.record, nullptr);
@@ -160,12 +161,16 @@ void Replica::Owe(const Turn& turn, NodeId node, const std::string& row_key,
             peer::StoreRow{.row_key = row_key, .record = record, .hint_for = node, .repair = true});
 }
 
-bool Replica::HintFits(const std::string& hint_key, const RowTable::Entry& row, const RecordBytes& after) {
+bool Replica::HintFits(const Turn& turn, const std::string& hint_key, const RowTable::Entry& row,
+                       const RecordBytes& after) {
   const uint64_t bytes = BytesOfHint(hint_key, after);
   const uint64_t now = BytesOfHint(hint_key, row.latest);
   if (bytes <= now) return true;
-  if (!holdings_.hints_yield() && hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= hint_bytes_max_)
-    return true;
+  NodeId target;
+  std::string_view row_key;
+  ParseHintKey(hint_key, target.value, row_key);
+  const uint64_t limit = turn.IsFar(target) ? hint_bytes_max_ / 2 : hint_bytes_max_;
+  if (!holdings_.hints_yield() && hint_bytes_ + hint_bytes_on_the_way_ + (bytes - now) <= limit) return true;
   ++hints_refused_;
   return false;
 }

@@ -127,7 +127,9 @@ class Replica {
   uint64_t stores_refused() const { return stores_refused_; }
   // Whether the limit lets the hint at `hint_key`, which `row` has in hand, become `after`; counts it when
   // not. What is on its way to disk counts as held, and a hint that does not grow always fits.
-  bool HintFits(const std::string& hint_key, const RowTable::Entry& row, const RecordBytes& after);
+  // Hints for other regions stop at half the limit, so that a cut link leaves room for local fallbacks.
+  bool HintFits(const Turn& turn, const std::string& hint_key, const RowTable::Entry& row,
+                const RecordBytes& after);
   // What was on disk before this life.
   void CountHint(const std::string& hint_key, const RecordBytes& record) { Count(hint_key, nullptr, record); }
   void ForgetHintCount(NodeId node);  // none was found on disk

@@ -15,17 +15,42 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
+#include <span>
+#include <string_view>
 #include <utility>
 
 #include "ring/replication.h"
+#include "server/core/layout/layout.h"
+#include "server/core/layout/quorum.h"
 #include "storage/causal/record.h"
 
 namespace gyre {
 
-// So many replicas must answer that read. Then it meets every write that had the keyspace's W.
+// So many replicas of a group must answer that read. Then it meets every write that had the keyspace's W.
 inline int ReadersBeforeRestore(const Replication& replication) {
   using enum Replication::Need;
   return static_cast<int>(std::max(replication.QuorumSize(kMajority), replication.MeetingEvery(kWrite)));
+}
+
+// With local quorums, `tea` may be in another region only. So each group must answer, as far as it is not
+// given up. Returns the region of one that has not. `answers` has a slot for each of `replicas`.
+inline std::optional<std::string_view> UnreadRegion(const View& view, const KeyspaceSpec& keyspace,
+                                                    std::span<const NodeId> replicas, const Quorum& answers) {
+  const Replication replication = view.ReplicationOf(keyspace);
+  if (!replication.has_several_groups()) return std::nullopt;
+  for (const Replication& group : replication.Groups()) {
+    int read = 0;
+    int left = 0;
+    for (int slot = 0; slot < answers.replicas(); ++slot) {
+      const NodeId node = replicas[static_cast<size_t>(slot)];
+      if (view.ring.RegionOf(node) != group.home() || view.layout.GaveUp(node)) continue;
+      ++left;
+      if (answers.SaidYes(slot)) ++read;
+    }
+    if (read < std::min(left, ReadersBeforeRestore(group))) return group.home();
+  }
+  return std::nullopt;
 }
 
 // A node's own counters cannot go back, so each restored dot has an actor to itself. No node has the id 0, so

@@ -99,6 +99,7 @@ absl::StatusOr<peer::CompareRows> ToCompareRows(v1::CompareRows&& from) {
   if (!GoodSpan(to.after, to.end)) return Refused("rows to compare end before they begin");
   if (static_cast<size_t>(from.rows_size()) > ScanCall::kRowsMax) return Refused("too many rows to compare");
   to.give_only = from.give_only();
+  to.quick = from.quick();
   to.newer_than = from.newer_than();
   to.rows.reserve(static_cast<size_t>(from.rows_size()));
   for (v1::RowDigest& row : *from.mutable_rows()) {
@@ -207,7 +208,8 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
                                             reply.in_doubt(),
                                             reply.filling(),
                                             reply.knows_blocks(),
-                                            reply.streamed_to()};
+                                            reply.streamed_to(),
+                                            reply.backlogged()};
       return message;
     }
     case v1::PeerMessage::kCompareRows: {

@@ -52,12 +52,14 @@ struct ToWire {
     reply.set_filling(from.filling);
     reply.set_knows_blocks(from.knows_blocks);
     reply.set_streamed_to(from.streamed_to);
+    reply.set_backlogged(from.backlogged);
   }
   void operator()(peer::CompareRows& from) const {
     v1::CompareRows& question = *to.mutable_compare_rows();
     question.set_after(std::move(from.after));
     question.set_end(std::move(from.end));
     question.set_give_only(from.give_only);
+    question.set_quick(from.quick);
     question.set_newer_than(from.newer_than);
     for (peer::RowDigest& row : from.rows) {
       v1::RowDigest& out = *question.add_rows();

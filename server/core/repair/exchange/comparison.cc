@@ -10,6 +10,9 @@
 namespace gyre {
 namespace {
 
+constexpr size_t kQuickSumRequestsMax = 2;
+constexpr size_t kQuickUnequalSumsMax = 512;  // A hot key makes about four differ.
+
 bool IsPartitioned(const Turn& turn, uint32_t id) {
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(id);
   return keyspace != nullptr && keyspace->partition;
@@ -22,9 +25,10 @@ RangeComparison::RangeComparison(const Turn& turn, const Parts& parts, const Rep
     : parts_(parts),
       task_(task),
       expects_differences_(start.expects_differences),
+      quick_(start.quick),
       result_{.confirmed = !start.peer_fills},
       frontier_(start.slices.begin(), start.slices.end()),
-      suspects_(start.looked_twice),
+      suspects_(start.looked_twice, turn.spans_regions(), turn.IsFar(task.peer)),
       unequal_(task.range) {
   Continue(turn);
   assert(!ended_);
@@ -50,13 +54,15 @@ void RangeComparison::NoteProgress(const Turn& turn) {
 
 // Sends the requests that may be sent now, or ends the comparison if nothing is left.
 void RangeComparison::Continue(const Turn& turn) {
-  while (!frontier_.empty() && requests_.size() < kSumRequestsMax) AskSums(turn);
+  while (!frontier_.empty() && requests_.size() < (quick_ ? kQuickSumRequestsMax : kSumRequestsMax))
+    AskSums(turn);
   if (!by_rows_ && !requests_.empty()) return;
   if (!suspects_.leaves().empty()) {
     // Nobody writes a range that this node gives away, so a second look would see the same.
     const bool looked = suspects_.looked_twice() || task_.give_only || expects_differences_;
     if (!looked || MustWaitWithRows(turn)) return LookLater(turn);
-    if (!task_.give_only && IsPartitioned(turn, task_.keyspace) && suspects_.GlanceLater(turn.now.steady))
+    if (!task_.give_only && !quick_ && IsPartitioned(turn, task_.keyspace) &&
+        suspects_.GlanceLater(turn.now.steady))
       return;
     MaybeTakeNewerFirst();
     unequal_.Add(suspects_.Take());
@@ -90,6 +96,11 @@ void RangeComparison::EndNewerFirst(const Turn& turn) {
   Continue(turn);
 }
 
+void RangeComparison::GiveUpAsTooLarge() {
+  result_.too_large = true;
+  Abandon();
+}
+
 void RangeComparison::LookLater(const Turn& turn) {
   if (suspects_.LookLater(turn.now.steady)) return;
   result_.confirmed = false;
@@ -114,6 +125,7 @@ bool RangeComparison::Excludes(const Turn& turn, NodeId node) const {
 }
 
 bool RangeComparison::MustWaitWithRows(const Turn& turn) const {
+  if (quick_) return false;
   return Excludes(turn, task_.peer) || parts_.partner.Excludes(turn, task_.peer);
 }
 
@@ -149,6 +161,7 @@ void RangeComparison::SumsRead(const Turn& turn, gyre::SumsRead read) {
       Descend(read.request.slices[i]);
     }
   }
+  if (quick_ && asked.sums.size() < read.sums.size()) return GiveUpAsTooLarge();
   if (asked.sums.size() < read.sums.size() && !BearsDirtyAnswer(parts_.replica.filling())) return Abandon();
   if (asked.slices.empty()) return Close(turn, op);
   request->slices = asked.slices;
@@ -168,6 +181,10 @@ void RangeComparison::SumsReply(const Turn& turn, NodeId from, OpId op, const pe
   // The peer may be an older copy. A node that gains ranges has no cut by which to see its deleted values.
   if (reply.filling && Fetches()) return Abandon();
   if (reply.streamed_to) return Abandon();
+  if (!task_.on_demand() && YieldsToHints(turn, from, reply)) return Abandon();
+  unequal_sums_ += reply.unequal.size();
+  if (quick_ && (reply.filling || reply.in_doubt || unequal_sums_ > kQuickUnequalSumsMax))
+    return GiveUpAsTooLarge();
   if (reply.filling) result_.confirmed = false;
   if (request->about == Request::About::kBlocks) return BlocksReply(turn, *request, op, reply);
   for (const uint32_t index : reply.unequal) {

@@ -47,7 +47,10 @@ class RangeComparison {
     bool looked_twice = false;
     bool peer_fills = false;
     bool expects_differences = false;  // Then a second look would be a waste of time.
+    bool quick = false;                // See quick_comparisons.h.
   };
+  // A quick comparison gives up when it has moved so many bytes of rows, and is not done.
+  static constexpr size_t kQuickBytesMax = 64 << 10;
 
   // Sends the first requests.
   RangeComparison(const Turn& turn, const Parts& parts, const RepairTask& task, const Start& start);
@@ -69,6 +72,7 @@ class RangeComparison {
     return suspects_.look_at().value_or(flow_.paused_until.value_or(check_at_));
   }
 
+  bool Owns(OpId op) const { return requests_.contains(op) || unconfirmed_.contains(op); }
   const RepairTask& task() const { return task_; }
   // nullptr until it has ended. From then on only task() may be called.
   const RepairResult* result() const { return ended_ ? &result_ : nullptr; }
@@ -137,6 +141,7 @@ class RangeComparison {
   void AskSums(const Turn& turn);
   bool BearsDirtyAnswer(bool of_filling_node);
   void Descend(const peer::Slice& slice);
+  void GiveUpAsTooLarge();
   void LookLater(const Turn& turn);
   void LookAgain(const Turn& turn);
   void MaybeTakeNewerFirst();
@@ -164,6 +169,7 @@ class RangeComparison {
   const Parts parts_;
   const RepairTask task_;
   const bool expects_differences_;
+  const bool quick_;
   RepairResult result_;
   bool ended_ = false;
 
@@ -176,6 +182,8 @@ class RangeComparison {
   bool by_rows_ = false;  // The hashes are done.
   bool moved_ = false;    // Some rows were compared one by one.
   int dirty_answers_ = 0;
+  size_t unequal_sums_ = 0;
+  size_t moved_bytes_ = 0;
 
   std::map<OpId, Request> requests_;
   absl::flat_hash_map<OpId, SentRow> unconfirmed_;

@@ -22,6 +22,13 @@ size_t BytesOfRows(const std::vector<Row>& rows) {
   return bytes;
 }
 
+size_t BytesWanted(const std::vector<Row>& rows, const peer::CompareRowsReply& reply) {
+  size_t bytes = 0;
+  for (const Row& row : rows)
+    bytes += std::ranges::binary_search(reply.wanted, row.row_key) ? row.record->size() : 0;
+  return bytes;
+}
+
 // The exclusive bound for an inclusive one. A span begins just after a row, or with the floor of a token,
 // which is no row.
 std::string KeyBefore(const std::string& begin) {
@@ -34,7 +41,7 @@ std::string KeyBefore(const std::string& begin) {
 // repaired stays so, and what was only found is forgotten when the comparison fails.
 void RangeComparison::AskRows(const Turn& turn) {
   const size_t most = newer_.than != 0 ? kNewerRequestsMax : kRowRequestsMax;
-  const size_t window = std::min(flow_.window, most);
+  const size_t window = std::min(flow_.window, quick_ ? kRowRequestsFirst : most);
   while (!flow_.refused && !flow_.paused_until && requests_.size() < window) {
     if (!unequal_.next_is_block()) {
       if (AskBlocks(turn)) continue;
@@ -62,6 +69,7 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
   Request* const request = Answered(turn, op, Request::Awaits::kDisk);
   if (request == nullptr) return;
   if (page.code != absl::StatusCode::kOk) return SkipUnreadable(turn, op, turn.self, page.code);
+  if (quick_ && (!page.complete || moved_bytes_ > kQuickBytesMax)) return GiveUpAsTooLarge();
   const UnequalLeaves::Span& span = request->span;
   const bool too_many = !page.complete && newer_.than == 0;
   if (too_many && span.leaves.size() > 1) {  // one of them may hold a partition
@@ -79,10 +87,12 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
   peer::CompareRows asked = {.after = KeyBefore(span.keys.begin),
                              .end = request->covered_to,
                              .give_only = task_.give_only,
-                             .newer_than = newer_.than};
+                             .newer_than = newer_.than,
+                             .quick = quick_};
   for (const Row& row : request->rows) {
     asked.rows.push_back({row.row_key, HashRow(row.row_key, *row.record), NewestCounter(*row.record)});
   }
+  if (quick_ && HashBytes(asked.rows) > kQuickPageBytesMax) return GiveUpAsTooLarge();
   parts_.counters.records_compared += asked.rows.size();
   parts_.counters.hash_bytes += HashBytes(asked.rows);
   request->sent_at = turn.now.steady;
@@ -92,6 +102,9 @@ void RangeComparison::PageRead(const Turn& turn, OpId op, peer::FetchPageReply p
 void RangeComparison::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply) {
   Request* const request = AnsweredBy(turn, from, op, /*about_rows=*/true);
   if (request == nullptr) return;
+  if (quick_ &&
+      (reply.code != absl::StatusCode::kOk || BytesWanted(request->rows, reply) > kQuickPageBytesMax))
+    return GiveUpAsTooLarge();
   if (reply.code == absl::StatusCode::kAborted || reply.code == absl::StatusCode::kResourceExhausted) {
     if (reply.code == absl::StatusCode::kAborted) {
       flow_.refused = true;
@@ -134,6 +147,7 @@ void RangeComparison::RowsReply(const Turn& turn, NodeId from, OpId op, const pe
 
 // Of several leaves, only the one that cannot be read is skipped.
 void RangeComparison::SkipUnreadable(const Turn& turn, OpId op, NodeId reader, absl::StatusCode code) {
+  if (quick_) return GiveUpAsTooLarge();
   const UnequalLeaves::Span& span = requests_.at(op).span;
   if (span.leaves.size() > 1) {
     unequal_.PutBackSingly(span);
@@ -212,7 +226,7 @@ void RangeComparison::StoreReply(const Turn& turn, NodeId from, OpId op, const p
 void RangeComparison::EndPage(const Turn& turn, OpId op) {
   const Request& request = requests_.at(op);
   assert(request.unconfirmed == 0);  // an exchange proves only what the receivers have confirmed
-  if (!task_.give_only) parts_.partner.Set(turn, task_.peer);
+  if (!task_.give_only && !quick_) parts_.partner.Set(turn, task_.peer);
   if (request.covered_to != request.span.keys.end) unequal_.PutBack(request.span, request.covered_to);
   turn.links.Answered(task_.peer, request.bytes, turn.now.steady - request.sent_at);
   flow_.request_bytes = std::max(request.bytes, flow_.request_bytes - flow_.request_bytes / 8);
@@ -239,6 +253,7 @@ void RangeComparison::SendRow(const Turn& turn, OpId request, const std::string&
 
 void RangeComparison::Store(const Turn& turn, SentRow sent, peer::StoreRow row) {
   ++requests_.at(sent.request).unconfirmed;
+  moved_bytes_ += row.record->size();
   unconfirmed_[parts_.next_op] = sent;
   turn.Send(sent.to, parts_.next_op++, std::move(row));
 }

@@ -17,17 +17,23 @@ void Exchange::RepairNow(const Turn& turn, const gyre::RepairNow& request) {
 
 void Exchange::Ask(const Turn& turn, const RepairTask& task) {
   assert(task.on_demand());
+  if (turn.spans_regions()) {
+    quick_.Add({task, {.unequal = {{task.keyspace, task.range.begin, task.range.end}}}});
+    return AdvanceQuick(turn);
+  }
   demanded_.push_back(task);
   BeginNext(turn);
 }
 
 void Exchange::Cancel(bool give_only) {
+  quick_.Cancel(give_only);
   std::erase_if(demanded_, [&](const RepairTask& task) { return task.give_only == give_only; });
 }
 
 void Exchange::LayoutsChanged(const Turn& turn) {
   comparison_.reset();
   demanded_.clear();
+  quick_.Clear();
   damaged_ = {};
   refill_.LayoutsChanged();
   if (rounds_.LayoutsChanged(turn)) operators_.RoundCutShort();
@@ -48,6 +54,7 @@ void Exchange::Tick(const Turn& turn) {
   EndWaits(turn);
   if (RangeSurvey* const survey = rounds_.survey()) survey->Tick(turn);
   if (comparison_) comparison_->Tick(turn);
+  quick_.ForEach([&](RangeComparison& each) { each.Tick(turn); });
   NoticeEnds(turn);
   if (!rounds_.BeginIfDue(turn, next_op_)) return;
   operators_.RoundBegun();
@@ -55,15 +62,19 @@ void Exchange::Tick(const Turn& turn) {
 }
 
 std::optional<Micros> Exchange::next_deadline() const {
-  return Earlier(rounds_.survey_deadline(),
+  return Earlier(Earlier(rounds_.survey_deadline(), quick_.next_deadline()),
                  comparison_ ? comparison_->next_deadline() : rounds_.next_round_at());
+}
+
+RangeComparison* Exchange::ComparisonOf(OpId op) {
+  return comparison_ && comparison_->Owns(op) ? &*comparison_ : quick_.Find(op);
 }
 
 void Exchange::SumsRead(const Turn& turn, gyre::SumsRead read) {
   if (RangeSurvey* const survey = rounds_.survey(); survey != nullptr && survey->Owns(read.request.op)) {
     counters_.CountSlices(survey->SumsRead(turn, read));
-  } else if (comparison_) {
-    comparison_->SumsRead(turn, std::move(read));
+  } else if (RangeComparison* const comparison = ComparisonOf(read.request.op)) {
+    comparison->SumsRead(turn, std::move(read));
   }
   NoticeEnds(turn);
 }
@@ -71,29 +82,32 @@ void Exchange::SumsRead(const Turn& turn, gyre::SumsRead read) {
 void Exchange::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareSumsReply& reply) {
   if (RangeSurvey* const survey = rounds_.survey(); survey != nullptr && survey->Owns(op)) {
     survey->SumsReply(turn, from, op, reply);
-  } else if (comparison_) {
-    comparison_->SumsReply(turn, from, op, reply);
+  } else if (RangeComparison* const comparison = ComparisonOf(op)) {
+    comparison->SumsReply(turn, from, op, reply);
   }
   NoticeEnds(turn);
 }
 
 void Exchange::PageRead(const Turn& turn, OpId op, peer::FetchPageReply page) {
-  if (comparison_) comparison_->PageRead(turn, op, std::move(page));
+  if (RangeComparison* const comparison = ComparisonOf(op)) comparison->PageRead(turn, op, std::move(page));
   NoticeEnds(turn);
 }
 
 void Exchange::RowsReply(const Turn& turn, NodeId from, OpId op, const peer::CompareRowsReply& reply) {
-  if (comparison_) comparison_->RowsReply(turn, from, op, reply);
+  if (RangeComparison* const comparison = ComparisonOf(op)) comparison->RowsReply(turn, from, op, reply);
   NoticeEnds(turn);
 }
 
 void Exchange::StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply) {
-  if (comparison_) comparison_->StoreReply(turn, from, op, reply);
+  if (RangeComparison* const comparison = ComparisonOf(op)) comparison->StoreReply(turn, from, op, reply);
   NoticeEnds(turn);
 }
 
 void Exchange::PeerLost(const Turn& turn, NodeId node) {
   damaged_.PeerLost(node);
+  quick_.ForEach([&](RangeComparison& each) {
+    if (each.task().peer == node) each.Abandon();
+  });
   if (comparison_ && comparison_->task().peer == node) comparison_->Abandon();
   NoticeEnds(turn);
   if (RangeSurvey* const survey = rounds_.survey()) survey->PeerLost(turn, node);
@@ -101,18 +115,43 @@ void Exchange::PeerLost(const Turn& turn, NodeId node) {
 }
 
 void Exchange::AnswerRows(const Turn& turn, gyre::PageRead read) {
-  const bool busy =
-      rounds_.streamed_to() || (comparison_ && comparison_->Excludes(turn, read.request.asked_by));
+  const bool busy = rounds_.streamed_to() || (!read.request.asked.quick && comparison_ &&
+                                              comparison_->Excludes(turn, read.request.asked_by));
   responder_.AnswerRows(turn, std::move(read), busy);
 }
 
 // Goes on if the survey or the comparison has just ended.
 void Exchange::NoticeEnds(const Turn& turn) {
-  if (rounds_.EndSurveyIfDone()) BeginNext(turn);
+  if (rounds_.EndSurveyIfDone()) SurveyEnded(turn);
+  AdvanceQuick(turn);
   if (!comparison_ || comparison_->result() == nullptr) return;
   Report(turn, comparison_->task(), *comparison_->result());
   comparison_.reset();
   BeginNext(turn);
+}
+
+// A refill expects large differences, so a quick attempt would be wasted.
+void Exchange::SurveyEnded(const Turn& turn) {
+  if (turn.spans_regions() && !replica_.filling()) {
+    while (std::optional<RangeSurvey::Range> range = rounds_.TakeNext(turn))
+      quick_.Add({TaskOf(*range), *std::move(range)});
+  }
+  BeginNext(turn);
+}
+
+void Exchange::AdvanceQuick(const Turn& turn) {
+  if (quick_.empty()) return;
+  std::vector<QuickComparisons::Ended> ended = quick_.Advance(turn);
+  for (auto& [job, result] : ended) {
+    if (!result.too_large) {
+      Report(turn, job.task, result);
+    } else if (job.task.on_demand()) {
+      demanded_.push_back(job.task);
+    } else {
+      rounds_.PutBack(std::move(job.range));
+    }
+  }
+  if (!ended.empty()) BeginNext(turn);
 }
 
 void Exchange::Report(const Turn& turn, const RepairTask& task, const RepairResult& result) {
@@ -146,7 +185,7 @@ bool Exchange::BeginForOperator(const Turn& turn) {
 
 // Ends the round if it has no range left.
 bool Exchange::BeginForRound(const Turn& turn) {
-  if (!rounds_.compares()) return false;
+  if (!rounds_.compares() || quick_.works_for_round()) return false;
   std::optional<RangeSurvey::Range> range = rounds_.TakeNext(turn);
   if (!range) {
     ++counters_.rounds;

@@ -3,6 +3,7 @@
 // One comparison is under way at a time, which bounds the cost. This class chooses the next one, hands it its
 // inputs, and reports its result. Repairs that a recovery demands go first. Operators' ranges and the ranges
 // of a round take turns. README.md lists the parts.
+// With several regions, small comparisons run beside it (quick_comparisons.h).
 // Source: DeCandia et al., "Dynamo", section 4.7; the tree is storage/merkle.h.
 //
 // A value driven by its node. Not thread-safe.
@@ -17,6 +18,7 @@
 
 #include "server/core/repair/exchange/comparison.h"
 #include "server/core/repair/exchange/operator_requests.h"
+#include "server/core/repair/exchange/quick_comparisons.h"
 #include "server/core/repair/exchange/responder.h"
 #include "server/core/repair/exchange/rounds.h"
 
@@ -44,7 +46,8 @@ class Exchange {
   void StoreReply(const Turn& turn, NodeId from, OpId op, const peer::StoreReply& reply);
   // A peer sends back what it holds beyond a row that it was sent. False: no comparison waits for that.
   bool TakeReturned(const Turn& turn, NodeId from, const peer::StoreRow& row) {
-    return comparison_ && comparison_->TakeReturned(turn, from, row);
+    RangeComparison* const comparison = row.returned_for == 0 ? nullptr : ComparisonOf(row.returned_for);
+    return comparison != nullptr && comparison->TakeReturned(turn, from, row);
   }
   // A row of a peer's comparison has arrived.
   void RowArrived(const Turn& turn, NodeId from, const std::string& row_key) {
@@ -100,7 +103,10 @@ class Exchange {
   bool BeginForRound(const Turn& turn);
   void BeginWhole(const Turn& turn, const RepairTask& task);
   RangeComparison::Parts parts() { return {replica_, partner_, damaged_, counters_, next_op_}; }
+  RangeComparison* ComparisonOf(OpId op);
   void NoticeEnds(const Turn& turn);
+  void SurveyEnded(const Turn& turn);
+  void AdvanceQuick(const Turn& turn);
   void Report(const Turn& turn, const RepairTask& task, const RepairResult& result);
 
   const Replica& replica_;
@@ -115,6 +121,7 @@ class Exchange {
   std::deque<RepairTask> demanded_;
   std::vector<Outcome> outcomes_;
   std::optional<RangeComparison> comparison_;
+  QuickComparisons quick_{parts()};
   bool operator_was_last_ = false;
 };
 

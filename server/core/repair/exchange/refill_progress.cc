@@ -13,6 +13,7 @@ void RefillProgress::RoundBegun(const std::set<RepairTask::Key>& shared) {
 void RefillProgress::FoundEqual(const RepairTask::Key& key, bool peer_fills) {
   if (complete()) return;
   if (!peer_fills) damaged_.Note(key, {});
+  if (!peer_fills) filled_by_full_.insert(key);
   filled_.insert(key);
 }
 
@@ -22,6 +23,7 @@ void RefillProgress::Compared(const RepairTask::Key& key, const RepairResult& re
   // A range with hot keys is never equal. But this node now has all that the peer had when the comparison
   // began, and it gets later writes directly.
   if (result.equal || (differed_before && result.confirmed && !result.skipped)) filled_.insert(key);
+  if (result.confirmed && !result.skipped && (result.equal || differed_before)) filled_by_full_.insert(key);
 }
 
 void RefillProgress::RoundEnded(const Turn& turn, const std::set<RepairTask::Key>& shared,
@@ -35,6 +37,9 @@ void RefillProgress::RoundEnded(const Turn& turn, const std::set<RepairTask::Key
   const bool alone = !turn.layouts.moving() && turn.view()->ring.IndexOf(turn.self) >= 0 &&
                      turn.view()->layout.members.size() == 1;
   const bool early = shared.empty() && !alone && turn.now.steady - *first_round_ended_at_ < kLayoutArrives;
+  // A member without copies compares nothing. But once it is full, others rely on what it says of the cut.
+  if (shared.empty() && turn.spans_regions() && turn.layouts.HasMember(turn.self) && !holdings_.cuts().known)
+    return;
   if (!joins) damaged_.FillPastDamage(holdings_, shared, filled_);
   complete_ = !joins && !early && std::ranges::includes(filled_, shared);
   if (complete_) {
@@ -42,6 +47,17 @@ void RefillProgress::RoundEnded(const Turn& turn, const std::set<RepairTask::Key
   } else {
     full_ranges_ = FullRanges(turn, ranges);
   }
+}
+
+// If a replica of the group is given up, or there is no other, a write may be left only in another region.
+bool RefillProgress::IsFullInGroup(const Turn& turn, const KeyspaceSpec& keyspace,
+                                   const ReplicaRange& range) const {
+  if (!keyspace.local_quorums) return false;
+  std::vector<NodeId> others = turn.view()->ReplicationOf(keyspace).NodesOf(range.members);
+  std::erase_if(others, [&](NodeId node) { return node == turn.self || turn.IsFar(node); });
+  return !others.empty() && std::ranges::all_of(others, [&](NodeId node) {
+    return filled_by_full_.contains(RepairTask{.peer = node, .keyspace = keyspace.id, .range = range}.key());
+  });
 }
 
 // No range is full during a rebalance, or before a member has reported that might know a later layout.
@@ -55,7 +71,7 @@ KeySpans RefillProgress::FullRanges(const Turn& turn, ReplicaRangesCache& ranges
         return node == turn.self || turn.layouts.GaveUp(node) ||
                filled_.contains(RepairTask{.peer = node, .keyspace = keyspace.id, .range = range}.key());
       };
-      if (std::ranges::all_of(range.members, is_done))
+      if (std::ranges::all_of(range.members, is_done) || IsFullInGroup(turn, keyspace, range))
         std::ranges::move(SpansOf(keyspace.id, range), std::back_inserter(spans));
     }
   }

@@ -14,9 +14,11 @@ std::vector<Row> LastingRows(const Turn& turn, const Holdings& holdings, std::ve
 void RepairResponder::AnswerSums(const Turn& turn, const SumsRead& read, bool streamed_to) const {
   if (!read.request.asked) return;
   const std::vector<RowHash>& theirs = *read.request.asked;
-  peer::CompareSumsReply reply = {.filling = holdings_.filling() && !holdings_.awaits_handover(),
-                                  .knows_blocks = true,
-                                  .streamed_to = streamed_to};
+  peer::CompareSumsReply reply = {
+      .filling = holdings_.filling() && !holdings_.awaits_handover(),
+      .knows_blocks = true,
+      .streamed_to = streamed_to,
+      .backlogged = turn.links.IsBacklogged(turn.now.steady, read.request.asked_by)};
   for (size_t i = 0; i < read.sums.size(); ++i) {
     const bool dirty = !read.sums[i] || streamed_to;
     reply.in_doubt = reply.in_doubt || dirty;
@@ -31,12 +33,13 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
   const peer::CompareRows& asked = read.request.asked;
   peer::FetchPageReply& page = read.reply;
   peer::CompareRowsReply reply = {.code = page.code, .covered_to = asked.end, .cut = page.cut};
-  if (busy || partner_.Excludes(turn, from)) reply.code = absl::StatusCode::kAborted;
+  if (busy || (!asked.quick && partner_.Excludes(turn, from))) reply.code = absl::StatusCode::kAborted;
   if (reply.code != absl::StatusCode::kOk) return turn.Send(from, op, std::move(reply));
   if (!page.complete) reply.covered_to = page.rows.back().row_key + '\0';
   page.rows = LastingRows(turn, holdings_, std::move(page.rows));
+  size_t offered_bytes = 0;
   const auto offer = [&](const Row& row) {
-    counters_.CountRecord(row.record);
+    offered_bytes += row.row_key.size() + row.record->size();
     reply.rows.push_back(row);
   };
   auto theirs = asked.rows.begin();
@@ -60,6 +63,10 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
     ++theirs;
   }
   want_before(reply.covered_to);
+  if (asked.quick && offered_bytes > kQuickPageBytesMax)
+    reply = {.code = absl::StatusCode::kAborted, .covered_to = asked.end};
+  for (const Row& row : reply.rows) counters_.CountRecord(row.record);
+  if (asked.quick) return turn.Send(from, op, std::move(reply));
   if (!asked.give_only || !reply.wanted.empty()) partner_.Set(turn, from);
   if (!reply.wanted.empty()) partner_.Await(turn, reply.wanted.back());
   turn.Send(from, op, std::move(reply));

@@ -54,6 +54,18 @@ void RepairRounds::SetShared(const std::vector<RepairTask>& tasks) {
   }
 }
 
+// A refill answers reads after a round that has covered its group, so its first rounds do not wait for other
+// regions. But a disputed row, or a peer that refills too, may need those. So they get a turn now and then.
+bool RepairRounds::StaysInRegion(const Turn& turn, const std::vector<RepairTask>& tasks) {
+  constexpr int kInARowMax = 3;
+  if (!turn.spans_regions() || refill_.complete() || streamed_to_) return false;
+  const bool near_left = std::ranges::any_of(tasks, [&](const RepairTask& task) {
+    return !turn.IsFar(task.peer) && turn.Up(task.peer) && !refill_.HasFilled(task.key());
+  });
+  rounds_in_region_ = near_left && rounds_in_region_ < kInARowMax ? rounds_in_region_ + 1 : 0;
+  return rounds_in_region_ > 0;
+}
+
 bool RepairRounds::BeginIfDue(const Turn& turn, OpId& next_op) {
   if (running_ || turn.now.steady < round_at_) return false;
   if (turn.view() == nullptr) {
@@ -66,9 +78,10 @@ bool RepairRounds::BeginIfDue(const Turn& turn, OpId& next_op) {
   const std::vector<RepairTask> tasks = Shared(turn);
   SetShared(tasks);
   refill_.RoundBegun(shared_);
+  const bool near_only = StaysInRegion(turn, tasks);
   std::vector<RangeSurvey::Range> ranges;
   for (const RepairTask& task : tasks) {
-    if (turn.Up(task.peer) && !streamed_to_) {
+    if (turn.Up(task.peer) && !streamed_to_ && !(near_only && turn.IsFar(task.peer))) {
       ranges.push_back({.peer = task.peer,
                         .whole = {task.keyspace, task.range.begin, task.range.end},
                         .descends = !ExpectsDifferences(task)});
@@ -110,6 +123,13 @@ std::optional<RangeSurvey::Range> RepairRounds::TakeNext(const Turn& turn) {
   return std::nullopt;
 }
 
+// In the order of the peers, because each change of the peer costs a wait (row_partner.h).
+void RepairRounds::PutBack(RangeSurvey::Range range) {
+  assert(compares());
+  const auto place = std::ranges::upper_bound(left_, range.peer, {}, &RangeSurvey::Range::peer);
+  left_.insert(place, std::move(range));
+}
+
 // A range in which rows have moved still counts as unequal. The next round shows whether it is equal now.
 void RepairRounds::Compared(const Turn& turn, const RepairTask& task, const RepairResult& result) {
   assert(compares());
@@ -124,7 +144,8 @@ void RepairRounds::Compared(const Turn& turn, const RepairTask& task, const Repa
   }
   unequal_.insert(key);
   // Hurrying helps neither with an unreadable leaf, nor with one that is written without a pause.
-  const bool restless = differed_before && result.confirmed && HasBusyLeaves(turn, task.keyspace);
+  const bool restless =
+      differed_before && result.confirmed && (HasBusyLeaves(turn, task.keyspace) || turn.IsFar(task.peer));
   if (!result.skipped && !restless) soon_ = true;
 }
 

@@ -41,10 +41,12 @@ class RepairRounds {
   // Takes the survey's results if it is done, and returns whether it was.
   bool EndSurveyIfDone();
 
-  // Whether a round is under way, and its survey is done. The next three functions require that.
+  // Whether a round is under way, and its survey is done. The next four functions require that.
   bool compares() const { return running_ && !survey_; }
   // nullopt: no range is left, and the caller must call End.
   std::optional<RangeSurvey::Range> TakeNext(const Turn& turn);
+  // A range that was taken is still to be compared.
+  void PutBack(RangeSurvey::Range range);
   void Compared(const Turn& turn, const RepairTask& task, const RepairResult& result);
   // `again_soon`: somebody waits for a further round.
   void End(const Turn& turn, bool again_soon);
@@ -74,6 +76,7 @@ class RepairRounds {
   static constexpr Micros kSoon = Millis(200);
 
   void SetShared(const std::vector<RepairTask>& tasks);
+  bool StaysInRegion(const Turn& turn, const std::vector<RepairTask>& tasks);
   void NoteFailed(const RepairTask::Key& key);
 
   RefillProgress& refill_;
@@ -82,6 +85,7 @@ class RepairRounds {
   bool soon_ = true;
   bool streamed_to_ = false;
   Micros round_at_;
+  int rounds_in_region_ = 0;  // in a row
   std::optional<RangeSurvey> survey_;
   std::deque<RangeSurvey::Range> left_;  // The survey has not found these equal.
 

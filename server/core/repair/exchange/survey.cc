@@ -70,6 +70,7 @@ void RangeSurvey::SumsReply(const Turn& turn, NodeId from, OpId op, const peer::
   if (question.peer != from || !question.sent) return;
   const auto is_nonsense = [&](uint32_t place) { return place >= question.parts.size(); };
   if (reply.streamed_to || std::ranges::any_of(reply.unequal, is_nonsense)) return PeerLost(turn, from);
+  if (YieldsToHints(turn, from, reply)) return PeerLost(turn, from);
   for (const Part& part : question.parts) ranges_[part.range].peer_fills |= reply.filling;
   for (const uint32_t place : reply.unequal) {
     if (reply.in_doubt || reply.filling) LeaveWhole(question.parts[place].range);

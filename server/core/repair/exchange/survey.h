@@ -17,6 +17,12 @@
 
 namespace gyre {
 
+// While hints fill the link to another region in either direction, a round would only send the same rows
+// again.
+inline bool YieldsToHints(const Turn& turn, NodeId node, const peer::CompareSumsReply& reply) {
+  return reply.backlogged || turn.links.IsBacklogged(turn.now.steady, node);
+}
+
 class RangeSurvey {
  public:
   // A write in flight makes a leaf differ for a moment. It has arrived after so long.

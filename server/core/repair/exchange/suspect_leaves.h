@@ -16,7 +16,11 @@ namespace gyre {
 
 class SuspectLeaves {
  public:
-  explicit SuspectLeaves(bool looked_twice) : looks_(looked_twice ? 1 : 0) {}
+  // `spans_regions`: the comparisons that this one waits for take longer. `far`: so does each glance.
+  SuspectLeaves(bool looked_twice, bool spans_regions, bool far)
+      : looks_max_(spans_regions ? 6 * kLooksMax : kLooksMax),
+        glance_cost_(far ? 8 : 1),
+        looks_(looked_twice ? 1 : 0) {}
 
   void Add(const peer::Slice& leaf) { leaves_.push_back(leaf); }
   const std::vector<peer::Slice>& leaves() const { return leaves_; }
@@ -31,14 +35,15 @@ class SuspectLeaves {
 
   // These two begin a wait, or return false if there have been too many.
   bool LookLater(Micros now) {
-    if (++looks_ > kLooksMax) return false;
+    if (++looks_ > looks_max_) return false;
     look_at_ = now + RangeSurvey::kSecondLook;
     return true;
   }
   bool GlanceLater(Micros now) {
     if (std::exchange(leaves_at_last_glance_, leaves_.size()) != leaves_.size())
       glances_allowed_ = std::min(glances_ + kVainGlancesMax, kGlancesMax);
-    if (++glances_ > glances_allowed_) return false;
+    glances_ += glance_cost_;
+    if (glances_ > glances_allowed_) return false;
     look_at_ = now + kGlance;
     return true;
   }
@@ -51,6 +56,8 @@ class SuspectLeaves {
 
   std::vector<peer::Slice> leaves_;
   std::optional<Micros> look_at_;
+  const int looks_max_;
+  const int glance_cost_;
   int looks_;
   int glances_ = 0;
   int glances_allowed_ = 0;

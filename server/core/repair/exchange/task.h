@@ -41,7 +41,11 @@ struct RepairResult {
   bool equal = false;                // The range was equal before any row moved.
   bool skipped = false;              // One of the two nodes cannot read some leaf.
   std::vector<KeySpan> unread = {};  // The peer's unreadable leaves, if a recovery needs them.
+  bool too_large = false;            // A quick comparison was abandoned, and needs a thorough one.
 };
+
+// In a quick comparison, the rows of one request may have so many bytes in each direction.
+inline constexpr size_t kQuickPageBytesMax = 16 << 10;
 
 // What anti-entropy has done since the node started. The numbers only rise.
 struct ExchangeCounters {

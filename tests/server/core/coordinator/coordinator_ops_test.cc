@@ -19,7 +19,7 @@ struct HoldersTest : testing::Test, TurnOfA {
   }
   std::vector<NodeId> Holders(const KeyspaceSpec& of, bool strict) {
     up.erase(Preferred(0));
-    const ReplicaSet set = HoldersOf(turn, of, kToken, strict);
+    const ReplicaSet set = HoldersOf(turn, of, kToken, strict, /*region=*/"");
     return {set.ids().begin(), set.ids().end()};
   }
 };

@@ -1,0 +1,58 @@
+// How many bytes that no client waits for may go to one node of another region.
+//
+// E1 answers a local put without waiting for W2. So nothing slows its clients down when the link is full, and
+// the copies would queue up in front of the calls that do wait for W2. Therefore E1 has an allowance for each
+// period, and begins the period with a probe. The allowance grows while it is used up and probes return
+// quickly. It shrinks while they queue. A copy beyond the allowance becomes a hint, and a hint waits.
+// Source: the idea of yielding to queueing delay is that of LEDBAT, RFC 6817.
+//
+// A value of Links. Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+
+#include "server/core/base/time.h"
+
+namespace gyre {
+
+class LinkPace {
+ public:
+  LinkPace();
+
+  // To be called before each use. True: a period has begun, and the caller must send a probe.
+  bool Advance(Micros now);
+  void ProbeAnswered(Micros now, Micros sent_at);
+
+  // False if the allowance is used up until period_end(). One message fits into each period, however large.
+  bool Admits();
+  void Spend(size_t row_bytes);
+  Micros period_end() const { return period_end_; }
+
+  // The last round trip, or the age of the oldest unanswered probe if that is more.
+  Micros Lag(Micros now) const;
+  // Whether the lag is over a second. Then no copy is sent that a quorum can do without.
+  bool IsLate(Micros now) const;
+  // Whether the allowance has been too small for several seconds, up to now.
+  bool IsBacklogged(Micros now) const;
+
+ private:
+  void Resize(Micros now);
+
+  size_t allowance_;
+  size_t spent_ = 0;
+  bool refused_ = false;  // in this period
+  Micros period_end_;
+  Micros careful_until_;  // The link was full lately, so the allowance grows slowly.
+  Micros refusing_since_;
+  std::optional<Micros> refused_at_;
+  std::optional<Micros> unanswered_since_;
+  Micros round_trip_;
+  // The quickest round trips in this stretch of time and the one before. They are the distance, which may
+  // change with the route. Anything above them is a queue.
+  std::optional<Micros> quickest_;
+  std::optional<Micros> quickest_before_;
+  Micros stretch_end_;
+};
+
+}  // namespace gyre
