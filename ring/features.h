@@ -74,6 +74,13 @@ inline constexpr Feature kAcceptDamage = {5, "accepting damage needs", "Upgrade 
 inline constexpr Feature kShrinkBelowN = {5, "shrinking below N while a member refills needs",
                                           "Upgrade it, or wait until the refill has ended"};
 
+// An older node refuses a layout that names a region.
+inline constexpr Feature kRegions = {5, "regions need", "Upgrade it first"};
+
+// An older node does not answer a member that wants to stop.
+inline constexpr Feature kClaimedStops = {5, "a claimed stop needs",
+                                          "Stop one node at a time, after gyre cluster can-restart"};
+
 // For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
 inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
 

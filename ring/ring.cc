@@ -5,7 +5,10 @@
 #include <array>
 #include <cassert>
 #include <map>
+#include <set>
 #include <utility>
+
+#include "ring/regions.h"
 
 namespace gyre {
 namespace {
@@ -52,9 +55,10 @@ struct Place {
   auto operator<=>(const Place&) const = default;
 };
 
-std::vector<Place> PlacesOf(std::span<const Member> members) {
+std::vector<Place> PlacesOf(std::span<const Member> members, auto counts) {
   std::vector<Place> places;
   for (size_t i = 0; i < members.size(); ++i) {
+    if (!counts(members[i])) continue;
     for (const Token token : members[i].tokens) places.push_back({token, static_cast<MemberIndex>(i)});
   }
   std::ranges::sort(places);
@@ -136,27 +140,61 @@ absl::StatusOr<Ring> Ring::Build(std::vector<Member> members) {
 
   Ring ring;
   ring.members_ = std::move(members);
-  const std::vector<Place> places = PlacesOf(ring.members_);
-  for (const Place& place : places) {
-    if (ring.ends_.empty() || ring.ends_.back() != place.token.value) ring.ends_.push_back(place.token.value);
+  std::set<std::string> regions;
+  for (const Member& member : ring.members_) {
+    if (!member.tokens.empty()) regions.insert(member.region);
   }
-  const auto holds_tokens = [](const Member& member) { return !member.tokens.empty(); };
-  const size_t holders = std::ranges::count_if(ring.members_, holds_tokens);
-  ring.stride_ = std::min(holders, kPreferencesMax);
-  ring.preferences_.resize(ring.ends_.size() * ring.stride_);
+  if (regions.size() > kRegionsMax)
+    return Invalid("A ring has at most " + std::to_string(kRegionsMax) + " regions; use fewer.");
+  ring.regions_.assign(regions.begin(), regions.end());
+  ring.all_ = ring.MakeLists(nullptr);
+  if (regions.size() == 1) return ring;
+  for (const std::string& region : regions) ring.by_region_.push_back(ring.MakeLists(&region));
+  return ring;
+}
 
-  Walk walk(ring.members_);
+Ring::Lists Ring::MakeLists(const std::string* region) const {
+  const auto counts = [&](const Member& member) {
+    return !member.tokens.empty() && (region == nullptr || member.region == *region);
+  };
+  const std::vector<Place> places = PlacesOf(members_, counts);
+  Lists lists;
+  for (const Place& place : places) {
+    if (lists.ends.empty() || lists.ends.back() != place.token.value) lists.ends.push_back(place.token.value);
+  }
+  lists.stride = std::min<size_t>(std::ranges::count_if(members_, counts), kPreferencesMax);
+  lists.rows.resize(lists.ends.size() * lists.stride);
+
+  Walk walk(members_);
   for (size_t i = places.size(); i-- > 0;) walk.StepTo(places[i].member);  // once round, to have met everyone
-  size_t arc = ring.ends_.size();
+  size_t arc = lists.ends.size();
   for (size_t i = places.size(); i-- > 0;) {
     walk.StepTo(places[i].member);
     const bool first_of_token = i == 0 || places[i - 1].token != places[i].token;
     if (!first_of_token) continue;
     --arc;
-    walk.WriteRow(std::span(ring.preferences_).subspan(arc * ring.stride_, ring.stride_));
+    walk.WriteRow(std::span(lists.rows).subspan(arc * lists.stride, lists.stride));
   }
   assert(arc == 0);
-  return ring;
+  return lists;
+}
+
+int Ring::IndexOfRegion(std::string_view name) const {
+  const auto found = std::ranges::find(regions_, RegionOrDefault(name), RegionOrDefault);
+  return found == regions_.end() ? -1 : static_cast<int>(found - regions_.begin());
+}
+
+std::string_view Ring::RegionOf(NodeId id) const {
+  const int index = IndexOf(id);
+  if (index < 0) return {};
+  return members_[static_cast<size_t>(index)].region;
+}
+
+std::span<const MemberIndex> Ring::PreferencesIn(std::string_view region, Token token) const {
+  const int index = IndexOfRegion(region);
+  if (index < 0) return {};
+  const Lists& lists = ListsOf(static_cast<size_t>(index));
+  return lists.Row(lists.ArcOf(token));
 }
 
 int Ring::IndexOf(NodeId id) const {
@@ -165,26 +203,26 @@ int Ring::IndexOf(NodeId id) const {
   return static_cast<int>(found - members_.begin());
 }
 
-size_t Ring::ArcOf(Token token) const {
+size_t Ring::Lists::ArcOf(Token token) const {
   // A binary search whose steps add and do not branch: where a key lies no processor can foresee.
   size_t arc = 0;
-  for (size_t left = ends_.size(); left > 0;) {
+  for (size_t left = ends.size(); left > 0;) {
     const size_t half = (left + 1) / 2;
-    arc += half * static_cast<size_t>(ends_[arc + half - 1] < token.value);
+    arc += half * static_cast<size_t>(ends[arc + half - 1] < token.value);
     left -= half;
   }
-  return arc == ends_.size() ? 0 : arc;
+  return arc == ends.size() ? 0 : arc;
 }
 
 std::span<const MemberIndex> Ring::PreferencesOfArc(size_t arc) const {
   assert(arc < arc_count());
-  return std::span(preferences_).subspan(arc * stride_, stride_);
+  return all_.Row(arc);
 }
 
 std::span<const MemberIndex> Ring::PrimariesOfArc(size_t arc, size_t replicas) const {
   assert(replicas >= 1);
   assert(replicas <= kPreferencesMax);
-  return PreferencesOfArc(arc).first(std::min(replicas, stride_));
+  return PreferencesOfArc(arc).first(std::min(replicas, all_.stride));
 }
 
 }  // namespace gyre

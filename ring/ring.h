@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "ring/token.h"
@@ -23,6 +24,7 @@ struct Member {
   std::string zone;           // nodes of one zone fail together; "" is a zone like any other
   uint32_t weight = 1;        // the share of keys it should own, relative to the others
   std::vector<Token> tokens;  // sorted, without repetition within one member
+  std::string region = {};    // empty in a cluster without regions (regions.h)
   bool operator==(const Member&) const = default;
 };
 
@@ -39,10 +41,10 @@ class Ring {
   // Longest preference list kept: up to 8 primaries and at least as many fallbacks.
   static constexpr size_t kPreferencesMax = 16;
 
-  // INVALID_ARGUMENT when there are no members, no tokens, too many of either, a repeated or zero id, or
-  // tokens of a member that are not strictly ascending. The order of `members` does not matter. Where two
-  // members have an equal token, the smaller id owns it (the other's preference follows as if its token came
-  // right after).
+  // INVALID_ARGUMENT when there are no members, no tokens, too many of either or of regions, a repeated or
+  // zero id, or tokens of a member that are not strictly ascending. The order of `members` does not matter.
+  // Where two members have an equal token, the smaller id owns it (the other's preference follows as if its
+  // token came right after).
   static absl::StatusOr<Ring> Build(std::vector<Member> members);
 
   // All members, ordered by id.
@@ -50,19 +52,30 @@ class Ring {
   // The index of a member, or -1.
   int IndexOf(NodeId id) const;
 
+  // The regions of the members that have tokens, sorted. Without regions there is one, whose name is empty.
+  std::span<const std::string> regions() const { return regions_; }
+  // The index into regions(), or -1. The empty name and `default` find each other.
+  int IndexOfRegion(std::string_view name) const;
+  // Empty if the node is no member.
+  std::string_view RegionOf(NodeId id) const;
+  // A ring of that region's members alone would have this preference list. Empty for an unknown region.
+  std::span<const MemberIndex> PreferencesIn(std::string_view region, Token token) const;
+
   // The arcs, ordered by `end`. Arc i covers the tokens in (arc i-1's end, arc i's end]; arc 0 wraps.
-  size_t arc_count() const { return ends_.size(); }
-  Token ArcEnd(size_t arc) const { return Token{ends_[arc]}; }
+  size_t arc_count() const { return all_.ends.size(); }
+  Token ArcEnd(size_t arc) const { return Token{all_.ends[arc]}; }
   Token ArcBegin(size_t arc) const {
-    return Token{ends_[arc == 0 ? ends_.size() - 1 : arc - 1]};
+    return Token{all_.ends[arc == 0 ? all_.ends.size() - 1 : arc - 1]};
   }  // exclusive
   // The arc that a token lies on. Binary search; allocates nothing.
-  size_t ArcOf(Token token) const;
+  size_t ArcOf(Token token) const { return all_.ArcOf(token); }
 
   // The members that hold an arc, most preferred first: clockwise from the arc's owner, each member once,
   // every zone once before any zone twice (then twice before thrice, and so on). The first N are the primary
   // replicas of a keyspace with N replicas, whatever N is (so a shorter list is a prefix of a longer one);
   // the rest are fallbacks in order. Has min(members with tokens, kPreferencesMax) entries.
+  //
+  // These lists ignore regions. Where there may be several, use PreferencesIn or Replication.
   std::span<const MemberIndex> PreferencesOfArc(size_t arc) const;
   std::span<const MemberIndex> Preferences(Token token) const { return PreferencesOfArc(ArcOf(token)); }
 
@@ -73,11 +86,29 @@ class Ring {
   bool operator==(const Ring& other) const { return members_ == other.members_; }
 
  private:
+  friend class Replication;
+
+  // The preference lists of some of the members.
+  struct Lists {
+    std::vector<uint64_t> ends;
+    std::vector<MemberIndex> rows;  // `stride` entries for each end
+    size_t stride = 0;
+
+    size_t ArcOf(Token token) const;
+    std::span<const MemberIndex> Row(size_t arc) const {
+      return std::span(rows).subspan(arc * stride, stride);
+    }
+  };
+
   Ring() = default;
+  Lists MakeLists(const std::string* region) const;  // nullptr: all members
+  // The lists of all members, unless `region` is the index of one among several.
+  const Lists& ListsOf(size_t region) const { return region < by_region_.size() ? by_region_[region] : all_; }
+
   std::vector<Member> members_;
-  std::vector<uint64_t> ends_;
-  std::vector<MemberIndex> preferences_;  // arc_count() rows of stride_
-  size_t stride_ = 0;
+  std::vector<std::string> regions_;
+  Lists all_;
+  std::vector<Lists> by_region_;  // empty if there is only one
 };
 
 }  // namespace gyre

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 namespace gyre {
@@ -31,6 +32,20 @@ std::vector<Replacement> Pair(const std::vector<NodeId>& before, const std::vect
   return replacements;
 }
 
+// A newcomer copies from its leaver alone. A node of another region may lack this region's writes.
+std::vector<Replacement> PairByRegion(const RingChange& change, const Ring& before, const Ring& after) {
+  if (before.regions().size() == 1 && after.regions().size() == 1) return Pair(change.before, change.after);
+  std::map<std::string_view, RingChange> regions;
+  for (const NodeId node : Without(change.before, change.after))
+    regions[RegionOrDefault(before.RegionOf(node))].before.push_back(node);
+  for (const NodeId node : Without(change.after, change.before))
+    regions[RegionOrDefault(after.RegionOf(node))].after.push_back(node);
+  std::vector<Replacement> replacements;
+  for (const auto& [region, there] : regions)
+    std::ranges::copy(Pair(there.before, there.after), std::back_inserter(replacements));
+  return replacements;
+}
+
 }  // namespace
 
 std::vector<RingChange> DiffRings(const Replication& before, const Replication& after) {
@@ -49,8 +64,9 @@ std::vector<RingChange> DiffRings(const Replication& before, const Replication& 
   std::vector<RingChange> changes = MergeNeighbours(
       std::move(ranges),
       [](const RingChange& a, const RingChange& b) { return a.before == b.before && a.after == b.after; });
-  std::erase_if(changes, [](const RingChange& change) { return change.before == change.after; });
-  for (RingChange& change : changes) change.replacements = Pair(change.before, change.after);
+  if (before.has_several_groups() == after.has_several_groups())
+    std::erase_if(changes, [](const RingChange& change) { return change.before == change.after; });
+  for (RingChange& change : changes) change.replacements = PairByRegion(change, before.ring(), after.ring());
   return changes;
 }
 

@@ -19,8 +19,8 @@ struct Replacement {
 struct RingChange : TokenRange {
   std::vector<NodeId> before;
   std::vector<NodeId> after;
-  // The n-th leaver, in the order of `before`, pairs with the n-th newcomer, in the order of `after`. Empty
-  // when only the order of preference changes, so that no data moves.
+  // Within each region, the n-th leaver, in the order of `before`, pairs with the n-th newcomer, in the order
+  // of `after`. Empty when only the order of preference changes, so that no data moves.
   std::vector<Replacement> replacements;
 
   bool owner_changes() const { return before.front() != after.front(); }
@@ -28,7 +28,8 @@ struct RingChange : TokenRange {
 };
 
 // The changes, ordered by `end`; only the first range may wrap. Tokens in no range have the same list in
-// both. A pure function: whoever holds both rings gets the same answer.
+// both. If quorums become local or global, every token is in a range. A pure function: whoever holds both
+// rings gets the same answer.
 std::vector<RingChange> DiffRings(const Replication& before, const Replication& after);
 
 }  // namespace gyre

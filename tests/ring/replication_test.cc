@@ -98,8 +98,8 @@ TEST(ReplicationPolicy, AQuorumIsOfTheHoldersThatThereAre) {
   const Replication five(ring, 5);
   EXPECT_EQ(five.copies(), 3u);
   const std::vector<NodeId> holders = five.NodesOf(five.HoldersOf(Token{0}));
-  EXPECT_TRUE(five.IsQuorum(kWrite, std::span(holders).first(2)));
-  EXPECT_FALSE(five.IsQuorum(kWrite, std::span(holders).first(1)));
+  EXPECT_TRUE(five.IsQuorumOfSomeGroup(kWrite, std::span(holders).first(2)));
+  EXPECT_FALSE(five.IsQuorumOfSomeGroup(kWrite, std::span(holders).first(1)));
   EXPECT_EQ(five.MeetingEvery(kWrite), 2u);
   EXPECT_TRUE(five.ReadsMeetWrites());
 }

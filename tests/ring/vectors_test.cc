@@ -8,7 +8,7 @@
 
 #include "ring/balance/allocator.h"
 #include "ring/partition.h"
-#include "ring/ring.h"
+#include "ring/replication.h"
 
 namespace gyre {
 namespace {
@@ -54,7 +54,8 @@ Ring RingOfVectors(const Json& layout) {
     members.push_back({.id = IdOf(member.at("id")),
                        .zone = member.at("zone").get<std::string>(),
                        .weight = member.at("weight").get<uint32_t>(),
-                       .tokens = TokensOf(member.at("tokens"))});
+                       .tokens = TokensOf(member.at("tokens")),
+                       .region = member.value("region", "")});
   }
   auto ring = Ring::Build(std::move(members));
   EXPECT_TRUE(ring.ok()) << ring.status();
@@ -88,6 +89,19 @@ TEST(Vectors, HashedTokens) {
     EXPECT_EQ(HashedTokens(IdOf(item.at("node")), item.at("count").get<size_t>()),
               TokensOf(item.at("tokens")))
         << item;
+  }
+}
+
+TEST(Vectors, ReplicasInRegions) {
+  const Json vectors = Vectors().at("regions");
+  const Ring ring = RingOfVectors(vectors);
+  ASSERT_EQ(vectors.at("replicas").size(), 10u);
+  for (const Json& item : vectors.at("replicas")) {
+    const Replication replication(ring, Copies(0, *ParseCopies(item.at("copies").get<std::string>())));
+    Json nodes = Json::array();
+    for (const NodeId node : replication.NodesOf(replication.HoldersOf(Token{IdOf(item.at("token")).value})))
+      nodes.push_back(ToString(node));
+    EXPECT_EQ(nodes, item.at("nodes")) << item;
   }
 }
 
