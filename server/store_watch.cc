@@ -15,7 +15,7 @@ bool StoreWatch::StoreIsLost() {
   const absl::Status there = parts_.engine.CheckPlace();
   if (there.ok()) return false;
   const std::shared_ptr<const View> view = parts_.state.view();
-  const std::string alone = view == nullptr ? "" : NoOtherReplica(*view);
+  const std::string alone = view == nullptr ? "" : NoOtherReplica(*view, parts_.identity.node());
   if (!alone.empty()) {
     end_ = absl::DataLossError(std::string(there.message()) + ". This node exits, because " + alone +
                                ": put back that directory, or start again without what only this node had");

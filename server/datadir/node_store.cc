@@ -196,7 +196,7 @@ absl::StatusOr<std::string> CheckRebuild(Engine& damaged, const std::string& pat
   if (membership.view() == nullptr) {
     return Unreadable(path, absl::DataLossError("the layout of the cluster cannot be read"));
   }
-  return NoOtherReplica(membership.layouts());
+  return NoOtherReplica(membership.layouts(), identity.node());
 }
 
 absl::Status LacksConsent(const std::string& path, const std::string& alone) {

@@ -10,6 +10,7 @@
 
 #include "ring/balance/balanced.h"
 #include "server/core/layout/layout_codec.h"
+#include "server/core/layout/regions.h"
 #include "storage/format/bytes.h"
 
 namespace gyre {
@@ -23,10 +24,13 @@ absl::Status CheckCount(const std::string& field, const KeyspaceSpec& keyspace, 
   // It would get lost on the wire, and with it the digest.
   if (need.how != ReplicaCount::How::kCount && need.count != 0)
     return Invalid(field + ": give either a name (one, quorum or all) or a number, not both");
-  if (CountOf(need, keyspace.n) > 0) return absl::OkStatus();
+  int n = keyspace.CopiesOfGroup("");
+  for (const RegionCopies& each : keyspace.regions) n = std::min(n, keyspace.CopiesOfGroup(each.region));
+  if (CountOf(need, n) > 0) return absl::OkStatus();
   return Invalid(field + ": " + std::to_string(need.count) +
-                 " is out of range for the n = " + std::to_string(keyspace.n) + " replicas of keyspace " +
-                 Quoted(keyspace.name) + "; choose 1 to n, one, quorum or all");
+                 " is out of range for the n = " + std::to_string(n) + " replicas of keyspace " +
+                 Quoted(keyspace.name) + (keyspace.local_quorums ? " in its smallest region" : "") +
+                 "; choose 1 to n, one, quorum or all");
 }
 
 template <typename Items, typename Less>
@@ -109,10 +113,21 @@ absl::Status NoSuchKeyspace(std::string_view name) {
 
 }  // namespace
 
+int KeyspaceSpec::CopiesOfGroup(std::string_view region) const {
+  if (regions.size() < 2) return n;
+  int all = 0;
+  for (const RegionCopies& each : regions) {
+    if (local_quorums && each.region == RegionOrDefault(region)) return each.n;
+    all += each.n;
+  }
+  return local_quorums ? n : all;
+}
+
 absl::Status CheckKeyspace(const KeyspaceSpec& keyspace) {
   if (const absl::Status status = rules::CheckKeyspace(keyspace.name, keyspace.partition, keyspace.ttl_ms);
       !status.ok())
     return status;
+  if (absl::Status status = CheckRegionsOf(keyspace); !status.ok()) return status;
   if (keyspace.n < 1 || keyspace.n > KeyspaceSpec::kReplicasMax) {
     return Invalid("n: " + std::to_string(keyspace.n) + " replicas are not possible; choose 1 to " +
                    std::to_string(KeyspaceSpec::kReplicasMax));
@@ -146,7 +161,8 @@ absl::Status CheckLayout(const Layout& layout) {
   }
   if (const absl::Status status = CheckMovement(layout); !status.ok()) return status;
   if (const absl::Status status = CheckLosses(layout); !status.ok()) return status;
-  return CheckKeyspaces(layout);
+  if (absl::Status status = CheckKeyspaces(layout); !status.ok()) return status;
+  return CheckRegionsOf(layout);
 }
 
 bool HasRegisters(const Layout& layout) {
@@ -164,7 +180,9 @@ bool NeedsFormat3(const Layout& layout) {
 
 absl::Status CheckMajorities(const Layout& layout) {
   for (const KeyspaceSpec& keyspace : layout.keyspaces) {
-    if (!keyspace.linearizable() || static_cast<size_t>(keyspace.n) <= layout.members.size()) continue;
+    if (!keyspace.linearizable()) continue;
+    if (absl::Status status = CheckCopiesFit(layout, keyspace); !status.ok()) return status;
+    if (static_cast<size_t>(keyspace.n) <= layout.members.size()) continue;
     return absl::FailedPreconditionError(
         "the linearizable keyspace " + Quoted(keyspace.name) + " needs a member for each of its " +
         std::to_string(keyspace.n) + " replicas, and would have " + std::to_string(layout.members.size()) +
@@ -192,14 +210,16 @@ Layout FirstLayout(std::vector<FirstMember> nodes) {
   std::ranges::sort(nodes, {}, &FirstMember::id);
   Layout layout;
   layout.epoch = 1;
+  const std::string region = nodes.front().region == kDefaultRegion ? "" : nodes.front().region;
+  if (!region.empty()) layout.regions = {region};
   for (FirstMember& node : nodes) {
     layout.members.push_back(
-        {.id = node.id, .zone = std::move(node.zone), .weight = node.weight, .tokens = {}});
+        {.id = node.id, .zone = std::move(node.zone), .weight = node.weight, .tokens = {}, .region = region});
     layout.voters.push_back(node.id);
   }
   layout.cluster_id = ClusterIdOf(layout.voters);
   layout.keyspace_ids_used = 1;
-  layout.keyspaces.push_back({.id = 1, .name = "default", .r = {}, .w = {}});
+  layout.keyspaces.push_back(PlacedIn(layout, {.id = 1, .name = "default", .r = {}, .w = {}}));
   layout.members = BalancedTokens({}, std::move(layout.members), static_cast<size_t>(layout.keyspaces[0].n));
   return layout;
 }
@@ -216,6 +236,9 @@ Layout SuccessorOf(const Layout& base) {
 }
 
 absl::StatusOr<Layout> WithKeyspace(const Layout& base, KeyspaceSpec keyspace) {
+  // A cluster with a single region may grow towards a bare N.
+  const bool must_fit = !keyspace.regions.empty() || base.regions.size() > 1;
+  keyspace = PlacedIn(base, std::move(keyspace));
   if (absl::Status status = CheckKeyspace(keyspace); !status.ok()) return status;
   Layout next = SuccessorOf(base);
   if (FindByName(next.keyspaces, keyspace.name) != next.keyspaces.end()) {
@@ -226,6 +249,7 @@ absl::StatusOr<Layout> WithKeyspace(const Layout& base, KeyspaceSpec keyspace) {
     return absl::ResourceExhaustedError("there are " + std::to_string(next.keyspaces.size()) +
                                         " keyspaces, and no more are possible; drop one first");
   }
+  if (absl::Status status = CheckCopiesFit(base, keyspace); must_fit && !status.ok()) return status;
   keyspace.id = ++next.keyspace_ids_used;
   next.keyspaces.push_back(std::move(keyspace));
   if (absl::Status status = CheckMajorities(next); !status.ok()) return status;
@@ -241,6 +265,8 @@ absl::StatusOr<Layout> WithKeyspaceChanged(const Layout& base, const KeyspaceSpe
     return Invalid("n: keyspace " + Quoted(keyspace.name) + " has " + std::to_string(found->n) +
                    " replicas, which cannot be changed");
   }
+  if (keyspace.regions != found->regions || keyspace.local_quorums != found->local_quorums)
+    return Invalid("copies: only a plan can change those of keyspace " + Quoted(keyspace.name));
   if (keyspace.conflict != found->conflict) {
     return Invalid("conflict: the rule of keyspace " + Quoted(keyspace.name) + " cannot be changed");
   }

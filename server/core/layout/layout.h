@@ -24,14 +24,22 @@ struct KeyspaceSpec {
   static constexpr uint64_t kTtlMsMax = rules::kTtlMsMax;
   uint32_t id = 0;   // never used again, also after a drop
   std::string name;  // letters, digits, '_', '-', '.'; 1 to kNameBytesMax
-  int n = 3;
+  int n = 3;         // With regions, these are only the copies in the home.
   ReplicaCount r;
   ReplicaCount w;
   ConflictRule conflict = ConflictRule::kSiblings;
   uint64_t ttl_ms = 0;  // 0: values do not expire by themselves
   bool strict = false;  // only primary replicas count, whatever a call says
   PartitionRule partition = {};
-  Copies copies() const { return Copies(static_cast<size_t>(n)); }
+  // The home, and then the others by name. Empty in a cluster without regions. WithKeyspace sorts them and
+  // sets `n`, and puts a bare `n` into the oldest region.
+  std::vector<RegionCopies> regions = {};
+  bool local_quorums = false;
+
+  // It allocates if there are regions; View::ReplicationOf does not.
+  Copies copies() const { return Copies(static_cast<size_t>(n), regions, local_quorums); }
+  // The N of a call whose client has asked a node of `region`: the copies that its group should have.
+  int CopiesOfGroup(std::string_view region) const;
   bool linearizable() const { return conflict == ConflictRule::kLinearizable; }
   bool operator==(const KeyspaceSpec&) const = default;
 };
@@ -67,6 +75,9 @@ struct Layout {
   uint64_t move_base_digest = 0;
   // A keyspace was created, changed or dropped since that movement began. 0.3 refuses such a layout.
   bool keyspaces_changed = false;
+  // The regions of the members, oldest first. Empty until an operator names one, and never again after that
+  // plan has ended. 0.4 refuses a layout that has any.
+  std::vector<std::string> regions = {};
   bool operator==(const Layout&) const = default;
 
   // Rows change hands: the layout before the movement stays active beside this one until they have.
@@ -105,6 +116,7 @@ struct FirstMember {
   NodeId id;
   std::string zone;
   uint32_t weight = 1;
+  std::string region = {};  // the same for all
 };
 Layout FirstLayout(std::vector<FirstMember> nodes);
 uint64_t ClusterIdOf(std::vector<NodeId> nodes);  // order does not matter
@@ -131,7 +143,8 @@ struct View {
   const KeyspaceSpec* Keyspace(uint32_t id) const;
   // Valid as long as this view.
   Replication ReplicationOf(const KeyspaceSpec& keyspace) const {
-    return {ring, keyspace.copies(), keyspace.r, keyspace.w};
+    return {ring,      static_cast<size_t>(keyspace.n), keyspace.regions, keyspace.local_quorums, keyspace.r,
+            keyspace.w};
   }
 };
 // INVALID_ARGUMENT when the members make no ring, or the keyspaces are not sorted by id.

@@ -1,6 +1,7 @@
 // The bytes of a layout.
 #include "server/core/layout/layout_codec.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -14,6 +15,9 @@ constexpr uint8_t kLastWriteWinsBit = 1;
 constexpr uint8_t kStrictBit = 2;
 constexpr uint8_t kPartitionBit = 4;  // its rule follows the ttl
 constexpr uint8_t kLinearizableBit = 8;
+// The byte after the losses. It is left out if it would be 0.
+constexpr uint8_t kKeyspacesChangedBit = 1;
+constexpr uint8_t kRegionsBit = 2;  // they follow
 
 uint32_t Read32(ByteReader& in) {
   const uint64_t value = in.Varint();
@@ -102,9 +106,52 @@ std::vector<NodeId> ReadNodeIds(ByteReader& in) {
   return nodes;
 }
 
+void WriteRegions(ByteWriter& out, const Layout& layout) {
+  const auto write_region = [&](const std::string& name) {
+    out.Byte(static_cast<uint8_t>(std::ranges::find(layout.regions, name) - layout.regions.begin()));
+  };
+  out.Varint(layout.regions.size());
+  for (const std::string& name : layout.regions) out.LengthPrefixed(name);
+  for (const Member& member : layout.members) write_region(member.region);
+  for (const KeyspaceSpec& keyspace : layout.keyspaces) {
+    out.Byte(keyspace.local_quorums ? 1 : 0);
+    out.Varint(keyspace.regions.size());
+    for (const auto& [region, n] : keyspace.regions) {
+      write_region(region);
+      out.Byte(static_cast<uint8_t>(n));
+    }
+  }
+}
+
+void ReadRegions(ByteReader& in, Layout& layout) {
+  const auto read_count = [&] {
+    const size_t count = in.Count(2);
+    if (count == 0 || count > kRegionsMax) in.Fail();
+    return count;
+  };
+  const auto read_region = [&] {
+    const size_t index = in.Byte();
+    if (index >= layout.regions.size()) in.Fail();
+    return in.ok() ? layout.regions[index] : std::string();
+  };
+  for (size_t left = read_count(); left > 0 && in.ok(); --left) {
+    if (layout.regions.emplace_back(in.LengthPrefixed()).size() > kRegionNameBytesMax) in.Fail();
+  }
+  for (Member& member : layout.members) member.region = read_region();
+  for (KeyspaceSpec& keyspace : layout.keyspaces) {
+    const uint8_t local = in.Byte();
+    if (local > 1) in.Fail();
+    keyspace.local_quorums = local == 1;
+    for (size_t left = read_count(); left > 0 && in.ok(); --left)
+      keyspace.regions.push_back({read_region(), in.Byte()});
+  }
+}
+
+bool SaysOfLosses(const Layout& layout) { return NeedsFormat3(layout) || !layout.regions.empty(); }
+
 bool SaysOfMovement(const Layout& layout) {
   return layout.fence != 0 || layout.abort || !layout.lost.empty() || !layout.removed.empty() ||
-         NeedsFormat3(layout);
+         SaysOfLosses(layout);
 }
 
 void WriteLosses(ByteWriter& out, const Layout& layout) {
@@ -113,18 +160,25 @@ void WriteLosses(ByteWriter& out, const Layout& layout) {
   for (const uint64_t id : layout.former_ids) out.Fixed64(id);
   out.Fixed64(layout.move_digest);
   out.Fixed64(layout.move_base_digest);
-  if (layout.keyspaces_changed) out.Byte(1);
+  const int flags =
+      (layout.keyspaces_changed ? kKeyspacesChangedBit : 0) | (layout.regions.empty() ? 0 : kRegionsBit);
+  if (flags != 0) out.Byte(static_cast<uint8_t>(flags));
+  if (!layout.regions.empty()) WriteRegions(out, layout);
 }
 
-// Only layouts of formats 3 and 4 go on with this.
+// Only layouts of formats 3 to 5 go on with this.
 void ReadLosses(ByteReader& in, Layout& layout) {
   layout.given_up = ReadNodeIds(in);
   for (size_t left = in.Count(8); left > 0 && in.ok(); --left) layout.former_ids.push_back(in.Fixed64());
   layout.move_digest = in.Fixed64();
   layout.move_base_digest = in.Fixed64();
-  layout.keyspaces_changed = in.ok() && in.left() > 0;
-  if (layout.keyspaces_changed && in.Byte() != 1) in.Fail();
-  if (!NeedsFormat3(layout)) in.Fail();
+  if (in.ok() && in.left() > 0) {
+    const uint8_t flags = in.Byte();
+    if (flags == 0 || flags > (kKeyspacesChangedBit | kRegionsBit)) in.Fail();
+    layout.keyspaces_changed = (flags & kKeyspacesChangedBit) != 0;
+    if ((flags & kRegionsBit) != 0) ReadRegions(in, layout);
+  }
+  if (!SaysOfLosses(layout)) in.Fail();
 }
 
 // Layouts of clusters that never moved data end before this, as they always did.
@@ -155,7 +209,7 @@ void WriteLayout(ByteWriter& out, const Layout& layout) {
   out.Byte(layout.abort ? 1 : 0);
   WriteNodeIds(out, layout.lost);
   WriteNodeIds(out, layout.removed);
-  if (NeedsFormat3(layout)) WriteLosses(out, layout);
+  if (SaysOfLosses(layout)) WriteLosses(out, layout);
 }
 
 Layout ReadLayout(ByteReader& in) {

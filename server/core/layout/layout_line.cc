@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/core/layout/plan.h"
+#include "server/core/layout/regions.h"
 
 namespace gyre {
 namespace {
@@ -136,7 +137,13 @@ Layout OldPlacementOf(const Layout& newest, const Layout& before) {
   old.keyspace_ids_used = newest.keyspace_ids_used;
   for (KeyspaceSpec& keyspace : old.keyspaces) {
     const auto was = std::ranges::find(before.keyspaces, keyspace.id, &KeyspaceSpec::id);
-    if (was != before.keyspaces.end()) keyspace.n = was->n;
+    if (was == before.keyspaces.end()) {
+      keyspace = PlacedIn(before, keyspace);  // Only one of the two layouts may have named its regions.
+      continue;
+    }
+    keyspace.n = was->n;
+    keyspace.regions = was->regions;
+    keyspace.local_quorums = was->local_quorums;
   }
   return old;
 }

@@ -38,7 +38,7 @@ Layout GivenUp(const Layout& base, const std::vector<NodeId>& nodes);
 Layout CarriedOnWithKeyspaces(const Layout& base, const Layout& changed);
 
 // The old placement of the keyspaces of `newest`: `before`, which the rows move from, with those keyspaces in
-// the place of its own. A keyspace that both have keeps its old N.
+// the place of its own. A keyspace that both have keeps its old copies, home and kind of quorum.
 Layout OldPlacementOf(const Layout& newest, const Layout& before);
 
 // The first layout of a cluster that goes on from `base` under a new id. The members and voters of `base`,

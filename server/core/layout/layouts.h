@@ -36,6 +36,8 @@ enum class Witnesses : uint8_t {
   kNeighbours,  // that, and all its neighbours together give it a vote for good
 };
 
+struct SharedMachines;
+
 struct Layouts {
   std::shared_ptr<const View> view;  // the newest; nullptr before the cluster has formed
   // Set while data moves: writes must reach a quorum there, too. It has the keyspaces of `view`
@@ -54,6 +56,8 @@ struct Layouts {
   // Sorted; the newcomers of an aborted rebalance that run, and still hand over rows or hints.
   std::vector<NodeId> turned_back = {};
   Witnesses witnesses = Witnesses::kAllMembers;
+  // nullptr if each member has a machine of its own, or all share one (machines/shared_machines.h).
+  std::shared_ptr<const SharedMachines> machines = {};
 
   const std::shared_ptr<const View>& reads() const { return reads_other ? other : view; }
   bool moving() const { return other != nullptr; }
@@ -86,6 +90,16 @@ struct Layouts {
   // It answers all reads as the only member, while former members still have rows to offer it.
   bool OthersHandOverAllTo(NodeId node) const {
     return cut_rests() && !reads_other && view->layout.members.size() == 1 && view->ring.IndexOf(node) >= 0;
+  }
+  // By either layout. Empty if it is a member of neither, or the cluster has no regions. Valid as long as the
+  // views. REQUIRES: view.
+  std::string_view RegionOf(NodeId node) const {
+    const auto in = [&](const View* layout) {
+      return layout == nullptr || layout->layout.regions.empty() ? std::string_view()
+                                                                 : layout->ring.RegionOf(node);
+    };
+    const std::string_view region = in(view.get());
+    return region.empty() ? in(other.get()) : region;
   }
   // A member of either.
   bool HasMember(NodeId node) const {

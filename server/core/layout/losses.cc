@@ -8,6 +8,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -17,6 +18,7 @@
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/needed.h"
 #include "server/core/layout/rebuild.h"
+#include "server/core/layout/regions.h"
 
 namespace gyre {
 namespace {
@@ -102,13 +104,30 @@ Advice ToAcceptDamage(NodeId node, const std::string& version) {
   return {Advice::Kind::kAcceptDamage, {node}, problem, CommandToAcceptDamage(node)};
 }
 
-Advice ToReplace(const Nodes& nodes, bool moving) {
+// Empty unless all members of some region are given up.
+std::string HowToDropLostRegions(const Layout& layout) {
+  std::vector<RegionCopies> none;
+  for (const std::string& region : layout.regions) {
+    if (RemainingInRegion(layout, region) == 0) none.push_back({region, 0});
+  }
+  if (none.empty() || none.size() == layout.regions.size()) return "";
+  const auto is_there = [&](const KeyspaceSpec& keyspace) {
+    return std::ranges::find_first_of(keyspace.regions, none, {}, &RegionCopies::region,
+                                      &RegionCopies::region) != keyspace.regions.end();
+  };
+  const bool has_copies = std::ranges::any_of(layout.keyspaces, is_there);
+  return " To go on without the lost region instead, apply a plan " +
+         (has_copies ? "with --copies '*:" + CopiesText(none) + "', and then one " : "") +
+         "that removes its nodes.";
+}
+
+Advice ToReplace(const Nodes& nodes, const Layouts& layouts) {
   std::string command = "gyre cluster plan";
   for (const NodeId node : nodes) command += " --replace " + ToString(node) + "=NEW";
   return {Advice::Kind::kReplace, nodes,
           "Keys lack the replicas that were on " + NodeNames(nodes) + ", given up. " +
-              (moving ? "When the rebalance has ended, start" : "Start") +
-              " a new node for each, and apply this plan.",
+              (layouts.moving() ? "When the rebalance has ended, start" : "Start") +
+              " a new node for each, and apply this plan." + HowToDropLostRegions(layouts.view->layout),
           command + " --out plan.json"};
 }
 
@@ -123,6 +142,9 @@ AtRisk RiskOf(const View& view, const KeyspaceSpec& keyspace, const Nodes& nodes
               const ClusterStatistics& statistics) {
   AtRisk risk;
   const Replication replication = view.ReplicationOf(keyspace);
+  // The operator was told of the other groups' losses when their nodes were given up.
+  std::vector<Replication> groups = replication.Groups();
+  std::erase_if(groups, [&](const Replication& group) { return group.CountAmong(nodes) == 0; });
   for (const ReplicaRange& range : replication.Ranges()) {
     const Nodes replicas = replication.NodesOf(range.members);
     if (std::ranges::none_of(replicas, [&](NodeId node) { return IsIn(nodes, node); })) continue;
@@ -131,8 +153,10 @@ AtRisk RiskOf(const View& view, const KeyspaceSpec& keyspace, const Nodes& nodes
       return IsIn(nodes, node) || layouts.GaveUp(node) || (said != statistics.end() && said->second.filling);
     });
     const bool all = gone.size() == replicas.size();
-    if (all || replication.IsQuorum(Replication::Need::kWrite, gone))
-      risk.quorum += FractionOf(range.width());
+    const auto lost_writers = [&](const Replication& group) {
+      return group.IsQuorumOfSomeGroup(Replication::Need::kWrite, gone);
+    };
+    if (all || std::ranges::any_of(groups, lost_writers)) risk.quorum += FractionOf(range.width());
     if (all) risk.all += FractionOf(range.width());
   }
   return risk;
@@ -161,20 +185,41 @@ bool StrandsWithout(const Nodes& nodes, const Layouts& layouts) {
   return Strands(*layouts.other, *layouts.view, GivenUp(layouts.view->layout, nodes).given_up);
 }
 
+// A region that is cut off looks dead from outside, but keeps its own quorums. Empty unless one of `nodes` is
+// in a region of which no member is up.
+std::string WarningOfCutOffRegions(const Nodes& nodes, const Layouts& layouts,
+                                   const ClusterStatistics& statistics) {
+  std::set<std::string_view> regions;
+  for (const NodeId node : nodes) regions.insert(layouts.RegionOf(node));
+  regions.erase("");
+  if (regions.empty()) return "";
+  for (const NodeId node : ParticipantsIn(layouts)) {
+    if (IsUp(statistics, node)) regions.erase(layouts.RegionOf(node));
+  }
+  if (regions.empty()) return "";
+  std::string names;
+  for (const std::string_view region : regions) names.append(names.empty() ? "" : " or ").append(region);
+  return "If region " + names +
+         " is only cut off, it goes on acknowledging writes wherever it has a quorum of its own. Declaring "
+         "its "
+         "nodes dead discards those writes, and all earlier ones that have not crossed. Make sure that they "
+         "are stopped.";
+}
+
 Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterStatistics& statistics) {
   Farewell farewell = {.given_up = nodes};
   // While reads go by the layout before, that one has every write.
   std::vector<const View*> holding = {layouts.reads().get()};
   if (layouts.moving() && !layouts.reads_other && !layouts.view->layout.abort)
     holding.push_back(layouts.other.get());
-  std::map<std::tuple<const View*, Copies, size_t>, AtRisk> risks;  // Most keyspaces share one.
+  // Most keyspaces share one.
+  std::map<std::tuple<const View*, Copies, ReplicaCount::How, int64_t>, AtRisk> risks;
   for (const KeyspaceSpec& keyspace : layouts.view->layout.keyspaces) {
     AtRisk risk;
     for (const View* const view : holding) {
       const KeyspaceSpec* const there = view->Keyspace(keyspace.id);
       if (there == nullptr) continue;
-      const size_t writers = view->ReplicationOf(*there).QuorumSize(Replication::Need::kWrite);
-      const auto [known, is_new] = risks.try_emplace({view, there->copies(), writers});
+      const auto [known, is_new] = risks.try_emplace({view, there->copies(), there->w.how, there->w.count});
       if (is_new) known->second = RiskOf(*view, *there, nodes, layouts, statistics);
       const AtRisk& by_this = known->second;
       risk = {std::max(risk.quorum, by_this.quorum), std::max(risk.all, by_this.all)};
@@ -182,6 +227,8 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
     if (risk.quorum > 0) farewell.loss.push_back({keyspace.id, LossSentence(keyspace, risk)});
   }
   if (nodes.empty()) return farewell;
+  if (std::string warning = WarningOfCutOffRegions(nodes, layouts, statistics); !warning.empty())
+    farewell.warnings.push_back(std::move(warning));
   farewell.warnings.push_back(
       "What only " + NodeNames(nodes) +
       " confirmed is lost: writes that asked for a single replica, and hints kept for others. "
@@ -212,10 +259,11 @@ Nodes MissedAsSources(const View& base, const View& next, const Nodes& away,
   Nodes missed;
   for (const KeyspaceSpec& keyspace : next.layout.keyspaces) {
     const Replication before = base.ReplicationOf(*base.Keyspace(keyspace.id));
-    const bool shrinks = ResizeOf(base, next, keyspace.id) == Resize::kFewerHolders;
+    const Resize resize = ResizeOf(base, next, keyspace.id);
+    const bool all_compare = resize == Resize::kFewerHolders || resize == Resize::kRegrouped;
     for (const RingChange& change : DiffRings(before, next.ReplicationOf(keyspace))) {
       for (const NodeId node : change.before) {
-        if (shrinks && IsIn(away, node) && next.ring.IndexOf(node) >= 0) missed.push_back(node);
+        if (all_compare && IsIn(away, node) && next.ring.IndexOf(node) >= 0) missed.push_back(node);
       }
       for (const auto& [leaver, newcomer] : change.replacements) {
         if (!newcomer || (IsUp(statistics, leaver) && !statistics.at(leaver).filling)) continue;
@@ -285,13 +333,18 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   } else if (!awaited.empty()) {
     diagnosis.advice.push_back(ToGiveUp(awaited));
   }
+  for (Advice& advice : diagnosis.advice) {
+    if (advice.kind == Advice::Kind::kUpgrade) continue;
+    if (const std::string warning = WarningOfCutOffRegions(awaited, layouts, statistics); !warning.empty())
+      advice.problem += " " + warning;
+  }
   const Nodes closed = Those(up, [&](NodeId node) { return statistics.at(node).closed; });
   if (!closed.empty()) diagnosis.advice.push_back(ToAcceptLoss(closed));
   for (const auto& [node, said] : statistics) {
     if (said.up && said.asks_for_consent) diagnosis.advice.push_back(ToAcceptDamage(node, said.version));
   }
   const Nodes to_replace = Those(MembersOf(layout), [&](NodeId node) { return layout.GaveUp(node); });
-  if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts.moving()));
+  if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts));
   if (std::optional<Advice> links = ToRestoreLinks(statistics)) diagnosis.advice.push_back(*std::move(links));
   return diagnosis;
 }

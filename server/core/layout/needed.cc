@@ -16,7 +16,7 @@ struct ReplicasLeft {
   std::vector<NodeId> after;
 };
 
-// Whether `holds` for any range that moves. It is given the range's replicas, and the policy after the move.
+// Whether `holds` for any range that moves. It is given the range's replicas, and both policies.
 bool AnyRange(const View& from, const View& to, const std::vector<NodeId>& given_up, auto holds) {
   if (given_up.empty()) return false;
   const auto left = [&](std::vector<NodeId> nodes) {
@@ -27,9 +27,10 @@ bool AnyRange(const View& from, const View& to, const std::vector<NodeId>& given
   for (const KeyspaceSpec& keyspace : to.layout.keyspaces) {
     const KeyspaceSpec* const was = from.Keyspace(keyspace.id);
     if (was == nullptr || !seen.insert({was->copies(), keyspace.copies()}).second) continue;
+    const Replication before = from.ReplicationOf(*was);
     const Replication after = to.ReplicationOf(keyspace);
-    for (const RingChange& change : DiffRings(from.ReplicationOf(*was), after)) {
-      if (holds(ReplicasLeft{left(change.before), left(change.after)}, after)) return true;
+    for (const RingChange& change : DiffRings(before, after)) {
+      if (holds(ReplicasLeft{left(change.before), left(change.after)}, before, after)) return true;
     }
   }
   return false;
@@ -40,28 +41,41 @@ bool AnyRange(const View& from, const View& to, const std::vector<NodeId>& given
 bool MakeQuorum(const Replication& replication, std::span<const NodeId> some, ReplicaSets::Need need) {
   using enum Replication::Need;
   if (need == ReplicaSets::Need::kRead)
-    return replication.IsQuorum(replication.ReadsMeetWrites() ? kRead : kMajority, some);
-  return replication.IsQuorum(kRead, some) || replication.IsQuorum(kWrite, some);
+    return replication.IsQuorumOfSomeGroup(replication.ReadsMeetWrites() ? kRead : kMajority, some);
+  return replication.IsQuorumOfSomeGroup(kRead, some) || replication.IsQuorumOfSomeGroup(kWrite, some);
+}
+
+// `before` and `after` are the groups in which the calls of one region count.
+bool StrandsGroup(const ReplicasLeft& left, const Replication& before, const Replication& after) {
+  using enum Replication::Need;
+  if (after.IsQuorumOfEveryGroup(kMajority, left.after)) return false;
+  // `east=3` becomes `east=3,west=3`, and the west is given up. Three replicas are left, but no majority.
+  if (after.spans_regions() && before.IsQuorumOfEveryGroup(kMajority, left.before)) return true;
+  return after.CountAmong(left.after) < before.CountAmong(left.before);
 }
 
 }  // namespace
 
 bool Strands(const View& from, const View& to, const std::vector<NodeId>& given_up) {
-  return AnyRange(from, to, given_up, [](const ReplicasLeft& left, const Replication& after) {
-    return !after.IsQuorum(Replication::Need::kMajority, left.after) &&
-           left.after.size() < left.before.size();
-  });
+  return AnyRange(from, to, given_up,
+                  [](const ReplicasLeft& left, const Replication& before, const Replication& after) {
+                    return std::ranges::any_of(after.ring().regions(), [&](const std::string& region) {
+                      return StrandsGroup(left, before.GroupOf(region), after.GroupOf(region));
+                    });
+                  });
 }
 
 bool AbortStrands(const View& from, const View& to) {
-  return AnyRange(from, to, to.layout.given_up, [](const ReplicasLeft& left, const Replication&) {
-    return left.before.empty() && !left.after.empty();
-  });
+  return AnyRange(from, to, to.layout.given_up,
+                  [](const ReplicasLeft& left, const Replication&, const Replication&) {
+                    return left.before.empty() && !left.after.empty();
+                  });
 }
 
 Resize ResizeOf(const View& before, const View& after, uint32_t keyspace) {
   const KeyspaceSpec& was = *before.Keyspace(keyspace);
   const KeyspaceSpec& is = *after.Keyspace(keyspace);
+  if (after.layout.regions.size() > 1 && is.copies() != was.copies()) return Resize::kRegrouped;
   if (after.ReplicationOf(is).copies() < before.ReplicationOf(was).copies()) return Resize::kFewerHolders;
   return is.copies() == was.copies() ? Resize::kNone : Resize::kOtherCopies;
 }
@@ -76,6 +90,12 @@ std::vector<NodeId> GainersOf(const View& before, const View& after, bool compar
   const bool same_ring = before.layout.members == after.layout.members;
   std::set<std::pair<Copies, Copies>> seen;
   std::set<NodeId> gainers;
+  // A newcomer in a region without copies gets no rows, but it must learn the stable cut before it is a
+  // member. Otherwise it would take its store for an older copy.
+  for (const Member& member : after.layout.members) {
+    if (comparing && after.layout.regions.size() > 1 && before.ring.IndexOf(member.id) < 0)
+      gainers.insert(member.id);
+  }
   for (const KeyspaceSpec& keyspace : after.layout.keyspaces) {
     const KeyspaceSpec* const was = before.Keyspace(keyspace.id);
     if (was == nullptr || (same_ring && was->copies() == keyspace.copies()) ||
@@ -95,14 +115,15 @@ std::vector<NodeId> GainersOf(const View& before, const View& after, bool compar
 void ReplicaSets::Compute() {
   computed_ = true;
   for (const KeyspaceSpec& keyspace : view_->layout.keyspaces) {
-    const Replication replication = view_->ReplicationOf(keyspace);
-    OfCopies& of = by_copies_[keyspace.copies()];
-    if (std::ranges::count(of.policies, replication) == 0) of.policies.push_back(replication);
-    if (!of.sets.empty()) continue;
-    for (const ReplicaRange& range : replication.Ranges())
-      of.sets.push_back(replication.NodesOf(range.members));
-    std::ranges::sort(of.sets);
-    of.sets.erase(std::ranges::unique(of.sets).begin(), of.sets.end());
+    for (const Replication& replication : view_->ReplicationOf(keyspace).Groups()) {
+      OfGroup& of = groups_[{keyspace.copies(), replication.home()}];
+      if (std::ranges::count(of.policies, replication) == 0) of.policies.push_back(replication);
+      if (!of.sets.empty()) continue;
+      for (const ReplicaRange& range : replication.Ranges())
+        of.sets.push_back(replication.NodesOf(range.members));
+      std::ranges::sort(of.sets);
+      of.sets.erase(std::ranges::unique(of.sets).begin(), of.sets.end());
+    }
   }
 }
 
@@ -110,7 +131,7 @@ bool ReplicaSets::Enough(const Nodes& missing, const Nodes& given_up, Need need)
   if (missing.empty()) return true;
   if (!computed_) Compute();
   Nodes unheard;
-  for (const auto& [replicas, of] : by_copies_) {
+  for (const auto& [group, of] : groups_) {
     for (const Nodes& set : of.sets) {
       unheard.clear();
       std::ranges::copy_if(set, std::back_inserter(unheard),

@@ -11,6 +11,7 @@
 #include "ring/ring_diff.h"
 #include "server/core/layout/layout_codec.h"
 #include "server/core/layout/layout_line.h"
+#include "server/core/layout/plan_regions.h"
 #include "storage/format/bytes.h"
 
 namespace gyre {
@@ -53,8 +54,8 @@ class Changing {
   absl::StatusOr<Layout> Run() {
     for (const auto step :
          {&Changing::CheckBase, &Changing::Leave, &Changing::Replace, &Changing::Add, &Changing::SetWeights,
-          &Changing::SetZones, &Changing::CheckMembers, &Changing::SetTokens, &Changing::SetReplicas,
-          &Changing::CheckLost, &Changing::Finish}) {
+          &Changing::SetZones, &Changing::CheckMembers, &Changing::SetRegions, &Changing::SetTokens,
+          &Changing::SetReplicas, &Changing::CheckLost, &Changing::Finish}) {
       if (absl::Status status = (this->*step)(); !status.ok()) return status;
     }
     return std::move(next_);
@@ -92,7 +93,8 @@ class Changing {
   absl::Status Add() {
     for (const MemberChanges::Newcomer& node : changes_.add) {
       if (absl::Status status = CheckNewcomer(node); !status.ok()) return status;
-      next_.members.push_back({.id = node.node, .zone = node.zone, .weight = node.weight, .tokens = {}});
+      next_.members.push_back(
+          {.id = node.node, .zone = node.zone, .weight = node.weight, .tokens = {}, .region = node.region});
     }
     std::ranges::sort(next_.members, {}, &Member::id);
     return absl::OkStatus();
@@ -139,7 +141,10 @@ class Changing {
     return absl::OkStatus();
   }
 
+  absl::Status SetRegions() { return SettleRegions(base_, changes_, next_); }
+
   absl::Status SetTokens() {
+    if (!changes_.name_region.empty()) return absl::OkStatus();
     // Looked at before they are chosen, which takes its time.
     const Tokens expected = ExpectedTokens();
     if (expected.all > Ring::kTokensMax) {
@@ -153,7 +158,8 @@ class Changing {
           std::to_string(kTokensChosenMax) +
           " are possible by one plan: change fewer nodes at a time, or choose lower weights");
     }
-    next_.members = TokensFor(before_, std::move(next_.members), UsualReplicas());
+    if (next_.regions.empty()) BalanceRegion(kDefaultRegion);
+    for (const std::string& region : next_.regions) BalanceRegion(region);
     for (const auto& [node, count] : changes_.tokens) {
       absl::StatusOr<Member*> member = Find(node, "tokens");
       if (!member.ok()) return member.status();
@@ -167,18 +173,17 @@ class Changing {
     return absl::OkStatus();
   }
 
-  absl::Status SetReplicas() {
-    for (const auto& [name, n] : changes_.keyspace_n) {
-      const auto keyspace = std::ranges::find(next_.keyspaces, name, &KeyspaceSpec::name);
-      if (keyspace == next_.keyspaces.end())
-        return absl::InvalidArgumentError("there is no keyspace '" + name + "'");
-      keyspace->n = n;
-      if (const absl::Status status = CheckKeyspace(*keyspace); !status.ok()) {
-        return absl::InvalidArgumentError("keyspace '" + name + "': " + std::string(status.message()));
-      }
-    }
-    return absl::OkStatus();
+  // Each region has its own preference lists, so its tokens do not matter to any other.
+  void BalanceRegion(std::string_view region) {
+    const auto there = [&](std::vector<Member> members) {
+      std::erase_if(members, [&](const Member& member) { return RegionOrDefault(member.region) != region; });
+      return members;
+    };
+    for (Member& member : TokensFor(there(before_), there(next_.members), UsualReplicas(region)))
+      std::ranges::lower_bound(next_.members, member.id, {}, &Member::id)->tokens = std::move(member.tokens);
   }
+
+  absl::Status SetReplicas() { return ChangePlacements(changes_, next_); }
 
   absl::Status CheckLost() {
     for (size_t i = 0; i < changes_.lost.size(); ++i) {
@@ -207,7 +212,7 @@ class Changing {
                                           " nodes have left this cluster, and it can remember no more: no "
                                           "further node can be removed or replaced");
     }
-    const absl::StatusOr<bool> moves = RowsChangeHands();
+    const absl::StatusOr<bool> moves = NeedsRebalance();
     if (!moves.ok()) return moves.status();
     next_.fence = *moves ? next_.epoch : base_.fence;
     if (!*moves) next_.voters = RemainingOf(next_);
@@ -274,25 +279,38 @@ class Changing {
     return expected;
   }
 
-  // The number of replicas that most keyspaces have.
-  size_t UsualReplicas() const {
+  // The number of replicas that most keyspaces have there. A region without copies will probably get as many
+  // as the homes have.
+  size_t UsualReplicas(std::string_view region) const {
     std::map<int, int> times;
-    for (const KeyspaceSpec& keyspace : base_.keyspaces) ++times[keyspace.n];
+    for (const KeyspaceSpec& keyspace : base_.keyspaces) {
+      const auto there = std::ranges::find(keyspace.regions, region, &RegionCopies::region);
+      if (there != keyspace.regions.end()) ++times[there->n];
+    }
+    if (times.empty()) {
+      for (const KeyspaceSpec& keyspace : base_.keyspaces) ++times[keyspace.n];
+    }
     const auto most = std::ranges::max_element(times, {}, [](const auto& entry) { return entry.second; });
     return most == times.end() ? 1 : static_cast<size_t>(most->first);
   }
 
-  absl::StatusOr<bool> RowsChangeHands() const {
+  absl::StatusOr<bool> NeedsRebalance() const {
     const absl::StatusOr<Ring> before = Ring::Build(base_.members);
     if (!before.ok()) return before.status();
     const absl::StatusOr<Ring> after = Ring::Build(next_.members);
     if (!after.ok()) return after.status();
+    // Members without copies come and go by the same steps, so that newcomers vote only once they have
+    // answered, and leavers hand over their hints.
+    if (!next_.regions.empty() && MembersOf(next_) != MembersOf(base_)) return true;
+    if (!changes_.name_region.empty()) return false;
     std::set<std::pair<Copies, Copies>> seen;
     for (size_t i = 0; i < next_.keyspaces.size(); ++i) {
       const Copies from = base_.keyspaces[i].copies();
       const Copies to = next_.keyspaces[i].copies();
       if (!seen.insert({from, to}).second) continue;
       const std::vector<RingChange> changes = DiffRings({*before, from}, {*after, to});
+      // With another home or kind of quorum, the same holders must compare their rows.
+      if (next_.regions.size() > 1 && from != to && !changes.empty()) return true;
       if (std::ranges::any_of(changes, [](const RingChange& c) { return !c.replacements.empty(); }))
         return true;
     }

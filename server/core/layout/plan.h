@@ -8,11 +8,13 @@
 #include <absl/status/statusor.h>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "ring/ring.h"
 #include "server/core/layout/layouts.h"
+#include "server/core/layout/machines/machine_label.h"
 #include "storage/format/row_totals.h"
 
 namespace gyre {
@@ -26,12 +28,20 @@ struct MemberChanges {
     NodeId node;
     std::string zone;  // as it says of itself
     uint32_t weight = 1;
+    std::string region = {};  // its setting; empty: `default`
     bool operator==(const Newcomer&) const = default;
   };
   struct Replacement {
     NodeId old;
     Newcomer by;
     bool operator==(const Replacement&) const = default;
+  };
+  struct Placement {
+    std::string keyspaces;                  // a name, or the beginning of names and '*'
+    std::vector<RegionCopies> copies = {};  // Other regions keep theirs; 0 removes them.
+    std::string home = {};                  // empty: unchanged
+    std::optional<bool> local_quorums = {};
+    bool operator==(const Placement&) const = default;
   };
   std::vector<Newcomer> add;
   std::vector<NodeId> remove;
@@ -41,7 +51,9 @@ struct MemberChanges {
   std::map<NodeId, std::string> zone;
   std::map<NodeId, uint32_t> tokens;
   std::map<std::string, int> keyspace_n;
-  std::vector<NodeId> lost;  // sorted; of those that leave, who is given up (apply --force)
+  std::vector<NodeId> lost;                // sorted; of those that leave, who is given up (apply --force)
+  std::vector<Placement> placements = {};  // A later one overrides an earlier one.
+  std::string name_region = {};            // the new name of the region `default`
   bool operator==(const MemberChanges&) const = default;
   bool empty() const { return *this == MemberChanges{}; }
 };
@@ -79,6 +91,8 @@ struct NodeStatistics {
   std::vector<NodeId> awaited_rebuilds = {};
   MoveStep step = MoveStep::kNone;  // in the rebalance that is under way
   bool asks_for_consent = false;    // its rebuild waits for an operator (rebuild.h)
+  bool stop_claimed = false;        // it is up, but may stop at any moment
+  MachineLabel machine = {};
 };
 using ClusterStatistics = std::map<NodeId, NodeStatistics>;  // a node that is not in it is down
 inline bool IsUp(const ClusterStatistics& statistics, NodeId node) {
@@ -123,6 +137,8 @@ struct Plan {
   // Sentences: why the rebalance would stand still, and what would work. Not empty: not to be applied.
   std::vector<std::string> obstacles;
   std::vector<std::string> obstacles_by_force;  // those that stay when `leaving_down` are given up
+  std::vector<std::string> region_losses =
+      {};  // Sentences: what the loss of each region would stop afterwards.
 };
 
 // Errors as of WithMembers. A pure function.

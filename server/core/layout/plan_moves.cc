@@ -9,8 +9,11 @@
 #include "ring/ownership.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/losses.h"
+#include "server/core/layout/machines/colocation.h"
 #include "server/core/layout/needed.h"
 #include "server/core/layout/plan.h"
+#include "server/core/layout/plan_regions.h"
+#include "server/core/layout/regions.h"
 #include "server/core/layout/row_spread.h"
 
 namespace gyre {
@@ -66,26 +69,30 @@ class Densities {
   RowSpread of_all_;
 };
 
-// The largest share over the one that its weight asks for.
+// The largest share over the one that its weight asks for within its region.
 double Unevenness(const Ring& ring, const std::vector<Share>& shares, Positions Share::*which) {
-  double weights = 0;
-  double positions = 0;
-  for (size_t i = 0; i < shares.size(); ++i) {
-    weights += ring.members()[i].weight;
-    positions += static_cast<double>(shares[i].*which);
+  double worst = 0;
+  for (const std::string& region : ring.regions()) {
+    double weights = 0;
+    double positions = 0;
+    double most = 0;
+    for (size_t i = 0; i < shares.size(); ++i) {
+      const Member& member = ring.members()[i];
+      if (member.region != region) continue;
+      weights += member.weight;
+      positions += static_cast<double>(shares[i].*which);
+      most = std::max(most, static_cast<double>(shares[i].*which) / member.weight);
+    }
+    if (positions > 0) worst = std::max(worst, most * weights / positions);
   }
-  double most = 0;
-  for (size_t i = 0; i < shares.size(); ++i) {
-    most = std::max(most, static_cast<double>(shares[i].*which) / ring.members()[i].weight);
-  }
-  return most * weights / positions;
+  return worst;
 }
 
 Balance BalanceOf(const View& view) {
   const KeyspaceSpec* keyspace = view.Keyspace("default");
   if (keyspace == nullptr && !view.layout.keyspaces.empty()) keyspace = &view.layout.keyspaces.front();
   const std::vector<Share> shares =
-      keyspace == nullptr ? SharesOf(view.ring, 1) : view.ReplicationOf(*keyspace).Shares();
+      keyspace == nullptr ? Replication(view.ring, 1).Shares() : view.ReplicationOf(*keyspace).Shares();
   return {Unevenness(view.ring, shares, &Share::owned), Unevenness(view.ring, shares, &Share::replicated)};
 }
 
@@ -116,10 +123,16 @@ class Planning {
     plan.obstacles_by_force = ObstaclesTo(base_, next_, plan.leaving_down, statistics_);
     plan.before = BalanceOf(base_);
     plan.after = BalanceOf(next_);
+    plan.region_losses = WhatEachLossWouldStop(next_);
+    plan.warnings = WarningsAboutRegions(base_.layout, next_.layout);
     CheckVersionsForShrinking(plan);
+    CheckClaimedStops(plan);
     WarnOfNodes(plan);
     WarnOfReplacements(plan);
-    for (const KeyspaceSpec& keyspace : next_.layout.keyspaces) WarnOfReplicas(keyspace, plan);
+    for (const KeyspaceSpec& keyspace : next_.layout.keyspaces) {
+      if (keyspace.regions.empty()) WarnOfReplicas(keyspace, {"", keyspace.n}, plan);
+      for (const RegionCopies& copies : keyspace.regions) WarnOfReplicas(keyspace, copies, plan);
+    }
   }
 
  private:
@@ -137,6 +150,13 @@ class Planning {
   bool GaveUp(NodeId node) const { return base_.layout.GaveUp(node); }
   bool Up(NodeId node) const { return IsUp(statistics_, node) && !GaveUp(node); }
   bool Readable(NodeId node) const { return Up(node) && !statistics_.at(node).filling; }
+
+  bool HasNoCopies(const std::string& region) const {
+    const auto is_there = [&](const KeyspaceSpec& each) {
+      return next_.ReplicationOf(each).CopiesIn(region) > 0;
+    };
+    return !region.empty() && std::ranges::none_of(next_.layout.keyspaces, is_there);
+  }
 
   // Whom a newcomer asks for the rows: whom it replaces, or else the first replica that can be asked.
   NodeId GiverOf(const RingChange& change, NodeId leaver) const {
@@ -175,9 +195,14 @@ class Planning {
     }
     // What a given-up node held is lost already, and the operator was told so then.
     const auto leaves = [&](NodeId node) { return leaving_.contains(node) && !GaveUp(node); };
-    if (std::ranges::none_of(change.before, leaves)) return;
-    const size_t needed = ReadersNeeded(base_.ReplicationOf(keyspace));
-    if (change.before.size() - away.size() >= needed) return;
+    size_t needed = 0;
+    for (const NodeId node : change.before) {
+      if (!leaves(node)) continue;
+      const Replication group = base_.ReplicationOf(keyspace).GroupOf(base_.ring.RegionOf(node));
+      if (group.copies() - group.CountAmong(away) < ReadersNeeded(group))
+        needed = std::max(needed, ReadersNeeded(group));
+    }
+    if (needed == 0) return;
     const auto width = static_cast<double>(change.width());
     std::ranges::sort(away);
     Endangered& of_them = endangered[away];
@@ -229,6 +254,19 @@ class Planning {
         "the nodes that leave have handed over. To avoid that, upgrade all nodes first");
   }
 
+  // A claim was judged by today's placement. In the next one, two nodes that stop may share keys.
+  void CheckClaimedStops(Plan& plan) const {
+    std::vector<NodeId> claimed;
+    for (const auto& [node, said] : statistics_) {
+      if (said.stop_claimed && (base_.ring.IndexOf(node) >= 0 || next_.ring.IndexOf(node) >= 0))
+        claimed.push_back(node);
+    }
+    if (claimed.empty()) return;
+    plan.obstacles.push_back("the stop of " + NodeNames(claimed) +
+                             " is claimed: plan again after the restart, or after gyre cluster release-stop");
+    plan.obstacles_by_force.push_back(plan.obstacles.back());
+  }
+
   void WarnOfNodes(Plan& plan) const {
     std::set<NodeId> coming;
     for (const auto& node : changes_.add) coming.insert(node.node);
@@ -245,9 +283,10 @@ class Planning {
     for (const Member& member : next_.layout.members) {
       if (coming.contains(member.id)) continue;
       if (GaveUp(member.id)) {
-        plan.warnings.push_back(
-            NodeName(member.id) +
-            " is given up and stays a member: its keys lack a replica until it is replaced");
+        plan.warnings.push_back(NodeName(member.id) + " is given up and stays a member: " +
+                                (HasNoCopies(member.region)
+                                     ? "remove it with the next plan"
+                                     : "its keys lack a replica until it is replaced"));
       } else if (!Up(member.id)) {
         plan.warnings.push_back(
             NodeName(member.id) +
@@ -288,24 +327,27 @@ class Planning {
     }
   }
 
-  void WarnOfReplicas(const KeyspaceSpec& keyspace, Plan& plan) const {
-    const auto n = static_cast<size_t>(keyspace.n);
-    const size_t nodes = next_.layout.members.size();
-    const std::string wants = "keyspace '" + keyspace.name + "' wants " + Many(n, "replica");
+  void WarnOfReplicas(const KeyspaceSpec& keyspace, const RegionCopies& copies, Plan& plan) const {
+    const auto n = static_cast<size_t>(copies.n);
+    const size_t nodes = MembersInRegion(next_.layout, copies.region).size();
+    const std::string wants = "keyspace '" + keyspace.name + "' wants " + Many(n, "replica") +
+                              (copies.region.empty() ? "" : " in region '" + copies.region + "'");
     if (nodes < n) {
       plan.warnings.push_back(wants + ", and there would be only " + Many(nodes, "node"));
     }
-    const size_t zones = ZonesOf(next_);
-    const bool used = zones > 1 || ZonesOf(base_) > zones;
+    const size_t zones = ZonesOf(next_, copies.region);
+    const bool used = zones > 1 || ZonesOf(base_, copies.region) > zones;
     if (used && zones < std::min(n, nodes)) {
       plan.warnings.push_back(wants + ", and there would be only " + Many(zones, "zone") +
                               ": replicas of one key share a zone and fail together");
     }
   }
 
-  static size_t ZonesOf(const View& view) {
+  static size_t ZonesOf(const View& view, std::string_view region) {
     std::set<std::string_view> zones;
-    for (const Member& member : view.layout.members) zones.insert(member.zone);
+    for (const Member& member : view.layout.members) {
+      if (RegionOrDefault(member.region) == RegionOrDefault(region)) zones.insert(member.zone);
+    }
     return zones.size();
   }
 
@@ -324,6 +366,7 @@ absl::StatusOr<Plan> MakePlan(const View& base, const MemberChanges& changes,
                               const ClusterStatistics& statistics) {
   absl::StatusOr<Layout> next = WithMembers(base.layout, changes);
   if (!next.ok()) return next.status();
+  if (absl::Status status = CheckAllKnowRegions(*next, statistics); !status.ok()) return status;
   const absl::StatusOr<std::shared_ptr<const View>> view = MakeView(*next);
   if (!view.ok()) return view.status();
   Plan plan = {.base_epoch = base.layout.epoch,
@@ -332,6 +375,7 @@ absl::StatusOr<Plan> MakePlan(const View& base, const MemberChanges& changes,
                .changes = changes,
                .next = *std::move(next)};
   Planning(base, **view, changes, statistics).Run(plan);
+  if (absl::Status status = CheckMachines(base, **view, statistics, plan); !status.ok()) return status;
   return plan;
 }
 

@@ -13,9 +13,9 @@ enum class Verdict : uint8_t { kPending, kMet, kLost };
 
 class Quorum {
  public:
-  static constexpr int kReplicasMax = 8;              // by one layout
+  static constexpr int kReplicasMax = 12;             // by one layout
   static constexpr int kSlotsMax = 2 * kReplicasMax;  // by two, while data moves
-  using Slots = uint16_t;                             // a bit per slot
+  using Slots = uint32_t;                             // a bit per slot
 
   // So many of these must say yes.
   struct Group {

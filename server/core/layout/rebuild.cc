@@ -31,6 +31,7 @@ class RebuildRules {
     }
     if (Of(self_).filling) return "";  // with all neighbours up, nobody needs it
     for (const NodeId node : partners_) {
+      if (Of(node).stop_claimed) return NodeName(node) + " is about to stop";
       if (node < self_ && Of(node).rebuilds_next) return NodeName(node) + " rebuilds its store first";
     }
     if (std::ranges::any_of(partners_, [&](NodeId node) { return WaitsForThisRebuild(node); })) return "";
@@ -71,7 +72,7 @@ class RebuildRules {
         std::erase(others, self_);
         const size_t given_up = std::erase_if(others, [&](NodeId node) { return layouts_.GaveUp(node); });
         const bool enough = keyspace.linearizable()
-                                ? replication.IsQuorum(Replication::Need::kMajority, others)
+                                ? replication.IsQuorumOfEveryGroup(Replication::Need::kMajority, others)
                                 : !others.empty();
         if (given_up > 0 && !enough) short_of_replicas_ = keyspace.name;
         partners_.insert(others.begin(), others.end());
@@ -129,17 +130,19 @@ class RebuildRules {
 
 }  // namespace
 
-std::string NoOtherReplica(const View& view) {
+std::string NoOtherReplica(const View& view, NodeId node) {
+  const std::string_view region = view.ring.RegionOf(node);
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
+    if (!region.empty() && view.ReplicationOf(keyspace).CopiesIn(region) == 0) continue;
     if (std::min(view.ReplicationOf(keyspace).copies(), RemainingOf(view.layout).size()) > 1) continue;
     return "keyspace '" + keyspace.name + "' " + kNoSecondReplica;
   }
   return "";
 }
 
-std::string NoOtherReplica(const Layouts& layouts) {
-  const std::string why = NoOtherReplica(*layouts.view);
-  return why.empty() && layouts.moving() ? NoOtherReplica(*layouts.other) : why;
+std::string NoOtherReplica(const Layouts& layouts, NodeId node) {
+  const std::string why = NoOtherReplica(*layouts.view, node);
+  return why.empty() && layouts.moving() ? NoOtherReplica(*layouts.other, node) : why;
 }
 
 std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
@@ -147,7 +150,7 @@ std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const 
   if (layouts.view == nullptr) return "this node belongs to no cluster yet";
   std::string obstacle = RebuildRules(self, layouts, statistics).Obstacle(hands_over);
   if (!obstacle.empty() || consent) return obstacle;
-  const std::string alone = NoOtherReplica(layouts);
+  const std::string alone = NoOtherReplica(layouts, self);
   return alone.empty() ? "" : alone + "; see " + CommandToAcceptDamage(self);
 }
 

@@ -20,10 +20,10 @@
 
 namespace gyre {
 
-// Why rows that are lost on one node are lost; empty: others have them, too.
-std::string NoOtherReplica(const View& view);
+// Why rows that are lost on `node` are lost; empty: others have them, too.
+std::string NoOtherReplica(const View& view, NodeId node);
 // The same by either active layout. REQUIRES: layouts.view.
-std::string NoOtherReplica(const Layouts& layouts);
+std::string NoOtherReplica(const Layouts& layouts, NodeId node);
 
 // Why `self` must not rebuild its store now, and what ends the wait; empty: it may. A pure function.
 // `hands_over`: as in its LaneSteps. `consent`: an operator has accepted the damage.

@@ -5,6 +5,7 @@
 
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/needed.h"
+#include "server/core/layout/regions.h"
 
 namespace gyre {
 namespace {
@@ -38,6 +39,8 @@ absl::StatusOr<Layout> DuringRebalance(const ChangeBase& base, const Layout& cha
   const Layout old = OldPlacementOf(next, base.other->layout);
   absl::Status fits = CheckLayout(old);
   fits.Update(CheckMajorities(old));
+  if (old.regions.size() > 1 && next.keyspace_ids_used != newest.keyspace_ids_used)
+    fits.Update(CheckCopiesFit(old, old.keyspaces.back()));
   if (!fits.ok()) {
     return absl::FailedPreconditionError(
         "a rebalance is under way, and this does not fit the replicas from before it (" +
@@ -124,7 +127,7 @@ struct Shower {
   bool operator()(const LayoutChange::Create& create) const {
     const KeyspaceSpec* const found = view.Keyspace(create.keyspace.name);
     if (found == nullptr) return false;
-    KeyspaceSpec asked = create.keyspace;
+    KeyspaceSpec asked = PlacedIn(view.layout, create.keyspace);
     asked.id = found->id;
     return *found == asked;
   }

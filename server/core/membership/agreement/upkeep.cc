@@ -6,6 +6,7 @@
 
 #include "ring/features.h"
 #include "server/core/layout/layout_line.h"
+#include "server/core/layout/regions.h"
 
 namespace gyre {
 namespace {
@@ -23,6 +24,7 @@ void Upkeep::Round(Now now, MembershipOutbox& out) {
   if (known_.moves.ready_to_commit() && !bound_since_) bound_since_ = now.steady;
   if (!known_.view() || !proposals_.idle() || take_over_.under_way()) return;
   std::optional<LayoutChange::What> what = Due(now);
+  for (std::string& warning : machines_.TakeWarnings()) out.warnings.push_back(std::move(warning));
   if (!what) {
     intent_.reset();
     return;
@@ -37,7 +39,7 @@ void Upkeep::Round(Now now, MembershipOutbox& out) {
                           out);
 }
 
-std::optional<LayoutChange::What> Upkeep::Due(Now now) const {
+std::optional<LayoutChange::What> Upkeep::Due(Now now) {
   const Layout& layout = known_.view()->layout;
   const bool votes = known_.IsVoter();
   const std::optional<Layout>& accepted = votes_.accepted();
@@ -69,7 +71,7 @@ std::optional<LayoutChange::What> Upkeep::Due(Now now) const {
 }
 
 // The next node that is no member, if they join by themselves.
-std::optional<LayoutChange::What> Upkeep::Join(Now now) const {
+std::optional<LayoutChange::What> Upkeep::Join(Now now) {
   // After an operator went back from a change nobody undoes that by himself.
   if (!auto_join_ || known_.view()->layout.abort || RankAmongLiving() > 0) return std::nullopt;
   if (known_.view()->ring.IndexOf(known_.self()) < 0) return std::nullopt;
@@ -81,8 +83,11 @@ std::optional<LayoutChange::What> Upkeep::Join(Now now) const {
       continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
     if (!heard || now.steady - *heard >= kHeardLately) continue;
+    // A new region takes a plan: its name may be a typing error, and there is no way back to 0.4.
+    if (MembersInRegion(known_.view()->layout, info.region).empty()) continue;
     MemberChanges changes;
-    changes.add.push_back({.node = id, .zone = info.zone, .weight = info.weight});
+    changes.add.push_back({.node = id, .zone = info.zone, .weight = info.weight, .region = info.region});
+    if (!machines_.MayJoin(*known_.view(), changes, known_.book.nodes())) continue;
     return LayoutChange::Members{
         .changes = std::move(changes), .base_digest = known_.view()->digest, .base_epoch = known_.epoch()};
   }

@@ -27,11 +27,12 @@ constexpr Micros kSilentAfter = Seconds(10);
 // All of a node's facts but the numbers that change with every write.
 auto StateOf(const NodeInfoValue& info) {
   const NodeFactsValue& f = info.facts;
-  return std::tuple_cat(std::tuple(f.hints_for.empty(), f.unequal_ranges == 0),
-                        std::tie(info.generation, f.filling, f.dropping, f.refuses_writes,
-                                 f.compactions_stopped, f.abstains, f.closed, f.layout_epoch, f.version,
-                                 f.layout_vote_lost, f.damaged, f.damage, f.rebuild_obstacle, f.scrubbed_ms,
-                                 f.cut_from, f.awaited_rebuilds, f.rebuilds_next, f.last_backup_ms));
+  return std::tuple_cat(
+      std::tuple(f.hints_for.empty(), f.unequal_ranges == 0),
+      std::tie(info.generation, f.filling, f.dropping, f.refuses_writes, f.compactions_stopped, f.abstains,
+               f.closed, f.layout_epoch, f.version, f.layout_vote_lost, f.damaged, f.damage,
+               f.rebuild_obstacle, f.scrubbed_ms, f.cut_from, f.awaited_rebuilds, f.rebuilds_next,
+               f.last_backup_ms, f.stop_claimed_by));
 }
 
 // A node that has missed such news might rebuild its own store at the wrong time.
@@ -45,8 +46,9 @@ bool Recovers(const NodeFactsValue& facts) {
 bool IsUsable(const NodeInfoValue& info) {
   const auto fits = [](const std::string& text) { return text.size() <= NodeInfoValue::kTextBytesMax; };
   return info.id && !info.peer_address.empty() && fits(info.peer_address) && fits(info.address) &&
-         fits(info.zone) && fits(info.facts.version) && fits(info.facts.refuses_writes) &&
-         fits(info.facts.damage) && fits(info.facts.rebuild_obstacle);
+         fits(info.zone) && (info.region.empty() || CheckRegionName(info.region).ok()) &&
+         fits(info.facts.version) && fits(info.facts.refuses_writes) && fits(info.machine.name) &&
+         fits(info.facts.damage) && fits(info.facts.rebuild_obstacle) && fits(info.facts.stop_claimed_by);
 }
 
 AddressBook::AddressBook(NodeInfoValue self) : self_(self.id) {
@@ -81,6 +83,38 @@ void AddressBook::RememberName(NodeId node, const std::string& name) {
   changed_ = true;
 }
 
+void AddressBook::SetMachine(NodeInfoValue& node, const MachineLabel& machine) {
+  if (node.machine == machine) return;
+  node.machine = machine;
+  changed_ = true;
+  ++machine_changes_;
+}
+
+// A1 and A2 ran on one machine, and A1 comes back with another boot id. A2 is then presumed to have that id,
+// too, or the two would count as two machines until A2's gossip arrives. If A1 has moved instead, A2's next
+// hello corrects that.
+void AddressBook::FollowReboot(const MachineLabel& before, const MachineLabel& after) {
+  if (!before.changes_at_boot() || !after.changes_at_boot() || before.name == self().machine.name) return;
+  for (auto& [id, node] : nodes_) {
+    if (node.machine.name == before.name) SetMachine(node, {after.name, node.machine.declared});
+  }
+}
+
+void AddressBook::RememberMachines(const std::map<NodeId, std::string>& names) {
+  for (const auto& [id, name] : names) {
+    const auto known = nodes_.find(id);
+    if (id == self_ || known == nodes_.end()) continue;
+    SetMachine(known->second, {name, /*declared=*/!name.starts_with(MachineLabel::kBootPrefix)});
+  }
+  if (const auto own = names.find(self_); own != names.end()) FollowReboot({own->second}, self().machine);
+}
+
+void AddressBook::HeardOfMachine(const NodeInfoValue& sender) {
+  const auto known = nodes_.find(sender.id);
+  if (sender.id != self_ && known != nodes_.end() && IsUsable(sender))
+    SetMachine(known->second, sender.machine);
+}
+
 // Makes `info` the only one at its peer address. False when somebody else has the better claim to it.
 bool AddressBook::ClearAddress(const NodeInfoValue& info) {
   const auto at_address = [&](const auto& entry) {
@@ -104,6 +138,8 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
   // process may supply it, and none of another may: the node may have been renamed.
   const bool same_process = known != nodes_.end() && known->second.generation == info.generation;
   if (same_process) RememberName(info.id, info.name);
+  if (same_process && known->second.machine.name.empty()) SetMachine(known->second, info.machine);
+  if (same_process && known->second.region.empty()) known->second.region = info.region;
   // The last word of a member that is down may come first without its counts, and then with them.
   if (same_process && known->second.facts.rows.empty() && !info.facts.rows.empty()) {
     known->second.facts.rows = info.facts.rows;
@@ -119,13 +155,22 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
   std::string name = IsNodeName(info.name) ? info.name : same_process ? entry->second.name : "";
   changed_ |= name != entry->second.name;
   if (StateOf(entry->second) != StateOf(info)) news_[info.id] = kNewsRounds;
+  // Nodes of 0.4 pass on no machines, and others may pass on what they presume.
+  if (!same_process && !info.machine.name.empty()) {
+    FollowReboot(MachineLabel(entry->second.machine), info.machine);
+    SetMachine(entry->second, info.machine);
+  }
+  MachineLabel machine = std::move(entry->second.machine);
+  std::string region = same_process ? entry->second.region : info.region;  // 0.4 drops that, too.
   NodeFactsValue before = std::exchange(entry->second, info).facts;
+  entry->second.machine = std::move(machine);
   if (stale_counts && !before.rows.empty()) {
     entry->second.facts.rows = std::move(before.rows);
     entry->second.facts.partitions = std::move(before.partitions);
   }
   entry->second.facts.version = std::move(version);
   entry->second.name = std::move(name);
+  entry->second.region = std::move(region);
   heard_[info.id] = now;
 }
 

@@ -19,6 +19,7 @@ constexpr uint8_t kMembershipFormat = 1;
 constexpr uint8_t kMembershipFormat2 = 2;  // of what holds such a layout, and of nothing else
 constexpr uint8_t kMembershipFormat3 = 3;  // the same
 constexpr uint8_t kMembershipFormat4 = 4;  // the same
+constexpr uint8_t kMembershipFormat5 = 5;  // of whatever names a region
 enum class Kind : uint8_t {
   kLayout = 1,
   kPromise,
@@ -31,13 +32,15 @@ enum class Kind : uint8_t {
   kLeavers,
   kTakeOver,
   kVersions,
-  kNames
+  kNames,
+  kMachines
 };
 constexpr size_t kStepBytes = 8 + 1;                     // node, step
 constexpr size_t kLeaverBytes = 8 + 1;                   // node, done
 constexpr size_t kNodeBytesMin = 8 + 1 + 1 + 1 + 1 + 1;  // id, three texts, weight, generation
 
 uint8_t FormatOf(const Layout& layout) {
+  if (!layout.regions.empty()) return kMembershipFormat5;
   if (layout.keyspaces_changed) return kMembershipFormat4;
   if (NeedsFormat3(layout)) return kMembershipFormat3;
   return NeedsFormat2(layout) ? kMembershipFormat2 : kMembershipFormat;
@@ -47,6 +50,10 @@ uint8_t FormatOf(const AcceptorState& state) {
 }
 uint8_t FormatOf(const StoredOther& other) {
   return other.other ? FormatOf(*other.other) : kMembershipFormat;
+}
+uint8_t FormatOf(const control::FormationPromise& promise) {
+  return promise.nodes.empty() || promise.nodes.front().region.empty() ? kMembershipFormat
+                                                                       : kMembershipFormat5;
 }
 uint8_t FormatOf(const auto& /*without_layout*/) { return kMembershipFormat; }
 
@@ -65,7 +72,7 @@ absl::StatusOr<Value> Decode(Kind kind, const std::string& what, std::string_vie
   if (!CheckAndStrip(bytes)) return absl::DataLossError(what + " fails its checksum; restore the store");
   ByteReader in(bytes);
   const uint8_t format = in.Byte();
-  if (in.ok() && format > kMembershipFormat4) {
+  if (in.ok() && format > kMembershipFormat5) {
     return absl::UnimplementedError(what + " has format " + std::to_string(format) +
                                     ", which is of a later version; run that version");
   }
@@ -177,7 +184,13 @@ absl::StatusOr<Layout> DecodeLayout(std::string_view bytes) {
 }
 
 std::string EncodePromise(const control::FormationPromise& promise) {
-  return Encode(Kind::kPromise, [&](ByteWriter& out) { WriteNodes(out, promise.nodes); });
+  return Encode(
+      Kind::kPromise,
+      [&](ByteWriter& out) {
+        WriteNodes(out, promise.nodes);
+        if (FormatOf(promise) == kMembershipFormat5) out.LengthPrefixed(promise.nodes.front().region);
+      },
+      FormatOf(promise));
 }
 
 absl::StatusOr<control::FormationPromise> DecodePromise(std::string_view bytes) {
@@ -185,6 +198,11 @@ absl::StatusOr<control::FormationPromise> DecodePromise(std::string_view bytes) 
       Kind::kPromise, "the stored promise to form a cluster", bytes, [](ByteReader& in) {
         control::FormationPromise promise;
         promise.nodes = ReadNodes(in);
+        if (in.ok() && in.left() > 0) {
+          const std::string_view region = in.LengthPrefixed();
+          if (!CheckRegionName(region).ok()) in.Fail();
+          for (NodeInfoValue& node : promise.nodes) node.region = in.ok() ? region : "";
+        }
         promise.bootstrap_expect = static_cast<int>(promise.nodes.size());
         if (!IsWellFormed(promise)) in.Fail();
         return promise;
@@ -230,6 +248,14 @@ std::string EncodeNames(const std::map<NodeId, std::string>& names) {
 
 absl::StatusOr<std::map<NodeId, std::string>> DecodeNames(std::string_view bytes) {
   return Decode<TextsByNode>(Kind::kNames, "the stored list of names", bytes, ReadTexts);
+}
+
+std::string EncodeMachines(const std::map<NodeId, std::string>& machines) {
+  return EncodeTexts(Kind::kMachines, machines);
+}
+
+absl::StatusOr<std::map<NodeId, std::string>> DecodeMachines(std::string_view bytes) {
+  return Decode<TextsByNode>(Kind::kMachines, "the stored list of machines", bytes, ReadTexts);
 }
 
 std::string EncodeOther(const StoredOther& other) {

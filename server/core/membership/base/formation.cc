@@ -43,6 +43,14 @@ const NodeInfoValue* Find(const std::vector<NodeInfoValue>& nodes, NodeId id) {
   return found == nodes.end() ? nullptr : &*found;
 }
 
+// nullptr if all nodes are in the region of `self`.
+const NodeInfoValue* InAnotherRegion(const Formation::Known& known, NodeId self) {
+  for (const auto& [id, info] : known) {
+    if (info.region != known.at(self).region) return &info;
+  }
+  return nullptr;
+}
+
 constexpr const char* kStartAgain =
     " No data is stored yet: stop them, remove their data directories and start just those that belong "
     "together.";
@@ -75,7 +83,7 @@ void Formation::HeardPromise(NodeId from, const control::FormationPromise& promi
   if (!promise_ || !IsWellFormed(promise) || sender == nullptr || Find(promise_->nodes, from) == nullptr)
     return;
   if (IdsOf(promise.nodes) == IdsOf(promise_->nodes)) {
-    promised_.try_emplace(from, FirstMember{from, sender->zone, sender->weight});
+    promised_.try_emplace(from, FirstMember{from, sender->zone, sender->weight, sender->region});
   } else {
     others_[from] = promise.nodes;
   }
@@ -97,6 +105,7 @@ bool Formation::TokensFit(const Known& known) const {
 }
 
 bool Formation::TryPromise(const Known& known) {
+  machine_obstacle_.clear();
   if (promise_ || known.size() != static_cast<size_t>(expect_) || known.size() > Ring::kMembersMax)
     return false;
   const auto agrees = [&](const auto& entry) {
@@ -104,6 +113,9 @@ bool Formation::TryPromise(const Known& known) {
     return entry.first == self_ || (expect != expects_.end() && expect->second == expect_);
   };
   if (!std::ranges::all_of(known, agrees) || !TokensFit(known)) return false;
+  machine_obstacle_ = machines_.ObstacleToForming(known);
+  if (!machine_obstacle_.empty()) return false;
+  if (InAnotherRegion(known, self_) != nullptr) return false;
   Promise({expect_, Listed(known)});
   return true;
 }
@@ -121,6 +133,7 @@ std::optional<Layout> Formation::Formed() const {
 }
 
 std::string Formation::Obstacle(const Known& known) const {
+  if (!machine_obstacle_.empty()) return machine_obstacle_;
   const std::string expect = std::to_string(expect_);
   if (!others_.empty()) {
     const auto& [id, nodes] = *others_.begin();
@@ -145,6 +158,13 @@ std::string Formation::Obstacle(const Known& known) const {
            " was started with cluster.bootstrap_expect = " + std::to_string(expects_.at(node->id)) +
            ", but this node with " + expect +
            ": no cluster is formed. Set the same number on all nodes and restart them.";
+  }
+  if (const NodeInfoValue* const node = InAnotherRegion(known, self_); node != nullptr) {
+    return "Node " + NameOf(*node) + " is in region '" + std::string(RegionOrDefault(node->region)) +
+           "', but this node in '" + std::string(RegionOrDefault(known.at(self_).region)) +
+           "'. A cluster forms in one region, and a plan adds the others later. If it has not formed yet, "
+           "stop all "
+           "nodes, remove their data directories, and start those of one region first.";
   }
   const std::string known_names =
       std::to_string(known.size()) + " nodes are known (" + NamesOf(Listed(known)) + ")";

@@ -15,6 +15,7 @@
 #include "ring/token.h"
 #include "server/core/layout/layout.h"
 #include "server/core/layout/layouts.h"
+#include "server/core/layout/machines/machine_label.h"
 #include "storage/format/row_totals.h"
 
 namespace gyre {
@@ -50,6 +51,7 @@ struct NodeFactsValue {
   std::vector<NodeId> awaited_rebuilds = {};  // as Node says
   bool rebuilds_next = false;                 // it is about to rebuild its damaged store (layout/rebuild.h)
   uint64_t last_backup_ms = 0;                // of the last complete one that it was told of, since 1970
+  std::string stop_claimed_by = {};           // StopClaim::holder
   bool operator==(const NodeFactsValue&) const = default;
 };
 
@@ -64,7 +66,9 @@ struct NodeInfoValue {
   uint64_t generation = 0;  // wall milliseconds of its start, or more: the later one is right
   uint64_t heartbeat = 0;
   NodeFactsValue facts;
-  std::string name = {};  // for people, as IsNodeName allows; empty: not known
+  std::string name = {};    // for people, as IsNodeName allows; empty: not known
+  std::string region = {};  // the setting node.region; empty: `default`. A member's region is in the layout.
+  MachineLabel machine = {};
   bool operator==(const NodeInfoValue&) const = default;
 };
 
@@ -162,8 +166,19 @@ struct TakeOverPromise {
   Ballot promised;     // the highest that the sender has promised: any other is refused
   LayoutPush layouts;  // the sender's newest
 };
+// "I want to stop. Can I count on you?" (agreement/stop_claim.h)
+struct StopQuestion {
+  uint64_t number = 0;
+};
+struct StopAnswer {
+  uint64_t question = 0;
+  uint64_t layout_epoch = 0;
+  std::string unfit = {};             // why no quorum can count on the sender; empty: it stays, and serves
+  std::vector<NodeId> unlinked = {};  // the members to which it sends no requests now
+  std::map<NodeId, uint64_t> hints_for = {};
+};
 using Body = std::variant<Hello, FormationPromise, Prepare, Prepared, Accept, Accepted, LayoutPush,
-                          LayoutWanted, TakeOverProposal, TakeOverPromise>;
+                          LayoutWanted, TakeOverProposal, TakeOverPromise, StopQuestion, StopAnswer>;
 
 struct Message {
   uint64_t cluster_id = 0;  // 0: not formed yet

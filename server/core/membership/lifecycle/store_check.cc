@@ -49,6 +49,16 @@ void StoreCheck::WarnOfIgnoredSettings(MembershipOutbox& out) {
   };
   compare("zone", known_.book.self().zone, member.zone);
   compare("weight", std::to_string(known_.book.self().weight), std::to_string(member.weight));
+  const std::string& setting = known_.book.self().region;
+  if (setting.empty() || setting == member.region) return;
+  const std::string actual(RegionOrDefault(member.region));
+  out.warnings.push_back(
+      "The setting node.region is '" + setting + "', but this node is a member in the region '" + actual +
+      "'. A member never changes its region: correct the setting, or remove the node and add a new one." +
+      (actual == kDefaultRegion
+           ? " To rename the whole region, apply this plan: gyre cluster plan --name-region " + setting +
+                 " --out plan.json"
+           : ""));
 }
 
 }  // namespace gyre

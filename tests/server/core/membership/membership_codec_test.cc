@@ -170,7 +170,7 @@ TEST(MembershipCodec, KindsAreNotMixedUp) {
 TEST(MembershipCodec, LaterFormatsAreNamed) {
   for (const Case& c : Cases()) {
     std::string body = c.bytes.substr(0, c.bytes.size() - kChecksumBytes);
-    body[0] = 5;
+    body[0] = 6;
     EXPECT_EQ(c.decode(Sealed(body)).code(), absl::StatusCode::kUnimplemented) << c.name;
   }
 }
