@@ -31,8 +31,12 @@ struct Config {
   struct {
     std::string data_dir;
     std::string name;  // as set, or else made from the name of the host
+    std::string region;
     std::string zone;
     uint32_t weight = 0;
+    std::string machine;  // empty: the kernel's boot id names it
+    int per_machine = 1;
+    bool reset_after_removal = false;
   } node;
   struct {
     std::string client;
@@ -62,8 +66,9 @@ struct Config {
     uint64_t partition_bytes = 0;
     size_t requests_in_flight = 0;
     size_t call_bytes = 0;
-    uint64_t hint_bytes = 0;  // one of these two is 0
-    double hint_share = 0;    // of the disk
+    std::vector<std::string> shares;  // as ParseShareRule takes them
+    uint64_t hint_bytes = 0;          // one of these two is 0
+    double hint_share = 0;            // of the disk
     size_t watch_bytes = 0;
     uint64_t disk_reserve_bytes = 0;
     size_t connections = 0;    // of each port

@@ -1,6 +1,7 @@
 // How the text of a setting becomes its value.
 #include "server/settings/settings.h"
 
+#include <absl/strings/ascii.h>
 #include <algorithm>
 #include <cctype>
 #include <charconv>
@@ -11,6 +12,7 @@
 #include "proto/support/input/host_port.h"
 #include "proto/support/input/nearest.h"
 #include "ring/node_names.h"
+#include "ring/regions.h"
 
 namespace gyre {
 namespace {
@@ -22,29 +24,6 @@ std::optional<int64_t> ParseNumber(std::string_view text) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
   return number;
-}
-
-std::optional<int64_t> ParseBytes(std::string_view text) {
-  constexpr std::pair<std::string_view, int64_t> kUnits[] = {{"KiB", kKiB}, {"MiB", kMiB}, {"GiB", kGiB}};
-  int64_t unit = 1;
-  for (const auto& [suffix, bytes] : kUnits) {
-    if (!text.ends_with(suffix)) continue;
-    unit = bytes;
-    text.remove_suffix(suffix.size());
-    while (text.ends_with(' ')) text.remove_suffix(1);
-  }
-  if (unit > 1 && text.find('.') != std::string_view::npos) {
-    double number = 0;
-    const auto [end, error] =
-        std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);
-    const double bytes = number * static_cast<double>(unit);
-    if (error != std::errc() || end != text.data() + text.size() || bytes < 0 || bytes > 0x1p62)
-      return std::nullopt;
-    return static_cast<int64_t>(bytes);
-  }
-  const std::optional<int64_t> number = ParseNumber(text);
-  if (!number || *number < 0 || *number > std::numeric_limits<int64_t>::max() / unit) return std::nullopt;
-  return *number * unit;
 }
 
 std::optional<double> ParseShare(std::string_view text) {
@@ -66,6 +45,8 @@ std::vector<std::string> Split(std::string_view text) {
   return parts;
 }
 
+bool IsOfHostName(unsigned char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.'; }
+
 bool IsAddress(std::string_view text) { return ParseHostPort(text).ok(); }
 
 // Takes a text apart; nullopt when it is nothing that `setting` takes.
@@ -78,8 +59,15 @@ std::optional<SettingValue> Understand(const Setting& setting, std::string_view 
       if (std::any_of(text.begin(), text.end(), [](unsigned char c) { return std::iscntrl(c); }))
         return std::nullopt;
       return value;
+    case SettingKind::kRegionOrNothing:
+      if (!text.empty() && !CheckRegionName(text).ok()) return std::nullopt;
+      return value;
     case SettingKind::kNodeNameOrNothing:
       if (!text.empty() && !IsNodeName(text)) return std::nullopt;
+      return value;
+    case SettingKind::kHostLike:
+      if (!within(static_cast<int64_t>(text.size())) || !std::ranges::all_of(text, IsOfHostName))
+        return std::nullopt;
       return value;
     case SettingKind::kAddress:
       if (!IsAddress(text)) return std::nullopt;
@@ -107,7 +95,7 @@ std::optional<SettingValue> Understand(const Setting& setting, std::string_view 
     case SettingKind::kMillis:
     case SettingKind::kBytes: {
       const bool size = setting.kind == SettingKind::kBytes || setting.kind == SettingKind::kMemory;
-      const auto number = size ? ParseBytes(text) : ParseNumber(text);
+      const auto number = size ? ParseSize(text) : ParseNumber(text);
       if (!number || !within(*number)) return std::nullopt;
       value.number = *number;
       return value;
@@ -144,6 +132,29 @@ std::string Quoted(std::string_view text) {
 
 }  // namespace
 
+std::optional<int64_t> ParseSize(std::string_view text) {
+  constexpr std::pair<std::string_view, int64_t> kUnits[] = {{"KiB", kKiB}, {"MiB", kMiB}, {"GiB", kGiB}};
+  int64_t unit = 1;
+  for (const auto& [suffix, bytes] : kUnits) {
+    if (!text.ends_with(suffix)) continue;
+    unit = bytes;
+    text.remove_suffix(suffix.size());
+    while (text.ends_with(' ')) text.remove_suffix(1);
+  }
+  if (unit > 1 && text.find('.') != std::string_view::npos) {
+    double number = 0;
+    const auto [end, error] =
+        std::from_chars(text.data(), text.data() + text.size(), number, std::chars_format::fixed);
+    const double bytes = number * static_cast<double>(unit);
+    if (error != std::errc() || end != text.data() + text.size() || bytes < 0 || bytes > 0x1p62)
+      return std::nullopt;
+    return static_cast<int64_t>(bytes);
+  }
+  const std::optional<int64_t> number = ParseNumber(text);
+  if (!number || *number < 0 || *number > std::numeric_limits<int64_t>::max() / unit) return std::nullopt;
+  return *number * unit;
+}
+
 const Setting* FindSetting(std::string_view name) {
   for (const Setting& setting : Settings()) {
     if (setting.name == name) return &setting;
@@ -161,8 +172,8 @@ bool IsSection(std::string_view section) {
 absl::StatusOr<SettingValue> ParseSetting(const Setting& setting, std::string_view text) {
   if (auto value = Understand(setting, text)) return *std::move(value);
   const bool size = setting.kind == SettingKind::kBytes || setting.kind == SettingKind::kMemory;
-  const bool other_unit = size && !ParseBytes(text) && !text.empty() &&
-                          std::isalpha(static_cast<unsigned char>(text.back())) != 0;
+  const bool other_unit =
+      size && !ParseSize(text) && !text.empty() && std::isalpha(static_cast<unsigned char>(text.back())) != 0;
   return absl::InvalidArgumentError(std::string(setting.name) + " must be " + Expected(setting) + ", not " +
                                     Quoted(text) + (other_unit ? "; the units are KiB, MiB and GiB" : ""));
 }
@@ -193,9 +204,14 @@ std::string Expected(const Setting& setting) {
     case SettingKind::kAddress:
     case SettingKind::kAddressOrNothing:
       return "an address HOST:PORT";
+    case SettingKind::kRegionOrNothing:
+      return "up to " + std::to_string(kRegionNameBytesMax) +
+             " lower-case letters, digits and \"-_\", beginning with a letter";
     case SettingKind::kNodeNameOrNothing:
       return "up to " + std::to_string(kNodeNameBytesMax) +
              " letters, digits and \"-_.\", beginning with a letter or digit";
+    case SettingKind::kHostLike:
+      return "up to " + std::to_string(setting.max) + " letters, digits and \"-_.\"";
     case SettingKind::kAddresses:
       return "a list of at most " + std::to_string(setting.max) + " addresses HOST:PORT";
     case SettingKind::kTexts:

@@ -6,6 +6,7 @@
 
 #include <absl/status/statusor.h>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -33,6 +34,8 @@ enum class SettingKind : uint8_t {
   kAddress,  // HOST:PORT
   kAddressOrNothing,
   kNodeNameOrNothing,
+  kRegionOrNothing,
+  kHostLike,   // up to `max` letters, digits and "-_."
   kAddresses,  // min..max: how many
   kTexts,      // the same, of any texts without commas and control characters (TidyTexts)
   kNumber,
@@ -63,6 +66,9 @@ bool IsSection(std::string_view section);
 
 // The value of `text`, or INVALID_ARGUMENT: "NAME must be …, not TEXT".
 absl::StatusOr<SettingValue> ParseSetting(const Setting& setting, std::string_view text);
+
+// The bytes of "4096" or "1.5MiB"; nullopt if the text is no size.
+std::optional<int64_t> ParseSize(std::string_view text);
 
 // The parts of a list of texts: separated by commas and ends of lines, with one blank where there is white
 // space between words. What has no words is no part.

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "ring/node_names.h"
+#include "ring/regions.h"
 #include "server/settings/settings.h"
 
 namespace gyre {
@@ -50,12 +51,27 @@ std::span<const Setting> Settings() {
       Plain("node.name", kNodeNameOrNothing, "",
             "what the status, logs and commands call this node; if empty, the host's name",
             [](Config& c, const Value& v) { c.node.name = v.text.empty() ? NameOfThisHost() : v.text; }),
+      Plain("node.region", kRegionOrNothing, "",
+            "the site of this node, in a cluster that spans several; it counts only when the node joins",
+            [](Config& c, const Value& v) { c.node.region = v.text == kDefaultRegion ? "" : v.text; }),
       Within("node.zone", kText, "", 0, 64,
              "failure domain, such as a rack; a key's replicas go to different zones where possible",
              [](Config& c, const Value& v) { Take(v, c.node.zone); }),
       Within("node.weight", kNumber, "1", 1, 1000,
              "share of the keys this node should own, relative to the others",
              [](Config& c, const Value& v) { Take(v, c.node.weight); }),
+      Within("node.machine", kHostLike, "", 0, 253,
+             "name of the machine, equal on all its nodes; if empty, the kernel's boot id stands for it. If "
+             "set, a layout that needlessly puts two replicas on this machine is refused",
+             [](Config& c, const Value& v) { Take(v, c.node.machine); }),
+      Within("node.per_machine", kNumber, "1", 1, 256,
+             "number of nodes on this machine; divides the memory, disk and cores that this node counts on. "
+             "Above 1, layouts are refused as with node.machine",
+             [](Config& c, const Value& v) { Take(v, c.node.per_machine); }),
+      Plain("node.reset_after_removal", kSwitch, "false",
+            "once removed, exit, and start as a new node next time; a store that still holds data is moved "
+            "aside",
+            [](Config& c, const Value& v) { Take(v, c.node.reset_after_removal); }),
 
       Plain("listen.client", kAddress, "127.0.0.1:7400", "address for clients and operators",
             [](Config& c, const Value& v) { Take(v, c.listen.client); }),
@@ -126,6 +142,10 @@ std::span<const Setting> Settings() {
              "memory for client calls and replies; further calls wait, and fail with RESOURCE_EXHAUSTED "
              "after half their timeout",
              [](Config& c, const Value& v) { Take(v, c.limits.call_bytes); }),
+      Within("limits.shares", kTexts, "", 0, 4096,
+             "limits on the calls that a client has under way in a keyspace, each \"CLIENT KEYSPACE BYTES\" "
+             "with the patterns of security.permissions; the first match counts. Further calls wait",
+             [](Config& c, const Value& v) { Take(v, c.limits.shares); }),
       Within("limits.hint_bytes", kMemory, "10%", 0, 1024 * kGiB,
              "space for hints (writes that other nodes missed); a percentage refers to the disk. Beyond it, "
              "anti-entropy delivers those writes",

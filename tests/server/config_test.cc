@@ -51,6 +51,27 @@ class ConfigTest : public testing::Test {
   const std::string dir_ = testing::TempDir() + "gyre_config_test_" + std::to_string(getpid());
 };
 
+TEST_F(ConfigTest, AFaultyShareIsNamedWithItsLine) {
+  for (const std::string text :
+       {"photos 1MiB", "* photos 0", "* photos -1", "* photos 1MB", "* photos 1 2"}) {
+    EXPECT_THAT(FileError("[limits]\nshares = [\n'* carts 1.5 MiB',\n'" + text + "']\n"),
+                HasSubstr("g.toml:4: limits.shares: \"" + text + "\" is not a valid share"));
+  }
+}
+
+TEST_F(ConfigTest, ASharesLineThatNeverAppliesIsWarnedOf) {
+  const auto read = Read({"--limits.shares=* shop.a 1,* shop.* 2,* shop.b* 3,reports * 4,* a/b 5,* * 6"});
+  ASSERT_EQ(read.status(), absl::OkStatus());
+  EXPECT_THAT(read->warnings, ElementsAre(HasSubstr("\"* shop.* 2\" matches first"), HasSubstr("without TLS"),
+                                          HasSubstr("no keyspace can be called a/b")));
+}
+
+TEST_F(ConfigTest, AMachineIsNamedLikeAHost) {
+  EXPECT_EQ(Error({"--node.machine=ip-10-0-0-1.eu_west"}), "none");
+  for (const std::string& name : std::vector<std::string>{"boot:1", "a b", "\xff", std::string(254, 'a')})
+    EXPECT_THAT(Error({"--node.machine=" + name}), HasSubstr("node.machine must be up to 253 letters"));
+}
+
 TEST_F(ConfigTest, WithoutAnythingTheDefaultsHold) {
   const auto read = Read({});
   ASSERT_TRUE(read.ok()) << read.status();
@@ -212,6 +233,9 @@ TEST_F(ConfigTest, WhatIsWrongInAFileIsNamedWithItsLine) {
             "g.toml:2: cluster.auto_join must be written as true or false without quotes");
   EXPECT_EQ(FileError("[node]\nweight = \"2\"\n"),
             "g.toml:2: node.weight must be written as a number without quotes");
+  EXPECT_EQ(FileError("[node]\nregion = 2\n"), "g.toml:2: node.region must be written as a quoted text");
+  EXPECT_FALSE(Read({"--node.region=East"}).ok());
+  EXPECT_EQ(Read({"--node.region=default"})->config.node.region, "");
   EXPECT_EQ(FileError("[node]\nzone = 2\n"), "g.toml:2: node.zone must be written as a quoted text");
   EXPECT_EQ(FileError("[cluster]\nseeds = \"a:1\"\n"),
             "g.toml:2: cluster.seeds must be written as a list of quoted texts, none of them empty or with a "

@@ -49,6 +49,7 @@ grpc::ServerUnaryReactor* AdminService::ClusterStatus(grpc::CallbackServerContex
                                                       const v1::ClusterStatusRequest* request,
                                                       v1::ClusterStatusReply* reply) {
   FillClusterStatus(backend_.outlook(), *reply, request->brief());
+  if (!request->knows_regions()) HideRingOfRegions(*reply);
   return Finished(context, absl::OkStatus());
 }
 
@@ -64,16 +65,18 @@ grpc::ServerUnaryReactor* AdminService::Locate(grpc::CallbackServerContext* cont
   reply->set_partition(std::string((*keyspace)->partition.PartitionOf(request->key())));
   reply->set_layout_epoch(view->layout.epoch);
   const std::shared_ptr<const ClusterState::Known> known = backend_.state.known();
-  const size_t copies = view->ReplicationOf(**keyspace).copies();
-  size_t place = 0;
-  for (const MemberIndex index : view->ring.Preferences(token)) {
-    const Member& member = view->ring.members()[index];
-    const auto info = known->find(member.id);
-    v1::Node& node = place++ < copies ? *reply->add_primaries() : *reply->add_fallbacks();
-    FillNode(backend_.outlook(), member.id, info == known->end() ? nullptr : &info->second, node);
-    node.set_zone(member.zone);
-    node.set_weight(member.weight);
-    node.set_member(true);
+  for (const Replication& region : view->ReplicationOf(**keyspace).ByRegion()) {
+    size_t place = 0;
+    for (const MemberIndex index : view->ring.PreferencesIn(region.home(), token)) {
+      const Member& member = view->ring.members()[index];
+      const auto info = known->find(member.id);
+      v1::Node& node = place++ < region.copies() ? *reply->add_primaries() : *reply->add_fallbacks();
+      FillNode(backend_.outlook(), member.id, info == known->end() ? nullptr : &info->second, node);
+      node.set_zone(member.zone);
+      node.set_weight(member.weight);
+      node.set_region(member.region);
+      node.set_member(true);
+    }
   }
   return Finished(context, absl::OkStatus());
 }

@@ -7,6 +7,8 @@
 #include <set>
 
 #include "ring/ownership.h"
+#include "server/core/layout/machines/shared_machines.h"
+#include "server/core/layout/regions.h"
 #include "server/core/membership/cluster_statistics.h"
 #include "server/rpc/base/convert_control.h"
 #include "server/rpc/base/topology.h"
@@ -15,16 +17,20 @@ namespace gyre {
 namespace {
 
 void FillOtherPlacement(const Layout& other, v1::ClusterStatusReply& status) {
+  const bool has_regions = !other.regions.empty() || !status.topology().regions().empty();
   for (const Member& member : other.members) {
     v1::Node& node = *status.add_other_ring();
     node.set_id(ToString(member.id));
+    node.set_region(member.region);
     node.set_zone(member.zone);
     node.set_weight(member.weight);
     node.set_member(true);
     for (const Token token : member.tokens) node.add_tokens(token.value);
   }
-  for (const KeyspaceSpec& keyspace : other.keyspaces)
+  for (const KeyspaceSpec& keyspace : other.keyspaces) {
     (*status.mutable_other_n())[keyspace.name] = static_cast<uint32_t>(keyspace.n);
+    if (has_regions) FromKeyspace(keyspace, *status.add_other_keyspaces());
+  }
 }
 
 void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
@@ -58,6 +64,16 @@ void FillLeavers(const Outlook& outlook, v1::ClusterStatusReply& status) {
     const LaneSteps steps = outlook.lane_stats.Read().steps;
     to.set_handed_over(steps.stamp == layouts.stamp && steps.done && !to.node().facts().dropping());
   }
+}
+
+void FillSharedMachine(const Layouts& layouts, v1::ClusterStatusReply& status) {
+  if (layouts.machines == nullptr || !layouts.machines->colocation) return;
+  const Colocation& found = *layouts.machines->colocation;
+  v1::Advice& to = *status.mutable_shared_machine();
+  to.set_kind("shared-machine");
+  for (const NodeId node : found.nodes) to.add_nodes(ToString(node));
+  to.set_problem(found.problem);
+  if (!found.zones.empty()) to.set_command("gyre cluster plan " + found.ZoneOptions() + " --out plan.json");
 }
 
 void FillDiagnosis(const Outlook& outlook, v1::ClusterStatusReply& status) {
@@ -166,19 +182,32 @@ void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, b
   status.set_converged(view != nullptr && IsFinished(view->layout) && IsConverged(status.topology()));
   FillStableCut(outlook, *status.mutable_stable_cut());
   status.set_last_backup_ms(LastBackupMs(outlook));
-  if (view == nullptr) return;
+  if (view == nullptr) return status.set_formation_obstacle(outlook.state.standing().formation_obstacle);
+  FillSharedMachine(outlook.state.layouts(), status);
   if (!outlook.state.layouts().turned_back.empty()) status.set_converged(false);
   FillLeavers(outlook, status);
   FillDiagnosis(outlook, status);
+  for (const std::string& sentence : WhatEachLossWouldStop(*view)) status.add_region_losses(sentence);
   if (brief) return;
   if (const Layouts layouts = outlook.state.layouts(); layouts.moving())
     FillOtherPlacement(layouts.other->layout, status);
   const KeyspaceSpec* keyspace = view->Keyspace("default");
-  for (const Share& share : keyspace ? view->ReplicationOf(*keyspace).Shares() : SharesOf(view->ring, 1)) {
+  for (const Share& share :
+       keyspace ? view->ReplicationOf(*keyspace).Shares() : Replication(view->ring, 1).Shares()) {
     v1::Share& to = *status.add_shares();
     to.set_owned(FractionOf(share.owned));
     to.set_replicated(FractionOf(share.replicated));
   }
+}
+
+void HideRingOfRegions(v1::ClusterStatusReply& status) {
+  std::set<std::string_view> regions;
+  for (const v1::Node& node : status.topology().nodes()) {
+    if (node.member()) regions.insert(RegionOrDefault(node.region()));
+  }
+  if (regions.size() < 2) return;
+  for (v1::Node& node : *status.mutable_topology()->mutable_nodes()) node.clear_tokens();
+  status.clear_other_ring();
 }
 
 }  // namespace gyre

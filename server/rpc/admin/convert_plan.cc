@@ -1,6 +1,7 @@
 // Between plans on the wire and their values.
 #include "server/rpc/admin/convert_plan.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 
@@ -41,7 +42,8 @@ class Resolver {
     if (!id.ok()) return id.status();
     const auto info = known_.find(*id);
     if (info == known_.end()) return MemberChanges::Newcomer{.node = *id};  // a member: refused later
-    return MemberChanges::Newcomer{.node = *id, .zone = info->second.zone, .weight = info->second.weight};
+    return MemberChanges::Newcomer{
+        .node = *id, .zone = info->second.zone, .weight = info->second.weight, .region = info->second.region};
   }
 
   // `entries`, as a map by node of `value` of each.
@@ -61,6 +63,26 @@ class Resolver {
   const ClusterState::Known& known_;
   std::set<std::string, std::less<>> ids_;
 };
+
+// Completes `to`, which has its newcomers. An older caller would hide what the plan says about regions.
+absl::Status AddRegionChanges(const Layout& base, const v1::MemberChanges& from, MemberChanges& to) {
+  constexpr int kPlacementsMax = 4 * Layout::kKeyspacesMax;
+  if (from.placements_size() > kPlacementsMax)
+    return Invalid("a plan has at most " + std::to_string(kPlacementsMax) +
+                   " changes of copies; use patterns");
+  for (const v1::MemberChanges::Placement& each : from.placements()) {
+    to.placements.push_back({each.keyspaces(), RegionCopiesOfWire(each), each.home()});
+    if (each.has_local_quorums()) to.placements.back().local_quorums = each.local_quorums();
+  }
+  to.name_region = from.name_region();
+  const auto has_region = [](const MemberChanges::Newcomer& node) { return !node.region.empty(); };
+  if (from.knows_regions() ||
+      (base.regions.empty() && to.name_region.empty() && std::ranges::none_of(to.add, has_region)))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "a plan with regions needs gyre or an SDK of 0.5.0 or later; nothing was changed. Upgrade this "
+      "program");
+}
 
 }  // namespace
 
@@ -101,6 +123,7 @@ absl::StatusOr<MemberChanges> ToMemberChanges(const View& view, const ClusterSta
       return Invalid("n of keyspace '" + n.keyspace() + "' is given twice; give it once");
     }
   }
+  if (absl::Status status = AddRegionChanges(view.layout, from, to); !status.ok()) return status;
   return to;
 }
 
@@ -145,6 +168,14 @@ void FromMemberChanges(const MemberChanges& from, v1::MemberChanges& to) {
     out.set_keyspace(keyspace);
     out.set_n(static_cast<uint32_t>(n));
   }
+  for (const MemberChanges::Placement& each : from.placements) {
+    v1::MemberChanges::Placement& out = *to.add_placements();
+    out.set_keyspaces(each.keyspaces);
+    AddCopiesToWire(each.copies, out);
+    out.set_home(each.home);
+    if (each.local_quorums) out.set_local_quorums(*each.local_quorums);
+  }
+  to.set_name_region(from.name_region);
 }
 
 void FromPlan(const Plan& from, v1::PlanReply& to) {
@@ -152,6 +183,8 @@ void FromPlan(const Plan& from, v1::PlanReply& to) {
   to.set_base_digest(from.base_digest);
   to.set_hash(from.hash);
   FromMemberChanges(from.changes, *to.mutable_changes());
+  to.mutable_changes()->set_knows_regions(!from.next.regions.empty());
+  for (const std::string& sentence : from.region_losses) to.add_region_losses(sentence);
   for (const Plan::Move& move : from.moves) {
     v1::PlannedMove& out = *to.add_moves();
     out.set_from(ToString(move.from));

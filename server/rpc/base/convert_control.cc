@@ -79,8 +79,11 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .cut_from = ToSomeNodes(from.facts().cut_from()),
                     .awaited_rebuilds = ToSomeNodes(from.facts().awaited_rebuilds()),
                     .rebuilds_next = from.facts().rebuilds_next(),
-                    .last_backup_ms = from.facts().last_backup_ms()},
-          .name = from.name()};
+                    .last_backup_ms = from.facts().last_backup_ms(),
+                    .stop_claimed_by = from.facts().stop_claimed_by()},
+          .name = from.name(),
+          .region = from.region(),
+          .machine = {from.machine(), from.machine_declared()}};
 }
 
 void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
@@ -92,7 +95,10 @@ void FromInfo(const NodeInfoValue& from, v1::NodeInfo& to) {
   to.set_generation(from.generation);
   to.set_heartbeat(from.heartbeat);
   FromFacts(from.facts, *to.mutable_facts());
+  to.set_machine(from.machine.name);
+  to.set_machine_declared(from.machine.declared);
   to.set_name(from.name);
+  to.set_region(from.region);
 }
 
 // Unknown steps are of a version that comes later: the highest that this one knows is true of them, too.
@@ -177,6 +183,16 @@ control::Hello ToHello(const v1::Hello& from) {
   return hello;
 }
 
+absl::StatusOr<control::Body> ToStopAnswer(const v1::StopAnswer& from) {
+  if (from.unfit().size() > NodeInfoValue::kTextBytesMax ||
+      std::cmp_greater(std::max(from.unlinked_size(), from.hints_for_size()), control::kStepsMax))
+    return RefusedControl("its answer about a stop is too long");
+  control::StopAnswer answer = {from.question(), from.layout_epoch(), from.unfit()};
+  for (const uint64_t node : from.unlinked()) answer.unlinked.push_back(NodeId{node});
+  for (const auto& [node, hints] : from.hints_for()) answer.hints_for[NodeId{node}] = hints;
+  return answer;
+}
+
 absl::StatusOr<control::Body> ToBody(const v1::ControlMessage& from) {
   using M = v1::ControlMessage;
   switch (from.body_case()) {
@@ -236,6 +252,10 @@ absl::StatusOr<control::Body> ToBody(const v1::ControlMessage& from) {
       if (!layouts.ok()) return layouts.status();
       return control::TakeOverPromise{ToBallot(from.take_over_promise().promised()), *std::move(layouts)};
     }
+    case M::kStopQuestion:
+      return control::StopQuestion{from.stop_question().number()};
+    case M::kStopAnswer:
+      return ToStopAnswer(from.stop_answer());
     case M::kLayoutWanted:
       return control::LayoutWanted{};
     case M::BODY_NOT_SET:
@@ -314,6 +334,17 @@ struct ToWireControl {
     FromBallot(from.promised, *to.mutable_take_over_promise()->mutable_promised());
     FromPush(from.layouts, *to.mutable_take_over_promise()->mutable_layouts());
   }
+  void operator()(const control::StopQuestion& from) const {
+    to.mutable_stop_question()->set_number(from.number);
+  }
+  void operator()(const control::StopAnswer& from) const {
+    v1::StopAnswer& answer = *to.mutable_stop_answer();
+    answer.set_question(from.question);
+    answer.set_layout_epoch(from.layout_epoch);
+    answer.set_unfit(from.unfit);
+    for (const NodeId node : from.unlinked) answer.add_unlinked(node.value);
+    for (const auto& [node, hints] : from.hints_for) (*answer.mutable_hints_for())[node.value] = hints;
+  }
   void operator()(const control::LayoutWanted&) const { to.mutable_layout_wanted(); }
 };
 
@@ -381,6 +412,7 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_rows_healed(from.rows_healed);
   to.set_scrubbed_ms(from.scrubbed_ms);
   to.set_last_backup_ms(from.last_backup_ms);
+  to.set_stop_claimed_by(from.stop_claimed_by);
   to.set_layout_epoch(from.layout_epoch);
   to.set_version(from.version);
 }

@@ -25,13 +25,17 @@ absl::StatusOr<Layout> ToLayout(const v1::Layout& from) {
                    .abort = from.abort(),
                    .former_ids = {from.former_ids().begin(), from.former_ids().end()},
                    .move_digest = from.move_digest(),
-                   .move_base_digest = from.move_base_digest()};
+                   .move_base_digest = from.move_base_digest(),
+                   .regions = {from.regions().begin(), from.regions().end()}};
   if (from.changed_move_digest() != 0) {
     layout.move_digest = from.changed_move_digest();
     layout.keyspaces_changed = true;
   }
-  for (const v1::LayoutMember& member : from.members()) {
-    Member to = {.id = NodeId{member.id()}, .zone = member.zone(), .weight = member.weight()};
+  for (const v1::LayoutMember& member : layout.regions.empty() ? from.members() : from.regional_members()) {
+    Member to = {.id = NodeId{member.id()},
+                 .zone = member.zone(),
+                 .weight = member.weight(),
+                 .region = member.region()};
     to.tokens.reserve(static_cast<size_t>(member.tokens_size()));
     for (const uint64_t token : member.tokens()) to.tokens.push_back(Token{token});
     layout.members.push_back(std::move(to));
@@ -54,7 +58,8 @@ void FromLayout(const Layout& from, v1::Layout& to) {
   to.set_base_digest(from.base_digest);
   to.set_keyspace_ids_used(from.keyspace_ids_used);
   for (const Member& member : from.members) {
-    v1::LayoutMember& out = *to.add_members();
+    v1::LayoutMember& out = from.regions.empty() ? *to.add_members() : *to.add_regional_members();
+    out.set_region(member.region);
     out.set_id(member.id.value);
     out.set_zone(member.zone);
     out.set_weight(member.weight);
@@ -62,6 +67,7 @@ void FromLayout(const Layout& from, v1::Layout& to) {
   }
   for (const KeyspaceSpec& keyspace : from.keyspaces) FromKeyspace(keyspace, *to.add_keyspaces());
   for (const NodeId voter : from.voters) to.add_voters(voter.value);
+  for (const std::string& region : from.regions) to.add_regions(region);
   to.set_fence(from.fence);
   to.set_abort(from.abort);
   for (const NodeId node : from.lost) to.add_lost(node.value);
@@ -79,7 +85,9 @@ absl::StatusOr<KeyspaceSpec> ToKeyspace(const v1::Keyspace& from) {
                      .n = static_cast<int>(from.n()),
                      .ttl_ms = from.ttl_ms(),
                      .strict = from.strict(),
-                     .partition = {from.partition_until(), from.partition_bytes()}};
+                     .partition = {from.partition_until(), from.partition_bytes()},
+                     .regions = RegionCopiesOfWire(from),
+                     .local_quorums = from.local_quorums()};
   if (from.n() > KeyspaceSpec::kReplicasMax) {
     return absl::InvalidArgumentError("n is " + std::to_string(from.n()) + "; it must be 1 to " +
                                       std::to_string(KeyspaceSpec::kReplicasMax));
@@ -114,6 +122,8 @@ void FromKeyspace(const KeyspaceSpec& from, v1::Keyspace& to) {
   to.set_strict(from.strict);
   to.set_partition_until(from.partition.until);
   to.set_partition_bytes(from.partition.bytes);
+  AddCopiesToWire(from.regions, to);
+  to.set_local_quorums(from.local_quorums);
 }
 
 }  // namespace gyre

@@ -29,6 +29,17 @@ v1::Node::State StateOf(Liveness::State state) {
   return v1::Node::DOWN;
 }
 
+void NameRegions(const Layout& layout, v1::Topology& topology) {
+  if (layout.regions.empty()) return;
+  // A former member without node.region was in the oldest region, whatever that is called by now.
+  if (topology.region().empty()) topology.set_region(layout.regions.front());
+  for (const std::string& region : layout.regions) topology.add_regions(region);
+  for (v1::Node& node : *topology.mutable_nodes()) {
+    if (node.region().empty()) node.set_region(kDefaultRegion);
+    if (node.member() && node.id() == topology.answered_by()) topology.set_region(node.region());
+  }
+}
+
 // Nodes that are no members are told of in few rounds.
 constexpr Micros kUnheardAfter = Seconds(10);
 
@@ -54,8 +65,10 @@ void FillNode(const Outlook& outlook, NodeId id, const NodeInfoValue* info, v1::
   node.set_state_ms(static_cast<uint64_t>(liveness.lasting.value / 1000));
   if (info == nullptr) return;
   node.set_name(info->name);
+  node.set_machine(info->machine.name);
   node.set_address(info->address);
   node.set_peer_address(info->peer_address);
+  node.set_region(info->region);
   node.set_zone(info->zone);
   node.set_weight(info->weight);
 }
@@ -70,7 +83,10 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, TopologyDetail
     const NodeInfoValue* info = Find(*known, id);
     v1::Node& node = *topology.add_nodes();
     FillNode(outlook, id, info, node);
-    if (detail == TopologyDetail::kWithoutCounts) node.clear_name();
+    if (detail == TopologyDetail::kWithoutCounts) {
+      node.clear_name();
+      node.clear_machine();
+    }
     if (info != nullptr)
       FromFacts(info->facts, *node.mutable_facts(), /*with_rows=*/detail == TopologyDetail::kAll);
     if (std::string stall = LivenessOf(outlook, id).disk_stall; !stall.empty())
@@ -79,6 +95,7 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, TopologyDetail
   };
   const auto add_member = [&](const Member& member) -> v1::Node& {
     v1::Node& node = add(member.id);
+    node.set_region(member.region);
     node.set_zone(member.zone);
     node.set_weight(member.weight);
     node.set_member(true);
@@ -112,6 +129,10 @@ void FillTopology(const Outlook& outlook, v1::Topology& topology, TopologyDetail
     // One that has left is known only while it hands over what is left with it.
     if (view == nullptr || !std::ranges::binary_search(view->layout.removed, id)) add(id);
   }
+  const NodeInfoValue* const self = Find(*known, outlook.self);
+  if (self != nullptr && (view == nullptr || view->ring.IndexOf(outlook.self) < 0))
+    topology.set_region(self->region);
+  if (view != nullptr) NameRegions(view->layout, topology);
 }
 
 void MarkStopping(const std::vector<NodeId>& stopping, v1::Topology& topology) {
@@ -135,6 +156,7 @@ void KeepWhatIsPermitted(const Rights& rights, v1::Topology& topology) {
   }
   for (v1::Node& node : *topology.mutable_nodes()) {
     node.clear_name();
+    node.clear_machine();
     // Copied one by one, so that a new fact is hidden until somebody decides otherwise.
     v1::NodeFacts& shown = *node.mutable_facts();
     const v1::NodeFacts all = std::exchange(shown, {});
@@ -150,9 +172,19 @@ void KeepWhatIsPermitted(const Rights& rights, v1::Topology& topology) {
   }
 }
 
+void SetDistantNodesApart(v1::Topology& topology) {
+  if (topology.regions().empty()) return;
+  for (v1::Node& node : std::exchange(*topology.mutable_nodes(), {})) {
+    v1::Node& place =
+        node.region() == topology.region() ? *topology.add_nodes() : *topology.add_distant_nodes();
+    place = std::move(node);
+  }
+}
+
 void FillServingRing(const Layouts& layouts, v1::Topology& topology) {
   if (layouts.reads() == layouts.view) return;
   for (const Member& member : layouts.reads()->layout.members) {
+    if (RegionOrDefault(member.region) != RegionOrDefault(topology.region())) continue;
     v1::Node& node = *topology.add_serving_ring();
     node.set_id(ToString(member.id));
     node.set_zone(member.zone);

@@ -18,6 +18,9 @@ void MarkStopping(const std::vector<NodeId>& stopping, v1::Topology& topology);
 // Leaves what a client needs for its calls, and the sizes of the keyspaces in which it has a permission.
 void KeepWhatIsPermitted(const Rights& rights, v1::Topology& topology);
 
+// Moves the nodes of other regions to Topology.distant_nodes. The functions above do not look there.
+void SetDistantNodesApart(v1::Topology& topology);
+
 // Fills Topology.serving_ring, which stays empty unless reads go by the layout from before a rebalance.
 void FillServingRing(const Layouts& layouts, v1::Topology& topology);
 

@@ -29,10 +29,9 @@ constexpr size_t kFoundBytesMax = 4 << 10;  // gRPC's clients take 8 KiB of trai
 // A reply on its way: what it takes is given back when it has left.
 class Answer : public grpc::ServerUnaryReactor {
  public:
-  Answer(Admission& admission, Admission::Share& share) : admission_(admission), share_(share) {}
-  void Leave(const grpc::Status& status, size_t cost, size_t bytes) {
+  Answer(Admission& admission, Admission::Account& account) : admission_(admission), account_(account) {}
+  void Leave(const grpc::Status& status, size_t bytes) {
     bytes_ = bytes;
-    admission_.Answered(share_, cost, bytes);
     Finish(status);
   }
   // To be called before gRPC gets the reactor.
@@ -41,13 +40,13 @@ class Answer : public grpc::ServerUnaryReactor {
     if (poll_) admission_.CancelPoll(*poll_);
   }
   void OnDone() override {
-    admission_.Left(share_, bytes_);
+    admission_.Left(account_, bytes_);
     delete this;
   }
 
  private:
   Admission& admission_;
-  Admission::Share& share_;
+  Admission::Account& account_;
   size_t bytes_ = 0;
   std::optional<Ticket> poll_;  // Set for a long poll, which would keep its place for ten seconds.
 };
@@ -70,8 +69,8 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
   const size_t bytes = request.Length();
   Request parsed;
   if (absl::Status status = Parse(request, parsed); !status.ok()) return Finished(context, status);
-  auto* const reactor = new Answer(backend_.admission, share_);  // deletes itself
-  const auto done = [this, context, reactor, reply](size_t cost, CallResult result) {
+  auto* const reactor = new Answer(backend_.admission, account_);  // deletes itself
+  const auto done = [this, context, reactor, reply](const Shares::Charge& charge, CallResult result) {
     constexpr bool kReads = !std::is_same_v<Result, WriteResult>;
     if (kReads && result.status.ok() && !backend_.admission.HasRoomForReply()) {
       result.status = Session::TooManyReplies();
@@ -80,7 +79,6 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
       Reply wire;
       FromResult(std::get<Result>(std::move(result.result)), result.layout_epoch, wire);
       *reply = Serialize(wire);
-      if constexpr (std::is_same_v<Result, GetResult>) backend_.admission.NoteGets(reply->Length(), 1);
     } else if (!absl::IsCancelled(result.status)) {
       backend_.counters.calls_failed.fetch_add(1, std::memory_order_relaxed);
       if (result.refusal) {
@@ -97,20 +95,26 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
         context->AddTrailingMetadata(kAcksTrailer, wire.SerializeAsString());
       }
     }
-    reactor->Leave(ToGrpc(result.status), cost, reply->Length());
+    const size_t reply_bytes = reply->Length();
+    const bool got = std::is_same_v<Result, GetResult> && result.status.ok();
+    Shares::Answers answers;
+    answers.Add(charge, got ? std::optional(reply_bytes) : std::nullopt);
+    backend_.entry.shares().Answered(account_, answers, reply_bytes);
+    reactor->Leave(ToGrpc(result.status), reply_bytes);
   };
-  const auto expect = [&](std::span<const size_t> costs) {
-    const auto place = unary_->Add(std::bind_front(done, costs[0]), std::is_same_v<Result, WriteResult>);
-    if (!place) done(0, {.status = ShutsDown()});
+  const auto expect = [&](std::span<const Shares::Charge> charges) {
+    const auto place = unary_->Add(std::bind_front(done, charges[0]), std::is_same_v<Result, WriteResult>);
+    if (!place) done({}, {.status = ShutsDown()});
     if (place && std::is_same_v<Result, ChangesResult>)
       reactor->SetPoll(Calls::TicketFor(unary_number_, *place));
     return place;
   };
   std::vector<Entry::Request> one;
   one.push_back({ToCall(std::move(parsed)), MillisLeft(context->deadline())});
+  Access::Client client = backend_.access.ClientOf(*context);
   const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(1, bytes);
-  backend_.entry.Submit({unary_number_, backend_.access.RightsOf(*context).get(), share_}, std::move(one),
-                        expect);
+  backend_.entry.Submit({unary_number_, client.rights.get(), account_, std::move(client.name)},
+                        std::move(one), expect);
   return reactor;
 }
 
@@ -186,6 +190,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
     topology.clear_keyspaces();
     topology.clear_serving_ring();
   }
+  SetDistantNodesApart(topology);
   topology.set_clock_drift_ms(backend_.clock_drift_ms);
   topology.set_now_ms(backend_.lane_stats.TimeOfDayMs(backend_.clock.Read()));
   *reply = Serialize(wire);
