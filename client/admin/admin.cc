@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/admin/admin_stubs.h"
+#include "client/admin/cluster_ring.h"
 #include "client/admin/wire_status.h"
 #include "client/base/callbacks.h"
 #include "client/base/credentials.h"
@@ -34,6 +35,8 @@ std::string StateName(v1::Node::State state) {
 NodeStatus NodeOf(const v1::Node& wire) {
   std::vector<std::string> cut_from;
   for (const uint64_t id : wire.facts().cut_from()) cut_from.push_back(ToString(NodeId{id}));
+  std::map<std::string, uint64_t> hints_for;
+  for (const auto& [id, hints] : wire.facts().hints_for()) hints_for[ToString(NodeId{id})] = hints;
   return {.id = wire.id(),
           .address = wire.address(),
           .zone = wire.zone(),
@@ -65,7 +68,11 @@ NodeStatus NodeOf(const v1::Node& wire) {
           .rows_healed = wire.facts().rows_healed(),
           .scrubbed_ms = wire.facts().scrubbed_ms(),
           .cut_from = std::move(cut_from),
-          .name = wire.name()};
+          .name = wire.name(),
+          .region = wire.region(),
+          .stop_claimed_by = wire.facts().stop_claimed_by(),
+          .hints_for = std::move(hints_for),
+          .machine = wire.machine()};
 }
 
 StableCutInfo StableCutOf(const v1::StableCut& wire) {
@@ -75,18 +82,6 @@ StableCutInfo StableCutOf(const v1::StableCut& wire) {
     cut.blocked_by.push_back({blocker.node(), blocker.why()});
   }
   return cut;
-}
-
-absl::Status CheckKnowsKeyspaceRules(const v1::Topology& topology) {
-  for (const v1::Node& node : topology.nodes()) {
-    if (node.id() != topology.answered_by()) continue;
-    const std::string& version = node.facts().version();
-    if (version.empty()) return absl::UnavailableError("the node has just started; ask again");
-    if (!Predates(feature::kKeyspaceRules, version)) break;
-    return absl::FailedPreconditionError(
-        WhyHeldBack(feature::kKeyspaceRules, "node " + node.id() + " at " + node.address(), version));
-  }
-  return absl::OkStatus();
 }
 
 std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
@@ -105,6 +100,18 @@ std::optional<Replicas> ReplicasOf(const v1::Replicas& wire) {
 
 }  // namespace
 
+absl::Status CheckAnsweringNodeHas(const Feature& feature, const v1::Topology& topology) {
+  for (const v1::Node& node : topology.nodes()) {
+    if (node.id() != topology.answered_by()) continue;
+    const std::string& version = node.facts().version();
+    if (version.empty()) return absl::UnavailableError("the node has just started; ask again");
+    if (!Predates(feature, version)) break;
+    return absl::FailedPreconditionError(
+        WhyHeldBack(feature, "node " + node.id() + " at " + node.address(), version));
+  }
+  return absl::OkStatus();
+}
+
 KeyspaceInfo KeyspaceOf(const v1::Keyspace& wire) {
   return {.id = wire.id(),
           .name = wire.name(),
@@ -115,7 +122,9 @@ KeyspaceInfo KeyspaceOf(const v1::Keyspace& wire) {
           .ttl_ms = wire.ttl_ms(),
           .strict = wire.strict(),
           .partition_until = wire.partition_until(),
-          .partition_bytes = wire.partition_bytes()};
+          .partition_bytes = wire.partition_bytes(),
+          .copies = SdkCopiesOf(RegionCopiesOfWire(wire)),
+          .local_quorums = wire.local_quorums()};
 }
 
 AdminClient::AdminClient(std::vector<std::string> endpoints, milliseconds timeout,
@@ -163,7 +172,9 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
 
 absl::StatusOr<WireStatus> WireStatus::Fetch(AdminClient& admin) {
   const auto stubs = admin.Reach();
-  auto reply = CallReached(stubs, &v1::Admin::Stub::ClusterStatus, v1::ClusterStatusRequest());
+  v1::ClusterStatusRequest request;
+  request.set_knows_regions(true);
+  auto reply = CallReached(stubs, &v1::Admin::Stub::ClusterStatus, request);
   if (!reply.ok()) return reply.status();
   return WireStatus{*std::move(reply), (*stubs)->endpoint, (*stubs)->reached.topology().now_ms()};
 }
@@ -216,6 +227,11 @@ ClusterInfo WireStatus::Info() const {
   for (const v1::Keyspace& keyspace : topology.keyspaces()) info.keyspaces.push_back(KeyspaceOf(keyspace));
   for (const v1::Node& node : reply.other_ring()) info.other_ring.push_back(NodeOf(node));
   for (const auto& [keyspace, n] : reply.other_n()) info.other_n[keyspace] = n;
+  for (const v1::Keyspace& keyspace : reply.other_keyspaces())
+    info.other_keyspaces.push_back(KeyspaceOf(keyspace));
+  info.regions.assign(topology.regions().begin(), topology.regions().end());
+  info.region = topology.region();
+  info.region_losses.assign(reply.region_losses().begin(), reply.region_losses().end());
   return info;
 }
 
@@ -235,18 +251,22 @@ absl::StatusOr<std::vector<KeyspaceInfo>> AdminClient::Keyspaces() {
   const auto stubs = Reach();
   if (!stubs.ok()) return stubs.status();
   std::vector<KeyspaceInfo> keyspaces;
-  const v1::Topology& topology = (*stubs)->reached.topology();
+  v1::Topology& topology = *(*stubs)->reached.mutable_topology();
+  topology.mutable_nodes()->MergeFrom(topology.distant_nodes());
+  std::map<std::string, uint32_t> members;                 // by region
   std::map<uint32_t, std::pair<uint64_t, uint64_t>> held;  // rows and bytes, by keyspace
   for (const v1::Node& node : topology.nodes()) {
+    if (node.member()) ++members[node.region()];
     for (const v1::KeyspaceRows& rows : node.facts().rows()) {
       held[rows.keyspace()].first += rows.rows();
       held[rows.keyspace()].second += rows.bytes();
     }
   }
-  const auto members = static_cast<uint32_t>(std::ranges::count_if(topology.nodes(), &v1::Node::member));
   for (const v1::Keyspace& wire : topology.keyspaces()) {
     KeyspaceInfo& keyspace = keyspaces.emplace_back(KeyspaceOf(wire));
-    const uint32_t copies = std::max(std::min(keyspace.n, members), 1u);
+    uint32_t copies = keyspace.copies.empty() ? std::min(keyspace.n, members[""]) : 0;
+    for (const auto& [region, n] : keyspace.copies) copies += std::min(n, members[region]);
+    copies = std::max(copies, 1u);
     keyspace.rows = held[keyspace.id].first / copies;
     keyspace.bytes = held[keyspace.id].second / copies;
   }
@@ -283,9 +303,19 @@ absl::StatusOr<KeyspaceResult> AdminClient::CreateKeyspace(const KeyspaceInfo& k
   wire.set_strict(keyspace.strict);
   wire.set_partition_until(keyspace.partition_until);
   wire.set_partition_bytes(keyspace.partition_bytes);
+  AddCopiesToWire(RingCopiesOf(keyspace.copies), wire);
+  wire.set_local_quorums(keyspace.local_quorums);
+  if ((*stubs)->reached.topology().regions().empty() &&
+      (!keyspace.copies.empty() || keyspace.local_quorums)) {
+    if (absl::Status known = CheckAnsweringNodeHas(feature::kRegions, (*stubs)->reached.topology());
+        !known.ok())
+      return known;
+  }
   if (keyspace.conflict == "linearizable" ||
       PartitionRule{keyspace.partition_until, keyspace.partition_bytes}) {
-    if (absl::Status known = CheckKnowsKeyspaceRules((*stubs)->reached.topology()); !known.ok()) return known;
+    if (absl::Status known = CheckAnsweringNodeHas(feature::kKeyspaceRules, (*stubs)->reached.topology());
+        !known.ok())
+      return known;
   }
   const auto reply = (*stubs)->Call(&v1::Admin::Stub::CreateKeyspace, request);
   if (!reply.ok()) return reply.status();

@@ -1,7 +1,9 @@
 // The operators' calls about plans and the movement of data.
+#include <algorithm>
 #include <utility>
 
 #include "client/admin/admin_stubs.h"
+#include "client/admin/cluster_ring.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -34,6 +36,31 @@ void ToWire(const ClusterChanges& from, v1::MemberChanges& to) {
     out.set_keyspace(n.name);
     out.set_n(n.number);
   }
+  for (const ClusterChanges::Placement& each : from.placements) {
+    v1::MemberChanges::Placement& out = *to.add_placements();
+    out.set_keyspaces(each.keyspaces);
+    AddCopiesToWire(RingCopiesOf(each.copies), out);
+    out.set_home(each.home);
+    if (each.local_quorums) out.set_local_quorums(*each.local_quorums);
+  }
+  to.set_name_region(from.name_region);
+}
+
+// Sends a PlanRequest or an ApplyRequest with these changes.
+auto CallWithChanges(const auto& stubs, auto method, auto request, const ClusterChanges& changes)
+    -> decltype((*stubs)->Call(method, request)) {
+  if (!stubs.ok()) return stubs.status();
+  const v1::Topology& topology = (*stubs)->reached.topology();
+  const bool names_regions = !changes.placements.empty() || !changes.name_region.empty();
+  if (names_regions && topology.regions().empty()) {
+    if (absl::Status known = CheckAnsweringNodeHas(feature::kRegions, topology); !known.ok()) return known;
+  }
+  ToWire(changes, *request.mutable_changes());
+  // The node logs the request, and a cluster without regions shall not speak of them.
+  const auto has_region = [](const v1::Node& node) { return !node.region().empty(); };
+  request.mutable_changes()->set_knows_regions(names_regions || !topology.regions().empty() ||
+                                               std::ranges::any_of(topology.nodes(), has_region));
+  return (*stubs)->Call(method, request);
 }
 
 ClusterChanges ChangesOf(const v1::MemberChanges& wire) {
@@ -45,6 +72,11 @@ ClusterChanges ChangesOf(const v1::MemberChanges& wire) {
   for (const auto& zone : wire.zone()) changes.zone.push_back({zone.node(), zone.zone()});
   for (const auto& tokens : wire.tokens()) changes.tokens.push_back({tokens.node(), tokens.number()});
   for (const auto& n : wire.n()) changes.keyspace_n.push_back({n.keyspace(), n.n()});
+  for (const auto& each : wire.placements()) {
+    changes.placements.push_back({each.keyspaces(), SdkCopiesOf(RegionCopiesOfWire(each)), each.home()});
+    if (each.has_local_quorums()) changes.placements.back().local_quorums = each.local_quorums();
+  }
+  changes.name_region = wire.name_region();
   return changes;
 }
 
@@ -64,9 +96,7 @@ std::string StateName(v1::Move::State state) {
 }  // namespace
 
 absl::StatusOr<ClusterPlan> AdminClient::Plan(const ClusterChanges& changes) {
-  v1::PlanRequest request;
-  ToWire(changes, *request.mutable_changes());
-  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Plan, request);
+  const auto reply = CallWithChanges(Reach(), &v1::Admin::Stub::Plan, v1::PlanRequest(), changes);
   if (!reply.ok()) return reply.status();
   ClusterPlan plan{.base_epoch = reply->base_epoch(),
                    .base_digest = reply->base_digest(),
@@ -77,7 +107,8 @@ absl::StatusOr<ClusterPlan> AdminClient::Plan(const ClusterChanges& changes) {
                    .after = {reply->after().owned(), reply->after().replicated()},
                    .warnings = {reply->warnings().begin(), reply->warnings().end()},
                    .loss = {reply->loss().begin(), reply->loss().end()},
-                   .obstacles = {reply->obstacles().begin(), reply->obstacles().end()}};
+                   .obstacles = {reply->obstacles().begin(), reply->obstacles().end()},
+                   .region_losses = {reply->region_losses().begin(), reply->region_losses().end()}};
   for (const v1::PlannedMove& move : reply->moves()) {
     plan.moves.push_back({.from = move.from(),
                           .to = move.to(),
@@ -93,9 +124,8 @@ absl::StatusOr<uint64_t> AdminClient::Apply(const ClusterPlan& plan, bool force)
   request.set_base_epoch(plan.base_epoch);
   request.set_base_digest(plan.base_digest);
   request.set_hash(plan.hash);
-  ToWire(plan.changes, *request.mutable_changes());
   request.set_force(force);
-  const auto reply = CallReached(Reach(), &v1::Admin::Stub::Apply, request);
+  const auto reply = CallWithChanges(Reach(), &v1::Admin::Stub::Apply, request, plan.changes);
   if (!reply.ok()) return reply.status();
   return reply->layout_epoch();
 }

@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "client/admin/cluster_ring.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
@@ -27,7 +28,18 @@ struct KeyspaceFlags {
   bool sure = false;
   std::string partition_until;
   uint32_t partition_bytes = 0;
+  std::string copies;
+  std::string quorums;
 };
+
+std::string KindOfQuorums(const KeyspaceInfo& keyspace) {
+  return keyspace.local_quorums ? "local" : "global";
+}
+
+// "3", or "east=3,west=3"
+std::string CopiesOrN(const KeyspaceInfo& keyspace) {
+  return keyspace.copies.empty() ? std::to_string(keyspace.n) : CopiesText(RingCopiesOf(keyspace.copies));
+}
 
 std::optional<uint64_t> TtlMsOf(const std::string& text) {
   if (text.empty()) return std::nullopt;
@@ -53,6 +65,10 @@ Json KeyspaceJson(const KeyspaceInfo& keyspace) {
                {"strict", keyspace.strict}};
   if (!keyspace.partition_until.empty()) AddBytes(json, "partition_until", keyspace.partition_until);
   if (keyspace.partition_bytes != 0) json["partition_bytes"] = keyspace.partition_bytes;
+  if (keyspace.copies.empty()) return json;
+  for (const auto& [region, n] : keyspace.copies) json["copies"][region] = n;
+  json["home"] = keyspace.copies.front().region;
+  json["quorums"] = KindOfQuorums(keyspace);
   return json;
 }
 
@@ -66,13 +82,17 @@ std::string KeyspaceText(const KeyspaceInfo& keyspace) {
               ? ""
               : "  partition until " + ShownSeparator(keyspace.partition_until)) +
          (keyspace.partition_bytes == 0 ? ""
-                                        : "  partition bytes " + std::to_string(keyspace.partition_bytes));
+                                        : "  partition bytes " + std::to_string(keyspace.partition_bytes)) +
+         (keyspace.copies.empty()
+              ? ""
+              : "  copies " + CopiesOrN(keyspace) + "  quorums " + KindOfQuorums(keyspace));
 }
 
 TerminalTable KeyspacesTable(const std::vector<KeyspaceInfo>& keyspaces) {
+  const bool has_regions = !keyspaces.empty() && !keyspaces.front().copies.empty();
   TerminalTable table{{{"KEYSPACE"},
                        NumberColumn("ID", TerminalTable::Shown::kIfWide),
-                       NumberColumn("N"),
+                       has_regions ? TerminalTable::Column{"COPIES"} : NumberColumn("N"),
                        {"R"},
                        {"W"},
                        {"QUORUM"},
@@ -83,11 +103,12 @@ TerminalTable KeyspacesTable(const std::vector<KeyspaceInfo>& keyspaces) {
     std::string partition = "-";
     if (!each.partition_until.empty()) partition = "until " + ShownSeparator(each.partition_until);
     if (each.partition_bytes != 0) partition = HumanCount(each.partition_bytes, "byte");
-    table.rows.push_back({each.name, std::to_string(each.id), std::to_string(each.n),
+    table.rows.push_back({each.name, std::to_string(each.id), CopiesOrN(each),
                           ToText(each.r.value_or(Replicas::Quorum())),
                           ToText(each.w.value_or(Replicas::Quorum())),
-                          each.strict || each.conflict == "linearizable" ? "strict" : "sloppy", each.conflict,
-                          each.ttl_ms == 0 ? "-" : HumanDuration(each.ttl_ms), partition});
+                          (has_regions ? KindOfQuorums(each) + " " : "") +
+                              (each.strict || each.conflict == "linearizable" ? "strict" : "sloppy"),
+                          each.conflict, each.ttl_ms == 0 ? "-" : HumanDuration(each.ttl_ms), partition});
   }
   return table;
 }
@@ -137,6 +158,15 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
   create->add_option("--n", flags->n, "Replicas of each key (default 3)")
       ->type_name("COUNT")
       ->transform(WholeNumber(0, UINT32_MAX));
+  create->add_option("--copies", flags->copies, "Replicas in each region, home first, as in east=3,west=3")
+      ->type_name("COPIES")
+      ->check(NotEmpty())
+      ->excludes("--n");
+  create
+      ->add_option("--quorums", flags->quorums,
+                   "global, or local to count only the client's region (default global)")
+      ->type_name("KIND")
+      ->check(CLI::IsMember({"global", "local"}));
   create
       ->add_option(
           "--conflict", flags->conflict,
@@ -172,6 +202,12 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
     KeyspaceInfo made;
     made.name = flags->name;
     made.n = flags->n;
+    if (!flags->copies.empty()) {
+      const auto copies = ParseCopies(flags->copies);
+      if (!copies.ok()) throw CLI::ValidationError("--copies", std::string(copies.status().message()));
+      made.copies = SdkCopiesOf(*copies);
+    }
+    made.local_quorums = flags->quorums == "local";
     made.r = ReplicasOf("--r", flags->r);
     made.w = ReplicasOf("--w", flags->w);
     made.conflict = flags->conflict;
@@ -189,10 +225,12 @@ void AddKeyspaceSet(CLI::App& keyspace, Session& session) {
   const auto flags = std::make_shared<KeyspaceFlags>();
   CLI::App* set = keyspace.add_subcommand("set", "Change a keyspace's quorums or time to live");
   AddKeyspaceRules(*set, *flags, /*creates=*/false);
-  Explain(*set, "What you leave out stays as it is.",
-          {{"Let one replica answer reads",
-            "gyre keyspace create thumbnails\n"
-            "gyre keyspace set thumbnails --r one"}});
+  Explain(
+      *set,
+      "What you leave out stays as it is. For copies in regions and local quorums, see gyre cluster plan.",
+      {{"Let one replica answer reads",
+        "gyre keyspace create thumbnails\n"
+        "gyre keyspace set thumbnails --r one"}});
   const CLI::Option* const strict = set->get_option("--strict");
   // Not hidden, and refused with the way to do it: data moves, so it is planned first.
   const auto n = std::make_shared<std::string>();

@@ -7,6 +7,7 @@
 #include <sstream>
 #include <utility>
 
+#include "client/admin/cluster_ring.h"
 #include "client/base/endpoint.h"
 #include "client/cli/base/help.h"
 #include "client/cli/base/input.h"
@@ -34,6 +35,10 @@ struct PlanFlags {
   std::vector<std::string> zone;
   std::vector<std::string> tokens;
   std::vector<std::string> keyspace_n;
+  std::vector<std::string> copies;
+  std::vector<std::string> quorums;
+  std::vector<std::string> home;
+  std::string name_region;
   std::string out;
 };
 
@@ -68,6 +73,37 @@ std::vector<ClusterChanges::Number> Numbers(const std::string& flag, const std::
   return numbers;
 }
 
+// "KEYSPACE:TEXT"
+NameAndText SplitAtColon(const char* flag, const std::string& value, const char* example) {
+  const size_t colon = value.find(':');
+  if (colon == std::string::npos || colon == 0 || colon + 1 == value.size())
+    throw CLI::ValidationError(flag, std::string("must be like ") + example + ", not \"" + value + "\"");
+  return {value.substr(0, colon), value.substr(colon + 1)};
+}
+
+std::vector<ClusterChanges::Placement> PlacementsOf(const PlanFlags& flags) {
+  std::vector<ClusterChanges::Placement> placements;
+  for (const std::string& value : flags.copies) {
+    const auto [keyspaces, text] = SplitAtColon("--copies", value, "carts:east=3,west=3");
+    const auto copies = ParseCopies(text, /*least=*/0);
+    if (!copies.ok()) throw CLI::ValidationError("--copies", std::string(copies.status().message()));
+    placements.push_back({.keyspaces = keyspaces, .copies = SdkCopiesOf(*copies)});
+  }
+  for (const std::string& value : flags.home) {
+    const auto [keyspaces, home] = SplitAtColon("--home", value, "carts:west");
+    if (const absl::Status valid = CheckRegionName(home); !valid.ok())
+      throw CLI::ValidationError("--home", std::string(valid.message()));
+    placements.push_back({.keyspaces = keyspaces, .home = home});
+  }
+  for (const std::string& value : flags.quorums) {
+    const auto [keyspaces, kind] = SplitAtColon("--quorums", value, "carts:local");
+    if (kind != "local" && kind != "global")
+      throw CLI::ValidationError("--quorums", "must be local or global, not \"" + kind + "\"");
+    placements.push_back({.keyspaces = keyspaces, .local_quorums = kind == "local"});
+  }
+  return placements;
+}
+
 ClusterChanges ChangesOf(const PlanFlags& flags) {
   constexpr uint32_t kWeightMax = 1000;
   constexpr uint32_t kTokensMax = 4096;
@@ -86,9 +122,11 @@ ClusterChanges ChangesOf(const PlanFlags& flags) {
   }
   changes.tokens = Numbers("--tokens", flags.tokens, "NODE=COUNT", kTokensMax);
   changes.keyspace_n = Numbers("--keyspace-n", flags.keyspace_n, "NAME=N", kReplicasMax);
+  changes.placements = PlacementsOf(flags);
+  changes.name_region = flags.name_region;
   if (changes == ClusterChanges{}) {
     throw CLI::RequiredError(
-        "at least one of --add, --remove, --replace, --weight, --zone, --tokens, --keyspace-n");
+        "at least one of --add, --remove, --replace, --weight, --zone, --tokens, --keyspace-n, --copies");
   }
   return changes;
 }
@@ -269,7 +307,11 @@ void ExplainPlan(CLI::App& plan) {
                       "    --listen.peer=127.0.0.1:7431 --listen.http=127.0.0.1:7432\n"
                       "In a cluster from deploy/local, run deploy/local add instead. Go on when gyre cluster "
                       "status lists the new node.\n\n") +
-              kNodeHelp + " A new node may have the name of the member that it replaces.",
+              kNodeHelp +
+              " A new node may have the name of the member that it replaces.\n\n"
+              "With regions, a plan changes either members or copies. --copies leaves other regions as they "
+              "are, and west=0 removes the copies there. In --copies, --quorums and --home, a NAME such as "
+              "'dynamodb*' means all keyspaces that begin so.",
           {{"Add node-4, once it runs",
             "gyre cluster plan --add node-4 --out plan.json\n"
             "gyre cluster apply plan.json --wait",
@@ -294,15 +336,24 @@ void AddPlanCommands(CLI::App& cluster, Session& session) {
   const auto flags = std::make_shared<PlanFlags>();
   const auto add = [&](const char* name, std::vector<std::string>& values, const char* form,
                        const char* help) {
-    plan->add_option(name, values, help)->type_name(form)->allow_extra_args(false)->check(NotEmpty());
+    return plan->add_option(name, values, help)->type_name(form)->allow_extra_args(false)->check(NotEmpty());
   };
-  add("--add", flags->add, "NODE", "Make a running node a member");
-  add("--remove", flags->remove, "NODE", "Remove a member, and move its data to the others");
+  add("--add", flags->add, "NODE", "Make a running node a member")->allow_extra_args();
+  add("--remove", flags->remove, "NODE", "Remove a member, and move its data to the others")
+      ->allow_extra_args();
   add("--replace", flags->replace, "OLD=NEW", "Put a new node in the place of a member, dead or alive");
   add("--weight", flags->weight, "NODE=WEIGHT", "Set a member's relative share of the keys, 1 to 1000");
   add("--zone", flags->zone, "NODE=ZONE", "Set a member's zone, such as its rack");
   add("--tokens", flags->tokens, "NODE=COUNT", "Set a member's number of tokens, 1 to 4096");
   add("--keyspace-n", flags->keyspace_n, "NAME=N", "Set a keyspace's number of replicas, 1 to 8");
+  add("--copies", flags->copies, "NAME:COPIES",
+      "Set a keyspace's copies in some regions, as in carts:west=3");
+  add("--quorums", flags->quorums, "NAME:KIND", "Make a keyspace's quorums local to each region, or global");
+  add("--home", flags->home, "NAME:REGION", "Set a keyspace's home region");
+  plan->add_option("--name-region", flags->name_region,
+                   "Rename the region of the members without node.region")
+      ->type_name("REGION")
+      ->check(NotEmpty());
   plan->add_option("--out", flags->out, "Save the plan for gyre cluster apply")
       ->type_name("FILE")
       ->check(NotEmpty());

@@ -36,18 +36,31 @@ Json NumbersToJson(const std::vector<ClusterChanges::Number>& numbers) {
   return json;
 }
 
+// Lists and not objects, because programs that sort an object's members would change the checksum.
+Json PlacementToJson(const ClusterChanges::Placement& placement) {
+  Json json = {{"keyspaces", placement.keyspaces}};
+  for (const auto& [region, n] : placement.copies) json["copies"].push_back({{"region", region}, {"n", n}});
+  if (!placement.home.empty()) json["home"] = placement.home;
+  if (placement.local_quorums) json["quorums"] = *placement.local_quorums ? "local" : "global";
+  return json;
+}
+
 Json ChangesToJson(const ClusterChanges& changes) {
   Json replace = Json::object();
   for (const ClusterChanges::Replace& each : changes.replace) Add(replace, each.old, each.by);
   Json zone = Json::object();
   for (const ClusterChanges::Zone& each : changes.zone) Add(zone, each.node, each.zone);
-  return {{"add", changes.add},
-          {"remove", changes.remove},
-          {"replace", replace},
-          {"weight", NumbersToJson(changes.weight)},
-          {"zone", zone},
-          {"tokens", NumbersToJson(changes.tokens)},
-          {"keyspace_n", NumbersToJson(changes.keyspace_n)}};
+  Json json = {{"add", changes.add},
+               {"remove", changes.remove},
+               {"replace", replace},
+               {"weight", NumbersToJson(changes.weight)},
+               {"zone", zone},
+               {"tokens", NumbersToJson(changes.tokens)},
+               {"keyspace_n", NumbersToJson(changes.keyspace_n)}};
+  for (const ClusterChanges::Placement& each : changes.placements)
+    json["placements"].push_back(PlacementToJson(each));
+  if (!changes.name_region.empty()) json["name_region"] = changes.name_region;
+  return json;
 }
 
 Json BalanceToJson(const ShareBalance& balance) {
@@ -78,6 +91,16 @@ std::vector<ClusterChanges::Number> NumbersFromJson(const Json& json) {
   return numbers;
 }
 
+ClusterChanges::Placement PlacementFromJson(const Json& json) {
+  ClusterChanges::Placement placement = {.keyspaces = json.at("keyspaces").get<std::string>(),
+                                         .home = json.value("home", "")};
+  for (const Json& each : json.value("copies", Json::array()))
+    placement.copies.push_back(
+        {each.at("region").get<std::string>(), static_cast<uint32_t>(Whole(each.at("n")))});
+  if (json.contains("quorums")) placement.local_quorums = json.at("quorums") == "local";
+  return placement;
+}
+
 ClusterPlan Read(const Json& json) {
   ClusterPlan plan;
   plan.base_epoch = Whole(json.at("base").at("version"));
@@ -95,6 +118,10 @@ ClusterPlan Read(const Json& json) {
   }
   plan.changes.tokens = NumbersFromJson(changes.at("tokens"));
   plan.changes.keyspace_n = NumbersFromJson(changes.at("keyspace_n"));
+  for (const Json& each : changes.value("placements", Json::array()))
+    plan.changes.placements.push_back(PlacementFromJson(each));
+  plan.changes.name_region = changes.value("name_region", "");
+  plan.region_losses = json.value("region_losses", std::vector<std::string>());
   for (const Json& move : json.at("moves")) {
     plan.moves.push_back({.from = move.at("from").get<std::string>(),
                           .to = move.at("to").get<std::string>(),
@@ -131,6 +158,7 @@ Json PlanToJson(const ClusterPlan& plan) {
                {"loss", plan.loss}};
   // Left out where there is none, so that releases which do not know the field still read the plan.
   if (!plan.obstacles.empty()) json["obstacles"] = plan.obstacles;
+  if (!plan.region_losses.empty()) json["region_losses"] = plan.region_losses;
   json["checksum"] = ChecksumOf(json);
   return json;
 }

@@ -4,6 +4,7 @@
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_format.h>
 
+#include "client/admin/cluster_ring.h"
 #include "client/cli/base/text.h"
 #include "ring/node_names.h"
 
@@ -22,6 +23,15 @@ Table ChangeRows(const ClusterChanges& changes) {
     rows.push_back({"  tokens", each.name, std::to_string(each.number)});
   for (const auto& each : changes.keyspace_n)
     rows.push_back({"  replicas of keyspace", each.name, std::to_string(each.number)});
+  for (const auto& each : changes.placements) {
+    if (!each.copies.empty())
+      rows.push_back({"  copies of keyspace", each.keyspaces, CopiesText(RingCopiesOf(each.copies))});
+    if (!each.home.empty()) rows.push_back({"  home of keyspace", each.keyspaces, each.home});
+    if (each.local_quorums)
+      rows.push_back({"  quorums of keyspace", each.keyspaces, *each.local_quorums ? "local" : "global"});
+  }
+  if (!changes.name_region.empty())
+    rows.push_back({"  rename region", kDefaultRegion, "to " + changes.name_region});
   return rows;
 }
 
@@ -79,6 +89,7 @@ void PrintPlanForTerminal(const Session& session, const ClusterPlan& plan) {
 
 void PrintPlan(const Session& session, const ClusterPlan& plan) {
   session.terminal ? PrintPlanForTerminal(session, plan) : PrintPlanForPipe(session, plan);
+  session.PrintSentences("regions afterwards", plan.region_losses);
   session.PrintSentences("warnings", plan.warnings);
   session.PrintSentences("may be lost (cluster apply refuses, unless --force is given)", plan.loss);
   session.PrintSentences("obstacles (the rebalance would stand still)", plan.obstacles);

@@ -26,6 +26,7 @@ Json RingJson(const ClusterInfo& info) {
                        {"given_up", node.given_up},
                        {"tokens", tokens},
                        {"name", node.name}});
+    if (!node.region.empty()) members.back()["region"] = node.region;
   }
   return {{"layout", info.layout_epoch}, {"members", members}};
 }
@@ -52,7 +53,7 @@ std::string TokenStrip(const std::vector<uint64_t>& tokens) {
 }
 
 TerminalTable TokensInOrder(const NodeLabels& labels, const std::vector<NodeStatus>& members) {
-  std::map<uint64_t, std::string> owners;
+  std::multimap<uint64_t, std::string> owners;  // Members of different regions may share a token.
   for (const NodeStatus& node : members) {
     const std::string label = labels.Label(node.id);
     for (const uint64_t token : node.tokens) owners.emplace(token, label);
@@ -63,7 +64,7 @@ TerminalTable TokensInOrder(const NodeLabels& labels, const std::vector<NodeStat
   return table;
 }
 
-void DrawRing(const Session& session, std::vector<NodeStatus> members) {
+void DrawStrips(const Session& session, std::vector<NodeStatus> members) {
   using enum TerminalTable::Shown;
   SortByName(members);
   const bool has_zones = !std::ranges::all_of(members, [](const auto& node) { return node.zone.empty(); });
@@ -81,6 +82,17 @@ void DrawRing(const Session& session, std::vector<NodeStatus> members) {
                           HumanCount(node.tokens.size()), Percent(node.owned), TokenStrip(node.tokens)});
   }
   session.PrintTable(std::move(table));
+}
+
+void DrawRing(const Session& session, const std::vector<NodeStatus>& members) {
+  std::map<std::string, std::vector<NodeStatus>> regions;
+  for (const NodeStatus& node : members) regions[node.region].push_back(node);
+  if (regions.empty()) DrawStrips(session, {});
+  for (const auto& [region, there] : regions) {
+    if (!region.empty())
+      session.Say((region == regions.begin()->first ? "Region " : "\nRegion ") + region + ":");
+    DrawStrips(session, there);
+  }
   session.Say(
       "\nEach strip is the whole ring. | is one token, a digit is that many, and + is ten or more.\n"
       "A key belongs to the node with the next token. The nodes that follow hold its other replicas.");

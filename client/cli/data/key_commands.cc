@@ -288,6 +288,7 @@ Json NodesJson(const std::vector<NodeStatus>& nodes) {
                     {"zone", node.zone},
                     {"state", node.state},
                     {"name", node.name}});
+    if (!node.region.empty()) json.back()["region"] = node.region;
   }
   return json;
 }
@@ -302,7 +303,9 @@ TerminalTable ReplicaTable(const Location& location, bool wide) {
     table.rows.push_back({table.rows.size() < location.primaries.size() ? "primary" : "fallback",
                           labels.Name(node.id), labels.ShortId(node.id), node.address, node.state,
                           node.zone.empty() ? "-" : node.zone});
+    if (!node.region.empty()) table.rows.back().emplace_back(node.region);
   }
+  if (!known.nodes.empty() && !known.nodes.front().region.empty()) table.columns.push_back({"REGION"});
   return table;
 }
 
@@ -326,7 +329,8 @@ void Locate(Session& session, const Flags& flags) {
   const auto print = [&](const char* role, const std::vector<NodeStatus>& nodes) {
     for (const NodeStatus& node : nodes) {
       session.Print(std::string(role) + "  " + node.id + "  " + node.address + "  " + node.state +
-                    (node.zone.empty() ? "" : "  zone " + node.zone));
+                    (node.zone.empty() ? "" : "  zone " + node.zone) +
+                    (node.region.empty() ? "" : "  region " + node.region));
     }
   };
   print("primary ", location->primaries);

@@ -69,12 +69,19 @@ struct NodeStatus {
   /// The node's setting `node.name`, by default the name of its host. Several nodes may have the same name.
   /// Empty if it is not known, as when this node or the asked one runs 0.4.
   std::string name = {};
+  std::string region = {};  ///< empty in a cluster without regions, unless a new node brings one
+  /// Who holds a claim to stop it (AdminClient::ClaimStop). For a node that is down, who held it then.
+  std::string stop_claimed_by = {};
+  std::map<std::string, uint64_t> hints_for = {};  ///< `hints_held`, by the id of the node that lacks them
+  /// Nodes with equal texts run on one machine. It is the setting `node.machine`, or "boot:" and a hash of
+  /// the kernel's boot id. Empty if it is not known, as when this node or the asked one runs 0.4.
+  std::string machine = {};
 };
 /// A keyspace and its rules.
 struct KeyspaceInfo {
   uint32_t id = 0;
   std::string name = {};
-  uint32_t n = 3;
+  uint32_t n = 3;                  ///< replicas of each key; with regions, those in the home region
   std::optional<Replicas> r = {};  ///< unset when creating: quorum
   std::optional<Replicas> w = {};
   std::string conflict = "siblings";  ///< or "last-write-wins", or "linearizable"
@@ -89,6 +96,11 @@ struct KeyspaceInfo {
   /// AdminClient::Keyspaces sets `rows` and `bytes`.
   uint64_t rows = 0;
   uint64_t bytes = 0;  ///< estimated size of one copy's keys and records, uncompressed
+  /// The copies in each region, beginning with the home. Empty in a cluster without regions. When creating a
+  /// keyspace, this overrides `n`, and `n` alone means the oldest region.
+  std::vector<CopiesInRegion> copies = {};
+  /// A call counts only the copies in its own region, so a read may miss another region's recent writes.
+  bool local_quorums = false;
 };
 /// The stable cut is the garbage-collection watermark. Every replica has seen all writes and deletes up to
 /// it, so older tombstones can be erased.
@@ -141,6 +153,12 @@ struct ClusterInfo {
   /// node before 0.4.0 does not report them.
   std::vector<NodeStatus> other_ring = {};
   std::map<std::string, uint32_t> other_n = {};  ///< each keyspace's N in the layout of `other_ring`
+  std::vector<std::string> regions = {};         ///< oldest first; empty if the cluster has not named any
+  std::string region = {};                       ///< the answering node's region
+  std::vector<KeyspaceInfo> other_keyspaces =
+      {};  ///< with regions, the keyspaces in the layout of `other_ring`
+  /// If there are several `regions`, a sentence for each: what its loss would stop.
+  std::vector<std::string> region_losses = {};
 };
 /// Where a key lives.
 struct Location {
@@ -256,6 +274,17 @@ struct HolderHints {
   std::vector<HintsHeld> hints = {};
 };
 
+/// What AdminClient::ClaimStop asks for.
+struct StopClaimOptions {
+  std::string node = {};  ///< the full id of the answering node
+  /// Who will stop the node: 1 to 64 letters, digits, '-', '_' or '.'. The same holder may renew its claim.
+  std::string holder = {};
+  std::chrono::milliseconds lasts = std::chrono::minutes(1);  ///< at most two hours, counted from the grant
+  std::vector<std::string> except = {};                       ///< keyspaces that may lose their quorum
+  /// Take the claim from another holder. Only for a hook after which this very process of the node ends.
+  bool replaces = false;
+};
+
 class NodeBackup;  // client/admin/admin_backup.h, which is not installed
 
 /// Administers a cluster. Each call tries the endpoints in turn, until one answers.
@@ -335,6 +364,15 @@ class GYRE_EXPORT AdminClient {
   /// no second replica. The unreadable rows are lost, and older values may reappear. Returns before the
   /// rebuild begins. FAILED_PRECONDITION unless the status advises "accept-damage" for that node.
   absl::Status AcceptDamage(const std::string& node);
+  /// Claims the node's stop, if every key keeps its quorum without it and without the nodes whose stops are
+  /// claimed already. The claim ends with the node's process, or when its time is up. Blocks for up to four
+  /// seconds, also where the timeout is shorter. FAILED_PRECONDITION: the node must not stop now. ABORTED: it
+  /// met another claim or a new layout, so ask again. NOT_FOUND: another node answered. UNIMPLEMENTED: a
+  /// member runs 0.4.
+  absl::Status ClaimStop(const StopClaimOptions& claim);
+  /// Ends the claim of `holder`, or any claim if that is empty. It also succeeds if there is none. `node` is
+  /// the full id of the answering node.
+  absl::Status ReleaseStop(const std::string& node, const std::string& holder);
   /// The hints that the node holds. With `wait`, it returns once the current hints are delivered, or shortly
   /// before the timeout.
   absl::StatusOr<HolderHints> Hints(bool wait);

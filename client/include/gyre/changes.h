@@ -9,6 +9,12 @@
 namespace gyre {
 inline namespace sdk_v1 {
 
+/// How many replicas of each key lie in one region.
+struct CopiesInRegion {
+  std::string region = {};
+  uint32_t n = 0;  ///< at most 8, and at most 12 in all regions together
+  bool operator==(const CopiesInRegion&) const = default;
+};
 /// What is to change about members and replicas. A node is named by its id, or by a unique prefix of the id.
 struct ClusterChanges {
   /// A member that leaves, and the node that replaces it.
@@ -29,7 +35,15 @@ struct ClusterChanges {
     std::string zone = {};
     bool operator==(const Zone&) const = default;
   };
-  /// Running nodes that are not members yet; each joins with its configured zone and weight.
+  /// Other copies, another home or another kind of quorum for some keyspaces.
+  struct Placement {
+    std::string keyspaces = {};               ///< a name, or the beginning of names followed by `*`
+    std::vector<CopiesInRegion> copies = {};  ///< other regions keep theirs; 0 removes a region's copies
+    std::string home = {};                    ///< empty: unchanged
+    std::optional<bool> local_quorums = {};   ///< unset: unchanged
+    bool operator==(const Placement&) const = default;
+  };
+  /// Running nodes that are not members yet; each joins with its configured region, zone and weight.
   std::vector<std::string> add = {};
   std::vector<std::string> remove = {};
   std::vector<Replace> replace = {};
@@ -37,6 +51,9 @@ struct ClusterChanges {
   std::vector<Zone> zone = {};
   std::vector<Number> tokens = {};
   std::vector<Number> keyspace_n = {};  ///< replicas of each key
+  /// A later one overrides an earlier one. With regions, a plan changes either members or placements.
+  std::vector<Placement> placements = {};
+  std::string name_region = {};  ///< the new name of the region `default`; it needs a plan of its own
   bool operator==(const ClusterChanges&) const = default;
 };
 /// What one node would fetch from another.
@@ -67,6 +84,8 @@ struct ClusterPlan {
   std::vector<std::string> loss = {};  ///< data that may be lost; unless this is empty, Apply needs `force`
   /// Why the rebalance would stand still, and what would work. Apply refuses while there is any.
   std::vector<std::string> obstacles = {};
+  /// With several regions, a sentence for each: what its loss would stop after this change.
+  std::vector<std::string> region_losses = {};
   bool operator==(const ClusterPlan&) const = default;
 };
 

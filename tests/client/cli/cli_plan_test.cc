@@ -85,6 +85,34 @@ TEST_F(PlanTest, AsksForAllChanges) {
   EXPECT_EQ(changes.n(0).n(), 5u);
 }
 
+TEST_F(PlanTest, ChangesOfRegionsGoThroughTheFileToApply) {
+  const std::vector<std::string> command = {"cluster",
+                                            "plan",
+                                            "--add",
+                                            "b",
+                                            "c",
+                                            "--copies",
+                                            "d*:west=2,east=0",
+                                            "--home",
+                                            "d*:west",
+                                            "--quorums",
+                                            "carts:global",
+                                            "--name-region",
+                                            "east",
+                                            "--out",
+                                            file};
+  ASSERT_EQ(Gyre(command), kDone) << err;
+  EXPECT_EQ(node.planned.changes().add_size(), 2);
+  EXPECT_TRUE(node.planned.changes().knows_regions());
+  *node.plan.mutable_changes() = node.planned.changes();
+  node.plan.add_region_losses("Losing west would stop all.");
+  ASSERT_EQ(Gyre(command), kDone) << err;
+  for (const char* words : {"west=2,east=0", "home of keyspace", "global", "to east", "Losing west"})
+    EXPECT_THAT(out, HasSubstr(words));
+  ASSERT_EQ(Gyre({"cluster", "apply", file}), kDone) << err;
+  EXPECT_EQ(node.applied.changes().SerializeAsString(), node.planned.changes().SerializeAsString());
+}
+
 TEST_F(PlanTest, RefusesFlagsThatMakeNoSense) {
   const std::vector<std::vector<std::string>> commands = {
       {},
@@ -105,6 +133,12 @@ TEST_F(PlanTest, RefusesFlagsThatMakeNoSense) {
       {"--replace", "a"},
       {"--replace", "a="},
       {"--zone", "z"},
+      {"--copies", "west=3"},
+      {"--copies", "carts:west"},
+      {"--copies", "carts:west=9"},
+      {"--quorums", "carts:near"},
+      {"--home", "carts:"},
+      {"--home", "carts:West"},
       {"--add", ""},
       {"--add"},
       {"--out", file},
