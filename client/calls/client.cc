@@ -18,6 +18,7 @@
 #include "client/transport/cork.h"
 #include "client/transport/grpc_connection.h"
 #include "client/transport/wire.h"
+#include "ring/regions.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -135,11 +136,15 @@ absl::StatusOr<Client> Client::Connect(Options options) {
   if (options.connect_timeout <= milliseconds(0) || options.connect_timeout > kTimeoutMax) {
     return absl::InvalidArgumentError("connect_timeout must be positive and at most an hour");
   }
+  if (!options.region.empty()) {
+    if (absl::Status status = CheckRegionName(options.region); !status.ok()) return status;
+  }
   const auto credentials = MakeCredentials(options.tls);
   if (!credentials.ok()) return credentials.status();
   std::shared_ptr<Connection> connection = MakeGrpcConnection({.endpoints = options.endpoints,
                                                                .connect_timeout = options.connect_timeout,
-                                                               .credentials = *credentials});
+                                                               .credentials = *credentials,
+                                                               .region = options.region});
   return Client(std::move(connection), options);
 }
 
@@ -183,6 +188,8 @@ Client::Client(std::shared_ptr<Connection> connection, const Options& options)
       timeout_(options.timeout) {}
 
 milliseconds Client::ClockDrift() const { return handle_->connection->ClockDrift(); }
+
+std::string Client::Region() const { return handle_->connection->Region(); }
 
 void Client::Together(const std::function<void()>& start_calls) {
   const Cork cork;

@@ -19,10 +19,11 @@ struct GrpcConnectionOptions {
   std::chrono::milliseconds topology_age_max{
       30000};  // an older topology is asked for again when a call needs it
   Credentials credentials;
+  std::string region = {};  // as in Options
 };
 
 // Connects to nothing yet. REQUIRES: Shutdown is called before the last reference goes.
-std::shared_ptr<Connection> MakeGrpcConnection(GrpcConnectionOptions options);
+std::shared_ptr<Connection> MakeGrpcConnection(const GrpcConnectionOptions& options);
 
 }  // namespace sdk_v1
 }  // namespace gyre

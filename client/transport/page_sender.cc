@@ -7,7 +7,7 @@
 
 #include "client/base/credentials.h"
 #include "client/base/endpoint.h"
-#include "client/transport/cluster_map.h"
+#include "client/transport/cluster/cluster_map.h"
 #include "proto/arena_message.h"
 #include "proto/channel.h"
 #include "proto/kv.grpc.pb.h"
@@ -87,19 +87,19 @@ class GrpcPageSender final : public PageSender {
 
   void Learn(const v1::Topology& topology, const Credentials& credentials) {
     if (!TakesPages(topology)) return;
-    ClusterMap map = MapOf(topology, [&](const std::string& address) {
+    const auto peer_of = [&](const std::string& address) {
       stubs_.push_back(StubTo(address, credentials));
       return static_cast<PeerId>(stubs_.size() - 1);
-    });
-    std::vector<Member> members;
-    members.reserve(map.routing.nodes.size());
-    for (const Routing::Node& node : map.routing.nodes) members.push_back(node.member);
-    const absl::StatusOr<Ring> ring = Ring::Build(std::move(members));
+    };
+    ClusterMap map = MapOf(topology, peer_of, options_.region.empty() ? topology.region() : options_.region);
+    const absl::StatusOr<Ring> ring = RingOfAllRegions(topology);
     routing_ = Routing::Build(map.serving.value_or(map.routing));
     if (!ring.ok() || !routing_.ok()) return;
-    for (const auto& [name, n] : map.routing.replicas) {
-      if (map.linearizable.contains(name) || n == 0 || n > Ring::kPreferencesMax) continue;
-      keyspaces_[name] = {map.routing.partitions[name], Replication(*ring, n).Ranges()};
+    for (const v1::Keyspace& keyspace : topology.keyspaces()) {
+      const std::string& name = keyspace.name();
+      // Only a replica takes a page, and this region may have none.
+      if (map.linearizable.contains(name) || map.routing.replicas[name] == 0) continue;
+      keyspaces_[name] = {map.routing.partitions[name], Replication(*ring, CopiesOfWire(keyspace)).Ranges()};
     }
   }
 

@@ -40,7 +40,7 @@ class PageSender {
   virtual std::future<absl::Status> Send(const std::string& keyspace, std::vector<Put> puts) = 0;
 };
 
-// Uses the endpoints, the timeouts and the TLS files. Does not connect yet.
+// Uses the endpoints, the region, the timeouts and the TLS files. Does not connect yet.
 std::unique_ptr<PageSender> MakePageSender(Options options);
 
 }  // namespace sdk_v1

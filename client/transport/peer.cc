@@ -40,13 +40,6 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseco
                     .reconnect_max_ms = kReconnectMaxMs});
 }
 
-absl::Status Disowned(const std::string& address) {
-  return absl::UnavailableError(
-      "node " + address +
-      " was declared dead by its cluster, or belongs to another one, and is sent no calls: take it out of "
-      "the endpoints, and if it was declared dead, stop it for good");
-}
-
 void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl::Status& status) {
   for (Outstanding::Entry& entry : entries) {
     const Fate fate = entry.stream == 0 ? unsent_fate : Fate::kLost;
@@ -65,8 +58,11 @@ Peer::Peer(PeerId id, std::string address, Environment environment)
 
 v1::Kv::Stub& Peer::Stub() {
   if (stub_ != nullptr) return *stub_;
-  credentials_ = ForOneNode(std::move(credentials_));
-  stub_ = v1::Kv::NewStub(MakeChannel(address_, environment_.connect_timeout, credentials_.channel));
+  if (credentials_.handshakes == nullptr) credentials_ = ForOneNode(std::move(credentials_));
+  const auto channel = MakeChannel(address_, environment_.connect_timeout, credentials_.channel);
+  channel_ = channel;
+  channel_made_at_ = Clock::now();
+  stub_ = v1::Kv::NewStub(channel);
   return *stub_;
 }
 
@@ -318,8 +314,12 @@ void Peer::AskChanges(const ChangesRequest& request, std::function<void(absl::St
           if (status.error_code() != grpc::StatusCode::CANCELLED) question_failed_ = true;
           return done(FailureOfQuestion(status, context));
         }
-        if (const std::shared_ptr<PeerHost> host = environment_.host.lock())
+        if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) {
           host->OnEpoch(id_, reply.layout_epoch());
+          const absl::Status fits =
+              reply.has_sources() ? host->OnSources(id_, reply.sources().region()) : absl::OkStatus();
+          if (!fits.ok()) return done(fits);
+        }
         done(FromWire(reply));
       });
 }
@@ -355,7 +355,6 @@ absl::Status Peer::FailureOfQuestion(const grpc::Status& status, const grpc::Cli
 }
 
 absl::Status Peer::WhyNotReached(const grpc::Status& status) {
-  if (status.ok()) return Disowned(address_);
   const std::lock_guard lock(mutex_);
   return NotReached(address_, credentials_, status);
 }
@@ -369,6 +368,7 @@ bool Peer::HasSession() {
 // destroy a channel on its own threads, nor while a call on it ends: so one that was replaced waits for the
 // next to be, and dies on the timer's thread.
 void Peer::RenewChannel() {
+  ResolveAgain();
   Credentials known;
   {
     const std::lock_guard lock(mutex_);
@@ -388,6 +388,25 @@ void Peer::RenewChannel() {
   if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
 }
 
+// A pod comes back under its name, at another IP address. But a channel keeps an address for 30 seconds, and
+// looks up a missing name less and less often. So one that has lost its connection is replaced, as above.
+void Peer::ResolveAgain() {
+  if (address_.starts_with('[') || address_.find_first_not_of("0123456789.:") == std::string::npos) return;
+  std::unique_lock lock(mutex_);
+  const TimePoint made_at = channel_made_at_;
+  if (stub_ == nullptr || stream_ != nullptr || Clock::now() - made_at < kProbePauseMax) return;
+  const std::shared_ptr<grpc::Channel> channel = channel_.lock();
+  lock.unlock();
+  const grpc_connectivity_state state = channel->GetState(/*try_to_connect=*/false);
+  if (state == GRPC_CHANNEL_READY || state == GRPC_CHANNEL_CONNECTING) return;
+  lock.lock();
+  if (state_ == State::kClosed || stub_ == nullptr || stream_ != nullptr || channel_made_at_ != made_at)
+    return;
+  std::shared_ptr<v1::Kv::Stub> gone = std::exchange(replaced_stub_, std::move(stub_));
+  lock.unlock();
+  if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
+}
+
 void Peer::Probe() {
   const std::shared_ptr<PeerHost> host = environment_.host.lock();
   AskTopology(
@@ -397,12 +416,13 @@ void Peer::Probe() {
 
 void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology) {
   const std::shared_ptr<PeerHost> host = environment_.host.lock();
-  if (status.ok() && (host == nullptr || host->OnTopology(id_, topology))) {
+  absl::Status failure = status.ok() ? absl::OkStatus() : WhyNotReached(status);
+  if (failure.ok() && host != nullptr) failure = host->OnTopology(id_, topology);
+  if (failure.ok()) {
     if (host != nullptr) host->OnWell(id_);
     return Open();
   }
   std::vector<Outstanding::Entry> unsent;
-  absl::Status failure;
   int failures = 0;
   {
     const std::lock_guard lock(mutex_);
@@ -413,7 +433,7 @@ void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology) {
     // Spread by what differs between clients and nodes alike: where this object happens to lie.
     const auto spread = static_cast<int64_t>((reinterpret_cast<uintptr_t>(this) >> 6) % 32);
     probe_after_ = Clock::now() + pause - pause * spread / 64;
-    failure = last_failure_ = status.ok() ? Disowned(address_) : NotReached(address_, credentials_, status);
+    last_failure_ = failure;
     queue_.Clear();
     unsent = outstanding_.TakeIf([](const Outstanding::Entry& entry) { return entry.stream == 0; });
   }

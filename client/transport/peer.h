@@ -13,12 +13,12 @@
 #include "client/base/credentials.h"
 #include "client/base/running.h"
 #include "client/base/timer.h"
+#include "client/transport/cluster/routing.h"
 #include "client/transport/congestion.h"
 #include "client/transport/cork.h"
 #include "client/transport/outstanding.h"
 #include "client/transport/pace.h"
 #include "client/transport/patience.h"
-#include "client/transport/routing.h"
 #include "client/transport/send_queue.h"
 #include "client/transport/session_stream.h"
 #include "proto/kv.grpc.pb.h"
@@ -34,8 +34,10 @@ class PeerHost {
   // latest after a connect timeout.
   virtual void Vet(PeerId peer, const v1::Topology& topology,
                    std::function<void(const v1::Topology&)> then) = 0;
-  // False when the node is no longer of the cluster: it must get no calls.
-  virtual bool OnTopology(PeerId peer, const v1::Topology& topology) = 0;
+  // An error says why the node must get no calls: it is not of the client's cluster, or not of its region.
+  virtual absl::Status OnTopology(PeerId peer, const v1::Topology& topology) = 0;
+  // UNAVAILABLE if a watcher's sources for this region are not the client's.
+  virtual absl::Status OnSources(PeerId peer, const std::string& region) = 0;
   virtual std::string LayoutDigest() = 0;  // of the topology that it routes by; empty: none
   virtual void OnEpoch(PeerId peer, uint64_t layout_epoch) = 0;
   virtual void OnWell(PeerId peer) = 0;
@@ -82,7 +84,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   // As Connection::AskChanges. It is a unary call: in the session, its long wait would look like a node that
   // hangs.
   void AskChanges(const ChangesRequest& request, std::function<void(absl::StatusOr<ChangesReply>)> done);
-  // As NotReached, for the status of AskTopology. OK stands for a topology that the host has rejected.
+  // As NotReached, for the status of AskTopology.
   absl::Status WhyNotReached(const grpc::Status& status);
   bool HasSession();
   // Writes what is queued if the stream is ready for it.
@@ -111,6 +113,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   absl::Status Admit(size_t bytes) const;  // REQUIRES: mutex_ is held
   void Probe();
   void RenewChannel();
+  void ResolveAgain();
   void OnProbed(const grpc::Status& status, const v1::Topology& topology);
   void Open();
   void FlushAt(TimePoint time);
@@ -129,7 +132,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   State state_ = State::kIdle;
   Credentials credentials_;                      // of stub_
   std::unique_ptr<v1::Kv::Stub> stub_;           // made when first needed
-  std::shared_ptr<v1::Kv::Stub> replaced_stub_;  // by one with a newer certificate
+  std::shared_ptr<v1::Kv::Stub> replaced_stub_;  // by one with a newer certificate or address
+  std::weak_ptr<grpc::Channel> channel_;         // of stub_
+  TimePoint channel_made_at_;
   std::shared_ptr<SessionStream> stream_;
   uint64_t streams_ = 0;
   uint64_t closed_stream_ = 0;  // the node has answered all that it took from this one

@@ -70,7 +70,8 @@ void PollRouter::AskThroughRelay(const ChangesRequest& request, const Paths& pat
   }
   const std::shared_ptr<Peer>& relay = paths.relays[detour.failures % paths.relays.size()];
   relay->AskChanges(request, [self = shared_from_this(), node = request.node, stop = request.stop, detour,
-                              is_direct = relay == paths.direct, done](absl::StatusOr<ChangesReply> reply) {
+                              is_usual = relay == paths.direct || paths.is_distant,
+                              done](absl::StatusOr<ChangesReply> reply) {
     if (!IsUnreached(reply.status()) || stop.stop_requested()) return done(std::move(reply));
     {
       const absl::MutexLock lock(&self->mutex_);
@@ -78,7 +79,7 @@ void PollRouter::AskThroughRelay(const ChangesRequest& request, const Paths& pat
       if (const auto now = self->detours_.find(node); now != self->detours_.end())
         now->second.failures = detour.failures + 1;
     }
-    if (is_direct) return done(std::move(reply));
+    if (is_usual) return done(std::move(reply));
     done(absl::UnavailableError(std::string(detour.why.message()) + "; and " +
                                 std::string(reply.status().message())));
   });

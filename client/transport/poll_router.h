@@ -19,6 +19,7 @@ class PollRouter : public std::enable_shared_from_this<PollRouter> {
   struct Paths {
     std::shared_ptr<Peer> direct;               // nullptr if the node's address is not known.
     std::vector<std::shared_ptr<Peer>> relays;  // At least one, the most promising first.
+    bool is_distant = false;                    // The node is in another region, and has no direct path.
   };
 
   // As Connection::AskChanges. After a failure it may take three seconds more than the request's timeout.

@@ -16,7 +16,7 @@ namespace {
 
 TEST(Abi, PublicTypesKeepTheirSizes) {
   if (sizeof(std::string) != 32) GTEST_SKIP() << "the sizes are those of libstdc++ with 64 bits";
-  EXPECT_EQ(sizeof(NodeStatus), 504u);
+  EXPECT_EQ(sizeof(NodeStatus), 536u);
   EXPECT_EQ(sizeof(KeyspaceInfo), 200u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
   EXPECT_EQ(sizeof(Leaver), 512u);
@@ -44,7 +44,7 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(NodeMoves), 112u);
   EXPECT_EQ(sizeof(MovesControl), 24u);
   EXPECT_EQ(sizeof(AdminClient), 136u);
-  EXPECT_EQ(sizeof(Options), 216u);
+  EXPECT_EQ(sizeof(Options), 248u);
   EXPECT_EQ(sizeof(Client), 56u);
   EXPECT_EQ(sizeof(PutRequest), 360u);
   EXPECT_EQ(sizeof(GetRequest), 120u);

@@ -2,7 +2,7 @@
 #include <array>
 #include <gtest/gtest.h>
 
-#include "client/transport/routing.h"
+#include "client/transport/cluster/routing.h"
 
 namespace gyre {
 namespace {

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "client/transport/grpc_connection.h"
-#include "client/transport/lineage.h"
+#include "client/transport/cluster/lineage.h"
 #include "gyre/client.h"
 #include "tests/client/fake_kv.h"
 

@@ -1,5 +1,5 @@
 // Where a topology sends calls while some replicas do not have their rows yet.
-#include "client/transport/cluster_map.h"
+#include "client/transport/cluster/cluster_map.h"
 
 #include <gtest/gtest.h>
 #include <string>

@@ -45,6 +45,10 @@ struct Options {
   double hedge_budget = .05;
   /// Receives an event for each call and attempt. The client keeps it until the last call has ended.
   std::shared_ptr<Observer> observer = {};
+  /// The region whose nodes get all calls; empty: that of the first node that answers. The endpoints may lie
+  /// in any region. A client never changes its region, so its calls fail with UNAVAILABLE while that is down.
+  /// They fail with INVALID_ARGUMENT if the cluster has no such region.
+  std::string region = {};
 };
 
 /// True when a write with this status may or may not have happened, or may still happen.
@@ -121,8 +125,8 @@ class GYRE_EXPORT Client {
   /// Checks `options` and returns at once; connections are opened when first needed. Fails with
   /// UNAUTHENTICATED for unusable `tls` files, and with INVALID_ARGUMENT for other wrong options.
   static absl::StatusOr<Client> Connect(Options options);
-  /// A client over a connection of your own, such as a mock. `endpoints`, `connect_timeout` and `tls` of
-  /// `options` are not used.
+  /// A client over a connection of your own, such as a mock. `endpoints`, `connect_timeout`, `tls` and
+  /// `region` of `options` are not used.
   Client(std::shared_ptr<Connection> connection, const Options& options);
 
   /// Writes a value. Without a context, it replaces the versions that the coordinator holds, and a concurrent
@@ -237,6 +241,10 @@ class GYRE_EXPORT Client {
   /// How far the nodes' clocks may be apart: their limits.clock_drift_ms. It is the default until a node has
   /// answered.
   std::chrono::milliseconds ClockDrift() const;
+  /// The region that gets this client's calls. Unless Options::region names it, it is empty until a node has
+  /// answered, and in a cluster that has named none. A put that another client repeats with the same write id
+  /// must go to the same region.
+  std::string Region() const;
   /// Asks a node for the rules of a keyspace; empty: the client's. It needs no quorum, and any permission in
   /// that keyspace is enough.
   absl::StatusOr<KeyspaceRules> RulesOf(const std::string& keyspace,

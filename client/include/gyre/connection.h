@@ -237,6 +237,8 @@ class GYRE_EXPORT Connection {
   /// The id that the cluster had before any take-over; 0: not known. It changes when another cluster takes
   /// the place of the one at the endpoints.
   virtual uint64_t FirstClusterId() { return 0; }
+  /// See Client::Region.
+  virtual std::string Region() { return {}; }
 };
 
 }  // namespace sdk_v1

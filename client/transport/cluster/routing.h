@@ -70,7 +70,7 @@ class Routing {
   struct Input {
     uint64_t epoch = 0;
     std::vector<Node> nodes;                                            // all members
-    std::map<std::string, size_t, std::less<>> replicas;                // N of each keyspace
+    std::map<std::string, size_t, std::less<>> replicas;                // N in this region
     std::map<std::string, PartitionRule, std::less<>> partitions = {};  // of those that have them
   };
   // INVALID_ARGUMENT when the nodes make no ring.

@@ -1,8 +1,9 @@
 // Tells a cluster's successor from the side that it left behind.
-#include "client/transport/lineage.h"
+#include "client/transport/cluster/lineage.h"
 
 #include <algorithm>
 
+#include "client/transport/cluster/cluster_map.h"
 #include "ring/ring.h"
 
 namespace gyre {
@@ -11,7 +12,8 @@ inline namespace sdk_v1 {
 Lineage::Origin Lineage::OriginOf(const v1::Topology& topology) {
   return {.cluster = topology.cluster_id(),
           .former = {topology.former_cluster_ids().begin(), topology.former_cluster_ids().end()},
-          .node = topology.answered_by()};
+          .node = topology.answered_by(),
+          .region = topology.region()};
 }
 
 bool Lineage::Disowns(const Origin& origin) const {
@@ -34,7 +36,7 @@ bool Lineage::IsStranger(const Origin& origin) const {
 void Lineage::Follow(const v1::Topology& topology) {
   cluster_ = topology.cluster_id();
   former_.assign(topology.former_cluster_ids().begin(), topology.former_cluster_ids().end());
-  for (const v1::Node& node : topology.nodes()) {
+  for (const v1::Node& node : NodesOfAllRegions(topology)) {
     if (!node.given_up() || std::ranges::count(given_up_, node.id()) > 0) continue;
     if (given_up_.size() == Ring::kMembersMax) given_up_.pop_front();
     given_up_.push_back(node.id());

@@ -1,8 +1,10 @@
 // Reads the members and keyspaces of a topology.
-#include "client/transport/cluster_map.h"
+#include "client/transport/cluster/cluster_map.h"
 
 #include <map>
 #include <utility>
+
+#include "ring/regions.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -36,20 +38,44 @@ std::optional<Routing::Input> ServingOf(const v1::Topology& topology, const Rout
   return serving;
 }
 
+size_t CopiesOfRegion(const v1::Keyspace& keyspace, std::string_view region) {
+  for (const v1::RegionCopies& each : keyspace.copies()) {
+    if (each.region() == region) return each.n();
+  }
+  return keyspace.copies().empty() ? keyspace.n() : 0;
+}
+
 }  // namespace
 
-ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const std::string&)> peer_of) {
+std::vector<std::reference_wrapper<const v1::Node>> NodesOfAllRegions(const v1::Topology& topology) {
+  std::vector<std::reference_wrapper<const v1::Node>> nodes(topology.nodes().begin(), topology.nodes().end());
+  nodes.insert(nodes.end(), topology.distant_nodes().begin(), topology.distant_nodes().end());
+  return nodes;
+}
+
+absl::StatusOr<Ring> RingOfAllRegions(const v1::Topology& topology) {
+  std::vector<Member> members;
+  for (const v1::Node& wire : NodesOfAllRegions(topology)) {
+    if (NodeId id; wire.member() && ParseNodeId(wire.id(), id))
+      members.emplace_back(MemberOfNode(id, wire)).region = wire.region();
+  }
+  return Ring::Build(std::move(members));
+}
+
+ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const std::string&)> peer_of,
+                 std::string_view region) {
+  region = RegionOrDefault(region);
   ClusterMap map;
   map.routing.epoch = topology.layout_epoch();
   for (const v1::Keyspace& keyspace : topology.keyspaces()) {
-    map.routing.replicas[keyspace.name()] = keyspace.n();
+    map.routing.replicas[keyspace.name()] = CopiesOfRegion(keyspace, region);
     if (const PartitionRule rule = {keyspace.partition_until(), keyspace.partition_bytes()})
       map.routing.partitions[keyspace.name()] = rule;
     if (keyspace.r().name() == v1::Replicas::ONE || keyspace.r().count() == 1)
       map.read_by_one.insert(keyspace.name());
     if (keyspace.conflict() == "linearizable") map.linearizable.insert(keyspace.name());
   }
-  for (const v1::Node& wire : topology.nodes()) {
+  for (const v1::Node& wire : NodesOfAllRegions(topology)) {
     NodeId id;
     if (!wire.member() || !ParseNodeId(wire.id(), id)) continue;
     Routing::Node node{.member = MemberOfNode(id, wire), .peer = kNoPeer, .state = Routing::State::kUp};
@@ -57,13 +83,14 @@ ClusterMap MapOf(const v1::Topology& topology, absl::FunctionRef<PeerId(const st
     if (wire.state() == v1::Node::DOWN) node.state = Routing::State::kDown;
     const bool up = node.state == Routing::State::kUp;
     if (!wire.given_up() && !wire.address().empty()) node.peer = peer_of(wire.address());
-    if (node.peer != kNoPeer) map.members.push_back(node.peer);
-    if (node.peer != kNoPeer) map.by_node[id.value] = node.peer;
+    const bool is_near = RegionOrDefault(wire.region()) == region;
+    if (node.peer != kNoPeer && is_near) map.members.push_back(node.peer);
+    if (node.peer != kNoPeer) (is_near ? map.by_node : map.distant)[id.value] = node.peer;
     if (node.peer != kNoPeer && !up) map.absent.push_back(node.peer);
     map.all_up = map.all_up && (up || wire.given_up());
-    map.routing.nodes.push_back(std::move(node));
+    if (is_near) map.routing.nodes.push_back(std::move(node));
   }
-  map.serving = ServingOf(topology, map.routing);
+  if (RegionOrDefault(topology.region()) == region) map.serving = ServingOf(topology, map.routing);
   return map;
 }
 

@@ -1,5 +1,5 @@
 // Choosing a node by preference and health.
-#include "client/transport/routing.h"
+#include "client/transport/cluster/routing.h"
 
 #include <algorithm>
 #include <utility>

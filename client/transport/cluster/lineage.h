@@ -23,6 +23,7 @@ class Lineage {
     uint64_t cluster = 0;  // 0: not known
     std::vector<uint64_t> former;
     std::string node;
+    std::string region = {};
   };
   static Origin OriginOf(const v1::Topology& topology);
 

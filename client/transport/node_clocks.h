@@ -1,0 +1,48 @@
+// What a client has learnt of the nodes' clocks.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+
+#include "gyre/connection.h"
+#include "proto/kv.pb.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+
+// Connection explains the readings. Thread-safe, but Learn and Forget must not overlap.
+class NodeClocks {
+ public:
+  using Millis = std::chrono::milliseconds;
+
+  void Learn(const v1::Topology& topology, TimePoint now) {
+    drift_ = std::max(drift(), Millis(topology.clock_drift_ms()));
+    if (topology.now_ms() != 0) epoch_ = now - Millis(topology.now_ms());
+  }
+  void Forget() {
+    drift_ = Millis(0);
+    stamp_offset_ms_ = 0;
+  }
+
+  uint64_t Stamp() const { return WallMs() + stamp_offset_ms_.load(std::memory_order_relaxed); }
+  void CorrectStamp(uint64_t stamp_ms) { stamp_offset_ms_ = stamp_ms - WallMs(); }
+  // The highest that a node has reported; 0 if none has.
+  Millis drift() const { return drift_; }
+  uint64_t NodeTimeAt(TimePoint time) const {
+    const TimePoint epoch = epoch_;
+    return epoch == TimePoint::max() ? 0 : static_cast<uint64_t>((time - epoch) / Millis(1));
+  }
+
+ private:
+  static uint64_t WallMs() {
+    return static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() / Millis(1));
+  }
+
+  std::atomic<uint64_t> stamp_offset_ms_{0};  // Modulo 2^64.
+  std::atomic<Millis> drift_{Millis(0)};
+  // 1970 by the clock of the node that answered last. A slow answer makes it later, and so times earlier.
+  std::atomic<TimePoint> epoch_{TimePoint::max()};
+};
+
+}  // namespace sdk_v1
+}  // namespace gyre
