@@ -169,6 +169,7 @@ struct ChangesResult {
     std::vector<uint64_t> nodes = {};
     std::vector<uint64_t> given_up = {};
     uint64_t first_cluster_id = 0;
+    std::string region = {};
   };
   std::vector<std::string> keys;
   std::string position;

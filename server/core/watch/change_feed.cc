@@ -133,8 +133,14 @@ void ChangeFeed::Answer(const Turn& turn, const Question& question, ChangesResul
   result.newest_counter = CounterOfMillis(now_ms + clock_.drift_ms);
   result.cut_of_all = holdings_.cuts().forgotten;
   if (question.call.sources_version < sources_version_) {
+    const KeyspaceSpec& keyspace = *turn.view()->Keyspace(question.keyspace);
+    const NodeId asked = question.poller.relay ? question.poller.relay : turn.self;
     result.sources = std::make_shared<const ChangesResult::Sources>(
-        SourcesOf(turn.layouts, *turn.view()->Keyspace(question.keyspace), question.call));
+        SourcesOf(turn.layouts, keyspace, question.call, turn.layouts.RegionOf(asked)));
+    if (!question.call.relay && !question.poller.relay) {
+      if (absl::Status near = CheckSourcesAreNear(turn.layouts, keyspace, *result.sources); !near.ok())
+        return Refuse(turn, question.poller, std::move(near));
+    }
   }
   ReplyToPoller(turn, question.poller,
                 {.result = std::move(result), .layout_epoch = turn.view()->layout.epoch});

@@ -5,7 +5,6 @@
 #include <set>
 
 #include "ring/features.h"
-#include "server/core/layout/replica_set.h"
 
 namespace gyre {
 
@@ -21,18 +20,21 @@ uint64_t FirstClusterIdOf(const Layouts& layouts) {
 }
 
 ChangesResult::Sources SourcesOf(const Layouts& layouts, const KeyspaceSpec& keyspace,
-                                 const ChangesCall& call) {
+                                 const ChangesCall& call, std::string_view region) {
   const bool one_token = call.whole_key || !keyspace.partition.PartitionOf(call.prefix).empty();
   std::set<NodeId> nodes;
   size_t replicas = SIZE_MAX;
   for (const View* view : {layouts.view.get(), layouts.other.get()}) {
     const KeyspaceSpec* const there = view == nullptr ? nullptr : view->Keyspace(keyspace.id);
     if (there == nullptr) continue;
-    const ReplicaSet holders = ReplicaSet::Of(*view, *there, keyspace.partition.TokenOf(call.prefix));
-    replicas = std::min(replicas, holders.ids().size());
-    nodes.insert(holders.ids().begin(), holders.ids().end());
+    const Replication group = view->ReplicationOf(*there).GroupOf(region);
+    replicas = std::min(replicas, group.copies());
+    for (const NodeId node : group.NodesOf(group.HoldersOf(keyspace.partition.TokenOf(call.prefix))))
+      nodes.insert(node);
     if (one_token) continue;
-    for (const Member& member : view->layout.members) nodes.insert(member.id);
+    for (const Member& member : view->layout.members) {
+      if (group.CopiesIn(member.region) > 0) nodes.insert(member.id);
+    }
   }
   // A member can leave without a fence, if all others have its rows already.
   const Layout& layout = layouts.view->layout;
@@ -41,10 +43,25 @@ ChangesResult::Sources SourcesOf(const Layouts& layouts, const KeyspaceSpec& key
                                     .placement = layouts.moving() ? 0 : placement | 1,
                                     .keyspace_id = keyspace.id,
                                     .replicas = static_cast<uint32_t>(replicas),
-                                    .first_cluster_id = FirstClusterIdOf(layouts)};
+                                    .first_cluster_id = FirstClusterIdOf(layouts),
+                                    .region = std::string(region)};
   for (const NodeId node : nodes)
     (layouts.GaveUp(node) ? sources.given_up : sources.nodes).push_back(node.value);
   return sources;
+}
+
+absl::Status CheckSourcesAreNear(const Layouts& layouts, const KeyspaceSpec& keyspace,
+                                 const ChangesResult::Sources& sources) {
+  // A node that is no member cannot tell, and leaves it to the sources.
+  if (sources.region.empty()) return absl::OkStatus();
+  for (const uint64_t node : sources.nodes) {
+    const std::string_view region = layouts.RegionOf(NodeId{node});
+    if (region == sources.region) continue;
+    return absl::InvalidArgumentError("a watch of keyspace \"" + keyspace.name +
+                                      "\" must ask nodes in region " + std::string(region) +
+                                      ", and this client knows no regions; upgrade it to 0.5 or later");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status TakesRelayedPolls(NodeId source, std::string_view version) {

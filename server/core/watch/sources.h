@@ -12,9 +12,16 @@ uint64_t SourcesVersionOf(const Layouts& layouts);
 // A take-over leaves this id alone, so another one means that the whole cluster was replaced.
 uint64_t FirstClusterIdOf(const Layouts& layouts);
 
-// The replicas of the call's key or partition, or else all members. During a rebalance, by both layouts.
+// The replicas of the call's key or partition, or else all members. During a rebalance, by both layouts. With
+// regions, only those of the group in which the watcher's gets count. `region` is that of the node which the
+// watcher has asked.
 ChangesResult::Sources SourcesOf(const Layouts& layouts, const KeyspaceSpec& keyspace,
-                                 const ChangesCall& call);
+                                 const ChangesCall& call, std::string_view region = {});
+
+// For a watcher that does not let its polls be relayed. It has no address for a source in another region, and
+// would stay silent. The error is INVALID_ARGUMENT, because the SDK of 0.4 retries after FAILED_PRECONDITION.
+absl::Status CheckSourcesAreNear(const Layouts& layouts, const KeyspaceSpec& keyspace,
+                                 const ChangesResult::Sources& sources);
 
 // UNAVAILABLE for a source that runs an older release. It would drop the poll, and nobody would learn why.
 absl::Status TakesRelayedPolls(NodeId source, std::string_view version);

@@ -111,7 +111,8 @@ ChangesResult ToChanges(v1::ChangesReply& reply) {
                              .replicas = sources.replicas(),
                              .nodes = {sources.nodes().begin(), sources.nodes().end()},
                              .given_up = {sources.given_up().begin(), sources.given_up().end()},
-                             .first_cluster_id = sources.first_cluster_id()});
+                             .first_cluster_id = sources.first_cluster_id(),
+                             .region = sources.region()});
   return result;
 }
 
@@ -433,6 +434,7 @@ void FromResult(ChangesResult&& result, uint64_t layout_epoch, v1::ChangesReply&
   sources.set_placement(result.sources->placement);
   sources.set_keyspace_id(result.sources->keyspace_id);
   sources.set_first_cluster_id(result.sources->first_cluster_id);
+  sources.set_region(result.sources->region);
   sources.set_replicas(result.sources->replicas);
   for (const uint64_t node : result.sources->nodes) sources.add_nodes(node);
   for (const uint64_t node : result.sources->given_up) sources.add_given_up(node);

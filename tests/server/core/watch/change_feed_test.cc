@@ -219,6 +219,46 @@ TEST_F(ChangeFeedTest, RelayedPollsAreBoundedMakeOneHopAndEndWithTheirLink) {
   EXPECT_EQ(Heard(), "UNAVAILABLE");
 }
 
+// This node is in the east, B in the west, and C in the north, which has no copies.
+struct RegionFeedTest : ChangeFeedTest {
+  void SetUp() override {
+    Layout layout = ThreeNodes({{.name = "local"}, {.name = "global"}})->layout;
+    layout.regions = {"east", "west", "north"};
+    for (size_t i = 0; i < 3; ++i) layout.members[i].region = layout.regions[i];
+    for (KeyspaceSpec& keyspace : layout.keyspaces) {
+      keyspace.n = 1;
+      keyspace.regions = {{"west", 1}, {"east", 1}};
+      keyspace.local_quorums = keyspace.name == "local";
+    }
+    Restart(std::nullopt, MakeView(layout).value());
+  }
+  // "REGION REPLICAS SOURCES", or the error's code.
+  static std::string Told(const CallResult& reply) {
+    if (!reply.status.ok()) return absl::StatusCodeToString(reply.status.code());
+    const ChangesResult::Sources& sources = *std::get<ChangesResult>(reply.result).sources;
+    std::string text = sources.region + " " + std::to_string(sources.replicas) + " ";
+    for (const uint64_t id : sources.nodes) text += id == kA.value ? 'A' : id == kB.value ? 'B' : 'C';
+    return text;
+  }
+};
+
+TEST_F(RegionFeedTest, TheSourcesAreTheGroupOfTheNodeThatTheWatcherAsked) {
+  Call(ChangesCall{.keyspace = "local", .relay = true});
+  EXPECT_EQ(Told(Reply()), "east 1 A");
+  Call(ChangesCall{.keyspace = "global", .relay = true});
+  EXPECT_EQ(Told(Reply()), "east 2 AB");
+  Sent();
+  Answer(kC, 1, peer::Forward{ChangesCall{.keyspace = "local"}, Seconds(1)});
+  EXPECT_EQ(Told(std::get<peer::ForwardReply>(Sent().at(0).message.body).result), "north 1 B");
+}
+
+TEST_F(RegionFeedTest, AnOldWatcherIsRefusedOnlyIfASourceIsDistant) {
+  Call(ChangesCall{.keyspace = "local"});
+  EXPECT_EQ(Told(Reply()), "east 1 A");
+  Call(ChangesCall{.keyspace = "global"});
+  EXPECT_EQ(Told(Reply()), "INVALID_ARGUMENT");
+}
+
 TEST_F(ChangeFeedTest, AKeyOrAPartitionHasOnlyItsReplicasAsSources) {
   const Layouts layouts = {ThreeNodes({{.name = "parts", .n = 2, .partition = {.until = "/"}}})};
   const KeyspaceSpec& parts = *layouts.view->Keyspace("parts");
