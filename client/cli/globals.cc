@@ -10,6 +10,7 @@
 #include "client/base/endpoint.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/text.h"
+#include "ring/regions.h"
 
 namespace gyre::cli {
 namespace {
@@ -53,6 +54,7 @@ Globals::Globals(CLI::App& app) {
   };
   add(endpoints_, "--endpoints", "HOST:PORT,...", "Any nodes of the cluster (default 127.0.0.1:7400)");
   add(profile_, "--profile", "NAME", "Use a connection saved by gyre profile add");
+  add(region_, "--region", "NAME", "Read and write in this region (default: the first that answers)");
   add(keyspace_, "-k,--keyspace", "NAME", "The keyspace to use (default \"default\")");
   add(output_, "-o,--output", "FORMAT", "Print text or json (default text)");
   app.add_flag("--wide", wide_, "On a terminal, show all columns and whole ids");
@@ -84,7 +86,8 @@ Profile Globals::given() const {
           .cert = flag(certificate_),
           .key = flag(key_),
           .keyspace = flag(keyspace_),
-          .timeout = flag(timeout_)};
+          .timeout = flag(timeout_),
+          .region = flag(region_)};
 }
 
 void Globals::TakeProfile() {
@@ -111,6 +114,7 @@ void Globals::Use(const Profile& profile, bool over_environment) {
   use(endpoints_, endpoints);
   use(keyspace_, profile.keyspace);
   use(timeout_, profile.timeout);
+  if (!taken(region_)) region_.value = profile.region;
   const bool elsewhere = taken(ca_) || taken(certificate_) || taken(key_);
   const std::pair<Global*, const std::string*> files[] = {
       {&ca_, &profile.ca}, {&certificate_, &profile.cert}, {&key_, &profile.key}};
@@ -133,6 +137,9 @@ void Globals::Take(Session& session, bool asks) {
     if (global->option->count() > 0)
       session.cluster_options += " " + global->option->get_name() + " " + AsShellWord(global->value);
   }
+  if (const absl::Status status = CheckRegionName(region_.value); !status.ok() && !region_.value.empty())
+    throw CLI::ValidationError("--region", std::string(status.message()));
+  session.region = region_.value;
   session.keyspace = keyspace_.value;
   session.wide = wide_;
   if (!timeout_.value.empty()) session.timeout = session.long_timeout = TimeoutOf(timeout_.value);

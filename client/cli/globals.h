@@ -16,7 +16,7 @@ namespace gyre::cli {
 // Each is what a flag says; else the profile that --profile names; else the environment; else the profile of
 // GYRE_PROFILE, or of `gyre profile use`; else a default. But what belongs together stays together:
 // - The three files of TLS come from one profile, or from flags and environment.
-// - With --profile the environment's GYRE_CA, GYRE_CERT and GYRE_KEY are not read, whatever the profile says.
+// - With --profile, GYRE_REGION, GYRE_CA, GYRE_CERT and GYRE_KEY are not read, whatever the profile says.
 // - The profile of `gyre profile use` is not read where a flag or the environment names endpoints: those may
 // be
 //   of another cluster.
@@ -46,12 +46,13 @@ class Globals {
   static void ReadEnvironment(Global& global);
   void TakeProfile();
   void Use(const Profile& profile, bool over_environment);
-  std::array<Global*, 7> All() {
-    return {&endpoints_, &keyspace_, &output_, &timeout_, &ca_, &certificate_, &key_};
+  std::array<Global*, 8> All() {
+    return {&endpoints_, &region_, &keyspace_, &output_, &timeout_, &ca_, &certificate_, &key_};
   }
 
   Global profile_{"GYRE_PROFILE", ""};
   Global endpoints_{"GYRE_ENDPOINTS", "127.0.0.1:7400"};
+  Global region_{"GYRE_REGION", ""};
   Global keyspace_{"GYRE_KEYSPACE", "default"};
   Global output_{"GYRE_OUTPUT", "text"};
   Global timeout_{"GYRE_TIMEOUT", ""};  // empty: the defaults in Session

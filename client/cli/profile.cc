@@ -67,7 +67,7 @@ Profile ProfileOf(const toml::table& table) {
     }
     if (!known) {
       throw WrongProfile{key.source(), "a profile has no \"" + name +
-                                           "\", only endpoints, ca, cert, key, keyspace and timeout"};
+                                           "\", only endpoints, ca, cert, key, keyspace, timeout and region"};
     }
   }
   if (profile.endpoints.empty()) throw WrongProfile{table.source(), "this profile has no endpoints"};

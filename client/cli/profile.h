@@ -3,7 +3,8 @@
 //   current = "prod"
 //   [profiles.prod]
 //   endpoints = ["db1.example:7400"]
-//   ca = "/home/ann/certs/ca.pem"      # with cert and key; these, keyspace and timeout may be missing
+//   ca = "/home/ann/certs/ca.pem"      # with cert and key; these, keyspace, timeout and region may be
+//   missing
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -22,6 +23,7 @@ struct Profile {
   std::string key;
   std::string keyspace;
   std::string timeout;
+  std::string region;
 };
 
 // All but the endpoints, by the names of their flags.
@@ -29,11 +31,10 @@ struct ProfileText {
   const char* name;
   std::string Profile::*text;
 };
-inline constexpr ProfileText kProfileTexts[] = {{"ca", &Profile::ca},
-                                                {"cert", &Profile::cert},
-                                                {"key", &Profile::key},
-                                                {"keyspace", &Profile::keyspace},
-                                                {"timeout", &Profile::timeout}};
+inline constexpr ProfileText kProfileTexts[] = {
+    {"ca", &Profile::ca},           {"cert", &Profile::cert},
+    {"key", &Profile::key},         {"keyspace", &Profile::keyspace},
+    {"timeout", &Profile::timeout}, {"region", &Profile::region}};
 
 struct Profiles {
   std::string current;  // the one that is used where no other is named; may be empty, or gone

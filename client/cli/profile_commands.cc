@@ -35,6 +35,7 @@ Json ProfileJson(const Profiles& profiles, const std::string& name, const Profil
     const std::string& text = profile.*member.text;
     json[member.name] = text.empty() ? Json(nullptr) : Json(text);
   }
+  if (profile.region.empty()) json.erase("region");
   return json;
 }
 

@@ -8,7 +8,8 @@ namespace {
 
 // No part can have a NUL, as each was an argument or a variable of the environment.
 std::string NameOf(const Options& options) {
-  std::vector<std::string> parts = {options.keyspace, std::to_string(options.timeout.count())};
+  std::vector<std::string> parts = {options.keyspace, options.region,
+                                    std::to_string(options.timeout.count())};
   parts.insert(parts.end(), options.endpoints.begin(), options.endpoints.end());
   if (options.tls)
     parts.insert(parts.end(), {"", options.tls->ca, options.tls->certificate, options.tls->key});

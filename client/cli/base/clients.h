@@ -15,8 +15,8 @@ class Clients {
  public:
   static constexpr size_t kClientsMax = 16;
 
-  // The client that was made with the same endpoints, keyspace, timeout and certificates before, else a new
-  // one. Fails as Client::Connect does.
+  // The client that was made with the same endpoints, region, keyspace, timeout and certificates before, else
+  // a new one. Fails as Client::Connect does.
   absl::StatusOr<Client> ClientWith(const Options& options);
 
  private:

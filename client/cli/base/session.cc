@@ -43,7 +43,8 @@ std::string LineOf(const Json& document) {
 }
 
 absl::StatusOr<Client> Session::Connect() const {
-  const Options options{.endpoints = endpoints, .keyspace = keyspace, .timeout = timeout, .tls = tls};
+  const Options options{
+      .endpoints = endpoints, .keyspace = keyspace, .timeout = timeout, .tls = tls, .region = region};
   return memory == nullptr ? Client::Connect(options) : memory->clients.ClientWith(options);
 }
 

@@ -33,6 +33,7 @@ std::string LineOf(const Json& document);
 // Settings are complete before a command runs. `exit_code` is what the program ends with.
 struct Session {
   std::vector<std::string> endpoints;
+  std::string region;  // as Options::region
   std::string keyspace;
   std::chrono::milliseconds timeout{5000};
   // For calls that read many rows. A node of 0.2 would treat a deadline of a day or more as missing.
@@ -106,6 +107,8 @@ void AddRingCommand(CLI::App& cluster, Session& session);
 void AddPlanCommands(CLI::App& cluster, Session& session);
 void AddMovesCommand(CLI::App& cluster, Session& session);
 void AddCanRestartCommand(CLI::App& cluster, Session& session);
+void AddStopClaimCommands(CLI::App& cluster, Session& session);
+void AddSetMembersCommand(CLI::App& cluster, Session& session);
 void AddAcceptLossCommand(CLI::App& cluster, Session& session);
 void AddAcceptDamageCommand(CLI::App& cluster, Session& session);
 void AddGiveUpCommands(CLI::App& cluster, Session& session);

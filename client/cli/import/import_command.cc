@@ -51,12 +51,12 @@ class Importing {
       : session_(session), flags_(flags), input_(input), rows_(rows) {}
 
   void Run() {
-    absl::StatusOr<Client> client = session_.Connect();
-    if (!client.ok()) return session_.Fail(client.status(), Effect::kRead);
     absl::Status status = FindPlace();
-    if (status.ok()) status = OpenRejects();
     if (!status.ok()) return session_.FailHere(status);
-    Import import(session_, *std::move(client), rejects_.get(), TtlOf(flags_.ttl));
+    if (status = Connect(); !status.ok()) return session_.Fail(status, Effect::kRead);
+    status = OpenRejects();
+    if (!status.ok()) return session_.FailHere(status);
+    Import import(session_, *client_, rejects_.get(), TtlOf(flags_.ttl));
     if (place_) EndOnInterrupt();
     status = AddAll(import);
     import.Finish(status, remarks_.AsJson(rows_));
@@ -85,9 +85,24 @@ class Importing {
     const absl::StatusOr<std::optional<ImportPlace::Rows>> found = place_->Load();
     if (!found.ok()) return found.status();
     if (*found) before_ = **found;
+    // Rows that were under way may not have crossed yet. Written again elsewhere, they would get twins.
+    if (session_.region.empty()) session_.region = before_.region;
+    if (!before_.region.empty() && session_.region != before_.region)
+      return absl::FailedPreconditionError("the import began in region " + before_.region +
+                                           "; resume it with --region " + before_.region +
+                                           ", or import the whole file, without --resume");
     if (before_.done > 0)
       session_.Note(absl::StrCat("resuming after row ", before_.done, " of ", flags_.path));
     return absl::OkStatus();
+  }
+
+  // Even the first checkpoint must name the region, so a node has to answer before the first row is sent.
+  absl::Status Connect() {
+    client_ = session_.Connect();
+    if (!client_.ok() || !place_) return client_.status();
+    absl::Status asked = client_->RulesOf("").status();
+    const bool lacks_region = !session_.region.empty() && absl::IsInvalidArgument(asked);
+    return lacks_region ? asked : absl::OkStatus();  // The rows report any other failure.
   }
 
   absl::Status OpenRejects() {
@@ -158,13 +173,15 @@ class Importing {
     const Import::Settled settled = import.settled();
     return {.done = before_.done + settled.rows,
             .begun = std::max(begun_, before_.begun),
-            .rejects_bytes = settled.rejects_bytes};
+            .rejects_bytes = settled.rejects_bytes,
+            .region = client_->Region()};
   }
 
   Session& session_;
   const ImportFlags& flags_;
   TextInput& input_;
   Rows& rows_;
+  absl::StatusOr<Client> client_;
   std::optional<ImportPlace> place_;  // nothing: it cannot go on
   ImportPlace::Rows before_;
   std::unique_ptr<OutputFile> rejects_;

@@ -39,16 +39,19 @@ absl::StatusOr<std::optional<ImportPlace::Rows>> ImportPlace::Load() const {
           file_ + " was changed since the interrupted import, or the options, keyspace or endpoints differ" +
           wrong);
     }
-    return Rows{
-        .done = json.at("done"), .begun = json.at("begun"), .rejects_bytes = json.at("rejects_bytes")};
+    return Rows{.done = json.at("done"),
+                .begun = json.at("begun"),
+                .rejects_bytes = json.at("rejects_bytes"),
+                .region = json.value("region", "")};
   } catch (const nlohmann::json::exception&) {
     return absl::FailedPreconditionError(path_ + " is not a valid checkpoint" + wrong);
   }
 }
 
 bool ImportPlace::Save(const Rows& rows) const {
-  const nlohmann::json json = {
+  nlohmann::json json = {
       {"of", state_}, {"done", rows.done}, {"begun", rows.begun}, {"rejects_bytes", rows.rejects_bytes}};
+  if (!rows.region.empty()) json["region"] = rows.region;
   return WriteWhole(path_, json.dump() + "\n").ok();
 }
 

@@ -15,6 +15,7 @@ class ImportPlace {
     uint64_t done = 0;           // the first so many rows were answered
     uint64_t begun = 0;          // of these the cluster may have got some; none behind them
     uint64_t rejects_bytes = 0;  // of the file of rejected rows, when `done` were
+    std::string region = {};     // Client::Region of the import
   };
 
   // `path` is read; `how` says with which options and where to, which must be the same when it goes on.
