@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "client/admin/cluster_ring.h"
 #include "client/backup/format/json.h"
 #include "client/backup/format/names.h"
 #include "storage/format/backup_chunk.h"
@@ -58,7 +59,18 @@ Json KeyspaceJson(const SavedKeyspace& keyspace) {
   if (!keyspace.partition_until.empty())
     json["partition_until_base64"] = absl::Base64Escape(keyspace.partition_until);
   if (keyspace.partition_bytes != 0) json["partition_bytes"] = keyspace.partition_bytes;
+  if (!keyspace.copies.empty()) {
+    json["copies"] = CopiesText(RingCopiesOf(keyspace.copies));
+    json["local_quorums"] = keyspace.local_quorums;
+  }
   return json;
+}
+
+std::vector<CopiesInRegion> TakeCopies(const Json& json) {
+  if (!json.contains("copies")) return {};
+  const absl::StatusOr<std::vector<RegionCopies>> copies = ParseCopies(Take<std::string>(json, "copies"));
+  if (!copies.ok()) throw Wrong{"\"copies\" is not like east=3,west=3"};
+  return SdkCopiesOf(*copies);
 }
 
 KeyspaceInfo TakeKeyspace(const Json& json) {
@@ -76,7 +88,9 @@ KeyspaceInfo TakeKeyspace(const Json& json) {
           .ttl_ms = Take<uint64_t>(json, "ttl_ms"),
           .strict = Take<bool>(json, "strict"),
           .partition_until = until,
-          .partition_bytes = json.contains("partition_bytes") ? Take<uint32_t>(json, "partition_bytes") : 0};
+          .partition_bytes = json.contains("partition_bytes") ? Take<uint32_t>(json, "partition_bytes") : 0,
+          .copies = TakeCopies(json),
+          .local_quorums = json.contains("copies") && Take<bool>(json, "local_quorums")};
 }
 
 void AddOptionalFields(const Generation& head, Json& json) {

@@ -30,6 +30,7 @@ std::string EncodePlace(const Place& place) {
                {"kept", place.kept},
                {"ahead", place.ahead}};
   if (place.leftovers) json["leftovers"] = true;
+  if (!place.region.empty()) json["region"] = place.region;
   const std::string text = json.dump() + "\n";
   return text + Sha256Hex(text) + "\n";
 }
@@ -49,6 +50,7 @@ std::optional<Place> DecodePlace(std::string_view text) {
              .written = Take<uint64_t>(json, "written"),
              .kept = Take<uint64_t>(json, "kept")};
     place.leftovers = json.contains("leftovers");
+    if (json.contains("region")) place.region = Take<std::string>(json, "region");
     if (json.contains("ahead")) place.ahead = Take<uint64_t>(json, "ahead");
     if (!FromHexDigits(Take<std::string>(json, "restore"), place.restore) ||
         !FromHexDigits(Take<std::string>(json, "row_key"), place.row_key)) {

@@ -19,8 +19,9 @@ struct Place {
   uint64_t keys = 0;    // up to there
   uint64_t written = 0;
   uint64_t kept = 0;
-  uint64_t ahead = 4096;   // so many keys behind the place may have been begun; 0.2 does not say it
-  bool leftovers = false;  // When it began, the cluster had the keyspace of a missing DynamoDB table.
+  uint64_t ahead = 4096;    // so many keys behind the place may have been begun; 0.2 does not say it
+  bool leftovers = false;   // When it began, the cluster had the keyspace of a missing DynamoDB table.
+  std::string region = {};  // Where its puts go; empty in a cluster without regions.
   bool operator==(const Place&) const = default;
 
   // As Generation::manifest.

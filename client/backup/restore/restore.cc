@@ -12,10 +12,13 @@
 #include "client/backup/restore/fit.h"
 #include "client/backup/restore/live_catalog.h"
 #include "client/backup/restore/new_keyspaces.h"
+#include "client/backup/restore/regions/copies.h"
+#include "client/backup/restore/regions/crossing.h"
 #include "client/backup/restore/table_plan.h"
 #include "client/backup/restore/warnings.h"
 #include "client/backup/restore/write_rows.h"
 #include "ring/features.h"
+#include "storage/time/steady_now.h"
 
 namespace gyre::backup {
 namespace {
@@ -26,7 +29,7 @@ absl::Status WithAdvice(const absl::Status& status, const std::string& advice) {
 
 class Restoring {
  public:
-  Restoring(ObjectStore& store, const RestoreOptions& options) : store_(store), options_(options) {}
+  Restoring(ObjectStore& store, RestoreOptions options) : store_(store), options_(std::move(options)) {}
 
   absl::StatusOr<RestoreResult> Run();
 
@@ -37,16 +40,21 @@ class Restoring {
   absl::Status CheckMixesNoGenerations(const Place& interrupted) const;
   absl::Status ReadCatalog(const SavedKeyspace& keyspace);
   absl::Status Plan(const ClusterInfo& cluster, LiveCatalog& catalog, bool owns_keyspaces);
-  absl::StatusOr<Place> Prepare(const ClusterInfo& cluster, LiveCatalog& catalog, Bookmark& bookmark);
+  absl::Status PlanCopies(const ClusterInfo& cluster);
+  absl::StatusOr<Client> Connect(const ClusterInfo& cluster, const std::optional<Place>& interrupted);
+  absl::StatusOr<Place> Prepare(const ClusterInfo& cluster, LiveCatalog& catalog,
+                                const std::optional<Place>& interrupted);
   absl::Status Verify(const ClusterInfo& cluster);
-  absl::Status Write(const ClusterInfo& cluster, Client& client);
+  absl::Status Write(const ClusterInfo& cluster, Client& client, Bookmark& bookmark,
+                     const std::optional<Place>& interrupted);
+  absl::Status AwaitRegions(const Client& client) const;
   absl::Status Explained(const absl::Status& status) const;
   absl::Status FinishTables(LiveCatalog& catalog, const ClusterClock& clock, bool has_all_rows);
   RestoreWriter::Mode ChooseMode(const ClusterInfo& cluster) const;
   Generation with_empty_keyspaces() const;
 
   ObjectStore& store_;
-  const RestoreOptions& options_;
+  RestoreOptions options_;  // Connect settles the region.
   History history_;
   std::unique_ptr<Lease> lease_;  // nullptr: the repository takes no writes
   Manifest manifest_;
@@ -65,9 +73,20 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
   if (absl::Status status = Choose(); !status.ok()) return Explained(status);
   const absl::StatusOr<ClusterInfo> cluster = options_.cluster.Status();
   if (!cluster.ok()) return cluster.status();
-  absl::StatusOr<Client> client = Client::Connect(options_.cluster.OfClient());
-  absl::Status status = client.ok() ? Write(*cluster, *client) : client.status();
+  Bookmark bookmark(store_,
+                    PlaceName(cluster->cluster_id, HiddenIn(store_, IdOfSelection(options_.selection))));
+  const absl::StatusOr<std::optional<Place>> interrupted = bookmark.Load();
+  if (!interrupted.ok()) return interrupted.status();
+  if (bookmark.was_damaged()) {
+    options_.warn(
+        "the checkpoint of an interrupted restore is damaged, so this one begins again. Without --overwrite, "
+        "a key that was being written then may lack some of its siblings");
+  }
+  absl::StatusOr<Client> client = Connect(*cluster, *interrupted);
+  absl::Status status = client.ok() ? Write(*cluster, *client, bookmark, *interrupted) : client.status();
   if (!status.ok()) return Explained(status);
+  if (!options_.dry_run && SpansRegions(manifest_.generation, *cluster))
+    result_.crossed = AwaitRegions(*client);
   result_.generation = manifest_.generation;
   WarnOfCounts(options_, history_, result_);
   if (const std::string advice = AdoptionAdvice(store_, history_, cluster->cluster_id); !advice.empty())
@@ -157,7 +176,41 @@ absl::Status Restoring::Plan(const ClusterInfo& cluster, LiveCatalog& catalog, b
     if (std::ranges::count(cluster.keyspaces, keyspace.name, &KeyspaceInfo::name) == 0)
       result_.created_keyspaces.push_back(keyspace.name);
   }
-  return CheckKeyspaces(wanted, cluster);
+  const absl::Status fits = CheckKeyspaces(wanted, cluster);
+  return fits.ok() ? PlanCopies(cluster) : fits;
+}
+
+absl::Status Restoring::PlanCopies(const ClusterInfo& cluster) {
+  std::vector<SavedKeyspace*> keyspaces;
+  for (auto* const list : {&manifest_.generation.keyspaces, &tables_.empty_keyspaces}) {
+    for (SavedKeyspace& each : *list) keyspaces.push_back(&each);
+  }
+  const absl::StatusOr<std::vector<std::string>> warnings = ChooseCopies(cluster, options_.copies, keyspaces);
+  if (warnings.ok()) std::ranges::for_each(*warnings, options_.warn);
+  return warnings.status();
+}
+
+absl::StatusOr<Client> Restoring::Connect(const ClusterInfo& cluster,
+                                          const std::optional<Place>& interrupted) {
+  const bool was_begun = interrupted && interrupted->manifest == manifest_.identity;
+  const absl::StatusOr<std::string> region =
+      RegionOfRestore(options_.cluster, cluster, was_begun ? interrupted->region : "");
+  if (!region.ok()) return region.status();
+  options_.cluster.region = *region;
+  return Client::Connect(options_.cluster.OfClient());
+}
+
+absl::Status Restoring::AwaitRegions(const Client& client) const {
+  const auto pause = [this, begun = SteadyNow()] {
+    options_.progress(
+        "waiting for the other regions; seconds so far:", absl::ToInt64Seconds(SteadyNow() - begun), 0);
+    absl::SleepFor(absl::Seconds(1));
+    return SteadyNow() - begun;
+  };
+  return AwaitCrossing({.status = [this] { return options_.cluster.Status(); },
+                        .pause = pause,
+                        .clock_drift = absl::FromChrono(client.ClockDrift()),
+                        .limit = options_.wait.limit});
 }
 
 // A restore of `orders` is interrupted, and the nightly backup saves half of `orders`. The same command would
@@ -221,15 +274,7 @@ RestoreWriter::Mode Restoring::ChooseMode(const ClusterInfo& cluster) const {
 
 // Everything that can refuse the restore comes here, before anything is written. Returns where to begin.
 absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog& catalog,
-                                         Bookmark& bookmark) {
-  const absl::StatusOr<std::optional<Place>> loaded = bookmark.Load();
-  if (!loaded.ok()) return loaded.status();
-  if (bookmark.was_damaged()) {
-    options_.warn(
-        "the checkpoint of an interrupted restore is damaged, so this one begins again. Without --overwrite, "
-        "a key that was being written then may lack some of its siblings");
-  }
-  const std::optional<Place>& interrupted = *loaded;
+                                         const std::optional<Place>& interrupted) {
   absl::Status status = interrupted ? CheckIsNoBackupOfItself(cluster, *interrupted) : absl::OkStatus();
   const bool was_begun = interrupted && interrupted->manifest == manifest_.identity;
   if (status.ok()) status = Plan(cluster, catalog, was_begun && !interrupted->leftovers);
@@ -246,14 +291,14 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog
   }
   Place place = result_.resumed ? *interrupted : NewPlace(manifest_.identity, options_.overwrite);
   place.leftovers = !tables_.leftovers.empty();
+  place.region = options_.cluster.region;
   return place;
 }
 
-absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client) {
-  Bookmark bookmark(store_,
-                    PlaceName(cluster.cluster_id, HiddenIn(store_, IdOfSelection(options_.selection))));
+absl::Status Restoring::Write(const ClusterInfo& cluster, Client& client, Bookmark& bookmark,
+                              const std::optional<Place>& interrupted) {
   LiveCatalog catalog(client, options_.wait);
-  absl::StatusOr<Place> place = Prepare(cluster, catalog, bookmark);
+  absl::StatusOr<Place> place = Prepare(cluster, catalog, interrupted);
   if (!place.ok()) return place.status();
   const absl::StatusOr<ClusterClock> clock = ClusterClock::Ask(options_.cluster.Admin());
   if (!clock.ok()) return clock.status();

@@ -15,6 +15,7 @@ struct RestoreOptions {
   bool overwrite = false;     // keys that the cluster has
   bool skip_damaged = false;  // what can be read is restored, and the result names the rest
   bool dry_run = false;       // Changes neither the cluster nor the repository, and returns what it would do.
+  std::vector<CopiesInRegion> copies;  // For the keyspaces that it creates; see regions/copies.h.
   BusyWait wait;
   Progress progress = ShowNothing;
   std::function<void(const std::string& sentence)> warn = [](const std::string&) {};
@@ -34,6 +35,7 @@ struct RestoreResult {
   uint64_t bytes = 0;                 // of the chunks
   bool resumed = false;               // it went on where an earlier one was interrupted
   std::vector<DamagedRange> skipped;  // keys there may be missing, or have an older value
+  absl::Status crossed;  // An error: all keys are written, but other regions may still lack them.
 };
 
 // All selected chunks are verified first: nothing is written from a generation that is damaged, nor from one

@@ -200,7 +200,8 @@ void TablePlanner::PlanMissing(const Description& saved, Description target) {
                                       .n = target.replicas,
                                       .conflict = "last-write-wins",
                                       .strict = true,
-                                      .partition_until = {dynamodb::kEndOfPartition}}});
+                                      .partition_until = {dynamodb::kEndOfPartition},
+                                      .copies = Selected(saved.keyspace())->copies}});
   }
 
   // A backfill that was under way begins again, because its cursor is of the old keyspace.

@@ -17,24 +17,46 @@ NodeId IdOfNode(const std::string& text) {
 
 Coverage::Coverage(ClusterInfo cluster) : cluster_(std::move(cluster)), ring_(RingOf(cluster_)) {}
 
-// Fallbacks count towards W, too. While data moves, writes have also gone by a ring that is not known here.
-size_t Coverage::MostOnOneKey(const KeyspaceInfo& keyspace, const std::set<NodeId>& nodes) const {
-  if (cluster_.active_layouts > 1) return nodes.size();
-  const bool has_fallbacks = !keyspace.strict && keyspace.conflict != "linearizable";
-  const size_t holders = has_fallbacks ? Ring::kPreferencesMax : ReplicationOf(*ring_, keyspace).copies();
-  const auto counts = [&](MemberIndex member) { return nodes.contains(ring_->members()[member].id); };
+// Fallbacks count towards W, too, but each stands in for a replica of its own region.
+size_t Coverage::MostOnOneKey(const Replication& group, bool has_fallbacks,
+                              const std::vector<NodeId>& nodes) const {
+  const auto counts = [&](MemberIndex member) {
+    return std::ranges::binary_search(nodes, ring_->members()[member].id);
+  };
   size_t most = 0;
-  for (size_t arc = 0; arc < ring_->arc_count(); ++arc)
-    most = std::max<size_t>(most, std::ranges::count_if(ring_->PrimariesOfArc(arc, holders), counts));
+  for (size_t arc = 0; arc < ring_->arc_count(); ++arc) {
+    size_t here = 0;
+    for (const std::string& region : ring_->regions()) {
+      const size_t copies = group.CopiesIn(region);
+      const std::span<const MemberIndex> all = ring_->PreferencesIn(region, ring_->ArcEnd(arc));
+      here +=
+          std::min<size_t>(copies, std::ranges::count_if(has_fallbacks ? all : all.first(copies), counts));
+    }
+    most = std::max(most, here);
+  }
   return most;
 }
 
+// While data moves, writes have also gone by a ring that is not known here. REQUIRES: `nodes` are sorted.
+bool Coverage::MayBeQuorum(const KeyspaceInfo& keyspace, const std::vector<NodeId>& nodes,
+                           size_t leavers) const {
+  using enum Replication::Need;
+  const Replication::Need need = keyspace.conflict == "linearizable" ? kMajority : kWrite;
+  const bool has_fallbacks = !keyspace.strict && need == kWrite;
+  return std::ranges::any_of(ReplicationOf(*ring_, keyspace).Groups(), [&](const Replication& group) {
+    const size_t most =
+        cluster_.active_layouts > 1 ? nodes.size() : MostOnOneKey(group, has_fallbacks, nodes);
+    return most + leavers >= group.QuorumSize(need);
+  });
+}
+
 std::vector<std::string> Coverage::MayMissWrites(const std::set<std::string>& unread) const {
-  std::set<NodeId> silent;
+  std::vector<NodeId> silent;
   for (const NodeStatus& node : cluster_.nodes) {
     if (node.member && (unread.contains(node.id) || node.given_up || node.filling))
-      silent.insert(IdOfNode(node.id));
+      silent.push_back(IdOfNode(node.id));
   }
+  std::ranges::sort(silent);
   std::vector<std::string> names;
   // No backup reads a node that has left, and it may have confirmed any key.
   const size_t leavers = std::ranges::count_if(cluster_.leavers, [](const Leaver& each) {
@@ -42,10 +64,10 @@ std::vector<std::string> Coverage::MayMissWrites(const std::set<std::string>& un
   });
   if (silent.empty() && leavers == 0) return names;
   for (const KeyspaceInfo& keyspace : cluster_.keyspaces) {
-    using enum Replication::Need;
-    const Replication::Need need = keyspace.conflict == "linearizable" ? kMajority : kWrite;
-    if (!ring_.ok() ||
-        MostOnOneKey(keyspace, silent) + leavers >= ReplicationOf(*ring_, keyspace).QuorumSize(need))
+    const auto missed = [&](const KeyspaceInfo& each) {
+      return each.id == keyspace.id && MayBeQuorum(each, silent, leavers);
+    };
+    if (!ring_.ok() || missed(keyspace) || std::ranges::any_of(cluster_.other_keyspaces, missed))
       names.push_back(keyspace.name);
   }
   return names;

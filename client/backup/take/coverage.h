@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/backup/format/manifest_parts.h"
-#include "ring/ring.h"
+#include "ring/replication.h"
 
 namespace gyre::backup {
 
@@ -16,8 +16,9 @@ class Coverage {
  public:
   explicit Coverage(ClusterInfo cluster);
 
-  // The names of the keyspaces in which a write can be missed that W nodes have confirmed, if the members
-  // `unread` are not read. A member that was given up or that refills has lost its copies, and counts, too.
+  // The names of the keyspaces in which a write can be missed that W nodes of some group have confirmed, if
+  // the members `unread` are not read. A member that was given up or that refills has lost its copies, and
+  // counts, too.
   std::vector<std::string> MayMissWrites(const std::set<std::string>& unread) const;
 
   // The rows that the ring gives the node, ascending. All rows for one that is leaving.
@@ -28,7 +29,8 @@ class Coverage {
   Sample SampleOf(const std::string& node) const;
 
  private:
-  size_t MostOnOneKey(const KeyspaceInfo& keyspace, const std::set<NodeId>& nodes) const;
+  size_t MostOnOneKey(const Replication& group, bool has_fallbacks, const std::vector<NodeId>& nodes) const;
+  bool MayBeQuorum(const KeyspaceInfo& keyspace, const std::vector<NodeId>& nodes, size_t leavers) const;
 
   const ClusterInfo cluster_;
   const absl::StatusOr<Ring> ring_;

@@ -15,15 +15,20 @@ class Turns {
   struct Turn {
     std::unique_ptr<NodeBackup> stream;
     Coverage::Sample sample;
+    bool is_near = false;
   };
   Turns(std::vector<Turn> waiting, uint64_t rows, const Progress& progress)
-      : progress_(progress), rows_expected_(rows), waiting_(std::move(waiting)) {}
+      : progress_(progress),
+        rows_expected_(rows),
+        near_left_(std::ranges::count_if(waiting, &Turn::is_near)),
+        waiting_(std::move(waiting)) {}
 
   // Waits for the turn of any node. REQUIRES: one is left.
   Turn Begin() {
     const absl::MutexLock lock(&mutex_);
     for (;; one_ended_.Wait(&mutex_)) {
       for (auto next = waiting_.begin(); next != waiting_.end(); ++next) {
+        if (!next->is_near && near_left_ > 0) continue;
         if (!MayBeginReading(next->sample, begun_, ended_)) continue;
         Turn turn = std::move(*next);
         waiting_.erase(next);
@@ -41,6 +46,8 @@ class Turns {
   absl::Status End(const Turn& turn, absl::StatusOr<FetchedNode> node) {
     const absl::MutexLock lock(&mutex_);
     ended_ |= turn.sample;
+    // Distant replicas take turns, too, because they may hold keyspaces that the near ones lack.
+    if (turn.is_near && --near_left_ == 0) begun_ = ended_ = {};
     one_ended_.SignalAll();
     if (fetched_.ok() && !node.ok()) fetched_ = node.status();
     if (fetched_.ok()) fetched_->push_back(*std::move(node));
@@ -56,6 +63,7 @@ class Turns {
   const uint64_t rows_expected_;
   absl::Mutex mutex_;
   absl::CondVar one_ended_;
+  size_t near_left_ ABSL_GUARDED_BY(mutex_);
   std::vector<Turn> waiting_ ABSL_GUARDED_BY(mutex_);
   Coverage::Sample begun_ ABSL_GUARDED_BY(mutex_);
   Coverage::Sample ended_ ABSL_GUARDED_BY(mutex_);
@@ -72,7 +80,11 @@ absl::StatusOr<std::vector<FetchedNode>> FetchAll(NodeStreams streams, const Clu
   uint64_t rows = 0;
   for (const NodeStatus& node : cluster.nodes) rows += streams.contains(node.id) ? node.keys : 0;
   std::vector<Turns::Turn> waiting;
-  for (auto& [id, stream] : streams) waiting.push_back({std::move(stream), coverage.SampleOf(id)});
+  for (auto& [id, stream] : streams) {
+    const auto node = std::ranges::find(cluster.nodes, id, &NodeStatus::id);
+    const bool is_near = node != cluster.nodes.end() && node->region == options.cluster.region;
+    waiting.push_back({std::move(stream), coverage.SampleOf(id), is_near});
+  }
   Turns turns(std::move(waiting), rows, options.progress);
   const FetchInto into = {.manifest = manifest,
                           .index = index,

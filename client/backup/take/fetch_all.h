@@ -7,6 +7,7 @@
 namespace gyre::backup {
 
 // A stream that breaks is a result. Any other failure ends all. Each snapshot is released when it is read.
+// The region of `options` is read first, so that distant nodes send only the chunks that differ.
 absl::StatusOr<std::vector<FetchedNode>> FetchAll(NodeStreams streams, const ClusterInfo& cluster,
                                                   const Manifest& manifest, ChunkIndex& index,
                                                   const TakeOptions& options);

@@ -15,7 +15,7 @@ struct TakeOptions {
   ClusterAccess cluster;
   bool verify = false;            // all rows of the nodes are read, and all chunks that are used again
   std::set<std::string> without;  // members, by id, that are not read, whatever that misses
-  bool skip_down = false;         // so are those that stay away, if that misses no acknowledged write
+  bool skip_down = false;         // so are those that stay away, if no write is missed or a region is away
   // For a member that is away. Unset: the timeout of a call at the start, and five minutes later on.
   std::optional<std::chrono::milliseconds> wait;
   std::optional<bool> hold;  // unset: if the cluster has a linearizable keyspace

@@ -51,8 +51,26 @@ bool IsCalm(const ClusterInfo& then, const ClusterInfo& now) {
          });
 }
 
+// A region in which a node has failed, and no other is read. Empty if there is none, or no region is left.
+std::string AbsentRegion(const Moment& moment, const std::map<std::string, absl::Status>& failures) {
+  std::set<std::string> read;
+  for (const NodeStatus& node : moment.cluster.nodes) {
+    if (moment.nodes.contains(node.id)) read.insert(node.region);
+  }
+  for (const NodeStatus& node : moment.cluster.nodes) {
+    if (failures.contains(node.id) && !read.empty() && !read.contains(node.region)) return node.region;
+  }
+  return "";
+}
+
 absl::Status StaysAway(const std::string& node, const absl::Status& why,
-                       const std::vector<std::string>& missed) {
+                       const std::vector<std::string>& missed, const std::string& absent_region) {
+  if (!absent_region.empty()) {
+    return absl::UnavailableError(
+        "no member of region " + absent_region +
+        " answers; --skip-down backs up the other regions, which may miss acknowledged writes in " +
+        absl::StrJoin(missed, ", ") + ". The error was: " + std::string(why.message()));
+  }
   const std::string otherwise =
       missed.empty() ? " or with --skip-down; neither misses an acknowledged write"
                      : ", which may miss acknowledged writes in " + absl::StrJoin(missed, ", ");
@@ -126,9 +144,12 @@ SnapshotRounds::Step SnapshotRounds::OnConnected(absl::Time now,
     const std::vector<std::string> missed = attempt_.only_broken
                                                 ? MayMissWrites(next.left_out)
                                                 : Coverage(next.cluster).MayMissWrites(next.left_out);
-    const bool may_skip = options_.skip_down && attempt_.is_late && missed.empty() && !next.nodes.empty();
+    // While the west is away, the east has the only copies of its new writes. So it needs a backup most then.
+    if (!missed.empty() && next.absent_region.empty()) next.absent_region = AbsentRegion(next, failures);
+    const bool is_worth_it = missed.empty() || !next.absent_region.empty();
+    const bool may_skip = options_.skip_down && attempt_.is_late && is_worth_it && !next.nodes.empty();
     const auto& [id, why] = *failures.rbegin();
-    if (!may_skip) return RetryOrFail(now, StaysAway(id, why, missed));
+    if (!may_skip) return RetryOrFail(now, StaysAway(id, why, missed, next.absent_region));
   }
   attempt_.streams -= failures.size();
   if (!attempt_.only_broken) next.begun = now;

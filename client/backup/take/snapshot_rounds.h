@@ -27,6 +27,7 @@ struct Moment {
   uint64_t last_ms = 0;         // the cluster's time just after the last snapshot
   std::set<std::string> nodes;  // the members that have a snapshot
   std::set<std::string> left_out;
+  std::string absent_region;  // It was skipped whole, although that may miss writes.
   bool wants_hold = false;
   bool held = false;  // no node confirmed a write between the first snapshot and the last
 };

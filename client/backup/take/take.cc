@@ -130,6 +130,7 @@ class Taking {
  private:
   absl::Status Prepare(const ClusterInfo& cluster);
   absl::Status Fetch(SnapshotRounds& snapshots);
+  void NoteRegions(const ClusterInfo& cluster);
   absl::Status Finish(const SnapshotRounds& snapshots, const Lease& lease);
 
   ObjectStore& store_;
@@ -140,6 +141,7 @@ class Taking {
   ChunkIndex index_;
   std::map<std::string, FetchedNode> nodes_;  // by id
   PackList written_;
+  bool serves_old_release_ = false;
   bool met_damage_ = false;
   TakeResult result_;
 };
@@ -172,7 +174,8 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   generation.packed_apart = true;
   SetRetention(*history, options_.retention, generation, result_.warnings);
   generation.stops_old_prunes = OldPrunesWouldErase(*history, generation);
-  if (generation.stops_old_prunes && ServesOldRelease(*history)) {
+  serves_old_release_ = ServesOldRelease(*history);
+  if (generation.stops_old_prunes && serves_old_release_) {
     result_.warnings.emplace_back(
         "this repository now needs gyre 0.5 or later, because a prune by 0.4 would remove generations that "
         "have to stay");
@@ -217,6 +220,18 @@ absl::Status Taking::Fetch(SnapshotRounds& snapshots) {
   }
 }
 
+// Release 0.4 would ignore the copies, and restore into one region without a word. With one region `n` says
+// all.
+void Taking::NoteRegions(const ClusterInfo& cluster) {
+  Generation& generation = manifest_.generation;
+  if (cluster.regions.size() <= 1) {
+    for (SavedKeyspace& keyspace : generation.keyspaces) keyspace.copies.clear();
+  } else if (!std::exchange(generation.stops_old_prunes, true) && serves_old_release_) {
+    result_.warnings.emplace_back(
+        "this repository now needs gyre 0.5 or later, because 0.4 knows no regions");
+  }
+}
+
 absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease) {
   const Moment& moment = snapshots.moment();
   std::set<std::string> lossy;
@@ -227,6 +242,7 @@ absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease)
   Generation& generation = manifest_.generation;
   generation.held = moment.held;
   generation.keyspaces = KeyspacesOf(nodes_, missing_writes);
+  NoteRegions(moment.cluster);
   generation.left_out = {moment.left_out.begin(), moment.left_out.end()};
   for (const auto& [pack, bytes] : written_) generation.added_bytes += bytes;
   for (auto& [id, node] : nodes_) {
@@ -243,6 +259,7 @@ absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease)
   met_damage_ = absl::IsDataLoss(published.status());
   if (!published.ok()) return published.status();
   result_.generation = *std::move(published);
+  result_.absent_region = moment.absent_region;
   result_.wanted_hold = moment.wants_hold;
   for (const NodeStatus& node : moment.cluster.nodes) {
     if (node.member && node.given_up && !options_.without.contains(node.id))
@@ -256,6 +273,9 @@ absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease)
 
 absl::StatusOr<TakeResult> Take(ObjectStore& store, Members& members, const ClusterInfo& cluster,
                                 TakeOptions options) {
+  const absl::StatusOr<std::string> region = options.cluster.RegionIn(cluster);
+  if (!region.ok()) return region.status();
+  options.cluster.region = *region;
   for (;;) {
     Taking taking(store, members, options);
     absl::StatusOr<TakeResult> taken = taking.Run(cluster);

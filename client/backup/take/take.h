@@ -9,6 +9,7 @@ namespace gyre::backup {
 struct TakeResult {
   Generation generation;
   std::optional<uint64_t> previous_ms;  // the date of the generation before
+  std::string absent_region;  // `skip_down` has left it out, so the generation may lack acknowledged writes.
   bool wanted_hold = false;
   uint64_t chunks = 0;
   uint64_t reused = 0;                // of them, that were there before

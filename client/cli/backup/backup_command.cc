@@ -78,6 +78,42 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
   return warnings;
 }
 
+void PrintTaken(Session& session, const std::string& location, const NodeLabels& labels,
+                const backup::TakeResult& taken, const backup::PruneResult& pruned,
+                const std::vector<std::string>& warnings) {
+  const backup::Generation& generation = taken.generation;
+  if (session.json) {
+    return session.Print(Json{{"generation", generation.number},
+                              {"nodes", generation.nodes.size()},
+                              {"keys", generation.keys()},
+                              {"bytes", generation.bytes},
+                              {"added_bytes", generation.added_bytes},
+                              {"files", taken.chunks},
+                              {"reused", taken.reused},
+                              {"damaged", taken.damaged},
+                              {"unread", taken.unread},
+                              {"held", generation.held},
+                              {"left_out", generation.left_out},
+                              {"given_up", taken.given_up},
+                              {"mismatched", taken.mismatched},
+                              {"warnings", warnings},
+                              {"pruned", PruneJson(pruned)}});
+  }
+  if (session.terminal) {
+    session.PrintWrapped(absl::StrCat(
+        "Backed up ", HumanCount(generation.keys(), "key"), " from ",
+        HumanCount(generation.nodes.size(), "node"), " to ", location, " as generation ", generation.number,
+        ": ", HumanBytes(generation.bytes), ", ", HumanBytes(generation.added_bytes), " of it new."));
+  } else {
+    session.Print(absl::StrCat("backup of ", generation.nodes.size(), " nodes in ", location, ": ",
+                               generation.keys(), " keys, ", generation.bytes, " bytes, of which ",
+                               generation.added_bytes, " are new; it is generation ", generation.number));
+  }
+  for (const std::string& warning : warnings)
+    session.PrintWrapped(session.terminal ? labels.InText(warning) : warning);
+  PrintPruned(session, pruned, /*dry_run=*/false);
+}
+
 // A prune that fails is only a warning, because the backup is complete.
 void Backup(Session& session, const BackupFlags& flags) {
   const std::unique_ptr<backup::ObjectStore> store =
@@ -87,7 +123,6 @@ void Backup(Session& session, const BackupFlags& flags) {
   NodeLabels labels;
   const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags, labels);
   if (!taken.ok()) return session.Fail(taken.status(), Effect::kRead);
-  const backup::Generation& generation = taken->generation;
   std::vector<std::string> warnings = WarningsOf(*taken);
   absl::StatusOr<backup::PruneResult> pruned = backup::PruneResult();
   if (!flags.no_prune) pruned = backup::Prune(*store, {.now = absl::Now()});
@@ -104,37 +139,12 @@ void Backup(Session& session, const BackupFlags& flags) {
   for (const std::string& warning : store->warnings()) {
     if (session.json || std::ranges::count(shown, warning) == 0) warnings.push_back(warning);
   }
-  if (session.json) {
-    return session.Print(Json{{"generation", generation.number},
-                              {"nodes", generation.nodes.size()},
-                              {"keys", generation.keys()},
-                              {"bytes", generation.bytes},
-                              {"added_bytes", generation.added_bytes},
-                              {"files", taken->chunks},
-                              {"reused", taken->reused},
-                              {"damaged", taken->damaged},
-                              {"unread", taken->unread},
-                              {"held", generation.held},
-                              {"left_out", generation.left_out},
-                              {"given_up", taken->given_up},
-                              {"mismatched", taken->mismatched},
-                              {"warnings", warnings},
-                              {"pruned", PruneJson(*pruned)}});
-  }
-  if (session.terminal) {
-    session.PrintWrapped(absl::StrCat("Backed up ", HumanCount(generation.keys(), "key"), " from ",
-                                      HumanCount(generation.nodes.size(), "node"), " to ", flags.location,
-                                      " as generation ", generation.number, ": ",
-                                      HumanBytes(generation.bytes), ", ", HumanBytes(generation.added_bytes),
-                                      " of it new."));
-  } else {
-    session.Print(absl::StrCat("backup of ", generation.nodes.size(), " nodes in ", flags.location, ": ",
-                               generation.keys(), " keys, ", generation.bytes, " bytes, of which ",
-                               generation.added_bytes, " are new; it is generation ", generation.number));
-  }
-  for (const std::string& warning : warnings)
-    session.PrintWrapped(session.terminal ? labels.InText(warning) : warning);
-  PrintPruned(session, *pruned, /*dry_run=*/false);
+  PrintTaken(session, flags.location, labels, *taken, *pruned, warnings);
+  if (taken->absent_region.empty()) return;
+  session.FailHere(absl::UnavailableError(
+      absl::StrCat("generation ", taken->generation.number,
+                   " was stored, but only in part: it lacks the writes that had not crossed from region ",
+                   taken->absent_region, ". Take another backup when that region is back")));
 }
 
 }  // namespace
@@ -150,7 +160,8 @@ void AddBackupCommand(CLI::App& cluster, Session& session) {
       ->type_name("NODE")
       ->transform(NodeName());
   command.add_flag("--skip-down", options.skip_down,
-                   "Skip nodes that stay down, if no acknowledged write can be missed");
+                   "Skip nodes that stay down, if no acknowledged write can be missed. If a whole region is "
+                   "down, back up the rest, and exit with 1");
   AddDuration(command, "--wait", flags->wait_ms,
               "How long to wait for a node that is down (default: --timeout at the start, then 5m)");
   command.add_flag("--verify", options.verify,

@@ -9,7 +9,7 @@
 namespace gyre::cli {
 
 backup::ClusterAccess AccessOf(const Session& session) {
-  return {session.endpoints, session.timeout, session.tls};
+  return {session.endpoints, session.timeout, session.tls, session.region};
 }
 
 backup::Progress ShowOn(ProgressLine& line) {

@@ -4,6 +4,7 @@
 #include <absl/strings/str_join.h>
 #include <memory>
 
+#include "client/admin/cluster_ring.h"
 #include "client/backup/restore/restore.h"
 #include "client/cli/backup/common.h"
 #include "client/cli/base/help.h"
@@ -117,10 +118,23 @@ void Restore(Session& session, const std::string& location, const PassphraseFlag
   } else {
     PrintRestored(session, options, location, *restored);
   }
+  if (!restored->crossed.ok()) session.FailHere(restored->crossed);
   if (restored->skipped.empty()) return;
   session.FailHere(absl::DataLossError(
       "keys in the ranges that were skipped may be missing or outdated. A restore of another generation adds "
       "those that it has, also keys that were deleted in between"));
+}
+
+void AddCopiesToRestore(CLI::App& command, backup::RestoreOptions& options) {
+  const auto take = [&options](const std::string& text) {
+    const absl::StatusOr<std::vector<RegionCopies>> copies = ParseCopies(text);
+    if (!copies.ok()) throw CLI::ValidationError("--copies", std::string(copies.status().message()));
+    options.copies = SdkCopiesOf(*copies);
+  };
+  command
+      .add_option_function<std::string>(
+          "--copies", take, "Create missing keyspaces with these copies (default: as in the backup)")
+      ->type_name("REGION=N,...");
 }
 
 }  // namespace
@@ -171,9 +185,11 @@ void AddRestoreCommand(CLI::App& cluster, Session& session) {
                    "Restore keys without their expiry, also those that have expired since the backup");
   command.add_flag("--dry-run", options->dry_run,
                    "Only count the keys that would be written, and those that differ");
+  AddCopiesToRestore(command, *options);
   const auto wait_ms = std::make_shared<std::optional<uint64_t>>();
   AddDuration(command, "--wait", *wait_ms,
-              "How long to wait while the cluster is too busy for any key (default: 5m)");
+              "How long to wait while the cluster is too busy for any key, or no key reaches another region "
+              "(default: 5m)");
   command.add_flag("--overwrite", options->overwrite, "Also replace keys that exist in the cluster");
   command.add_flag("--skip-damaged", options->skip_damaged,
                    "Continue past damage in the backup, list it, and exit with 1");

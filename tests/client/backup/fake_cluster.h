@@ -1,4 +1,4 @@
-// A cluster of one node in memory, on which the real Take runs.
+// A cluster in memory, with one node in each region, on which the real Take runs.
 #pragma once
 
 #include <deque>
@@ -16,6 +16,8 @@ class FakeCluster final : public Members {
   };
   std::map<uint32_t, Keyspace> keyspaces;  // by id
   uint64_t now_ms = kNow;
+  std::vector<std::string> regions = {""};
+  std::vector<std::string> read;  // With two regions: the nodes in the order in which they were read.
 
   explicit FakeCluster(uint64_t id) : id_(id) {}
 
@@ -25,15 +27,22 @@ class FakeCluster final : public Members {
 
   absl::StatusOr<ClusterInfo> Status() override {
     ClusterInfo cluster = {.cluster_id = id_, .active_layouts = 1};
-    cluster.nodes.push_back({.id = HexOf(1), .weight = 1, .member = true, .tokens = {1}});
+    std::vector<CopiesInRegion> copies;
+    for (uint64_t i = 1; i <= regions.size(); ++i) {
+      const std::string& region = regions[i - 1];
+      cluster.nodes.push_back({.id = HexOf(i), .weight = 1, .member = true, .tokens = {i}, .region = region});
+      if (!region.empty()) copies.push_back({cluster.regions.emplace_back(region), 1});
+    }
     for (const auto& [id, each] : keyspaces)
-      cluster.keyspaces.push_back({.id = id, .name = each.name, .n = 1});
+      cluster.keyspaces.push_back(
+          {.id = id, .name = each.name, .n = 1, .copies = copies, .local_quorums = copies.size() > 1});
     return cluster;
   }
   uint64_t NowMs() const override { return now_ms; }
   absl::StatusOr<std::unique_ptr<NodeBackup>> Connect(const NodeStatus& node,
                                                       uint32_t /*chunk_rows*/) override {
     auto stream = std::make_unique<Stream>();
+    if (regions.size() == 2) stream->read = &read;
     stream->snapshot = {.node = node.id, .cluster_id = id_, .keyspaces = Status()->keyspaces};
     for (const auto& [id, keyspace] : keyspaces) {
       std::map<uint8_t, KeyRecords> by_token;
@@ -54,7 +63,10 @@ class FakeCluster final : public Members {
     absl::Status SkipKnown(std::span<const std::string> /*sha256*/) override { return {}; }
     absl::Status SkipUnchanged(std::span<const BackupMark> /*marks*/) override { return {}; }
     absl::StatusOr<bool> Next(BackupChunk& chunk) override {
-      if (chunks.empty()) return false;
+      if (chunks.empty()) {
+        if (read != nullptr) read->push_back(snapshot.node);
+        return false;
+      }
       chunk = {.sha256 = Sha256(chunks.front()), .content = chunks.front()};
       chunks.pop_front();
       return true;
@@ -62,6 +74,7 @@ class FakeCluster final : public Members {
     const std::vector<BackupMismatch>& mismatches() const override { return none; }
     void Cancel() override {}
 
+    std::vector<std::string>* read = nullptr;
     BackupHead snapshot;
     std::deque<std::string> chunks;
     std::vector<BackupMismatch> none;

@@ -106,6 +106,24 @@ TEST_F(BackupRounds, AWriteQuorumIsNeverSkipped) {
   EXPECT_THAT(message, HasSubstr("may miss acknowledged writes in carts"));
 }
 
+TEST_F(BackupRounds, OnlyAWholeRegionIsSkippedAlthoughThatMissesWrites) {
+  const auto take = [](std::string_view stopped, bool skip_down) {
+    RoundsWorld world;
+    for (size_t i = 0; i < 5; ++i) world.cluster.nodes[i].region = i < 2 ? "east" : "west";
+    world.cluster.keyspaces[0].copies = {{"east", 2}, {"west", 3}};
+    world.cluster.keyspaces[0].local_quorums = true;
+    world.options.skip_down = skip_down;
+    world.Stop(stopped);
+    const std::string trace = world.Take();
+    return trace + " " + world.rounds.moment().absent_region + world.message;
+  };
+  EXPECT_EQ(take("345", true), "12 west");
+  EXPECT_EQ(take("2345", true), "1 west");
+  EXPECT_EQ(take("25", true), "134 ");
+  EXPECT_THAT(take("45", true), testing::StartsWith("UNAVAILABLE node"));
+  EXPECT_THAT(take("345", false), HasSubstr("no member of region west answers; --skip-down"));
+}
+
 TEST_F(BackupRounds, NamedAndDeadMembersAreLeftOutWhateverThatMisses) {
   options.without = Ids("1");
   cluster.nodes[4].given_up = true;
