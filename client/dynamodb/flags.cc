@@ -59,6 +59,8 @@ void Describe(CLI::App& app, Flags& flags) {
          flags.endpoints = absl::StrSplit(given, ',', absl::SkipEmpty());
          return !flags.endpoints.empty();
        });
+  text("--region", "NAME", "The cluster's region that gets all calls. Default: the first that answers.",
+       [&flags](const std::string& given) { return !(flags.region = given).empty(); });
   file("--ca", flags.cluster_tls.ca, "The CA certificate of a cluster that uses TLS.");
   file("--cert", flags.cluster_tls.certificate, "The gateway's certificate as a client of that cluster.");
   file("--key", flags.cluster_tls.key, "The private key for --cert.");
@@ -71,7 +73,8 @@ void Describe(CLI::App& app, Flags& flags) {
   app.add_flag("--allow-insecure", flags.allow_insecure,
                "Listen beyond loopback although access keys or HTTPS are missing.");
   number("--replicas", flags.replicas, 1, 8,
-         "Replicas of the tables that this gateway creates, 1 to 8. Default: 3.");
+         "Replicas of the tables that this gateway creates, 1 to 8. Default: 3. With regions, tables get the "
+         "catalog's copies.");
   number("--stream-shards", flags.stream_shards, 1, 64,
          "Shards of the streams that this gateway creates, 1 to 64. Default: 4.");
   number("--threads", flags.threads, 1, 64,

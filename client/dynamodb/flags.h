@@ -13,6 +13,7 @@ namespace gyre::dynamodb {
 
 struct Flags {
   std::vector<std::string> endpoints = {"127.0.0.1:7400"};
+  std::string region;
   TlsFiles cluster_tls;
   std::string host = "127.0.0.1";
   uint16_t port = 8000;

@@ -56,7 +56,8 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
 absl::StatusOr<Cluster> ClusterOf(const Flags& flags) {
   const std::optional<TlsFiles> tls =
       flags.cluster_tls.ca.empty() ? std::nullopt : std::optional(flags.cluster_tls);
-  absl::StatusOr<Client> client = Client::Connect({.endpoints = flags.endpoints, .tls = tls});
+  absl::StatusOr<Client> client =
+      Client::Connect({.endpoints = flags.endpoints, .tls = tls, .region = flags.region});
   if (!client.ok()) return client.status();
   const auto admin = std::make_shared<AdminClient>(flags.endpoints, kAdminTimeout, tls);
   return Cluster{

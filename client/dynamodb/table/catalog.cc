@@ -99,9 +99,8 @@ void Catalog::Open(const std::string& name) {
                 Join("the cluster has a keyspace ", name,
                      " that gyre-dynamodb did not create; move its keys elsewhere, and drop it"));
   }
-  const absl::Status created = cluster_.create_keyspace(
-      {.name = name, .n = cluster_.replicas, .conflict = "linearizable", .partition_until = "/"});
-  if (!created.ok() && !absl::IsAlreadyExists(created)) throw ErrorOf(created);
+  CreateKeyspace(cluster_, {.name = name, .conflict = "linearizable", .partition_until = "/"},
+                 cluster_.replicas);
 }
 
 void Catalog::Measure() {

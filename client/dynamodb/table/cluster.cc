@@ -33,6 +33,15 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
   return {kUnavailable, "The cluster cannot serve this request now; nothing was changed." + said};
 }
 
+void CreateKeyspace(Cluster& cluster, KeyspaceInfo keyspace, uint32_t n) {
+  keyspace.n = n;
+  for (const KeyspaceInfo& each : OrThrow(cluster.keyspaces())) {
+    if (each.name == kCatalogKeyspace) keyspace.copies = each.copies;
+  }
+  const absl::Status status = cluster.create_keyspace(keyspace);
+  if (!status.ok() && !absl::IsAlreadyExists(status)) throw ErrorOf(status);
+}
+
 std::function<void(Failure)> AfterAll(size_t count, std::function<void(Failure)> done) {
   struct Waiting {
     size_t left;

@@ -53,6 +53,10 @@ struct Cluster {
 // item or of a description.
 Error ErrorOf(const absl::Status& status, bool may_have_written = false);
 
+// Creates the keyspace unless it exists. With regions it gets the catalog's copies in place of `n`, because
+// transactions make a table no safer than the catalog. Blocks, and throws Error.
+void CreateKeyspace(Cluster& cluster, KeyspaceInfo keyspace, uint32_t n);
+
 // The value, or else it throws.
 template <typename T>
 T OrThrow(absl::StatusOr<T> result) {

@@ -10,13 +10,6 @@
 namespace gyre::dynamodb {
 namespace {
 
-void CreateKeyspace(Cluster& cluster, KeyspaceInfo keyspace, uint32_t replicas) {
-  keyspace.n = replicas;
-  if (const absl::Status status = cluster.create_keyspace(keyspace);
-      !status.ok() && !absl::IsAlreadyExists(status))
-    throw ErrorOf(status);
-}
-
 void DropKeyspace(Cluster& cluster, const std::string& name) {
   if (const absl::Status status = cluster.drop_keyspace(name); !status.ok() && !absl::IsNotFound(status))
     throw ErrorOf(status);

@@ -229,6 +229,21 @@ TEST_F(DynamoDbTables, AnotherFrontFinishesATableThatCouldNotBeMadeAtOnce) {
   EXPECT_THAT(keyspaces, ElementsAre("dynamodb"));
 }
 
+TEST_F(DynamoDbTables, ATableItsIndexAndTheStreamsGetTheCatalogsCopies) {
+  const std::vector<CopiesInRegion> copies = {{"west", 2}, {"east", 2}, {"north", 1}};
+  a.cluster.keyspaces = [&] {
+    return std::vector<KeyspaceInfo>{{.name = kCatalogKeyspace, .copies = copies}};
+  };
+  int created = 0;
+  a.cluster.create_keyspace = [&](const KeyspaceInfo& keyspace) {
+    created += keyspace.copies == copies && !keyspace.local_quorums ? 1 : 0;
+    return Create(keyspace);
+  };
+  CreateTable(true);
+  a.catalog.Open(kStreamsKeyspace);
+  EXPECT_EQ(created, 3);
+}
+
 TEST_F(DynamoDbTables, WhatIsNotSupportedIsRefused) {
   CreateTable(false);
   EXPECT_THAT(a.Start("UpdateTable", "'SSESpecification':{'SSEType':'KMS'}").get().body,
