@@ -58,6 +58,9 @@ class ClusterState {
     std::string progress;
     std::vector<NodeId> awaited;
     bool taking_over = false;
+    std::string formation_obstacle = {};  // empty once the cluster has formed
+    bool stop_claimed = false;
+    uint64_t stop_claims_expired = 0;
   };
   Standing standing() const {
     absl::MutexLock lock(&mutex_);

@@ -56,6 +56,13 @@ void ControlThread::Change(LayoutChange::What what, Micros timeout, Done done) {
   inbox_.Push(ChangeWanted{std::move(change), timeout, std::move(done)});
 }
 
+void ControlThread::AskAboutStop(StopRequest request, Done done) {
+  if (inbox_.size() >= kWaitingMax)
+    return done(
+        absl::ResourceExhaustedError("this node is behind with its gossip: ask again, or check its disk"));
+  inbox_.Push(StopWanted{std::move(request), std::move(done)});
+}
+
 void ControlThread::Stop() {
   stopping_.Set();
   inbox_.Close();
@@ -83,7 +90,10 @@ void ControlThread::Loop() {
     state_.SetSteps(membership_->steps());
     state_.SetStanding({.progress = membership_->progress(),
                         .awaited = membership_->awaited(),
-                        .taking_over = membership_->taking_over()});
+                        .taking_over = membership_->taking_over(),
+                        .formation_obstacle = membership_->view() ? "" : membership_->obstacle(),
+                        .stop_claimed = !membership_->stop_claim().holder().empty(),
+                        .stop_claims_expired = membership_->stop_claim().expired()});
     state_.SetHeard(HeardOf(*membership_));
     hooks_.known(membership_->known(), membership_->detector().suspects());
   }
@@ -94,7 +104,15 @@ void ControlThread::Loop() {
 
 void ControlThread::Step(Now now, Item item) {
   if (const auto* message = std::get_if<control::Message>(&item)) {
+    if (std::holds_alternative<control::StopQuestion>(message->body)) {
+      membership_->SetFacts(hooks_.facts());
+      membership_->SetPresence(hooks_.presence());
+    }
     membership_->Step(now, *message, out_);
+  } else if (auto* stop = std::get_if<StopWanted>(&item)) {
+    stop->request.ticket = next_ticket_++;
+    waiting_[stop->request.ticket] = std::move(stop->done);
+    membership_->AskAboutStop(now, std::move(stop->request), out_);
   } else if (auto* wanted = std::get_if<ChangeWanted>(&item)) {
     wanted->change.ticket = next_ticket_++;
     wanted->change.deadline = now.steady + wanted->timeout;
@@ -162,6 +180,7 @@ void ControlThread::Carry(MembershipOutbox& out) {
     }
     waiting_.erase(waiting);
   }
+  if (!membership_->removed().empty()) hooks_.has_left();
   if (!out.removed.empty()) hooks_.removed(out.removed);
   if (out.outlived != 0) hooks_.outlived(out.outlived);
   if (!out.older_copy.empty()) hooks_.older_copy(out.older_copy);

@@ -34,9 +34,12 @@ class ControlThread {
     // After every round: who there is, and (sorted by id) who of the members is suspected.
     std::function<void(const ClusterState::Known& known, const std::vector<NodeId>& suspects)> known;
     std::function<NodeFactsValue()> facts;  // what this node says of itself
+    std::function<Presence()> presence;     // what it tells a member that wants to stop
     std::function<void(const std::string& sentence)> log;
     std::function<void(const std::string& sentence)> warn;
     std::function<void(const std::string& sentence)> removed;  // this node must end, and why; called once
+    // Called again and again once this node was given up, or has handed over. It need not end.
+    std::function<void()> has_left = [] {};
     std::function<void(uint64_t generation)>
         outlived;  // MembershipOutbox::outlived, each time that it is said
     std::function<void(const std::string& how)> older_copy;  // MembershipOutbox::older_copy, the same
@@ -58,6 +61,9 @@ class ControlThread {
   // why not. A change of a keyspace is told as LayoutChange::until_known says.
   using Done = std::function<void(absl::StatusOr<std::shared_ptr<const View>>)>;
   void Change(LayoutChange::What what, Micros timeout, Done done);
+  // The same for a claim or its release; errors as of StopClaim::Ask. While too many inputs wait, `done` is
+  // called at once, with RESOURCE_EXHAUSTED.
+  void AskAboutStop(StopRequest request, Done done);
 
   // Idempotent. Changes under way are answered with UNKNOWN.
   void Stop();
@@ -76,7 +82,11 @@ class ControlThread {
     Micros timeout;
     Done done;
   };
-  using Item = std::variant<control::Message, ChangeWanted, LayoutWantedFrom>;
+  struct StopWanted {
+    StopRequest request;
+    Done done;
+  };
+  using Item = std::variant<control::Message, ChangeWanted, StopWanted, LayoutWantedFrom>;
 
   void Loop();
   void Step(Now now, Item item);

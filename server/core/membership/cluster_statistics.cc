@@ -38,6 +38,8 @@ ClusterStatistics StatisticsFrom(const Layouts& layouts, const std::map<NodeId, 
                       .rebuilds_next = facts.rebuilds_next,
                       .awaited_rebuilds = facts.awaited_rebuilds,
                       .asks_for_consent = AsksForConsent(facts.rebuild_obstacle)};
+    statistics[id].stop_claimed = sight.up && !facts.stop_claimed_by.empty();
+    statistics[id].machine = info.machine;
   }
   for (const control::MemberStep& step : steps) {
     if (const auto found = statistics.find(step.node); found != statistics.end())

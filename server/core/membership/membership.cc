@@ -20,7 +20,8 @@ Membership::Membership(const Config& config, const Persisted& persisted, absl::S
       store_(known_, config.filling, config.restarted),
       succession_(known_, post_, config.bootstrap_expect, config.cluster_id),
       upkeep_(known_, take_over_, votes_, proposals_, config.auto_join),
-      gossip_(known_, post_, random_, votes_, departure_, leavers_, config.seeds, config.bootstrap_expect) {
+      gossip_(known_, post_, random_, votes_, departure_, leavers_, config.seeds, config.bootstrap_expect),
+      stop_claim_(known_, post_, departure_, gossip_.facts(), config.random_seed) {
   assert(config.bootstrap_expect >= 1);
   *status = succession_.Load(persisted, config.filling);
   if (!status->ok()) return;
@@ -31,6 +32,7 @@ Membership::Membership(const Config& config, const Persisted& persisted, absl::S
   status->Update(take_over_.Load(persisted));
   status->Update(departure_.Load(persisted));
   belonging_.Doubt();
+  machines_.Update();
   handed_out_ = layouts().stamp;
 }
 
@@ -58,17 +60,24 @@ void Membership::Change(Now now, LayoutChange change, MembershipOutbox& out) {
   Settle(now, out);
 }
 
+void Membership::AskAboutStop(Now now, StopRequest request, MembershipOutbox& out) {
+  stop_claim_.Ask(now, std::move(request), out);
+  StopsAsOlderCopy(out);
+}
+
 void Membership::Tick(Now now, MembershipOutbox& out) {
   moves_at_ = now.steady + kLookAtMoves;
   if (StopsAsOlderCopy(out)) return;
   proposals_.Expire(now, out);
   belonging_.Tick(now, out);
+  stop_claim_.Tick(now, out);
   if (now.steady >= gossip_.next_round()) {
-    gossip_.Round(now, belonging_.Asks(now), out);
+    gossip_.Round(now, belonging_.Asks(now), stop_claim_.holder(), out);
     if (!view()) succession_.TellPromise(out);
     gossip_.GreetSeeds(now, out);
     upkeep_.Round(now, out);
     layout_check_.Round();
+    machines_.Round(out);
     take_over_.Round(now, out);
     store_.WarnOfIgnoredSettings(out);
   }
@@ -101,6 +110,8 @@ void Membership::Receive(Now now, control::Peer from, const control::Body& body,
                  [&](const control::Accepted& vote) {
                    Adopt(now, proposals_.Receive(now, from.id, vote, out), out);
                  },
+                 [&](const control::StopQuestion& question) { stop_claim_.Receive(from, question, out); },
+                 [&](const control::StopAnswer& answer) { stop_claim_.Receive(now, from.id, answer, out); },
                  [&](const control::TakeOverProposal& proposal) { take_over_.Receive(from, proposal, out); },
                  [&](const control::TakeOverPromise& promise) {
                    if (!take_over_.Receive(now, promise, out)) return;
@@ -156,6 +167,7 @@ void Membership::Settle(Now now, MembershipOutbox& out) {
   store_.Check();
   if (StopsAsOlderCopy(out)) return;
   if (departure_.Notice(now, out)) gossip_.TellThatAllIsHandedOver(now, out);
+  machines_.Update();
   if (std::exchange(handed_out_, layouts().stamp) != layouts().stamp) out.new_layouts = layouts();
 }
 
@@ -211,6 +223,7 @@ bool Membership::StopsAsOlderCopy(MembershipOutbox& out) {
     out.answers.push_back({answer.ticket, unknown, nullptr});
   proposals_.AnswerAll(unknown, out);
   take_over_.Answer(unknown, out);
+  stop_claim_.Refuse(unknown, out);
   return true;
 }
 

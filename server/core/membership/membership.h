@@ -18,11 +18,13 @@
 #include <vector>
 
 #include "server/core/membership/agreement/proposals.h"
+#include "server/core/membership/agreement/stop_claim.h"
 #include "server/core/membership/agreement/upkeep.h"
 #include "server/core/membership/gossip/gossip.h"
 #include "server/core/membership/gossip/message_filter.h"
 #include "server/core/membership/lifecycle/belonging.h"
 #include "server/core/membership/lifecycle/layout_check.h"
+#include "server/core/membership/lifecycle/machine_watch.h"
 
 namespace gyre {
 
@@ -55,6 +57,8 @@ class Membership {
   // it cannot be made. UNAVAILABLE: nothing was changed. UNKNOWN: it may yet take effect. RESOURCE_EXHAUSTED:
   // too many changes wait.
   void Change(Now now, LayoutChange change, MembershipOutbox& out);
+  // Answered as StopClaim::Ask says.
+  void AskAboutStop(Now now, StopRequest request, MembershipOutbox& out);
   void Tick(Now now, MembershipOutbox& out);  // gossip, retries, deadlines, steps
   Micros next_deadline() const;               // when Tick has something to do
   // The lane heard that `peer` knows more of the layouts.
@@ -64,6 +68,8 @@ class Membership {
     gossip_.SetFacts(std::move(facts));
   }                                                            // layout_epoch is filled in here
   void SetLaneSteps(LaneSteps steps) { known_.lane = steps; }  // looked at by the next Step or Tick
+  // This and the facts must be current when a StopQuestion is stepped.
+  void SetPresence(Presence presence) { stop_claim_.SetPresence(std::move(presence)); }
 
   // The newest active layout, or nullptr before the cluster has formed (or this node has heard of it).
   const std::shared_ptr<const View>& view() const { return known_.moves.view(); }
@@ -80,6 +86,7 @@ class Membership {
   std::string removed() const { return departure_.removed(); }
   // This node has left, and may be stopped.
   bool may_be_stopped() const { return departure_.may_be_stopped(); }
+  const StopClaim& stop_claim() const { return stop_claim_; }
   // All nodes heard of, by id, this one included; remembered over restarts.
   const std::map<NodeId, NodeInfoValue>& known() const { return known_.book.nodes(); }
   // When a node was last heard of (a heartbeat newer than before); nullopt: never in this life.
@@ -112,6 +119,7 @@ class Membership {
   LayoutCheck layout_check_{known_};
   Departure departure_{known_};
   LeaverWatch leavers_{known_};
+  MachineWatch machines_{known_};
 
   Succession succession_;
   TakeOver take_over_{known_, post_, random_, succession_};
@@ -122,6 +130,7 @@ class Membership {
 
   Gossip gossip_;
   MessageFilter filter_{known_, post_, succession_, take_over_, votes_};
+  StopClaim stop_claim_;
 
   uint64_t handed_out_ = 0;  // the stamp of the layouts that were last handed out
   Micros moves_at_;          // when to look at the lane's steps

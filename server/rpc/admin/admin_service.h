@@ -57,6 +57,13 @@ class AdminService : public v1::Admin::CallbackService {
                                    v1::GiveUpReply* reply) override;
   grpc::ServerUnaryReactor* TakeOver(grpc::CallbackServerContext* context, const v1::TakeOverRequest* request,
                                      v1::GiveUpReply* reply) override;
+  // admin_service_stops.cc
+  grpc::ServerUnaryReactor* ClaimStop(grpc::CallbackServerContext* context,
+                                      const v1::ClaimStopRequest* request,
+                                      v1::ClaimStopReply* reply) override;
+  grpc::ServerUnaryReactor* ReleaseStop(grpc::CallbackServerContext* context,
+                                        const v1::ReleaseStopRequest* request,
+                                        v1::ReleaseStopReply* reply) override;
   // admin_service.cc
   grpc::ServerUnaryReactor* Digests(grpc::CallbackServerContext* context, const v1::DigestsRequest* request,
                                     v1::DigestsReply* reply) override;

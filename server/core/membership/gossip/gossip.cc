@@ -43,6 +43,11 @@ absl::Status Gossip::Load(const Persisted& persisted) {
     for (const auto& [node, name] : names) known_.book.RememberName(node, name);
     return true;
   }));
+  status.Update(
+      LoadOne(persisted, "machines", DecodeMachines, [&](const std::map<NodeId, std::string>& machines) {
+        known_.book.RememberMachines(machines);
+        return true;
+      }));
   return status;
 }
 
@@ -89,7 +94,7 @@ control::Hello Gossip::HelloWith(std::vector<NodeInfoValue> known, bool answer_w
           .accepted_nothing = votes_.AcceptedNothing()};
 }
 
-void Gossip::Round(Now now, bool answer_wanted, MembershipOutbox& out) {
+void Gossip::Round(Now now, bool answer_wanted, const std::string& stop_claimed_by, MembershipOutbox& out) {
   round_at_ = now.steady + (known_.view() ? FailureDetector::kRound : kGreetEvery);
   facts_.layout_epoch = known_.epoch();
   facts_.layout_vote_lost = known_.view() && known_.IsVoter() && votes_.Abstains();
@@ -97,11 +102,15 @@ void Gossip::Round(Now now, bool answer_wanted, MembershipOutbox& out) {
       !std::ranges::binary_search(known_.view()->layout.removed, known_.self()))
     facts_.dropping = known_.lane.holds_data;
   if (known_.HasLeft(known_.self())) facts_.dropping = !departure_.handed_over();
+  facts_.stop_claimed_by = stop_claimed_by;
+  const bool claim_changed = known_.book.self().facts.stop_claimed_by != stop_claimed_by;
   known_.book.Beat(now.steady, facts_);
   leavers_.Round(now, out);
   if (known_.book.TakeChanged()) PersistBook(out);
   if (known_.view()) {
     TellSome(now, answer_wanted, out);
+    // Plans and can-restart go by this fact, so all nodes get it at once.
+    if (claim_changed) post_.SendToAllOthers(SmallHello(/*answer_wanted=*/false), out);
   } else {
     post_.SendToAllOthers(MakeHello(/*answer_wanted=*/false), out);
   }
@@ -111,11 +120,15 @@ void Gossip::PersistBook(MembershipOutbox& out) const {
   std::vector<NodeInfoValue> nodes;
   std::map<NodeId, std::string> versions;
   std::map<NodeId, std::string> names;
+  std::map<NodeId, std::string> machines;
   for (const auto& [id, info] : known_.book.nodes()) {
     nodes.push_back(info);
     versions.emplace(id, info.facts.version);
     if (!info.name.empty()) names.emplace(id, info.name);
+    if (!info.machine.name.empty()) machines.emplace(id, info.machine.name);
   }
+  if (!machines.empty())
+    out.persists.push_back({MembershipKey("machines"), EncodeMachines(machines), /*decision=*/false});
   if (!names.empty())
     out.persists.push_back({MembershipKey("names"), EncodeNames(names), /*decision=*/false});
   out.persists.push_back({MembershipKey("versions"), EncodeVersions(versions), /*decision=*/false});
@@ -205,6 +218,7 @@ void Gossip::Merge(Now now, const control::Hello& hello, MembershipOutbox& out) 
     known_.book.Merge(now.steady, hello.known[i], /*forming=*/!known_.view(),
                       /*stale_counts=*/hello.brief && i > 0);
   }
+  known_.book.HeardOfMachine(sender);
   known_.detector.Heard(now.steady,
                         {.node = sender.id, .generation = sender.generation, .heartbeat = sender.heartbeat});
   const size_t beats = std::min(hello.beats.size(), control::Hello::kBeatsMax);

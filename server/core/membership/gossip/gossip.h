@@ -38,9 +38,10 @@ class Gossip {
   absl::Status Load(const Persisted& persisted);
 
   void SetFacts(NodeFactsValue facts) { facts_ = std::move(facts); }
+  const NodeFactsValue& facts() const { return facts_; }
 
   // One round. `answer_wanted`: the members that are told shall answer at once.
-  void Round(Now now, bool answer_wanted, MembershipOutbox& out);
+  void Round(Now now, bool answer_wanted, const std::string& stop_claimed_by, MembershipOutbox& out);
   Micros next_round() const { return round_at_; }
   // Says hello to the seeds that no known node answers for, once a second.
   void GreetSeeds(Now now, MembershipOutbox& out);

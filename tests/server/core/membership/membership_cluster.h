@@ -120,7 +120,15 @@ class MembershipCluster {
     Change(i, ticket, time, std::move(what));
     return ticket;
   }
-  bool until_known = false;  // of the changes that are asked for
+  uint64_t AskAboutStop(int i, StopRequest request) {
+    request.ticket = ++tickets_;
+    MembershipOutbox out;
+    nodes_[i].membership->AskAboutStop(now_both(), std::move(request), out);
+    Deliver(i, out);
+    return tickets_;
+  }
+  int64_t wall_error_ms = 0;  // of the time of day that running nodes are told
+  bool until_known = false;   // of the changes that are asked for
   static std::string NameOf(uint64_t ticket) { return "k" + std::to_string(ticket); }
   const absl::Status* AnswerTo(uint64_t ticket) const {
     const auto found = answers_.find(ticket);
@@ -211,7 +219,7 @@ class MembershipCluster {
   };
 
   uint64_t WallMs() const { return 1'700'000'000'000 + static_cast<uint64_t>(now_.value / 1000); }
-  Now now_both() const { return {now_, WallMs()}; }
+  Now now_both() const { return {now_, WallMs() + static_cast<uint64_t>(wall_error_ms)}; }
 
   void Note(uint64_t value) {
     digest_ ^= value;
