@@ -27,7 +27,7 @@ constexpr CommandGroup kCommandGroups[] = {
     {"", "Data commands", "keyspace import export backups"},
     {"", "Cluster commands", "cluster node locate console bench"},
     {"cluster", "Inspection commands", "status ring hints digests can-restart"},
-    {"cluster", "Membership commands", "plan apply moves"},
+    {"cluster", "Membership commands", "plan apply moves set-members claim-stop release-stop"},
     {"cluster", "Backup commands", "backup restore"},
     {"cluster", "Recovery commands", "repair give-up take-over accept-loss accept-damage"},
 };

@@ -303,6 +303,8 @@ void AddClusterCommands(CLI::App& app, Session& session) {
   AddPlanCommands(*cluster, session);
   AddMovesCommand(*cluster, session);
   AddCanRestartCommand(*cluster, session);
+  AddStopClaimCommands(*cluster, session);
+  AddSetMembersCommand(*cluster, session);
   AddAcceptLossCommand(*cluster, session);
   AddAcceptDamageCommand(*cluster, session);
   AddGiveUpCommands(*cluster, session);
