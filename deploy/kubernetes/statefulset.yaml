@@ -12,7 +12,7 @@ spec:
   template:
     metadata:
       labels:
-        job: gyre  # for the alerts of deploy/prometheus: see docs/operating/install.md
+        job: gyre  # for the alerts of deploy/prometheus: see docs/operating/kubernetes.md
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "7402"
@@ -54,18 +54,26 @@ spec:
             - {name: GYRE_CLUSTER_BOOTSTRAP_EXPECT, value: "3"}
             - {name: GYRE_CLUSTER_SEEDS, value: "gyre-0.gyre-nodes:7401,gyre-1.gyre-nodes:7401,gyre-2.gyre-nodes:7401"}
             - {name: GYRE_LOG_FORMAT, value: json}
-            # Without certificates the network policy is what keeps others away; see docs/operating/install.md.
+            # Without certificates the network policy is what keeps others away; see docs/operating/kubernetes.md.
             - {name: GYRE_SECURITY_ALLOW_INSECURE, value: "true"}
           ports:
             - {name: client, containerPort: 7400}
             - {name: peer, containerPort: 7401}
             - {name: http, containerPort: 7402}
           # A rollout stops a pod whatever state the others are in, and one whose volume was lost is ready: as a new node, which
-          # has nothing. So it waits until every key keeps its quorum without it. 1 is "not now"; all else ends the wait.
+          # has nothing. So it claims its stop, and pods that end together take turns. Exit code 1 is "not now".
+          # 2 comes from an image of 0.4, which can only ask.
           lifecycle:
             preStop:
               exec:
-                command: [sh, -c, 'while gyre cluster can-restart "$GYRE_LISTEN_ADVERTISE_CLIENT"; [ $? = 1 ]; do sleep 1; done']
+                command:
+                  - sh
+                  - -c
+                  - |
+                    while gyre cluster claim-stop --self; code=$?; [ $code = 1 ]; do sleep 1; done
+                    [ $code = 2 ] || exit 0
+                    echo "warning: this gyre cannot claim a stop, so end only one pod at a time" >&2
+                    while gyre cluster can-restart "$GYRE_LISTEN_ADVERTISE_CLIENT"; [ $? = 1 ]; do sleep 1; done
           # Answered from the beginning on, also while a damaged store is rebuilt.
           livenessProbe:
             httpGet: {path: /livez, port: http}
