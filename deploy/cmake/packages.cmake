@@ -43,7 +43,7 @@ gyre_unit(gyred@.service gyred server)
 install(FILES ${gyre_files}/systemd/gyre.conf DESTINATION lib/sysusers.d COMPONENT server)
 install(FILES ${gyre_files}/prometheus/alerts.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/prometheus COMPONENT server)
 install(FILES ${gyre_files}/grafana/gyre.json DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre/grafana COMPONENT server)
-install(PROGRAMS ${gyre_files}/rolling-restart ${gyre_files}/certs ${gyre_files}/local
+install(PROGRAMS ${gyre_files}/rolling-restart ${gyre_files}/certs ${gyre_files}/local ${gyre_files}/link
         DESTINATION ${CMAKE_INSTALL_DATADIR}/gyre COMPONENT cli)
 gyre_unit(gyre-backup.service gyre cli)
 install(FILES ${gyre_files}/systemd/gyre-backup.timer DESTINATION lib/systemd/system COMPONENT cli)
@@ -86,6 +86,7 @@ gyre_debian(cli gyre-cli "The command line, and the manual.\nThe program gyre re
 gyre_debian(library libgyre${GYRE_SOVERSION} "The shared library of the C++ client.\nPrograms that use a Gyre cluster need it.")
 gyre_debian(dev libgyre-dev "The C++ client, for development.\nHeaders, CMake package and pkg-config file of the client library;\nthe .proto files for clients in other languages; examples.")
 set(CPACK_DEBIAN_CLI_PACKAGE_RECOMMENDS "openssl, ca-certificates")
+set(CPACK_DEBIAN_CLI_PACKAGE_SUGGESTS python3)  # for `local up --regions`
 set(CPACK_DEBIAN_CLI_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_CLI_PACKAGE_CONTROL_EXTRA ${gyre_files}/debian/cli/postinst ${gyre_files}/debian/cli/prerm ${gyre_files}/debian/cli/postrm)
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS adduser)

@@ -393,7 +393,7 @@ class Cluster:
         """`zones`: the zone of each node. `network`: each node has a host of its own there."""
         self.directory = tempfile.mkdtemp(prefix="gyre-test-")
         self.made = nodes  # ever; a node that left is no longer among `nodes`
-        ports = free_ports(3 * nodes)
+        ports = free_ports(3 * nodes) if nodes else []
         self.nodes = [
             Node(os.path.join(self.directory, f"node-{i + 1}"), i + 1, ports[3 * i:3 * i + 3],
                  data_dirs[i] if data_dirs else None,

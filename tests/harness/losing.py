@@ -37,11 +37,11 @@ def status(cluster, **where):
     return json.loads(said(cluster, "-o", "json", "cluster", "status", **where))
 
 
-def wait_status(cluster, what, holds, seconds=60):
+def wait_status(cluster, what, holds, seconds=60, **where):
     """Returns the first status of which `holds` is true."""
     deadline = time.monotonic() + seconds
-    while not holds(now := status(cluster)):
-        assert time.monotonic() < deadline, f"not within {seconds:g} s: {what}\n{said(cluster, 'cluster', 'status')}"
+    while not holds(now := status(cluster, **where)):
+        assert time.monotonic() < deadline, f"not within {seconds:g} s: {what}\n{said(cluster, 'cluster', 'status', **where)}"
         time.sleep(0.2)
     return now
 

@@ -14,7 +14,7 @@ LOCAL = os.path.join(ROOT, "deploy", "local")
 
 def free_block():
     """A port from which on a local cluster of four finds all its ports free."""
-    wanted = {10 * node + offset for node in range(4) for offset in range(3)}
+    wanted = {10 * node + offset for node in range(4) for offset in range(5)}
     ports = free_ports(200)
     return next(port for port in ports if {port + offset for offset in wanted} <= set(ports))
 
@@ -47,6 +47,23 @@ class Local(unittest.TestCase):
 
     def path(self, node, *names):
         return os.path.join(self.directory, f"node-{node}", *names)
+
+    def test_regions_and_their_link(self):
+        for regions, words in (("east", "must be like"), ("east=0", "must be like"), ("a=1,a=2", "names a twice"), ("a=60,b=9", "64")):
+            self.assertIn(words, self.local("up", "--regions", regions, code=2))
+        self.assertIn(f"Gyre serves region west at 127.0.0.1:{self.port + 10}\n", self.up("--regions", "east=1,west=1", "--tls"))
+        self.assertIn("was made with --regions east=1,west=1", self.local("up", "--regions", "east=2", code=1))
+        self.assertIn("there is no region wset; there are: east, west", self.local("cut", "wset", code=1))
+        self.assertIn("not a number of milliseconds", self.local("delay", "soon", code=1))
+        self.local("delay", "60")
+        self.local("limit", "5")
+        self.local("cut", "west")
+        self.assertIn(" in west\nlink: round trip 60 ms, 5 Mbit/s, cut between east and west\n", self.local("status"))
+        self.assertEqual(self.local("heal"), "link: round trip 60 ms, 5 Mbit/s\n")
+        self.local("down")
+        self.assertIn("deploy/local up starts it", self.local("heal", code=1))
+        self.up()
+        self.assertIn("link: round trip 0 ms, no limit\n", self.local("status"))
 
     def test_a_life(self):
         self.assertIn(f"Gyre serves at 127.0.0.1:{self.port},", self.up())
