@@ -45,6 +45,20 @@ groups:
         annotations:
           summary: "{{ $value }} members were declared dead and are not replaced yet: their keys lack a replica"
           action: "gyre cluster status names the plan that replaces them."
+      - alert: GyreRegionBehind
+        expr: max by (job, peer_region) (gyre_region_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "region {{ $labels.peer_region }} may lack the writes of the last {{ $value | humanizeDuration }}"
+          action: "gyre cluster status says whether the link is cut or slow. Do not give up a region that is only cut off."
+      - alert: GyreReplicasShareMachine
+        expr: max by (job) (gyre_replicas_share_machine) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "two replicas of some keys run on one machine, whose loss can lose acknowledged writes"
+          action: "gyre cluster status names the zones that separate them."
       - alert: GyreVersionsDiffer
         # Nodes before 0.3.0 have no gyre_build_info, and count as one more version.
         expr: >-

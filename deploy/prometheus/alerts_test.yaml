@@ -138,6 +138,7 @@ tests:
       - {series: 'gyre_layout_changes_blocked{job="gyre", instance="b"}', values: "0 1x9 0x40"}
       - {series: 'gyre_rebalance_blocked{job="gyre", instance="a"}', values: "0 1x9 0x40"}
       - {series: 'gyre_rebalance_blocked{job="gyre", instance="b"}', values: "0x50"}
+      - {series: 'gyre_replicas_share_machine{job="gyre", instance="a"}', values: "0x10 1x40"}
       - {series: 'gyre_members_given_up{job="gyre", instance="a"}', values: "0x10 2x40"}
     alert_rule_test:
       - {eval_time: 5m, alertname: GyreLayoutChangesBlocked, exp_alerts: []}
@@ -157,6 +158,14 @@ tests:
             exp_annotations:
               summary: "a rebalance waits for a node that is down"
               action: "gyre cluster status says which. Start it. If it is gone for good, declare it dead: gyre cluster give-up."
+      - {eval_time: 40m, alertname: GyreReplicasShareMachine, exp_alerts: []}
+      - eval_time: 42m
+        alertname: GyreReplicasShareMachine
+        exp_alerts:
+          - exp_labels: {job: gyre, severity: warning}
+            exp_annotations:
+              summary: "two replicas of some keys run on one machine, whose loss can lose acknowledged writes"
+              action: "gyre cluster status names the zones that separate them."
       - {eval_time: 40m, alertname: GyreMembersGivenUp, exp_alerts: []}
       - eval_time: 42m
         alertname: GyreMembersGivenUp
@@ -252,3 +261,18 @@ tests:
               summary: "a could not reload its settings, and still uses the previous ones"
               action: "Its log says why. Correct the file and reload again, or the next start may fail."
       - {eval_time: 3m, alertname: GyreReloadFailed, exp_alerts: []}
+  - interval: 1m
+    input_series:
+      - {series: 'gyre_region_lag_seconds{job="gyre", instance="e1", peer_region="west"}', values: "0+60x7 0"}
+      - {series: 'gyre_region_lag_seconds{job="gyre", instance="e2", peer_region="west"}', values: "0x8"}
+      - {series: 'gyre_region_lag_seconds{job="gyre", instance="w1", peer_region="east"}', values: "20x8"}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: GyreRegionBehind, exp_alerts: []}
+      - eval_time: 7m
+        alertname: GyreRegionBehind
+        exp_alerts:
+          - exp_labels: {job: gyre, peer_region: west, severity: warning}
+            exp_annotations:
+              summary: "region west may lack the writes of the last 7m 0s"
+              action: "gyre cluster status says whether the link is cut or slow. Do not give up a region that is only cut off."
+      - {eval_time: 8m, alertname: GyreRegionBehind, exp_alerts: []}

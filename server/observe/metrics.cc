@@ -103,11 +103,12 @@ void Metrics::Add(Kind kind, const std::string& name, const std::string& help, S
 }
 
 void Metrics::AddFamily(Kind kind, const std::string& name, const std::string& help,
-                        std::function<Samples()> read) {
+                        std::function<Samples()> read, bool hidden_if_empty) {
   assert(kind != Kind::kHistogram);
   const std::lock_guard lock(mutex_);
   assert(!families_.contains(name));
-  families_[name] = {.help = help, .kind = kind, .series = {}, .read = std::move(read)};
+  families_[name] = {
+      .help = help, .kind = kind, .series = {}, .read = std::move(read), .hidden_if_empty = hidden_if_empty};
 }
 
 Metrics::Samples Metrics::Family::Numbers() const {
@@ -158,7 +159,7 @@ std::string Metrics::Text() const {
     for (const Series& series : family.series) {
       if (series.histogram != nullptr) add(series.labels).histogram = Snapshot(*series.histogram);
     }
-    families.push_back(std::move(shown));
+    if (!shown.metric.empty() || !family.hidden_if_empty) families.push_back(std::move(shown));
   }
   return prometheus::TextSerializer().Serialize(families);
 }

@@ -78,9 +78,10 @@ class Metrics {
                    Labels labels = {});
 
   // The same for series that come and go. Nothing else may have that name; `read` is called by one thread at
-  // a time.
+  // a time. With `hidden_if_empty`, Text() does not even describe the metric while it has no series.
   using Samples = std::vector<std::pair<Labels, double>>;
-  void AddFamily(Kind kind, const std::string& name, const std::string& help, std::function<Samples()> read);
+  void AddFamily(Kind kind, const std::string& name, const std::string& help, std::function<Samples()> read,
+                 bool hidden_if_empty = false);
 
   // The series of one name; none where there is no such name. Of a histogram each bucket by itself, with a
   // label "bucket" that says "FROM:TO"; the last is taken to end where it begins.
@@ -103,6 +104,7 @@ class Metrics {
     Kind kind = Kind::kGauge;
     std::vector<Series> series;
     std::function<Samples()> read = {};  // in their place
+    bool hidden_if_empty = false;
 
     Samples Numbers() const;  // none of a histogram
   };

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "server/core/layout/layout_line.h"
+#include "server/core/layout/machines/shared_machines.h"
 #include "server/observe/thread_times.h"
 #include "server/rpc/admin/cluster_status.h"
 #include "server/settings/config.h"
@@ -43,6 +44,24 @@ void AddReadMetrics(Metrics& metrics, const MeasuredParts& parts) {
 }
 
 }  // namespace
+
+void AddShareMetrics(Metrics& metrics, const Shares& shares) {
+  const auto add = [&](Metrics::Kind kind, const char* name, const char* help, auto number) {
+    metrics.AddFamily(kind, name, help, [&shares, number] {
+      Metrics::Samples samples;
+      for (const auto& [keyspace, load] : shares.LoadByKeyspace())
+        samples.push_back({{{"keyspace", keyspace}}, static_cast<double>(load.*number)});
+      return samples;
+    });
+  };
+  add(Metrics::Kind::kGauge, "gyre_keyspace_call_bytes",
+      "Bytes charged for client calls in progress, by keyspace; limits.shares bounds each client's part.",
+      &Shares::Load::charged_bytes);
+  add(Metrics::Kind::kGauge, "gyre_keyspace_calls_waiting",
+      "Calls waiting because of limits.shares or limits.call_bytes, by keyspace.", &Shares::Load::waiting_calls);
+  add(Metrics::Kind::kCounter, "gyre_keyspace_calls_refused_total",
+      "Calls refused because of limits.shares, by keyspace.", &Shares::Load::refused_calls);
+}
 
 void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   const auto count = [&](const char* name, const char* help, const std::atomic<uint64_t>& value) {
@@ -224,6 +243,7 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "Bytes of the data directory: the store with its logs, and stores that were set aside.",
         [&occupied = parts.occupied] { return occupied.bytes(); });
   AddReadMetrics(metrics, parts);
+  AddRegionMetrics(metrics, parts);
   gauge("gyre_store_compaction_backlog_bytes", "Bytes awaiting compaction; a large backlog slows writes.",
         [&engine] { return engine.WriteBacklog().bytes; });
   gauge("gyre_store_writes_slowed", "1 while the store throttles writes so compactions can catch up.",
@@ -270,6 +290,16 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         });
   gauge("gyre_layout_changes_blocked", "1 while there is no quorum to change members or keyspaces.",
         [outlook = parts.outlook] { return DiagnosisOf(outlook()).layout_blocked.empty() ? 0 : 1; });
+  gauge("gyre_stop_claimed", "1 while this node's stop is claimed, so that other stops count it as down.",
+        [&state] { return state.standing().stop_claimed ? 1 : 0; });
+  metrics.AddCallback(Metrics::Kind::kCounter, "gyre_stop_claims_expired_total",
+                      "Claims to stop this node that ran out before it stopped.",
+                      [&state] { return static_cast<double>(state.standing().stop_claims_expired); });
+  gauge("gyre_replicas_share_machine",
+        "1 while two replicas of a key run on one machine, although there are enough machines.", [&state] {
+          const std::shared_ptr<const SharedMachines> machines = state.layouts().machines;
+          return machines != nullptr && machines->colocation ? 1 : 0;
+        });
   gauge("gyre_members_given_up", "Members declared dead, and not yet replaced or removed.", [&state] {
     const std::shared_ptr<const View> view = state.view();
     return view ? view->layout.members.size() - RemainingOf(view->layout).size() : 0;

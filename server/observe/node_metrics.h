@@ -6,6 +6,7 @@
 #include "server/datadir/store_damage.h"
 #include "server/entry/admission.h"
 #include "server/entry/rpc_counters.h"
+#include "server/entry/shares.h"
 #include "server/lane/cluster_state.h"
 #include "server/lane/commit_thread.h"
 #include "server/lane/lanes.h"
@@ -35,5 +36,9 @@ struct MeasuredParts {
   std::function<Outlook()> outlook;
 };
 void AddNodeMetrics(Metrics& metrics, MeasuredParts parts);
+// The part of AddNodeMetrics that is in region_metrics.cc.
+void AddRegionMetrics(Metrics& metrics, const MeasuredParts& parts);
+// `shares` must outlive `metrics`, or its last scrape.
+void AddShareMetrics(Metrics& metrics, const Shares& shares);
 
 }  // namespace gyre

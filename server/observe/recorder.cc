@@ -25,6 +25,7 @@ constexpr Named kStates[] = {
     {"unequal", "gyre_repair_unequal_ranges"},
     {"cut_blocked", "gyre_stable_cut_blockers"},
     {"hints_held", "gyre_hints_held"},
+    {"region_behind", "gyre_region_lag_seconds"},  // That metric relies on being read this often.
     {"moving", "gyre_moving"},
     {"rebalance_blocked", "gyre_rebalance_blocked"},
     {"paused", "gyre_moves_paused"},
@@ -59,6 +60,7 @@ constexpr Named kLevels[] = {
 std::map<std::string, double> TotalsOf(const Metrics& metrics) {
   std::map<std::string, double> totals;
   for (const auto& [series, metric] : kRates) totals[series] = metrics.Sum(metric);
+  totals["errors/RESOURCE_EXHAUSTED"] += metrics.Sum("gyre_keyspace_calls_refused_total");
   for (const auto& [labels, value] : metrics.Read("gyre_requests_total")) {
     totals["calls/" + labels.at("operation")] += value;
     if (labels.at("code") != "OK") totals["errors/" + labels.at("code")] += value;

@@ -12,6 +12,7 @@ import unittest
 from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED, free_ports, run, wait_until
 from fronts import Front, Unsigned
+from regional import RegionalCluster
 from secured import SecuredCluster
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
@@ -246,6 +247,8 @@ class Watched(ClusterTest):
         self.assertGreater(len(dashboard), 20)
         with SecuredCluster(1) as secured:  # a node with certificates has more to tell
             names = self.names() | self.names(secured.nodes[0])
+        with RegionalCluster({"east": 1, "west": 1}) as regional:
+            names |= self.names(regional.nodes[0])
         self.assertEqual((alerts | dashboard) - names, set())
 
     def test_the_dashboard_names_no_data_source(self):

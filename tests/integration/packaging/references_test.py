@@ -12,6 +12,7 @@ from browser import BUILD, Browser
 from cluster import GYRE, run
 from npm import install
 from pages import ROOT, GeneratedPages, blocks, manual, read
+from regional import RegionalCluster
 from secured import SecuredCluster
 
 # These hold tables of words, or write files that only `gyre` reads.
@@ -51,7 +52,7 @@ def command_reference(commands):
 
 def metric_table(text):
     kinds = dict(re.findall(r"^# TYPE (\w+) (\w+)$", text, re.MULTILINE))
-    rows = sorted(re.findall(r"^# HELP (\w+) (.*)$", text, re.MULTILINE))
+    rows = sorted(set(re.findall(r"^# HELP (\w+) (.*)$", text, re.MULTILINE)))
     return "| metric | type | meaning |\n|---|---|---|\n" + "".join(f"| `{name}` | {kinds[name]} | {meaning} |\n" for name, meaning in rows)
 
 
@@ -71,7 +72,9 @@ class References(GeneratedPages):
             node = cluster.nodes[0]
             node.put(b"key", b"value")
             node.get(b"key")
-            table = metric_table(node.http("/metrics")[1])
+            text = node.http("/metrics")[1]
+        with RegionalCluster({"east": 1, "west": 1}) as cluster:  # and others only with regions
+            table = metric_table(text + cluster.nodes[0].http("/metrics")[1])
         named = {name for source in (ROOT / "server").rglob("*.cc") for name in re.findall(r'"(gyre_\w+)"', read(source))}
         self.assertEqual({name for name in named if f"`{name}`" not in table}, set())
         self.assert_made("docs/operating/metrics.md", table)

@@ -1,0 +1,45 @@
+// How far another region is behind this node's writes.
+//
+// E1 cannot know the age of the oldest write that the west lacks, because hints carry no time. But it knows
+// when the west last had everything: the west could be reached, and E1 held no hints for it. The west also
+// has every write below the stable cut. The lag counts from the later of these two times, so it errs on the
+// high side. Only writes that are still in flight are left out.
+//
+// A value without a clock. Not thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+namespace gyre {
+
+class RegionLag {
+ public:
+  // Times are milliseconds since 1970.
+  struct Sample {
+    uint64_t now_ms = 0;
+    bool owed = false;           // The region cannot be reached, or hints wait for its members that are up.
+    uint64_t stable_cut_ms = 0;  // 0: there is none yet
+    uint64_t hints_refused = 0;  // since the node started
+  };
+
+  // Returns the lag in milliseconds. It is as exact as the samples are frequent.
+  uint64_t Observe(const Sample& sample) {
+    // A write whose hint was refused crosses only by anti-entropy, and only the stable cut shows that.
+    if (sample.hints_refused > std::exchange(hints_refused_, sample.hints_refused) && sample.owed)
+      refused_at_ms_ = sample.now_ms;
+    complete_at_ms_ = std::max(complete_at_ms_, sample.stable_cut_ms);
+    if (!sample.owed && refused_at_ms_ <= sample.stable_cut_ms) complete_at_ms_ = sample.now_ms;
+    if (first_ms_ == 0) first_ms_ = sample.now_ms;
+    return sample.now_ms - std::min(sample.now_ms, complete_at_ms_ == 0 ? first_ms_ : complete_at_ms_);
+  }
+
+ private:
+  uint64_t first_ms_ = 0;
+  uint64_t complete_at_ms_ = 0;  // 0: not known
+  uint64_t refused_at_ms_ = 0;
+  uint64_t hints_refused_ = 0;
+};
+
+}  // namespace gyre
