@@ -146,7 +146,7 @@ void CheckNewcomers(Checkup& checkup) {
       "waiting", waiting, "waits to be added", "wait to be added", [&](const v1::Node& first) -> Finding {
         std::vector<Step> steps;
         const Nodes lost = checkup.Where([](const v1::Node& node) { return node.member() && !IsUp(node); });
-        if (lost.size() == 1)
+        if (lost.size() == 1 && RegionOrDefault(lost[0]->region()) == RegionOrDefault(first.region()))
           steps.push_back(
               {"To replace " + lost[0]->id() + (lost[0]->given_up() ? ":" : ", declare it dead first. Then:"),
                PlanAndApply(" --replace " + lost[0]->id() + "=" + first.id())});
@@ -223,6 +223,8 @@ void CheckVersions(Checkup& checkup) {
 
 // This includes kinds of advice that a later release adds.
 void CheckOtherAdvice(Checkup& checkup) {
+  // The finding about those regions has a give-up of its own.
+  if (!UnreachableRegions(checkup).empty()) checkup.advice_shown.insert("give-up");
   for (const v1::Advice& advice : checkup.survey.status.advice()) {
     Finding finding = {.kind = advice.kind(),
                        .title = "The cluster needs an operator",

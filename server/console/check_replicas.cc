@@ -13,12 +13,12 @@ constexpr char kWaitForHealth[] = "gyre cluster status --wait";
 
 // " 75% of the keys have 2 of 3 copies.", for the N that most keyspaces have.
 std::string CopiesLeft(const Checkup& checkup) {
-  std::map<int64_t, int> keyspaces;
-  for (const Quorums& each : checkup.quorums) ++keyspaces[each.copies];
-  const int64_t n = std::ranges::max(checkup.quorums, {}, [&](const Quorums& each) {
-                      return keyspaces[each.copies];
-                    }).copies;
-  const std::vector<double> parts = checkup.survey.Copies(static_cast<size_t>(n), IsReadable);
+  std::map<Copies, int> keyspaces;
+  for (const Quorums& each : checkup.quorums) ++keyspaces[each.placement];
+  const Quorums usual =
+      std::ranges::max(checkup.quorums, {}, [&](const Quorums& each) { return keyspaces[each.placement]; });
+  const int64_t n = usual.copies;
+  const std::vector<double> parts = checkup.survey.CopiesLeft(usual.placement, IsReadable);
   std::vector<std::string> lacking;
   for (size_t left = 0; left + 1 < parts.size(); ++left) {
     if (parts[left] > 0)
@@ -63,21 +63,11 @@ Severity UnlessCallsFail(const Checkup& checkup, Severity severity) {
   return std::ranges::any_of(checkup.quorums, fails) ? Severity::kUnavailable : severity;
 }
 
-// A node whose disk stalls may stop its gossip, but it still reports the stall over its links.
-bool RefusesWrites(const v1::Node& node) {
-  return node.state() != v1::Node::DOWN && !node.given_up() && !node.facts().refuses_writes().empty();
-}
-
 std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
-  constexpr size_t kStartsMax = 4;
   const bool one = down.size() == 1;
   std::vector<Step> steps = {{one ? "Start it again, and it catches up by itself:"
-                                  : "Start each of them again, and they catch up by themselves:"}};
-  std::vector<std::string>& starts = steps[0].commands;
-  for (const v1::Node* node : down) {
-    if (starts.size() < kStartsMax && std::ranges::count(starts, StartCommand(*node)) == 0)
-      starts.push_back(StartCommand(*node));
-  }
+                                  : "Start each of them again, and they catch up by themselves:",
+                              StartCommands(down)}};
   const std::string if_gone = one ? "If it is gone for good, " : "If they are gone for good, ";
   if (checkup.TakeAdvice("take-over", steps)) {
     steps.back().text = if_gone + "and not just cut off, let the remaining nodes take over:";
@@ -94,10 +84,11 @@ std::vector<Step> StepsForDown(Checkup& checkup, const Nodes& down) {
 }
 
 void CheckDown(Checkup& checkup) {
-  // The nodes that are left out here run, and have findings of their own.
+  // The nodes that are left out here have findings of their own.
   const Nodes down = checkup.Where([&](const v1::Node& node) {
     return node.member() && !IsUp(node) && !node.given_up() && checkup.Stays(node) && !RefusesWrites(node) &&
-           !checkup.Advises("restore-link", node) && !checkup.Advises("upgrade", node);
+           !checkup.Advises("restore-link", node) && !checkup.Advises("upgrade", node) &&
+           !checkup.Names("region-unreachable", node);
   });
   checkup.Add("down", down, "is down", "are down", [&](const v1::Node& first) -> Finding {
     const auto in_zone = [&](const v1::Node* node) { return node->zone() == first.zone(); };
@@ -120,8 +111,11 @@ void CheckDead(Checkup& checkup) {
       [&](const v1::Node& node) { return node.member() && node.given_up() && checkup.Stays(node); });
   checkup.Add("given-up", dead, "was declared dead", "were declared dead", [&](const v1::Node&) -> Finding {
     std::vector<Step> steps;
-    if (!checkup.TakeAdvice("replace", steps))
+    if (checkup.TakeAdvice("replace", steps)) {
+      AddStepsForLostRegions(checkup, steps);
+    } else {
       steps = {{"Let the rebalance end first:", {"gyre cluster moves"}}};
+    }
     return {.severity = UnlessCallsFail(checkup, Severity::kDegraded),
             .cause =
                 "A node that was given up counts as a replica that is down, until it is replaced or removed.",
@@ -260,6 +254,7 @@ void CheckHints(Checkup& checkup) {
   const Nodes nodes = checkup.Where([&](const v1::Node& node) {
     const Owed& its = owed[node.id()];
     return node.member() && IsReadable(node) && !RefusesWrites(node) && its.hints > 0 &&
+           !checkup.Names("region-behind", node) &&
            its.lasting_ms >= std::min(kRoutineMs, static_cast<int64_t>(node.state_ms()) - kNoticedWithinMs);
   });
   checkup.Add("hints", nodes, "is catching up on missed writes", "are catching up on missed writes",

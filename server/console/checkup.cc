@@ -83,6 +83,11 @@ std::string Checkup::KeyspacesWhere(absl::FunctionRef<bool(const Quorums&)> hold
   return (names.size() == 1 ? "keyspace " : "keyspaces ") + Some(names);
 }
 
+bool Checkup::Names(const std::string& kind, const v1::Node& node) const {
+  const auto found = std::ranges::find(findings, kind, &Finding::kind);
+  return found != findings.end() && std::ranges::count(found->nodes, node.id()) > 0;
+}
+
 bool Checkup::Advises(const std::string& kind, const v1::Node& node) const {
   return std::ranges::any_of(survey.status.advice(), [&](const v1::Advice& advice) {
     return advice.kind() == kind && std::ranges::count(advice.nodes(), node.id()) > 0;
@@ -108,7 +113,9 @@ std::string Checkup::SpareFor(const v1::Node& lost) const {
   const Nodes spares = Where(
       [&](const v1::Node& node) { return !node.member() && IsUp(node) && node.address() == lost.address(); });
   if (!spares.empty()) return spares[0]->id();
-  const Nodes waiting = Where([](const v1::Node& node) { return !node.member() && IsUp(node); });
+  const Nodes waiting = Where([&](const v1::Node& node) {
+    return !node.member() && IsUp(node) && RegionOrDefault(node.region()) == RegionOrDefault(lost.region());
+  });
   return waiting.size() == 1 && Where(&v1::Node::given_up).size() == 1 ? waiting[0]->id() : "NEW";
 }
 
@@ -130,6 +137,16 @@ std::vector<std::string> IdsOf(const Nodes& nodes) {
   std::vector<std::string> ids(nodes.size());
   std::ranges::transform(nodes, ids.begin(), [](const v1::Node* node) { return node->id(); });
   return ids;
+}
+
+std::vector<std::string> StartCommands(const Nodes& nodes) {
+  constexpr size_t kStartsMax = 4;
+  std::vector<std::string> starts;
+  for (const v1::Node* node : nodes) {
+    if (starts.size() < kStartsMax && std::ranges::count(starts, StartCommand(*node)) == 0)
+      starts.push_back(StartCommand(*node));
+  }
+  return starts;
 }
 
 std::vector<std::string> PlanAndApply(const std::string& options) {

@@ -28,6 +28,8 @@ struct Checkup {
 
   const v1::Topology& topology() const { return survey.status.topology(); }
   bool rebalancing() const { return topology().active_layouts() > 1; }
+  // With a single region, named or not, the status says nothing about regions.
+  bool has_regions() const { return topology().regions_size() > 1; }
   // The node whose view of the cluster this is.
   const v1::Node& asked() const;
   // False for a member that the current rebalance takes out.
@@ -48,6 +50,8 @@ struct Checkup {
   // "keyspaces a and b", or empty.
   std::string KeyspacesWhere(absl::FunctionRef<bool(const Quorums&)> holds) const;
 
+  // Whether an earlier finding of that kind is about the node.
+  bool Names(const std::string& kind, const v1::Node& node) const;
   // Whether the cluster's advice (Advice in admin.proto) of that kind names the node.
   bool Advises(const std::string& kind, const v1::Node& node) const;
   // Appends that advice to `steps`, unless another finding shows it already. Returns whether it did.
@@ -63,13 +67,25 @@ struct Checkup {
 };
 
 std::vector<std::string> IdsOf(const Nodes& nodes);
+// The commands that start the first few of them.
+std::vector<std::string> StartCommands(const Nodes& nodes);
 // The two commands that plan a change and apply it. `options` begins with a space.
 std::vector<std::string> PlanAndApply(const std::string& options);
 
 // Each is in the file of its name.
+void CheckRegions(Checkup& checkup);
 void CheckReplicas(Checkup& checkup);
 void CheckMembership(Checkup& checkup);
 void CheckMachines(Checkup& checkup);
 void CheckUpkeep(Checkup& checkup);
+
+// The rest is in check_regions.cc.
+// The regions of which no member answers, unless all are given up.
+std::vector<std::string> UnreachableRegions(const Checkup& checkup);
+// Appends the next step that removes the regions whose members are all given up, if there are any.
+// REQUIRES: `steps` has the advice to replace them.
+void AddStepsForLostRegions(const Checkup& checkup, std::vector<Step>& steps);
+// REQUIRES: the findings are complete, and the worst comes first.
+std::vector<RegionHealth> HealthOfRegions(const Checkup& checkup);
 
 }  // namespace gyre::health

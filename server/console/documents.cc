@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "ring/replication.h"
 #include "server/console/health.h"
 
 namespace gyre {
@@ -109,6 +110,7 @@ Json NodesOf(const Survey& survey) {
     const v1::Node& node = topology.nodes(i);
     Json& json = nodes.emplace_back(NodeOf(node, survey.status_ms));
     json["hints_owed"] = owed[node.id()];
+    if (topology.regions_size() > 1) json["region"] = node.region();
     if (i < survey.status.shares_size()) {
       json["owned"] = survey.status.shares(i).owned();
       json["replicated"] = survey.status.shares(i).replicated();
@@ -136,7 +138,18 @@ Json HealthJson(const health::Health& report) {
     for (const health::Step& step : finding.steps)
       json["steps"].push_back({{"text", step.text}, {"commands", step.commands}});
   }
-  return {{"verdict", report.verdict}, {"summary", report.summary}, {"findings", findings}};
+  Json all = {{"verdict", report.verdict}, {"summary", report.summary}, {"findings", findings}};
+  for (const health::RegionHealth& region : report.regions) {
+    Json& json = all["regions"].emplace_back();
+    json["id"] = region.name;
+    json["state"] = region.state;
+    json["members"] = region.members;
+    json["up"] = region.up;
+    if (region.lag_ms) json["lag_ms"] = *region.lag_ms;
+    json["hints_owed"] = region.hints_owed;
+    json["loss"] = region.loss;
+  }
+  return all;
 }
 
 Json ReplicasOf(const v1::Replicas& replicas) {
@@ -157,7 +170,11 @@ Json KeyspacesOf(const Survey& survey) {
     json["n"] = keyspace.n();
     json["r"] = ReplicasOf(keyspace.r());
     json["w"] = ReplicasOf(keyspace.w());
-    if (survey.ring) json["copies"] = std::min<size_t>(keyspace.n(), survey.ring->members().size());
+    if (survey.ring) json["copies"] = Replication(*survey.ring, CopiesOfWire(keyspace)).copies();
+    if (survey.status.topology().regions_size() > 1) {
+      json["by_region"] = CopiesText(RegionCopiesOfWire(keyspace));
+      json["quorums"] = keyspace.local_quorums() ? "local" : "global";
+    }
     json["conflict"] = keyspace.conflict();
     json["ttl_ms"] = keyspace.ttl_ms();
     json["strict"] = keyspace.strict();
@@ -239,6 +256,10 @@ std::string RingDocument(const Survey& survey) {
   json["arcs"] = survey.ring ? survey.ring->arc_count() : 0;
   for (uint64_t place = 0; survey.ring && place < 1U << kPlaceBits; ++place) {
     json["owners"].push_back(survey.ring->Preferences(Token{place << (64 - kPlaceBits)}).front());
+    if (survey.ring->regions().size() == 1) continue;
+    for (const std::string& region : survey.ring->regions())
+      json["by_region"][region].push_back(
+          survey.ring->PreferencesIn(region, Token{place << (64 - kPlaceBits)}).front());
   }
   return TextOf(json);
 }

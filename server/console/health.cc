@@ -11,17 +11,19 @@ namespace gyre::health {
 namespace {
 
 Health NotFormed(const Checkup& checkup) {
-  return {"unavailable",
-          "Unavailable: the cluster has not formed yet.",
-          {{.kind = "not-formed",
-            .severity = Severity::kUnavailable,
-            .title = checkup.asked().id() + " belongs to no cluster yet",
-            .cause = absl::StrCat("It waits for a seed that is a member, or for as many nodes as "
-                                  "cluster.bootstrap_expect says. It knows ",
-                                  checkup.topology().nodes_size(), "."),
-            .impact = "It serves no reads or writes.",
-            .steps = {{"Start the other nodes with the same cluster.seeds. The log says what it waits for:",
-                       {LogCommand(checkup.asked())}}}}}};
+  const std::string& obstacle = checkup.survey.status.formation_obstacle();
+  return {
+      "unavailable",
+      "Unavailable: the cluster has not formed yet.",
+      {{.kind = "not-formed",
+        .severity = Severity::kUnavailable,
+        .title = checkup.asked().id() + " belongs to no cluster yet",
+        .cause = absl::StrCat("It waits for a seed that is a member, or for as many nodes as "
+                              "cluster.bootstrap_expect says. It knows ",
+                              checkup.topology().nodes_size(), ".", obstacle.empty() ? "" : " ", obstacle),
+        .impact = "It serves no reads or writes.",
+        .steps = {{"Start the other nodes with the same cluster.seeds. The log says what it waits for:",
+                   {LogCommand(checkup.asked())}}}}}};
 }
 
 // Empty if every key has its quorums.
@@ -39,7 +41,18 @@ std::string QuorumsLeft(const Checkup& checkup) {
   if (!checkup.KeysThatAre(&Quorums::needs_damaged).empty()) return " Reads of damaged rows can fail.";
   const bool tight =
       std::ranges::any_of(checkup.quorums, [](const Quorums& each) { return each.spare <= 0; });
-  return tight ? " Every key has a quorum, but some have no replica to spare." : " Every key has a quorum.";
+  return absl::StrCat(UnreachableRegions(checkup).empty() ? " Every" : " Elsewhere, every",
+                      " key has a quorum", tight ? ", but some have no replica to spare." : ".");
+}
+
+// Follows FailingCalls, if some regions are spared.
+std::string WhereCallsFail(const std::vector<RegionHealth>& regions) {
+  std::vector<std::string> names;
+  for (const RegionHealth& region : regions) {
+    if (region.state == NameOf(Severity::kUnavailable)) names.push_back(region.name);
+  }
+  return names.empty() || names.size() == regions.size() ? ""
+                                                         : " That affects clients in " + Some(names) + ".";
 }
 
 // For a healthy cluster. The claim covers both the quorums and the acknowledged writes, or names the
@@ -69,6 +82,7 @@ const char* NameOf(Severity severity) {
 Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
   Checkup checkup = {survey, now_ms, own_expiry_s};
   if (checkup.topology().layout_epoch() == 0) return NotFormed(checkup);
+  CheckRegions(checkup);  // It comes first, because the others leave out the nodes that it has named.
   CheckReplicas(checkup);
   CheckMachines(checkup);
   CheckUpkeep(checkup);
@@ -81,10 +95,12 @@ Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
     const NodeReport& report = checkup.ReportOf(node);
     return node.member() && report.answered_ms == 0 && report.error.empty();
   });
+  std::vector<RegionHealth> regions = HealthOfRegions(checkup);
   std::string verdict = "healthy";
   std::string claim = FailingCalls(checkup);
   if (!claim.empty()) {
     verdict = NameOf(Severity::kUnavailable);
+    claim += WhereCallsFail(regions);
   } else if (!checkup.findings.empty() && checkup.findings[0].is_problem()) {
     verdict = NameOf(checkup.findings[0].severity);
     claim = QuorumsLeft(checkup);
@@ -94,11 +110,13 @@ Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
   } else {
     claim = FailuresTolerated(checkup, members.size());
   }
+  if (const auto away = UnreachableRegions(checkup); !away.empty())
+    claim = " " + RegionsText(away) + " cannot be reached." + claim;
   const std::string count = members.size() == 1 && up.size() == 1
                                 ? "the only node is up"
                                 : Count(up.size()) + " of " + Count(members.size(), "node") +
                                       (up.size() == 1 ? " is up" : " are up");
-  return {verdict, Sentence(verdict + ": " + count) + claim, std::move(checkup.findings)};
+  return {verdict, Sentence(verdict + ": " + count) + claim, std::move(checkup.findings), std::move(regions)};
 }
 
 }  // namespace gyre::health

@@ -43,12 +43,23 @@ struct Finding {
   bool is_problem() const { return severity >= Severity::kRecovering; }
 };
 
+struct RegionHealth {
+  std::string name;
+  std::string state;  // A verdict, or "unreachable", or "lost" if all its members are given up.
+  int64_t members = 0;
+  int64_t up = 0;
+  std::optional<int64_t> lag_ms;  // How far it may be behind the other regions. Unset if that is not known.
+  uint64_t hints_owed = 0;        // Other regions hold these for it.
+  std::string loss;               // A sentence: what its loss would stop.
+};
+
 struct Health {
   // "healthy", "recovering", "degraded" or "unavailable". It is "checking" in place of "healthy" while the
   // survey has yet to ask some member.
   std::string verdict;
-  std::string summary;            // "Healthy: 3 of 3 nodes are up. Any one may fail."
-  std::vector<Finding> findings;  // The worst comes first.
+  std::string summary;                     // "Healthy: 3 of 3 nodes are up. Any one may fail."
+  std::vector<Finding> findings;           // The worst comes first.
+  std::vector<RegionHealth> regions = {};  // Empty unless there are several.
 };
 
 // `now_ms` is on the survey's clock. `own_expiry_s` is the Unix time at which the caller's certificate

@@ -17,7 +17,8 @@ std::optional<Ring> RingOf(const google::protobuf::RepeatedPtrField<v1::Node>& n
   std::vector<Member> members;
   for (int i = 0; i < std::min(count, nodes.size()); ++i) {
     const v1::Node& node = nodes[i];
-    Member& member = members.emplace_back(Member{.zone = node.zone(), .weight = node.weight()});
+    Member& member =
+        members.emplace_back(Member{.zone = node.zone(), .weight = node.weight(), .region = node.region()});
     ParseNodeId(node.id(), member.id);
     for (const uint64_t token : node.tokens()) member.tokens.push_back(Token{token});
   }
@@ -25,13 +26,13 @@ std::optional<Ring> RingOf(const google::protobuf::RepeatedPtrField<v1::Node>& n
   return ring.ok() ? std::optional(*std::move(ring)) : std::nullopt;
 }
 
-// Leaves the counters without labels.
+// Leaves the counters without labels, and those by region.
 std::map<std::string, double> TakeCallsByKeyspace(v1::NodeStatsReply& reply) {
   constexpr std::string_view kCalls = "gyre_keyspace_calls_total{keyspace=\"";
   std::map<std::string, double> calls;
   google::protobuf::Map<std::string, double> plain;
   for (const auto& [name, value] : reply.counters()) {
-    if (!name.ends_with('}')) plain[name] = value;
+    if (!name.ends_with('}') || name.find("{peer_region=") != std::string::npos) plain[name] = value;
     if (value > 0 && name.starts_with(kCalls)) {
       calls[name.substr(kCalls.size(), name.find('"', kCalls.size()) - kCalls.size())] += value;
     }
@@ -55,6 +56,7 @@ bool Survey::TakeStatus(v1::ClusterStatusReply reply, bool brief, int64_t now_ms
   if (brief) {
     reply.mutable_shares()->Swap(status.mutable_shares());
     reply.mutable_other_n()->swap(*status.mutable_other_n());
+    reply.mutable_other_keyspaces()->Swap(status.mutable_other_keyspaces());
   } else {
     // Members come first, ordered by id, and each has a share.
     if (!same_layout) ring = RingOf(reply.topology().nodes(), reply.shares_size());
@@ -133,9 +135,9 @@ std::vector<bool> Survey::MembersThatAre(bool (*able)(const v1::Node&)) const {
   return counts;
 }
 
-std::vector<double> Survey::Copies(size_t n, bool (*able)(const v1::Node&)) const {
+std::vector<double> Survey::CopiesLeft(const Copies& copies, bool (*able)(const v1::Node&)) const {
   if (!ring) return {};
-  const Replication replication(*ring, std::clamp<size_t>(n, 1, Ring::kPreferencesMax));
+  const Replication replication(*ring, copies);
   const std::vector<Positions> widths = replication.CopiesLeft(MembersThatAre(able));
   std::vector<double> fractions(widths.size());
   std::ranges::transform(widths, fractions.begin(), FractionOf);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "proto/admin.pb.h"
+#include "ring/regions.h"
 #include "ring/ring.h"
 #include "server/console/history.h"
 
@@ -18,7 +19,7 @@ struct NodeReport {
   int64_t asked_ms = 0;
   int64_t answered_ms = 0;   // 0: never
   std::string error;         // of the last question
-  v1::NodeStatsReply stats;  // without history, labelled counters and all but the hottest keys
+  v1::NodeStatsReply stats;  // without history, most labelled counters and all but the hottest keys
   std::optional<v1::MovesReply> moves;
   History::Point last;  // the newest point of its history
   uint64_t last_ms = 0;
@@ -44,8 +45,8 @@ struct Survey {
 
   // By member index. REQUIRES: ring.
   std::vector<bool> MembersThatAre(bool (*able)(const v1::Node&)) const;
-  // At [k], the fraction of the ring of whose `n` replicas k are among `able`. Empty without a ring.
-  std::vector<double> Copies(size_t n, bool (*able)(const v1::Node&)) const;
+  // At [k], the fraction of the ring of whose replicas k are among `able`. Empty without a ring.
+  std::vector<double> CopiesLeft(const Copies& copies, bool (*able)(const v1::Node&)) const;
   // Of all nodes together, as far as all that answer have told theirs.
   v1::History HistoryOfAll() const;
 

@@ -65,6 +65,10 @@ std::string Some(const std::vector<std::string>& names) {
          Count(names.size() - kNamedMax) + " more";
 }
 
+std::string RegionsText(const std::vector<std::string>& names) {
+  return (names.size() == 1 ? "Region " : "Regions ") + Some(names);
+}
+
 std::string Sentence(std::string text) {
   if (text.empty()) return text;
   text[0] = absl::ascii_toupper(static_cast<unsigned char>(text[0]));
@@ -93,6 +97,15 @@ std::string StartCommand(const v1::Node& node) {
 std::string LogCommand(const v1::Node& node) {
   return LocalNumber(node).empty() ? OnHost(node, "sudo journalctl -u gyred -n 50")
                                    : "tail -n 50 .local/" + node.name() + "/gyred.log";
+}
+
+std::string LinkCommand(const v1::Node& node) {
+  if (!LocalNumber(node).empty()) return "deploy/local heal";
+  v1::Node peer;
+  peer.set_address(node.peer_address());
+  const std::string port = peer.address().substr(peer.address().rfind(':') + 1);
+  const bool is_number = !port.empty() && std::ranges::all_of(port, absl::ascii_isdigit);
+  return "nc -vz -w 5 " + HostOf(peer) + " " + (is_number ? port : "PORT");
 }
 
 }  // namespace gyre::health

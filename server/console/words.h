@@ -14,15 +14,18 @@ std::string Count(uint64_t count, const std::string& noun);  // "1 hint", "1,200
 std::string Bytes(double bytes);                             // "12 MiB"
 std::string Duration(int64_t ms);                            // "45 s", "5 min", "24 hours"
 std::string Percent(double fraction);  // "33.3%"; never "0%" of something, nor "100%" of less than all
-std::string Some(const std::vector<std::string>& names);  // "a and b", "a, b, c and 5 more"
+std::string Some(const std::vector<std::string>& names);         // "a and b", "a, b, c and 5 more"
+std::string RegionsText(const std::vector<std::string>& names);  // "Region west", "Regions west and north"
 std::string Sentence(std::string text);  // With a capital and a full stop, unless it is empty.
 
 // "HOST" if the node's address is unknown, or has characters that a shell or ssh would interpret.
 std::string HostOf(const v1::Node& node);
 // `command` over ssh, unless the node is on this machine.
 std::string OnHost(const v1::Node& node, const std::string& command);
-// These two assume the Debian packages, unless the node looks like one of deploy/local.
+// These assume the Debian packages, unless the node looks like one of deploy/local.
 std::string StartCommand(const v1::Node& node);
 std::string LogCommand(const v1::Node& node);
+// Heals the link to a node of deploy/local. For any other, it shows whether its peer port can be reached.
+std::string LinkCommand(const v1::Node& node);
 
 }  // namespace gyre::health

@@ -157,6 +157,7 @@ void AddDecision(CLI::App& command, Session& session, const std::shared_ptr<Give
   command.add_flag("--yes", flags->sure, "Do not ask for confirmation");
   Explain(command,
           details +
+              "\n\nA region that is only cut off goes on acknowledging writes, and this discards them."
               "\n\nA node that was given up can never rejoin. So the command first shows what may be lost, "
               "and asks. Without a terminal, or with -o json, it changes nothing unless you give --yes.\n\n" +
               kNodeHelp,

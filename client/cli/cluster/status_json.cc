@@ -11,6 +11,7 @@ Json NodeJson(const NodeStatus& node) {
   Json json = {{"id", node.id},
                {"address", node.address},
                {"zone", node.zone},
+               {"machine", node.machine},
                {"weight", node.weight},
                {"state", node.state},
                {"state_ms", node.state_ms},
@@ -41,7 +42,9 @@ Json NodeJson(const NodeStatus& node) {
                {"rows_healed", node.rows_healed},
                {"scrubbed_ms", node.scrubbed_ms},
                {"name", node.name}};
+  if (!node.region.empty()) json["region"] = node.region;
   if (!node.step.empty()) json["step"] = node.step;
+  if (!node.stop_claimed_by.empty()) json["stop_claimed_by"] = node.stop_claimed_by;
   return json;
 }
 
@@ -68,6 +71,16 @@ Json FindingJson(const health::Finding& finding) {
           {"steps", steps}};
 }
 
+Json RegionJson(const health::RegionHealth& region) {
+  return {{"name", region.name},
+          {"state", region.state},
+          {"members", region.members},
+          {"up", region.up},
+          {"lag_seconds", region.lag_ms ? Json(static_cast<double>(*region.lag_ms) / 1000) : Json()},
+          {"hints_owed", region.hints_owed},
+          {"loss", region.loss}};
+}
+
 }  // namespace
 
 Json StatusJson(const ClusterInfo& info, const health::Health& report) {
@@ -81,22 +94,24 @@ Json StatusJson(const ClusterInfo& info, const health::Health& report) {
   Json notes = Json::array();
   for (const health::Finding& finding : report.findings)
     (finding.is_problem() ? problems : notes).push_back(FindingJson(finding));
-  return {{"cluster", ToHex(info.cluster_id)},
-          {"layout", {{"version", info.layout_epoch}, {"digest", info.layout_digest}}},
-          {"active_layouts", info.active_layouts},
-          {"nodes", nodes},
-          {"converged", info.converged},
-          {"stable_cut", StableCutJson(info.stable_cut)},
-          {"leavers", leavers},
-          {"former_clusters", former},
-          {"layout_blocked", info.layout_blocked},
-          {"rebalance_waits_for", info.rebalance_waits_for},
-          {"advice", AdviceJson(info.advice)},
-          {"last_backup_ms", info.last_backup_ms},
-          {"verdict", report.verdict},
-          {"summary", report.summary},
-          {"problems", problems},
-          {"notes", notes}};
+  Json json = {{"cluster", ToHex(info.cluster_id)},
+               {"layout", {{"version", info.layout_epoch}, {"digest", info.layout_digest}}},
+               {"active_layouts", info.active_layouts},
+               {"nodes", nodes},
+               {"converged", info.converged},
+               {"stable_cut", StableCutJson(info.stable_cut)},
+               {"leavers", leavers},
+               {"former_clusters", former},
+               {"layout_blocked", info.layout_blocked},
+               {"rebalance_waits_for", info.rebalance_waits_for},
+               {"advice", AdviceJson(info.advice)},
+               {"last_backup_ms", info.last_backup_ms},
+               {"verdict", report.verdict},
+               {"summary", report.summary},
+               {"problems", problems},
+               {"notes", notes}};
+  for (const health::RegionHealth& region : report.regions) json["regions"].push_back(RegionJson(region));
+  return json;
 }
 
 }  // namespace gyre::cli

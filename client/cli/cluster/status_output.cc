@@ -2,6 +2,7 @@
 #include "client/cli/cluster/status_output.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_cat.h>
 #include <absl/time/time.h>
 #include <algorithm>
 
@@ -38,6 +39,7 @@ std::string StateText(const ClusterInfo& info, const NodeStatus& node) {
   if (MayHoldOldCopies(info, node)) text += ", may hold old copies";
   if (!node.refuses_writes.empty()) text += ", refuses writes";
   if (node.compactions_stopped) text += ", compactions stopped";
+  if (!node.stop_claimed_by.empty()) text += ", stop claimed by " + node.stop_claimed_by;
   return text;
 }
 
@@ -64,6 +66,13 @@ std::string ScrubbedText(const NodeStatus& node) {
                           absl::UTCTimeZone());
 }
 
+// Also while the first node of a second region waits to be added.
+bool ShowsRegions(const ClusterInfo& info) {
+  return std::ranges::any_of(info.nodes, [&](const NodeStatus& node) {
+    return RegionOrDefault(node.region) != RegionOrDefault(info.nodes[0].region);
+  });
+}
+
 // Scripts read these lines and columns, so they stay as they are.
 void PrintStatusForScripts(const Session& session, const ClusterInfo& info) {
   session.Print("cluster " + (info.cluster_id == 0 ? "not formed yet" : ToHex(info.cluster_id)) +
@@ -72,6 +81,8 @@ void PrintStatusForScripts(const Session& session, const ClusterInfo& info) {
                 (info.converged ? "converged" : "not converged"));
   Table rows = {{"NODE", "ADDRESS", "ZONE", "STATE", "TOKENS", "OWNED", "KEYS", "COLLECTIBLE", "BYTES",
                  "HINTS HELD", "OWED", "OCCUPIED", "VERSION", "SCRUBBED"}};
+  const bool regions = ShowsRegions(info);
+  if (regions) rows[0].emplace_back("REGION");
   for (const NodeStatus& node : info.nodes) {
     rows.push_back({node.id, node.address, node.zone.empty() ? "-" : node.zone, StateText(info, node),
                     std::to_string(node.tokens.size()), Percent(node.owned), KeysText(node),
@@ -79,6 +90,7 @@ void PrintStatusForScripts(const Session& session, const ClusterInfo& info) {
                     std::to_string(node.hints_held), std::to_string(node.hints_owed),
                     node.occupied_bytes == 0 ? "-" : std::to_string(node.occupied_bytes),
                     node.version.empty() ? "-" : node.version, ScrubbedText(node)});
+    if (regions) rows.back().emplace_back(RegionOrDefault(node.region));
   }
   session.Print(rows);
   for (const NodeStatus& node : info.nodes) {
@@ -113,6 +125,7 @@ TerminalTable::Cell StateCell(const NodeStatus& node) {
   if (node.damaged || node.compactions_stopped) return {"damaged", Colour::kYellow};
   if (node.filling) return {"refilling", Colour::kYellow};
   if (node.abstains || node.layout_vote_lost) return {"no vote", Colour::kYellow};
+  if (!node.stop_claimed_by.empty()) return {"may stop", Colour::kYellow};
   return "up";
 }
 
@@ -145,6 +158,9 @@ void PrintNodeTable(const Session& session, const ClusterInfo& info, const NodeL
                                      {"HINTS HELD", true, kIfWide},
                                      {"OWED", true, kIfWide},
                                      {"SCRUBBED", false, kIfWide}}};
+  constexpr int kRegionColumn = 3;
+  const bool regions = ShowsRegions(info);
+  if (regions) table.columns.insert(table.columns.begin() + kRegionColumn, TerminalTable::Column{"REGION"});
   for (const NodeStatus& node : NodesToShow(info.nodes, session.wide ? SIZE_MAX : kRowsMax)) {
     TerminalTable::Cell state = StateCell(node);
     if (session.wide && node.member) state.text = StateText(info, node);
@@ -155,10 +171,35 @@ void PrintNodeTable(const Session& session, const ClusterInfo& info, const NodeL
          node.occupied_bytes == 0 ? "-" : HumanBytes(node.occupied_bytes), or_dash(node.version),
          HumanCount(node.tokens.size()), HumanBytes(node.bytes), HumanCount(node.collectible),
          HumanCount(node.hints_held), HumanCount(node.hints_owed), ScrubbedText(node)});
+    auto& row = table.rows.back();
+    if (regions) row.emplace(row.begin() + kRegionColumn, std::string(RegionOrDefault(node.region)));
   }
   const size_t hidden = info.nodes.size() - table.rows.size();
   session.PrintTable(std::move(table));
   if (hidden > 0) session.Print("... and " + HumanCount(hidden) + " more. --wide shows all.");
+}
+
+std::string RegionLagText(const health::RegionHealth& region) {
+  if (!region.lag_ms) return "unknown";
+  return *region.lag_ms < 1000 ? "0s" : HumanDuration(static_cast<uint64_t>(*region.lag_ms) / 1000 * 1000);
+}
+
+void PrintRegionTable(const Session& session, const std::vector<health::RegionHealth>& regions) {
+  if (regions.empty()) return;
+  TerminalTable table = {
+      .columns = {{"REGION"}, {"STATE"}, {"UP", true}, {"BEHIND", true}, {"HINTS OWED", true}}};
+  for (const health::RegionHealth& region : regions) {
+    const bool serves = region.state == "recovering" || region.state == "degraded";
+    const Colour colour = region.state == "healthy" ? Colour::kNone : serves ? Colour::kYellow : Colour::kRed;
+    table.rows.push_back({region.name,
+                          {region.state, colour},
+                          absl::StrCat(region.up, "/", region.members),
+                          RegionLagText(region),
+                          HumanCount(region.hints_owed)});
+  }
+  session.PrintTable(std::move(table));
+  for (const health::RegionHealth& region : regions) session.PrintWrapped(region.loss, 2);
+  session.Print(std::string());
 }
 
 void PrintStatusFooter(const Session& session, const ClusterInfo& info, const NodeLabels& labels,
@@ -222,10 +263,15 @@ void PrintStatus(const Session& session, const ClusterInfo& info, const health::
   const NodeLabels labels(info, /*whole_ids=*/session.wide || !session.terminal);
   if (!session.terminal) {
     PrintStatusForScripts(session, info);
+    for (const health::RegionHealth& region : report.regions) {
+      session.Print(absl::StrCat("region ", region.name, " is ", region.state, ": ", region.up, " of ",
+                                 region.members, " up, lag ", RegionLagText(region), ". ", region.loss));
+    }
     return PrintVerdict(session, report, labels, now_ms);
   }
   PrintVerdict(session, report, labels, now_ms);
   session.Print(std::string());
+  PrintRegionTable(session, report.regions);
   PrintNodeTable(session, info, labels);
   PrintStatusFooter(session, info, labels, now_ms);
 }

@@ -3,7 +3,7 @@ import { Command, html, linkTo } from "./parts.js";
 import { clock, count, duration, withNames } from "./words.js";
 
 // The style of each verdict and severity. The others look like a note.
-const LEVELS = { healthy: "fine", warning: "warning", degraded: "warning", unavailable: "critical" };
+const LEVELS = { healthy: "fine", warning: "warning", degraded: "warning", unavailable: "critical", unreachable: "critical", lost: "critical" };
 export const levelOf = (word) => LEVELS[word] ?? "note";
 
 // Without fresh answers, the last verdict must not pass for the present one.
@@ -20,6 +20,9 @@ export function healthOf(cluster) {
   return cluster.health ?? { verdict: "checking", summary: "Asking the cluster…", findings: [] };
 }
 
+// Command quotes each word itself.
+const wordsOf = (line) => line.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
+
 export function Finding({ finding, cluster }) {
   const { severity, title, cause, since, impact, steps, runbook } = finding;
   const nodes = finding.nodes.flatMap((id) => cluster.byId.get(id) ?? []);
@@ -33,7 +36,7 @@ export function Finding({ finding, cluster }) {
         ${since > 0 && html`<dt>Since</dt><dd>${clock(since)}, ${duration(cluster.now_ms - since)} ago</dd>`}
         ${impact && html`<dt>Impact</dt><dd>${named(impact)}</dd>`}
         <dt>To do</dt>
-        <dd>${steps.map(({ text, commands }) => [html`<p>${named(text)}</p>`, commands.map((line) => html`<${Command} words=${line.split(" ")} cluster=${cluster} />`)])}</dd>
+        <dd>${steps.map(({ text, commands }) => [html`<p>${named(text)}</p>`, commands.map((line) => html`<${Command} words=${wordsOf(line)} cluster=${cluster} />`)])}</dd>
         ${runbook && html`<dt>Runbook</dt><dd>“${runbook}” in docs/operations.md</dd>`}
       </dl>
     </section>`;

@@ -29,7 +29,8 @@ export function Keyspaces({ cluster }) {
   const partitions = cluster.keyspaces.some(rule);
   const columns = [
     text("Keyspace", (each) => each.name),
-    text("N, R, W", (each) => `${each.n}, ${each.r}, ${each.w}${each.strict ? ", strict" : ""}`.toLowerCase()),
+    text("N, R, W", (each) => `${each.by_region?.replaceAll(",", " ") ?? each.n}, ${each.r}, ${each.w}${each.strict ? ", strict" : ""}`.toLowerCase()),
+    ...(cluster.health?.regions ? [text("Quorums", (each) => each.quorums)] : []),
     text("Conflicts", (each) => each.conflict),
     ...(partitions ? [text("Partitions", rule)] : []),
     number("TTL", (each) => each.ttl_ms || NaN, duration),

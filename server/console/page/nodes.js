@@ -1,5 +1,6 @@
 // The first screen, the table of nodes, and one node.
 import { Charts } from "./charts.js";
+import { levelOf } from "./health.js";
 import { Card, Command, Figures, Mark, Table, byName, html, nodeColumn, number, text } from "./parts.js";
 import { bytes, count, day, duration, isUp, nameOf, percent, rate, sum } from "./words.js";
 
@@ -28,6 +29,20 @@ export const membersOf = (cluster) => inOrder(cluster.nodes.filter((node) => nod
 const callsOf = (node) => node.disk_size && (node.calls ?? 0);
 const errorsOf = (node) => node.disk_size && sum(Object.values(node.errors ?? {}));
 
+function Regions({ regions }) {
+  const columns = [
+    text("Region", (region) => region.id),
+    text("State", (region) => region.state, ({ state }) => html`<${Mark} level=${levelOf(state)}>${state}<//>`),
+    text("Nodes up", (region) => `${count(region.up)} of ${count(region.members)}`),
+    number("Behind", (region) => region.lag_ms, duration), number("Pending hints", (region) => region.hints_owed),
+  ];
+  return html`
+    <${Card} title="Regions">
+      <${Table} columns=${columns} rows=${regions} />
+      ${regions.map((region) => html`<p class="dim">${region.loss}</p>`)}
+    <//>`;
+}
+
 export function Overview({ cluster }) {
   const members = cluster.nodes.filter((node) => node.member);
   return html`
@@ -40,6 +55,7 @@ export function Overview({ cluster }) {
       "Pending hints": count(sum(members, (node) => node.hints_owed)),
       "Last backup": cluster.last_backup_ms ? `${duration(Math.max(0, cluster.now_ms - cluster.last_backup_ms))} ago` : "none",
     }} />
+    ${cluster.health?.regions && html`<${Regions} regions=${cluster.health.regions} />`}
     <${Charts} names=${HOUR} cluster=${cluster} />`;
 }
 
@@ -48,6 +64,7 @@ function OneNode({ cluster, node }) {
     <h2>Node ${nameOf(node)} <code class="dim">${node.id} at ${node.address}</code></h2>
     <${Figures} of=${{
       State: stateMark(node), For: duration(node.member ? cluster.status_ms - node.state_since : NaN), Zone: node.zone || "–", Rows: count(node.keys),
+      ...(node.region && { Region: node.region }),
       "Last scrub": node.scrubbed_ms ? day(node.scrubbed_ms) : "none yet",
       Data: bytes(node.bytes), Version: node.version, ...(node.expires_s && { "Certificate expires": day(node.expires_s * 1000) }),
     }} />
@@ -59,7 +76,7 @@ export function Nodes({ cluster, chosen }) {
   const node = cluster.nodes.find((each) => each.id === chosen);
   if (node) return html`<${OneNode} key=${chosen} cluster=${cluster} node=${node} />`;
   const columns = [
-    nodeColumn, text("Address", (each) => each.address), stateColumn, zoneColumn,
+    nodeColumn, text("Address", (each) => each.address), stateColumn, ...(cluster.health?.regions ? [text("Region", (each) => each.region)] : []), zoneColumn,
     text("Version", (each) => each.version), number("Share", (each) => each.owned, percent),
     number("Rows", (each) => each.keys), number("Data", (each) => each.bytes, bytes), number("Free disk", (each) => each.disk_free, bytes),
     number("Calls", callsOf, rate), number("Errors", errorsOf, rate),

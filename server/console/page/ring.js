@@ -7,11 +7,11 @@ const HUES = 8;
 const pointAt = (part, radius) => `${(radius * Math.sin(2 * Math.PI * part)).toFixed(2)} ${(-radius * Math.cos(2 * Math.PI * part)).toFixed(2)}`;
 
 // A track for each node, or where there are more nodes than hues for each zone, or else for up and down.
-function Picture({ ring, owners, token }) {
+function Picture({ ring, members, owners, region, token }) {
   const groupOf = [nameOf, (node) => `zone ${node.zone || "without a name"}`, (node) => (isUp(node) ? "up" : "down")]
     .find((of) => new Set(owners.map(of)).size <= HUES);
   const groups = [...new Set(owners.map(groupOf))].sort(byName);
-  const places = ring.owners.map((index) => owners[index] && groupOf(owners[index]));
+  const places = (ring.by_region?.[region] ?? ring.owners).map((index) => members[index] && groupOf(members[index]));
   const width = Math.min(44 / groups.length, 14);
   const track = (group, i) => {
     const radius = 94 - (i + 0.5) * width;
@@ -26,7 +26,7 @@ function Picture({ ring, owners, token }) {
     <svg class="ring" viewBox="-100 -100 200 200" role="img" aria-label="The ring, with a track for each of: ${groups.join(", ")}">
       ${groups.map(track)}
       ${token && html`<path d="M${pointAt(part, 42)}L${pointAt(part, 100)}" stroke="var(--text)" stroke-width="1.5" />`}
-      <text y="3">${many(ring.arcs, "token")}</text>
+      <text y="3">${region ?? many(ring.arcs, "token")}</text>
     </svg>
     <p class="row legend">
       <span class="dim">From outside:</span>
@@ -37,7 +37,7 @@ function Picture({ ring, owners, token }) {
 function Way({ location, cluster }) {
   const step = (role) => (id) => {
     const node = cluster.nodes.find((each) => each.id === id);
-    return node && html`<li>${linkTo(node)} ${role}${node.zone && ` in zone ${node.zone}`}, ${stateMark(node)}</li>`;
+    return node && html`<li>${linkTo(node)} ${role}${node.region && ` in ${node.region}`}${node.zone && ` in zone ${node.zone}`}, ${stateMark(node)}</li>`;
   };
   return html`
     <p>${location.partition_base64 ? `The token of its partition “${keyText(location.partition_base64)}”` : "Its token"} is <code>${location.token}</code>. Its replicas follow clockwise, in different zones where possible:</p>
@@ -47,8 +47,12 @@ function Way({ location, cluster }) {
 export class Ring extends Component {
   state = { key: "" };
 
-  render({ cluster }, { key, keyspace = cluster.keyspaces[0]?.name }) {
-    const owners = cluster.nodes.filter((node) => node.owned !== undefined);
+  render({ cluster }, { key, chosen, keyspace = cluster.keyspaces[0]?.name }) {
+    // The members of each region share the whole ring, so one region is shown at a time.
+    const regions = cluster.health?.regions?.map(({ id }) => id) ?? [];
+    const region = regions.includes(chosen) ? chosen : regions[0];
+    const members = cluster.nodes.filter((node) => node.owned !== undefined);
+    const owners = members.filter((node) => node.region === region);
     const fair = sum(owners, (node) => node.replicated) / sum(owners, (node) => node.weight);
     const load = (node) => node.replicated / node.weight / fair;
     const zones = [...new Set(owners.map((node) => node.zone))].sort(byName).map((id) => ({ id, nodes: owners.filter((node) => node.zone === id) }));
@@ -56,11 +60,17 @@ export class Ring extends Component {
     const located = (show) => html`<${Fetched} path="api/locate?${new URLSearchParams({ keyspace, key })}" version=${cluster.epoch} show=${show} />`;
     const picture = (ring) => {
       const draw = (location) => html`
-        <${Picture} ring=${ring} owners=${owners} token=${location?.token} />
+        <${Picture} ring=${ring} members=${members} owners=${owners} region=${region} token=${location?.token} />
         <div class="stack" aria-live="polite">${location && html`<${Way} location=${location} cluster=${cluster} />`}</div>`;
       return key ? located(draw) : draw();
     };
     return html`
+      ${region && html`
+        <label>Region
+          <select name="region" value=${region} onChange=${({ target }) => this.setState({ chosen: target.value })}>
+            ${regions.map((name) => html`<option>${name}</option>`)}
+          </select>
+        </label>`}
       <${Figures} of=${{
         Members: count(owners.length), Zones: count(zones.length),
         "Fullest node, against its fair share": percent(Math.max(...owners.map(load))), "Emptiest node, against its fair share": percent(Math.min(...owners.map(load))),

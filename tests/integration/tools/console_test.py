@@ -21,6 +21,7 @@ from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, kv_pb2, run, wait_unt
 from mounts import SmallDisks
 from losing import begin_slow_rebalance, kill_for_good, put_keys
 from moving import add_node, change, id_of
+from regional import RegionalCluster
 from secured import SecuredCluster
 
 SECONDS = float(os.environ.get("CONSOLE_SECONDS", 30))
@@ -88,6 +89,22 @@ class InABrowser(unittest.TestCase):
         self.inspect("quiet", "overview", QUIET, "p99", "Errors by code", "Free disk")
         wait_until("the lane has worked for a tick of the kernel", lambda: node.session([{"get": kv_pb2.GetRequest(key=b"k")}] * 2000)
                    and node.metric('gyre_thread_busy_seconds_total{thread="lane"}') > 0)
+
+    def test_a_region_is_cut_off(self):
+        cluster = self.enterContext(RegionalCluster({"east": 2, "west": 1}))
+        cluster.create("carts", "east=2,west=1", "--quorums", "local")
+        cluster.create("dynamodb", "east=2")
+        cluster.create("dynamodb-streams", "east=1")
+        self.browser.open(self.enterContext(console(cluster.nodes[0].address)))
+        self.browser.sees("west healthy 1 of 1 0 s", "The DynamoDB keyspaces have different copies")
+        self.follow(cluster, "gyre cluster plan --copies 'dynamodb*:east=2'")
+        self.browser.go("keyspaces")
+        self.browser.sees("carts east=2 west=1, quorum, quorum local")
+        self.inspect("regions-ring", "ring", "Members 2", "From outside: node-1 node-2")
+        self.browser.find("[name=region] option")[1].click()
+        self.browser.sees("Members 1", "From outside: node-3")
+        cluster.link.cut("west")
+        self.inspect("regions", "overview", "west unreachable 0 of 1", "deploy/local heal", "discards every write that has not crossed")
 
     def test_nodes_that_are_killed_the_asked_one_first(self):
         cluster = self.enterContext(Cluster(3).named())

@@ -39,8 +39,8 @@ TEST(Survey, CountsTheCopiesThatAreLeft) {
   Survey survey;
   ASSERT_TRUE(survey.TakeStatus(status, /*brief=*/false, 1));
   const auto up = [](const v1::Node& node) { return node.state() == v1::Node::UP; };
-  EXPECT_THAT(survey.Copies(3, up), ElementsAre(0, .25, .25, .5));
-  EXPECT_THAT(survey.Copies(1, up), ElementsAre(.25, .75));
+  EXPECT_THAT(survey.CopiesLeft(Copies(3), up), ElementsAre(0, .25, .25, .5));
+  EXPECT_THAT(survey.CopiesLeft(Copies(1), up), ElementsAre(.25, .75));
 }
 
 TEST(Survey, AsksAllInTurnAndWantsTheTokensOfANewLayout) {
