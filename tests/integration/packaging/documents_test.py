@@ -120,11 +120,21 @@ class Documents(unittest.TestCase):
                     play(section, machine.run)
         self.assertCountEqual(re.findall(r"\]\((.*)\)", table), played)
 
+    def test_regions(self):
+        play(read("docs/using/regions.md"), self.machine.run)
+
+    def test_each_runbook_of_regions(self):
+        """A runbook that starts no cluster goes on with that of the one before."""
+        for text in re.split(r"(?=```console\n\$ deploy/local up)", read("docs/operating/regions.md"))[1:]:
+            with self.subTest(runbook=commands(text)[0]), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
+                with contextlib.closing(Machine(directory)) as machine:
+                    play(text, machine.run)
+
     def test_all_other_pages(self):
         """On one cluster. The runbook of three machines is machines_test.py's, and that of backups backup_history_test.py's."""
         own = ["README", "install", "security", "other-languages", "operations", "recovery", "backups", "import", "three-machines"]
         others = [page for page in manual() if os.path.basename(page).removesuffix(".md") not in own]
-        self.play("".join(map(read, others)))
+        self.play("".join(read(page) for page in others if page not in ("docs/using/regions.md", "docs/operating/regions.md")))
 
     def test_import(self):
         """Its scripts, one for each store, are run against that store."""
