@@ -54,6 +54,28 @@ TEST(WriteInRebalance, ThatBeganBeforeItGoesToTheNewReplicasToo) {
   for (const size_t node : {3, 4}) EXPECT_EQ(c.RowsOnDisk(node), 1u) << node;
 }
 
+// Real nodes open their links to nodes 3 and 4 only once they have the layout.
+TEST(WriteInRebalance, ThatBeganBeforeItWaitsForTheLinksToNewcomers) {
+  for (const bool links_come : {true, false}) {
+    ScriptedCluster c({.nodes = 5, .members = 3});
+    c.Part({3, 4});
+    c.Run(Seconds(1));
+    c.SetDelay([](size_t, size_t, const Message& message) {
+      return std::holds_alternative<peer::StoreRow>(message.body) ? Millis(300) : Millis(1);
+    });
+    std::optional<absl::Status> status;
+    c.AskLater(0, PutCall{.key = "cart", .value = "milk"},
+               [&](const CallResult& result) { status = result.status; });
+    ASSERT_TRUE(c.RunUntil([&] { return c.RowsOnDisk(0) == 1; }));
+    c.BeginMove(c.WithMembers({0, 3, 4}));
+    c.Run(Seconds(1));
+    ASSERT_FALSE(status.has_value());
+    if (links_come) c.Mend();
+    ASSERT_TRUE(c.RunUntil([&] { return status.has_value(); }, Seconds(2)));
+    EXPECT_EQ(status->code(), links_come ? absl::StatusCode::kOk : absl::StatusCode::kUnknown);
+  }
+}
+
 // If node 4 were away at an abort, nobody would wait for its hints.
 TEST(WriteInRebalance, LeavesNoHintForAnOldReplicaOnANewcomer) {
   ScriptedCluster c({.nodes = 5, .members = 4});

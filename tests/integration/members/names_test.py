@@ -7,7 +7,7 @@ import time
 import unittest
 
 import network
-from cluster import Cluster
+from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, Cluster, wait_until
 from timing import timed
 
 AWAY_SECONDS = 12  # so long that whoever asks for a name less and less often would be late
@@ -28,6 +28,10 @@ class Hosts:
             file.write("nameserver 127.0.0.1\n")
         subprocess.run(["mount", "--bind", path + ".resolv", "/etc/resolv.conf"], check=True)
 
+    def close(self):
+        self.silent.close()
+        subprocess.run(["umount", "/etc/hosts", "/etc/resolv.conf"], check=True)
+
     def write(self, addresses):
         with open(self.path, "w", encoding="utf-8") as file:  # in place, for the file is mounted
             file.write("".join(f"{address} {name}\n" for name, address in addresses.items()))
@@ -42,7 +46,7 @@ class Names(unittest.TestCase):
         for node, peer in zip(cluster.nodes, peers):
             node.write_config(3, peers, {"listen": {"advertise_peer": peer}})
         hosts.write(names)
-        self.addCleanup(hosts.silent.close)
+        self.addCleanup(hosts.close)
         with cluster:
             away = cluster.nodes[1]
             for address in ("127.0.0.1", "127.0.0.2"):
@@ -56,6 +60,31 @@ class Names(unittest.TestCase):
                 hosts.write(names)
                 with timed("a node is up after its name is back", SOON_SECONDS):
                     cluster.wait_connected(seconds=AWAY_SECONDS)
+
+    def test_a_client_follows_a_name_to_its_new_address(self):
+        cluster = Cluster(1)
+        hosts = Hosts(os.path.join(cluster.directory, "hosts"))
+        self.addCleanup(hosts.close)
+        hosts.silent.close()  # the client would wait for an IPv6 address
+        node, = cluster.nodes
+        node.advertised = f"node.test:{node.client_port}"
+        node.write_config(1, [], {"listen": {"advertise_client": node.advertised}})
+        hosts.write({"node.test": "127.0.0.1"})
+        command = [*DIE_WITH_PARENT, GYRE, "--endpoints", node.advertised, "--timeout", "1s", "-o", "json", "shell"]
+        with cluster, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                       env=ENVIRONMENT, text=True, bufsize=1) as shell:
+            def answers():
+                shell.stdin.write("get cart\n")
+                return '"found"' in shell.stdout.readline()
+
+            wait_until("the client reaches the node", answers)
+            node.stop()
+            self.assertFalse(answers())
+            node.write_config(1, [], {"listen": {"advertise_client": node.advertised, "client": f"127.0.0.2:{node.client_port}"}})
+            node.start()
+            node.wait_ready()
+            hosts.write({"node.test": "127.0.0.2"})
+            wait_until("it does so again, long before gRPC's 30 seconds are over", answers, 15)
 
 
 if __name__ == "__main__":
