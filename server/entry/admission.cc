@@ -54,10 +54,12 @@ absl::Status Full() {
 
 }  // namespace
 
-size_t Admission::CostOf(const Call& call) const {
+size_t Admission::WaitingBytesOf(const Call& call) { return kCallBytes + PayloadOf(call); }
+
+size_t Admission::CostOf(const Call& call, size_t row_bytes) {
   if (std::holds_alternative<ChangesCall>(call)) return kQuestionCost;
   const size_t payload = PayloadOf(call);
-  const size_t row = std::max(get_bytes_.load(std::memory_order_relaxed), kGetBytesLeast);
+  const size_t row = std::max(row_bytes, kGetBytesLeast);
   const auto of_write = [&](const auto& write) {
     return kCopiesOfWrite * payload + (write.tell_value_found ? kCopiesOfRead * row : 0);
   };
@@ -76,23 +78,23 @@ size_t Admission::CostOf(const Call& call) const {
                     call);
 }
 
-void Admission::Charge(Share& share, size_t cost) {
+void Admission::Charge(Account& account, size_t cost) {
   used_ += cost;
-  share.used_ += cost;
+  account.used_ += cost;
 }
 
-void Admission::GiveBack(Share& share, size_t bytes) {
-  share.used_ -= bytes;
+void Admission::GiveBack(Account& account, size_t bytes) {
+  account.used_ -= bytes;
   used_ -= bytes;
   if (waiting_ == 0) return;
   const absl::MutexLock lock(&mutex_);
   Pump();
 }
 
-void Admission::Submit(Share& share, std::vector<Input> calls, std::span<const size_t> costs) {
+void Admission::Submit(Account& account, std::vector<Input> calls, std::span<const size_t> costs) {
   const size_t cost = std::accumulate(costs.begin(), costs.end(), size_t{0});
-  if (ended_ || (waiting_ == 0 && Allows(share) && used_ + cost <= limits_.bytes)) {
-    Charge(share, cost);  // others may do so at the same time: the limit is not exact
+  if (ended_ || (waiting_ == 0 && Allows(account) && used_ + cost <= limits_.bytes)) {
+    Charge(account, cost);  // others may do so at the same time: the limit is not exact
     return lanes_.ToKeys(std::move(calls));
   }
   const Micros now = clock_.Read().steady;
@@ -102,86 +104,113 @@ void Admission::Submit(Share& share, std::vector<Input> calls, std::span<const s
     const absl::MutexLock lock(&mutex_);
     for (size_t i = 0; i < calls.size(); ++i) {
       // The reply to a question may be large, so a session that leaves its replies unread has to wait.
-      if (costs[i] == kQuestionCost ? Allows(share) : costs[i] <= kSmallCost) {
-        Charge(share, costs[i]);
+      if (costs[i] == kQuestionCost ? Allows(account) : costs[i] <= kSmallCost) {
+        Charge(account, costs[i]);
         small.push_back(std::move(calls[i]));
         continue;
       }
       const auto& call = std::get<ClientCall>(calls[i]);
       const Micros give_up = now + Micros{(call.deadline - now).value / 2};
-      Waiting waiting = {{}, costs[i], kCallBytes + PayloadOf(call.call), give_up};
+      Waiting waiting = {{}, costs[i], WaitingBytesOf(call.call), give_up, &account};
       waiting.call = std::move(calls[i]);
-      const bool full = queue_bytes_ != 0 && queue_bytes_ + waiting.bytes > limits_.bytes / 2;
-      if (full || waiting_ >= limits_.waiting_calls) {
-        refused.push_back(std::move(waiting));
-        continue;
-      }
-      queue_bytes_ += waiting.bytes;
-      if (share.waiting_.empty()) line_.push_back(&share);
-      share.waiting_.push_back(std::move(waiting));
-      ++waiting_;
+      if (!Enqueue(waiting)) refused.push_back(std::move(waiting));
     }
     Pump();
   }
   if (!small.empty()) lanes_.ToKeys(std::move(small));
-  Refuse(share, std::move(refused));
+  Refuse(std::move(refused));
 }
 
-void Admission::Answered(Share& share, size_t cost, size_t reply_bytes) {
-  reply_bytes_ += reply_bytes;
-  Charge(share, reply_bytes);
-  size_t uncharged = share.uncharged_;
-  while (uncharged != 0 &&
-         !share.uncharged_.compare_exchange_weak(uncharged, uncharged - std::min(uncharged, cost))) {
+void Admission::Admit(std::list<Waiting> calls, std::vector<Outbox::Reply>& refusals) {
+  std::vector<Input> begun;
+  const absl::MutexLock lock(&mutex_);
+  for (Waiting& call : calls) {
+    Account& account = *call.account;
+    if (call.price <= kSmallCost ||
+        (waiting_ == 0 && Allows(account) && used_ + call.price <= limits_.bytes)) {
+      Charge(account, call.price);
+      Waive(account, call.cost - call.price);
+      begun.push_back(std::move(call.call));
+    } else if (!Enqueue(call)) {
+      refusals.push_back(RefusalOf(call));
+    }
   }
-  GiveBack(share, cost - std::min(uncharged, cost));
+  if (!begun.empty()) lanes_.ToKeys(std::move(begun));
+  Pump();
 }
 
-void Admission::Left(Share& share, size_t reply_bytes) {
+bool Admission::Enqueue(Waiting& call) {
+  const bool full = queue_bytes_ != 0 && queue_bytes_ + call.bytes > limits_.bytes / 2;
+  if (full || waiting_ >= limits_.waiting_calls) return false;
+  Account& account = *call.account;
+  queue_bytes_ += call.bytes;
+  if (account.waiting_.empty()) line_.push_back(&account);
+  account.waiting_.push_back(std::move(call));
+  ++waiting_;
+  return true;
+}
+
+void Admission::ForEachWaiting(absl::FunctionRef<void(const Waiting&)> visit) const {
+  const absl::MutexLock lock(&mutex_);
+  for (const Account* const account : line_) std::ranges::for_each(account->waiting_, visit);
+}
+
+void Admission::Answered(Account& account, size_t cost, size_t reply_bytes) {
+  reply_bytes_ += reply_bytes;
+  Charge(account, reply_bytes);
+  size_t uncharged = account.uncharged_;
+  while (uncharged != 0 &&
+         !account.uncharged_.compare_exchange_weak(uncharged, uncharged - std::min(uncharged, cost))) {
+  }
+  GiveBack(account, cost - std::min(uncharged, cost));
+}
+
+void Admission::Left(Account& account, size_t reply_bytes) {
   reply_bytes_ -= reply_bytes;
-  GiveBack(share, reply_bytes);
+  GiveBack(account, reply_bytes);
 }
 
-// One call always finds room, however much it costs. Who uses all of its share is passed over; else nobody
-// overtakes, or large calls would wait for ever.
+// One call always finds room, however much it costs. Who uses its half of the memory is passed over; else
+// nobody overtakes, or large calls would wait for ever.
 void Admission::Pump() {
   std::vector<Input> calls;
   for (size_t passed = 0; passed < line_.size();) {
-    Share& share = *line_.front();
-    Waiting& next = share.waiting_.front();
-    const bool allowed = ended_ || Allows(share);
+    Account& account = *line_.front();
+    Waiting& next = account.waiting_.front();
+    const bool allowed = ended_ || Allows(account);
     // A get may have been priced before any reply had shown how small the values are.
-    const size_t cost = std::min(next.cost, CostOf(std::get<ClientCall>(next.call).call));
+    const size_t cost =
+        next.price != 0 ? next.price : std::min(next.cost, CostOf(std::get<ClientCall>(next.call).call));
     if (allowed && !ended_ && used_ > kIdleBytes && used_ + cost > limits_.bytes) break;
     line_.pop_front();
     if (allowed) {
-      Charge(share, cost);
-      share.uncharged_ += next.cost - cost;
+      Charge(account, cost);
+      account.uncharged_ += next.cost - cost;
       queue_bytes_ -= next.bytes;
       calls.push_back(std::move(next.call));
-      share.waiting_.pop_front();
+      account.waiting_.pop_front();
       --waiting_;
     }
     passed = allowed ? 0 : passed + 1;
-    if (!share.waiting_.empty()) line_.push_back(&share);
+    if (!account.waiting_.empty()) line_.push_back(&account);
   }
   if (!calls.empty()) lanes_.ToKeys(std::move(calls));
 }
 
 // The first replies replace the guess. While that holds, a session gets only 21 gets at a time, and the
-// others wait until they are refused. Of two notes at a time one may be lost.
-void Admission::NoteGets(size_t bytes, size_t replies) {
+// others wait until they are refused.
+void GetSize::Note(size_t bytes, size_t replies) {
   if (replies == 0) return;
-  const size_t last = get_bytes_.load(std::memory_order_relaxed);
-  const size_t notes = std::min<size_t>(++get_notes_, 16);
-  get_bytes_.store(last - last / notes + bytes / replies / notes, std::memory_order_relaxed);
+  const size_t last = this->bytes();
+  const size_t notes = std::min<size_t>(++notes_, 16);
+  bytes_.store(last - last / notes + bytes / replies / notes, std::memory_order_relaxed);
 }
 
-// Leaves the share in the line.
+// Leaves the account in the line.
 template <typename Chosen>
-std::vector<Admission::Waiting> Admission::TakeIf(Share& share, Chosen chosen) {
+std::vector<Admission::Waiting> Admission::TakeIf(Account& account, Chosen chosen) {
   std::vector<Waiting> taken;
-  std::deque<Waiting>& queue = share.waiting_;
+  std::deque<Waiting>& queue = account.waiting_;
   const auto kept = std::stable_partition(queue.begin(), queue.end(),
                                           [&](const Waiting& waiting) { return !chosen(waiting); });
   std::move(kept, queue.end(), std::back_inserter(taken));
@@ -194,18 +223,18 @@ std::vector<Admission::Waiting> Admission::TakeIf(Share& share, Chosen chosen) {
 void Admission::Tick() {
   if (waiting_ == 0) return;
   const Micros now = clock_.Read().steady;
-  std::vector<std::pair<Share*, std::vector<Waiting>>> late;
+  std::vector<Waiting> late;
   {
     const absl::MutexLock lock(&mutex_);
-    for (Share* const share : line_) {
+    for (Account* const account : line_) {
       std::vector<Waiting> taken =
-          TakeIf(*share, [&](const Waiting& waiting) { return waiting.give_up <= now; });
-      if (!taken.empty()) late.emplace_back(share, std::move(taken));
+          TakeIf(*account, [&](const Waiting& waiting) { return waiting.give_up <= now; });
+      std::ranges::move(taken, std::back_inserter(late));
     }
-    std::erase_if(line_, [](const Share* share) { return share->waiting_.empty(); });
+    std::erase_if(line_, [](const Account* account) { return account->waiting_.empty(); });
     Pump();
   }
-  for (auto& [share, calls] : late) Refuse(*share, std::move(calls));
+  Refuse(std::move(late));
 }
 
 void Admission::End() {
@@ -214,14 +243,14 @@ void Admission::End() {
   Pump();
 }
 
-void Admission::Drop(Share& share) {
+void Admission::Drop(Account& account) {
   std::vector<Waiting> taken;
   {
     const absl::MutexLock lock(&mutex_);
-    taken = TakeIf(share, [](const Waiting&) { return true; });
-    std::erase(line_, &share);
+    taken = TakeIf(account, [](const Waiting&) { return true; });
+    std::erase(line_, &account);
   }
-  Refuse(share, std::move(taken));
+  Refuse(std::move(taken));
 }
 
 void Admission::CancelPoll(Ticket ticket) {
@@ -231,16 +260,17 @@ void Admission::CancelPoll(Ticket ticket) {
 }
 
 // Charged first, as who is answered gives the cost back.
-void Admission::Refuse(Share& share, std::vector<Waiting> calls) {
+Outbox::Reply Admission::RefusalOf(const Waiting& call) {
+  ++refused_;
+  Charge(*call.account, call.cost);
+  return {.ticket = std::get<ClientCall>(call.call).ticket, .result = {.status = Full()}};
+}
+
+void Admission::Refuse(std::vector<Waiting> calls) {
   if (calls.empty()) return;
-  refused_ += calls.size();
   std::vector<Outbox::Reply> replies;
   replies.reserve(calls.size());
-  for (const Waiting& waiting : calls) {
-    Charge(share, waiting.cost);
-    const auto& call = std::get<ClientCall>(waiting.call);
-    replies.push_back({.ticket = call.ticket, .result = {.status = Full()}});
-  }
+  for (const Waiting& waiting : calls) replies.push_back(RefusalOf(waiting));
   calls.clear();
   calls_.Answer(std::move(replies));
 }

@@ -73,41 +73,47 @@ absl::Status Entry::Check(const Caller& caller, const Call& call) {
 }
 
 void Entry::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {
-  std::vector<size_t> costs;
-  costs.reserve(requests.size());
   for (Request& request : requests) {
     if (request.call.ok()) {
       if (absl::Status status = Check(caller, *request.call); !status.ok()) request.call = std::move(status);
     }
-    costs.push_back(request.call.ok() ? admission_.CostOf(*request.call) : 0);
   }
-  const std::optional<uint32_t> first = expect(costs);
-  if (!first) return;
+  const std::vector<Shares::Charge> charges = shares_.Price(caller.name, requests);
+  const std::optional<uint32_t> first = expect(charges);
+  if (!first) return shares_.Withdraw(charges);
 
   const Micros now = clock_.Read().steady;
   std::vector<Input> calls;
   calls.reserve(requests.size());
+  std::vector<size_t> costs;
+  costs.reserve(requests.size());
+  std::vector<std::pair<ClientCall, Shares::Charge>> limited;
   std::vector<Outbox::Reply> refusals;
   uint32_t place = *first;
   for (Request& request : requests) {
+    const Shares::Charge& charge = charges[place - *first];
     const Ticket ticket = Calls::TicketFor(caller.waiter, place++);
     if (!request.call.ok()) {
       refusals.push_back({.ticket = ticket, .result = {.status = std::move(request.call).status()}});
       continue;
     }
     counters_.NoteKeys(*request.call, state_, now);
-    calls.push_back(
-        ClientCall{ticket, *std::move(request.call), now + ServerTimeout(request.timeout_ms), now});
+    const Micros deadline = now + ServerTimeout(request.timeout_ms);
+    if (charge.limited) {
+      limited.emplace_back(ClientCall{ticket, *std::move(request.call), deadline, now}, charge);
+      continue;
+    }
+    calls.push_back(ClientCall{ticket, *std::move(request.call), deadline, now});
+    costs.push_back(charge.cost);
   }
-  if (!refusals.empty()) {
-    std::erase(costs, 0);  // a call that is submitted always costs something
-    calls_.Answer(std::move(refusals));
-  }
-  if (!calls.empty()) admission_.Submit(caller.share, std::move(calls), costs);
+  if (!refusals.empty()) calls_.Answer(std::move(refusals));
+  if (!calls.empty()) admission_.Submit(caller.account, std::move(calls), costs);
+  if (!limited.empty()) shares_.Submit(caller.account, std::move(limited));
 }
 
 void Entry::Tick() {
   admission_.Tick();
+  shares_.Sweep();
   if (admission_.tight()) calls_.TellAll(&Waiter::GiveUpStalled);
 }
 

@@ -12,6 +12,7 @@
 #include "server/entry/admission.h"
 #include "server/entry/calls.h"
 #include "server/entry/rpc_counters.h"
+#include "server/entry/shares.h"
 #include "server/lane/cluster_state.h"
 #include "server/security/permissions.h"
 
@@ -29,16 +30,14 @@ class Entry {
   struct Caller {
     uint64_t waiter = 0;             // its number in Calls
     const Rights* rights = nullptr;  // nullptr: it may do everything
-    Admission::Share& share;
+    Admission::Account& account;
+    std::string name = {};  // from its certificate; empty without TLS
   };
-  struct Request {
-    absl::StatusOr<Call> call;  // or why the request is none
-    int64_t timeout_ms = 0;
-  };
+  using Request = Shares::Request;
   // Tells the waiter what each request costs, before any is answered. The waiter gives that back by
-  // Admission::Answered. Returns the place of the first request, after which the others follow; nullopt if
+  // Shares::Answered. Returns the place of the first request, after which the others follow; nullopt if
   // the waiter takes no more answers, and then nothing is submitted.
-  using Expect = absl::FunctionRef<std::optional<uint32_t>(std::span<const size_t> costs)>;
+  using Expect = absl::FunctionRef<std::optional<uint32_t>(std::span<const Shares::Charge> charges)>;
 
   // All of these must outlive this.
   Entry(Clock& clock, const ClusterState& state, Admission& admission, Calls& calls, RpcCounters& counters)
@@ -50,6 +49,8 @@ class Entry {
 
   // Refuses calls that have waited too long for memory. To be called some times a second.
   void Tick();
+
+  Shares& shares() { return shares_; }
 
   // How far the node's stop has got.
   enum class Stage : uint8_t {
@@ -70,6 +71,7 @@ class Entry {
   Admission& admission_;
   Calls& calls_;
   RpcCounters& counters_;
+  Shares shares_{clock_, state_, admission_, calls_};
   std::atomic<Stage> stage_ = Stage::kServing;
 };
 

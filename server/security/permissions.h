@@ -17,7 +17,8 @@
 
 namespace gyre {
 
-// Why a permission gives nobody anything: a sentence that quotes it, or nothing. REQUIRES: Parse takes it.
+// Why the CLIENT or KEYSPACE of a text matches nothing: a sentence that quotes it, or nothing.
+// REQUIRES: it has at least two words.
 std::string WhyNeverMatches(std::string_view text);
 
 enum class Verb : uint8_t { kRead = 1, kWrite = 2, kDelete = 4, kScan = 8, kManage = 16 };

@@ -15,6 +15,7 @@
 #include "proto/support/input/toml_text.h"
 #include "server/security/permissions.h"
 #include "server/settings/settings.h"
+#include "server/settings/share_rules.h"
 
 namespace gyre {
 namespace {
@@ -250,10 +251,9 @@ bool IsLoopback(std::string_view address) {
          (parts->host.starts_with("127.") || parts->host == "::1" || parts->host == "localhost");
 }
 
-// Where the permission of that place in the list stands.
-const std::string& WherePermission(const GivenSettings& given, size_t place) {
-  const Given& permissions = given.at("security.permissions");
-  return place < permissions.item_where.size() ? permissions.item_where[place] : permissions.where;
+// Where the text of that place in a list stands.
+const std::string& WhereItem(const Given& list, size_t place) {
+  return place < list.item_where.size() ? list.item_where[place] : list.where;
 }
 
 // What is allowed, and yet does nothing.
@@ -261,13 +261,19 @@ std::vector<std::string> WarningsOf(const GivenSettings& given, const Config& co
   std::vector<std::string> warnings;
   const std::vector<std::string>& permissions = config.security.permissions;
   const auto warn = [&](size_t place, const std::string& what) {
-    warnings.push_back(WherePermission(given, place) + ": security.permissions: " + what);
+    warnings.push_back(WhereItem(given.at("security.permissions"), place) +
+                       ": security.permissions: " + what);
   };
   if (!permissions.empty() && !config.security.on()) {
     warn(0, "without TLS they have no effect: whoever reaches this node may do everything");
   }
   for (size_t i = 0; i < permissions.size(); ++i) {
     if (const std::string why = WhyNeverMatches(permissions[i]); !why.empty()) warn(i, why);
+  }
+  const std::vector<ShareRule> shares = ShareRulesOf(config);
+  for (size_t i = 0; i < shares.size(); ++i) {
+    if (const std::string why = WhyShareNeverApplies(config, shares, i); !why.empty())
+      warnings.push_back(WhereItem(given.at("limits.shares"), i) + ": limits.shares: " + why);
   }
   return warnings;
 }
@@ -286,7 +292,7 @@ absl::Status CheckSecurity(const GivenSettings& given, const Config& config) {
   for (size_t i = 0; i < config.security.permissions.size(); ++i) {
     const auto parsed = Permissions::Parse({&config.security.permissions[i], 1});
     if (parsed.ok()) continue;
-    return Wrong(WherePermission(given, i),
+    return Wrong(WhereItem(given.at("security.permissions"), i),
                  "security.permissions: " + std::string(parsed.status().message()));
   }
   if (config.security.on() || config.security.allow_insecure) return absl::OkStatus();
@@ -306,12 +312,22 @@ absl::Status CheckTogether(GivenSettings& given, const Config& config) {
   if (auto status = Advertise(given, "listen.advertise_client", "listen.client"); !status.ok()) return status;
   if (auto status = Advertise(given, "listen.advertise_peer", "listen.peer"); !status.ok()) return status;
   if (auto status = CheckSecurity(given, config); !status.ok()) return status;
+  for (size_t i = 0; i < config.limits.shares.size(); ++i) {
+    if (const auto rule = ParseShareRule(config.limits.shares[i]); !rule.ok())
+      return Wrong(WhereItem(given.at("limits.shares"), i),
+                   "limits.shares: " + std::string(rule.status().message()));
+  }
   constexpr std::string_view kListeners[][2] = {
       {"listen.client", "listen.peer"}, {"listen.client", "listen.http"}, {"listen.peer", "listen.http"}};
   for (const auto& [a, b] : kListeners) {
     if (given[a].text != given[b].text) continue;
     return Wrong(given[b].where,
                  std::string(b) + " must differ from " + std::string(a) + ": both are " + given[a].text);
+  }
+  if (config.node.reset_after_removal && (config.cluster.bootstrap_expect == 1 || config.cluster.auto_join)) {
+    return Wrong(given["node.reset_after_removal"].where,
+                 "node.reset_after_removal needs a cluster.bootstrap_expect above 1, and no "
+                 "cluster.auto_join: a removed node would form its own cluster, or join again");
   }
   constexpr size_t kRoom = 64 * 1024;  // for versions and framing beside one value
   if (config.limits.record_bytes < config.limits.value_bytes + kRoom) {

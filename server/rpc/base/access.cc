@@ -31,12 +31,12 @@ std::string InOneLine(const google::protobuf::Message& message) {
 
 }  // namespace
 
-std::shared_ptr<const Rights> Access::RightsOf(const grpc::ServerContextBase& context) const {
-  if (permissions_ == nullptr) return nullptr;
-  const absl::StatusOr<Principal> principal = Identify(*context.auth_context());
-  if (!principal.ok()) return std::make_shared<const Rights>();
-  if (principal->role == Role::kAdmin) return nullptr;
-  return permissions_->Of(principal->name);
+Access::Client Access::ClientOf(const grpc::ServerContextBase& context) const {
+  if (permissions_ == nullptr) return {};
+  absl::StatusOr<Principal> principal = Identify(*context.auth_context());
+  if (!principal.ok()) return {.rights = std::make_shared<const Rights>()};
+  return {principal->role == Role::kAdmin ? nullptr : permissions_->Of(principal->name),
+          std::move(principal->name)};
 }
 
 absl::Status Access::MayManage(const grpc::ServerContextBase& context, const std::string& keyspace) const {

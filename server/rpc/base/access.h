@@ -18,7 +18,14 @@ class Access {
   explicit Access(const CurrentPermissions* permissions) : permissions_(permissions) {}
 
   // What the caller may do now; nullptr: everything.
-  std::shared_ptr<const Rights> RightsOf(const grpc::ServerContextBase& context) const;
+  std::shared_ptr<const Rights> RightsOf(const grpc::ServerContextBase& context) const {
+    return ClientOf(context).rights;
+  }
+  struct Client {
+    std::shared_ptr<const Rights> rights = {};
+    std::string name = {};  // from its certificate, also an admin's; empty without TLS
+  };
+  Client ClientOf(const grpc::ServerContextBase& context) const;
 
   // Whether the caller may create and drop that keyspace: PERMISSION_DENIED, a sentence.
   absl::Status MayManage(const grpc::ServerContextBase& context, const std::string& keyspace) const;

@@ -53,7 +53,7 @@ class KvService : public KvMethods {
                                  grpc::ByteBuffer* reply);
 
   Backend& backend_;
-  Admission::Share share_{/*limited=*/false};  // of unary calls
+  Admission::Account account_{/*limited=*/false};  // of unary calls
   std::shared_ptr<UnaryCalls> unary_;
   uint64_t unary_number_;
 };

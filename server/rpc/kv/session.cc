@@ -66,15 +66,14 @@ void Session::SubmitBatch(size_t bytes) {
     requests.push_back({ToCall(std::move(request)), timeout_ms});
   }
   batch_.Clear();
-  const std::shared_ptr<const Rights> rights =
-      backend_.access.RightsOf(*context_);  // a reload may change them
+  Access::Client client = backend_.access.ClientOf(*context_);  // a reload may change its rights
   const Lanes::BorrowedTurn turn = backend_.lanes.Borrow(count, bytes);
-  backend_.entry.Submit({number_, rights.get(), share_}, std::move(requests),
-                        [&](std::span<const size_t> costs) {
+  backend_.entry.Submit({number_, client.rights.get(), account_, std::move(client.name)}, std::move(requests),
+                        [&](std::span<const Shares::Charge> charges) {
                           const absl::MutexLock lock(&mutex_);
                           const uint32_t first = next_place_;
                           for (size_t i = 0; i < count; ++i)
-                            asked_[next_place_++] = {asked[i].id, costs[i], asked[i].is_poll};
+                            asked_[next_place_++] = {asked[i].id, charges[i], asked[i].is_poll};
                           return first;
                         });
 }
@@ -89,25 +88,22 @@ void Session::Answered(std::vector<Outbox::Reply> replies) {
   bool over = false;
   {
     const absl::MutexLock lock(&mutex_);
-    size_t cost = 0;
+    Shares::Answers answers;
     size_t bytes = 0;
-    size_t get_bytes = 0;
-    size_t gets = 0;
     for (Outbox::Reply& reply : replies) {
       const auto asked = asked_.find(Calls::PlaceOf(reply.ticket));
       if (asked == asked_.end()) continue;
-      cost += asked->second.cost;
+      std::optional<size_t> get_bytes;
       if (!gone_) {
         const bool is_get = std::holds_alternative<GetResult>(reply.result.result);
         const size_t of_reply = AddReply(asked->second.id, std::move(reply.result));
         bytes += of_reply;
-        if (is_get) get_bytes += of_reply;
-        if (is_get) ++gets;
+        if (is_get) get_bytes = of_reply;
       }
+      answers.Add(asked->second.charge, get_bytes);
       asked_.erase(asked);
     }
-    backend_.admission.NoteGets(get_bytes, gets);
-    backend_.admission.Answered(share_, cost, bytes);
+    backend_.entry.shares().Answered(account_, answers, bytes);
     WriteNext();
     ReadNext();
     FinishIfOver();
@@ -165,7 +161,7 @@ void Session::OnWriteDone(bool ok) {
   const absl::MutexLock lock(&mutex_);
   writing_ = false;
   written_.Clear();
-  backend_.admission.Left(share_, std::exchange(written_bytes_, 0));
+  backend_.admission.Left(account_, std::exchange(written_bytes_, 0));
   if (!ok) DropReplies();
   WriteNext();
   FinishIfOver();
@@ -177,7 +173,7 @@ void Session::DropReplies() {
   size_t bytes = 0;
   for (const Outgoing& outgoing : outgoing_) bytes += outgoing.bytes;
   outgoing_.clear();
-  backend_.admission.Left(share_, bytes);
+  backend_.admission.Left(account_, bytes);
 }
 
 // The client went away: what the lane has goes on, nobody is told; what it has not is not begun.
@@ -191,7 +187,7 @@ void Session::OnCancel() {
 }
 
 void Session::DropCalls() {
-  backend_.admission.Drop(share_);
+  backend_.entry.shares().Drop(account_);
   std::vector<Ticket> polls;
   {
     const absl::MutexLock lock(&mutex_);

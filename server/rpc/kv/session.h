@@ -52,8 +52,8 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   void FinishIfOver() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   struct Asked {
-    uint64_t id = 0;  // the client's
-    size_t cost = 0;  // given back with its answer
+    uint64_t id = 0;             // the client's
+    Shares::Charge charge = {};  // given back with its answer
     bool is_poll = false;
   };
   struct Outgoing {
@@ -64,7 +64,7 @@ class Session : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffe
   Backend& backend_;
   grpc::CallbackServerContext* const context_;
   uint64_t number_ = 0;  // as a waiter
-  Admission::Share share_{/*limited=*/true};
+  Admission::Account account_{/*limited=*/true};
   grpc::ByteBuffer incoming_;
   ArenaMessage<v1::SessionBatch> batch_;  // what was read last
 

@@ -17,21 +17,21 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
     for (const Outbox::Reply& reply : replies) {
       EXPECT_EQ(reply.result.status.code(), absl::StatusCode::kResourceExhausted);
       refused_.push_back(Calls::PlaceOf(reply.ticket));
-      admission_.Answered(share_, costs_[Calls::PlaceOf(reply.ticket)], 0);
+      admission_.Answered(account_, costs_[Calls::PlaceOf(reply.ticket)], 0);
     }
   }
 
   // A put with ten seconds.
-  void Put(size_t value_bytes) { Put(value_bytes, share_); }
-  void Put(size_t value_bytes, Admission::Share& share) {
-    Submit(PutCall{.key = "k", .value = std::string(value_bytes, 'v')}, share);
+  void Put(size_t value_bytes) { Put(value_bytes, account_); }
+  void Put(size_t value_bytes, Admission::Account& account) {
+    Submit(PutCall{.key = "k", .value = std::string(value_bytes, 'v')}, account);
   }
-  void Submit(Call call, Admission::Share& share) {
+  void Submit(Call call, Admission::Account& account) {
     costs_.push_back(admission_.CostOf(call));
     std::vector<Input> calls;
     calls.push_back(ClientCall{Calls::TicketFor(number_, static_cast<uint32_t>(costs_.size() - 1)),
                                std::move(call), now_.steady + Seconds(10), now_.steady});
-    admission_.Submit(share, std::move(calls), {&costs_.back(), 1});
+    admission_.Submit(account, std::move(calls), {&costs_.back(), 1});
   }
   // The places of what the lane was handed since.
   std::vector<uint32_t> Begun() {
@@ -48,7 +48,7 @@ class AdmissionTest : public testing::Test, protected Clock, protected Waiter {
   Lanes lanes_;
   Calls calls_;
   Admission admission_{{.bytes = kBytesMax, .waiting_calls = 3}, *this, lanes_, calls_};
-  Admission::Share share_{/*limited=*/false};
+  Admission::Account account_{/*limited=*/false};
   const uint64_t number_;
   std::vector<size_t> costs_;  // by place
   Places refused_;
@@ -62,37 +62,37 @@ TEST_F(AdmissionTest, CallsWaitInLineForRoom) {
   EXPECT_EQ(admission_.waiting(), 2u);
   Put(100);
   EXPECT_EQ(Begun(), Places{3}) << "small calls do not wait behind large ones";
-  admission_.Answered(share_, costs_[0], 700);  // answered
+  admission_.Answered(account_, costs_[0], 700);  // answered
   EXPECT_EQ(Begun(), Places{1});
-  admission_.Left(share_, 700);
-  admission_.Answered(share_, costs_[1], 0);
+  admission_.Left(account_, 700);
+  admission_.Answered(account_, costs_[1], 0);
   EXPECT_EQ(Begun(), Places{2});
-  admission_.Answered(share_, costs_[2], 0);
-  admission_.Answered(share_, costs_[3], 0);
+  admission_.Answered(account_, costs_[2], 0);
+  admission_.Answered(account_, costs_[3], 0);
   EXPECT_EQ(admission_.used(), 0u);
   EXPECT_EQ(refused_, Places{});
 }
 
 TEST_F(AdmissionTest, WaitingWatchersKeepNoCallFromItsTurn) {
-  for (size_t i = 0; i < ChangesCall::kWaitingMax; ++i) Submit(ChangesCall{}, share_);
+  for (size_t i = 0; i < ChangesCall::kWaitingMax; ++i) Submit(ChangesCall{}, account_);
   Put(kBytesMax);  // it runs only alone
   EXPECT_EQ(Begun().size(), ChangesCall::kWaitingMax + 1);
 }
 
 TEST_F(AdmissionTest, AWatcherThatLeavesItsRepliesUnreadWaits) {
-  Admission::Share deaf(/*limited=*/true);
+  Admission::Account deaf(/*limited=*/true);
   Submit(ChangesCall{}, deaf);
   admission_.Answered(deaf, costs_[0], kBytesMax / 2);
   Submit(ChangesCall{}, deaf);
-  Submit(ChangesCall{}, share_);
+  Submit(ChangesCall{}, account_);
   EXPECT_EQ(Begun(), (Places{0, 2}));
   admission_.Left(deaf, kBytesMax / 2);
   EXPECT_EQ(Begun(), Places{1});
 }
 
 TEST_F(AdmissionTest, NoSessionTakesItAll) {
-  Admission::Share greedy(/*limited=*/true);
-  Admission::Share other(/*limited=*/true);
+  Admission::Account greedy(/*limited=*/true);
+  Admission::Account other(/*limited=*/true);
   for (int i = 0; i < 4; ++i) Put(30'000, greedy);  // each costs 0.24 MB: with three it uses more than half
   EXPECT_EQ(Begun(), (Places{0, 1, 2}));
   Put(30'000, other);
@@ -128,12 +128,12 @@ TEST_F(AdmissionTest, TheLineHasAnEnd) {
 
 TEST_F(AdmissionTest, WhatWaitsOfOneThatIsGoneIsNotBegun) {
   for (int i = 0; i < 3; ++i) Put(100'000);
-  Admission::Share other(/*limited=*/true);
+  Admission::Account other(/*limited=*/true);
   admission_.Drop(other);
   EXPECT_EQ(refused_, Places{});
-  admission_.Drop(share_);
+  admission_.Drop(account_);
   EXPECT_EQ(refused_, (Places{1, 2}));
-  admission_.Answered(share_, costs_[0], 0);
+  admission_.Answered(account_, costs_[0], 0);
   EXPECT_EQ(Begun(), Places{0});
   EXPECT_EQ(admission_.used(), 0u);
 }
@@ -149,13 +149,13 @@ TEST_F(AdmissionTest, AtTheEndNobodyWaits) {
 TEST_F(AdmissionTest, TheFirstReplyEndsTheGuessThatValuesAreLarge) {
   const Call get = GetCall{.key = "k"};
   EXPECT_GT(admission_.CostOf(get), 3'000'000u);
-  for (int i = 0; i < 4; ++i) Submit(get, share_);
+  for (int i = 0; i < 4; ++i) Submit(get, account_);
   EXPECT_EQ(Begun(), Places{0});
   admission_.NoteGets(100, 1);
   EXPECT_LT(admission_.CostOf(get), 8u << 10);
-  admission_.Answered(share_, costs_[0], 0);
+  admission_.Answered(account_, costs_[0], 0);
   EXPECT_EQ(Begun(), (Places{1, 2, 3})) << "also for those that wait already";
-  for (size_t place = 1; place < 4; ++place) admission_.Answered(share_, costs_[place], 0);
+  for (size_t place = 1; place < 4; ++place) admission_.Answered(account_, costs_[place], 0);
   EXPECT_EQ(admission_.used(), 0u);
 }
 

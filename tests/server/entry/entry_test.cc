@@ -35,20 +35,23 @@ class EntryTest : public testing::Test, public Network, public SlowWatch {
   // Submits them as one batch, and waits for their results.
   std::vector<CallResult> Ask(std::vector<Entry::Request> requests, const Rights* rights = nullptr) {
     std::vector<std::future<CallResult>> futures;
-    entry_.Submit({number_, rights, share_}, std::move(requests), [&](std::span<const size_t> costs) {
-      std::optional<uint32_t> first;
-      for (const size_t cost : costs) {
-        const auto promise = std::make_shared<std::promise<CallResult>>();
-        futures.push_back(promise->get_future());
-        const auto done = [this, promise, cost](CallResult result) {
-          admission_.Answered(share_, cost, 0);
-          promise->set_value(std::move(result));
-        };
-        const std::optional<uint32_t> place = waiter_->Add(done, /*is_write=*/false);
-        if (!first) first = place;
-      }
-      return first;
-    });
+    entry_.Submit({number_, rights, account_}, std::move(requests),
+                  [&](std::span<const Shares::Charge> charges) {
+                    std::optional<uint32_t> first;
+                    for (const Shares::Charge& charge : charges) {
+                      const auto promise = std::make_shared<std::promise<CallResult>>();
+                      futures.push_back(promise->get_future());
+                      const auto done = [this, promise, charge](CallResult result) {
+                        Shares::Answers answers;
+                        answers.Add(charge);
+                        entry_.shares().Answered(account_, answers, 0);
+                        promise->set_value(std::move(result));
+                      };
+                      const std::optional<uint32_t> place = waiter_->Add(done, /*is_write=*/false);
+                      if (!first) first = place;
+                    }
+                    return first;
+                  });
     std::vector<CallResult> results;
     results.reserve(futures.size());
     for (std::future<CallResult>& future : futures) results.push_back(future.get());
@@ -66,7 +69,7 @@ class EntryTest : public testing::Test, public Network, public SlowWatch {
   ClusterState state_;
   RpcCounters counters_;
   Admission admission_{{}, clock_, lanes_, calls_};
-  Admission::Share share_{/*limited=*/false};
+  Admission::Account account_{/*limited=*/false};
   Entry entry_{clock_, state_, admission_, calls_, counters_};
   const std::shared_ptr<UnaryCalls> waiter_ = std::make_shared<UnaryCalls>();
   const uint64_t number_ = calls_.Add(waiter_);
@@ -120,8 +123,8 @@ TEST_F(EntryTest, TheValueFoundIsOnlyForWhoMayRead) {
 }
 
 TEST_F(EntryTest, NothingIsSubmittedForAWaiterThatHasEnded) {
-  entry_.Submit({number_, nullptr, share_}, {{Put("milk")}},
-                [](std::span<const size_t>) { return std::nullopt; });
+  entry_.Submit({number_, nullptr, account_}, {{Put("milk")}},
+                [](std::span<const Shares::Charge>) { return std::nullopt; });
   EXPECT_EQ(admission_.used(), 0u);
   EXPECT_TRUE(std::get<GetResult>(Ask({{Get()}}).at(0).result).values.empty());
 }
