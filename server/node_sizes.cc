@@ -20,15 +20,27 @@ void WarnOfRocks(const std::string& text) {
 
 uint64_t HintBytesOf(const Config& config) {
   if (config.limits.hint_share == 0) return config.limits.hint_bytes;
-  const uint64_t disk_bytes = LookAtMachine(config.node.data_dir).disk_bytes;
+  const uint64_t disk_bytes = OwnPartOfMachine(config).disk_bytes;
   return disk_bytes == 0 ? NodeLimits().hint_bytes
                          : static_cast<uint64_t>(config.limits.hint_share * static_cast<double>(disk_bytes));
 }
 
 }  // namespace
 
+Machine OwnPartOfMachine(const Config& config) {
+  return PartOf(LookAtMachine(config.node.data_dir), config.node.per_machine);
+}
+
+MachineLabel MachineLabelOf(const Config& config) {
+  if (!config.node.machine.empty()) return {config.node.machine, /*declared=*/true};
+  const std::string boot = BootId();
+  if (boot.empty()) return {};
+  return {std::string(MachineLabel::kBootPrefix) + ToString(TokenOf(boot)).substr(0, 12),
+          /*declared=*/config.node.per_machine > 1};
+}
+
 StoreSizes SizesOf(const Config& config) {
-  const Machine machine = LookAtMachine(config.node.data_dir);
+  const Machine machine = OwnPartOfMachine(config);
   const auto share =
       static_cast<uint64_t>(config.storage.memory_share * static_cast<double>(machine.memory_bytes));
   StoreSizes sizes = SizesFor(config.storage.memory_bytes + share, machine);
@@ -50,8 +62,13 @@ NodeLimits LimitsOf(const Config& config) {
 }
 
 void LogSizes(const Config& config, const StoreSizes& sizes) {
-  const Machine machine = LookAtMachine(config.node.data_dir);
+  const Machine machine = OwnPartOfMachine(config);
   for (const std::string& sentence : machine.unknown) spdlog::warn("{}", sentence);
+  if (MachineLabelOf(config).name.empty()) {
+    spdlog::warn(
+        "this node cannot determine its machine, because it cannot read the kernel's boot id. If other nodes "
+        "run there, set node.machine");
+  }
   spdlog::info(
       "the store has {} MiB of block cache, {} MiB of memtables and {} MiB of row cache (storage.memory)",
       sizes.rocks.cache_bytes >> 20, sizes.rocks.write_buffer_bytes >> 20, sizes.row_cache_bytes >> 20);

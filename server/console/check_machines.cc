@@ -210,6 +210,26 @@ void CheckCertificates(Checkup& checkup) {
        .runbook = "Certificates"});
 }
 
+void CheckSharedMachines(Checkup& checkup) {
+  if (!checkup.survey.status.has_shared_machine()) return;
+  const v1::Advice& found = checkup.survey.status.shared_machine();
+  std::vector<Step> steps = {{"Run each region's nodes on machines of their own."}};
+  if (!found.command().empty()) {
+    steps = {{"Keep each machine within one zone. This moves data. Set node.zone to match afterwards:",
+              {found.command(), "gyre cluster apply plan.json --wait"}}};
+  }
+  checkup.findings.push_back(
+      {.kind = "shared-machine",
+       .severity = Severity::kWarning,
+       .title = "Some replicas share a machine",
+       .cause = Sentence(found.problem()),
+       .impact = "The loss of one machine can make keys unavailable, and lose acknowledged writes.",
+       .steps = steps,
+       .screens = {"nodes", "ring"},
+       .runbook = "Plans",
+       .nodes = {found.nodes().begin(), found.nodes().end()}});
+}
+
 // A held lock or a mistyped call is an error, too, but no fault of the cluster.
 bool FailsByItsOwnFault(const History::Point& rates) {
   float calls = 0;
@@ -258,6 +278,7 @@ void CheckMachines(Checkup& checkup) {
   CheckCertificates(checkup);
   CheckCalls(checkup);
   CheckSymptoms(checkup);
+  CheckSharedMachines(checkup);
 }
 
 }  // namespace gyre::health

@@ -52,7 +52,8 @@ std::vector<Ability> AbilitiesIn(const Ring& ring, const Survey& survey, bool li
 }
 
 // How many fallbacks take a write. None runs on the machine of another replica or fallback.
-int64_t FallbackWriters(std::span<const MemberIndex> preferences, size_t copies, const std::vector<Ability>& able) {
+int64_t FallbackWriters(std::span<const MemberIndex> preferences, size_t copies,
+                        const std::vector<Ability>& able) {
   const auto replicas = preferences.first(copies), spares = preferences.subspan(copies);
   std::vector<MemberIndex> taking_part(replicas.begin(), replicas.end());
   int64_t writers = 0;
@@ -61,8 +62,9 @@ int64_t FallbackWriters(std::span<const MemberIndex> preferences, size_t copies,
     const auto fallback = std::ranges::find_if(spares, [&](MemberIndex spare) {
       const std::string_view machine = able[spare].machine;
       return able[spare].up && std::ranges::none_of(taking_part, [&](MemberIndex other) {
-        return other == spare || (other != absent && !machine.empty() && able[other].machine == machine);
-      });
+               return other == spare ||
+                      (other != absent && !machine.empty() && able[other].machine == machine);
+             });
     });
     if (fallback == spares.end()) continue;
     taking_part.push_back(*fallback);

@@ -90,6 +90,19 @@ Machine LookAtMachine(const std::string& data_dir) {
   return machine;
 }
 
+Machine PartOf(Machine whole, int nodes) {
+  whole.memory_bytes /= static_cast<uint64_t>(nodes);
+  whole.disk_bytes /= static_cast<uint64_t>(nodes);
+  whole.cores = (whole.cores + nodes - 1) / nodes;
+  return whole;
+}
+
+std::string BootId() {
+  std::string id;
+  std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
+  return id;
+}
+
 StoreSizes SizesFor(uint64_t memory_bytes, const Machine& machine) {
   const uint64_t memory = std::max(memory_bytes, kStoreMemoryMin);
   const uint64_t disk = machine.disk_bytes == 0 ? UINT64_MAX : machine.disk_bytes;

@@ -20,6 +20,10 @@ struct Machine {
   std::vector<std::string> unknown = {};  // a sentence for each fact that could not be learnt
 };
 Machine LookAtMachine(const std::string& data_dir);
+// The memory, disk and cores of one of so many nodes. Cores are rounded up. REQUIRES: nodes >= 1.
+Machine PartOf(Machine whole, int nodes);
+// Equal for all processes under one running kernel, also in containers. Empty if it cannot be read.
+std::string BootId();
 
 // The lowest limits of this process's control groups and of those above them. nullopt: there is none.
 struct GroupLimits {

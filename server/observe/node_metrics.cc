@@ -58,7 +58,8 @@ void AddShareMetrics(Metrics& metrics, const Shares& shares) {
       "Bytes charged for client calls in progress, by keyspace; limits.shares bounds each client's part.",
       &Shares::Load::charged_bytes);
   add(Metrics::Kind::kGauge, "gyre_keyspace_calls_waiting",
-      "Calls waiting because of limits.shares or limits.call_bytes, by keyspace.", &Shares::Load::waiting_calls);
+      "Calls waiting because of limits.shares or limits.call_bytes, by keyspace.",
+      &Shares::Load::waiting_calls);
   add(Metrics::Kind::kCounter, "gyre_keyspace_calls_refused_total",
       "Calls refused because of limits.shares, by keyspace.", &Shares::Load::refused_calls);
 }

@@ -64,6 +64,16 @@ TEST(StoreSizes, TheThreePartsMakeTheSetting) {
   EXPECT_EQ(SizesFor(0, {}).rocks.cache_bytes, 10 * kMebi);
 }
 
+TEST(StoreSizes, SeveralNodesDivideAllButTheOpenFiles) {
+  const Machine part = PartOf({.memory_bytes = 64, .cores = 16, .open_files = 1024, .disk_bytes = 400}, 4);
+  EXPECT_EQ(part.memory_bytes, 16u);
+  EXPECT_EQ(part.cores, 4);
+  EXPECT_EQ(part.open_files, 1024u);
+  EXPECT_EQ(part.disk_bytes, 100u);
+  EXPECT_EQ(PartOf({.cores = 2}, 4).cores, 1);
+  EXPECT_EQ(PartOf({}, 4).cores, 0) << "what is not known stays so";
+}
+
 TEST(StoreSizes, ThreadsAndFilesFollowTheMachine) {
   const RocksOptions large =
       SizesFor(1024 * kMebi, {.cores = 8, .open_files = 1 << 20, .disk_bytes = kMebi * kMebi}).rocks;

@@ -68,6 +68,19 @@ TEST(Health, AFallbackHelpsOnlySloppyWritesToANodeThatIsDown) {
   EXPECT_THAT(summary(4, /*strict=*/false, /*down=*/false), HasSubstr("up. Writes lack a quorum for 75%"));
 }
 
+TEST(Health, AFallbackOnTheMachineOfAnotherReplicaDoesNotHelp) {
+  const auto summary = [](const std::string& machines) {
+    MadeUpCluster cluster(4);
+    cluster.AddKeyspace("all", 3).mutable_w()->set_name(v1::Replicas::ALL);
+    for (int i = 0; i < 4; ++i) cluster.node(i + 1).set_machine(machines.substr(i, 1));
+    cluster.Kill(2);
+    return cluster.Judge().summary;
+  };
+  for (const char* const machines : {"abcd", "aaaa", "abcb"})
+    EXPECT_THAT(summary(machines), StartsWith("Degraded"));
+  EXPECT_THAT(summary("abca"), HasSubstr("up. Writes lack a quorum for 50%"));
+}
+
 TEST(Health, LinearizableKeysNeedAMajorityOfVoters) {
   MadeUpCluster cluster(4);
   cluster.AddKeyspace("locks", 3).set_conflict("linearizable");

@@ -10,6 +10,7 @@
 
 #include "server/core/membership/agreement/proposals.h"
 #include "server/core/membership/agreement/votes.h"
+#include "server/core/membership/base/machine_gate.h"
 
 namespace gyre {
 
@@ -31,8 +32,8 @@ class Upkeep {
     Micros since;
   };
 
-  std::optional<LayoutChange::What> Due(Now now) const;
-  std::optional<LayoutChange::What> Join(Now now) const;
+  std::optional<LayoutChange::What> Due(Now now);
+  std::optional<LayoutChange::What> Join(Now now);
   size_t RankAmongLiving() const;
 
   const Knowledge& known_;
@@ -40,6 +41,7 @@ class Upkeep {
   const Votes& votes_;
   Proposals& proposals_;
   bool auto_join_;
+  MachineGate machines_;
   std::optional<Intent> intent_;
   std::optional<Micros> bound_since_;  // it would have committed itself to the newest layout since then
 };

@@ -92,7 +92,7 @@ void AddressBook::SetMachine(NodeInfoValue& node, const MachineLabel& machine) {
 
 // A1 and A2 ran on one machine, and A1 comes back with another boot id. A2 is then presumed to have that id,
 // too, or the two would count as two machines until A2's gossip arrives. If A1 has moved instead, A2's next
-// hello corrects that.
+// hellos correct that.
 void AddressBook::FollowReboot(const MachineLabel& before, const MachineLabel& after) {
   if (!before.changes_at_boot() || !after.changes_at_boot() || before.name == self().machine.name) return;
   for (auto& [id, node] : nodes_) {
@@ -111,8 +111,10 @@ void AddressBook::RememberMachines(const std::map<NodeId, std::string>& names) {
 
 void AddressBook::HeardOfMachine(const NodeInfoValue& sender) {
   const auto known = nodes_.find(sender.id);
-  if (sender.id != self_ && known != nodes_.end() && IsUsable(sender))
-    SetMachine(known->second, sender.machine);
+  if (sender.id == self_ || known == nodes_.end() || !IsUsable(sender)) return;
+  if (std::exchange(machine_told_[sender.id], sender.generation) != sender.generation)
+    FollowReboot(MachineLabel(known->second.machine), sender.machine);
+  SetMachine(known->second, sender.machine);
 }
 
 // Makes `info` the only one at its peer address. False when somebody else has the better claim to it.
@@ -126,6 +128,7 @@ bool AddressBook::ClearAddress(const NodeInfoValue& info) {
   if (other->first == self_ || claim(other->second) > claim(info)) return false;
   heard_.erase(other->first);
   news_.erase(other->first);
+  machine_told_.erase(other->first);
   nodes_.erase(other);
   return true;
 }
@@ -155,11 +158,10 @@ void AddressBook::Merge(Micros now, const NodeInfoValue& info, bool forming, boo
   std::string name = IsNodeName(info.name) ? info.name : same_process ? entry->second.name : "";
   changed_ |= name != entry->second.name;
   if (StateOf(entry->second) != StateOf(info)) news_[info.id] = kNewsRounds;
-  // Nodes of 0.4 pass on no machines, and others may pass on what they presume.
-  if (!same_process && !info.machine.name.empty()) {
-    FollowReboot(MachineLabel(entry->second.machine), info.machine);
-    SetMachine(entry->second, info.machine);
-  }
+  // Nodes of 0.4 pass on no machines. A relayed boot id may be out of date, and would then separate the node
+  // from the others on its machine.
+  const bool rebooted = entry->second.machine.changes_at_boot() && info.machine.changes_at_boot();
+  if (!same_process && !rebooted && !info.machine.name.empty()) SetMachine(entry->second, info.machine);
   MachineLabel machine = std::move(entry->second.machine);
   std::string region = same_process ? entry->second.region : info.region;  // 0.4 drops that, too.
   NodeFactsValue before = std::exchange(entry->second, info).facts;
@@ -179,6 +181,7 @@ void AddressBook::Forget(NodeId node) {
   changed_ |= nodes_.erase(node) > 0;
   heard_.erase(node);
   news_.erase(node);
+  machine_told_.erase(node);
 }
 
 void AddressBook::Beat(Micros now, const NodeFactsValue& facts) {

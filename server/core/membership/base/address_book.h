@@ -31,6 +31,12 @@ class AddressBook {
   void RememberVersion(NodeId node, const std::string& version);
   // The same for a name, if it is valid. So a dead node keeps its name when the others restart.
   void RememberName(NodeId node, const std::string& name);
+  // Takes the machines that an earlier life knew, its own included. REQUIRES: Remember was called.
+  void RememberMachines(const std::map<NodeId, std::string>& names);
+  // Takes a node's own word for its machine. REQUIRES: Merge has seen `sender`.
+  void HeardOfMachine(const NodeInfoValue& sender);
+  // Rises whenever a node's machine changes in this book.
+  uint64_t machine_changes() const { return machine_changes_; }
 
   // Takes what was said of a node, if it is news. What others say of this node is ignored. With `forming`, a
   // peer address belongs to one node only, to the one started last: else a node that was given a new data
@@ -63,6 +69,8 @@ class AddressBook {
 
  private:
   bool ClearAddress(const NodeInfoValue& info);
+  void SetMachine(NodeInfoValue& node, const MachineLabel& machine);
+  void FollowReboot(const MachineLabel& before, const MachineLabel& after);
 
   NodeId self_;
   std::map<NodeId, NodeInfoValue> nodes_;
@@ -71,6 +79,8 @@ class AddressBook {
   NodeId news_told_;            // the same for NextNews
   std::map<NodeId, int> news_;  // in so many more rounds
   bool changed_ = true;
+  uint64_t machine_changes_ = 0;
+  std::map<NodeId, uint64_t> machine_told_;  // The generation that last told this node its machine itself.
 };
 
 }  // namespace gyre

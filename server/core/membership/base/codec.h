@@ -39,6 +39,9 @@ absl::StatusOr<std::map<NodeId, std::string>> DecodeVersions(std::string_view by
 // The name that each node had last. It has a key of its own, too, which 0.4 ignores.
 std::string EncodeNames(const std::map<NodeId, std::string>& names);
 absl::StatusOr<std::map<NodeId, std::string>> DecodeNames(std::string_view bytes);
+// The same for the names of their machines.
+std::string EncodeMachines(const std::map<NodeId, std::string>& machines);
+absl::StatusOr<std::map<NodeId, std::string>> DecodeMachines(std::string_view bytes);
 
 // The layout that is active during the movement which the layout of `epoch` began, if one still is.
 struct StoredOther {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/core/layout/layout.h"
+#include "server/core/membership/base/machine_gate.h"
 #include "server/core/membership/base/messages.h"
 
 namespace gyre {
@@ -59,6 +60,8 @@ class Formation {
   std::map<NodeId, int> expects_;                     // of other nodes, as they said in this life
   std::optional<control::FormationPromise> promise_;  // ours
   uint64_t cluster_id_ = 0;
+  MachineGate machines_;
+  std::string machine_obstacle_;  // Why the last TryPromise has held back; empty if it was not for machines.
   std::map<NodeId, FirstMember> promised_;               // who promised the same set, as it promised itself
   std::map<NodeId, std::vector<NodeInfoValue>> others_;  // who of our set promised another
 };

@@ -139,6 +139,12 @@ void Moves::SetConfirmed(bool confirmed) {
   if (std::exchange(layouts_.confirmed, confirmed) != confirmed) ++layouts_.stamp;
 }
 
+void Moves::SetMachines(std::shared_ptr<const SharedMachines> machines) {
+  if (layouts_.machines == machines) return;
+  layouts_.machines = std::move(machines);
+  ++layouts_.stamp;
+}
+
 void Moves::SetWitnesses(Witnesses witnesses) {
   if (std::exchange(layouts_.witnesses, witnesses) != witnesses) ++layouts_.stamp;
 }

@@ -61,6 +61,7 @@ class Moves {
   void SetTurnedBack(std::vector<NodeId> nodes);
   void SetConfirmed(bool confirmed);
   void SetWitnesses(Witnesses witnesses);
+  void SetMachines(std::shared_ptr<const SharedMachines> machines);
 
   // Takes the steps of this node that can be taken, and lets the other layout retire if it can. Steps must be
   // durable before they are told. `bound`: this node may not commit to the newest layout.
