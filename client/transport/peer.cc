@@ -383,7 +383,8 @@ void Peer::RenewChannel() {
     if (state_ == State::kClosed || credentials_.certificate != known.certificate) return;
     now->accepted = credentials_.accepted;
     credentials_ = *std::move(now);
-    gone = std::exchange(replaced_stub_, std::move(stub_));
+    // ResolveAgain may have replaced it only just now.
+    if (stub_ != nullptr) gone = std::exchange(replaced_stub_, std::move(stub_));
   }
   if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
 }
@@ -402,6 +403,8 @@ void Peer::ResolveAgain() {
   lock.lock();
   if (state_ == State::kClosed || stub_ == nullptr || stream_ != nullptr || channel_made_at_ != made_at)
     return;
+  // A long poll could outlast two replacements, and would then destroy its channel on gRPC's thread.
+  if (!std::ranges::all_of(asks_, [](const auto& ask) { return ask.expired(); })) return;
   std::shared_ptr<v1::Kv::Stub> gone = std::exchange(replaced_stub_, std::move(stub_));
   lock.unlock();
   if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
