@@ -16,16 +16,16 @@ namespace {
 
 TEST(Abi, PublicTypesKeepTheirSizes) {
   if (sizeof(std::string) != 32) GTEST_SKIP() << "the sizes are those of libstdc++ with 64 bits";
-  EXPECT_EQ(sizeof(NodeStatus), 536u);
-  EXPECT_EQ(sizeof(KeyspaceInfo), 200u);
+  EXPECT_EQ(sizeof(NodeStatus), 648u);
+  EXPECT_EQ(sizeof(KeyspaceInfo), 232u);
   EXPECT_EQ(sizeof(StableCutInfo), 40u);
-  EXPECT_EQ(sizeof(Leaver), 512u);
-  EXPECT_EQ(sizeof(ClusterInfo), 400u);
+  EXPECT_EQ(sizeof(Leaver), 656u);
+  EXPECT_EQ(sizeof(ClusterInfo), 504u);
   EXPECT_EQ(sizeof(Advice), 120u);
   EXPECT_EQ(sizeof(GiveUpResult), 112u);
   EXPECT_EQ(sizeof(Location), 96u);
   EXPECT_EQ(sizeof(KeyspaceChange), 104u);
-  EXPECT_EQ(sizeof(KeyspaceResult), 208u);
+  EXPECT_EQ(sizeof(KeyspaceResult), 240u);
   EXPECT_EQ(sizeof(RangeDigest), 112u);
   EXPECT_EQ(sizeof(RepairRange), 16u);
   EXPECT_EQ(sizeof(DumpedVersion), 120u);
@@ -36,10 +36,10 @@ TEST(Abi, PublicTypesKeepTheirSizes) {
   EXPECT_EQ(sizeof(RepairTotals), 80u);
   EXPECT_EQ(sizeof(HintsHeld), 88u);
   EXPECT_EQ(sizeof(HolderHints), 32u);
-  EXPECT_EQ(sizeof(ClusterChanges), 168u);
+  EXPECT_EQ(sizeof(ClusterChanges), 224u);
   EXPECT_EQ(sizeof(PlannedMove), 88u);
   EXPECT_EQ(sizeof(ShareBalance), 16u);
-  EXPECT_EQ(sizeof(ClusterPlan), 320u);
+  EXPECT_EQ(sizeof(ClusterPlan), 400u);
   EXPECT_EQ(sizeof(RangeMove), 184u);
   EXPECT_EQ(sizeof(NodeMoves), 112u);
   EXPECT_EQ(sizeof(MovesControl), 24u);

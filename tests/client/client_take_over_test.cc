@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "client/transport/grpc_connection.h"
 #include "client/transport/cluster/lineage.h"
+#include "client/transport/grpc_connection.h"
 #include "gyre/client.h"
 #include "tests/client/fake_kv.h"
 
