@@ -51,14 +51,26 @@ bool IsCalm(const ClusterInfo& then, const ClusterInfo& now) {
          });
 }
 
-// A region in which a node has failed, and no other is read. Empty if there is none, or no region is left.
+bool RegionHasCopies(const ClusterInfo& cluster, const std::string& region) {
+  const auto lies_there = [&](const KeyspaceInfo& keyspace) {
+    return std::ranges::count(keyspace.copies, region, &CopiesInRegion::region) > 0;
+  };
+  return std::ranges::any_of(cluster.keyspaces, lies_there) ||
+         std::ranges::any_of(cluster.other_keyspaces, lies_there);
+}
+
+// A region in which a node has failed, and no other is read. Empty if there is none, or no region is left. A
+// region without copies counts for neither, because a backup of it alone would be empty.
 std::string AbsentRegion(const Moment& moment, const std::map<std::string, absl::Status>& failures) {
   std::set<std::string> read;
   for (const NodeStatus& node : moment.cluster.nodes) {
-    if (moment.nodes.contains(node.id)) read.insert(node.region);
+    if (moment.nodes.contains(node.id) && RegionHasCopies(moment.cluster, node.region))
+      read.insert(node.region);
   }
   for (const NodeStatus& node : moment.cluster.nodes) {
-    if (failures.contains(node.id) && !read.empty() && !read.contains(node.region)) return node.region;
+    if (failures.contains(node.id) && !read.empty() && !read.contains(node.region) &&
+        RegionHasCopies(moment.cluster, node.region))
+      return node.region;
   }
   return "";
 }

@@ -125,7 +125,8 @@ void Backup(Session& session, const BackupFlags& flags) {
   if (!taken.ok()) return session.Fail(taken.status(), Effect::kRead);
   std::vector<std::string> warnings = WarningsOf(*taken);
   absl::StatusOr<backup::PruneResult> pruned = backup::PruneResult();
-  if (!flags.no_prune) pruned = backup::Prune(*store, {.now = absl::Now()});
+  // An earlier generation, also one in part, may have the last copy of the absent region's writes.
+  if (!flags.no_prune && taken->absent_region.empty()) pruned = backup::Prune(*store, {.now = absl::Now()});
   if (!pruned.ok()) {
     warnings.push_back("the backup is complete, but its prune has failed: " +
                        std::string(pruned.status().message()));

@@ -91,6 +91,7 @@ TEST(RestoreRegions, AKeyspaceGetsItsOldCopiesOrItsHomesNumberOrNoGuess) {
   ClusterInfo other = ClusterOfRegions("oslo=4,rome=1");
   EXPECT_THAT(Placed(other, carts), testing::EndsWith("--copies oslo=3,rome=1"));
   EXPECT_THAT(Placed(other, {.name = "plain"}), testing::EndsWith("--copies oslo=3,rome=1"));
+  EXPECT_THAT(Placed(other, {.name = "plain"}), HasSubstr("comes from a cluster with one region"));
   EXPECT_EQ(Placed(other, carts, CopiesOfText("oslo=3,rome=1")), "3 oslo=3,rome=1 local 0");
   EXPECT_THAT(Placed(other, carts, CopiesOfText("olso=3")), HasSubstr("INVALID_ARGUMENT: --copies"));
   other.keyspaces = {{.name = "dynamodb",

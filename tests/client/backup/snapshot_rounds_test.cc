@@ -124,6 +124,23 @@ TEST_F(BackupRounds, OnlyAWholeRegionIsSkippedAlthoughThatMissesWrites) {
   EXPECT_THAT(take("345", false), HasSubstr("no member of region west answers; --skip-down"));
 }
 
+TEST_F(BackupRounds, ARegionWithoutCopiesIsNeitherMissedNorWorthABackup) {
+  const auto take = [](std::string_view stopped) {
+    RoundsWorld world;
+    for (size_t i = 1; i < 5; ++i) world.cluster.nodes[i].region = i < 3 ? "east" : "west";
+    world.cluster.nodes[0].region = "north";
+    world.cluster.keyspaces[0].copies = {{"east", 1}, {"west", 2}};
+    world.cluster.keyspaces[0].local_quorums = true;
+    world.options.skip_down = true;
+    world.Stop(stopped);
+    const std::string trace = world.Take();
+    return trace + world.rounds.moment().absent_region;
+  };
+  EXPECT_EQ(take("145"), "23west");
+  EXPECT_EQ(take("12"), "UNAVAILABLE");
+  EXPECT_EQ(take("2345"), "UNAVAILABLE");
+}
+
 TEST_F(BackupRounds, NamedAndDeadMembersAreLeftOutWhateverThatMisses) {
   options.without = Ids("1");
   cluster.nodes[4].given_up = true;

@@ -91,11 +91,21 @@ class Regions(unittest.TestCase):
         for node in (self.east, self.west):
             self.assertEqual(self.carts(node), {b"cart": [b"bread", b"milk"]})
 
+    def back_up_the_east(self):
+        """A backup that lacks a region prunes nothing."""
+        repository = f"{self.cluster.directory}/backups"
+        for number in (1, 2):
+            taken = self.cluster.cli("cluster", "backup", repository, "--skip-down", "--wait=1s", "--keep=1", "--keep-for=1ms")
+            self.assertIn(f"generation {number} was stored, but only in part", taken.stderr)
+        listed = self.cluster.gyre("backups", "list", repository, "--keyspaces")
+        self.assertEqual(listed.count("carts (in part)"), 2, listed)
+
     def lose_the_west(self):
         cluster = self.cluster
         cluster.create("only-there", "west=2")
         cluster.kill_all(cluster.regions["west"])
         cluster.wait_cut("west")
+        self.back_up_the_east()
         cluster.gyre(*last_commands(cluster.status(), "region-unreachable")[0], "--yes")
         self.wait_status("the west is lost", lambda now: states(now)["west"] == "lost")
         self.follow("given-up")  # the copies

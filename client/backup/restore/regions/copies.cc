@@ -82,11 +82,15 @@ absl::StatusOr<std::vector<std::string>> ChooseCopies(const ClusterInfo& cluster
       if (std::exchange(copies, {}).size() > 1)
         shrunk.push_back(absl::StrCat(keyspace->name, " (N = ", keyspace->n, ")"));
     } else {
-      if (copies.empty()) copies = {{kDefaultRegion, keyspace->n}};
+      const bool was_unnamed = copies.empty();
+      if (was_unnamed) copies = {{kDefaultRegion, keyspace->n}};
       if (const std::string why = WhyNoRoomFor(copies, cluster); !why.empty()) {
+        const std::string misfit =
+            was_unnamed ? " comes from a cluster with one region, but this one has several"
+                        : " had the copies " + CopiesText(RingCopiesOf(copies)) + ", but " + why;
         return absl::FailedPreconditionError(
-            "keyspace " + keyspace->name + " had the copies " + CopiesText(RingCopiesOf(copies)) + ", but " +
-            why + ". Nothing was restored; choose other copies, such as --copies " +
+            "keyspace " + keyspace->name + misfit +
+            ". Nothing was restored; choose other copies, such as --copies " +
             CopiesText(RingCopiesOf(ExampleCopies(cluster))));
       }
     }
