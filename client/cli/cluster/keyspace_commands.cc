@@ -164,7 +164,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
       ->excludes("--n");
   create
       ->add_option("--quorums", flags->quorums,
-                   "global, or local to count only the client's region (default global)")
+                   "Count all copies (global, the default), or those in the client's region (local)")
       ->type_name("KIND")
       ->check(CLI::IsMember({"global", "local"}));
   create
