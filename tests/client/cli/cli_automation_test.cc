@@ -107,6 +107,18 @@ TEST_F(AutomationTest, TheLeaverOfAnEarlierRunIsAwaited) {
   ExpectRefused({"a", "b", "c", "d", "e", "--dry-run"}, "can only join as a new node");
 }
 
+TEST_F(AutomationTest, ACutLinkEndsTheWaitForARebalance) {
+  topology.set_active_layouts(2);
+  topology.mutable_nodes(0)->mutable_facts()->add_cut_from(2);
+  ExpectRefused({"a", "b", "c", "d"}, "switch no node off");
+}
+
+TEST_F(AutomationTest, AFullDiskEndsTheWaitForALeaver) {
+  node.status.add_leavers()->mutable_node()->set_id(Id(9));
+  topology.mutable_nodes(0)->mutable_facts()->set_refuses_writes("its disk is full");
+  ExpectRefused({"a", "b", "c", "d"}, "switch no node off");
+}
+
 TEST_F(AutomationTest, AnAbortedRebalanceIsNotBegunAgain) {
   EXPECT_EQ(Set({"a", "b", "c"}), kOtherFailure);
   EXPECT_THAT(err, HasSubstr("the rebalance was aborted"));
@@ -137,6 +149,13 @@ TEST_F(AutomationTest, ANodeThatIsDownNeedsNoClaimUnlessAnotherHolderRestartsIt)
   topology.mutable_nodes(0)->set_state_ms(300'000);
   EXPECT_EQ(Gyre({"cluster", "claim-stop", "a"}), kDone);
   EXPECT_THAT(err, HasSubstr("is down already"));
+}
+
+TEST_F(AutomationTest, AHookThatExceptsADroppedKeyspaceStillWaitsForItsTurn) {
+  topology.set_answered_by(Id(1));
+  Down(2);
+  EXPECT_EQ(Gyre({"cluster", "claim-stop", "--self", "--except=dropped"}), kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("should not be restarted now"));
 }
 
 TEST_F(AutomationTest, WrongClaimsAreUsageErrors) {

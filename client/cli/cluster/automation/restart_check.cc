@@ -104,9 +104,11 @@ std::string ChoiceLeft(const ClusterInfo& info, const NodeIds& ids) {
          "lower r and w, or accept with --except KEYSPACE that its calls may fail during the restart";
 }
 
-absl::Status LeaveOut(const std::vector<std::string>& keyspaces, ClusterInfo& info) {
+// A stop hook may name a keyspace that was dropped since. An error would let its node stop out of turn.
+absl::Status LeaveOut(const RestartQuestion& asked, ClusterInfo& info) {
+  const std::vector<std::string>& keyspaces = asked.except;
   for (const std::string& name : keyspaces) {
-    if (std::ranges::count(info.keyspaces, name, &KeyspaceInfo::name) == 0)
+    if (!asked.self && std::ranges::count(info.keyspaces, name, &KeyspaceInfo::name) == 0)
       return absl::InvalidArgumentError("--except: there is no keyspace \"" + name +
                                         "\": see gyre keyspace list");
   }
@@ -160,7 +162,7 @@ absl::StatusOr<RestartVerdict> JudgeRestart(ClusterInfo info, const RestartQuest
     }
     return verdict;
   }
-  if (absl::Status status = LeaveOut(asked.except, info); !status.ok()) return status;
+  if (absl::Status status = LeaveOut(asked, info); !status.ok()) return status;
   auto obstacles = Obstacles(info, *ids);
   if (!obstacles.ok()) return obstacles.status();
   verdict.why_not = *std::move(obstacles);

@@ -29,7 +29,7 @@ struct RestartVerdict {
 // Adds NODE, --zone, --wait and --except. `asked` outlives the command.
 void AddRestartOptions(CLI::App& command, RestartQuestion& asked);
 
-// INVALID_ARGUMENT if the question names an unknown node, zone or keyspace.
+// INVALID_ARGUMENT if the question names an unknown node, zone or keyspace. `self` ignores such keyspaces.
 absl::StatusOr<RestartVerdict> JudgeRestart(ClusterInfo info, const RestartQuestion& asked);
 
 Json RestartAnswer(const RestartQuestion& asked, const RestartVerdict& verdict);

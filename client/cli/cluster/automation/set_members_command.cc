@@ -73,25 +73,27 @@ class MemberSetting {
     return difference->changes == ClusterChanges{} ? ForLeavers(info) : Change(info, difference->changes);
   }
 
+  // Whether rows may fail to reach this member until an operator acts.
+  static bool Hinders(const NodeStatus& node) {
+    return IsRemainingMember(node) &&
+           (node.state != "up" || node.closed || !node.refuses_writes.empty() || !node.cut_from.empty());
+  }
+
   static Wait ForRebalance(const ClusterInfo& info, bool paused) {
     if (paused) return {"the rebalance is paused: gyre cluster moves resume lets it go on"};
-    const auto hinders = [](const NodeStatus& node) {
-      return IsRemainingMember(node) && (node.state != "up" || node.closed || !node.refuses_writes.empty());
-    };
     return {info.rebalance_waits_for.empty() ? "data moves" : info.rebalance_waits_for,
-            std::ranges::none_of(info.nodes, hinders)};
+            std::ranges::none_of(info.nodes, Hinders)};
   }
 
   static Wait ForLeavers(const ClusterInfo& info) {
-    const bool all_up = std::ranges::all_of(
-        info.nodes, [](const NodeStatus& node) { return !IsRemainingMember(node) || node.state == "up"; });
+    const bool all_well = std::ranges::none_of(info.nodes, Hinders);
     for (const Leaver& leaver : info.leavers) {
       if (!leaver.handed_over && !leaver.node.given_up)
-        return {LeaverText(leaver), all_up && leaver.node.state == "up"};
+        return {LeaverText(leaver), all_well && leaver.node.state == "up"};
     }
     for (const NodeStatus& node : info.nodes) {
       if (!node.member && node.state == "up" && node.dropping)
-        return {"node " + node.id + " hands back the rows of an aborted rebalance", all_up};
+        return {"node " + node.id + " hands back the rows of an aborted rebalance", all_well};
     }
     return {};
   }
@@ -125,8 +127,7 @@ class MemberSetting {
     if (!may_plan_) {
       return absl::AbortedError(
           "the rebalance was aborted, or somebody else changed the members meanwhile. Switch no node off, "
-          "and "
-          "run this again if the list still holds");
+          "and run this again if the list still holds");
     }
     const auto plan = session_.Admin().Plan(changes);
     if (!plan.ok()) return AfterRefusal(plan.status());
