@@ -35,11 +35,17 @@ void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
     sent.quorum.No(slot);
     return;
   }
+  bool with_cut = op.own_key == op.row_key;
   if (turn.IsFar(op.replicas[slot]) && Withholds(turn, id, op, slot)) return;
+  // A spared copy leaves late. By then the cut may cover a delete that only the row has seen.
+  if ((op.In<WriteOp::Replicating>()->spared >> slot & 1) != 0 && turn.IsFar(op.replicas[slot])) {
+    const RowTable::Entry* const row = replica_.rows().Find(op.row_key);
+    if (row == nullptr || row->latest != sent.record) with_cut = false;
+  }
   turn.Send(op.replicas[slot], id,
             peer::StoreRow{.row_key = op.row_key,
                            .record = sent.record,
-                           .cut = op.own_key == op.row_key ? replica_.holdings().read_cut(op.row_key) : 0,
+                           .cut = with_cut ? replica_.holdings().read_cut(op.row_key) : 0,
                            .hint_for = op.replicas.hint_for(slot)});
 }
 

@@ -58,6 +58,28 @@ TEST(RegionLinkTest, ALateLinkIsUsedWhenANearReplicaIsSilent) {
   EXPECT_LT(regions.TimeOf(replicas[0], PutCall{.keyspace = "locks", .key = "cart"}), Seconds(4));
 }
 
+// A receiver trusts that a record has seen every delete below the cut that it carries.
+TEST(RegionLinkTest, ALateCopyCarriesNoCutIfItsRowHasChanged) {
+  TwoRegions regions({.first = InRegions("default", 3, 2, /*local=*/false)});
+  ScriptedCluster& cluster = regions.cluster;
+  const std::vector<size_t> replicas = cluster.ReplicasOf("cart");
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.CutOfAll(replicas[0]) > 0; }));
+  regions.one_way = Millis(700);
+  cluster.Put(replicas[0], {.key = "cart"});
+  cluster.Run(Seconds(2));
+  std::vector<bool> has_cut;
+  cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
+    const auto* const store = std::get_if<peer::StoreRow>(&message.body);
+    if (from == replicas[0] && to == replicas[3] && store != nullptr && !store->repair)
+      has_cut.push_back(store->cut > 0);
+    return to != replicas[1];
+  });
+  regions.PutInBackground(replicas[0], {.key = "cart", .value = "milk"});
+  cluster.Run(Millis(50));
+  cluster.Put(replicas[0], {.key = "cart", .value = "bread"});
+  EXPECT_EQ(has_cut, (std::vector{false, true}));
+}
+
 TEST(RegionLinkTest, HintsForTheWestLeaveRoomForThoseOfTheEast) {
   TwoRegions regions({.limits = {.hint_bytes = 4000}});
   ScriptedCluster& cluster = regions.cluster;
