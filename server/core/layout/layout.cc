@@ -250,6 +250,13 @@ absl::StatusOr<Layout> WithKeyspace(const Layout& base, KeyspaceSpec keyspace) {
                                         " keyspaces, and no more are possible; drop one first");
   }
   if (absl::Status status = CheckCopiesFit(base, keyspace); must_fit && !status.ok()) return status;
+  // A bare N means the oldest region, even after that is lost.
+  const auto is_lost = [&](const RegionCopies& each) { return RemainingInRegion(base, each.region) == 0; };
+  if (base.regions.size() > 1 && std::ranges::all_of(keyspace.regions, is_lost)) {
+    return absl::FailedPreconditionError(
+        "keyspace " + Quoted(keyspace.name) + " would have the copies " + CopiesText(keyspace.regions) +
+        ", but all members there are given up; name another region with --copies");
+  }
   keyspace.id = ++next.keyspace_ids_used;
   next.keyspaces.push_back(std::move(keyspace));
   if (absl::Status status = CheckMajorities(next); !status.ok()) return status;

@@ -257,7 +257,9 @@ Farewell FarewellTo(const Nodes& nodes, const Layouts& layouts, const ClusterSta
 Nodes MissedAsSources(const View& base, const View& next, const Nodes& away,
                       const ClusterStatistics& statistics) {
   Nodes missed;
+  std::set<std::pair<Copies, Copies>> seen;
   for (const KeyspaceSpec& keyspace : next.layout.keyspaces) {
+    if (!seen.emplace(base.Keyspace(keyspace.id)->copies(), keyspace.copies()).second) continue;
     const Replication before = base.ReplicationOf(*base.Keyspace(keyspace.id));
     const Resize resize = ResizeOf(base, next, keyspace.id);
     const bool all_compare = resize == Resize::kFewerHolders || resize == Resize::kRegrouped;

@@ -9,6 +9,7 @@
 #include "ring/features.h"
 #include "ring/replication.h"
 #include "server/core/layout/layout_line.h"
+#include "server/core/layout/regions.h"
 
 namespace gyre {
 namespace {
@@ -132,9 +133,17 @@ class RebuildRules {
 
 std::string NoOtherReplica(const View& view, NodeId node) {
   const std::string_view region = view.ring.RegionOf(node);
+  // With east=1,west=1 and the west given up, a key has one copy, however many members the east has.
+  std::vector<std::pair<std::string_view, size_t>> remaining;
+  remaining.reserve(view.ring.regions().size());
+  for (const std::string& each : view.ring.regions())
+    remaining.emplace_back(each, RemainingInRegion(view.layout, each));
   for (const KeyspaceSpec& keyspace : view.layout.keyspaces) {
-    if (!region.empty() && view.ReplicationOf(keyspace).CopiesIn(region) == 0) continue;
-    if (std::min(view.ReplicationOf(keyspace).copies(), RemainingOf(view.layout).size()) > 1) continue;
+    const Replication replication = view.ReplicationOf(keyspace);
+    if (!region.empty() && replication.CopiesIn(region) == 0) continue;
+    size_t copies = 0;
+    for (const auto& [each, members] : remaining) copies += std::min(replication.CopiesIn(each), members);
+    if (copies > 1) continue;
     return "keyspace '" + keyspace.name + "' " + kNoSecondReplica;
   }
   return "";

@@ -235,6 +235,19 @@ TEST(PlanRegions, ALostRegionIsDroppedAsAdvised) {
   }
 }
 
+TEST(PlanRegions, NoKeyspaceIsCreatedInALostRegionAlone) {
+  const Layout layout = GivenUp(Shop(), {E1, E2, E3});
+  EXPECT_THAT(Outcome(WithKeyspace(layout, {.name = "new"})),
+              HasSubstr("east=3, but all members there are given up"));
+  EXPECT_EQ(Outcome(WithKeyspace(layout, {.name = "new", .regions = {{"west", 3}}})), "OK");
+}
+
+TEST(PlanRegions, ACopyInALostRegionIsNoSecondReplica) {
+  const Layout layout = *WithKeyspace(Shop(), {.name = "pair", .regions = {{"east", 1}, {"west", 3}}});
+  EXPECT_EQ(NoOtherReplica(*Seen(GivenUp(layout, {W1, W2})), E1), "");
+  EXPECT_THAT(NoOtherReplica(*Seen(GivenUp(layout, {W1, W2, W3})), E1), HasSubstr("'pair'"));
+}
+
 TEST(PlanRegions, ASingleCopyHoldsUpRebuildsOnlyInItsRegion) {
   const auto view = Seen(*WithKeyspace(Shop(), {.name = "cache", .regions = {{"west", 1}}}));
   EXPECT_THAT(NoOtherReplica(*view, W1), HasSubstr("'cache'"));
