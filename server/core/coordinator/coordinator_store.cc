@@ -19,7 +19,8 @@ void Coordinator::Store(const Turn& turn, OpId id, WriteOp& op, RowTable::Entry&
         absl::UnavailableError("no replica of the key can be reached, and the key holds a value too old for "
                                "a fallback node to keep; nothing was changed. Try again"));
   }
-  op.stage = WriteOp::Replicating{.sent = {record, Quorum(op.replicas.size(), op.need, op.need_other)},
+  const uint64_t cut = op.own_key == op.row_key ? replica_.holdings().read_cut(op.row_key) : 0;
+  op.stage = WriteOp::Replicating{.sent = {record, Quorum(op.replicas.size(), op.need, op.need_other), cut},
                                   .context_after = std::move(context_after)};
   if (PutCall* const put = op.put()) put->value = {};  // it is in the record now
   replica_.Write(turn, id, op.own_key, row, std::move(record));
@@ -35,17 +36,11 @@ void Coordinator::SendTo(const Turn& turn, OpId id, WriteOp& op, int slot) {
     sent.quorum.No(slot);
     return;
   }
-  bool with_cut = op.own_key == op.row_key;
   if (turn.IsFar(op.replicas[slot]) && Withholds(turn, id, op, slot)) return;
-  // A spared copy leaves late. By then the cut may cover a delete that only the row has seen.
-  if ((op.In<WriteOp::Replicating>()->spared >> slot & 1) != 0 && turn.IsFar(op.replicas[slot])) {
-    const RowTable::Entry* const row = replica_.rows().Find(op.row_key);
-    if (row == nullptr || row->latest != sent.record) with_cut = false;
-  }
   turn.Send(op.replicas[slot], id,
             peer::StoreRow{.row_key = op.row_key,
                            .record = sent.record,
-                           .cut = with_cut ? replica_.holdings().read_cut(op.row_key) : 0,
+                           .cut = sent.cut,
                            .hint_for = op.replicas.hint_for(slot)});
 }
 

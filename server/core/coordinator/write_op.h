@@ -39,6 +39,9 @@ struct WriteOp {
   struct Sent {
     RecordBytes record;
     Quorum quorum;
+    // The row's cut when the record was made. A copy may leave later, when the cut covers a delete that this
+    // record has not seen.
+    uint64_t cut = 0;
   };
   // It waits for W confirmations.
   struct Replicating {

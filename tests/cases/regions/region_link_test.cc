@@ -59,7 +59,7 @@ TEST(RegionLinkTest, ALateLinkIsUsedWhenANearReplicaIsSilent) {
 }
 
 // A receiver trusts that a record has seen every delete below the cut that it carries.
-TEST(RegionLinkTest, ALateCopyCarriesNoCutIfItsRowHasChanged) {
+TEST(RegionLinkTest, ALateCopyCarriesTheCutOfItsWrite) {
   TwoRegions regions({.first = InRegions("default", 3, 2, /*local=*/false)});
   ScriptedCluster& cluster = regions.cluster;
   const std::vector<size_t> replicas = cluster.ReplicasOf("cart");
@@ -67,17 +67,24 @@ TEST(RegionLinkTest, ALateCopyCarriesNoCutIfItsRowHasChanged) {
   regions.one_way = Millis(700);
   cluster.Put(replicas[0], {.key = "cart"});
   cluster.Run(Seconds(2));
-  std::vector<bool> has_cut;
+  std::map<OpId, uint64_t> cuts;  // As each write was sent within the east.
+  int overtaken = 0;
   cluster.SetFilter([&](size_t from, size_t to, const Message& message) {
     const auto* const store = std::get_if<peer::StoreRow>(&message.body);
-    if (from == replicas[0] && to == replicas[3] && store != nullptr && !store->repair)
-      has_cut.push_back(store->cut > 0);
+    if (from != replicas[0] || store == nullptr || store->repair || KindOf(message.op) != OpKind::kCall)
+      return true;
+    if (to == replicas[2]) cuts[message.op] = store->cut;
+    if (to == replicas[3] && cuts.contains(message.op)) {
+      EXPECT_EQ(store->cut, cuts[message.op]);
+      if (cuts.rbegin()->second > cuts[message.op]) ++overtaken;
+    }
     return to != replicas[1];
   });
-  regions.PutInBackground(replicas[0], {.key = "cart", .value = "milk"});
-  cluster.Run(Millis(50));
-  cluster.Put(replicas[0], {.key = "cart", .value = "bread"});
-  EXPECT_EQ(has_cut, (std::vector{false, true}));
+  for (int i = 0; i < 3000 && overtaken < 2; ++i) {
+    regions.PutInBackground(replicas[0], {.key = KeyOf(i)});
+    cluster.Run(Millis(100));
+  }
+  EXPECT_GE(overtaken, 2);
 }
 
 TEST(RegionLinkTest, HintsForTheWestLeaveRoomForThoseOfTheEast) {
