@@ -73,6 +73,20 @@ TEST_F(AutomationTest, AMistakenListRemovesNobody) {
   EXPECT_EQ(Set({"a", "--allow-fewer-copies", "--dry-run"}), kDone) << err;
 }
 
+TEST_F(AutomationTest, AListInOneArgumentIsNotAwaited) {
+  for (const char* list : {"a,b,c", "a b c", "a\nb\nc"})
+    ExpectRefused({list}, "an argument of its own", kUsage);
+}
+
+TEST_F(AutomationTest, TheAdviceFitsAClusterWithRegions) {
+  for (v1::Node& member : *topology.mutable_nodes()) member.set_region("east");
+  v1::RegionCopies& copies = *topology.mutable_keyspaces(0)->add_copies();
+  copies.set_region("east");
+  copies.set_n(3);
+  ExpectRefused({"a", "b", "c", "--only-region=esat", "--dry-run"}, "is in the region east, not in esat");
+  ExpectRefused({"a", "b"}, "first lower them with gyre cluster plan --copies");
+}
+
 TEST_F(AutomationTest, NoLossIsAccepted) {
   node.plan.add_loss("half of the keys");
   ExpectRefused({"a", "b", "c"}, "half of the keys");

@@ -48,6 +48,11 @@ class DeclarationMatch {
   }
 
   absl::Status Match(const std::string& word) {
+    // No node can ever fit such a word, so waiting for it would not help.
+    if (word.find_first_of(", \t\r\n") != std::string::npos) {
+      return absl::InvalidArgumentError(
+          "\"" + word + "\" contains a comma or white space: give each node as an argument of its own");
+    }
     std::vector<const NodeStatus*> members;
     std::vector<const NodeStatus*> fresh;
     for (const NodeStatus& node : info_.nodes) {
@@ -94,12 +99,16 @@ class DeclarationMatch {
   std::string WhyMissing(const std::string& word) const {
     for (const NodeStatus& node : WithLeaversAsNodes(info_).nodes) {
       if (!IsDeclaredAs(node, word)) continue;
-      if (!IsInScope(node)) return "\"" + word + "\" is not in the region " + *declared_.region;
+      if (!IsInScope(node)) {
+        return "\"" + word + "\" is in the region " + std::string(RegionOrDefault(node.region)) +
+               ", not in " + *declared_.region + ": check --only-region and node.region";
+      }
       if (!node.member && std::ranges::count(info_.nodes, node.id, &NodeStatus::id) > 0) continue;
       return "\"" + word + "\" was removed or given up, and can only join as a new node. When gyre cluster " +
              "status no longer waits for it, start it with an empty data directory";
     }
-    return "no running node has the name, address or id \"" + word + "\": start it with this cluster's seeds";
+    return "no running node has the name, address or id \"" + word +
+           "\": start it with this cluster's seeds, or write it as gyre cluster status does";
   }
 
   // Somebody who takes the command for "add" would otherwise shrink the cluster to that one node.
@@ -111,7 +120,9 @@ class DeclarationMatch {
       return absl::FailedPreconditionError(
           "keyspace \"" + keyspace.name + "\" wants " + std::to_string(keyspace.n) +
           " copies, and would keep " + std::to_string(after) +
-          ". List all nodes that should be members, or give --allow-fewer-copies");
+          ". List all nodes that should be members, or " +
+          (keyspace.copies.empty() ? "give --allow-fewer-copies"
+                                   : "first lower them with gyre cluster plan --copies"));
     }
     return absl::OkStatus();
   }
