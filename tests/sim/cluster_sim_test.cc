@@ -13,7 +13,7 @@
 namespace gyre::sim {
 namespace {
 
-// Lines of "SEED EDITION [losses]", with comments after '#'.
+// Lines of "SEED EDITION [losses] [regions]", with comments after '#'.
 std::vector<Options> Regressions() {
   std::vector<Options> all;
   std::ifstream file(GYRE_SOURCE_DIR "/tests/sim/regressions.txt");
@@ -24,8 +24,10 @@ std::vector<Options> Regressions() {
     int edition = 0;
     if (!(words >> options.seed >> edition)) continue;
     options.edition = static_cast<Edition>(edition);
-    std::string flag;
-    options.losses = words >> flag && flag == "losses";
+    for (std::string flag; words >> flag;) {
+      options.losses |= flag == "losses";
+      options.regions |= flag == "regions";
+    }
     all.push_back(options);
   }
   return all;

@@ -35,6 +35,10 @@ bool IsOldMember(const Turn& turn) {
              ->ring.IndexOf(turn.self) >= 0;
 }
 
+// W1 and W2 join a region without copies, so neither fills. They hear each other before they hear the east,
+// and neither knows yet how far the cut has got.
+bool JoinsRegion(const Turn& turn, NodeId node) { return turn.spans_regions() && turn.layouts.Joins(node); }
+
 bool SameNews(const peer::CutState& a, const peer::CutState& b) {
   return a.confirmed == b.confirmed && a.exchanged == b.exchanged && a.cut == b.cut && a.all == b.all &&
          a.filling == b.filling;
@@ -290,7 +294,7 @@ bool StableCut::KnowsWhatWasPromised(const Turn& turn) const {
     const auto member = members_.find(node);
     if (member == members_.end()) {
       all_said = false;
-    } else if (!member->second.state.filling) {
+    } else if (!member->second.state.filling && !JoinsRegion(turn, node)) {
       return true;
     }
   }

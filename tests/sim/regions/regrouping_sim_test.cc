@@ -55,17 +55,18 @@ TEST(RegroupingSim, NewGroupsHaveTheWritesOfAllOldOnes) {
   }
 }
 
-// The north takes the place of the west, which lacks a write of the east. All of the east has it, so only the
-// newcomers have anything to wait for.
+// The north takes the place of the east, and the south that of the west. But a client in the south has
+// written to the home, which is the east.
 TEST(RegroupingSim, ANewcomerDoesNotTrustTheNodeWhosePlaceItTakes) {
-  RegionScene scene("east=3,west=3,north=3", {Carts("east=3,west=3")});
-  scene.Confine({0, 1, 2});
-  ASSERT_EQ(scene.Put(6, "milk"), absl::OkStatus());
-  ASSERT_EQ(scene.Apply({.placements = {{"carts", {{"west", 0}, {"north", 3}}}}}), absl::OkStatus());
-  EXPECT_FALSE(scene.EverMisses(6, Seconds(20)));
+  RegionScene scene("east=1,west=1,north=1,south=1", {Carts("east=1,west=1")});
+  scene.Confine({0, 2});
+  ASSERT_EQ(scene.Put(3, "milk"), absl::OkStatus());
+  const std::vector<RegionCopies> copies = {{"east", 0}, {"west", 0}, {"north", 1}, {"south", 1}};
+  ASSERT_EQ(scene.Apply({.placements = {{"carts", copies, "north"}}}), absl::OkStatus());
+  EXPECT_FALSE(scene.EverMisses(3, Seconds(20)));
   scene.Release();
   ASSERT_TRUE(scene.RebalanceEnds());
-  EXPECT_EQ(scene.Get(6), "milk");
+  EXPECT_EQ(scene.Get(3), "milk");
 }
 
 // The west has its rows, and reads are about to switch to it. Its writes still go to the east first.
@@ -107,6 +108,39 @@ TEST(RegroupingSim, AStepWaitsForAQuorumOfEachGroup) {
   cluster.JoinRegions();
   ASSERT_TRUE(scene.RebalanceEnds());
   EXPECT_EQ(scene.Put(3, "milk"), absl::OkStatus());
+}
+
+// The stable cut has got far. Nodes 3 and 4 join in the west, and get no message of the east's event loops.
+void JoinWithoutHearingTheCut(RegionScene& scene) {
+  CalmCluster& cluster = scene.cluster;
+  MemberChanges changes;
+  for (int i = 0; i < 2; ++i)
+    changes.add.push_back({.node = cluster.node(cluster.AddNode("west")).id(), .region = "west"});
+  cluster.Run(Seconds(30));
+  cluster.loses = [](size_t from, size_t to, const Message&) { return from < 3 && to >= 3; };
+  ASSERT_EQ(scene.Apply(changes), absl::OkStatus());
+}
+
+TEST(RegroupingSim, NewcomersWithoutCopiesLearnTheCutFromAnOldMember) {
+  RegionScene scene("east=3", {Carts("east=3")});
+  JoinWithoutHearingTheCut(scene);
+  scene.cluster.Run(Seconds(10));
+  scene.Release();
+  EXPECT_TRUE(scene.RebalanceEnds());
+  EXPECT_EQ(scene.cluster.world().violations(), std::vector<std::string>());
+}
+
+TEST(RegroupingSim, ANewcomerWithoutCopiesIsAwaited) {
+  RegionScene scene("east=3", {Carts("east=3")});
+  JoinWithoutHearingTheCut(scene);
+  scene.cluster.Run(Millis(100));
+  scene.cluster.CutOffRegion("west");
+  scene.cluster.Run(Seconds(30));
+  scene.cluster.JoinRegions();
+  scene.cluster.Run(Seconds(3));
+  scene.Release();
+  EXPECT_TRUE(scene.RebalanceEnds());
+  EXPECT_EQ(scene.cluster.world().violations(), std::vector<std::string>());
 }
 
 TEST(RegroupingSim, AnAbortBringsBackCopiesHomeAndQuorums) {
