@@ -118,6 +118,9 @@ GetRequest Watcher::GetOf(std::string key) const {
 }
 
 void Watcher::LookUp(TimePoint now, Calls& calls) {
+  // If a whole group is declared dead, no source is left to name the nodes that take its place.
+  if (std::ranges::all_of(sources_, [](const auto& each) { return each.second.given_up; }))
+    wants_look_up_ = true;
   if (!wants_look_up_ || look_up_ != 0 || !HasCome(look_up_at_, now, calls)) return;
   wants_look_up_ = false;
   look_up_ = next_call_++;

@@ -223,6 +223,14 @@ TEST_F(WatcherTest, NoGapClosesWhileANodeIsGivenUp) {
   EXPECT_EQ(Run(), "reset cart=2 listed");
 }
 
+TEST_F(WatcherTest, NewSourcesAreFoundAfterAllWereGivenUp) {
+  sources = {.version = 2, .placement = 1, .replicas = 3, .given_up = {4, 5, 6}, .first_cluster_id = 7};
+  Run(60s);
+  sources = {.version = 3, .placement = 3, .replicas = 3, .nodes = {1, 2, 3}, .first_cluster_id = 7};
+  EXPECT_EQ(Run(6s), "reset cart=1 listed");
+  EXPECT_EQ(watcher.freshness(), absl::OkStatus());
+}
+
 TEST_F(WatcherTest, ARebalanceResetsOnceAtItsEnd) {
   sources = {.version = 2, .placement = 0, .replicas = 3, .nodes = {1, 2, 3, 4}, .first_cluster_id = 7};
   EXPECT_EQ(Run(), "");

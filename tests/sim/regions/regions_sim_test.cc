@@ -23,5 +23,11 @@ TEST(RegionsSim, WithWatchersAndSets) {
     EXPECT_GT(batch.counts[static_cast<size_t>(judged)], 20u);
 }
 
+// All sources of a watcher in the north are in the west, which is lost and then removed.
+TEST(RegionsSim, AWatcherOutlastsItsWholeGroup) {
+  EXPECT_EQ(Simulate({.seed = 70, .watchers = true, .sets = true, .regions = true}).violations,
+            std::vector<std::string>());
+}
+
 }  // namespace
 }  // namespace gyre::sim
