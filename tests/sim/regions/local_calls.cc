@@ -35,6 +35,7 @@ void CallInEachRegion(World& world, Cluster& cluster, std::vector<Key>& written)
       const Key& key = written.emplace_back(Key{keyspace.name, std::to_string(written.size()) + "/local"});
       AskLocally(world, cluster, *node,
                  PutCall{.keyspace = key.keyspace, .key = key.name, .value = key.name, .w = quorum});
+      AskLocally(world, cluster, *node, ScanCall{.keyspace = key.keyspace, .limit = 1, .r = quorum});
       world.In(Millis(100), [&world, &cluster, node, get = GetCall{key.keyspace, key.name, quorum}] {
         AskLocally(world, cluster, cluster.node(cluster.AnyLivingIn(node->region())), get);
       });
