@@ -54,7 +54,7 @@ Globals::Globals(CLI::App& app) {
   };
   add(endpoints_, "--endpoints", "HOST:PORT,...", "Any nodes of the cluster (default 127.0.0.1:7400)");
   add(profile_, "--profile", "NAME", "Use a connection saved by gyre profile add");
-  add(region_, "--region", "NAME", "Read and write in this region (default: the first that answers)");
+  add(region_, "--region", "NAME", "Ask the nodes of this region (default: the first that answers)");
   add(keyspace_, "-k,--keyspace", "NAME", "The keyspace to use (default \"default\")");
   add(output_, "-o,--output", "FORMAT", "Print text or json (default text)");
   app.add_flag("--wide", wide_, "On a terminal, show all columns and whole ids");
@@ -133,7 +133,7 @@ void Globals::Take(Session& session, bool asks) {
     session.endpoints =
         EndpointsOf(endpoints_.from_environment ? "GYRE_ENDPOINTS" : "--endpoints", endpoints_.value);
   }
-  for (const Global* global : {&endpoints_, &profile_, &ca_, &certificate_, &key_}) {
+  for (const Global* global : {&endpoints_, &region_, &profile_, &ca_, &certificate_, &key_}) {
     if (global->option->count() > 0)
       session.cluster_options += " " + global->option->get_name() + " " + AsShellWord(global->value);
   }

@@ -23,7 +23,7 @@ const std::vector<HelpTopic>& HelpTopics() {
        "Environment variables that gyre uses",
        {{"GYRE_ENDPOINTS", "The nodes to connect to, like --endpoints"},
         {"GYRE_PROFILE", "The saved connection to use, like --profile"},
-        {"GYRE_REGION", "The region to read and write in, like --region"},
+        {"GYRE_REGION", "The region whose nodes are asked, like --region"},
         {"GYRE_KEYSPACE", "The keyspace, like --keyspace"},
         {"GYRE_OUTPUT", "The output format, like --output"},
         {"GYRE_TIMEOUT", "The time limit of each request, like --timeout"},

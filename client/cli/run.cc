@@ -22,6 +22,7 @@
 #include "client/cli/man_page.h"
 #include "client/cli/meant.h"
 #include "client/cli/profile_commands.h"
+#include "client/cli/region_endpoints.h"
 #include "gyre/version.h"
 
 namespace gyre::cli {
@@ -77,7 +78,10 @@ class Program {
     app_.set_version_flag("--version", std::string("gyre ") + kVersion, "Print the version");
     app_.fallthrough();  // inherited: global options may follow the command
     // Before any command runs, and before an error is told: both depend on it.
-    app_.parse_complete_callback([this] { TakeGlobals(); });
+    app_.parse_complete_callback([this] {
+      TakeGlobals();
+      KeepToRegion();
+    });
     AddKeyCommands(app_, session);
     AddLockCommand(app_, session);
     AddBulkCommands(app_, session);
@@ -134,6 +138,8 @@ class Program {
       app_.parse(words);
     } catch (const CLI::CallForHelp&) {
       std::fputs(HelpPage(Deepest()).c_str(), stdout);
+    } catch (const CLI::RuntimeError&) {
+      return session_.exit_code;  // KeepToRegion has said why.
     } catch (const CLI::Success& version) {
       return app_.exit(version);
     } catch (const CLI::ParseError& error) {
@@ -153,6 +159,24 @@ class Program {
   void TakeGlobals() {
     const std::string& command = app_.get_subcommands().front()->get_name();
     globals_.Take(session_, std::ranges::find(kWithoutCluster, command) == std::end(kWithoutCluster));
+  }
+
+  // Reads, writes, backups and restores find their region from any endpoint. The rest ask the endpoints.
+  void KeepToRegion() {
+    constexpr std::string_view kAskEndpoints[] = {"cluster", "console", "keyspace", "locate", "node"};
+    const std::string& group = app_.get_subcommands().front()->get_name();
+    if (session_.region.empty() || std::ranges::count(kAskEndpoints, group) == 0) return;
+    const std::string& command = Deepest().get_name();
+    if (group == "cluster" && (command == "backup" || command == "restore")) return;
+    const bool claims = command == "claim-stop";
+    if (claims && Deepest().count("--self") > 0) return;  // The endpoint names the node that stops.
+    auto endpoints = EndpointsInRegion(session_);
+    if (!endpoints.ok()) {
+      // A hook may stop its node after claim-stop's exit code 5.
+      claims ? session_.FailHere(endpoints.status()) : session_.Fail(endpoints.status(), Effect::kRead);
+      throw CLI::RuntimeError();
+    }
+    session_.endpoints = *std::move(endpoints);
   }
 
   // As in `gyre` or `gyre cluster` alone.

@@ -150,7 +150,8 @@ class RunningConsole final : public Console {
     std::vector<std::string> others = options_.endpoints;
     absl::ReleasableMutexLock lock(&mutex_);
     for (const v1::Node& node : survey_.status.topology().nodes()) {
-      if (node.member() && !node.given_up() && !node.address().empty()) others.push_back(node.address());
+      if (!options_.only_endpoints && node.member() && !node.given_up() && !node.address().empty())
+        others.push_back(node.address());
     }
     const std::string first = survey_.endpoint.empty() ? others.front() : survey_.endpoint;
     const bool brief = survey_.BriefWillDo(NowMs());

@@ -27,6 +27,8 @@ class Console {
     std::vector<std::string> flags;  // that `gyre` needs beside --endpoints, for the commands that are shown
     // If not empty, all paths begin with /TOKEN/, and only a browser that asks for loopback is served.
     std::string token;
+    bool only_endpoints =
+        false;  // no other member is asked for the status, since it may be in another region
   };
 
   static std::unique_ptr<Console> Make(Options options);

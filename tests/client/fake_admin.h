@@ -55,7 +55,8 @@ class FakeAdmin final : private v1::Admin::Service, private v1::Kv::Service {
   int looks = 0;  // how often moves were asked for
 
  private:
-  grpc::Status Topology(grpc::ServerContext*, const v1::TopologyRequest*, v1::TopologyReply*) override {
+  grpc::Status Topology(grpc::ServerContext*, const v1::TopologyRequest*, v1::TopologyReply* reply) override {
+    if (!status.topology().region().empty()) *reply->mutable_topology() = status.topology();
     return reached;
   }
   grpc::Status ClusterStatus(grpc::ServerContext*, const v1::ClusterStatusRequest*,

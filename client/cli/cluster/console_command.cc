@@ -37,6 +37,7 @@ absl::StatusOr<Console::Options> ConsoleOptionsOf(const Session& session) {
     if (!address.ok()) return address.status();
     options.endpoints.push_back(*address);
   }
+  options.only_endpoints = !session.region.empty();
   if (!session.tls) return options;
   const absl::StatusOr<Credentials> first = MakeCredentials(session.tls);
   if (!first.ok()) return first.status();

@@ -166,10 +166,12 @@ void PrintMovesForTerminal(const Session& session, const AllMoves& all) {
                        {"STATE"}}};
   const auto of = [](uint64_t done, uint64_t total) { return HumanCount(done) + "/" + HumanCount(total); };
   for (const auto& [ends, link] : LinksOf(all)) {
-    links.rows.push_back({session.labels.Label(ends.first), session.labels.Label(ends.second),
-                          of(link.ranges_done, link.ranges), of(link.keys_done, link.keys_total),
-                          HumanBytes(link.bytes_done), link.eta_known ? DurationText(link.eta_seconds) : "-",
-                          link.state});
+    // A node that only compares its copy with the other replicas has no single source.
+    const bool has_source = ends.first != ToHex(uint64_t{0});
+    links.rows.push_back({has_source ? session.labels.Label(ends.first) : "other replicas",
+                          session.labels.Label(ends.second), of(link.ranges_done, link.ranges),
+                          of(link.keys_done, link.keys_total), HumanBytes(link.bytes_done),
+                          link.eta_known ? DurationText(link.eta_seconds) : "-", link.state});
   }
   if (links.rows.empty()) return;
   session.Say("");

@@ -7,6 +7,7 @@
 #include "client/admin/cluster_ring.h"
 #include "client/cli/base/text.h"
 #include "ring/node_names.h"
+#include "server/console/words.h"
 
 namespace gyre::cli {
 namespace {
@@ -45,6 +46,14 @@ PlannedMove SumOfMoves(const ClusterPlan& plan) {
   return all;
 }
 
+// A plan lists only new copies. When a placement changes, the replicas also fetch what they have missed.
+std::string WithoutMovesText(const ClusterPlan& plan) {
+  const bool has_several_regions = !plan.region_losses.empty();
+  return has_several_regions && !plan.changes.placements.empty()
+             ? "no node gets a new copy, but writes that have not crossed between the regions may move"
+             : "no data moves";
+}
+
 void PrintPlanForPipe(const Session& session, const ClusterPlan& plan) {
   session.Print("plan " + ToHex(plan.hash) + " for layout " + std::to_string(plan.base_epoch));
   session.Print(ChangeRows(plan.changes));
@@ -55,7 +64,7 @@ void PrintPlanForPipe(const Session& session, const ClusterPlan& plan) {
   };
   for (const PlannedMove& move : plan.moves) add(move.from, move);
   add("all", SumOfMoves(plan));
-  plan.moves.empty() ? session.Say("no data moves") : session.Print(rows);
+  plan.moves.empty() ? session.Say(WithoutMovesText(plan)) : session.Print(rows);
   const auto decimals = [](double number) { return absl::StrFormat("%.3f", number); };
   session.Print(Table{{"LARGEST SHARE", "OWNED", "REPLICATED", "(1 is what its weight asks for)"},
                       {"before", decimals(plan.before.owned), decimals(plan.before.replicated), ""},
@@ -77,7 +86,8 @@ void PrintPlanForTerminal(const Session& session, const ClusterPlan& plan) {
   for (const PlannedMove& move : plan.moves)
     add(session.labels.Label(move.from), session.labels.Label(move.to), move);
   add("total", "", SumOfMoves(plan));
-  plan.moves.empty() ? session.Say("No data moves.") : session.PrintTable(std::move(table));
+  plan.moves.empty() ? session.Say(health::Sentence(WithoutMovesText(plan)))
+                     : session.PrintTable(std::move(table));
   session.Say("\nThe fullest member will hold " + Percent(plan.after.replicated) +
               " of its fair share (now " + Percent(plan.before.replicated) + ").");
   if (session.wide)

@@ -87,6 +87,14 @@ TEST_F(AutomationTest, TheAdviceFitsAClusterWithRegions) {
   ExpectRefused({"a", "b"}, "first lower them with gyre cluster plan --copies");
 }
 
+TEST_F(AutomationTest, ZonesAreAdvisedWithACommandThatTakesThem) {
+  Add("e");
+  node.outcome = {grpc::StatusCode::FAILED_PRECONDITION, "plan again with --zone e=x"};
+  EXPECT_EQ(Gyre({"cluster", "set-members", "a", "b", "c", "e", "--dry-run"}), kOtherFailure);
+  EXPECT_THAT(err, HasSubstr("gyre cluster plan --out plan.json --add " + Id(5) + " --remove " + Id(4) +
+                             " --zone e=x"));
+}
+
 TEST_F(AutomationTest, NoLossIsAccepted) {
   node.plan.add_loss("half of the keys");
   ExpectRefused({"a", "b", "c"}, "half of the keys");

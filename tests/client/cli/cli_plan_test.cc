@@ -1,4 +1,5 @@
 // cluster plan, apply and moves against a node in this process: what is asked, what is printed, exit codes.
+#include <CLI/CLI.hpp>
 #include <cstdio>
 #include <fstream>
 #include <gmock/gmock.h>
@@ -272,6 +273,21 @@ TEST_F(PlanTest, ShowsMoves) {
   ASSERT_EQ(Gyre({"cluster", "status", "-o", "json"}), kDone) << err;
   EXPECT_EQ(Json::parse(out)["active_layouts"], 2);
   EXPECT_EQ(Json::parse(out)["nodes"][0]["step"], "ack");
+}
+
+TEST_F(PlanTest, AMoveWithoutASourceShowsNoIdOnATerminal) {
+  node.moves = {Moving(8, 2)};
+  node.moves[0].add_moves()->set_from("0000000000000000");
+  ASSERT_EQ(Gyre({"cluster", "moves"}), kDone) << err;
+  EXPECT_THAT(out, HasSubstr("\n0000000000000000 "));
+  Session session;
+  session.endpoints = {endpoint};
+  session.terminal = true;
+  CLI::App cluster;
+  AddMovesCommand(cluster, session);
+  testing::internal::CaptureStdout();
+  cluster.parse(std::vector<std::string>{"moves"});
+  EXPECT_THAT(testing::internal::GetCapturedStdout(), HasSubstr("other replicas "));
 }
 
 TEST_F(PlanTest, ControlsMoves) {

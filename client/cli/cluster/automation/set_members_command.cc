@@ -3,7 +3,9 @@
 // Each round reads the status, and takes the next step from that alone. So a second run goes on wherever the
 // first was interrupted.
 #include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
+#include <absl/strings/str_replace.h>
 #include <algorithm>
 #include <memory>
 
@@ -23,6 +25,16 @@ struct SetMembersFlags {
   std::string wait_for = "5m";
   bool dry_run = false;
 };
+
+// The cluster's advice on shared machines assumes `cluster plan`, and this command has no --zone.
+std::string WithZonesByPlan(const std::string& advice, const ClusterChanges& unapplied) {
+  std::string command = "gyre cluster plan --out plan.json";
+  for (const std::string& node : unapplied.add) absl::StrAppend(&command, " --add ", node);
+  for (const std::string& node : unapplied.remove) absl::StrAppend(&command, " --remove ", node);
+  for (const auto& [old, by] : unapplied.replace) absl::StrAppend(&command, " --replace ", old, "=", by);
+  return absl::StrReplaceAll(advice,
+                             {{"plan again with --zone", "apply the plan of " + command + " --zone"}});
+}
 
 class MemberSetting {
  public:
@@ -129,8 +141,12 @@ class MemberSetting {
           "the rebalance was aborted, or somebody else changed the members meanwhile. Switch no node off, "
           "and run this again if the list still holds");
     }
-    const auto plan = session_.Admin().Plan(changes);
-    if (!plan.ok()) return AfterRefusal(plan.status());
+    auto plan = session_.Admin().Plan(changes);
+    if (!plan.ok())
+      return AfterRefusal(
+          {plan.status().code(), WithZonesByPlan(std::string(plan.status().message()), changes)});
+    for (std::string& warning : plan->warnings)
+      warning = WithZonesByPlan(warning, flags_.dry_run ? changes : ClusterChanges{});
     if (plan->base_epoch != info.layout_epoch) return Wait{"the layout is changing"};
     if (!plan->obstacles.empty()) return Wait{absl::StrJoin(plan->obstacles, "; ")};
     if (!plan->loss.empty())
