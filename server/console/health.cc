@@ -12,17 +12,22 @@ namespace {
 
 Health NotFormed(const Checkup& checkup) {
   const std::string& obstacle = checkup.survey.status.formation_obstacle();
+  const bool lacks_zones = obstacle.find("Set node.zone") != obstacle.npos;
   return {
       "unavailable",
       "Unavailable: the cluster has not formed yet.",
       {{.kind = "not-formed",
         .severity = Severity::kUnavailable,
         .title = checkup.asked().id() + " belongs to no cluster yet",
-        .cause = absl::StrCat("It waits for a seed that is a member, or for as many nodes as "
-                              "cluster.bootstrap_expect says. It knows ",
-                              checkup.topology().nodes_size(), ".", obstacle.empty() ? "" : " ", obstacle),
+        .cause = lacks_zones ? obstacle
+                             : absl::StrCat("It waits for a seed that is a member, or for as many nodes as "
+                                            "cluster.bootstrap_expect says. It knows ",
+                                            checkup.topology().nodes_size(), ".", obstacle.empty() ? "" : " ",
+                                            obstacle),
         .impact = "It serves no reads or writes.",
-        .steps = {{"Start the other nodes with the same cluster.seeds. The log says what it waits for:",
+        .steps = {{lacks_zones
+                       ? "Set node.zone on those nodes, and restart them. The log lists the zones, too:"
+                       : "Start the other nodes with the same cluster.seeds. The log says what it waits for:",
                    {LogCommand(checkup.asked())}}}}}};
 }
 
@@ -62,6 +67,11 @@ std::string FailuresTolerated(const Checkup& checkup, size_t members) {
   if (checkup.quorums.empty()) return "";
   const std::string tight = checkup.KeyspacesWhere([](const Quorums& each) { return each.spare <= 0; });
   if (!tight.empty()) return " There is no replica to spare in " + tight + ".";
+  const auto may_stop = [](const v1::Node& node) {
+    return node.member() && !node.facts().stop_claimed_by().empty();
+  };
+  if (const size_t claimed = checkup.Where(may_stop).size(); claimed > 0)
+    return " A stop is claimed for " + Count(claimed, "node") + ".";
   const std::string hasty =
       checkup.KeyspacesWhere([](const Quorums& each) { return each.write_quorum == 1; });
   if (!hasty.empty())

@@ -32,6 +32,7 @@ class SharedMachine(unittest.TestCase):
             node.wait_logged("No cluster is formed, because with these zones")
             self.assertEqual(node.topology().layout_epoch, 0)
         cause = finding(cluster, "not-formed", nodes[0])["cause"]
+        self.assertNotIn("Start the other nodes", str(finding(cluster, "not-formed", nodes[0])))
         zones = {address: zone for zone, address in re.findall(r'node.zone = "(\w+)" at ([\d.:]+)', cause)}
         cluster.kill_all()
         for node, machine in zip(nodes, "aabbcc"):

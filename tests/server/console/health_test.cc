@@ -43,6 +43,24 @@ TEST(Health, SaysHowManyNodesMayFail) {
               EndsWith("up. There is no replica to spare in keyspaces \"cache\" and \"all\"."));
 }
 
+TEST(Health, PromisesNoSpareNodeWhileAStopIsClaimed) {
+  MadeUpCluster cluster(3);
+  cluster.facts(2).set_stop_claimed_by("hook");
+  EXPECT_EQ(cluster.Judge().summary, "Healthy: 3 of 3 nodes are up. A stop is claimed for 1 node.");
+}
+
+TEST(Health, AdvisesZonesIfThoseBlockTheFormation) {
+  MadeUpCluster cluster(3);
+  cluster.topology().set_layout_epoch(0);
+  const auto advice = [&] {
+    const auto [text, commands] = cluster.Judge().findings.at(0).steps.at(0);
+    return std::string(text);
+  };
+  EXPECT_THAT(advice(), testing::StartsWith("Start the other nodes"));
+  cluster.status.set_formation_obstacle("No cluster is formed. Set node.zone = \"a\" at db1:7401.");
+  EXPECT_THAT(advice(), testing::StartsWith("Set node.zone on those nodes"));
+}
+
 TEST(Health, OneNodeDownMakesASingleCopyUnreadable) {
   MadeUpCluster cluster(4);
   cluster.Kill(2);
