@@ -24,8 +24,8 @@ EVERYTHING = {
 }
 
 
-def helm(*arguments, values):
-    return run(["helm", *arguments, CHART, "--namespace=shop", "--values=-"], stdin=json.dumps(values).encode(), seconds=120,
+def helm(*arguments, values, chart=CHART):
+    return run(["helm", *arguments, chart, "--namespace=shop", "--values=-"], stdin=json.dumps(values).encode(), seconds=120,
                environment={**ENVIRONMENT, "KUBECONFIG": os.devnull})
 
 
@@ -70,6 +70,16 @@ class Rendering(unittest.TestCase):
         for values in ({}, EVERYTHING):
             result = helm("lint", "--strict", values=values)
             self.assertEqual(result.code, 0, result)
+
+    def test_no_upgrade_deletes_pods_that_were_added_by_hand(self):
+        chart = shutil.copytree(CHART, pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "gyre")
+        # Without a cluster, lookup finds nothing. Here Helm has made four pods, and there are six.
+        found = {"ConfigMap": 'dict "data" (dict "tls" "true" "nodes" "4")', "StatefulSet": 'dict "spec" (dict "replicas" 6)'}
+        checks = chart / "templates/checks.yaml"
+        checks.write_text(re.sub(r'lookup "\S+" "(\w+)" .*\)', lambda call: found[call[1]], checks.read_text()))
+        for nodes, refused in ((3, False), (4, True), (5, True), (6, False), (7, False)):
+            result = helm("template", "gyre", "--is-upgrade", values={"nodes": nodes}, chart=chart)
+            self.assertEqual((result.code != 0, "first upgrade with --set nodes=6" in result.stderr), (refused, refused), result)
 
     def test_it_has_the_version_of_the_programs(self):
         chart = yaml.safe_load(read(CHART / "Chart.yaml"))

@@ -31,4 +31,10 @@
 {{- if and $.Release.IsUpgrade (ne .data.tls (toString $.Values.tls.enabled)) }}
 {{- fail "tls.enabled cannot change pod by pod: uninstall the release, which keeps its volumes, and install it again" }}
 {{- end }}
+{{- /* The hook removes members only if nodes falls below the ConfigMap's number, which kubectl scale leaves alone. */}}
+{{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace (include "gyre.name" $) }}
+{{- $pods := dig "spec" "replicas" 0 $set | int }}
+{{- if and $.Release.IsUpgrade (lt (int $.Values.nodes) $pods) (ge (int $.Values.nodes) (int .data.nodes)) }}
+{{- fail (printf "the StatefulSet was scaled to %d pods outside Helm, and this upgrade would delete pods before their data has moved: first upgrade with --set nodes=%d, and lower nodes afterwards" $pods $pods) }}
+{{- end }}
 {{- end }}
