@@ -106,7 +106,7 @@ class Kubernetes(RottingTest):
         self.check_client()
 
     def replace(self, lost):
-        """What docs/operating/install.md says to do, once the next pod was told to end and reads went on for a while."""
+        """What docs/operating/kubernetes.md says to do, once the next pod was told to end and reads went on for a while."""
         wait_until("the next pod is told to end", self.set.pods[1].ending.is_set, SECONDS)
         reads = self.client.reads
         wait_until("reads go on", lambda: self.client.reads > reads + 100, SECONDS)
