@@ -6,16 +6,6 @@
 
 namespace gyre::backup {
 
-bool IsCatalog(const KeyspaceInfo& keyspace) {
-  return keyspace.name == dynamodb::kCatalogKeyspace && keyspace.conflict == "linearizable" &&
-         keyspace.partition_until == "/";
-}
-
-bool IsGatewayKeyspace(const KeyspaceInfo& keyspace) {
-  return IsCatalog(keyspace) || keyspace.name == dynamodb::kStreamsKeyspace ||
-         keyspace.name.starts_with("dynamodb.");
-}
-
 bool TableMayUse(const std::string& table, const std::string& keyspace) {
   return keyspace == dynamodb::KeyspaceName(table, /*id=*/keyspace);  // It takes only the end of the id.
 }

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "client/backup/format/gateway_keyspaces.h"
 #include "client/backup/repository/manifest.h"
 #include "client/dynamodb/description/table_codec.h"
 #include "client/dynamodb/format/row.h"
@@ -19,10 +20,6 @@ struct SavedCatalog {
   std::set<dynamodb::LockOwner> committed;  // The locks of these transactions count with their new sides.
 };
 
-// False for an application's own keyspace that happens to have the catalog's name.
-bool IsCatalog(const KeyspaceInfo& keyspace);
-// Whether a gateway may have created it, judging by its name.
-bool IsGatewayKeyspace(const KeyspaceInfo& keyspace);
 // Whether a table of that name could have a keyspace of that name.
 bool TableMayUse(const std::string& table, const std::string& keyspace);
 

@@ -7,7 +7,7 @@
 
 #include "client/admin/cluster_ring.h"
 #include "client/backup/cluster_access.h"
-#include "client/backup/restore/saved_catalog.h"
+#include "client/backup/format/gateway_keyspaces.h"
 
 namespace gyre::backup {
 namespace {
