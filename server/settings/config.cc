@@ -156,7 +156,7 @@ bool BelongsToOthers(const std::string& variable) {
   if (variable.size() > kNameBytesMax) return false;
   regex_t others;  // std::regex takes seconds to compile
   if (regcomp(&others,
-              "^GYRE_(ENDPOINTS|PROFILE|KEYSPACE|OUTPUT|TIMEOUT|CA|CERT|KEY|LOCK_TOKEN)$|"
+              "^GYRE_(ENDPOINTS|PROFILE|REGION|KEYSPACE|OUTPUT|TIMEOUT|CA|CERT|KEY|LOCK_TOKEN)$|"
               "^GYRE_PASSPHRASE(_FILE|_COMMAND)?$|"
               "^GYRE_(.*_)?(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT|PORT_[0-9]+_(TCP|UDP)(_.*)?)$",
               REG_EXTENDED | REG_NOSUB) != 0)
