@@ -133,6 +133,7 @@ class Documents(unittest.TestCase):
     def test_all_other_pages(self):
         """On one cluster. The runbook of three machines is machines_test.py's, and that of backups backup_history_test.py's."""
         own = ["README", "install", "security", "other-languages", "operations", "recovery", "backups", "import", "three-machines"]
+        own.append("kubernetes")  # tests/helm plays it, against a control plane of its own.
         others = [page for page in manual() if os.path.basename(page).removesuffix(".md") not in own]
         self.play("".join(read(page) for page in others if page not in ("docs/using/regions.md", "docs/operating/regions.md")))
 
