@@ -20,7 +20,7 @@ class ShareTimer {
           while (shares.AwaitLate()) shares.RefuseLate();
         }) {}
   // Ends the shares.
-  ~ShareTimer() {
+  ~ShareTimer() {  // NOLINT(bugprone-exception-escape): nothing can be done if the shares cannot end.
     shares_.End();
     thread_.join();
   }

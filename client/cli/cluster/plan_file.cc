@@ -180,7 +180,7 @@ absl::StatusOr<ClusterPlan> PlanFromJson(std::string_view text) {
   try {
     ClusterPlan plan = Read(*json);
     if (Unordered(PlanToJson(plan)) == Unordered(*json)) return plan;
-  } catch (const std::exception&) {  // said below
+  } catch (const std::exception&) {  // NOLINT(bugprone-empty-catch): said below
   }
   return NoPlan("it was edited after it was made: plan again with what it should say");
 }

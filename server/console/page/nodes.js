@@ -23,7 +23,8 @@ function stateOf(node) {
 export const stateMark = (node) => html`<${Mark} level=${stateOf(node)[0]}>${stateOf(node)[1]}<//>`;
 export const stateColumn = text("State", (node) => stateOf(node)[1], stateMark);
 export const zoneColumn = text("Zone", (node) => node.zone);
-export const inOrder = (nodes) => [...nodes].sort((a, b) => (stateOf(a)[0] === "fine") - (stateOf(b)[0] === "fine") || byName(nameOf(a), nameOf(b)));
+const rankOf = (node) => Number(stateOf(node)[0] === "fine");
+export const inOrder = (nodes) => [...nodes].sort((a, b) => rankOf(a) - rankOf(b) || byName(nameOf(a), nameOf(b)));
 export const membersOf = (cluster) => inOrder(cluster.nodes.filter((node) => node.member));
 
 const callsOf = (node) => node.disk_size && (node.calls ?? 0);

@@ -11,6 +11,7 @@
 namespace gyre {
 namespace {
 
+// NOLINTNEXTLINE(bugprone-throwing-static-initialization): it is too short to allocate.
 const std::string kDefaultKeyspace = "default";
 static_assert(rules::kKeyBytesMax == kKeyBytesMax && rules::kPageRowsMax == ScanCall::kRowsMax);
 
@@ -108,6 +109,7 @@ absl::Status GroupIsUnknown() {
 
 const KeyspaceSpec& AsRead(const Turn& turn, const KeyspaceSpec& keyspace) {
   const KeyspaceSpec* const read = turn.reads()->Keyspace(keyspace.id);
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): it belongs to a view.
   return read == nullptr ? keyspace : *read;
 }
 

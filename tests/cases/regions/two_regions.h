@@ -13,7 +13,7 @@
 namespace gyre::cases {
 
 // E4 and W4 always run, but are members only where a test says so.
-enum RegionNode : size_t { kE1, kE2, kE3, kW1, kW2, kW3, kE4, kW4 };
+enum RegionNode : uint8_t { kE1, kE2, kE3, kW1, kW2, kW3, kE4, kW4 };
 inline bool IsInWest(size_t node) { return (node >= kW1 && node <= kW3) || node == kW4; }
 
 inline KeyspaceSpec InRegions(std::string name, int east, int west, bool local) {
