@@ -1,7 +1,7 @@
 // What the settings come to on this machine.
 #pragma once
 
-#include "server/core/layout/machines/machine_label.h"
+#include "server/core/base/machine_label.h"
 #include "server/core/message/node_limits.h"
 #include "server/datadir/machine.h"
 #include "server/settings/config.h"

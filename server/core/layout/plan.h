@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "ring/ring.h"
+#include "server/core/base/machine_label.h"
 #include "server/core/layout/layouts.h"
-#include "server/core/layout/machines/machine_label.h"
 #include "storage/format/row_totals.h"
 
 namespace gyre {

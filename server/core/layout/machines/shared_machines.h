@@ -8,8 +8,8 @@
 #include <memory>
 #include <optional>
 
+#include "server/core/layout/colocation.h"
 #include "server/core/layout/layouts.h"
-#include "server/core/layout/machines/colocation.h"
 #include "server/core/layout/replica_set.h"
 
 namespace gyre {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "server/core/layout/machines/colocation.h"
+#include "server/core/layout/colocation.h"
 
 namespace gyre {
 namespace {

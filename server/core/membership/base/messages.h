@@ -13,9 +13,9 @@
 
 #include "ring/ring.h"
 #include "ring/token.h"
+#include "server/core/base/machine_label.h"
 #include "server/core/layout/layout.h"
 #include "server/core/layout/layouts.h"
-#include "server/core/layout/machines/machine_label.h"
 #include "storage/format/row_totals.h"
 
 namespace gyre {

@@ -1,5 +1,5 @@
 // Replicas on one machine are found, the advised zones separate them, and only the right plans are refused.
-#include "server/core/layout/machines/colocation.h"
+#include "server/core/layout/colocation.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/layout/machines/machine_label.h"
+#include "server/core/base/machine_label.h"
 #include "server/core/layout/plan.h"
 
 namespace gyre {

@@ -1,5 +1,5 @@
 // Finds replicas that share a machine, and zones that would separate them.
-#include "server/core/layout/machines/colocation.h"
+#include "server/core/layout/colocation.h"
 
 #include <algorithm>
 #include <set>
