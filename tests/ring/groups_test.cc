@@ -1,10 +1,9 @@
 // Regions on the ring: copies as text, holders, groups, and what differs between two placements.
-#include "ring/regions.h"
-
 #include <algorithm>
 #include <gtest/gtest.h>
 
 #include "ring/balance/allocator.h"
+#include "ring/regions.h"
 #include "ring/ring_diff.h"
 
 namespace gyre {
