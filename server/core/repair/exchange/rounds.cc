@@ -8,6 +8,8 @@
 namespace gyre {
 namespace {
 
+constexpr int kRoundsInRegionMax = 3;  // in a row
+
 // Partitions and counters may be written without a pause.
 bool HasBusyLeaves(const Turn& turn, uint32_t id) {
   const KeyspaceSpec* const keyspace = turn.view()->Keyspace(id);
@@ -57,12 +59,11 @@ void RepairRounds::SetShared(const std::vector<RepairTask>& tasks) {
 // A refill answers reads after a round that has covered its group, so its first rounds do not wait for other
 // regions. But a disputed row, or a peer that refills too, may need those. So they get a turn now and then.
 bool RepairRounds::StaysInRegion(const Turn& turn, const std::vector<RepairTask>& tasks) {
-  constexpr int kInARowMax = 3;
   if (!turn.spans_regions() || refill_.complete() || streamed_to_) return false;
   const bool near_left = std::ranges::any_of(tasks, [&](const RepairTask& task) {
     return !turn.IsFar(task.peer) && turn.Up(task.peer) && !refill_.HasFilled(task.key());
   });
-  rounds_in_region_ = near_left && rounds_in_region_ < kInARowMax ? rounds_in_region_ + 1 : 0;
+  rounds_in_region_ = near_left && rounds_in_region_ < kRoundsInRegionMax ? rounds_in_region_ + 1 : 0;
   return rounds_in_region_ > 0;
 }
 
@@ -114,6 +115,12 @@ bool RepairRounds::EndSurveyIfDone() {
 
 std::optional<RangeSurvey::Range> RepairRounds::TakeNext(const Turn& turn) {
   assert(compares());
+  // Two stores that refill may differ in old rows, which only a full replica can settle. So full peers go
+  // first, and a round within the region is followed by one with all regions.
+  if (turn.spans_regions() && !refill_.complete() && !left_.empty() && left_.front().peer_fills) {
+    std::ranges::stable_partition(left_, [](const RangeSurvey::Range& range) { return !range.peer_fills; });
+    if (rounds_in_region_ > 0) rounds_in_region_ = kRoundsInRegionMax;
+  }
   while (!left_.empty()) {
     RangeSurvey::Range range = std::move(left_.front());
     left_.pop_front();
