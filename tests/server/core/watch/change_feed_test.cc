@@ -82,6 +82,17 @@ TEST_F(ChangeFeedTest, AnOldRowIsListedIfItIsHealedAndNotInARefill) {
   EXPECT_EQ(Ask(), "OK changed: new");
 }
 
+TEST_F(ChangeFeedTest, AValueThatARefillDropsIsListedAlsoAfterItsEnd) {
+  ChangeFeed feed(node->replica().holdings(), node->clock(), limits.watch_bytes, kA, kOp);
+  TurnOfA of_a;
+  feed.Ask(of_a.turn, {.id = 1}, {}, Seconds(2));
+  Committed batch;
+  batch.rows.push_back(
+      {.row_key = RowKeyOf("cart"), .before = Encoded(RecordOf("v", kB, 900)), .cause = RowCause::kVetted});
+  feed.Committed(of_a.turn, batch);
+  EXPECT_EQ(feed.numbers().entries, 1u);
+}
+
 TEST_F(ChangeFeedTest, AQuestionWaitsForItsOwnKeysForAtMostTenSeconds) {
   Wait({.prefix = "shop/"});
   Arrives("shop");
