@@ -21,6 +21,8 @@ extern "C" void AnnotateIgnoreReadsEnd(const char* file, int line);
 #define AWAIT "_ZN4absl7debian35Mutex5AwaitERKNS0_9ConditionE"
 #define AWAIT_UNTIL "_ZN4absl7debian35Mutex17AwaitWithDeadlineERKNS0_9ConditionENS0_4TimeE"
 #define AWAIT_FOR "_ZN4absl7debian35Mutex16AwaitWithTimeoutERKNS0_9ConditionENS0_8DurationE"
+#define AWAIT_SIGNAL "_ZN4absl7debian37CondVar4WaitEPNS0_5MutexE"
+#define AWAIT_SIGNAL_FOR "_ZN4absl7debian37CondVar15WaitWithTimeoutEPNS0_5MutexENS0_8DurationE"
 #define NOTIFY "_ZN4absl7debian312Notification6NotifyEv"
 #define WAIT "_ZNK4absl7debian312Notification19WaitForNotificationEv"
 #define WAIT_FOR "_ZNK4absl7debian312Notification30WaitForNotificationWithTimeoutENS0_8DurationE"
@@ -112,6 +114,24 @@ bool AwaitUntil(absl::Mutex* mutex, const absl::Condition& condition, absl::Time
 bool AwaitFor(absl::Mutex* mutex, const absl::Condition& condition, absl::Duration time) WRAP(AWAIT_FOR);
 bool AwaitFor(absl::Mutex* mutex, const absl::Condition& condition, absl::Duration time) {
   return AwaitUntil(mutex, condition, absl::Now() + time);
+}
+
+void RealAwaitSignal(absl::CondVar* signal, absl::Mutex* mutex) REAL(AWAIT_SIGNAL);
+void AwaitSignal(absl::CondVar* signal, absl::Mutex* mutex) WRAP(AWAIT_SIGNAL);
+void AwaitSignal(absl::CondVar* signal, absl::Mutex* mutex) {
+  __tsan_release(mutex);
+  RealAwaitSignal(signal, mutex);
+  AcquireAsWriter(mutex);
+}
+
+bool RealAwaitSignalFor(absl::CondVar* signal, absl::Mutex* mutex, absl::Duration time)
+    REAL(AWAIT_SIGNAL_FOR);
+bool AwaitSignalFor(absl::CondVar* signal, absl::Mutex* mutex, absl::Duration time) WRAP(AWAIT_SIGNAL_FOR);
+bool AwaitSignalFor(absl::CondVar* signal, absl::Mutex* mutex, absl::Duration time) {
+  __tsan_release(mutex);
+  const bool timed_out = RealAwaitSignalFor(signal, mutex, time);
+  AcquireAsWriter(mutex);
+  return timed_out;
 }
 
 void RealNotify(absl::Notification* notification) REAL(NOTIFY);
