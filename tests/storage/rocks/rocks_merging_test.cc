@@ -55,7 +55,9 @@ TEST_F(RocksMerging, WritesGoOnWhereADamagedTableCannotBeMerged) {
     const size_t tables = Tables();
     ASSERT_EQ(Write(3 * kWouldStop * kRowsOfATable), absl::OkStatus());
     // Level 0 is merged with itself, in the background, after a flush.
-    for (int i = 0; i < 1000 && Tables() >= tables + kWouldStop; ++i) {
+    // On a busy machine, no compaction may have reached the damage yet.
+    const auto is_left = [&] { return met_ > 0 && world_.engine().WriteBacklog().left; };
+    for (int i = 0; i < 1000 && (!is_left() || Tables() >= tables + kWouldStop); ++i) {
       ASSERT_EQ(Write(kRowsOfATable), absl::OkStatus());
     }
     EXPECT_LT(Tables(), tables + kWouldStop);
