@@ -18,7 +18,7 @@ TEST(WatchSim, InStorms) { PlayWithWatchers(Edition::kLosses, 3); }
 TEST(WatchSim, InRecoveries) { PlayWithWatchers(Edition::kRecoveries, 3); }
 
 // N is 2. One replica has silently lost a row. The other refills, shows the row to a watcher, and drops it.
-// Its refill ends before that is on disk.
+// These seeds need not reach that order any more. change_feed_test.cc forces it.
 TEST(WatchSim, AValueThatIsVettedAwayIsTold) {
   for (const uint64_t seed : {110u, 339u}) {
     EXPECT_EQ(Simulate({.seed = seed, .edition = Edition::kRecoveries, .watchers = true}).violations,

@@ -192,6 +192,9 @@ TEST_F(Contract, AnOperatorsCallsAreAnswered) {
         admin.NoteBackup(1s)})
     EXPECT_EQ(status, absl::OkStatus());
   EXPECT_THAT(BackedUpRows(admin), testing::HasSubstr(key));
+  EXPECT_EQ(In("default").Region(), "");
+  EXPECT_EQ(admin.ClaimStop({.node = "0000000000000001", .holder = "contract"}).code(), Code::kNotFound);
+  EXPECT_EQ(admin.ReleaseStop("0000000000000001", "contract").code(), Code::kNotFound);
   // These would change the cluster, so they get as far as the node's refusal.
   EXPECT_EQ(admin.SetKeyspace({.name = "missing"}).status().code(), Code::kNotFound);
   for (const absl::Status& status :
