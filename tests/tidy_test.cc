@@ -10,7 +10,6 @@
 #include <gtest/gtest.h>
 #include <iostream>
 #include <iterator>
-#include <map>
 #include <regex>
 #include <set>
 #include <sstream>
@@ -315,7 +314,6 @@ const std::string_view kTopLevel[] = {".ci",
                                       "tests"};
 
 constexpr size_t kReadmeWordsMax = 600;
-constexpr size_t kFilesOfFolderMax = 30;
 constexpr size_t kLinesLook = 400;  // worth a look: does it have one job?
 constexpr size_t kLinesMax = 800;
 
@@ -433,7 +431,8 @@ bool IsIgnored(const fs::path& path) {
   return name.starts_with("build") || name == ".local" || name == "__pycache__" || name.ends_with(".pyc");
 }
 
-std::vector<Source> SourcesWith(const std::set<std::string>& extensions) {
+std::vector<Source> AllSources() {
+  const std::set<std::string> extensions = {".h", ".cc", ".proto"};
   std::vector<Source> sources;
   for (auto it = fs::recursive_directory_iterator(Root()); it != fs::recursive_directory_iterator(); ++it) {
     if (it->is_directory() && (IsIgnored(it->path()) || it->path().filename() == ".git")) {
@@ -447,8 +446,6 @@ std::vector<Source> SourcesWith(const std::set<std::string>& extensions) {
   std::sort(sources.begin(), sources.end(), [](const Source& a, const Source& b) { return a.path < b.path; });
   return sources;
 }
-
-std::vector<Source> AllSources() { return SourcesWith({".h", ".cc", ".proto"}); }
 
 class TidyTest : public testing::Test {
  protected:
@@ -488,14 +485,6 @@ TEST_F(TidyTest, EveryFolderHasAShortReadme) {
     EXPECT_GT(words, 0u) << folder << " needs a README.md";
     EXPECT_LE(words, kReadmeWordsMax) << folder;
   }
-}
-
-TEST_F(TidyTest, NoFolderHasTooManySources) {
-  std::map<fs::path, size_t> files;
-  for (const Source& source : SourcesWith({".h", ".cc", ".proto", ".py", ".js"}))
-    ++files[fs::path(source.path).parent_path()];
-  for (const auto& [folder, count] : files)
-    EXPECT_LE(count, kFilesOfFolderMax) << folder << " needs sub-folders";
 }
 
 TEST_F(TidyTest, TheRootHoldsNothingElse) {

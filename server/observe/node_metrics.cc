@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "server/core/layout/layout_line.h"
-#include "server/core/layout/machines/shared_machines.h"
+#include "server/core/layout/shared_machines.h"
 #include "server/observe/thread_times.h"
 #include "server/rpc/admin/cluster_status.h"
 #include "server/settings/config.h"

@@ -5,7 +5,7 @@
 
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/reason.h"
-#include "server/core/layout/machines/shared_machines.h"
+#include "server/core/layout/shared_machines.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {

@@ -56,7 +56,7 @@ struct Layouts {
   // Sorted; the newcomers of an aborted rebalance that run, and still hand over rows or hints.
   std::vector<NodeId> turned_back = {};
   Witnesses witnesses = Witnesses::kAllMembers;
-  // nullptr if each member has a machine of its own, or all share one (machines/shared_machines.h).
+  // nullptr if each member has a machine of its own, or all share one (shared_machines.h).
   std::shared_ptr<const SharedMachines> machines = {};
   // Sorted; the nodes that stay by a take-over which this node has promised. Empty if none is under way.
   std::vector<NodeId> kept = {};

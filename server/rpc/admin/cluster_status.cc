@@ -7,8 +7,8 @@
 #include <set>
 
 #include "ring/ownership.h"
-#include "server/core/layout/machines/shared_machines.h"
 #include "server/core/layout/regions.h"
+#include "server/core/layout/shared_machines.h"
 #include "server/core/membership/cluster_statistics.h"
 #include "server/rpc/base/convert_control.h"
 #include "server/rpc/base/topology.h"

@@ -1,8 +1,8 @@
 // What regions change about backups and restores.
 #include "client/admin/cluster_ring.h"
 #include "client/backup/format/place.h"
-#include "client/backup/restore/regions/copies.h"
-#include "client/backup/restore/regions/crossing.h"
+#include "client/backup/restore/copies.h"
+#include "client/backup/restore/crossing.h"
 #include "client/backup/take/coverage.h"
 #include "tests/client/backup/fake_cluster.h"
 

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "server/core/layout/machines/shared_machines.h"
+#include "server/core/layout/shared_machines.h"
 
 namespace gyre {
 

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/core/layout/machines/shared_machines.h"
+#include "server/core/layout/shared_machines.h"
 
 namespace gyre {
 namespace {

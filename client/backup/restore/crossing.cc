@@ -1,5 +1,5 @@
 // Only the stable cut proves that a write has crossed, because a node may have had no room for its hint.
-#include "client/backup/restore/regions/crossing.h"
+#include "client/backup/restore/crossing.h"
 
 #include <algorithm>
 

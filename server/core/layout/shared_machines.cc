@@ -1,5 +1,5 @@
 // Groups the members by their machines.
-#include "server/core/layout/machines/shared_machines.h"
+#include "server/core/layout/shared_machines.h"
 
 #include <set>
 

@@ -1,5 +1,5 @@
 // A backup of a cluster with one region has no copies, which stands for N in the region `default`.
-#include "client/backup/restore/regions/copies.h"
+#include "client/backup/restore/copies.h"
 
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
