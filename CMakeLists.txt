@@ -38,7 +38,7 @@ gyre_folder(storage   storage               WITH rescue rocks rocks/compaction r
                                                   PkgConfig::isal)
 set(GYRE_ROCKSDB_CRC _ZN7rocksdb6crc32c6ExtendEjPKcm)  # storage/rocks/rocks_checksum.cc has ours
 target_link_options(gyre_storage INTERFACE LINKER:--wrap=${GYRE_ROCKSDB_CRC},--undefined=__wrap_${GYRE_ROCKSDB_CRC})
-gyre_folder(core      server/core DEEP      NEEDS gyre_balance gyre_format absl::flat_hash_map absl::flat_hash_set)
+gyre_folder(core      server/core DEEP      NEEDS gyre_balance gyre_format absl::flat_hash_map absl::flat_hash_set absl::strings)
 gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::synchronization Threads::Threads)
 gyre_protocol(health  proto/health.proto)
 gyre_protocol(peer    proto/peer.proto      NEEDS gyre_proto gyre_health)

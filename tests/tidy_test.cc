@@ -49,7 +49,7 @@ const Floor kFloors[] = {
     {"storage/", {"storage/"}, {"absl/"}},
     {"server/core/",
      {"server/core/", "ring/", "storage/causal/", "storage/format/"},
-     {"absl/container/", "absl/status/", "absl/hash/"}},
+     {"absl/container/", "absl/status/", "absl/hash/", "absl/strings/"}},
     {"server/lane/",
      {"server/lane/", "server/core/", "ring/", "storage/"},
      {"absl/", "pthread.h", "sys/resource.h"}},

@@ -1,6 +1,7 @@
 // What a plan does to regions and copies, what it refuses, and what it warns of.
 #include "server/core/layout/plan_regions.h"
 
+#include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -57,11 +58,9 @@ absl::Status CheckRegionsOfNewcomers(const Layout& base, const MemberChanges& ch
     const std::string was(RegionOrDefault(std::ranges::find(base.members, old, &Member::id)->region));
     const std::string is(RegionOrDefault(by.region));
     if (is == was) continue;
-    // NOLINTBEGIN(performance-inefficient-string-concatenation): the loop ends here.
-    return absl::InvalidArgumentError(NodeName(by.node) + " is in region '" + is + "', and cannot replace " +
-                                      NodeName(old) + " in '" + was +
-                                      "'; correct its node.region, or use --add and --remove");
-    // NOLINTEND(performance-inefficient-string-concatenation)
+    return absl::InvalidArgumentError(absl::StrCat(NodeName(by.node), " is in region '", is,
+                                                   "', and cannot replace ", NodeName(old), " in '", was,
+                                                   "'; correct its node.region, or use --add and --remove"));
   }
   return absl::OkStatus();
 }
@@ -73,14 +72,11 @@ absl::Status CheckRegionsKeepEnough(const Layout& base, const Layout& next) {
     for (const KeyspaceSpec& keyspace : next.keyspaces) {
       const auto there = std::ranges::find(keyspace.regions, region, &RegionCopies::region);
       if (there == keyspace.regions.end() || std::cmp_less_equal(there->n, members)) continue;
-      // NOLINTBEGIN(performance-inefficient-string-concatenation): the loop ends here.
-      return absl::FailedPreconditionError(
-          "region '" + region + "' would have too few members for keyspace '" + keyspace.name + "' (" +
-          CopiesText(keyspace.regions) +
-          "); replace the nodes instead, or first apply gyre cluster plan --copies " + keyspace.name + ":" +
-          region + "=" + std::to_string(members) +
-          (members == 0 && keyspace.regions.size() == 1 ? ",REGION=N" : ""));
-      // NOLINTEND(performance-inefficient-string-concatenation)
+      return absl::FailedPreconditionError(absl::StrCat(
+          "region '", region, "' would have too few members for keyspace '", keyspace.name, "' (",
+          CopiesText(keyspace.regions),
+          "); replace the nodes instead, or first apply gyre cluster plan --copies ", keyspace.name, ":",
+          region, "=", members, (members == 0 && keyspace.regions.size() == 1 ? ",REGION=N" : "")));
     }
   }
   return absl::OkStatus();

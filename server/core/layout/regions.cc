@@ -1,6 +1,7 @@
 // The rules of regions in a layout.
 #include "server/core/layout/regions.h"
 
+#include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <map>
 #include <set>
@@ -114,12 +115,10 @@ absl::Status CheckCopiesFit(const Layout& layout, const KeyspaceSpec& keyspace) 
     if (absl::Status status = CheckHasRegion(layout, region); !status.ok()) return status;
     const size_t members = MembersInRegion(layout, region).size();
     if (std::cmp_less_equal(n, members)) continue;
-    // NOLINTBEGIN(performance-inefficient-string-concatenation): the loop ends here.
     return absl::FailedPreconditionError(
-        "keyspace '" + keyspace.name + "' cannot have " + std::to_string(n) + " copies in region '" + region +
-        "', which has only " + std::to_string(members) + (members == 1 ? " member" : " members") +
-        "; add nodes there first, or choose " + region + "=" + std::to_string(members));
-    // NOLINTEND(performance-inefficient-string-concatenation)
+        absl::StrCat("keyspace '", keyspace.name, "' cannot have ", n, " copies in region '", region,
+                     "', which has only ", members, (members == 1 ? " member" : " members"),
+                     "; add nodes there first, or choose ", region, "=", members));
   }
   return absl::OkStatus();
 }
