@@ -341,9 +341,14 @@ const Floor* FloorOf(std::string_view path) {
   return nullptr;
 }
 
-// The end of kRooms for a file that is in none.
+// The innermost room that contains the file, or the end of kRooms if none does.
 const std::string_view* RoomOf(std::string_view path) {
-  return std::ranges::find_if(kRooms, [&](std::string_view room) { return path.starts_with(room); });
+  const std::string_view* innermost = std::end(kRooms);
+  for (const std::string_view& room : kRooms) {
+    if (!path.starts_with(room)) continue;
+    if (innermost == std::end(kRooms) || room.size() > innermost->size()) innermost = &room;
+  }
+  return innermost;
 }
 
 std::string At(const Source& source, size_t line) {
@@ -515,6 +520,8 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(
       CheckIncludes({"server/rpc/base/a.h", "#include \"server/rpc/kv/session.h\"\n"}),
       ElementsAre("server/rpc/base/a.h:1: server/rpc/base/ must not include server/rpc/kv/session.h"));
+  EXPECT_THAT(CheckIncludes({"client/dynamodb/api/a.h", "#include \"client/dynamodb/api/tables/b.h\"\n"}),
+              testing::SizeIs(1));
   EXPECT_THAT(CheckIncludes({"server/entry/a.h", "#include <grpcpp/grpcpp.h>\n"}),
               ElementsAre("server/entry/a.h:1: server/entry/ must not include grpcpp/grpcpp.h"));
   EXPECT_THAT(CheckIncludes({"client/calls/client.cc", "#include \"server/core/node.h\"\n"}),
