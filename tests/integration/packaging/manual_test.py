@@ -103,9 +103,10 @@ class Manual(GeneratedPages):
         def words_max(page):
             if page.name == "README.md" and ROOT / "docs" not in page.parents:
                 return 1200 if page.parent == ROOT else 600
-            return 6000 if page.name == "CHANGELOG.md" else 3000
+            return 3000
 
-        self.assertEqual([page for page in PAGES if len(GENERATED.sub("", read(page)).split()) > words_max(page)], [])
+        limited = [page for page in PAGES if page.name != "CHANGELOG.md"]  # it grows with every release
+        self.assertEqual([page for page in limited if len(GENERATED.sub("", read(page)).split()) > words_max(page)], [])
 
     def test_the_index_leads_to_every_page(self):
         self.assertIn("](docs/README.md)", read("README.md"))
