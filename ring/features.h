@@ -3,6 +3,8 @@
 // What earlier releases have added needs no check between nodes (kServing), but an SDK may meet them:
 //   0.2  partitions and ranges; linearizable keyspaces, with conditions and adds
 //   0.3  give-ups, take-overs, large partitions, bounds of adds, keep_expiry, not_after_ms, settled pages
+//   0.4  recoveries past damage, handovers after an abort, changes of keyspaces during a rebalance
+//   0.5  names of nodes and machines, comparisons before a cluster shrinks below N
 //
 // Features go by a node's version, and not by facts of their own, because an old node hands on by gossip
 // only the facts that it knows. Pure functions.
@@ -16,7 +18,7 @@ namespace gyre {
 
 // A release as one number, 1000 * major + minor: 0.3.1 has level 3. 0 stands for an unknown one.
 using ReleaseLevel = uint32_t;
-inline constexpr ReleaseLevel kOwnLevel = 5;
+inline constexpr ReleaseLevel kOwnLevel = 6;
 
 struct Feature {
   ReleaseLevel since;
@@ -31,20 +33,7 @@ namespace feature {
 inline constexpr Feature kServing = {kOwnLevel - 1, "a cluster with nodes of this release needs",
                                      "Upgrade all nodes by one release at a time"};
 
-// An older node stamps a restored value with the time of day.
-inline constexpr Feature kYieldingRestore = {5, "a restore beside live writes needs",
-                                             "Stop those writes, or upgrade all nodes first"};
-
-// The features of 0.4 keep their checks, because a node of 0.3 still gossips, and an SDK may meet one.
-
-// A refill or a rebalance that goes on past rows that a source cannot read.
-inline constexpr Feature kRecoveryPastDamage = {4, "a recovery past damage needs", "Upgrade it"};
-
-// An older newcomer hands nothing over, so nobody waits for it.
-inline constexpr Feature kHandOverAfterAbort = {4, "a newcomer that hands over its rows after an abort needs",
-                                                "Upgrade it"};
-
-inline constexpr Feature kBackupHold = {4, "a point-in-time backup needs", "Upgrade it"};
+// A node that gets no link still takes part in gossip, so nodes check the next two features.
 
 // An older new replica begins rounds before the old replicas know its layout (movement/catch_up.h).
 inline constexpr Feature kVotesByRange = {4, "a vote without an answer from every member needs",
@@ -53,12 +42,15 @@ inline constexpr Feature kVotesByRange = {4, "a vote without an answer from ever
 // An older node would miss its heartbeats, and forget the row counts that it leaves out.
 inline constexpr Feature kBriefGossip = {4, "brief gossip needs", "Upgrade it"};
 
+// Only the SDK and the tools check the remaining features, because they may meet a cluster of any release.
+
+// An older node would create such a keyspace without its rule.
+inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
+
+inline constexpr Feature kBackupHold = {4, "a point-in-time backup needs", "Upgrade it"};
+
 // An older replica would drop the page, and get its rows only as hints.
 inline constexpr Feature kPutPages = {4, "a page of puts needs", "Put the keys one by one"};
-
-// An older node would write a new keyspace to its new replicas only, and lose it in an abort.
-inline constexpr Feature kKeyspacesInRebalance = {4, "a change of keyspaces during a rebalance needs",
-                                                  "Upgrade it, or wait until the rebalance has ended"};
 
 // An older node lists no changes, and does not know the call.
 inline constexpr Feature kWatching = {4, "a watch needs", "Upgrade it, or poll"};
@@ -70,10 +62,6 @@ inline constexpr Feature kRelayedWatch = {5, "a watch through another node needs
 // An older node never rebuilds a store that has the only replica of some keys.
 inline constexpr Feature kAcceptDamage = {5, "accepting damage needs", "Upgrade it first"};
 
-// An older node lets reads switch before the members that stay have compared with those that leave.
-inline constexpr Feature kShrinkBelowN = {5, "shrinking below N while a member refills needs",
-                                          "Upgrade it, or wait until the refill has ended"};
-
 // An older node refuses a layout that names a region.
 inline constexpr Feature kRegions = {5, "regions need", "Upgrade it first"};
 
@@ -81,8 +69,9 @@ inline constexpr Feature kRegions = {5, "regions need", "Upgrade it first"};
 inline constexpr Feature kClaimedStops = {5, "a claimed stop needs",
                                           "Stop one node at a time, after gyre cluster can-restart"};
 
-// For the SDK, which may meet a cluster of any release. 0.1 would create such a keyspace without its rule.
-inline constexpr Feature kKeyspaceRules = {2, "partitions and linearizable keyspaces need", "Upgrade it"};
+// An older node stamps a restored value with the time of day.
+inline constexpr Feature kYieldingRestore = {5, "a restore beside live writes needs",
+                                             "Stop those writes, or upgrade all nodes first"};
 
 }  // namespace feature
 

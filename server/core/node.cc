@@ -323,7 +323,6 @@ void Node::StepPageRead(const Turn& turn, PageRead read) {
       replica_.NoteTime(turn, {request.asked_by, request.op}, SlowRow::Work::kPage, request.page.after,
                         request.arrived, read.reply.code);
       if (request.page.move) giving_.End(turn.now.steady, CostLimitOf(request.page), read.reply.rows);
-      read.reply.queues = request.page.move;
       if (request.page.tells_contested) read.reply.contested = acceptor_.Contested(request, read.reply.rows);
       return turn.Send(request.asked_by, request.op, std::move(read.reply));
     case PageRequest::Use::kExchange:

@@ -7,7 +7,6 @@
 
 #include "server/core/base/overloaded.h"
 #include "server/core/coordinator/coordinator_ops.h"
-#include "server/core/watch/sources.h"
 
 namespace gyre {
 namespace {
@@ -46,12 +45,6 @@ absl::Status CheckRights(const Rights& rights, const Call& call) {
       call);
 }
 
-absl::Status CheckRelay(const ClusterState& state, NodeId node) {
-  const std::shared_ptr<const ClusterState::Known> known = state.known();
-  const auto info = known->find(node);
-  return info == known->end() ? absl::OkStatus() : TakesRelayedPolls(node, info->second.facts.version);
-}
-
 }  // namespace
 
 Micros ServerTimeout(int64_t client_timeout_ms, int64_t timeout_ms_max) {
@@ -67,9 +60,7 @@ absl::Status Entry::Check(const Caller& caller, const Call& call) {
       return status;
     }
   }
-  if (stage() >= Stage::kRefusing) return ShutsDown();
-  const auto* const poll = std::get_if<ChangesCall>(&call);
-  return poll != nullptr && poll->relay ? CheckRelay(state_, poll->node) : absl::OkStatus();
+  return stage() >= Stage::kRefusing ? ShutsDown() : absl::OkStatus();
 }
 
 void Entry::Submit(const Caller& caller, std::vector<Request> requests, Expect expect) {

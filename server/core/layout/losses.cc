@@ -12,7 +12,6 @@
 #include <tuple>
 #include <utility>
 
-#include "ring/features.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/cut_links.h"
 #include "server/core/layout/layout_line.h"
@@ -93,14 +92,12 @@ Advice ToAcceptLoss(const Nodes& nodes) {
           "gyre cluster accept-loss"};
 }
 
-Advice ToAcceptDamage(NodeId node, const std::string& version) {
-  std::string problem =
+Advice ToAcceptDamage(NodeId node) {
+  const std::string problem =
       "The store of " + NodeName(node) +
       " is damaged, and has the only replica of some keys. The node can go on without the rows that it "
       "cannot read. "
       "Older values and deleted keys may reappear in their place. Restore a backup afterwards.";
-  if (Predates(feature::kAcceptDamage, version))
-    problem += " Upgrade the node to " + FirstVersionAt(feature::kAcceptDamage.since) + " first.";
   return {Advice::Kind::kAcceptDamage, {node}, problem, CommandToAcceptDamage(node)};
 }
 
@@ -343,7 +340,7 @@ Diagnosis Diagnose(const Layouts& layouts, const ClusterStatistics& statistics, 
   const Nodes closed = Those(up, [&](NodeId node) { return statistics.at(node).closed; });
   if (!closed.empty()) diagnosis.advice.push_back(ToAcceptLoss(closed));
   for (const auto& [node, said] : statistics) {
-    if (said.up && said.asks_for_consent) diagnosis.advice.push_back(ToAcceptDamage(node, said.version));
+    if (said.up && said.asks_for_consent) diagnosis.advice.push_back(ToAcceptDamage(node));
   }
   const Nodes to_replace = Those(MembersOf(layout), [&](NodeId node) { return layout.GaveUp(node); });
   if (!to_replace.empty()) diagnosis.advice.push_back(ToReplace(to_replace, layouts));

@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "ring/features.h"
 #include "ring/ownership.h"
 #include "ring/ring_diff.h"
 #include "server/core/layout/colocation.h"
@@ -125,7 +124,6 @@ class Planning {
     plan.after = BalanceOf(next_);
     plan.region_losses = WhatEachLossWouldStop(next_);
     plan.warnings = WarningsAboutRegions(base_.layout, next_.layout);
-    CheckVersionsForShrinking(plan);
     CheckClaimedStops(plan);
     WarnOfNodes(plan);
     WarnOfReplacements(plan);
@@ -227,31 +225,6 @@ class Planning {
                           " needed, as these are down or have lost their stores: " + Names(away) +
                           "; with --force, data that only they hold is lost");
     }
-  }
-
-  // Beside an older node, reads may switch before the members that stay have compared. A full member then
-  // lacks only the writes that it has just missed, but one that refills may lack every row.
-  void CheckVersionsForShrinking(Plan& plan) const {
-    const auto falls_below_n = [&](const KeyspaceSpec& keyspace) {
-      return ResizeOf(base_, next_, keyspace.id) == Resize::kFewerHolders &&
-             keyspace.copies() == base_.Keyspace(keyspace.id)->copies();
-    };
-    const auto old = std::ranges::find_if(statistics_, [&](const auto& each) {
-      const bool takes_part = base_.ring.IndexOf(each.first) >= 0 || next_.ring.IndexOf(each.first) >= 0;
-      return takes_part && Up(each.first) && Predates(feature::kShrinkBelowN, each.second.version);
-    });
-    if (old == statistics_.end() || std::ranges::none_of(next_.layout.keyspaces, falls_below_n)) return;
-    const std::string why = WhyHeldBack(feature::kShrinkBelowN, NodeName(old->first), old->second.version);
-    const auto refills = [&](const Member& member) { return Up(member.id) && !Readable(member.id); };
-    if (std::ranges::any_of(next_.layout.members, refills)) {
-      plan.obstacles.push_back(why);
-      plan.obstacles_by_force.push_back(why);
-      return;
-    }
-    plan.warnings.push_back(
-        NodeName(old->first) + " runs " + old->second.version +
-        ", and the cluster shrinks below N: reads and deletes may miss recent writes until "
-        "the nodes that leave have handed over. To avoid that, upgrade all nodes first");
   }
 
   // A claim was judged by today's placement. In the next one, two nodes that stop may share keys.
@@ -366,7 +339,6 @@ absl::StatusOr<Plan> MakePlan(const View& base, const MemberChanges& changes,
                               const ClusterStatistics& statistics) {
   absl::StatusOr<Layout> next = WithMembers(base.layout, changes);
   if (!next.ok()) return next.status();
-  if (absl::Status status = CheckAllKnowRegions(*next, statistics); !status.ok()) return status;
   const absl::StatusOr<std::shared_ptr<const View>> view = MakeView(*next);
   if (!view.ok()) return view.status();
   Plan plan = {.base_epoch = base.layout.epoch,

@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "ring/features.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/regions.h"
 
@@ -244,22 +243,9 @@ absl::Status ChangePlacements(const MemberChanges& changes, Layout& next) {
   return absl::OkStatus();
 }
 
-absl::Status CheckAllKnowRegions(const Layout& next, const ClusterStatistics& statistics) {
-  if (next.regions.empty()) return absl::OkStatus();
-  for (const NodeId node : ParticipantsOf(next, nullptr)) {
-    const auto said = statistics.find(node);
-    if (said != statistics.end() && Predates(feature::kRegions, said->second.version))
-      return absl::FailedPreconditionError(
-          WhyHeldBack(feature::kRegions, NodeName(node), said->second.version));
-  }
-  return absl::OkStatus();
-}
-
 std::vector<std::string> WarningsAboutRegions(const Layout& base, const Layout& next) {
   std::vector<std::string> warnings;
   if (next.regions.empty()) return warnings;
-  if (base.regions.empty())
-    warnings.emplace_back("this plan names the first region: afterwards no node can go back to 0.4");
   for (const std::string& region : next.regions) {
     if (CheckHasRegion(base, region).ok()) continue;
     if (!next.moves()) {

@@ -17,9 +17,6 @@ absl::Status SettleRegions(const Layout& base, const MemberChanges& changes, Lay
 // Applies the changes of N, copies, homes and kinds of quorum.
 absl::Status ChangePlacements(const MemberChanges& changes, Layout& next);
 
-// FAILED_PRECONDITION if a member, up or down, would refuse `next` for its regions.
-absl::Status CheckAllKnowRegions(const Layout& next, const ClusterStatistics& statistics);
-
 std::vector<std::string> WarningsAboutRegions(const Layout& base, const Layout& next);
 
 }  // namespace gyre

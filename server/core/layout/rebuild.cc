@@ -60,8 +60,6 @@ class RebuildRules {
   bool WaitsForThisRebuild(NodeId node) const {
     return std::ranges::count(Of(node).awaited_rebuilds, self_) > 0;
   }
-  // It neither goes on past damage, nor says that it waits.
-  bool StopsAtDamage(NodeId node) const { return Predates(feature::kRecoveryPastDamage, Of(node).version); }
 
   void FindPartners(const View& view) {
     std::set<std::pair<Copies, bool>> seen;
@@ -91,34 +89,22 @@ class RebuildRules {
   std::string WhoStillFetches() const {
     if (!layouts_.moving() || !layouts_.all_acked) return "";
     for (const NodeId node : partners_) {
-      if (Of(node).step == MoveStep::kAck && Of(node).awaited_rebuilds.empty() && !StopsAtDamage(node))
+      if (Of(node).step == MoveStep::kAck && Of(node).awaited_rebuilds.empty())
         return "a rebalance is under way, in which " + NodeName(node) + " still fetches rows";
     }
     return "";
   }
 
   std::string WhoNeedsThisNode() const {
-    if (layouts_.moving()) {
-      const bool stops = std::ranges::any_of(partners_, [&](NodeId node) { return StopsAtDamage(node); });
-      return WaitFor("a rebalance is under way, which may need this node's rows and its vote", stops);
-    }
+    if (layouts_.moving()) return "a rebalance is under way, which may need this node's rows and its vote";
     for (const NodeId node : partners_) {
-      std::string wait;
-      if (Of(node).filling) wait = " refills, and needs this node's rows";
-      if (Of(node).abstains) wait = " has yet to get back its vote in linearizable keyspaces";
-      if (!wait.empty()) wait = WaitFor(NodeName(node).append(wait), StopsAtDamage(node));
-      if (!wait.empty()) return wait;
+      if (Of(node).abstains)
+        return NodeName(node) + " has yet to get back its vote in linearizable keyspaces";
+      if (Of(node).filling) return NodeName(node) + " refills, and needs this node's rows";
     }
     if (short_of_replicas_.empty()) return "";
     return "a member is given up, and keyspace '" + short_of_replicas_ +
            "' cannot spare this node until that member is replaced";
-  }
-
-  // A recovery that `stops` at damage is waited for only where a vote is at stake.
-  std::string WaitFor(const std::string& recovery, bool stops) const {
-    if (!stops) return recovery;
-    if (!HasRegisters(layouts_.view->layout)) return "";
-    return recovery + "; if that stalls, upgrade the other members to 0.4.0";
   }
 
   const NodeId self_;

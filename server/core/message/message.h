@@ -89,7 +89,7 @@ struct FetchReply {
   uint64_t cut = 0;    // the stable cut under which it was read
   // With a write id (replica/recent_writes.h):
   bool replaced = false;   // the sender has stored that put, and holds its value no more
-  uint64_t memory_ms = 0;  // How far back the sender knows all puts. At least 1: 0.4 reads 0 as for ever.
+  uint64_t memory_ms = 0;  // How far back the sender knows all puts. At least 1.
 };
 struct FetchPage {
   static constexpr uint32_t kBytesMax = 1 << 20;
@@ -116,7 +116,6 @@ struct FetchPageReply {
   bool complete = false;                 // there is nothing more before `end`
   bool skipped = false;                  // something was passed over that cannot be read
   uint64_t cut = 0;                      // the stable cut under which it was read
-  bool queues = false;                   // Set on the pages of a stream. Only nodes of 0.4 read it.
   std::vector<uint32_t> contested = {};  // places in `rows`, ascending; see RegisterAcceptor::Contested
 };
 
@@ -140,7 +139,6 @@ struct CompareSumsReply {
   std::vector<uint32_t> unequal;  // places in `sums`
   bool in_doubt = false;          // the receiver does not know some of its sums yet
   bool filling = false;           // the receiver has lost its store
-  bool knows_blocks = false;      // Always set. Only nodes of 0.4 read it.
   bool streamed_to = false;       // its rows are arriving in bulk: to compare now would send them twice
   bool backlogged = false;        // as LinkPace says of its link to the asker
 };
@@ -184,7 +182,7 @@ struct CutState {
   bool stopping = false;    // begin nothing more with the sender
   bool releases = false;    // the receiver stops, and no call of the sender needs it any more
   bool owes_hints = false;  // to the receiver
-  uint64_t ahead = 0;  // The highest counter that it knows of, if that lies in the future. 0.4 sends none.
+  uint64_t ahead = 0;       // The highest counter that it knows of, if that lies in the future.
   // The bounds of the time that the sender has checked, at the moment of `wall_ms`. Zero: it lends none.
   uint64_t checked_least_ms = 0;
   uint64_t checked_most_ms = 0;

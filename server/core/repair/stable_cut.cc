@@ -416,8 +416,8 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
   for (const NodeId node : turn.layouts.turned_back)
     blockers.push_back(
         {node,
-         "its join was aborted, and it hands over what only it has. It needs a link to each member, which "
-         "must run 0.4.0 or later. Stopping it ends the wait, and gives that data up"});
+         "its join was aborted, and it hands over what only it has. It needs a link to each member. "
+         "Stopping it ends the wait, and gives that data up"});
   if (!blockers.empty()) return blockers;
   for (const NodeId node : members) {
     if (const char* const why = WhyNotReady(turn, *state(node))) blockers.push_back({node, why});

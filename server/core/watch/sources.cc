@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <set>
 
-#include "ring/features.h"
-
 namespace gyre {
 
 // The side that takes over may be some epochs behind the side that is lost.
@@ -62,11 +60,6 @@ absl::Status CheckSourcesAreNear(const Layouts& layouts, const KeyspaceSpec& key
                                       ", and this client knows no regions; upgrade it to 0.5 or later");
   }
   return absl::OkStatus();
-}
-
-absl::Status TakesRelayedPolls(NodeId source, std::string_view version) {
-  if (!Predates(feature::kRelayedWatch, version)) return absl::OkStatus();
-  return absl::UnavailableError(WhyHeldBack(feature::kRelayedWatch, "node " + ToString(source), version));
 }
 
 }  // namespace gyre

@@ -23,7 +23,4 @@ ChangesResult::Sources SourcesOf(const Layouts& layouts, const KeyspaceSpec& key
 absl::Status CheckSourcesAreNear(const Layouts& layouts, const KeyspaceSpec& keyspace,
                                  const ChangesResult::Sources& sources);
 
-// UNAVAILABLE for a source that runs an older release. It would drop the poll, and nobody would learn why.
-absl::Status TakesRelayedPolls(NodeId source, std::string_view version);
-
 }  // namespace gyre

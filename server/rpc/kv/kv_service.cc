@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "ring/features.h"
 #include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/coordinator/reason.h"
 #include "server/core/layout/neighbours.h"
@@ -125,14 +124,6 @@ grpc::ServerUnaryReactor* KvService::Put(grpc::CallbackServerContext* context,
 
 grpc::ServerUnaryReactor* KvService::PutPage(grpc::CallbackServerContext* context,
                                              const grpc::ByteBuffer* request, grpc::ByteBuffer* reply) {
-  const Layouts layouts = backend_.state.layouts();
-  const std::shared_ptr<const ClusterState::Known> known = backend_.state.known();
-  for (const auto& [id, info] : *known) {
-    const bool serves = layouts.view != nullptr && layouts.HasMember(id) && !layouts.GaveUp(id);
-    if (!serves || !Predates(feature::kPutPages, info.facts.version)) continue;
-    const std::string why = WhyHeldBack(feature::kPutPages, "node " + ToString(id), info.facts.version);
-    return Finished(context, absl::FailedPreconditionError(why));
-  }
   return Push<WriteResult, v1::PutPageRequest, v1::PutReply>(context, *request, reply);
 }
 

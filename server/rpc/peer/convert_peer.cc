@@ -55,7 +55,6 @@ absl::StatusOr<peer::FetchPageReply> ToPageReply(v1::FetchPageReply&& from) {
                                 .complete = from.complete(),
                                 .skipped = from.skipped(),
                                 .cut = from.cut(),
-                                .queues = from.queues(),
                                 .contested = {from.contested().begin(), from.contested().end()}};
   if (!std::ranges::is_sorted(reply.contested)) return Refused("contested rows are not in order");
   if (absl::Status status = ToRows(*from.mutable_rows(), reply.rows); !status.ok()) return status;
@@ -207,7 +206,6 @@ absl::StatusOr<Message> ToMessage(v1::PeerMessage&& from) {
       message.body = peer::CompareSumsReply{{reply.unequal().begin(), reply.unequal().end()},
                                             reply.in_doubt(),
                                             reply.filling(),
-                                            reply.knows_blocks(),
                                             reply.streamed_to(),
                                             reply.backlogged()};
       return message;

@@ -50,7 +50,6 @@ struct ToWire {
     reply.mutable_unequal()->Assign(from.unequal.begin(), from.unequal.end());
     reply.set_in_doubt(from.in_doubt);
     reply.set_filling(from.filling);
-    reply.set_knows_blocks(from.knows_blocks);
     reply.set_streamed_to(from.streamed_to);
     reply.set_backlogged(from.backlogged);
   }
@@ -188,7 +187,6 @@ struct ToWire {
     reply.set_code(static_cast<uint32_t>(from.code));
     reply.set_complete(from.complete);
     reply.set_skipped(from.skipped);
-    reply.set_queues(from.queues);
     reply.mutable_contested()->Add(from.contested.begin(), from.contested.end());
     reply.set_cut(from.cut);
     FromRows(from.rows, *reply.mutable_rows());

@@ -8,7 +8,7 @@
 
 namespace gyre {
 
-// Every release speaks this format. Nodes up to 0.4 name 1 as their oldest, so that offer is accepted, too.
+// Every release speaks this format, so a node that is too old is refused for its version.
 constexpr uint32_t kPeerFormat = 2;
 
 }  // namespace gyre

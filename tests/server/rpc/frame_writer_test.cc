@@ -27,7 +27,6 @@ TEST(FrameWriter, KeepsEveryFieldAndTheOrderOfMessages) {
                                    .complete = i % 2 == 0,
                                    .skipped = i % 5 == 0,
                                    .cut = any(64),
-                                   .queues = i % 7 == 0,
                                    .contested = std::vector<uint32_t>(any(2), 300)};
       page.rows.resize(any(5));
       for (auto& row : page.rows)

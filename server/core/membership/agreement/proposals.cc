@@ -30,17 +30,6 @@ absl::Status CheckVersions(const Knowledge& known, const Layout& next) {
   return absl::OkStatus();
 }
 
-// A node that is away counts, too: it would refuse the layout, and hold the rebalance up.
-absl::Status CheckAllHave(const Feature& feature, const Knowledge& known, const Layout& next) {
-  for (const NodeId node : ParticipantsOf(next, known.other())) {
-    const auto info = known.book.nodes().find(node);
-    if (info == known.book.nodes().end()) continue;
-    if (const std::string& version = info->second.facts.version; Predates(feature, version))
-      return absl::FailedPreconditionError(WhyHeldBack(feature, NodeName(node), version));
-  }
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 void Proposals::Ask(Now now, LayoutChange change, MembershipOutbox& out) {
@@ -115,11 +104,7 @@ absl::StatusOr<Layout> Proposals::Wanted(const LayoutChange::What& what) const {
     const Layout given_up = GivenUp(known_.view()->layout, wanted->lost);
     if (HasMajorityLeft(given_up)) wanted->given_up = given_up.given_up;
   }
-  absl::Status status = CheckVersions(known_, *wanted);
-  if (wanted->moves() && IsAboutKeyspace(what))
-    status.Update(CheckAllHave(feature::kKeyspacesInRebalance, known_, *wanted));
-  if (!wanted->regions.empty() && std::holds_alternative<LayoutChange::Members>(what))
-    status.Update(CheckAllHave(feature::kRegions, known_, *wanted));
+  const absl::Status status = CheckVersions(known_, *wanted);
   return status.ok() ? std::move(wanted) : status;
 }
 

@@ -65,12 +65,6 @@ absl::Status StopClaim::MayAsk(const StopRequest& request) const {
         " already. If it will not stop the node, run gyre cluster release-stop " + ToString(known_.self()));
   }
   if (attempt_) return absl::AbortedError(attempt_->request.holder + " claims the same stop at this moment");
-  for (const NodeId node : OtherMembers()) {
-    const auto info = known_.book.nodes().find(node);
-    if (info == known_.book.nodes().end()) continue;
-    if (const std::string& version = info->second.facts.version; Predates(feature::kClaimedStops, version))
-      return absl::UnimplementedError(WhyHeldBack(feature::kClaimedStops, NodeName(node), version));
-  }
   return absl::OkStatus();
 }
 

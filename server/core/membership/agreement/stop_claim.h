@@ -52,8 +52,8 @@ class StopClaim {
   void SetPresence(Presence presence) { presence_ = std::move(presence); }
 
   // Answered by its ticket, at the first Tick after kAnswerTimeout at the latest. FAILED_PRECONDITION: the
-  // node must not stop now. ABORTED: ask again at once. UNIMPLEMENTED: a member is too old to answer. A claim
-  // that was granted earlier outlasts each of these errors.
+  // node must not stop now. ABORTED: ask again at once. A claim that was granted earlier outlasts both
+  // errors.
   void Ask(Now now, StopRequest request, MembershipOutbox& out);
   void Receive(control::Peer from, const control::StopQuestion& question, MembershipOutbox& out);
   void Receive(Now now, NodeId from, const control::StopAnswer& answer, MembershipOutbox& out);

@@ -83,7 +83,7 @@ std::optional<LayoutChange::What> Upkeep::Join(Now now) {
       continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
     if (!heard || now.steady - *heard >= kHeardLately) continue;
-    // A new region takes a plan: its name may be a typing error, and there is no way back to 0.4.
+    // A new region takes a plan: its name may be a typing error.
     if (MembersInRegion(known_.view()->layout, info.region).empty()) continue;
     MemberChanges changes;
     changes.add.push_back({.node = id, .zone = info.zone, .weight = info.weight, .region = info.region});

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "ring/features.h"
-
 namespace gyre {
 namespace {
 
@@ -87,12 +85,9 @@ void LeaverWatch::Forget(Now now) {
 // are waited for only while they are heard of.
 void LeaverWatch::NoteTurnedBack(Now now) {
   std::vector<NodeId> nodes;
-  const auto is_old = [](const NodeInfoValue& info) {
-    return Predates(feature::kHandOverAfterAbort, info.facts.version);
-  };
   for (const auto& [id, info] : known_.book.nodes()) {
     if (!info.facts.dropping || known_.view()->ring.IndexOf(id) >= 0 || known_.layouts().GaveUp(id) ||
-        is_old(info) || std::ranges::binary_search(known_.view()->layout.removed, id))
+        std::ranges::binary_search(known_.view()->layout.removed, id))
       continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
     if (heard && now.steady - *heard < kTurnedBackPatience) nodes.push_back(id);

@@ -16,7 +16,6 @@ void RepairResponder::AnswerSums(const Turn& turn, const SumsRead& read, bool st
   const std::vector<RowHash>& theirs = *read.request.asked;
   peer::CompareSumsReply reply = {
       .filling = holdings_.filling() && !holdings_.awaits_handover(),
-      .knows_blocks = true,
       .streamed_to = streamed_to,
       .backlogged = turn.links.IsBacklogged(turn.now.steady, read.request.asked_by)};
   for (size_t i = 0; i < read.sums.size(); ++i) {

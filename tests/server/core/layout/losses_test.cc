@@ -27,7 +27,7 @@ Layouts Active(Layout layout) { return {.view = *MakeView(std::move(layout))}; }
 
 ClusterStatistics OnlyUp(std::initializer_list<NodeId> nodes) {
   ClusterStatistics statistics;
-  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.4.0"};
+  for (const NodeId node : nodes) statistics[node] = {.up = true, .version = "0.5.0"};
   return statistics;
 }
 
@@ -115,13 +115,11 @@ TEST(Diagnose, GoesOnWithTheLossAndTheReplacement) {
 
 TEST(Diagnose, NamesEachNodeWhoseRebuildAsksForConsent) {
   ClusterStatistics statistics = OnlyUp({A, B, C});
-  statistics[A].version = "0.5.0";
   statistics[A].asks_for_consent = statistics[C].asks_for_consent = true;
   const Diagnosis diagnosis = Diagnose(Active(FirstOf({A, B, C})), statistics, false);
   ASSERT_THAT(Commands(diagnosis), ElementsAre("gyre cluster accept-damage 0000000000000001",
                                                "gyre cluster accept-damage 0000000000000003"));
   EXPECT_THAT(diagnosis.advice[0].problem, testing::EndsWith("Restore a backup afterwards."));
-  EXPECT_THAT(diagnosis.advice[1].problem, testing::EndsWith("Upgrade the node to 0.5.0 first."));
 }
 
 TEST(PlanGiveUp, TellsOfALossOnlyWhereAWholeQuorumIsGone) {
@@ -148,8 +146,8 @@ TEST(PlanGiveUp, RefusesWithWhatToDoInstead) {
   EXPECT_THAT(why({X}, OnlyUp({A, B, C})), HasSubstr("is not a member"));
   EXPECT_THAT(why({B, C}, OnlyUp({A})), HasSubstr("gyre cluster take-over --keep 0000000000000001"));
   ClusterStatistics mixed = OnlyUp({A, B});
-  mixed[B].version = "0.3.0";
-  EXPECT_THAT(why({C}, mixed), HasSubstr("node 0000000000000002 runs 0.3.0; nothing was changed. Upgrade"));
+  mixed[B].version = "0.4.0";
+  EXPECT_THAT(why({C}, mixed), HasSubstr("node 0000000000000002 runs 0.4.0; nothing was changed. Upgrade"));
   EXPECT_EQ(Diagnose(three, mixed, /*taking_over=*/false).advice.at(0).kind, Advice::Kind::kUpgrade);
 }
 
@@ -180,19 +178,6 @@ TEST(Obstacles, ShrinkingBelowNNeedsTheMembersThatStay) {
   EXPECT_THAT(MakePlan(*three, Removing(C), OnlyUp({A, B}))->obstacles, IsEmpty());
   EXPECT_THAT(MakePlan(*three, Removing(C), OnlyUp({A, C}))->obstacles,
               ElementsAre(HasSubstr("would stall without node 0000000000000002")));
-}
-
-TEST(Obstacles, ShrinkingBelowNBesideAnOlderNodeWaitsForARefill) {
-  const auto three = *MakeView(FirstOf({A, B, C}));
-  ClusterStatistics statistics = OnlyUp({A, B, C});
-  const auto plan = [&] { return *MakePlan(*three, {.remove = {B, C}}, statistics); };
-  EXPECT_THAT(plan().obstacles, IsEmpty());
-  EXPECT_THAT(plan().warnings, testing::Contains(HasSubstr("upgrade all nodes first")));
-  statistics[A].filling = true;
-  EXPECT_THAT(plan().obstacles, ElementsAre(HasSubstr("Upgrade it, or wait until the refill has ended")));
-  EXPECT_EQ(plan().obstacles_by_force, plan().obstacles);
-  for (auto& [node, said] : statistics) said.version = "0.5.0";
-  EXPECT_THAT(plan().obstacles, IsEmpty());
 }
 
 TEST(Obstacles, TheLastMemberEndsItsRefillBeforeTheClusterGrows) {

@@ -62,8 +62,8 @@ TEST(PlanRegions, ANewRegionMovesNoRowsAndVotesOnlyAfterwards) {
   // They fetch nothing, but must learn the stable cut.
   EXPECT_THAT(GainersOf(*Seen(Unnamed()), *Seen(plan.next)), ElementsAre(W1, W2, W3));
   EXPECT_EQ(CopiesOfLast(plan.next), "default=3");
-  EXPECT_THAT(plan.warnings, ElementsAre(HasSubstr("back to 0.4"), HasSubstr("'west' is new"),
-                                         HasSubstr("cannot watch"), HasSubstr("third site")));
+  EXPECT_THAT(plan.warnings,
+              ElementsAre(HasSubstr("'west' is new"), HasSubstr("cannot watch"), HasSubstr("third site")));
   EXPECT_EQ(plan.region_losses.back(),
             "Losing west would stop changes of members and keyspaces (no majority left).");
 }
@@ -132,13 +132,6 @@ TEST(PlanRegions, RefusesWithTheWayOut) {
   for (const auto& [changes, words] : rows)
     EXPECT_THAT(Outcome(WithMembers(base, changes)), HasSubstr(words));
   EXPECT_EQ(Outcome(WithMembers(After(base, Copying("carts", "west=2")), {.remove = {W3}})), "OK");
-}
-
-TEST(PlanRegions, NeedsTheReleaseOfAMemberThatIsDown) {
-  ClusterStatistics statistics = UpBut({E3});
-  statistics[E3].version = "0.4.0";
-  EXPECT_THAT(Outcome(MakePlan(*Seen(Unnamed()), {.name_region = "east"}, statistics)),
-              HasSubstr("regions need version 0.5.0"));
 }
 
 TEST(PlanRegions, NewKeyspacesMustFit) {

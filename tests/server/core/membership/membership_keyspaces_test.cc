@@ -11,7 +11,6 @@ namespace {
 // Three members. The rebalance stands still until Allow(MoveStep::kDone).
 struct HeldRebalance : Losing {
   explicit HeldRebalance(MemberChanges changes = Adding(3)) {
-    for (int i = 0; i < size(); ++i) Runs(i, "0.4.0");
     Allow(MoveStep::kAck);
     EXPECT_TRUE(Apply(0, std::move(changes)).ok());
     Run(Seconds(1));
@@ -95,13 +94,6 @@ TEST(KeyspacesInRebalance, NeedAMajorityOfTheirOldReplicas) {
   c.ExpectRefused(c.Create({.name = "locks", .n = 1, .conflict = ConflictRule::kLinearizable}),
                   "could hold it");
   EXPECT_TRUE(c.Create({.name = "locks", .conflict = ConflictRule::kLinearizable}).ok());
-}
-
-TEST(KeyspacesInRebalance, WaitForTheUpgradeAlsoOfANodeThatIsDown) {
-  HeldRebalance c;
-  c.Runs(2, "0.3.0");
-  c.Die({2});
-  c.ExpectRefused(c.Create({.name = "orders"}), "0.3.0");
 }
 
 TEST(KeyspacesInRebalance, TheOldPlacementStaysWhileOneCanBeReadThere) {

@@ -103,35 +103,35 @@ TEST(GiveUp, TwiceChangesNothing) {
 
 TEST(GiveUp, IsRefusedBesideALivingMemberOfTwoReleasesBefore) {
   Losing c;
-  c.Runs(1, "0.3.0");
+  c.Runs(1, "0.4.0");
   c.Die({2});
   EXPECT_EQ(c.GiveUp(0, {2}).code(), absl::StatusCode::kFailedPrecondition);
   MemberChanges forced = Losing::Replacing(2, 3);
   forced.lost = NodesOf({2});
-  EXPECT_THAT(c.Apply(0, forced).message(), testing::HasSubstr("runs 0.3.0; nothing was changed. Upgrade"));
+  EXPECT_THAT(c.Apply(0, forced).message(), testing::HasSubstr("runs 0.4.0; nothing was changed. Upgrade"));
 }
 
 TEST(LastVersion, OfAMemberThatIsDownOutlivesRestartsOfAllOthers) {
   Losing c(0);
-  c.Runs(2, "0.3.0");
+  c.Runs(2, "0.4.0");
   c.Die({2});
   c.Die({0, 1});
   c.node(1).disk.erase("cluster/versions");  // as if it had run 0.3
   c.Restart(0);
-  EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, "0.3.0");
+  EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, "0.4.0");
   c.Restart(1);
   c.Run(Seconds(2));
-  EXPECT_EQ(c[1].known().at(IdOf(2)).facts.version, "0.3.0");
+  EXPECT_EQ(c[1].known().at(IdOf(2)).facts.version, "0.4.0");
   c.Restart(2);
   c.Run(Seconds(2));
-  EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, "0.4.0");
+  EXPECT_EQ(c[0].known().at(IdOf(2)).facts.version, "0.5.0");
 }
 
 TEST(LastVersion, IsNotErasedByNewsWithoutOne) {
   AddressBook book({.id = IdOf(0), .peer_address = "a"});
-  book.Merge({}, {.id = IdOf(1), .peer_address = "b", .generation = 1, .facts = {.version = "0.3.0"}}, false);
+  book.Merge({}, {.id = IdOf(1), .peer_address = "b", .generation = 1, .facts = {.version = "0.4.0"}}, false);
   book.Merge({}, {.id = IdOf(1), .peer_address = "b", .generation = 2}, false);
-  EXPECT_EQ(book.nodes().at(IdOf(1)).facts.version, "0.3.0");
+  EXPECT_EQ(book.nodes().at(IdOf(1)).facts.version, "0.4.0");
 }
 
 TEST(GiveUp, IsWhatForceMeans) {

@@ -1,4 +1,4 @@
-// Regions in membership: forming, joining, older nodes, and the bytes of format 5.
+// Regions in membership: forming, joining, and the bytes of format 5.
 #include <fstream>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -92,17 +92,6 @@ TEST(MembershipRegions, NoNewRegionJoinsByItself) {
     c.Run(Seconds(8));
   }
   EXPECT_EQ(MembersOf(c[0].view()->layout), NodesOf({0, 3}));
-}
-
-TEST(MembershipRegions, AnOlderMemberHoldsThemBackAlsoWhileItIsDown) {
-  Losing c(0);
-  for (const int i : {0, 1}) c.Runs(i, "0.5.0");
-  c.Die({2});
-  const MemberChanges naming = {.name_region = "east"};
-  EXPECT_THAT(c.Apply(0, naming).ToString(), testing::HasSubstr("regions need version 0.5.0"));
-  c.Start(2);
-  c.Runs(2, "0.5.0");
-  EXPECT_EQ(c.Apply(0, naming), absl::OkStatus());
 }
 
 TEST(MembershipRegions, AnAbortTakesTheFirstNamesBack) {

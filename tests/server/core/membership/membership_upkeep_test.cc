@@ -148,7 +148,7 @@ TEST(Joining, SkipsANodeThatIsTooOld) {
   for (int i = 0; i < 3; ++i) cluster.Start(i);
   cluster.Run(Seconds(4));
   cluster.Start(3);
-  cluster[3].SetFacts({.version = "0.3.0"});
+  cluster[3].SetFacts({.version = "0.4.0"});
   cluster.Start(4);
   cluster.Run(Seconds(2));  // until its version is known
   cluster.Crash(0);

@@ -118,15 +118,6 @@ TEST(StopClaimTest, OneOrTwoNodesNeedAnException) {
   }
 }
 
-TEST(StopClaimTest, AnOlderMemberIsNotAsked) {
-  Claiming cluster;
-  cluster[2].SetFacts({.version = "0.4.0"});
-  cluster.Run(Seconds(1));
-  const uint64_t sent = cluster.sent();
-  EXPECT_THAT(cluster.Claim(0), HasSubstr("UNIMPLEMENTED: a claimed stop needs version 0.5.0"));
-  EXPECT_EQ(cluster.sent(), sent);
-}
-
 TEST(StopClaimTest, AStrangerMayStopAndALeaverOnlyAfterItsHandOver) {
   Claiming cluster(4, 1);
   EXPECT_EQ(cluster.Claim(4), "OK");
