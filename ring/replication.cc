@@ -39,11 +39,6 @@ uint32_t Replication::SlotsOfPart(size_t part) const {
   return slots;
 }
 
-uint32_t Replication::SlotsIn(std::string_view region) const {
-  const size_t part = PartOf(region);
-  return part == part_count_ ? 0 : SlotsOfPart(part);
-}
-
 size_t Replication::CopiesIn(std::string_view region) const {
   const size_t part = PartOf(region);
   return part == part_count_ ? 0 : parts_[part].copies;

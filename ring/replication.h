@@ -77,12 +77,10 @@ class Replication {
   std::vector<Replication> Groups() const;
   // The holders in each region that has any, whatever the kind of quorum. The home's come first.
   std::vector<Replication> ByRegion() const;
-  // These three have a bit for each position in HoldersOf, and are the same for all tokens.
+  // Has a bit for each position in HoldersOf, and is the same for all tokens.
   uint32_t SlotsOfGroup(std::string_view region) const {
     return local_ ? SlotsOfPart(PartOrHome(region)) : (1u << copies_) - 1;
   }
-  uint32_t SlotsIn(std::string_view region) const;  // 0 if it has no copies
-  uint32_t SlotsOfHome() const { return (1u << parts_[0].copies) - 1; }
 
   // The primary replicas, region by region, beginning with the home. Within each, the most preferred is
   // first.

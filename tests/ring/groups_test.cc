@@ -58,10 +58,10 @@ TEST(Regions, EachPlacesKeysAsIfItWereAlone) {
 TEST(Regions, ACallCountsInItsOwnGroupOrInTheHome) {
   const Ring ring = RingInRegions({11, 12, 13, 21, 22, 31});
   const Replication local = Local(ring, "west=2,east=3");
-  EXPECT_EQ(local.SlotsOfHome(), 0b00011u);
+  EXPECT_EQ(local.SlotsOfGroup("west"), 0b00011u);
   EXPECT_EQ(local.SlotsOfGroup("east"), 0b11100u);
   EXPECT_EQ(local.SlotsOfGroup("north"), 0b00011u);
-  EXPECT_EQ(local.SlotsIn("north"), 0u);
+  EXPECT_EQ(local.CopiesIn("north"), 0u);
   EXPECT_EQ(local.GroupOf("unknown").home(), "west");
   EXPECT_EQ(local.Groups(), (std::vector{Global(ring, "west=2"), Global(ring, "east=3")}));
   EXPECT_EQ(Global(ring, "west=2,east=3").SlotsOfGroup("east"), 0b11111u);
