@@ -21,7 +21,7 @@ WORLD = ROOT / "build-mutants"  # a copy of the tree, and a build of it
 UNIT_FOLDERS = ["storage/causal", "storage/format", "ring", "server/core", "cases"]
 MORE_TESTS = ["merkle_test", "memory_engine_test", "node_facts_test", "row_blocks_test", "store_test", "store_partitions_test",
               "sums_codec_test"]
-NOT_THESE = ["membership_sim_test", "case_table_test"]  # one plays seeds, too; one reads a document
+NOT_THESE = ["membership_sim_test"]  # it plays seeds, too
 TEST_SECONDS = 300  # a test that hangs has found the bug, too
 SIM_SECONDS = 1800
 
