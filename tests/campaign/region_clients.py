@@ -3,7 +3,7 @@
 tables    east=2,west=2,north=1 with items, indexes, transactions and streams, while each region is cut off, and then killed
 backups   a backup restores into the same regions, into one region and into regions of other names; and a region is away
 keys      watches, sets, locks and imports in each region, also behind forwarded ports, across a rename and with a cut link
-released  gyre and the gateway of 0.4.0 in each region. Needs CLI_RELEASED and FRONT_RELEASED, which name those programs
+released  gyre and the gateway of 0.4.0 in each region. Needs CLI_0_4 and FRONT_0_4, which name those programs
 """
 
 import argparse
@@ -187,7 +187,7 @@ def keys(_):
 
 
 def released(_):
-    old_gyre, old_front = os.environ["CLI_RELEASED"], os.environ["FRONT_RELEASED"]
+    old_gyre, old_front = os.environ["CLI_0_4"], os.environ["FRONT_0_4"]
     with RegionalCluster(SITES, round_trip_ms=60) as cluster:
         cluster.create("carts", EVERYWHERE, "--quorums", "local")
         cluster.create("exact", EVERYWHERE, "--conflict", "linearizable")
@@ -225,8 +225,8 @@ def main():
     parser.add_argument("--only", choices=parts)
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
-    if options.only in (None, "released") and not {"CLI_RELEASED", "FRONT_RELEASED"} <= set(os.environ):
-        parser.error("set CLI_RELEASED and FRONT_RELEASED, or choose another part with --only")
+    if options.only in (None, "released") and not {"CLI_0_4", "FRONT_0_4"} <= set(os.environ):
+        parser.error("set CLI_0_4 and FRONT_0_4, or choose another part with --only")
     for name in [options.only] if options.only else parts:
         begun = time.monotonic()
         parts[name](options)

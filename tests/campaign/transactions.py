@@ -19,7 +19,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "..", "harness"))
 from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, open_accounts, total, transfer  # noqa: E402
 from cluster import GYRE, Cluster, run, wait_until  # noqa: E402
-from fronts import FRONT_0_3, Front, Unsigned, table  # noqa: E402
+from fronts import Front, Unsigned, table  # noqa: E402
+from releases import programs_at_hand  # noqa: E402
 from moving import add_node, id_of, plan, wait_converged  # noqa: E402
 
 SCRATCH = {"TableName": "receipts", "Key": key("scratch")}  # transactions lock it, and blind writes replace it
@@ -97,7 +98,7 @@ def disturb(cluster, fronts, chance, seconds):
 def faults(options):
     with Cluster(3) as cluster, contextlib.ExitStack() as running:
         fronts, chance = [running.enter_context(Front(cluster)) for _ in range(3)], random.Random(options.seed)
-        old = [running.enter_context(Front(cluster, program=FRONT_0_3))] if FRONT_0_3 else []
+        old = [running.enter_context(Front(cluster, program=program)) for program in programs_at_hand("FRONT_0_3")]
         bank = Bank(Unsigned(fronts[0].port))
         consumers = [Consumer(Unsigned(fronts[0].port), "savings") for _ in range(2)]
         jobs = [bank.pay] * 6 + [bank.churn] * 3 + [bank.audit] + [each.poll for each in consumers]

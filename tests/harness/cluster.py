@@ -417,7 +417,7 @@ class Cluster:
             node.write_config(nodes, seeds, {**(settings or {}), **own})
 
     def named(self):
-        """Names the nodes node-1 and so on, before they start. Nodes of 0.4 would refuse that setting."""
+        """Names the nodes node-1 and so on, before they start."""
         for node in self.nodes:
             with open(node.config, encoding="utf-8") as file:
                 text = file.read()

@@ -11,8 +11,6 @@ import subprocess
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRED, free_ports, wait_until
 
 PROGRAM = os.environ.get("GYRE_DYNAMODB", os.path.join(os.path.dirname(GYRED), "gyre-dynamodb"))
-RELEASED = os.environ.get("FRONT_RELEASED")  # that of the last release
-FRONT_0_3 = os.environ.get("FRONT_0_3")  # it knows neither transactions nor streams
 
 
 def aws_environment(endpoint):

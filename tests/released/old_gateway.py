@@ -9,7 +9,8 @@ import unittest
 from backing_up import Repository
 from bank import STREAM, AnyFront, Consumer, by_id, key, leave_locks, open_accounts
 from cluster import Cluster, run, wait_until
-from fronts import PROGRAM, RELEASED, Front, Unsigned, table
+from fronts import PROGRAM, Front, Unsigned, table
+from releases import needs_programs
 
 SAVINGS = {"TableName": "savings"}
 REFUSAL = "a later gyre-dynamodb has written it"
@@ -27,11 +28,11 @@ def query(index, values):
 
 
 @unittest.skipUnless(os.path.exists(PROGRAM), "this build has no gyre-dynamodb")
-@unittest.skipUnless(RELEASED and "CLI_RELEASED" in os.environ, "FRONT_RELEASED and CLI_RELEASED name no programs of the last release")
+@needs_programs("FRONT_0_4", "CLI_0_4")
 class OldGateway(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(1, {"limits": {"clock_drift_ms": 1000}}))
-        self.old_gateway = self.enterContext(Front(self.cluster, "--replicas", "1", program=RELEASED))
+        self.old_gateway = self.enterContext(Front(self.cluster, "--replicas", "1", program=os.environ["FRONT_0_4"]))
         self.old = Unsigned(self.old_gateway.port)
         self.red = {}  # all items that were acknowledged
 
@@ -112,7 +113,7 @@ class OldGateway(unittest.TestCase):
         }.items():
             status, reply = self.old.ask(operation, **request)
             self.assertEqual((status, REFUSAL in str(reply)), (500, True), (operation, reply))
-        mended = run([RELEASED, "--endpoints", self.cluster.endpoints(), "--mend-indexes", "--new-streams"])
+        mended = run([os.environ["FRONT_0_4"], "--endpoints", self.cluster.endpoints(), "--mend-indexes", "--new-streams"])
         self.assertEqual(mended.code, 1)
         self.assertRegex(mended.stderr, f"unfinished transactions: .*{REFUSAL}.*\ntable savings: .*{REFUSAL}")
         wait_until("the backfill is due", lambda: time.time() > backfill_at, 60)
@@ -126,7 +127,7 @@ class OldGateway(unittest.TestCase):
         directory = self.enterContext(tempfile.TemporaryDirectory())
         repository, as_copy = Repository(directory), ("--table", "savings", "--as", "copy")
         repository.backup(self.cluster)
-        refused = run([os.environ["CLI_RELEASED"], "--endpoints", self.cluster.endpoints(), "cluster", "restore", directory, *as_copy])
+        refused = run([os.environ["CLI_0_4"], "--endpoints", self.cluster.endpoints(), "cluster", "restore", directory, *as_copy])
         self.assertIn("a later gyre-dynamodb has described the table", refused.stderr)
         repository.restore(self.cluster, *as_copy)
         wait_until("the copy has its index", lambda: new.ask("Scan", TableName="copy", IndexName="by-place")[0] == 200, 90)

@@ -19,6 +19,8 @@ import streams_of_0_4
 import old_gateway
 from cluster import ENVIRONMENT, GYRED, Cluster
 from offered import output, wait_converged
+from regional import RegionalCluster
+from releases import needs_programs
 
 
 def cut_to(then, now):
@@ -122,12 +124,35 @@ class ReleaseWithTables(Release):
             elif operation == "Scan":
                 answer = sorted(client.all_items(operation, **request), key=lambda item: json.dumps(item, sort_keys=True))
             self.assertEqual(cut_to(then, [code, answer]), then, (operation, request))
-        flags = re.findall(r"--[a-z-]+", output(fronts.PROGRAM, "--help").decode())
+        helps = [output(fronts.PROGRAM, *command, "--help") for command in ([], ["import"], ["export"])]
+        flags = re.findall(r"--[a-z-]+", b"".join(helps).decode())
         self.assert_kept(expected["offered"], flags + re.findall(r"# TYPE (.+)", front.get("/metrics")[1]), "gyre-dynamodb")
 
 
+class ReleaseWithRegions(ReleaseWithTables):
+    SIZES = {"east": 2, "west": 1}
+
+    def test_stores_of_regions(self):
+        rows = self.unpack("regions")
+        with RegionalCluster(self.SIZES) as cluster:
+            cluster.kill_all()
+            for node in cluster.nodes:
+                shutil.rmtree(node.data_dir)
+                shutil.move(self.scratch / f"node-{node.index}", node.data_dir)
+            cluster.start()
+            wait_converged(cluster)
+            self.assert_holds(cluster, rows)
+
+    def test_encrypted_backup_of_regions(self):
+        rows = self.unpack("regions")
+        with RegionalCluster(self.SIZES) as cluster:
+            cluster.gyre("cluster", "restore", f"{self.scratch}/vault", "--passphrase-command", "echo only for this check")
+            wait_converged(cluster)
+            self.assert_holds(cluster, rows)
+
+
 class Upgrade(unittest.TestCase):
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    @needs_programs("GYRED_RELEASED")
     def test_upgrade_node_by_node_and_back(self):
         released = os.environ["GYRED_RELEASED"]
         cluster = Cluster(3)
@@ -151,6 +176,8 @@ def load_tests(loader, tests, _):
     assert offered.releases(), "tests/released holds no release"
     for folder in offered.releases():
         kind = ReleaseWithTables if (folder / "tables.tar.xz").exists() else Release
+        if (folder / "regions.tar.xz").exists():
+            kind = ReleaseWithRegions
         tests.addTests(loader.loadTestsFromTestCase(type(f"Release {folder.name}", (kind, unittest.TestCase), {"folder": folder})))
     tests.addTests(loader.loadTestsFromModule(old_gateway))
     tests.addTests(loader.loadTestsFromModule(streams_of_0_4))

@@ -8,15 +8,16 @@ import fronts
 from bank import STREAM, AnyFront, Consumer, by_id, key
 from cluster import Cluster, run, wait_until
 from fronts import Front, Unsigned, table
+from releases import needs_programs
 from shard_consumer import ShardConsumer
 
 
-@unittest.skipUnless(fronts.RELEASED and "CLI_RELEASED" in os.environ, "FRONT_RELEASED or CLI_RELEASED names no program")
+@needs_programs("FRONT_0_4", "CLI_0_4")
 @unittest.skipUnless(os.path.exists(fronts.PROGRAM), "this build has no gyre-dynamodb")
 class StreamsBeside04(unittest.TestCase):
     def setUp(self):
         self.cluster = self.enterContext(Cluster(1))
-        self.old_front = self.enterContext(Front(self.cluster, "--replicas=1", program=fronts.RELEASED))
+        self.old_front = self.enterContext(Front(self.cluster, "--replicas=1", program=os.environ["FRONT_0_4"]))
         self.old = Unsigned(self.old_front.port)
 
     def new_front(self):
@@ -75,10 +76,10 @@ class StreamsBeside04(unittest.TestCase):
         for _ in range(2):  # so its jobs have made one whole pass
             self.await_hourly_note("fixed")
         endpoints = ["--endpoints", self.cluster.endpoints()]
-        self.assertEqual(run([fronts.RELEASED, *endpoints, "--mend-indexes", "--new-streams"]).code, 1)
+        self.assertEqual(run([os.environ["FRONT_0_4"], *endpoints, "--mend-indexes", "--new-streams"]).code, 1)
         self.assertEqual(self.stored("rolling"), before)
 
-        backup, old_gyre = os.path.join(self.cluster.directory, "backup"), [os.environ["CLI_RELEASED"], *endpoints]
+        backup, old_gyre = os.path.join(self.cluster.directory, "backup"), [os.environ["CLI_0_4"], *endpoints]
         self.assertEqual(run([*old_gyre, "cluster", "backup", backup]).code, 0)
         restore = ["cluster", "restore", backup, "--table", "rolling"]
         self.assertIn("a later gyre-dynamodb", str(run([*old_gyre, *restore, "--as", "copy"])))

@@ -18,6 +18,7 @@ from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED
 from encrypting import PASSPHRASE, SAMPLE_KEY, WITH_PASSPHRASE, Key, cheap_key_files, load_orders
 from pages import read
+from releases import needs_programs
 from terminal import Terminal
 
 KEYSPACE = "purchases"
@@ -168,17 +169,23 @@ class Encrypted(ClusterTest):
             self.assertTrue(repository.objects() == objects)
             repository.must("check")
 
-    @unittest.skipUnless("CLI_RELEASED" in os.environ, "the gyre of the last release is not there")
-    def test_the_last_release_refuses_it(self):
+    @needs_programs("CLI_0_4")
+    def test_0_4_refuses_it(self):
         for repository in self.both:
             objects = self.begin(repository)
-            old = without_passphrase(repository, os.environ["CLI_RELEASED"])
+            old = without_passphrase(repository, os.environ["CLI_0_4"])
             self.assert_all_commands_fail(old, 1, "encrypted-")
             for name in cheap_key_files():
                 repository.remove(name)
                 del objects[name]
             self.assert_all_commands_fail(old, 1, "encrypted-")
             self.assertTrue(repository.objects() == objects)
+
+    @needs_programs("CLI_RELEASED")
+    def test_the_last_release_reads_it(self):
+        for repository in self.both:
+            self.begin(repository)
+            Repository(repository.location, repository.environment, [os.environ["CLI_RELEASED"]]).must("check")
 
     def test_a_change_of_the_passphrase_touches_only_the_key_files(self):
         for repository in self.both:

@@ -15,9 +15,10 @@ from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, admin_pb2, run, wait_until
 from mounts import SmallDisks
 from pages import play, read
+from releases import needs_programs
 
 NONE_BUT_THE_NEWEST = ("--keep", 1, "--keep-for", "0s")
-needs_0_3 = unittest.skipUnless({"GYRED_0_3", "CLI_0_3"} <= set(os.environ), "needs an older release, 0.3.0")
+needs_0_3 = needs_programs("GYRED_0_3", "CLI_0_3")
 
 
 def files_of(path):
@@ -180,9 +181,13 @@ class History(ClusterTest):
         self.assertIn("not a point-in-time backup", self.repository.restore(self.cluster)["warnings"][0])
         self.assertEqual([each["held"] for each in self.repository.must("list")["generations"]], [False, True, True, False])
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "the gyred of the last release is not there")
+    @needs_programs("GYRED_RELEASED")
     def test_a_member_of_the_last_release_is_read_and_written_and_holds(self):
         self.back_up_and_restore([GYRED, os.environ["GYRED_RELEASED"], GYRED], held=True, warnings=0)
+
+    @needs_programs("GYRED_0_4")
+    def test_a_cluster_of_0_4_is_read_and_written_and_holds(self):
+        self.back_up_and_restore([os.environ["GYRED_0_4"]] * 3, held=True, warnings=0)
 
     @needs_0_3
     def test_a_cluster_of_0_3_is_read_and_written_but_does_not_hold(self):
@@ -197,7 +202,7 @@ class History(ClusterTest):
         taken = self.repository.backup(cluster, "--hold")
         self.assertEqual((taken["nodes"], taken["held"], len(taken["warnings"])), (3, held, warnings))
         restored = self.repository.restore(cluster, "--only", "default", "--as", "copy")
-        self.assertEqual("may replace a write" in str(restored["warnings"]), set(programs) != {GYRED})
+        self.assertEqual("may replace a write" in str(restored["warnings"]), GYRED not in programs)
         self.assertEqual(contents(cluster.nodes[1], "copy"), contents(cluster.nodes[0]))
 
     @needs_0_3

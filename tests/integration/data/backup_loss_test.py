@@ -8,6 +8,7 @@ from backing_up import saved_nodes
 from cluster import GYRE, GYRED, Cluster, run, wait_until
 from losing import keys_of, put_keys, said
 from moving import id_of
+from releases import needs_programs
 
 ERASE_ROWS = os.path.join(os.path.dirname(GYRED), "tests", "integration", "erase_rows")
 KEPT, LOST = 900, 30
@@ -54,7 +55,7 @@ class SilentLoss(unittest.TestCase):
         wait_until("the manifest has each node's cut of all", has_cuts_of_all, 90)
         self.assert_restores()
 
-    @unittest.skipUnless({"GYRED_0_3", "CLI_0_3"} <= set(os.environ), "needs an older release, 0.3.0")
+    @needs_programs("GYRED_0_3", "CLI_0_3")
     def test_neither_marks_nor_nodes_of_0_3_are_believed(self):
         old = os.environ["CLI_0_3"]
         self.begin(os.environ["GYRED_0_3"])

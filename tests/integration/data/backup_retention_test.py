@@ -1,6 +1,5 @@
 """What a repository keeps: dropped keyspaces, calendar counts and a former owner's history, also beside 0.4."""
 
-import os
 import pathlib
 import tempfile
 import time
@@ -9,11 +8,11 @@ import unittest
 from backing_up import Repository, contents, load
 from cases import ClusterTest
 from cluster import Cluster, wait_until
+from releases import needs_programs, programs_at_hand
 from wall_clocks import HOUR, WallClock, need_wall_clocks
 
 KEEP_ONE = ("--keep", 1, "--keep-for", "0s")
 DAY = 24 * HOUR
-needs_released = unittest.skipUnless("CLI_RELEASED" in os.environ, "the gyre of the last release is not there")
 
 
 class Retention(ClusterTest):
@@ -23,7 +22,7 @@ class Retention(ClusterTest):
         super().setUp()
         self.path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.new = Repository(self.path)
-        self.old = Repository(self.path, program=[os.environ.get("CLI_RELEASED", "")])
+        self.old = Repository(self.path, program=programs_at_hand("CLI_0_4"))
 
     def stored(self):
         return b"".join(file.read_bytes() for file in self.path.rglob("*") if file.is_file())
@@ -73,15 +72,15 @@ class Retention(ClusterTest):
             self.new.backup(restored, "--adopt", *KEEP_ONE)
             wait_until("the alert is armed", lambda: restored.nodes[0].metric("gyre_last_backup_timestamp_seconds") > 0)
             self.assertEqual(self.new.backup(restored)["warnings"], [])
-        if "CLI_RELEASED" in os.environ:
+        if programs_at_hand("CLI_0_4"):
             self.assert_json_error(1, self.old.run("prune"), "a later version")
         self.assertEqual(self.new.must("prune", *KEEP_ONE, "--dry-run")["removed"], [1])
         self.assert_json_error(1, self.new.run("backup", cluster=self.cluster), "another cluster")
         self.assertIn("has tried to back up", str(self.new.must("prune", *KEEP_ONE)["warnings"]))
         self.assertEqual(self.new.numbers(), [1, 2, 4])
 
-    @needs_released
-    def test_the_last_release_prunes_nothing_that_the_calendar_keeps(self):
+    @needs_programs("CLI_0_4")
+    def test_0_4_prunes_nothing_that_the_calendar_keeps(self):
         clock = self.enterContext(WallClock())
         cluster = Cluster(1)
         node, = cluster.nodes
@@ -108,7 +107,7 @@ class Retention(ClusterTest):
         self.assertEqual([listed["keep" + each] for each in ("", "_for_ms", "_daily", "_weekly", "_monthly")], [1, 0, 1, 2, 3])
         self.assertEqual(self.new.must("prune", "--keep-monthly", 0, "--keep-for", "1m")["removed"], [1])
 
-    @needs_released
+    @needs_programs("CLI_0_4")
     def test_each_release_keeps_the_last_copies_of_the_other(self):
         for keyspace in ("mixed", "apart"):
             self.create(keyspace)

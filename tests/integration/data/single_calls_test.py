@@ -14,6 +14,7 @@ import unittest
 import grpc
 
 from cluster import GYRED, Cluster, kv_pb2, open_channel, wait_until
+from releases import needs_programs
 from secured import SecuredCluster
 
 PATIENCE = 120  # seconds; under a sanitizer everything is slow
@@ -77,7 +78,7 @@ class SingleCalls(unittest.TestCase):
             for node in cluster.nodes:
                 node.stop(PATIENCE)
 
-    @unittest.skipUnless(os.environ.get("GYRED_RELEASED"), "GYRED_RELEASED names no gyred of the last release")
+    @needs_programs("GYRED_RELEASED")
     def test_beside_a_node_of_the_last_release(self):
         cluster = Cluster(3, {"limits": LIMITS})
         cluster.nodes[0].program = os.environ["GYRED_RELEASED"]

@@ -11,6 +11,7 @@ import grpc
 
 from cluster import admin_pb2, wait_until
 from losing import wait_collected
+from releases import needs_programs
 from rotting import FULL_SECONDS, ONE, OUT_OF_SERVICE, Prober, Reader, RottingTest, flip, key_of, largest, store, value_of
 
 
@@ -89,7 +90,7 @@ class Damage(RottingTest):
     def test_tombstones_whose_erasure_rots_are_collected_again(self):
         self.lose_erasures_and_refill()
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    @needs_programs("GYRED_RELEASED")
     def test_a_node_goes_back_to_the_last_release_right_after_a_rebuild(self):
         self.lose_erasures_and_refill(released=os.environ["GYRED_RELEASED"])
 

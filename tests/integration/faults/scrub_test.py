@@ -9,6 +9,7 @@ import grpc
 
 from cluster import GYRED, admin_pb2, wait_until
 from losing import said, wait_status
+from releases import needs_programs
 from rotting import RottingTest, flip, largest, store
 
 KEYS = 300
@@ -68,7 +69,7 @@ class Scrubs(RottingTest):
         self.wait_full(self.sick)
         self.check_all_equal(KEYS)
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    @needs_programs("GYRED_RELEASED")
     def test_going_back_to_the_last_release_and_forward_is_no_damage(self):
         for program in (os.environ["GYRED_RELEASED"], GYRED) * 2:
             self.sick.kill()

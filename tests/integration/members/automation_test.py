@@ -15,9 +15,9 @@ from cluster import ENVIRONMENT, GYRE, Cluster, admin_pb2, run, wait_until
 from losing import gyre, keys_of, kill_for_good, put_keys, said, status, wait_status
 from moving import add_node, id_of, wait_converged
 from regional import RegionalCluster
+from releases import needs_programs
 
 DEPLOY = pathlib.Path(__file__).parents[3] / "deploy"
-OLDER = os.environ.get("GYRED_RELEASED", "")
 
 
 def run_hook(node, program=GYRE):
@@ -81,21 +81,30 @@ class Automation(unittest.TestCase):
         self.assert_says(1, "ann has claimed", gyre(cluster, *claim, first.address, second.address))
         first.wait_logged("is released")
 
-    @unittest.skipUnless(OLDER and "CLI_RELEASED" in os.environ, "needs the last release")
+    @needs_programs("GYRED_RELEASED", "CLI_RELEASED")
     def test_a_node_goes_back_after_a_claim(self):
         cluster = self.enterContext(Cluster(3))
         old = cluster.nodes[2]
         said(cluster, "cluster", "claim-stop", old.address, "--wait")
         old.stop()
-        old.program = OLDER
+        old.program = os.environ["GYRED_RELEASED"]
         old.start()
         old.wait_ready()
         wait_converged(cluster)
-        for node in (cluster.nodes[0], old):
-            self.assert_says(0, "warning: nothing is claimed", run_hook(node))
-        older_gyre = os.environ["CLI_RELEASED"]
-        self.assert_says(0, "warning: this gyre cannot claim", run_hook(old, older_gyre))
-        for program in (GYRE, older_gyre):
+        for node, program in ((cluster.nodes[0], os.environ["CLI_RELEASED"]), (old, GYRE)):
+            self.assertEqual(run_hook(node, program).code, 0)
+            self.assertEqual([each for each in cluster.nodes if each.metric("gyre_stop_claimed")], [node])
+            said(cluster, "cluster", "release-stop", id_of(node))
+
+    @needs_programs("GYRED_0_4", "CLI_0_4")
+    def test_a_cluster_of_0_4_is_restarted_without_claims(self):
+        cluster = Cluster(3)
+        for node in cluster.nodes:
+            node.program = os.environ["GYRED_0_4"]
+        self.enterContext(cluster)
+        wait_converged(cluster)
+        self.assert_says(0, "warning: nothing is claimed", run_hook(cluster.nodes[0]))
+        for program in (GYRE, os.environ["CLI_0_4"]):
             self.assert_says(0, "warning", run([DEPLOY / "rolling-restart", "--gyre", program, "true"],
                                                environment={**ENVIRONMENT, "GYRE_ENDPOINTS": cluster.endpoints()}))
 

@@ -10,6 +10,7 @@ from cases import ClusterTest
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, Cluster, run, wait_until
 from fronts import Front, Unsigned, table
 from moving import add_node, change, id_of
+from releases import needs_programs
 
 LOAD = os.path.join(os.path.dirname(GYRED), "tests/integration/steady_load")
 ROLLING_RESTART = pathlib.Path(__file__).parents[3] / "deploy/rolling-restart"
@@ -84,7 +85,7 @@ class DuringRebalance(ClusterTest):
         self.assertEqual(tables.must("Scan", TableName="visits")["Count"], 20)
 
 
-@unittest.skipUnless("GYRED_RELEASED" in os.environ, "the gyred of the last release is not there")
+@needs_programs("GYRED_RELEASED")
 class BesideTheLastRelease(ClusterTest):
     def test_its_node_follows_changed_keyspaces_and_can_go_back(self):
         older = os.environ["GYRED_RELEASED"]

@@ -5,12 +5,10 @@ import os
 import socket
 import unittest
 
-from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, run, wait_until
+from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, run
 from losing import kill_for_good, living, said
 from moving import add_node, id_of
 from terminal import Terminal
-
-OLDER = os.environ.get("GYRED_RELEASED", "")
 
 
 def named_cluster(*names):
@@ -94,17 +92,9 @@ class NodeNames(unittest.TestCase):
         said(cluster, "cluster", "apply", plan, "--wait")
         self.assertEqual(json.loads(said(cluster, "-o", "json", "node", "stats", "--node", "cat"))["node"], new)
 
-    @unittest.skipUnless(OLDER, "the gyred of the last release is not there")
-    def test_the_default_is_the_host_and_a_node_may_go_back(self):
+    def test_the_default_is_the_host(self):
         cluster = self.enterContext(Cluster(2))
-        stays, goes = cluster.nodes
-        host = socket.gethostname()
-        self.assertEqual(list(names_at(goes).values()), [host, host])
-        for program, name in ((OLDER, ""), (GYRED, host)):
-            goes.stop()
-            goes.program = program
-            cluster.start()
-            wait_until("its name follows", lambda name=name: names_at(stays) == {id_of(stays): host, id_of(goes): name})
+        self.assertEqual(list(names_at(cluster.nodes[1]).values()), [socket.gethostname()] * 2)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ from cases import ClusterTest
 from cluster import Cluster, wait_until
 from losing import keys_of, put_keys, set_rate, wipe_store
 from moving import wait_converged
+from releases import needs_programs
 
 KEYS = 8000
 STREAMED = "gyre_refill_keys_received_total"
@@ -61,14 +62,14 @@ class Refill(ClusterTest):
         self.assertEqual([node.metric(REPAIRED) for node in self.nodes[1:]], self.repaired)
         self.assertEqual(self.moves(), [])
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    @needs_programs("GYRED_RELEASED")
     def test_the_last_release_is_streamed_from(self):
         lost = self.begin(released=1)
         lost.start()
         self.assert_full(lost)
         self.assertEqual(lost.metric(STREAMED), KEYS)
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "GYRED_RELEASED names no gyred of the last release")
+    @needs_programs("GYRED_RELEASED")
     def test_the_last_release_streams_from_this_one(self):
         lost = self.begin(released=0)
         lost.start()

@@ -13,6 +13,7 @@ import unittest
 from cases import ClusterTest
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRE, GYRED, kv_pb2, wait_until
 from fronts import Front, Unsigned, table
+from releases import needs_programs
 
 LOAD = os.path.join(os.path.dirname(GYRED), "tests/integration/steady_load")
 ROWS = 6000
@@ -96,11 +97,15 @@ class Restarts(ClusterTest):
         self.assertEqual((len(rows), {frozenset(value.value for value in row.values) - {b"new"} for row in rows}),
                          (ROWS, {frozenset([b"later"])}))
 
-    @unittest.skipUnless("CLI_RELEASED" in os.environ, "the gyre of the last release is not there")
+    @needs_programs("CLI_RELEASED")
     def test_an_sdk_of_the_last_release_is_sent_elsewhere_in_time(self):
         self.assert_overwritten_despite(os.environ["CLI_RELEASED"], subprocess.Popen.terminate)
 
-    @unittest.skipUnless("CLI_0_3" in os.environ, "needs an older release, 0.3.0")
+    @needs_programs("CLI_0_4")
+    def test_an_sdk_of_0_4_is_sent_elsewhere_in_time(self):
+        self.assert_overwritten_despite(os.environ["CLI_0_4"], subprocess.Popen.terminate)
+
+    @needs_programs("CLI_0_3")
     def test_an_sdk_of_0_3_is_sent_elsewhere_in_time(self):
         self.assert_overwritten_despite(os.environ["CLI_0_3"], subprocess.Popen.terminate)
 

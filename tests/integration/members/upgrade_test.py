@@ -6,13 +6,14 @@ import unittest
 from cluster import GYRED, Cluster, Node, free_ports, kv_pb2, wait_until
 from losing import status
 from moving import id_of
+from releases import needs_programs
 
 OLDER = os.environ.get("GYRED_RELEASED", "")
 REFUSED = "gyre_peer_messages_refused_total"
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
 
 
-@unittest.skipUnless(OLDER, "the gyred of the last release is not there")
+@needs_programs("GYRED_RELEASED")
 class Upgrade(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(3)
@@ -47,11 +48,10 @@ class Upgrade(unittest.TestCase):
             self.write_and_read("back")
 
 
-@unittest.skipUnless({"GYRED_0_1", "GYRED_0_2", "GYRED_0_3", "GYRED_RELEASED"} <= set(os.environ),
-                     "the gyred of an older release is not there")
+@needs_programs("GYRED_0_1", "GYRED_0_2", "GYRED_0_3", "GYRED_0_4", "GYRED_RELEASED")
 class EarlierReleases(unittest.TestCase):
     def test_a_member_of_two_releases_before_is_refused_until_it_is_upgraded_as_advised(self):
-        for variable, version in (("GYRED_0_3", "0.3.0"), ("GYRED_0_2", "0.2.0"), ("GYRED_0_1", "0.1.0")):
+        for variable, version in (("GYRED_0_4", "0.4.0"), ("GYRED_0_3", "0.3.0"), ("GYRED_0_2", "0.2.0"), ("GYRED_0_1", "0.1.0")):
             cluster = Cluster(3)
             new, other, old = cluster.nodes
             for node in cluster.nodes:
@@ -78,7 +78,7 @@ class EarlierReleases(unittest.TestCase):
                 self.assertEqual([old.values(key, r=ALL) for key in (b"before", b"meanwhile")], [[b"kept"], [b"kept"]])
 
     def test_such_a_node_cannot_be_added(self):
-        self.assert_not_added(os.environ["GYRED_0_3"], "0.3.0")
+        self.assert_not_added(os.environ["GYRED_0_4"], "0.4.0")
 
     def test_a_node_of_0_2_cannot_be_added(self):
         self.assert_not_added(os.environ["GYRED_0_2"], "0.2.0")

@@ -13,6 +13,7 @@ import grpc
 
 from cluster import GYRED, Cluster, kv_pb2, kv_pb2_grpc, open_channel, run, wait_until
 from fronts import Front
+from releases import programs_at_hand
 from secured import Authority, SecuredCluster
 
 
@@ -84,9 +85,9 @@ class Service(unittest.TestCase):
         self.assertEqual(sees(), (["carts"], 0))
         reload(node, "shop carts read", "other carts read")
         self.assertEqual(sees(), ([], grpc.StatusCode.PERMISSION_DENIED.value[0]))
-        for variable in {"CLI_RELEASED", "CLI_0_3"} & set(os.environ):
+        for program in programs_at_hand("CLI_RELEASED", "CLI_0_4", "CLI_0_3"):
             for call in (["get", "k"], ["add", "k", "1"], ["scan"]):
-                older = run([os.environ[variable], "--endpoints", node.address, *cluster.authority.flags("client-shop"), *call])
+                older = run([program, "--endpoints", node.address, *cluster.authority.flags("client-shop"), *call])
                 self.assertEqual(older.code, 7, older)
 
     def test_a_log_that_nobody_reads_holds_nothing_up(self):

@@ -15,7 +15,8 @@ from buckets import BUCKET, Endpoint, Minio, error_reply, reply
 from cases import ClusterTest
 from cluster import DIE_WITH_PARENT, ENVIRONMENT, run, skip, wait_until
 from exports import DESCRIBED, key, packed, parcel, read_export, write_export
-from fronts import PROGRAM, RELEASED, Front, Unsigned, key_schema, table
+from fronts import PROGRAM, Front, Unsigned, key_schema, table
+from releases import programs_at_hand
 
 NAMES = (f"table-{number}" for number in itertools.count())
 OURS = {**key(0), "van": {"S": "written in Gyre"}}
@@ -291,8 +292,8 @@ class Imports(ClusterTest):
 
     def test_a_killed_import_resumes_and_spares_what_was_written_since(self):
         self.import_with_a_pause(subprocess.Popen.kill)
-        if RELEASED:  # It must keep the checkpoint, which it does not know.
-            with Front(self.cluster, program=RELEASED) as old:
+        for program in programs_at_hand("FRONT_RELEASED", "FRONT_0_4"):  # They must keep the checkpoint.
+            with Front(self.cluster, program=program) as old:
                 Unsigned(old.port).must("UpdateTable", TableName=self.name, TableClass="STANDARD")
         self.client.must("DeleteItem", TableName=self.name, Key=key(0))
         self.client.must("PutItem", TableName=self.name, Item=key(699))

@@ -6,6 +6,7 @@ import unittest
 
 from cases import ClusterTest
 from cluster import GYRE, GYRED, Cluster, run, wait_until
+from releases import needs_programs, programs_at_hand
 from secured import SecuredCluster
 from watching import Printing
 
@@ -68,14 +69,14 @@ class ThreeNodes(ClusterTest):
         self.assertEqual(paused.end(), (0, ""))
         self.assertEqual(self.queue_of(b"skips"), [])
 
-    @unittest.skipUnless({"CLI_RELEASED", "CLI_0_3"} <= set(os.environ), "needs the last two releases")
-    def test_holders_of_three_releases_exclude_each_other(self):
+    @needs_programs("CLI_RELEASED")
+    def test_holders_of_all_releases_exclude_each_other(self):
+        programs = [GYRE, *programs_at_hand("CLI_RELEASED", "CLI_0_4", "CLI_0_3")] * 3
         self.nodes[0].put(b"mixed", b"another", keyspace="exact")
         alone = ["sh", "-c", 'mkdir "$0" && sleep 0.05 && rmdir "$0"', os.path.join(self.cluster.directory, "held")]
-        waiters = [waiter(self, self.cluster, "mixed", *alone, program=program)
-                   for program in (GYRE, os.environ["CLI_RELEASED"], os.environ["CLI_0_3"]) * 3]
+        waiters = [waiter(self, self.cluster, "mixed", *alone, program=program) for program in programs]
         self.nodes[0].delete(b"mixed", keyspace="exact")
-        self.assertEqual([each.end() for each in waiters], [(0, "")] * 9)
+        self.assertEqual([each.end() for each in waiters], [(0, "")] * len(programs))
 
 
 class Unusual(unittest.TestCase):

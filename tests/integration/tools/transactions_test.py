@@ -8,8 +8,9 @@ import unittest
 
 from bank import BALANCE, STREAM, AnyFront, Consumer, add, at_work, by_id, key, leave_locks, open_accounts, total, transfer
 from cluster import ENVIRONMENT, Cluster, run, skip, wait_until
-from fronts import FRONT_0_3, PROGRAM, RELEASED, Front, Unsigned, aws_environment, table
+from fronts import PROGRAM, Front, Unsigned, aws_environment, table
 from pages import blocks, read
+from releases import needs_programs
 
 
 class Transactions(unittest.TestCase):
@@ -111,7 +112,7 @@ class Transactions(unittest.TestCase):
                          environment={**own, **aws_environment(self.front.url)})
             self.assertEqual(result.stdout, said, result)
 
-    @unittest.skipUnless(FRONT_0_3, "needs an older release, 0.3.0")
+    @needs_programs("FRONT_0_3")
     def test_the_way_back_to_0_3(self):
         streamed, = open_accounts(self.client, "streamed", 1, **STREAM)
         wait_until("its stream has gone", lambda: "LatestStreamArn" not in self.client.must("DescribeTable", TableName="back")["Table"], 90)
@@ -120,7 +121,7 @@ class Transactions(unittest.TestCase):
         leave_locks(self.cluster.nodes[0], self.client, "back")
         self.front.kill()
         self.addCleanup(self.front.start)
-        with Front(self.cluster, program=FRONT_0_3) as released:
+        with Front(self.cluster, program=os.environ["FRONT_0_3"]) as released:
             old = Unsigned(released.port)
             self.assertEqual((old.ask("DeleteItem", **streamed)[0], old.ask("Scan", TableName="back")[0]), (500, 500))
             self.mend()
@@ -128,10 +129,10 @@ class Transactions(unittest.TestCase):
             old.must("UpdateItem", **add(accounts[1], -1)["Update"])
             self.assertEqual(total(old.all_items("Scan", TableName="back", IndexName="by-color")), 2 * BALANCE)
 
-    @unittest.skipUnless(RELEASED, "the gyre-dynamodb of the last release is not there")
+    @needs_programs("FRONT_RELEASED")
     def test_the_front_of_the_last_release_shares_a_table(self):
         account, = open_accounts(self.client, "shared", 1, **STREAM)
-        with Front(self.cluster, program=RELEASED) as released:
+        with Front(self.cluster, program=os.environ["FRONT_RELEASED"]) as released:
             clients = (Unsigned(released.port), self.client)
             for client in clients:
                 client.must("TransactWriteItems", TransactItems=[add(account, 1)])
@@ -142,11 +143,11 @@ class Transactions(unittest.TestCase):
                 client.must("TransactWriteItems", TransactItems=[add(account, 1)], ClientRequestToken="sent to both")
             self.assertEqual(total(self.client.all_items("Scan", TableName="shared")), BALANCE + 3)
 
-    @unittest.skipUnless(RELEASED, "the gyre-dynamodb of the last release is not there")
-    def test_the_front_of_the_last_release_takes_a_readers_stub_for_no_item(self):
+    @needs_programs("FRONT_0_4")
+    def test_the_front_of_0_4_takes_a_readers_stub_for_no_item(self):
         open_accounts(self.client, "stubs", 1)
         absent = {"TableName": "stubs", "Key": key(7)}
-        with Front(self.cluster, program=RELEASED) as released:
+        with Front(self.cluster, program=os.environ["FRONT_0_4"]) as released:
             old = Unsigned(released.port)
             for client in (self.client, old, self.client):
                 self.assertEqual(client.must("TransactGetItems", TransactItems=[{"Get": absent}])["Responses"], [{}])
@@ -154,8 +155,8 @@ class Transactions(unittest.TestCase):
             old.must("PutItem", TableName="stubs", Item=key(7), ConditionExpression="attribute_not_exists(id)")
             self.assertEqual(self.ids("stubs"), ["0", "7"])
 
-    @unittest.skipUnless(RELEASED, "the gyre-dynamodb of the last release is not there")
-    def test_reserving_updates_race_the_transactions_of_the_last_release(self):
+    @needs_programs("FRONT_0_4")
+    def test_reserving_updates_race_the_transactions_of_0_4(self):
         accounts, paid, updated = open_accounts(self.client, "raced", 2, **STREAM), [], []
 
         def pay(front, _):
@@ -164,7 +165,7 @@ class Transactions(unittest.TestCase):
         def update(front, _):
             updated.append(front.ask("UpdateItem", **add(accounts[0], 1)["Update"])[0])
 
-        with Front(self.cluster, program=RELEASED) as released:
+        with Front(self.cluster, program=os.environ["FRONT_0_4"]) as released:
             with at_work([released], [pay]), at_work([self.front], [update]):
                 wait_until("both get through", lambda: min(paid.count("OK"), updated.count("OK")) >= 20)
             old = Unsigned(released.port)

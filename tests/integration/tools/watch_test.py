@@ -15,6 +15,7 @@ from cases import ClusterTest
 from cluster import ENVIRONMENT, GYRE, GYRED, Cluster, kv_pb2, kv_pb2_grpc, open_channel, run, wait_until
 from losing import put_keys, set_rate, wipe_store
 from moving import add_node, change, id_of
+from releases import needs_programs
 from secured import SecuredCluster
 from terminal import Terminal
 from watching import Printing, Watch
@@ -167,7 +168,7 @@ class Faults(unittest.TestCase):
         node.delete(b"job", keyspace="exact")
         self.assertEqual(waiter.end(), (0, ""))
 
-    @unittest.skipUnless({"GYRED_RELEASED", "CLI_RELEASED"} <= set(os.environ), "needs the last release")
+    @needs_programs("GYRED_RELEASED", "CLI_RELEASED")
     def test_beside_the_last_release_a_watch_works_and_holders_exclude_each_other(self):
         cluster = Cluster(3)
         cluster.nodes[2].program = os.environ["GYRED_RELEASED"]
@@ -177,7 +178,7 @@ class Faults(unittest.TestCase):
             self.assertIn("put", events_of_puts(watch, cluster.nodes[2], b"key"))
         self.assert_holders_exclude_each_other(cluster, os.environ["CLI_RELEASED"])
 
-    @unittest.skipUnless({"GYRED_0_3", "CLI_0_3"} <= set(os.environ), "needs an older release, 0.3.0")
+    @needs_programs("GYRED_0_3", "CLI_0_3")
     def test_in_a_cluster_of_0_3_a_watch_fails_and_holders_exclude_each_other(self):
         cluster = Cluster(3)
         for node in cluster.nodes:
@@ -188,7 +189,7 @@ class Faults(unittest.TestCase):
         self.assertRegex(cluster.cli("watch").stderr, refusal)
         self.assert_holders_exclude_each_other(cluster, os.environ["CLI_0_3"])
 
-    @unittest.skipUnless("CLI_0_3" in os.environ, "needs an older release, 0.3.0")
+    @needs_programs("CLI_0_3")
     def test_holders_of_0_3_and_of_this_release_exclude_each_other(self):
         self.assert_holders_exclude_each_other(self.enterContext(Cluster(3)), os.environ["CLI_0_3"])
 
@@ -225,21 +226,26 @@ class ThroughOnePort(unittest.TestCase):
         for command in (["get", "k"], ["cluster", "status"]):  # The certificate names only 127.0.0.1.
             self.assertEqual(cluster.cli("--endpoints", f"localhost:{first.client_port}", *command, nodes=[]).code, 5)
 
-    @unittest.skipUnless("GYRED_RELEASED" in os.environ, "needs the last release")
-    def test_beside_nodes_of_0_4_it_warns_until_they_are_upgraded(self):
-        cluster = Cluster(3).hidden()
-        new, *old = cluster.nodes
-        for node in old:
-            node.program = os.environ["GYRED_RELEASED"]
+    @needs_programs("GYRED_RELEASED")
+    def test_polls_are_relayed_to_and_from_the_last_release(self):
+        cluster = Cluster(2).hidden()
+        cluster.nodes[1].program = os.environ["GYRED_RELEASED"]
         self.enterContext(cluster)
-        watches = [self.enterContext(Watch(cluster, nodes=[node])) for node in (new, old[0])]
-        for watch in watches:
-            self.assertRegex(json.loads(watch.process.stderr.readline())["message"], "may be late.*needs version 0.5.0.*Upgrade it")
-        old[0].stop()
-        old[0].program = GYRED
-        cluster.start()
-        for watch in watches:
-            self.assertTrue(json.loads(watch.process.stderr.readline())["up_to_date"])
+        for node in cluster.nodes:
+            keyspace = f"spread-{node.index}"
+            cluster.create_keyspace(keyspace, n=1)
+            with Watch(cluster, "-k", keyspace, nodes=[node]) as watch:
+                watch.until()
+                self.assertEqual(events_of_puts(watch, node, b"k", keyspace=keyspace), ["put"] * 100)
+
+    @needs_programs("GYRED_0_4")
+    def test_in_a_cluster_of_0_4_it_warns(self):
+        cluster = Cluster(3).hidden()
+        for node in cluster.nodes:
+            node.program = os.environ["GYRED_0_4"]
+        self.enterContext(cluster)
+        watch = self.enterContext(Watch(cluster, nodes=cluster.nodes[:1]))
+        self.assertRegex(json.loads(watch.process.stderr.readline())["message"], "may be late.*needs version 0.5.0.*Upgrade it")
 
 
 class AtSize(unittest.TestCase):
