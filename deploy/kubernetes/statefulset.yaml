@@ -62,7 +62,6 @@ spec:
             - {name: http, containerPort: 7402}
           # A rollout stops a pod whatever state the others are in, and one whose volume was lost is ready: as a new node, which
           # has nothing. So it claims its stop, and pods that end together take turns. Exit code 1 is "not now".
-          # 2 comes from an image of 0.4, which can only ask.
           lifecycle:
             preStop:
               exec:
@@ -70,10 +69,7 @@ spec:
                   - sh
                   - -c
                   - |
-                    while gyre cluster claim-stop --self; code=$?; [ $code = 1 ]; do sleep 1; done
-                    [ $code = 2 ] || exit 0
-                    echo "warning: this gyre cannot claim a stop, so end only one pod at a time" >&2
-                    while gyre cluster can-restart "$GYRE_LISTEN_ADVERTISE_CLIENT"; [ $? = 1 ]; do sleep 1; done
+                    while gyre cluster claim-stop --self; [ $? = 1 ]; do sleep 1; done
           # Answered from the beginning on, also while a damaged store is rebuilt.
           livenessProbe:
             httpGet: {path: /livez, port: http}
