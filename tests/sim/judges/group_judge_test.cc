@@ -1,8 +1,7 @@
 // What the judge of groups demands of a read, and what it does not.
-#include "tests/sim/judges/groups.h"
-
 #include <gtest/gtest.h>
 
+#include "tests/sim/judges/groups.h"
 #include "tests/sim/regions/region_layout.h"
 
 namespace gyre::sim {
