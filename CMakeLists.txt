@@ -55,8 +55,12 @@ gyre_folder(aws       client/aws            NEEDS gyre_format)
 gyre_folder(text      client/text           NEEDS gyre_input absl::strings Iconv::Iconv ZLIB::ZLIB)
 gyre_folder(dynamodb_format client/dynamodb/format NEEDS gyre_format absl::strings)
 gyre_folder(dynamodb_description client/dynamodb/description NEEDS gyre_dynamodb_format absl::time nlohmann_json::nlohmann_json)
-gyre_folder(backup    client/backup DEEP    NEEDS gyre_client gyre_aws gyre_format gyre_files gyre_dynamodb_description absl::btree CURL::libcurl
-                                                  PkgConfig::pugixml PkgConfig::sqlite3 PkgConfig::libzstd nlohmann_json::nlohmann_json)
+gyre_folder(stores    client/backup         WITH store s3
+                                            NEEDS gyre_aws gyre_files gyre_input absl::synchronization CURL::libcurl PkgConfig::pugixml
+                                                  nlohmann_json::nlohmann_json)
+gyre_folder(backup    client/backup         WITH encryption format prune repository restore take
+                                            NEEDS gyre_client gyre_stores gyre_format gyre_dynamodb_description absl::btree
+                                                  PkgConfig::sqlite3 PkgConfig::libzstd nlohmann_json::nlohmann_json)
 gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_text gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
                                                   tomlplusplus::tomlplusplus gyre_http gyre_console CLI11::CLI11)
 if(NOT CMAKE_UNITY_BUILD)  # a unity build reads these headers once anyway
@@ -78,36 +82,21 @@ gyre_link_first(gyre  gyre_client gyre_formats_piece gyre_common_piece gyre_kv)
 
 if(GYRE_BUILD_DYNAMODB)
   gyre_folder(dynamodb_item  client/dynamodb/item  WITH ../expression ../statement NEEDS gyre_dynamodb_format Boost::headers absl::flat_hash_set)
-  gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs NEEDS gyre_dynamodb_item gyre_client absl::synchronization)
-  if(GYRE_PIECES)  # the descriptions are then in one object with the whole command line, so the gateway compiles its own
-    gyre_glob(descriptions FALSE client/dynamodb/description/*.cc)
-    target_sources(gyre_dynamodb_rows PRIVATE ${descriptions})
-    target_link_libraries(gyre_dynamodb_rows PUBLIC nlohmann_json::nlohmann_json)
-  else()
-    target_link_libraries(gyre_dynamodb_rows PUBLIC gyre_dynamodb_description)
-  endif()
+  gyre_folder(dynamodb_rows  client/dynamodb/rows  WITH ../table ../protocol ../jobs
+                                                   NEEDS gyre_dynamodb_item gyre_dynamodb_description gyre_client absl::synchronization)
   gyre_folder(dynamodb_api   client/dynamodb/api   DEEP NEEDS gyre_dynamodb_rows prometheus-cpp::core)
   gyre_folder(dynamodb_http  client/dynamodb/http  NEEDS gyre_dynamodb_api gyre_aws OpenSSL::SSL ZLIB::ZLIB)
   gyre_folder(dynamodb_dump  client/dynamodb/dump  NEEDS gyre_dynamodb_item absl::time)
-  gyre_folder(dynamodb_transfer client/dynamodb/transfer NEEDS gyre_dynamodb_dump gyre_dynamodb_api OpenSSL::Crypto ZLIB::ZLIB)
-  if(GYRE_PIECES)  # as with the descriptions
-    gyre_glob(s3 FALSE client/backup/s3/*.cc)
-    gyre_glob(text FALSE client/text/*.cc)
-    add_library(gyre_dynamodb_stores STATIC ${s3} ${text} client/backup/store/command_output.cc client/backup/store/directory_store.cc)
-    target_link_libraries(gyre_dynamodb_stores PUBLIC gyre_aws gyre_files gyre_input absl::synchronization CURL::libcurl
-                                                      PkgConfig::pugixml nlohmann_json::nlohmann_json Iconv::Iconv ZLIB::ZLIB)
-    gyre_cold(gyre_dynamodb_stores)
-    target_link_libraries(gyre_dynamodb_transfer PUBLIC gyre_dynamodb_stores)
-  else()
-    target_link_libraries(gyre_dynamodb_transfer PUBLIC gyre_backup gyre_text)
-  endif()
+  gyre_folder(dynamodb_transfer client/dynamodb/transfer NEEDS gyre_dynamodb_dump gyre_dynamodb_api gyre_stores gyre_text
+                                                               OpenSSL::Crypto ZLIB::ZLIB)
   gyre_folder(dynamodb       client/dynamodb       NEEDS gyre_dynamodb_http gyre_dynamodb_transfer spdlog::spdlog CLI11::CLI11)
   gyre_program(gyre-dynamodb client/dynamodb/main.cc NEEDS gyre_dynamodb gyre_steady_waits ${GYRE_ALLOCATOR})
   gyre_build_fast(gyre_dynamodb_rows gyre_dynamodb_api gyre_dynamodb_http gyre_dynamodb_dump gyre_dynamodb_transfer
                   gyre_dynamodb gyre-dynamodb)
 endif()
 
-gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_dynamodb_description gyre_backup gyre_cli)
+gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_text gyre_stores gyre_backup gyre_cli)
+gyre_build_fast(gyre_dynamodb_description)
 gyre_without_exceptions(gyre_balance gyre_storage gyre_core gyre_lane gyre_entry)
 
 if(PROJECT_IS_TOP_LEVEL)

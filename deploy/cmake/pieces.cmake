@@ -2,7 +2,8 @@
 #
 # Much of a compilation goes into headers and their templates. So folders that read the same headers are compiled
 # as one translation unit, a piece. A folder's target then only points at its pieces. The other presets keep one
-# library for each folder, and so check the layers.
+# library for each folder, and so check the layers. A program links a piece whole, so the folders that the gateway
+# shares with the command line stay out of the piece `tools`.
 cmake_dependent_option(GYRE_PIECES "Compile neighbouring folders together" OFF "GYRE_BUILD_SERVER;CMAKE_UNITY_BUILD" OFF)
 
 # gyre_piece: the library gyre_NAME_piece, of the sources whose paths begin with one of the regular expressions.
@@ -58,7 +59,7 @@ endif()
 gyre_piece(node    server/core/ server/lane/)
 gyre_define_rpc_pch(${GYRE_COLD_OPTIMISATION})  # the next three wait for these headers
 gyre_define_rpc_pch(-O2)
-gyre_piece(tools   client/backup/ client/cli/ client/text/ client/dynamodb/description/)
+gyre_piece(tools   "client/backup/(encryption|format|prune|repository|restore|take)/" client/cli/)
 gyre_piece(request server/entry/ server/rpc/kv/ "server/rpc/base/(access|convert_kv|credentials|parse)"
                    "server/rpc/peer/(convert|frame|peer)" "server/security/(permissions|principal)"
                    server/lane_network "server/observe/(call_meter|metrics)")

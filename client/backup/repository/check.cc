@@ -4,7 +4,7 @@
 #include "client/backup/format/names.h"
 #include "client/backup/repository/chunks.h"
 #include "client/backup/repository/manifest.h"
-#include "client/backup/store/scratch.h"
+#include "client/backup/repository/scratch.h"
 
 namespace gyre::backup {
 namespace {

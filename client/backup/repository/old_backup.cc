@@ -5,7 +5,7 @@
 #include "client/backup/format/names.h"
 #include "client/backup/format/old_manifest.h"
 #include "client/backup/repository/chunks.h"
-#include "client/backup/store/scratch.h"
+#include "client/backup/repository/scratch.h"
 
 namespace gyre::backup {
 namespace {

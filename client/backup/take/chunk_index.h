@@ -9,7 +9,7 @@
 #include <span>
 
 #include "client/backup/format/manifest_parts.h"
-#include "client/backup/store/scratch.h"
+#include "client/backup/repository/scratch.h"
 
 namespace gyre::backup {
 

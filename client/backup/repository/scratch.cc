@@ -1,5 +1,5 @@
 // The few calls of SQLite that scratch tables need.
-#include "client/backup/store/scratch.h"
+#include "client/backup/repository/scratch.h"
 
 #include <sqlite3.h>
 
