@@ -43,7 +43,9 @@ gyre_folder(lane      server/lane           NEEDS gyre_core gyre_storage absl::s
 gyre_protocol(health  proto/health.proto)
 gyre_protocol(peer    proto/peer.proto      NEEDS gyre_proto gyre_health)
 gyre_folder(http      proto/support/http    NEEDS absl::statusor absl::synchronization httplib::httplib Threads::Threads)
-gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring absl::synchronization OpenSSL::Crypto nlohmann_json::nlohmann_json)
+gyre_folder(numbers   proto/support/numbers NEEDS absl::strings absl::str_format)
+gyre_folder(console   server/console        NEEDS gyre_proto gyre_ring gyre_numbers absl::synchronization OpenSSL::Crypto
+                                                  nlohmann_json::nlohmann_json)
 gyre_embed(gyre_console server/console/page)
 gyre_folder(security  server/security       NEEDS gyre_tls gyre_ring absl::synchronization spdlog::spdlog Threads::Threads)
 gyre_folder(entry     server/entry          NEEDS gyre_lane gyre_security)
@@ -62,7 +64,7 @@ gyre_folder(backup    client/backup         WITH encryption format prune reposit
                                             NEEDS gyre_client gyre_stores gyre_format gyre_dynamodb_description absl::btree
                                                   PkgConfig::sqlite3 PkgConfig::libzstd nlohmann_json::nlohmann_json)
 gyre_folder(cli       client/cli DEEP       NEEDS gyre_backup gyre_text gyre_peer absl::str_format PkgConfig::libedit Iconv::Iconv ZLIB::ZLIB
-                                                  tomlplusplus::tomlplusplus gyre_http gyre_console CLI11::CLI11)
+                                                  tomlplusplus::tomlplusplus gyre_http gyre_console gyre_numbers CLI11::CLI11)
 if(NOT CMAKE_UNITY_BUILD)  # a unity build reads these headers once anyway
   target_precompile_headers(gyre_cli PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <absl/status/statusor.h>)
 endif()
@@ -95,7 +97,7 @@ if(GYRE_BUILD_DYNAMODB)
                   gyre_dynamodb gyre-dynamodb)
 endif()
 
-gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_text gyre_stores gyre_backup gyre_cli)
+gyre_cold(gyred gyre gyre_proto gyre_health gyre_console gyre_http gyre_numbers gyre_text gyre_stores gyre_backup gyre_cli)
 gyre_build_fast(gyre_dynamodb_description)
 gyre_without_exceptions(gyre_balance gyre_storage gyre_core gyre_lane gyre_entry)
 

@@ -3,25 +3,21 @@
 
 #include <xxhash.h>
 
+#include "ring/hex.h"
+
 namespace gyre {
 namespace {
 
 constexpr size_t kHexDigits = 16;
 constexpr std::string_view kDigits = "0123456789abcdef";
 
-std::string Hex(uint64_t value) {
-  std::string text(kHexDigits, '0');
-  for (size_t i = kHexDigits; i-- > 0; value >>= 4) text[i] = kDigits[value & 0xf];
-  return text;
-}
-
 }  // namespace
 
 Token TokenOf(std::string_view key) { return Token{XXH3_64bits(key.data(), key.size())}; }
 
-std::string ToString(Token token) { return Hex(token.value); }
+std::string ToString(Token token) { return ToHex(token.value); }
 
-std::string ToString(NodeId node) { return Hex(node.value); }
+std::string ToString(NodeId node) { return ToHex(node.value); }
 
 bool ParseNodeId(std::string_view text, NodeId& node) {
   if (text.size() != kHexDigits) return false;

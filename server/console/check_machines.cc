@@ -110,8 +110,8 @@ void CheckDisks(Checkup& checkup) {
   checkup.Add("disk-low", low, "is running out of disk", "are running out of disk",
               [&](const v1::Node& node) -> Finding {
                 return {.cause = "On " + node.id() + ", " +
-                                 Bytes(checkup.Metric(node, "gyre_disk_free_bytes")) + " of " +
-                                 Bytes(checkup.Metric(node, "gyre_disk_size_bytes")) + " are free.",
+                                 RoundedBytes(checkup.Metric(node, "gyre_disk_free_bytes")) + " of " +
+                                 RoundedBytes(checkup.Metric(node, "gyre_disk_size_bytes")) + " are free.",
                         .impact = "It refuses writes when only limits.disk_reserve_bytes are left.",
                         .steps = {{"Free some space, or add a node:", {OnHost(node, "df -h")}}},
                         .runbook = "Disks",
@@ -150,8 +150,8 @@ void CheckPastDamage(Checkup& checkup) {
       [&](const v1::Node& node) -> Finding {
         return {
             .severity = Severity::kWarning,
-            .cause =
-                node.id() + " got " + Count(node.facts().rows_healed(), "row") + " back from other replicas.",
+            .cause = node.id() + " got " + HumanCount(node.facts().rows_healed(), "row") +
+                     " back from other replicas.",
             .impact = "Reads with R = 1 may have missed them. This warning stays until the node restarts.",
             .steps = {{"Check all stores. Replace the disk if this recurs:",
                        {"gyre node verify", LogCommand(node)}}},
@@ -165,7 +165,7 @@ void CheckClocks(Checkup& checkup) {
   const Nodes nodes = checkup.With("clock_off");
   checkup.Add("clock", nodes, "has a wrong clock", "have wrong clocks", [&](const v1::Node& node) -> Finding {
     const auto offset_ms = static_cast<int64_t>(checkup.Metric(node, "gyre_clock_offset_seconds") * 1000);
-    return {.cause = node.id() + " is " + Duration(std::abs(offset_ms)) +
+    return {.cause = node.id() + " is " + RoundedDuration(std::abs(offset_ms)) +
                      (offset_ms > 0 ? " ahead of" : " behind") + " the other nodes.",
             .impact = "They coordinate its writes. Values that are read through it can expire early or late.",
             .steps = {{"Synchronise the clock:", {OnHost(node, "sudo timedatectl set-ntp true")}}},
@@ -182,7 +182,9 @@ void CheckCertificates(Checkup& checkup) {
   const auto left_ms = [&](const v1::Node* node) {
     return ms_until(static_cast<int64_t>(checkup.Metric(*node, "gyre_certificate_expiry_seconds")));
   };
-  const auto expires = [](int64_t ms) { return ms < 0 ? " has expired" : " expires in " + Duration(ms); };
+  const auto expires = [](int64_t ms) {
+    return ms < 0 ? " has expired" : " expires in " + RoundedDuration(ms);
+  };
   Nodes nodes = checkup.Where([&](const v1::Node& node) { return left_ms(&node) < kWarnedMs; });
   std::ranges::stable_sort(nodes, {}, left_ms);
   checkup.Add("certificate", nodes, "has a certificate that", "have certificates of which the first",

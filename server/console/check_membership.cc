@@ -49,7 +49,7 @@ bool IsStalled(const Checkup& checkup, const Progress& progress) {
 void CheckRebalance(Checkup& checkup) {
   if (!checkup.rebalancing()) return;
   const Progress progress = ProgressOf(checkup);
-  const std::string done = Percent(progress.done);
+  const std::string done = RoundedPercent(progress.done);
   Finding finding = {.kind = "rebalance",
                      .cause = Sentence(checkup.survey.status.rebalance_waits_for()),
                      .impact = "The old copies stay until the new ones are complete.",
@@ -74,7 +74,7 @@ void CheckRebalance(Checkup& checkup) {
         progress.aborted ? "An aborted rebalance is being undone" : "A rebalance is " + done + " done";
     if (progress.seconds_left >= 1)
       finding.title +=
-          ", with about " + Duration(static_cast<int64_t>(progress.seconds_left * 1000)) + " left";
+          ", with about " + RoundedDuration(static_cast<int64_t>(progress.seconds_left * 1000)) + " left";
     // While rows move, the step that the protocol waits for is of no interest.
     if (progress.unfinished) finding.cause = "Nodes are fetching the ranges that the new layout gives them.";
     finding.steps = {{"It ends by itself. To follow it, or to pause it if clients suffer:",

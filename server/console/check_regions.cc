@@ -134,11 +134,11 @@ void CheckRegionsBehind(Checkup& checkup) {
   checkup.findings.push_back(
       {.kind = "region-behind",
        .severity = stuck ? Severity::kDegraded : Severity::kRecovering,
-       .title = RegionsText(regions) + (regions.size() == 1 ? " is" : " are") + " up to " + Duration(lag_ms) +
-                " behind",
+       .title = RegionsText(regions) + (regions.size() == 1 ? " is" : " are") + " up to " +
+                RoundedDuration(lag_ms) + " behind",
        .cause =
            "The link was cut, or the link or a node there is too slow for the writes. Other regions have " +
-           Count(hints, "hint") + " left to deliver.",
+           HumanCount(hints, "hint") + " left to deliver.",
        .impact =
            "Local reads there miss those writes. If their own region is lost now, they are lost with it.",
        .steps = {{"If the hints get fewer, wait. Otherwise write less, or get a faster link:",

@@ -22,7 +22,8 @@ std::string CopiesLeft(const Checkup& checkup) {
   std::vector<std::string> lacking;
   for (size_t left = 0; left + 1 < parts.size(); ++left) {
     if (parts[left] > 0)
-      lacking.push_back(absl::StrCat(Percent(parts[left]), " of the keys have ", left, " of ", n, " copies"));
+      lacking.push_back(
+          absl::StrCat(RoundedPercent(parts[left]), " of the keys have ", left, " of ", n, " copies"));
   }
   return lacking.empty() ? "" : " " + Sentence(absl::StrJoin(lacking, ", "));
 }
@@ -262,7 +263,7 @@ void CheckHints(Checkup& checkup) {
                 uint64_t hints = 0;
                 for (const v1::Node* node : nodes) hints += owed[node->id()].hints;
                 return {.severity = Severity::kRecovering,
-                        .cause = "Other nodes have " + Count(hints, "hint") + " left to deliver.",
+                        .cause = "Other nodes have " + HumanCount(hints, "hint") + " left to deliver.",
                         .impact = "Until then, reads with R = 1 can return older values.",
                         .steps = {{"Wait for that before you restart another node:", {kWaitForHealth}}},
                         .screens = {"hints"}};

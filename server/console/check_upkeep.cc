@@ -66,7 +66,7 @@ void CheckBackup(Checkup& checkup) {
       {.kind = "backup",
        .severity = Severity::kWarning,
        .title = "The backup is overdue",
-       .cause = "The last complete one was taken " + Duration(checkup.now_ms - last_ms) + " ago.",
+       .cause = "The last complete one was taken " + RoundedDuration(checkup.now_ms - last_ms) + " ago.",
        .impact = "Later writes cannot be restored.",
        .steps = {{"Take one now, or see why the scheduled ones fail:",
                   {"gyre cluster backup DIRECTORY", "sudo journalctl -u gyre-backup -n 50"}}},
@@ -87,7 +87,7 @@ void CheckPartitions(Checkup& checkup) {
         return {
             .severity = Severity::kWarning,
             .title = fullness(&node) >= 1 ? " full" : " nearly full",
-            .cause = "It has reached " + Percent(fullness(&node)) +
+            .cause = "It has reached " + RoundedPercent(fullness(&node)) +
                      " of limits.partition_rows or limits.partition_bytes.",
             .impact =
                 "A full partition refuses new keys. Deleted and expired keys count only from ten times the "
@@ -104,7 +104,7 @@ void CheckPartitions(Checkup& checkup) {
                 const auto calls =
                     static_cast<uint64_t>(checkup.Metric(node, "gyre_partition_calls_per_second_max"));
                 return {.severity = Severity::kNote,
-                        .cause = "It gets " + Count(calls, "call") + " a second on " + node.id() + ".",
+                        .cause = "It gets " + HumanCount(calls, "call") + " a second on " + node.id() + ".",
                         .impact = "More nodes do not make one partition faster.",
                         .steps = {{"Spread its keys over more partitions. To see which it is:",
                                    {"gyre node stats --node " + node.id()}}},

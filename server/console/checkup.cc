@@ -70,7 +70,7 @@ std::string Checkup::KeysThatAre(double Quorums::*part) const {
     if (each.*part > 0) parts.insert(each.*part);
   }
   if (parts.empty()) return "";
-  return (parts.size() > 1 ? "up to " : "") + Percent(*parts.rbegin()) + " of the keys in " +
+  return (parts.size() > 1 ? "up to " : "") + RoundedPercent(*parts.rbegin()) + " of the keys in " +
          KeyspacesWhere([&](const Quorums& each) { return each.*part > 0; });
 }
 
@@ -126,7 +126,7 @@ void Checkup::Add(const std::string& kind, const Nodes& nodes, const std::string
   finding.kind = kind;
   finding.nodes = IdsOf(nodes);
   finding.title.insert(
-      0, nodes.size() == 1 ? nodes[0]->id() + " " + one : Count(nodes.size(), "node") + " " + several);
+      0, nodes.size() == 1 ? nodes[0]->id() + " " + one : HumanCount(nodes.size(), "node") + " " + several);
   // No key depends on a node that has yet to be added.
   if (finding.severity >= Severity::kDegraded && std::ranges::none_of(nodes, &v1::Node::member))
     finding.severity = Severity::kWarning;

@@ -71,7 +71,7 @@ std::string FailuresTolerated(const Checkup& checkup, size_t members) {
     return node.member() && !node.facts().stop_claimed_by().empty();
   };
   if (const size_t claimed = checkup.Where(may_stop).size(); claimed > 0)
-    return " A stop is claimed for " + Count(claimed, "node") + ".";
+    return " A stop is claimed for " + HumanCount(claimed, "node") + ".";
   const std::string hasty =
       checkup.KeyspacesWhere([](const Quorums& each) { return each.write_quorum == 1; });
   if (!hasty.empty())
@@ -116,7 +116,7 @@ Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
     claim = QuorumsLeft(checkup);
   } else if (!unasked.empty()) {
     verdict = "checking";
-    claim = " Still to be asked for details: " + Count(unasked.size()) + ".";
+    claim = " Still to be asked for details: " + HumanCount(unasked.size()) + ".";
   } else {
     claim = FailuresTolerated(checkup, members.size());
   }
@@ -124,7 +124,7 @@ Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
     claim = " " + RegionsText(away) + " cannot be reached." + claim;
   const std::string count = members.size() == 1 && up.size() == 1
                                 ? "the only node is up"
-                                : Count(up.size()) + " of " + Count(members.size(), "node") +
+                                : HumanCount(up.size()) + " of " + HumanCount(members.size(), "node") +
                                       (up.size() == 1 ? " is up" : " are up");
   return {verdict, Sentence(verdict + ": " + count) + claim, std::move(checkup.findings), std::move(regions)};
 }

@@ -1,11 +1,9 @@
-// Formats as page/words.js does, so that the console's sentences match its tables.
+// Joins names into lists, and builds the commands that findings advise.
 #include "server/console/words.h"
 
 #include <absl/strings/ascii.h>
-#include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
 #include <algorithm>
-#include <cmath>
 
 namespace gyre::health {
 namespace {
@@ -24,45 +22,13 @@ std::string LocalNumber(const v1::Node& node) {
 
 }  // namespace
 
-std::string Count(uint64_t count) {
-  std::string text = std::to_string(count);
-  for (size_t end = text.size(); end > 3; end -= 3) text.insert(end - 3, ",");
-  return text;
-}
-
-std::string Count(uint64_t count, const std::string& noun) {
-  return absl::StrCat(Count(count), " ", noun, count == 1 ? "" : "s");
-}
-
-std::string Bytes(double bytes) {
-  constexpr const char* kUnits[] = {" B", " KiB", " MiB", " GiB", " TiB"};
-  size_t unit = 0;
-  for (; bytes >= 1024 && unit + 1 < std::size(kUnits); ++unit) bytes /= 1024;
-  return absl::StrCat(bytes < 100 ? std::round(bytes * 10) / 10 : std::round(bytes), kUnits[unit]);
-}
-
-std::string Duration(int64_t ms) {
-  constexpr std::pair<int64_t, const char*> kUnits[] = {
-      {86'400'000, " days"}, {3'600'000, " hours"}, {60'000, " min"}};
-  for (const auto& [length, unit] : kUnits) {
-    if (ms >= 2 * length) return absl::StrCat((ms + length / 2) / length, unit);
-  }
-  return absl::StrCat((std::max<int64_t>(ms, 0) + 500) / 1000, " s");
-}
-
-std::string Percent(double fraction) {
-  if (fraction > 0 && fraction < 0.001) return "under 0.1%";
-  if (fraction < 1 - 1e-9) fraction = std::min(fraction, 0.999);
-  return absl::StrCat(std::round(fraction * 1000) / 10, "%");
-}
-
 std::string Some(const std::vector<std::string>& names) {
   constexpr int kNamedMax = 3;
   if (names.size() <= 1) return absl::StrJoin(names, "");
   if (names.size() <= kNamedMax)
     return absl::StrJoin(names.begin(), names.end() - 1, ", ") + " and " + names.back();
   return absl::StrJoin(names.begin(), names.begin() + kNamedMax, ", ") + " and " +
-         Count(names.size() - kNamedMax) + " more";
+         HumanCount(names.size() - kNamedMax) + " more";
 }
 
 std::string RegionsText(const std::vector<std::string>& names) {

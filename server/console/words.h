@@ -1,19 +1,14 @@
-// Numbers, lists and commands for the sentences of findings.
+// Lists and commands for the sentences of findings.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "proto/kv.pb.h"
+#include "proto/support/numbers/number_text.h"
 
 namespace gyre::health {
 
-std::string Count(uint64_t count);                           // "1,200"
-std::string Count(uint64_t count, const std::string& noun);  // "1 hint", "1,200 hints"
-std::string Bytes(double bytes);                             // "12 MiB"
-std::string Duration(int64_t ms);                            // "45 s", "5 min", "24 hours"
-std::string Percent(double fraction);  // "33.3%"; never "0%" of something, nor "100%" of less than all
 std::string Some(const std::vector<std::string>& names);         // "a and b", "a, b, c and 5 more"
 std::string RegionsText(const std::vector<std::string>& names);  // "Region west", "Regions west and north"
 std::string Sentence(std::string text);  // With a capital and a full stop, unless it is empty.

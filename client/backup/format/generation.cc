@@ -188,8 +188,8 @@ std::string EncodeGeneration(const Generation& generation) {
   for (const SavedKeyspace& keyspace : generation.keyspaces) keyspaces.push_back(KeyspaceJson(keyspace));
   Json json = {{"format", kBackupFormat},
                {"generation", generation.number},
-               {"manifest", HexOf(generation.manifest)},
-               {"cluster", HexOf(generation.cluster_id)},
+               {"manifest", ToHex(generation.manifest)},
+               {"cluster", ToHex(generation.cluster_id)},
                {"made_at_ms", generation.made_at_ms},
                {"chunk_rows", generation.chunk_rows},
                {"held", generation.held},

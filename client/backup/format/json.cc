@@ -161,7 +161,7 @@ Json ParseObject(std::string_view text) {
 uint64_t TakeHex(const Json& object, const char* name) {
   const auto digits = Take<std::string>(object, name);
   const uint64_t number = IdAt(digits).value_or(0);
-  if (digits != HexOf(number)) throw Wrong{std::string("\"") + name + "\" is not 16 hexadecimal digits"};
+  if (digits != ToHex(number)) throw Wrong{std::string("\"") + name + "\" is not 16 hexadecimal digits"};
   return number;
 }
 

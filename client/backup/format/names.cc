@@ -17,7 +17,7 @@ std::string_view Behind(std::string_view name, size_t bytes) {
   return name.substr(std::min(name.size(), bytes));
 }
 std::string_view LastPart(std::string_view name) { return name.substr(name.rfind('/') + 1); }
-std::string FolderOfManifest(uint64_t manifest) { return kManifests + HexOf(manifest) + "/"; }
+std::string FolderOfManifest(uint64_t manifest) { return kManifests + ToHex(manifest) + "/"; }
 
 }  // namespace
 
@@ -26,13 +26,11 @@ uint64_t RandomId() {
   return std::uniform_int_distribution<uint64_t>(1)(device);
 }
 
-std::string HexOf(uint64_t id) { return absl::StrCat(absl::Hex(id, absl::kZeroPad16)); }
-
 std::optional<uint64_t> IdAt(std::string_view text) {
   uint64_t id = 0;
   text = text.substr(0, kIdDigits);
   std::from_chars(text.data(), text.data() + text.size(), id, 16);
-  return text.starts_with(HexOf(id)) ? std::optional(id) : std::nullopt;
+  return text.starts_with(ToHex(id)) ? std::optional(id) : std::nullopt;
 }
 
 std::string GenerationName(uint64_t number, const char* folder) {
@@ -44,18 +42,18 @@ std::string NodeManifestName(uint64_t manifest, size_t node) {
 }
 
 std::string PageName(uint64_t manifest, uint64_t page) {
-  return FolderOfManifest(manifest) + HexOf(page) + kPageSuffix;
+  return FolderOfManifest(manifest) + ToHex(page) + kPageSuffix;
 }
 
 std::string PackListName(uint64_t manifest) { return FolderOfManifest(manifest) + "packs"; }
 
 std::string TrimListName(uint64_t manifest, std::string_view sha256_hex) {
-  return FolderOfManifest(manifest) + HexOf(IdAt(sha256_hex).value_or(0)) + ".list";
+  return FolderOfManifest(manifest) + ToHex(IdAt(sha256_hex).value_or(0)) + ".list";
 }
 
 std::string RefusalName(uint64_t manifest) { return FolderOfManifest(manifest) + "refused"; }
 
-std::string PackName(uint64_t pack) { return kPacks + HexOf(pack).substr(0, 2) + "/" + HexOf(pack); }
+std::string PackName(uint64_t pack) { return kPacks + ToHex(pack).substr(0, 2) + "/" + ToHex(pack); }
 
 std::string OldChunkName(std::string_view sha256) {
   return kOldChunks + ToHexDigits(sha256.substr(0, 1)) + "/" + ToHexDigits(sha256);

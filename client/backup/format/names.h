@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "ring/hex.h"
+
 namespace gyre::backup {
 
 inline constexpr char kGenerations[] = "generations/";
@@ -31,8 +33,7 @@ inline std::string EncryptedName(const std::string& name) { return std::string(k
 // For a manifest, a page, a pack or a lease; never 0. Ids are not derived from content, so that a prune that
 // is late with a removal cannot hit a new object.
 uint64_t RandomId();
-// 16 hexadecimal digits, and the id with which `text` begins.
-std::string HexOf(uint64_t id);
+// The id with whose 16 hexadecimal digits `text` begins.
 std::optional<uint64_t> IdAt(std::string_view text);
 
 std::string GenerationName(uint64_t number, const char* folder = kGenerations);

@@ -11,7 +11,7 @@ namespace gyre::backup {
 
 uint64_t Place::manifest_id() const {
   const uint64_t id = IdAt(manifest).value_or(0);
-  return manifest == HexOf(id) ? id : 0;
+  return manifest == ToHex(id) ? id : 0;
 }
 
 std::string PlaceName(uint64_t cluster_id, const std::string& selection) {

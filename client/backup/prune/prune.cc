@@ -42,7 +42,7 @@ bool MayYetBeRefused(const History& history, const Generation& last) {
 }
 
 std::string StillRunsWarning(const Generation& last) {
-  return "cluster " + HexOf(last.cluster_id) +
+  return "cluster " + ToHex(last.cluster_id) +
          " has tried to back up since this repository was adopted, so none of its generations expire. Give "
          "each cluster a repository of its own. To let them expire, stop its backups, and remove "
          "generation " +

@@ -42,7 +42,7 @@ class Checker {
 
  private:
   static std::string KeyOf(const ChunkRef& chunk) {
-    return HexOf(chunk.pack) + HexOf(chunk.offset) + chunk.sha256;
+    return ToHex(chunk.pack) + ToHex(chunk.offset) + chunk.sha256;
   }
 
   absl::Status CheckChunks(const Manifest& manifest, const OnDamage& note) {

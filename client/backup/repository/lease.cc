@@ -52,7 +52,7 @@ LeaseHolder HolderOf(const std::string& lease) {
 //
 // The new object is a sign of life without a lease, so a later prune removes it if this one is killed.
 absl::StatusOr<absl::Time> TimeOfStorage(ObjectStore& store) {
-  const std::string name = kLeases + HexOf(0) + "-" + HexOf(RandomId()) + kBeatSuffix;
+  const std::string name = kLeases + ToHex(0) + "-" + ToHex(RandomId()) + kBeatSuffix;
   absl::Time time = absl::InfinitePast();
   absl::Status status = store.Replace(name, "");
   if (absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status))
@@ -70,7 +70,7 @@ absl::StatusOr<absl::Time> TimeOfStorage(ObjectStore& store) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Lease>> Lease::Take(ObjectStore& store, uint64_t manifest) {
-  const std::string name = kLeases + HexOf(manifest) + "-" + HexOf(RandomId());
+  const std::string name = kLeases + ToHex(manifest) + "-" + ToHex(RandomId());
   if (absl::Status status = store.Create(name, ThisProcessTable() + std::to_string(getpid()) + "\n");
       !status.ok())
     return status;

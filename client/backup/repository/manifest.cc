@@ -32,7 +32,7 @@ Manifest Manifest::Begin(ObjectStore& store, const Generation& generation) {
     return chunks;
   };
   return {
-      .store = &store, .generation = generation, .identity = HexOf(generation.manifest), .read_page = read};
+      .store = &store, .generation = generation, .identity = ToHex(generation.manifest), .read_page = read};
 }
 
 absl::StatusOr<Manifest> Manifest::Open(ObjectStore& store, const Generation& generation,

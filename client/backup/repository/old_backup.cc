@@ -23,7 +23,7 @@ class OldRun {
         scratch_(scratch),
         run_(node.runs.emplace_back(NodeManifest::Run{.hints_for = hints_for})),
         writer_(node,
-                [&scratch](uint64_t id, std::string_view page) { return scratch.Put(HexOf(id), page); }) {}
+                [&scratch](uint64_t id, std::string_view page) { return scratch.Put(ToHex(id), page); }) {}
 
   absl::Status Add(const ChunkRef& listed) {
     const absl::StatusOr<std::vector<ChunkRef>> found = Describe(listed);
@@ -56,7 +56,7 @@ class OldRun {
   absl::Status EndGap(Position next) {
     if (gap_.ok()) return absl::OkStatus();
     run_.pages.push_back({RandomId(), {last_, next}});
-    return scratch_.Put(HexOf(run_.pages.back().id), std::string(std::exchange(gap_, {}).message()));
+    return scratch_.Put(ToHex(run_.pages.back().id), std::string(std::exchange(gap_, {}).message()));
   }
 
   ObjectStore& store_;
@@ -74,7 +74,7 @@ absl::StatusOr<Manifest> OpenOldBackup(ObjectStore& store, const Generation& gen
   const auto scratch = std::make_shared<ScratchMap>();
   Manifest manifest = {.store = &store, .generation = generation};
   manifest.read_page = [scratch](const NodeManifest::Page& page) {
-    const absl::StatusOr<std::optional<std::string>> stored = scratch->Get(HexOf(page.id));
+    const absl::StatusOr<std::optional<std::string>> stored = scratch->Get(ToHex(page.id));
     return stored.ok() ? PageOrDamage(stored->value()) : stored.status();
   };
   std::unique_ptr<OldRun> run;

@@ -94,7 +94,7 @@ absl::StatusOr<bool> WasRefusedAfter(ObjectStore& store, const Generation& last)
 
 absl::Status AsOwner(ObjectStore& store, const Lease& lease, uint64_t cluster_id, const ClaimOptions& options,
                      absl::FunctionRef<absl::Status(const History&)> write_head) {
-  const std::string claim = lease.name() + "." + HexOf(cluster_id) + kClaimSuffix;
+  const std::string claim = lease.name() + "." + ToHex(cluster_id) + kClaimSuffix;
   if (absl::Status status = store.Replace(claim, ""); !status.ok()) return status;
   const absl::StatusOr<History> history = HistoryIfUncontested(store, cluster_id, options);
   absl::Status status = history.ok() ? write_head(*history) : history.status();

@@ -64,7 +64,7 @@ absl::Status LiveCatalog::Publish(TableDescription table, uint64_t now_ms) {
     table.stream->created_ms = now_ms;
     table.stream->id = dynamodb::StreamIdOf(table.name, table.stream->label());
   }
-  if (table.walk) table.walk->id = HexOf(RandomId());
+  if (table.walk) table.walk->id = ToHex(RandomId());
   absl::Status status = Put(dynamodb::kTablesPartition + table.name, EncodeTable(table), /*if_version=*/0);
   if (VersionFound(status))
     return absl::FailedPreconditionError(
@@ -74,7 +74,7 @@ absl::Status LiveCatalog::Publish(TableDescription table, uint64_t now_ms) {
 
 absl::Status LiveCatalog::StartStream(const TableDescription& table) {
   dynamodb::Stream stream = {*table.stream, table.name, table.id, table.keys,
-                             HexOf(RandomId()) + HexOf(RandomId())};
+                             ToHex(RandomId()) + ToHex(RandomId())};
   stream.Begin(stream.created_ms);
   absl::Status status = Put(dynamodb::kStreamsPartition + stream.id, EncodeStream(stream), /*if_version=*/0);
   if (!status.ok() && !VersionFound(status)) return status;
@@ -90,7 +90,7 @@ absl::Status LiveCatalog::StartStream(const TableDescription& table) {
 absl::Status LiveCatalog::RequestRepair(const TableDescription& table) {
   return Change(table, [&](TableDescription& stored) {
     if (stored.indexes.empty() && stored.expiry_attribute.empty() && table.expiry_attribute.empty()) return;
-    stored.walk = dynamodb::Walk{.id = HexOf(RandomId())};
+    stored.walk = dynamodb::Walk{.id = ToHex(RandomId())};
   });
 }
 

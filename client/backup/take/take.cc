@@ -49,7 +49,7 @@ std::string AdoptionWarning(const History& history, uint64_t cluster_id) {
            "job could take the repository away from this cluster";
   }
   return "the repository now belongs to this cluster, and refuses backups of cluster " +
-         HexOf(OwnerOf(history)) +
+         ToHex(OwnerOf(history)) +
          ". That cluster's generations expire as before, unless it still tries to back up. Its last does "
          "not: generation " +
          std::to_string(history.generations.back().number) +

@@ -5,6 +5,7 @@
 #include <absl/strings/str_join.h>
 
 #include "client/cli/base/options.h"
+#include "proto/support/numbers/number_text.h"
 
 namespace gyre::cli {
 
@@ -102,7 +103,7 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
                          ": only dropped keyspaces remain");
   if (result.freed_bytes > 0)
     session.Print("freed " +
-                  (session.terminal ? HumanBytes(result.freed_bytes) : SizeText(result.freed_bytes)));
+                  (session.terminal ? HumanBytes(result.freed_bytes) : DecimalBytes(result.freed_bytes)));
   if (!result.in_use.empty())
     session.PrintWrapped("kept for a restore that runs, or was interrupted: " +
                          GenerationsText(result.in_use));
@@ -112,14 +113,6 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
 
 std::string GenerationsText(const std::vector<uint64_t>& numbers) {
   return (numbers.size() == 1 ? "generation " : "generations ") + absl::StrJoin(numbers, ", ");
-}
-
-std::string SizeText(uint64_t bytes) {
-  if (bytes < 1000) return std::to_string(bytes) + " B";
-  const char* unit = "kMGTPE";
-  double size = static_cast<double>(bytes) / 1000;
-  for (; size >= 999.95; ++unit) size /= 1000;
-  return absl::StrFormat("%.1f %cB", size, *unit);
 }
 
 }  // namespace gyre::cli

@@ -37,7 +37,5 @@ void PrintPruned(const Session& session, const backup::PruneResult& result, bool
 
 // "generation 4", "generations 4, 5".
 std::string GenerationsText(const std::vector<uint64_t>& numbers);
-// "3.7 MB".
-std::string SizeText(uint64_t bytes);
 
 }  // namespace gyre::cli

@@ -16,6 +16,7 @@
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
 #include "client/cli/base/text.h"
+#include "proto/support/numbers/number_text.h"
 
 namespace gyre::cli {
 namespace {
@@ -52,9 +53,9 @@ absl::StatusOr<std::string> PassphraseIn(const absl::StatusOr<std::string>& give
   if (!IsUtf8(text) || text.find('\0') != text.npos) return refuse("is not UTF-8 text; save it as UTF-8");
   if (text.find_first_of("\r\n") != text.npos) return refuse("has several lines; give only the passphrase");
   if (std::ranges::any_of(text, absl::ascii_iscntrl)) return refuse("has a control character; remove it");
-  if (text.size() > kPassphraseBytesMax) return refuse("has more than " + BytesText(kPassphraseBytesMax));
+  if (text.size() > kPassphraseBytesMax) return refuse("has more than " + ExactBytes(kPassphraseBytesMax));
   if (is_new && text.size() < kNewPassphraseBytesMin) {
-    return refuse("has fewer than " + BytesText(kNewPassphraseBytesMin) +
+    return refuse("has fewer than " + ExactBytes(kNewPassphraseBytesMin) +
                   "; openssl rand -base64 24 makes a good passphrase");
   }
   return text;

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/support/numbers/number_text.h"
+
 namespace gyre::cli {
 namespace {
 
@@ -47,7 +49,7 @@ absl::StatusOr<std::string> ReadAll(int file, const std::string& name, size_t by
     }
     bytes.append(part.data(), static_cast<size_t>(count));
     if (bytes.size() > bytes_max)
-      return absl::InvalidArgumentError(name + " has more than " + BytesText(bytes_max) +
+      return absl::InvalidArgumentError(name + " has more than " + ExactBytes(bytes_max) +
                                         ", which is the limit");
   }
 }
@@ -68,12 +70,6 @@ void KeepStdinForCommands() { stdin_has_commands = true; }
 absl::Status MayRead(int file) {
   if (!stdin_has_commands || !IsStdin(file)) return absl::OkStatus();
   return absl::InvalidArgumentError("the shell reads its commands from stdin, so give a file");
-}
-
-std::string BytesText(size_t bytes) {
-  constexpr size_t kMebibyte = 1 << 20;
-  if (bytes % kMebibyte == 0) return std::to_string(bytes / kMebibyte) + " MiB";
-  return std::to_string(bytes) + " bytes";
 }
 
 }  // namespace gyre::cli

@@ -17,7 +17,4 @@ void KeepStdinForCommands();
 // what to do.
 absl::Status MayRead(int file);
 
-// "16 MiB" where that is exact, else "1000 bytes".
-std::string BytesText(size_t bytes);
-
 }  // namespace gyre::cli

@@ -1,4 +1,4 @@
-// Lays out tables, sentences and numbers for a terminal.
+// Lays out tables and sentences for a terminal.
 #include "client/cli/base/terminal.h"
 
 #include <absl/strings/str_format.h>
@@ -111,38 +111,6 @@ std::string Wrapped(const std::string& text, size_t indent) {
     at = end;
   }
   return lines;
-}
-
-std::string HumanBytes(uint64_t bytes) {
-  constexpr std::array kUnits = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-  auto value = static_cast<double>(bytes);
-  size_t unit = 0;
-  for (; value >= 1023.5; ++unit) value /= 1024;
-  return absl::StrFormat("%.*f %s", unit > 0 && value < 9.95 ? 1 : 0, value, kUnits[unit]);
-}
-
-std::string HumanCount(uint64_t count) {
-  std::string text = std::to_string(count);
-  for (size_t end = text.size(); end > 3; end -= 3) text.insert(end - 3, ",");
-  return text;
-}
-
-std::string HumanCount(uint64_t count, const std::string& noun) {
-  return HumanCount(count) + " " + noun + (count == 1 ? "" : "s");
-}
-
-std::string HumanDuration(uint64_t milliseconds) {
-  constexpr std::array<std::pair<uint64_t, char>, 4> kUnits = {
-      {{86'400'000, 'd'}, {3'600'000, 'h'}, {60'000, 'm'}, {1000, 's'}}};
-  for (size_t i = 0; i < kUnits.size(); ++i) {
-    const auto [size, letter] = kUnits[i];
-    if (milliseconds < size) continue;
-    std::string text = std::to_string(milliseconds / size) + letter;
-    const uint64_t rest = i + 1 < kUnits.size() ? milliseconds % size / kUnits[i + 1].first : 0;
-    if (rest > 0) text += std::to_string(rest) + kUnits[i + 1].second;
-    return text;
-  }
-  return std::to_string(milliseconds) + "ms";
 }
 
 }  // namespace gyre::cli

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "proto/support/numbers/number_text.h"
+
 namespace gyre::cli {
 
 inline constexpr size_t kTerminalColumns = 100;
@@ -63,14 +65,5 @@ std::string Rendered(TerminalTable table, TableStyle style);
 // `text` broken at spaces into lines of at most kTerminalColumns, without a last line end. It keeps its
 // leading spaces, and later lines begin with `indent` spaces. A word is never broken.
 std::string Wrapped(const std::string& text, size_t indent = 0);
-
-// "512 B", "1.5 KiB", "48 KiB", "2.0 GiB".
-std::string HumanBytes(uint64_t bytes);
-// "1,234,567".
-std::string HumanCount(uint64_t count);
-// "1 key", "1,200 keys". Only for nouns whose plural adds an s.
-std::string HumanCount(uint64_t count, const std::string& noun);
-// The two largest units, rounded down: "250ms", "45s", "3m20s", "2h", "3d4h".
-std::string HumanDuration(uint64_t milliseconds);
 
 }  // namespace gyre::cli

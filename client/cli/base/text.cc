@@ -7,7 +7,6 @@
 #include <array>
 #include <charconv>
 #include <cmath>
-#include <cstdio>
 #include <limits>
 
 namespace gyre::cli {
@@ -73,13 +72,6 @@ std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text) {
   return std::chrono::milliseconds(count * scale);
 }
 
-std::string DurationText(double seconds) {
-  const auto whole = static_cast<uint64_t>(std::ceil(seconds));
-  if (whole < 60) return std::to_string(whole) + "s";
-  if (whole < 3600) return std::to_string(whole / 60) + "m" + std::to_string(whole % 60) + "s";
-  return std::to_string(whole / 3600) + "h" + std::to_string(whole / 60 % 60) + "m";
-}
-
 std::vector<std::string> SplitList(std::string_view text) {
   return absl::StrSplit(std::string(text), ',', absl::SkipEmpty());
 }
@@ -112,12 +104,6 @@ bool IsUtf8(std::string_view bytes) {
     bytes.remove_prefix(sequence);
   }
   return true;
-}
-
-std::string ToHex(uint64_t value) {
-  std::string text(16, '0');
-  for (size_t i = 16; i-- > 0; value >>= 4) text[i] = "0123456789abcdef"[value & 0xf];
-  return text;
 }
 
 std::optional<uint64_t> FromHex(std::string_view text) {
@@ -182,12 +168,6 @@ std::string Escaped(std::string_view text, bool keeps_layout) {
 
 std::string ShownKey(const std::string& key) {
   return IsUtf8(key) ? Escaped(key, /*keeps_layout=*/false) : "base64:" + ToBase64(key);
-}
-
-std::string Percent(double fraction) {
-  std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), "%.1f%%", 100 * fraction);
-  return text.data();
 }
 
 }  // namespace gyre::cli

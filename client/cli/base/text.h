@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "gyre/types.h"
+#include "proto/support/numbers/number_text.h"
+#include "ring/hex.h"
 
 namespace gyre::cli {
 
@@ -20,8 +22,6 @@ std::string ToText(const Replicas& replicas);
 
 // "500ms", "5s", "2m", "1h", "7d".
 std::optional<std::chrono::milliseconds> ParseDuration(std::string_view text);
-// "45s", "3m20s", "26h5m".
-std::string DurationText(double seconds);
 
 // Without empty parts.
 std::vector<std::string> SplitList(std::string_view text);
@@ -31,8 +31,7 @@ std::optional<std::string> FromBase64(std::string_view text);
 
 bool IsUtf8(std::string_view bytes);
 
-// Sixteen hexadecimal digits.
-std::string ToHex(uint64_t value);
+// The inverse of ToHex: takes exactly sixteen hexadecimal digits.
 std::optional<uint64_t> FromHex(std::string_view text);
 
 // Adds `bytes` as NAME when they are valid UTF-8, else as NAME_base64.
@@ -55,8 +54,5 @@ std::string Escaped(std::string_view text, bool keeps_layout);
 
 // A key as a column of a table: what would break the line or the terminal is escaped.
 std::string ShownKey(const std::string& key);
-
-// "33.3%" of a third.
-std::string Percent(double fraction);
 
 }  // namespace gyre::cli

@@ -16,6 +16,7 @@
 #include "client/cli/shell/shell_script.h"
 #include "client/cli/shell/shell_worker.h"
 #include "client/cli/shell/words.h"
+#include "proto/support/numbers/number_text.h"
 
 namespace gyre::cli {
 namespace {
@@ -103,7 +104,7 @@ class Shell {
     for (size_t bytes = line->size(); command.Add(*line); bytes += 1 + line->size()) {
       if (bytes > ShellScript::kLineBytesMax)
         return absl::InvalidArgumentError("the command has more than " +
-                                          BytesText(ShellScript::kLineBytesMax));
+                                          ExactBytes(ShellScript::kLineBytesMax));
       line = NextLine("> ");
       if (absl::IsOutOfRange(line.status())) break;
       if (!line.ok()) return line.status();

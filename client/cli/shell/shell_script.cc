@@ -10,6 +10,7 @@
 
 #include "client/cli/base/input.h"
 #include "proto/support/input/file_kind.h"
+#include "proto/support/numbers/number_text.h"
 
 namespace gyre::cli {
 namespace {
@@ -39,7 +40,7 @@ absl::StatusOr<std::string> ShellScript::Next() {
   while ((end = unread_.find('\n', searched_)) == std::string::npos && !at_end_) {
     searched_ = unread_.size();
     if (searched_ > kLineBytesMax) {
-      return absl::InvalidArgumentError("the line has more than " + BytesText(kLineBytesMax) +
+      return absl::InvalidArgumentError("the line has more than " + ExactBytes(kLineBytesMax) +
                                         ", which is the limit");
     }
     if (absl::Status filled = Fill(); !filled.ok()) return filled;

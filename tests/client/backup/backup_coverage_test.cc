@@ -15,43 +15,43 @@ ClusterInfo RingOfNodes(uint64_t count) {
                                        {.id = 3, .name = "all", .w = Replicas::All()}}};
   for (uint64_t i = 1; i <= count; ++i)
     cluster.nodes.push_back(
-        {.id = HexOf(i), .weight = 1, .member = true, .tokens = {UINT64_MAX / count * i}});
+        {.id = ToHex(i), .weight = 1, .member = true, .tokens = {UINT64_MAX / count * i}});
   return cluster;
 }
 
 TEST(BackupCoverage, AWriteIsMissedIfTheUnreadNodesCanBeItsQuorum) {
   const Coverage coverage(RingOfNodes(40));
-  EXPECT_THAT(coverage.MayMissWrites({HexOf(1)}), ElementsAre());
-  EXPECT_THAT(coverage.MayMissWrites({HexOf(1), HexOf(3)}), ElementsAre("sloppy", "locks"));
-  EXPECT_THAT(coverage.MayMissWrites({HexOf(1), HexOf(16)}), ElementsAre("sloppy"));
-  EXPECT_THAT(coverage.MayMissWrites({HexOf(1), HexOf(17)}), ElementsAre());
+  EXPECT_THAT(coverage.MayMissWrites({ToHex(1)}), ElementsAre());
+  EXPECT_THAT(coverage.MayMissWrites({ToHex(1), ToHex(3)}), ElementsAre("sloppy", "locks"));
+  EXPECT_THAT(coverage.MayMissWrites({ToHex(1), ToHex(16)}), ElementsAre("sloppy"));
+  EXPECT_THAT(coverage.MayMissWrites({ToHex(1), ToHex(17)}), ElementsAre());
 }
 
 TEST(BackupCoverage, LostCopiesAndRebalancesCountToo) {
   for (bool NodeStatus::*const lost : {&NodeStatus::filling, &NodeStatus::given_up}) {
     ClusterInfo cluster = RingOfNodes(40);
     cluster.nodes[1].*lost = true;
-    EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(1)}), ElementsAre("sloppy", "locks"));
-    EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(20)}), ElementsAre());
+    EXPECT_THAT(Coverage(cluster).MayMissWrites({ToHex(1)}), ElementsAre("sloppy", "locks"));
+    EXPECT_THAT(Coverage(cluster).MayMissWrites({ToHex(20)}), ElementsAre());
     cluster.active_layouts = 2;
-    EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(20)}), ElementsAre("sloppy", "locks"));
+    EXPECT_THAT(Coverage(cluster).MayMissWrites({ToHex(20)}), ElementsAre("sloppy", "locks"));
   }
 }
 
 TEST(BackupCoverage, ANodeThatHasLeftCountsUntilItHasHandedOver) {
   ClusterInfo cluster = RingOfNodes(3);
   cluster.leavers.emplace_back();
-  EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(1)}), ElementsAre("sloppy", "locks"));
+  EXPECT_THAT(Coverage(cluster).MayMissWrites({ToHex(1)}), ElementsAre("sloppy", "locks"));
   cluster.leavers[0].handed_over = true;
-  EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(1)}), ElementsAre());
+  EXPECT_THAT(Coverage(cluster).MayMissWrites({ToHex(1)}), ElementsAre());
 }
 
 TEST(BackupCoverage, ANodeWaitsWhileMostOfItsRowsAreReadElsewhere) {
   const Coverage coverage(RingOfNodes(12));
-  const Coverage::Sample first = coverage.SampleOf(HexOf(1));
-  EXPECT_FALSE(MayBeginReading(coverage.SampleOf(HexOf(2)), first, {}));
-  EXPECT_TRUE(MayBeginReading(coverage.SampleOf(HexOf(2)), first, first));
-  EXPECT_TRUE(MayBeginReading(coverage.SampleOf(HexOf(3)), first, {}));
+  const Coverage::Sample first = coverage.SampleOf(ToHex(1));
+  EXPECT_FALSE(MayBeginReading(coverage.SampleOf(ToHex(2)), first, {}));
+  EXPECT_TRUE(MayBeginReading(coverage.SampleOf(ToHex(2)), first, first));
+  EXPECT_TRUE(MayBeginReading(coverage.SampleOf(ToHex(3)), first, {}));
 }
 
 }  // namespace

@@ -40,7 +40,7 @@ class BackupKeys : public testing::Test {
     const absl::StatusOr<History> history = store.ok() ? ReadHistory(**store) : store.status();
     if (!history.ok()) return history.status();
     Generation head = GenerationOf(history->highest_number() + 1);
-    head.parts = {HexOf(RandomId())};
+    head.parts = {ToHex(RandomId())};
     return (*store)->Create(GenerationName(head.number), EncodeGeneration(head));
   }
   static absl::Status Change(const Opened& store, const std::string& to) {
@@ -232,7 +232,7 @@ TEST_F(BackupKeys, AnUnreadableCheckpointStopsAPruneButADamagedOneDoesNot) {
   for (int i = 0; i < 2; ++i, cluster.now_ms += 1000)
     ASSERT_TRUE(cluster.BackUp(*store, {.retention = {.count = 1, .age_ms = 0}}).ok());
   ASSERT_TRUE(
-      Bookmark(*store, PlaceName(7)).Save({.manifest = HexOf(ReadHistory(*store)->Find(1)->manifest)}));
+      Bookmark(*store, PlaceName(7)).Save({.manifest = ToHex(ReadHistory(*store)->Find(1)->manifest)}));
   const PruneOptions keep_one = {.now = absl::Now()};
   const std::string name = EncryptedName(kRestores + PlaceName(7));
 
@@ -277,7 +277,7 @@ TEST_F(BackupKeys, TheStoreKeepsItsContract) {
 }
 
 TEST_F(BackupKeys, ACheckpointOnThisMachineIsEncrypted) {
-  const std::string home = testing::TempDir() + "gyre-state-" + HexOf(RandomId());
+  const std::string home = testing::TempDir() + "gyre-state-" + ToHex(RandomId());
   setenv("XDG_STATE_HOME", home.c_str(), 1);
   const absl::Cleanup clean = [&] {
     unsetenv("XDG_STATE_HOME");

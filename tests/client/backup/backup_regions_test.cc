@@ -24,7 +24,7 @@ ClusterInfo ClusterOfRegions(std::string_view members) {
     for (uint32_t i = 0; i < count; ++i) {
       const uint64_t id = cluster.nodes.size() + 1;
       cluster.nodes.push_back(
-          {.id = HexOf(id), .weight = 1, .member = true, .tokens = {id << 60}, .region = region});
+          {.id = ToHex(id), .weight = 1, .member = true, .tokens = {id << 60}, .region = region});
     }
   }
   cluster.region = cluster.regions.front();
@@ -38,14 +38,14 @@ TEST(BackupRegions, AWriteIsMissedIfTheUnreadNodesAreAQuorumOfSomeGroup) {
       {.id = 2, .name = "global", .copies = CopiesOfText("east=3,west=2")},
       {.id = 3, .name = "eastern", .copies = CopiesOfText("east=3")}};
   const Coverage coverage(cluster);
-  EXPECT_THAT(coverage.MayMissWrites({HexOf(1), HexOf(4), HexOf(7)}), ElementsAre());
-  EXPECT_THAT(coverage.MayMissWrites({HexOf(4), HexOf(5), HexOf(6)}), ElementsAre("local"));
-  EXPECT_THAT(coverage.MayMissWrites({HexOf(1), HexOf(4), HexOf(5)}), ElementsAre("local", "global"));
+  EXPECT_THAT(coverage.MayMissWrites({ToHex(1), ToHex(4), ToHex(7)}), ElementsAre());
+  EXPECT_THAT(coverage.MayMissWrites({ToHex(4), ToHex(5), ToHex(6)}), ElementsAre("local"));
+  EXPECT_THAT(coverage.MayMissWrites({ToHex(1), ToHex(4), ToHex(5)}), ElementsAre("local", "global"));
   cluster.active_layouts = 2;
   cluster.keyspaces.resize(1);
   cluster.other_keyspaces = cluster.keyspaces;
   cluster.keyspaces[0].local_quorums = false;
-  EXPECT_THAT(Coverage(cluster).MayMissWrites({HexOf(4), HexOf(5)}), ElementsAre("local"));
+  EXPECT_THAT(Coverage(cluster).MayMissWrites({ToHex(4), ToHex(5)}), ElementsAre("local"));
 }
 
 TEST(BackupRegions, OnlySeveralRegionsChangeTheHead) {
@@ -68,7 +68,7 @@ TEST(BackupRegions, TheOwnRegionIsReadFirst) {
   cluster.keyspaces[1] = {"carts"};
   cluster.regions = {"east", "west"};
   ASSERT_TRUE(cluster.BackUp(store, {.cluster = {.region = "west"}}).ok());
-  EXPECT_THAT(cluster.read, ElementsAre(HexOf(2), HexOf(1)));
+  EXPECT_THAT(cluster.read, ElementsAre(ToHex(2), ToHex(1)));
   EXPECT_TRUE(absl::IsInvalidArgument(cluster.BackUp(store, {.cluster = {.region = "wets"}}).status()));
 }
 

@@ -257,7 +257,7 @@ TEST(BackupRepository, NothingExpiresInFavourOfARottenLastCopy) {
 TEST(BackupRepository, AnInterruptedRestoreKeepsItsGenerationForAWeek) {
   MemoryStore store = TwoGenerationsAndARemnant();
   store.objects()[kRestores + PlaceName(7)] = {
-      EncodePlace({.manifest = HexOf(ReadHistory(store)->Find(1)->manifest)})};
+      EncodePlace({.manifest = ToHex(ReadHistory(store)->Find(1)->manifest)})};
   EXPECT_THAT(KeepOne(store, absl::Hours(6 * 24)).value().in_use, ElementsAre(1));
   EXPECT_THAT(KeepOneLater(store, kAYear).value().in_use, ElementsAre(1)) << "the clock may be wrong";
   EXPECT_THAT(KeepOne(store, absl::Hours(8 * 24)).value().removed, ElementsAre(1));
@@ -266,7 +266,7 @@ TEST(BackupRepository, AnInterruptedRestoreKeepsItsGenerationForAWeek) {
 TEST(BackupRepository, LaterBackupsShowThatAVeryOldRestoreWasGivenUp) {
   MemoryStore store = TwoGenerationsAndARemnant();
   store.objects()[kRestores + PlaceName(7)] = {
-      EncodePlace({.manifest = HexOf(ReadHistory(store)->Find(1)->manifest)}), absl::Now() - kAYear};
+      EncodePlace({.manifest = ToHex(ReadHistory(store)->Find(1)->manifest)}), absl::Now() - kAYear};
   Generation later = GenerationOf(2);
   later.made_at_ms += Retention().age_ms;
   ASSERT_TRUE(Publish(Manifest::Begin(store, later), *Lease::Take(store, 0).value(), ShowNothing,

@@ -30,7 +30,7 @@ class FakeCluster final : public Members {
     std::vector<CopiesInRegion> copies;
     for (uint64_t i = 1; i <= regions.size(); ++i) {
       const std::string& region = regions[i - 1];
-      cluster.nodes.push_back({.id = HexOf(i), .weight = 1, .member = true, .tokens = {i}, .region = region});
+      cluster.nodes.push_back({.id = ToHex(i), .weight = 1, .member = true, .tokens = {i}, .region = region});
       if (!region.empty()) copies.push_back({cluster.regions.emplace_back(region), 1});
     }
     for (const auto& [id, each] : keyspaces)

@@ -13,14 +13,14 @@ using testing::HasSubstr;
 struct RoundsWorld {
   RoundsWorld() {
     for (uint64_t i = 1; i <= 5; ++i) {
-      cluster.nodes.push_back({.id = HexOf(i), .weight = 1, .member = true, .tokens = {UINT64_MAX / 5 * i}});
+      cluster.nodes.push_back({.id = ToHex(i), .weight = 1, .member = true, .tokens = {UINT64_MAX / 5 * i}});
       cluster.nodes.back().state = "up";
       cluster.nodes.back().version = "0.4.0";
     }
   }
   static std::set<std::string> Ids(std::string_view digits) {
     std::set<std::string> ids;
-    for (const char digit : digits) ids.insert(HexOf(digit - '0'));
+    for (const char digit : digits) ids.insert(ToHex(digit - '0'));
     return ids;
   }
   void Stop(std::string_view digits, const absl::Status& why = absl::UnavailableError("down")) {
@@ -87,7 +87,7 @@ TEST_F(BackupRounds, AMemberThatStaysDownFailsTheBackup) {
   Stop("2");
   EXPECT_EQ(Take(), "UNAVAILABLE");
   EXPECT_EQ(took, absl::Seconds(5));
-  EXPECT_THAT(message, HasSubstr("--without " + HexOf(2) + " or with --skip-down"));
+  EXPECT_THAT(message, HasSubstr("--without " + ToHex(2) + " or with --skip-down"));
 }
 
 TEST_F(BackupRounds, ASkippedMemberAndALossyOneAddUp) {

@@ -3,6 +3,7 @@
 
 #include "client/cli/backup/common.h"
 #include "client/cli/backup/retention_flags.h"
+#include "proto/support/numbers/number_text.h"
 
 namespace gyre::cli {
 namespace {
@@ -28,9 +29,9 @@ TEST(BackupTexts, AgesHaveWeeksMonthsAndYears) {
 }
 
 TEST(BackupTexts, SizesAreDecimal) {
-  EXPECT_EQ(SizeText(999), "999 B");
-  EXPECT_EQ(SizeText(999'999), "1.0 MB");
-  EXPECT_EQ(SizeText(UINT64_MAX), "18.4 EB");
+  EXPECT_EQ(DecimalBytes(999), "999 B");
+  EXPECT_EQ(DecimalBytes(999'999), "1.0 MB");
+  EXPECT_EQ(DecimalBytes(UINT64_MAX), "18.4 EB");
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "client/cli/base/input.h"
 #include "client/cli/shell/shell_script.h"
+#include "proto/support/numbers/number_text.h"
 
 namespace gyre::cli {
 namespace {
@@ -35,7 +36,7 @@ TEST(Input, WholeOrNotAtAll) {
     EXPECT_THAT(std::string(bytes.status().message()), HasSubstr(why));
     EXPECT_THAT(std::string(bytes.status().message()), HasSubstr(path));
   }
-  EXPECT_EQ(BytesText(16 << 20), "16 MiB");
+  EXPECT_EQ(ExactBytes(16 << 20), "16 MiB");
 }
 
 // The lines, and last why there are no more where that is not the end.

@@ -1,0 +1,90 @@
+// Chooses the unit of a number, and rounds it.
+#include "proto/support/numbers/number_text.h"
+
+#include <absl/strings/str_cat.h>
+#include <absl/strings/str_format.h>
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <utility>
+
+namespace gyre {
+
+std::string HumanCount(uint64_t count) {
+  std::string text = std::to_string(count);
+  for (size_t end = text.size(); end > 3; end -= 3) text.insert(end - 3, ",");
+  return text;
+}
+
+std::string HumanCount(uint64_t count, const std::string& noun) {
+  return HumanCount(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
+std::string HumanBytes(uint64_t bytes) {
+  constexpr std::array kUnits = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+  auto value = static_cast<double>(bytes);
+  size_t unit = 0;
+  for (; value >= 1023.5; ++unit) value /= 1024;
+  return absl::StrFormat("%.*f %s", unit > 0 && value < 9.95 ? 1 : 0, value, kUnits[unit]);
+}
+
+std::string RoundedBytes(double bytes) {
+  constexpr const char* kUnits[] = {" B", " KiB", " MiB", " GiB", " TiB"};
+  size_t unit = 0;
+  for (; bytes >= 1024 && unit + 1 < std::size(kUnits); ++unit) bytes /= 1024;
+  return absl::StrCat(bytes < 100 ? std::round(bytes * 10) / 10 : std::round(bytes), kUnits[unit]);
+}
+
+std::string DecimalBytes(uint64_t bytes) {
+  if (bytes < 1000) return std::to_string(bytes) + " B";
+  const char* unit = "kMGTPE";
+  double size = static_cast<double>(bytes) / 1000;
+  for (; size >= 999.95; ++unit) size /= 1000;
+  return absl::StrFormat("%.1f %cB", size, *unit);
+}
+
+std::string ExactBytes(uint64_t bytes) {
+  constexpr uint64_t kMebibyte = 1 << 20;
+  if (bytes % kMebibyte == 0) return std::to_string(bytes / kMebibyte) + " MiB";
+  return std::to_string(bytes) + " bytes";
+}
+
+std::string HumanDuration(uint64_t milliseconds) {
+  constexpr std::array<std::pair<uint64_t, char>, 4> kUnits = {
+      {{86'400'000, 'd'}, {3'600'000, 'h'}, {60'000, 'm'}, {1000, 's'}}};
+  for (size_t i = 0; i < kUnits.size(); ++i) {
+    const auto [size, letter] = kUnits[i];
+    if (milliseconds < size) continue;
+    std::string text = std::to_string(milliseconds / size) + letter;
+    const uint64_t rest = i + 1 < kUnits.size() ? milliseconds % size / kUnits[i + 1].first : 0;
+    if (rest > 0) text += std::to_string(rest) + kUnits[i + 1].second;
+    return text;
+  }
+  return std::to_string(milliseconds) + "ms";
+}
+
+std::string RoundedDuration(int64_t ms) {
+  constexpr std::pair<int64_t, const char*> kUnits[] = {
+      {86'400'000, " days"}, {3'600'000, " hours"}, {60'000, " min"}};
+  for (const auto& [length, unit] : kUnits) {
+    if (ms >= 2 * length) return absl::StrCat((ms + length / 2) / length, unit);
+  }
+  return absl::StrCat((std::max<int64_t>(ms, 0) + 500) / 1000, " s");
+}
+
+std::string DurationText(double seconds) {
+  const auto whole = static_cast<uint64_t>(std::ceil(seconds));
+  if (whole < 60) return std::to_string(whole) + "s";
+  if (whole < 3600) return std::to_string(whole / 60) + "m" + std::to_string(whole % 60) + "s";
+  return std::to_string(whole / 3600) + "h" + std::to_string(whole / 60 % 60) + "m";
+}
+
+std::string Percent(double fraction) { return absl::StrFormat("%.1f%%", 100 * fraction); }
+
+std::string RoundedPercent(double fraction) {
+  if (fraction > 0 && fraction < 0.001) return "under 0.1%";
+  if (fraction < 1 - 1e-9) fraction = std::min(fraction, 0.999);
+  return absl::StrCat(std::round(fraction * 1000) / 10, "%");
+}
+
+}  // namespace gyre
