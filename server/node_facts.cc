@@ -22,6 +22,7 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
   // Until the lane goes by the newest layouts it does not know what they do not give it.
   const bool adopts = lane.steps.stamp != layouts.stamp;
   const absl::Status found = damage.first();
+  const RebuildObstacle obstacle = damage.obstacle();
   NodeFactsValue facts = {.keys = rows.empty() ? size.keys : counted,
                           .keys_exact = !rows.empty() && disk.totals_are_exact(),
                           .bytes = size.bytes,
@@ -39,7 +40,8 @@ NodeFactsValue FactsOfNode(const NodeNumbers& lane, const CommitThread& disk, En
                           .occupied_bytes = occupied_bytes,
                           .damaged = !found.ok(),
                           .damage = FitForGossip(std::string(found.message())),
-                          .rebuild_obstacle = FitForGossip(damage.obstacle()),
+                          .rebuild_obstacle = FitForGossip(obstacle.why),
+                          .rebuild_awaits_consent = obstacle.awaits_consent,
                           .damage_met = damage.met(),
                           .rows_healed = damage.healed(),
                           .scrubbed_ms = scrubbed_ms};

@@ -42,17 +42,17 @@ bool StoreWatch::WantsNewStart() {
   const Layouts layouts = parts_.state.layouts();
   const Now now = parts_.clock.Read();
   // What needs an operator comes first.
-  std::string obstacle =
-      ObstacleToRebuild(parts_.opened, RoomToRebuild(parts_.identity, parts_.damage.survey()), now.wall_ms);
+  RebuildObstacle obstacle = {
+      ObstacleToRebuild(parts_.opened, RoomToRebuild(parts_.identity, parts_.damage.survey()), now.wall_ms)};
   if (obstacle.empty() && DiskIsFull())
-    obstacle = "the disk is too full to take the missing rows: free some space";
+    obstacle = {"the disk is too full to take the missing rows: free some space"};
   if (obstacle.empty())
     obstacle = ClusterObstacleToRebuild(parts_.identity.node(), layouts, parts_.statistics(),
                                         parts_.lane_stats.Read().steps.hands_over, parts_.damage.accepted());
   if (parts_.damage.rebuild_barred()) {
-    obstacle =
+    obstacle = {
         "a rebuild cannot get past this damage: take a backup while this node still runs, then stop it, move "
-        "the subdirectory store out of its data directory or replace the disk, and start it again";
+        "the subdirectory store out of its data directory or replace the disk, and start it again"};
   }
   parts_.damage.SetObstacle(obstacle);
   rebuilds_next_ = obstacle.empty() && surveyor_.HasFreshSurvey();
@@ -61,11 +61,11 @@ bool StoreWatch::WantsNewStart() {
                   std::string(damage.message()));
     return true;
   }
-  if (!obstacle.empty() && std::exchange(obstacle_, obstacle) != obstacle) {
+  if (!obstacle.empty() && std::exchange(obstacle_, obstacle.why) != obstacle.why) {
     spdlog::error(
         "{}: the store is not rebuilt yet, because {}. Writes go on. Until the store is rebuilt, reads get "
         "slower and overwritten values keep their space",
-        std::string(damage.message()), obstacle);
+        std::string(damage.message()), obstacle.why);
   }
   return false;
 }

@@ -226,6 +226,11 @@ const std::regex kInbox("LaneInbox");
 
 const std::regex kVersionTest(R"re((starts_with\(|[=!<>]= | [<>] )"\d\.\d+\.\d*")re");
 
+// A search in, or a rewrite of, something that is named like a message.
+const std::regex kMessageSearch(
+    R"re((message|why|cause|obstacle|advice)[_()]*(\.(r?find|starts_with|ends_with|compare)\b| [!=]= "[^"])|)re"
+    R"re((StrContains|StartsWith|EndsWith|StrReplaceAll)\([^,]*(message|why|cause|obstacle|advice))re");
+
 const Ban kBans[] = {
     {"server/core/", kImpure, "the arguments of Step and Tick, and the outbox"},
     {"ring/", kImpure, "arguments"},
@@ -256,6 +261,11 @@ const Ban kBans[] = {
      "SteadyNow and a timeout, or the cluster's time",
      {"tests/", "client/backup/s3/http.cc", "client/cli/backup/", "server/console/console.cc",
       "server/security/certificate_watch.cc"}},
+    // The last two exceptions read errors that gRPC and RocksDB report only as text.
+    {"",
+     kMessageSearch,
+     "a Reason or a kind",
+     {"tests/", "proto/older_nodes.h", "client/base/credentials.cc", "storage/rocks/rocks_open.cc"}},
     // Before RocksDB 10.9 they can wait for ever beside an iterator that ends.
     {"", std::regex("\\b(GetSortedWalFiles|GetLiveFilesStorageInfo|CreateCheckpoint)\\b"),
      "a listing of the directory, as storage/rocks/rocks_logs.cc does"},
@@ -539,6 +549,10 @@ TEST_F(TidyTest, ChecksFindWhatTheyAreFor) {
   EXPECT_THAT(CheckBans({"tests/a_test.cc", "  std::this_thread::sleep_for(1s);\n"}),
               ElementsAre("tests/a_test.cc:1: no file may say sleep_for; use a deadline"));
   EXPECT_THAT(CheckBans({"server/lane/a.cc", "due = absl::Now() + kIdle;\n"}), testing::SizeIs(1));
+  for (const char* const search :
+       {"status.message().find(kPhrase)", "status.error_message().starts_with(kPhrase)",
+        "absl::StrContains(cause, kPhrase)", "obstacle.find(kPhrase)", "blocker.why() == \"it is down\""})
+    EXPECT_THAT(CheckBans({"client/a.cc", search}), testing::SizeIs(1)) << search;
   EXPECT_THAT(CheckLocks({"server/a.h", "std::mutex mutex_;\n"}), testing::SizeIs(1));
   EXPECT_THAT(CheckFirstLine({"ring/a.h", "#pragma once\n"}),
               ElementsAre("ring/a.h:1: the first line must be a comment that says the file's one job"));

@@ -6,6 +6,7 @@
 
 #include "client/admin/admin_stubs.h"
 #include "client/admin/cluster_ring.h"
+#include "client/admin/unreached.h"
 #include "client/admin/wire_status.h"
 #include "client/base/callbacks.h"
 #include "client/base/credentials.h"
@@ -167,7 +168,7 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
     const absl::Status why = NotReached(endpoint, for_node, status);
     if (absl::IsDeadlineExceeded(why) || !absl::IsDeadlineExceeded(failure)) failure = why;
   }
-  return failure;
+  return AsUnreached(failure);
 }
 
 absl::StatusOr<WireStatus> WireStatus::Fetch(AdminClient& admin) {

@@ -6,6 +6,7 @@
 #include <grpcpp/grpcpp.h>
 #include <memory>
 
+#include "client/transport/node_error.h"
 #include "gyre/admin.h"
 #include "proto/admin.grpc.pb.h"
 #include "proto/kv.grpc.pb.h"
@@ -46,7 +47,7 @@ struct AdminClient::Stubs {
       return absl::UnknownError("the connection to the node broke before it answered (" +
                                 status.error_message() + "); what was asked may have been done");
     }
-    return StatusOf(status);
+    return ErrorOfUnaryCall(status, context);
   }
 };
 

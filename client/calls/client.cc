@@ -172,9 +172,7 @@ Client::Callback<GetResult> SheddingOldContexts(std::shared_ptr<Connection> conn
   request.contexts.erase(request.contexts.begin() + static_cast<ptrdiff_t>(first_remembered));
   return [connection = std::move(connection), request = std::move(request), first_remembered,
           settings = std::move(settings), done = std::move(done)](absl::StatusOr<GetResult> result) {
-    if (!absl::IsInvalidArgument(result.status()) ||
-        result.status().message().find("another key or keyspace") == std::string::npos)
-      return done(std::move(result));
+    if (ReasonOf(result.status()) != Reason::kForeignContext) return done(std::move(result));
     StartCall<GetResult>(connection, request, settings,
                          SheddingOldContexts(connection, request, first_remembered, settings, done));
   };

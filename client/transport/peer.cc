@@ -5,7 +5,9 @@
 #include <cassert>
 #include <utility>
 
+#include "client/transport/node_error.h"
 #include "client/transport/wire.h"
+#include "gyre/client.h"
 #include "proto/channel.h"
 #include "ring/features.h"
 
@@ -325,29 +327,20 @@ void Peer::AskChanges(const ChangesRequest& request, std::function<void(absl::St
 }
 
 absl::Status Peer::FailureOfQuestion(const grpc::Status& status, const grpc::ClientContext& context) {
+  absl::Status error = ErrorOfUnaryCall(status, context);
   switch (status.error_code()) {
     case grpc::StatusCode::UNIMPLEMENTED:
       return absl::FailedPreconditionError(
           WhyHeldBack(feature::kWatching, "node " + address_, "an older one"));
-    case grpc::StatusCode::INVALID_ARGUMENT: {
-      const auto& trailers = context.GetServerTrailingMetadata();
-      const auto reason = trailers.find("gyre-reason");
-      const bool is_unknown =
-          reason != trailers.end() && reason->second == v1::Reason_Name(v1::REASON_NO_SUCH_KEYSPACE);
-      return WithReason(absl::InvalidArgumentError(status.error_message()),
-                        is_unknown ? Reason::kNoSuchKeyspace : Reason::kUntold);
-    }
+    case grpc::StatusCode::INVALID_ARGUMENT:
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
-      return absl::ResourceExhaustedError(status.error_message());
+      return error;
     case grpc::StatusCode::UNAVAILABLE:
-      // A node of 0.4 answers so to a poll that it should relay.
-      if (status.error_message().starts_with("this is node "))
+      if (ReasonOf(error) == Reason::kRelayFailed || older_nodes::RelayFailed(status.error_message()))
+        return WithReason(error, Reason::kRelayFailed);
+      if (older_nodes::CannotRelay(status.error_message()))
         return absl::UnavailableError(
             WhyHeldBack(feature::kRelayedWatch, "node " + address_, "an older one"));
-      // These are the words of a node that relays, so it was reached.
-      if (status.error_message().starts_with("node ") ||
-          status.error_message().starts_with(feature::kRelayedWatch.needs))
-        return absl::UnavailableError(status.error_message());
       [[fallthrough]];
     default:
       return WhyNotReached(status);

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "client/transport/node_error.h"
+
 namespace gyre {
 inline namespace sdk_v1 {
 namespace {
@@ -244,9 +246,7 @@ AttemptResult FromWire(v1::SessionReply& wire) {
   if (wire.code() == 0) return {.reply = ReplyOf(wire), .slow_request = wire.slow_request()};
   const int code =
       wire.code() <= kCodeMax ? static_cast<int>(wire.code()) : static_cast<int>(absl::StatusCode::kUnknown);
-  absl::Status status(static_cast<absl::StatusCode>(code), wire.message());
-  if (v1::Reason_IsValid(wire.reason()))
-    status = WithReason(std::move(status), static_cast<Reason>(wire.reason()));
+  absl::Status status = WithWireReason({static_cast<absl::StatusCode>(code), wire.message()}, wire.reason());
   if (wire.has_acknowledgements()) {
     status = WithAcknowledgements(std::move(status),
                                   {wire.acknowledgements().got(), wire.acknowledgements().needed()});

@@ -1,9 +1,9 @@
 // What goes wrong slowly: anti-entropy, the collection of tombstones, backups and partitions.
-#include <absl/strings/match.h>
 #include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <map>
 
+#include "proto/older_nodes.h"
 #include "server/console/checkup.h"
 
 namespace gyre::health {
@@ -38,8 +38,11 @@ void CheckTombstones(Checkup& checkup) {
   std::string cause;
   for (const auto& [why, ids] : by_reason)
     absl::StrAppend(&cause, cause.empty() ? "" : " ", "Held back by ", Some(ids), ": ", why, ".");
-  // These reasons are never routine, and nodes report them only in words.
-  const bool unusual = absl::StrContains(cause, "clock") || absl::StrContains(cause, "aborted");
+  const bool unusual = std::ranges::any_of(cut.blocked_by(), [](const v1::CutBlocker& blocker) {
+    const v1::CutBlocker::Kind kind = older_nodes::KindOf(blocker);
+    return kind == v1::CutBlocker::CLOCK_BEHIND || kind == v1::CutBlocker::CUT_IN_FUTURE ||
+           kind == v1::CutBlocker::JOIN_ABORTED;
+  });
   // A rebalance, a refill or a node that is down holds the cut back by design, and has its own finding.
   const bool explained =
       checkup.rebalancing() ||

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "proto/older_nodes.h"
 #include "server/console/checkup.h"
 
 namespace gyre::health {
@@ -12,7 +13,7 @@ namespace {
 
 Health NotFormed(const Checkup& checkup) {
   const std::string& obstacle = checkup.survey.status.formation_obstacle();
-  const bool lacks_zones = obstacle.find("Set node.zone") != obstacle.npos;
+  const bool lacks_zones = older_nodes::FormationNeedsZones(checkup.survey.status);
   return {
       "unavailable",
       "Unavailable: the cluster has not formed yet.",

@@ -42,13 +42,13 @@ class StoreDamage {
     const absl::MutexLock lock(&mutex_);
     return first_;
   }
-  // Why the store is not rebuilt now, as a clause; empty: nothing is in the way.
-  void SetObstacle(std::string obstacle) {
+  // Why the store is not rebuilt now; empty: nothing is in the way.
+  void SetObstacle(RebuildObstacle obstacle) {
     const absl::MutexLock lock(&mutex_);
-    if (EndsConsent(obstacle)) accepted_ = false;
+    if (obstacle.ends_consent()) accepted_ = false;
     obstacle_ = std::move(obstacle);
   }
-  std::string obstacle() const {
+  RebuildObstacle obstacle() const {
     const absl::MutexLock lock(&mutex_);
     return obstacle_;
   }
@@ -56,11 +56,11 @@ class StoreDamage {
   // unless the rebuild waits for just that.
   absl::Status Accept() {
     const absl::MutexLock lock(&mutex_);
-    accepted_ = accepted_ || AsksForConsent(obstacle_);
+    accepted_ = accepted_ || obstacle_.awaits_consent;
     if (accepted_) return absl::OkStatus();
     return absl::FailedPreconditionError(
         "nothing was changed, because " +
-        (obstacle_.empty() ? "no rebuild of this node waits for an operator" : obstacle_) +
+        (obstacle_.empty() ? "no rebuild of this node waits for an operator" : obstacle_.why) +
         ". Repeat this when gyre cluster status advises it");
   }
   // The same for a node that does not start, and so cannot ask.
@@ -121,7 +121,7 @@ class StoreDamage {
     const absl::MutexLock lock(&mutex_);
     first_ = absl::OkStatus();
     survey_ = {};
-    obstacle_.clear();
+    obstacle_ = {};
     accepted_ = false;
     rebuild_barred_ = false;
     wrong_sums_ = false;
@@ -137,7 +137,7 @@ class StoreDamage {
   mutable absl::Mutex mutex_;
   absl::Status first_ ABSL_GUARDED_BY(mutex_);
   SstSurvey survey_ ABSL_GUARDED_BY(mutex_);
-  std::string obstacle_ ABSL_GUARDED_BY(mutex_);
+  RebuildObstacle obstacle_ ABSL_GUARDED_BY(mutex_);
   bool accepted_ ABSL_GUARDED_BY(mutex_) = false;
   bool lost_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t outlived_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -59,6 +59,7 @@ class ClusterState {
     std::vector<NodeId> awaited;
     bool taking_over = false;
     std::string formation_obstacle = {};  // empty once the cluster has formed
+    bool formation_needs_zones = false;
     bool stop_claimed = false;
     uint64_t stop_claims_expired = 0;
   };

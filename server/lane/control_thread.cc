@@ -94,6 +94,7 @@ void ControlThread::Loop() {
                         .awaited = membership_->awaited(),
                         .taking_over = membership_->taking_over(),
                         .formation_obstacle = membership_->view() ? "" : membership_->obstacle(),
+                        .formation_needs_zones = membership_->formation_needs_zones(),
                         .stop_claimed = !membership_->stop_claim().holder().empty(),
                         .stop_claims_expired = membership_->stop_claim().expired()});
     state_.SetHeard(HeardOf(*membership_));

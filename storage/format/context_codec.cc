@@ -5,6 +5,7 @@
 #include <cassert>
 
 #include "storage/format/bytes.h"
+#include "storage/format/failure_reason.h"
 #include "storage/format/row_key.h"
 #include "storage/format/xxh3.h"
 
@@ -76,9 +77,11 @@ absl::StatusOr<CausalContext> DecodeContext(std::string_view bytes, uint32_t key
   if (flags == kHasOwn) context.own = ReadOwn(in);
   if (!in.AtEnd()) return Garbled();
   if (binding != Binding(keyspace, key)) {
-    return absl::InvalidArgumentError(
-        "The causal context was made for another key or keyspace; pass the one that was returned for this "
-        "key.");
+    // Released SDKs search this message for frozen::kForeignContext (ring/frozen_phrases.h).
+    return WithFailureReason(absl::InvalidArgumentError("The causal context was made for another key or "
+                                                        "keyspace; pass the one that was returned for this "
+                                                        "key."),
+                             FailureReason::kForeignContext);
   }
   return context;
 }

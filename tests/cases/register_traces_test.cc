@@ -1,5 +1,5 @@
 // The rules of linearizable keys, each by the trace that breaks without it.
-#include "server/core/coordinator/reason.h"
+#include "storage/format/failure_reason.h"
 #include "tests/cases/registers.h"
 
 namespace gyre::cases {

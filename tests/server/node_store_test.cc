@@ -253,16 +253,16 @@ TEST_F(NodeStoreTest, WhatNobodyElseHasIsNotGivenUp) {
   EXPECT_FALSE(Exists("store.damaged"));
 }
 
-constexpr char kAsksForConsent[] = "keyspace 'default' has no second replica to fill from";
+RebuildObstacle LackOfConsent() { return {.why = "there is no other replica", .awaits_consent = true}; }
 
 TEST_F(NodeStoreTest, ConsentCountsOnlyWhileNothingElseIsInTheWay) {
   EXPECT_TRUE(absl::IsFailedPrecondition(damage_.Accept()));
-  damage_.SetObstacle(kAsksForConsent);
+  damage_.SetObstacle(LackOfConsent());
   EXPECT_FALSE(damage_.accepted());
   EXPECT_TRUE(damage_.Accept().ok());
-  for (const char* const obstacle : {kAsksForConsent, ""}) damage_.SetObstacle(obstacle);
+  for (const RebuildObstacle& obstacle : {LackOfConsent(), RebuildObstacle()}) damage_.SetObstacle(obstacle);
   EXPECT_TRUE(damage_.Accept().ok()) << "a retry";
-  damage_.SetObstacle("a member is down");
+  damage_.SetObstacle({"a member is down"});
   EXPECT_THAT(std::string(damage_.Accept().message()), HasSubstr("because a member is down"));
   EXPECT_FALSE(damage_.accepted());
 }
@@ -270,7 +270,7 @@ TEST_F(NodeStoreTest, ConsentCountsOnlyWhileNothingElseIsInTheWay) {
 TEST_F(NodeStoreTest, ConsentCoversOneRebuild) {
   Fill(/*n=*/1);
   damage_.Met(kDamage);
-  damage_.SetObstacle(kAsksForConsent);
+  damage_.SetObstacle(LackOfConsent());
   ASSERT_TRUE(damage_.Accept().ok());
   EXPECT_EQ(*Open()->engine->Get(Table::kMeta, kMetaFilling), kDamageAccepted);
   const uint64_t stores = identity_->stores();

@@ -178,7 +178,7 @@ TEST_F(Scrubs, AWrongSumIsCorrectedOnlyWhenTheRebuildHasToWait) {
   };
   EXPECT_EQ(Verify().value().differences, 1u);
   EXPECT_FALSE(corrected());
-  damage_.SetObstacle("a member is down");
+  damage_.SetObstacle({"a member is down"});
   EXPECT_TRUE(Soon(corrected));
 }
 
@@ -187,7 +187,7 @@ TEST_F(Scrubs, HealedRowsBringOneScrubAnHour) {
   Restart([&] { damage_.Healed(1); });
   damage_.Healed(1);
   ASSERT_TRUE(Completes()) << "further rows do not begin it anew";
-  damage_.SetObstacle("a member is down");
+  damage_.SetObstacle({"a member is down"});
   LoseRow(4000);
   now_ms_ += 3'600'000;
   EXPECT_TRUE(FindsDamage());

@@ -1,7 +1,6 @@
 // Renames each object, and seals it whole.
 #include "client/backup/encryption/encrypted_store.h"
 
-#include <absl/strings/match.h>
 #include <algorithm>
 
 #include "client/backup/encryption/sealed.h"
@@ -12,7 +11,14 @@ namespace {
 
 constexpr uint64_t kSealedObjectBytesMax =
     (uint64_t{1} << 30) + kSealedHeaderBytes + SecretKey::kBoxOverheadBytes;
-constexpr char kBrokenSeal[] = " is damaged: it was changed, cut, or swapped with another file";
+constexpr char kBrokenSealPayload[] = "gyre/broken-seal";
+
+absl::Status BrokenSealError(const std::string& path) {
+  absl::Status error =
+      absl::DataLossError(path + " is damaged: it was changed, cut, or swapped with another file");
+  error.SetPayload(kBrokenSealPayload, absl::Cord());
+  return error;
+}
 
 bool PassesUnsealed(const std::string& name) { return name.starts_with(kPacks) || name.starts_with(kLeases); }
 
@@ -24,7 +30,7 @@ absl::StatusOr<std::string> EncryptedStore::Read(const std::string& name, uint64
   const absl::StatusOr<std::string> sealed = store_->Read(EncryptedName(name), 0, kSealedObjectBytesMax);
   if (!sealed.ok()) return sealed.status();
   std::optional<std::string> content = OpenObject(unlocked_.key, name, *sealed);
-  if (!content) return absl::DataLossError(location() + "/" + EncryptedName(name) + kBrokenSeal);
+  if (!content) return BrokenSealError(location() + "/" + EncryptedName(name));
   content->erase(0, offset);
   content->resize(std::min<uint64_t>(content->size(), bytes_max));
   return *std::move(content);
@@ -70,9 +76,7 @@ std::vector<std::string> EncryptedStore::warnings() const {
   return all;
 }
 
-bool IsBrokenSeal(const absl::Status& status) {
-  return absl::IsDataLoss(status) && absl::EndsWith(status.message(), kBrokenSeal);
-}
+bool IsBrokenSeal(const absl::Status& status) { return status.GetPayload(kBrokenSealPayload).has_value(); }
 
 std::unique_ptr<ObjectStore> EncryptedLike(const ObjectStore& repository,
                                            std::unique_ptr<ObjectStore> store) {

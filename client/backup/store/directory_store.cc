@@ -47,11 +47,10 @@ absl::Status Failed(const std::string& what, const std::string& path, int error 
   const std::string cannot = "cannot " + what + " " + path + ": " + std::strerror(error);
   if (error == ELOOP || error == ENOTDIR) {
     return absl::FailedPreconditionError(
-        path +
-        " is a symbolic link, or one of its parents is a link or a file. Links in a backup are not followed");
+        path + " is a symbolic link, or one of its parents is a link or a file. Links are not followed");
   }
   if (error == ENOSPC || error == EDQUOT)
-    return absl::ResourceExhaustedError(cannot + "; free some space, as with gyre backups prune");
+    return absl::ResourceExhaustedError(cannot + "; free some space (for backups, with gyre backups prune)");
   if (error == EACCES || error == EPERM || error == EROFS) return absl::PermissionDeniedError(cannot);
   if (error == ENOENT) return absl::NotFoundError(cannot);
   if (error == EIO && what == "read") return absl::DataLossError(cannot);

@@ -62,11 +62,12 @@ void AddRowsOf(const backup::Generation& generation, bool each_keyspace, bool te
                   count(generation.keys()), size(generation.bytes), size(generation.added_bytes),
                   generation.held ? "yes" : "no"});
   std::vector<std::string> names;
+  ptrdiff_t partial = 0;  // these are listed first
   for (const backup::SavedKeyspace& keyspace : generation.keyspaces) {
-    names.push_back(keyspace.name + (keyspace.whole ? "" : " (in part)"));
-    if (each_keyspace) rows.push_back({"", "", count(keyspace.keys), "", "", "", names.back()});
+    const std::string name = keyspace.name + (keyspace.whole ? "" : " (in part)");
+    names.insert(keyspace.whole ? names.end() : names.begin() + partial++, name);
+    if (each_keyspace) rows.push_back({"", "", count(keyspace.keys), "", "", "", name});
   }
-  std::ranges::stable_partition(names, [](const std::string& name) { return name.ends_with(" (in part)"); });
   if (names.size() > kNamesShown + 1) {
     names[kNamesShown] = absl::StrCat("and ", names.size() - kNamesShown, " more");
     names.resize(kNamesShown + 1);

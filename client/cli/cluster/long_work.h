@@ -3,8 +3,8 @@
 #pragma once
 
 #include <absl/status/status.h>
-#include <absl/strings/match.h>
 
+#include "client/admin/unreached.h"
 #include "client/cli/base/session.h"
 
 namespace gyre::cli {
@@ -17,9 +17,8 @@ inline AdminClient AdminForLongWork(const Session& session, const NodeStatus& no
 // The error of such a call, with the node's id and, after a timeout, with what to do.
 inline absl::Status LongWorkFailed(const NodeStatus& node, const absl::Status& status) {
   std::string message = "node " + node.id + ": " + std::string(status.message());
-  // The SDK names the address of a node that does not answer at all. A longer timeout would not help then.
-  if (absl::IsDeadlineExceeded(status) && !absl::StrContains(status.message(), node.address))
-    message += " (give a longer --timeout)";
+  // A longer timeout would not help if the node does not answer at all.
+  if (absl::IsDeadlineExceeded(status) && !IsUnreached(status)) message += " (give a longer --timeout)";
   return {status.code(), message};
 }
 

@@ -160,16 +160,6 @@ absl::Status NameByIds(const Session& session, ClusterChanges& changes) {
   return absl::OkStatus();
 }
 
-// A keyspace may have had too many copies in a region all along, so the flags need not even name that region.
-absl::Status WithCopiesFlag(const absl::Status& refusal) {
-  const std::string text(refusal.message());
-  if (!text.starts_with("keyspace '") || text.find("; add nodes there first, or choose ") == text.npos)
-    return refusal;
-  const size_t name = text.find('\'') + 1;
-  return {refusal.code(), text + " by appending --copies " + text.substr(name, text.find('\'', name) - name) +
-                              ":" + text.substr(text.rfind(' ') + 1) + " to this command"};
-}
-
 void MakePlan(Session& session, const PlanFlags& flags) {
   ClusterChanges changes = ChangesOf(flags);
   if (const absl::Status named = NameByIds(session, changes); !named.ok()) {
@@ -178,7 +168,7 @@ void MakePlan(Session& session, const PlanFlags& flags) {
   // In the order that programs give them which sort the members of objects.
   std::ranges::sort(changes.replace, {}, &ClusterChanges::Replace::old);
   const auto plan = session.Admin().Plan(changes);
-  if (!plan.ok()) return session.Fail(WithCopiesFlag(plan.status()), Effect::kRead);
+  if (!plan.ok()) return session.Fail(plan.status(), Effect::kRead);
   const Json json = PlanToJson(*plan);
   if (!flags.out.empty()) {
     if (const absl::Status written = WriteWhole(flags.out, json.dump(2) + "\n"); !written.ok())

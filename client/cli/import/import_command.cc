@@ -75,8 +75,7 @@ class Importing {
                        flags_.form.key, flags_.form.value, absl::StrJoin(flags_.form.base64, ",")},
                       " ");
     // An import of JSON by 0.2 can go on. In tables that version counted rows differently.
-    if (!form.key_template.empty() || form.skip_lines > 0 || !flags_.ttl.empty() ||
-        !rows_.what().starts_with("JSON"))
+    if (!form.key_template.empty() || form.skip_lines > 0 || !flags_.ttl.empty() || !rows_.is_json())
       absl::StrAppend(&how, " ", form.key_template, " ", rows_.what(), form.no_quotes, " ", form.skip_lines,
                       " ", flags_.ttl);
     place_ = ImportPlace::Of(flags_.path, how);

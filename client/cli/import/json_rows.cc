@@ -151,6 +151,7 @@ class LineRows final : public Rows {
   }
 
   std::string what() const override { return "JSON lines"; }
+  bool is_json() const override { return true; }
 
  private:
   absl::StatusOr<std::string> NextLine() {
@@ -198,6 +199,7 @@ class Objects final : public Rows {
   }
 
   std::string what() const override { return "JSON objects"; }
+  bool is_json() const override { return true; }
 
  private:
   absl::StatusOr<bool> Object(Row& row) {

@@ -69,6 +69,7 @@ class Rows {
   virtual absl::StatusOr<bool> Next(Row& row) = 0;
   // What the file was taken for, in a few words.
   virtual std::string what() const = 0;
+  virtual bool is_json() const { return false; }
   // Lines so far that were taken for no rows of their own. People are told, because that may be a mistake.
   struct Skipped {
     uint64_t title_lines = 0;

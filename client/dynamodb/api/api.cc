@@ -155,6 +155,7 @@ WireError WireErrorOf(Error::Kind kind) {
       return {"com.amazon.coral.availability#", "ThrottlingException"};
     case Error::Kind::kUnavailable:
     case Error::Kind::kNoKeyspace:
+    case Error::Kind::kTooFewMembers:
       return {kService, "ServiceUnavailable", 503};
     case Error::Kind::kInternal:
       break;

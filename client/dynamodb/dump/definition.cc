@@ -3,6 +3,7 @@
 
 #include "client/dynamodb/dump/record.h"
 #include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/fields.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -57,7 +58,7 @@ std::vector<std::string> NotesOn(Fields& table) {
 }  // namespace
 
 TableDefinition ParseTableDefinition(std::string_view text) {
-  const json::value parsed = ParseDumpJson(text);
+  const json::value parsed = ParseJson(text);
   const json::value* described = &parsed;
   for (const char* const envelope : {"Table", "TableDescription"}) {
     if (AsMap(parsed, "the output of describe-table").contains(envelope)) described = &parsed.at(envelope);

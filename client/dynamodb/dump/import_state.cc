@@ -7,6 +7,7 @@
 
 #include "client/dynamodb/dump/record.h"
 #include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/fields.h"
 
 namespace gyre::dynamodb {
 namespace {
@@ -75,7 +76,7 @@ std::string EncodeImportState(const ImportState& state) {
 }
 
 ImportState DecodeImportState(std::string_view text) {
-  const json::value parsed = ParseDumpJson(text);
+  const json::value parsed = ParseJson(text);
   Fields stored(parsed, "the table's checkpoint");
   const auto number = [&](const char* name) {
     stored.Need(name);

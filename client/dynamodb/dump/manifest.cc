@@ -8,6 +8,7 @@
 
 #include "client/dynamodb/dump/record.h"
 #include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/fields.h"
 #include "client/dynamodb/item/value_json.h"
 #include "storage/format/sha256.h"
 
@@ -40,7 +41,7 @@ json::value TextOrNull(std::string_view text) {
 }  // namespace
 
 ExportSummary ParseExportSummary(std::string_view text) {
-  const json::value parsed = ParseDumpJson(text);
+  const json::value parsed = ParseJson(text);
   Fields manifest(parsed, "the manifest");
   if (manifest.NeedText("outputFormat") == "ION")
     throw Invalid(
@@ -64,7 +65,7 @@ ExportSummary ParseExportSummary(std::string_view text) {
 }
 
 ListedFile ParseListedFile(std::string_view line) {
-  const json::value parsed = ParseDumpJson(line);
+  const json::value parsed = ParseJson(line);
   Fields listed(parsed, "each line");
   const std::string_view key = listed.NeedText("dataFileS3Key");
   const std::string_view name = key.substr(key.rfind('/') + 1);

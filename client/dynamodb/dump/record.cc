@@ -1,9 +1,8 @@
 // Takes items out of their envelopes.
 #include "client/dynamodb/dump/record.h"
 
-#include <absl/strings/str_replace.h>
-
 #include "client/dynamodb/item/error.h"
+#include "client/dynamodb/item/fields.h"
 #include "client/dynamodb/item/keys.h"
 #include "client/dynamodb/item/value_json.h"
 
@@ -25,16 +24,8 @@ void CheckFormOfItem(const json::object& members) {
 
 }  // namespace
 
-json::value ParseDumpJson(std::string_view text) {
-  try {
-    return ParseJson(text);
-  } catch (const Error& error) {
-    throw Invalid(absl::StrReplaceAll(error.message(), {{"the body", "this"}, {"the request", "this"}}));
-  }
-}
-
 DumpRecord ParseDumpRecord(std::string_view text, bool incremental) {
-  const json::value parsed = ParseDumpJson(text);
+  const json::value parsed = ParseJson(text);
   DumpRecord record;
   if (incremental) {
     Fields change(parsed, "a change");

@@ -19,8 +19,6 @@ struct DumpRecord {
 
 // All of these throw Error.
 
-// As ParseJson, with messages that speak of no request.
-json::value ParseDumpJson(std::string_view text);
 // From {"Item": ITEM} or a bare ITEM; if `incremental`, from {"Keys": …, "NewImage": …, "OldImage": …}.
 DumpRecord ParseDumpRecord(std::string_view text, bool incremental);
 std::string RowKeyOfRecord(const KeySchema& schema, const DumpRecord& record);

@@ -36,11 +36,12 @@ class Error : public std::exception {
     kBadSignature,
     kUnknownKey,
     kAccessDenied,
-    kThrottled,    // nothing was changed, and the client's SDK tries again
-    kConflict,     // the same, because others kept the item busy
-    kUnavailable,  // the same, for want of a majority
-    kNoKeyspace,   // the same; the description of the table may be out of date
-    kInternal,     // a write may have happened
+    kThrottled,      // nothing was changed, and the client's SDK tries again
+    kConflict,       // the same, because others kept the item busy
+    kUnavailable,    // the same, for want of a majority
+    kNoKeyspace,     // the same; the description of the table may be out of date
+    kTooFewMembers,  // the same; a new keyspace would have more replicas than the cluster has members
+    kInternal,       // a write may have happened
   };
 
   // `details_json`: the item that a condition did not hold for, if the client has asked for it.

@@ -20,7 +20,7 @@ class BoundedMemory final : public boost::container::pmr::memory_resource {
   void* do_allocate(size_t bytes, size_t alignment) override {
     taken_ += bytes;
     if (taken_ > kBytesMax)
-      throw Invalid("the request has too many JSON values; send fewer or smaller items at a time");
+      throw Invalid("the input has too many JSON values; send fewer or smaller items at a time");
     return memory_.allocate(bytes, alignment);
   }
   void do_deallocate(void*, size_t, size_t) override {}
@@ -49,10 +49,10 @@ json::value ParseJson(std::string_view text) {
   boost::system::error_code error;
   const size_t read = parser.write(text.data(), text.size(), error);
   if (error == json::error::too_deep)
-    throw Invalid("the request is nested too deeply; an item may have 32 levels");
+    throw Invalid("the input is nested too deeply; an item may have 32 levels");
   if (error)
     throw Error(Error::Kind::kSerialization,
-                Join("the body is not valid JSON in UTF-8: ", error.message(), " at ", read));
+                Join("the input is not valid JSON in UTF-8: ", error.message(), " at ", read));
   return parser.release();
 }
 

@@ -21,6 +21,11 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
     case Reason::kTooLate:
       return {kThrottled,
               "The write took too long to reach the cluster; nothing was changed. Send it again."};
+    case Reason::kTooFewMembers:
+      return {kTooFewMembers, "The cluster cannot serve this request now; nothing was changed." + said};
+    case Reason::kForeignContext:
+    case Reason::kNeedsZones:
+    case Reason::kRelayFailed:
     case Reason::kUntold:
       break;
   }

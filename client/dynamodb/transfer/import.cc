@@ -2,7 +2,6 @@
 #include "client/dynamodb/transfer/import.h"
 
 #include <absl/strings/escaping.h>
-#include <absl/strings/str_replace.h>
 #include <algorithm>
 #include <deque>
 #include <future>
@@ -236,7 +235,7 @@ class Importer {
       Adopt(CreateDefinedTable(tables_, name_, defined_->definition, options_.replicas));
     } catch (const Error& error) {
       throw Invalid("cannot create the table ", Quoted(name_), " with --replicas ", tables_.cluster.replicas,
-                    ": ", absl::StrReplaceAll(error.message(), {{"give it a lower n", "lower --replicas"}}));
+                    ": ", error.message());
     }
     Say(stdout, name_ + ": created");
     if (tables_.cluster.replicas < 3)

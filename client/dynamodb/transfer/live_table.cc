@@ -23,14 +23,14 @@ bool MayPass(const Error& error) {
   using enum Error::Kind;
   const Error::Kind kind = error.kind();
   return kind == kThrottled || kind == kConflict || kind == kUnavailable || kind == kNoKeyspace ||
-         kind == kInternal;
+         kind == kTooFewMembers || kind == kInternal;
 }
 
 // A table with more replicas than the cluster has members would stay CREATING, and block its name for a
 // corrected command. This deletes such a table, which cannot have items yet, and throws the reason.
 void UndoIfTooFewMembers(Tables tables, const Table& created) {
   const Failure failure = Caught([&] { DoKeyspaceWork(tables.cluster, tables.catalog, created); });
-  if (!failure || failure->message().find("needs a member for each") == std::string::npos) return;
+  if (!failure || failure->kind() != Error::Kind::kTooFewMembers) return;
   const std::optional<Table> marked = tables.catalog.Change(created.name, [&](std::optional<Table>& table) {
     if (table && table->id == created.id && table->state == State::kCreating) table->state = State::kDeleting;
   });

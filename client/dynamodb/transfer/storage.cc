@@ -1,7 +1,6 @@
 // Reads objects block by block, and sums them on the way.
 #include "client/dynamodb/transfer/storage.h"
 
-#include <absl/strings/str_replace.h>
 #include <algorithm>
 #include <filesystem>
 #include <openssl/evp.h>
@@ -82,12 +81,8 @@ class SummedBlocks final : public ByteSource {
 
 }  // namespace
 
-// The stores word their advice for backups.
 void CheckStorage(const absl::Status& status) {
-  if (status.ok()) return;
-  throw Invalid(absl::StrReplaceAll(status.message(), {{", as with gyre backups prune", ""},
-                                                       {", or remove old backups", ""},
-                                                       {"Links in a backup", "Links in an export"}}));
+  if (!status.ok()) throw Invalid(std::string(status.message()));
 }
 
 bool IsBucketUrl(const std::string& location) {

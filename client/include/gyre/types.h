@@ -199,12 +199,16 @@ struct KeyspaceRules {
   uint32_t partition_bytes = 0;       ///< the length of a partition's name; 0: not fixed
 };
 
-/// Why a call failed, where a program needs to know more than the code.
+/// Why a call failed, where a program needs to know more than the code. Later releases may add reasons.
 enum class Reason : uint8_t {
   kUntold,          ///< no reason was given; nodes of 0.2 never give one
   kNoSuchKeyspace,  ///< with INVALID_ARGUMENT
   kPartitionFull,   ///< with RESOURCE_EXHAUSTED
   kTooLate,         ///< with ABORTED: `not_after_ms` has passed
+  kForeignContext,  ///< with INVALID_ARGUMENT: a context belongs to another key or keyspace
+  kTooFewMembers,   ///< with FAILED_PRECONDITION: a linearizable keyspace's N exceeds the number of members
+  kNeedsZones,      ///< with FAILED_PRECONDITION: the plan needs zones that separate the machines
+  kRelayFailed,     ///< with UNAVAILABLE: a node was reached, but could not relay a watch's poll
 };
 
 /// For a call that reached too few replicas: how many answered, and how many were needed.

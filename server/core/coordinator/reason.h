@@ -1,27 +1,4 @@
-// Why a call failed, where programs need to know more than the code. It is kept with the status, as acks.h
-// keeps its counts.
+// The reasons that a coordinator attaches to its errors.
 #pragma once
 
-#include <absl/status/status.h>
-#include <cstdint>
-#include <string>
-
-namespace gyre {
-
-// The numbers are those of proto/kv.proto.
-enum class FailureReason : uint8_t { kUntold, kNoSuchKeyspace, kPartitionFull, kTooLate };
-
-inline constexpr char kFailureReasonPayload[] = "gyre/failure-reason";
-
-inline absl::Status WithFailureReason(absl::Status status, FailureReason reason) {
-  if (reason != FailureReason::kUntold)
-    status.SetPayload(kFailureReasonPayload, absl::Cord(std::string(1, static_cast<char>(reason))));
-  return status;
-}
-
-inline FailureReason FailureReasonOf(const absl::Status& status) {
-  const absl::optional<absl::Cord> payload = status.GetPayload(kFailureReasonPayload);
-  return payload ? static_cast<FailureReason>((*payload)[0]) : FailureReason::kUntold;
-}
-
-}  // namespace gyre
+#include "storage/format/failure_reason.h"

@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "storage/format/failure_reason.h"
+
 namespace gyre {
 namespace {
 
@@ -152,16 +154,20 @@ absl::Status CheckMachines(const View& base, const View& next, const ClusterStat
   const std::optional<Colocation> found = FindColocation(next, MachineLabelsOf(statistics));
   if (!found) return absl::OkStatus();
   std::string text = "after this plan, " + found->problem;
+  FailureReason reason = FailureReason::kUntold;
   if (!found->zones.empty()) {
     const MemberChanges& changes = plan.changes;
     // With regions, a plan that changes copies cannot change zones as well.
     const bool together = !changes.add.empty() || base.layout.keyspaces == next.layout.keyspaces;
-    text += std::string(". Keep each machine within one zone, and have a zone for each replica: ") +
-            (together ? "plan again with " : "first apply a plan with ") +
-            found->ZoneOptions(kZoneOptionsBytes);
+    if (together) reason = FailureReason::kNeedsZones;
+    // Release 0.5 searches this text for frozen::kPlanWithZones (ring/frozen_phrases.h).
+    text +=
+        std::string(". Keep each machine within one zone, and have a zone for each replica ") +
+        "(gyre cluster plan sets zones): " + (together ? "plan again with " : "first apply a plan with ") +
+        found->ZoneOptions(kZoneOptionsBytes);
   }
   if (found->declared && !IsRepair(base, plan.changes, statistics))
-    return absl::FailedPreconditionError("nothing was changed, because " + text);
+    return WithFailureReason(absl::FailedPreconditionError("nothing was changed, because " + text), reason);
   plan.warnings.push_back(std::move(text));
   return absl::OkStatus();
 }

@@ -2,6 +2,7 @@
 #include "server/core/layout/layout.h"
 
 #include <absl/status/status.h>
+#include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <cassert>
 #include <functional>
@@ -9,9 +10,11 @@
 #include <utility>
 
 #include "ring/balance/balanced.h"
+#include "ring/frozen_phrases.h"
 #include "server/core/layout/layout_codec.h"
 #include "server/core/layout/regions.h"
 #include "storage/format/bytes.h"
+#include "storage/format/failure_reason.h"
 
 namespace gyre {
 namespace {
@@ -183,10 +186,11 @@ absl::Status CheckMajorities(const Layout& layout) {
     if (!keyspace.linearizable()) continue;
     if (absl::Status status = CheckCopiesFit(layout, keyspace); !status.ok()) return status;
     if (static_cast<size_t>(keyspace.n) <= layout.members.size()) continue;
-    return absl::FailedPreconditionError(
-        "the linearizable keyspace " + Quoted(keyspace.name) + " needs a member for each of its " +
-        std::to_string(keyspace.n) + " replicas, and would have " + std::to_string(layout.members.size()) +
-        "; add nodes, or give it a lower n");
+    const std::string why =
+        absl::StrCat("the linearizable keyspace ", Quoted(keyspace.name), " ", frozen::kTooFewMembers,
+                     " of its ", keyspace.n, " replicas, and would have ", layout.members.size(),
+                     "; add nodes, or choose fewer replicas");
+    return WithFailureReason(absl::FailedPreconditionError(why), FailureReason::kTooFewMembers);
   }
   return absl::OkStatus();
 }

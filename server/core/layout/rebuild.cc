@@ -7,14 +7,13 @@
 #include <vector>
 
 #include "ring/features.h"
+#include "ring/frozen_phrases.h"
 #include "ring/replication.h"
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/regions.h"
 
 namespace gyre {
 namespace {
-
-constexpr char kNoSecondReplica[] = "has no second replica to fill from";
 
 class RebuildRules {
  public:
@@ -130,7 +129,7 @@ std::string NoOtherReplica(const View& view, NodeId node) {
     size_t copies = 0;
     for (const auto& [each, members] : remaining) copies += std::min(replication.CopiesIn(each), members);
     if (copies > 1) continue;
-    return "keyspace '" + keyspace.name + "' " + kNoSecondReplica;
+    return "keyspace '" + keyspace.name + "' " + frozen::kNoSecondReplica;
   }
   return "";
 }
@@ -140,16 +139,15 @@ std::string NoOtherReplica(const Layouts& layouts, NodeId node) {
   return why.empty() && layouts.moving() ? NoOtherReplica(*layouts.other, node) : why;
 }
 
-std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
-                                     bool hands_over, bool consent) {
-  if (layouts.view == nullptr) return "this node belongs to no cluster yet";
+RebuildObstacle ClusterObstacleToRebuild(NodeId self, const Layouts& layouts,
+                                         const ClusterStatistics& statistics, bool hands_over, bool consent) {
+  if (layouts.view == nullptr) return {"this node belongs to no cluster yet"};
   std::string obstacle = RebuildRules(self, layouts, statistics).Obstacle(hands_over);
-  if (!obstacle.empty() || consent) return obstacle;
+  if (!obstacle.empty() || consent) return {std::move(obstacle)};
   const std::string alone = NoOtherReplica(layouts, self);
-  return alone.empty() ? "" : alone + "; see " + CommandToAcceptDamage(self);
+  if (alone.empty()) return {};
+  return {.why = alone + "; see " + CommandToAcceptDamage(self), .awaits_consent = true};
 }
-
-bool AsksForConsent(std::string_view obstacle) { return obstacle.find(kNoSecondReplica) != obstacle.npos; }
 
 std::string CommandToAcceptDamage(NodeId node) { return "gyre cluster accept-damage " + ToString(node); }
 

@@ -12,7 +12,6 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "server/core/base/time.h"
 #include "server/core/layout/layouts.h"
@@ -25,15 +24,20 @@ std::string NoOtherReplica(const View& view, NodeId node);
 // The same by either active layout. REQUIRES: layouts.view.
 std::string NoOtherReplica(const Layouts& layouts, NodeId node);
 
-// Why `self` must not rebuild its store now, and what ends the wait; empty: it may. A pure function.
-// `hands_over`: as in its LaneSteps. `consent`: an operator has accepted the damage.
-std::string ClusterObstacleToRebuild(NodeId self, const Layouts& layouts, const ClusterStatistics& statistics,
-                                     bool hands_over = false, bool consent = false);
+struct RebuildObstacle {
+  std::string why = {};  // a clause for people, which says what ends the wait; empty: there is no obstacle
+  bool awaits_consent = false;  // only an operator's consent is missing
 
-// Whether that obstacle is the lack of consent. Other nodes go by these words, and not by a fact of its own,
-// because a node of 0.4 says them too, and hands on by gossip only the facts that it knows.
-bool AsksForConsent(std::string_view obstacle);
-inline bool EndsConsent(std::string_view obstacle) { return !obstacle.empty() && !AsksForConsent(obstacle); }
+  bool empty() const { return why.empty(); }
+  bool ends_consent() const { return !empty() && !awaits_consent; }
+};
+
+// Why `self` must not rebuild its store now; empty: it may. A pure function.
+// `hands_over`: as in its LaneSteps. `consent`: an operator has accepted the damage.
+RebuildObstacle ClusterObstacleToRebuild(NodeId self, const Layouts& layouts,
+                                         const ClusterStatistics& statistics, bool hands_over = false,
+                                         bool consent = false);
+
 std::string CommandToAcceptDamage(NodeId node);
 
 // Two nodes may find damage at the same moment, and each would count on the other. So a node announces its

@@ -115,10 +115,10 @@ absl::Status CheckCopiesFit(const Layout& layout, const KeyspaceSpec& keyspace) 
     if (absl::Status status = CheckHasRegion(layout, region); !status.ok()) return status;
     const size_t members = MembersInRegion(layout, region).size();
     if (std::cmp_less_equal(n, members)) continue;
-    return absl::FailedPreconditionError(
-        absl::StrCat("keyspace '", keyspace.name, "' cannot have ", n, " copies in region '", region,
-                     "', which has only ", members, (members == 1 ? " member" : " members"),
-                     "; add nodes there first, or choose ", region, "=", members));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "keyspace '", keyspace.name, "' cannot have ", n, " copies in region '", region, "', which has only ",
+        members, (members == 1 ? " member" : " members"), "; add nodes there, or choose ", region, "=",
+        members, " (in a plan, append --copies ", keyspace.name, ":", region, "=", members, ")"));
   }
   return absl::OkStatus();
 }

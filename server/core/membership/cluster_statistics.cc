@@ -1,7 +1,6 @@
 // From links, heartbeats and facts to statistics.
 #include "server/core/membership/cluster_statistics.h"
 
-#include "server/core/layout/rebuild.h"
 #include "server/core/membership/base/failure_detector.h"
 
 namespace gyre {
@@ -37,7 +36,7 @@ ClusterStatistics StatisticsFrom(const Layouts& layouts, const std::map<NodeId, 
                       .abstains = facts.abstains,
                       .rebuilds_next = facts.rebuilds_next,
                       .awaited_rebuilds = facts.awaited_rebuilds,
-                      .asks_for_consent = AsksForConsent(facts.rebuild_obstacle)};
+                      .asks_for_consent = facts.rebuild_awaits_consent};
     statistics[id].stop_claimed = sight.up && !facts.stop_claimed_by.empty();
     statistics[id].machine = info.machine;
   }

@@ -97,6 +97,7 @@ class Membership {
   const FailureDetector& detector() const { return known_.detector; }
   // What keeps the cluster from forming; empty once it has.
   std::string obstacle() const { return succession_.obstacle(); }
+  bool formation_needs_zones() const { return succession_.formation_needs_zones(); }
 
  private:
   void Receive(Now now, control::Peer from, const control::Body& body, MembershipOutbox& out);

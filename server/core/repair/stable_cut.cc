@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "ring/frozen_phrases.h"
 #include "server/core/layout/neighbours.h"
 
 namespace gyre {
@@ -376,16 +377,20 @@ void StableCut::Tell(const Turn& turn, NodeId node, OpId op) const {
   turn.Send(node, op, state);
 }
 
-// nullptr: that member's `ready` keeps up with the time.
-const char* StableCut::WhyNotReady(const Turn& turn, const peer::CutState& state) const {
-  if (state.wall_ms + drift_ms_ + kSlowClockMs < turn.time_ms) return "its clock is behind";
+// Empty if that member's `ready` keeps up with the time.
+std::optional<StableCut::Blocker> StableCut::WhyNotReady(const Turn& turn, NodeId node,
+                                                         const peer::CutState& state) const {
+  if (state.wall_ms + drift_ms_ + kSlowClockMs < turn.time_ms)
+    return Blocker{node, frozen::kClockBehind, Blocker::Kind::kClockBehind};
   if (MillisOfCounter(state.confirmed) > std::max(turn.time_ms, state.wall_ms) + drift_ms_ + kSlowClockMs)
-    return "it has confirmed a time in the future, because all clocks were ahead; see "
-           "docs/operating/clocks.md";
+    return Blocker{node, std::string(frozen::kCutInFuture) + "; see docs/operating/clocks.md",
+                   Blocker::Kind::kCutInFuture};
   if (state.ready == 0 && state.confirmed != 0)
-    return "it has started after a long stop, and checks its clock";
+    return Blocker{node, "it has started after a long stop, and checks its clock"};
   const uint64_t expected_ms = std::min(state.wall_ms, turn.time_ms);
-  return MillisOfCounter(state.ready) + drift_ms_ + kSlowReadyMs < expected_ms ? kHoldsWrites : nullptr;
+  if (MillisOfCounter(state.ready) + drift_ms_ + kSlowReadyMs < expected_ms)
+    return Blocker{node, kHoldsWrites};
+  return std::nullopt;
 }
 
 std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const {
@@ -416,11 +421,12 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
   for (const NodeId node : turn.layouts.turned_back)
     blockers.push_back(
         {node,
-         "its join was aborted, and it hands over what only it has. It needs a link to each member. "
-         "Stopping it ends the wait, and gives that data up"});
+         std::string(frozen::kJoinAborted) + ", and it hands over what only it has. It needs a link to each "
+                                             "member. Stopping it ends the wait, and gives that data up",
+         Blocker::Kind::kJoinAborted});
   if (!blockers.empty()) return blockers;
   for (const NodeId node : members) {
-    if (const char* const why = WhyNotReady(turn, *state(node))) blockers.push_back({node, why});
+    if (const auto blocker = WhyNotReady(turn, node, *state(node))) blockers.push_back(*blocker);
   }
   if (!blockers.empty()) return blockers;
   struct Step {

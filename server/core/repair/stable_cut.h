@@ -102,8 +102,11 @@ class StableCut {
   // Members that hold the cut back, and what each of them has still to do. Those of the first step that is
   // behind: the later ones wait for it.
   struct Blocker {
+    // The numbers and meanings are those of CutBlocker.Kind in proto/admin.proto.
+    enum class Kind : uint8_t { kRoutine = 1, kClockBehind, kCutInFuture, kJoinAborted };
     NodeId node;
     std::string why;
+    Kind kind = Kind::kRoutine;
     bool operator==(const Blocker&) const = default;
   };
   const std::vector<Blocker>& blockers() const { return blockers_; }
@@ -132,7 +135,7 @@ class StableCut {
   // on its old promise is above what such a member has confirmed.
   bool KnowsWhatWasPromised(const Turn& turn) const;
   std::vector<Blocker> FindBlockers(const Turn& turn) const;
-  const char* WhyNotReady(const Turn& turn, const peer::CutState& state) const;
+  std::optional<Blocker> WhyNotReady(const Turn& turn, NodeId node, const peer::CutState& state) const;
   bool IsExcused() const;
   void AgreeOnTime(const Turn& turn);
   void Confirm(const Turn& turn);

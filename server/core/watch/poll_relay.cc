@@ -3,11 +3,19 @@
 
 #include <algorithm>
 
+#include "ring/frozen_phrases.h"
+#include "storage/format/failure_reason.h"
+
 namespace gyre {
 namespace {
 
+absl::Status RelayFailure(NodeId node, const std::string& what) {
+  return WithFailureReason(absl::UnavailableError(frozen::kRelayFailed + ToString(node) + what),
+                           FailureReason::kRelayFailed);
+}
+
 absl::Status NoLinkForPoll(const Turn& turn, NodeId node) {
-  return absl::UnavailableError("node " + ToString(turn.self) + " has no link with node " + ToString(node));
+  return RelayFailure(turn.self, " has no link with node " + ToString(node));
 }
 
 }  // namespace
@@ -52,8 +60,7 @@ void PollRelay::Tick(const Turn& turn) {
   while (!by_deadline_.empty() && by_deadline_.begin()->first <= turn.now.steady) {
     const OpId op = by_deadline_.begin()->second;
     Abandon(turn, op,
-            absl::UnavailableError("node " + ToString(polls_.at(op).node) + " did not answer node " +
-                                   ToString(turn.self) + " in time"));
+            RelayFailure(polls_.at(op).node, " did not answer node " + ToString(turn.self) + " in time"));
   }
 }
 

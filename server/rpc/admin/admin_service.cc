@@ -86,15 +86,17 @@ template <typename What>
 grpc::ServerUnaryReactor* AdminService::Change(grpc::CallbackServerContext* context, What what,
                                                std::string keyspace, v1::KeyspaceReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  backend_.control.Change(std::move(what), kChangeTimeout,
-                          [reactor, reply, keyspace](absl::StatusOr<std::shared_ptr<const View>> view) {
-                            if (view.ok()) {
-                              reply->set_layout_epoch((*view)->layout.epoch);
-                              const KeyspaceSpec* spec = (*view)->Keyspace(keyspace);
-                              if (spec != nullptr) FromKeyspace(*spec, *reply->mutable_keyspace());
-                            }
-                            reactor->Finish(ToGrpc(view.status()));
-                          });
+  backend_.control.Change(
+      std::move(what), kChangeTimeout,
+      [context, reactor, reply, keyspace](absl::StatusOr<std::shared_ptr<const View>> view) {
+        if (view.ok()) {
+          reply->set_layout_epoch((*view)->layout.epoch);
+          const KeyspaceSpec* spec = (*view)->Keyspace(keyspace);
+          if (spec != nullptr) FromKeyspace(*spec, *reply->mutable_keyspace());
+        }
+        AddReasonTrailer(*context, view.status());
+        reactor->Finish(ToGrpc(view.status()));
+      });
   return reactor;
 }
 

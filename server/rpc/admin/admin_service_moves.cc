@@ -134,10 +134,11 @@ grpc::ServerUnaryReactor* AdminService::Plan(grpc::CallbackServerContext* contex
   const absl::StatusOr<MemberChanges> changes =
       ToMemberChanges(*layouts.view, *backend_.state.known(), request->changes());
   if (!changes.ok()) return Finished(context, changes.status());
-  return OnPlanner(context, [this, layouts, changes, reply](grpc::ServerUnaryReactor* reactor) {
+  return OnPlanner(context, [this, context, layouts, changes, reply](grpc::ServerUnaryReactor* reactor) {
     const absl::StatusOr<gyre::Plan> plan =
         MakePlan(*layouts.view, *changes, SettledStatisticsOf(backend_.outlook()));
     if (plan.ok()) FromPlan(*plan, *reply);
+    AddReasonTrailer(*context, plan.status());
     reactor->Finish(ToGrpc(plan.status()));
   });
 }

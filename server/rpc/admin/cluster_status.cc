@@ -42,6 +42,7 @@ void FillStableCut(const Outlook& outlook, v1::StableCut& cut) {
     v1::CutBlocker& to = *cut.add_blocked_by();
     to.set_node(ToString(blocker.node));
     to.set_why(blocker.why);
+    to.set_kind(static_cast<v1::CutBlocker::Kind>(blocker.kind));
   }
 }
 
@@ -182,7 +183,12 @@ void FillClusterStatus(const Outlook& outlook, v1::ClusterStatusReply& status, b
   status.set_converged(view != nullptr && IsFinished(view->layout) && IsConverged(status.topology()));
   FillStableCut(outlook, *status.mutable_stable_cut());
   status.set_last_backup_ms(LastBackupMs(outlook));
-  if (view == nullptr) return status.set_formation_obstacle(outlook.state.standing().formation_obstacle);
+  if (view == nullptr) {
+    const ClusterState::Standing standing = outlook.state.standing();
+    status.set_formation_obstacle(standing.formation_obstacle);
+    status.set_formation_needs_zones(standing.formation_needs_zones);
+    return;
+  }
   FillSharedMachine(outlook.state.layouts(), status);
   if (!outlook.state.layouts().turned_back.empty()) status.set_converged(false);
   FillLeavers(outlook, status);

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "proto/older_nodes.h"
+
 namespace gyre {
 namespace {
 
@@ -73,6 +75,7 @@ NodeInfoValue ToInfo(const v1::NodeInfo& from) {
                     .damaged = from.facts().damaged(),
                     .damage = from.facts().damage(),
                     .rebuild_obstacle = from.facts().rebuild_obstacle(),
+                    .rebuild_awaits_consent = older_nodes::RebuildAwaitsConsent(from.facts()),
                     .damage_met = from.facts().damage_met(),
                     .rows_healed = from.facts().rows_healed(),
                     .scrubbed_ms = from.facts().scrubbed_ms(),
@@ -408,6 +411,7 @@ void FromFacts(const NodeFactsValue& from, v1::NodeFacts& to, bool with_rows) {
   to.set_damaged(from.damaged);
   to.set_damage(from.damage);
   to.set_rebuild_obstacle(from.rebuild_obstacle);
+  if (!from.rebuild_obstacle.empty()) to.set_rebuild_awaits_consent(from.rebuild_awaits_consent);
   to.set_damage_met(from.damage_met);
   to.set_rows_healed(from.rows_healed);
   to.set_scrubbed_ms(from.scrubbed_ms);

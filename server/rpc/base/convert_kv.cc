@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "ring/features.h"
-#include "server/core/coordinator/reason.h"
+#include "storage/format/failure_reason.h"
 #include "storage/format/register_codec.h"
 
 namespace gyre {

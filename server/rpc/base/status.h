@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "proto/kv.grpc.pb.h"
+#include "storage/format/failure_reason.h"
 
 namespace gyre {
 
@@ -25,6 +26,12 @@ inline std::string BoundedMessage(std::string_view message) {
 inline grpc::Status ToGrpc(const absl::Status& status) {
   return {static_cast<grpc::StatusCode>(status.code()),
           BoundedMessage({status.message().data(), status.message().size()})};
+}
+
+// Sends the status's reason, if it has one, as trailing metadata. Call it before the call is finished.
+inline void AddReasonTrailer(grpc::CallbackServerContext& context, const absl::Status& status) {
+  if (const FailureReason reason = FailureReasonOf(status); reason != FailureReason::kUntold)
+    context.AddTrailingMetadata("gyre-reason", v1::Reason_Name(static_cast<v1::Reason>(reason)));
 }
 
 inline absl::Status NotFormed() {

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "server/core/coordinator/coordinator_ops.h"
-#include "server/core/coordinator/reason.h"
 #include "server/core/layout/neighbours.h"
 #include "server/entry/unary_calls.h"
 #include "server/rpc/base/convert_kv.h"
@@ -22,7 +21,6 @@ namespace {
 
 constexpr char kAcksTrailer[] = "gyre-acknowledgements-bin";
 constexpr char kRefusalTrailer[] = "gyre-refusal-bin";
-constexpr char kReasonTrailer[] = "gyre-reason";
 constexpr size_t kFoundBytesMax = 4 << 10;  // gRPC's clients take 8 KiB of trailers by default
 
 // A reply on its way: what it takes is given back when it has left.
@@ -86,8 +84,7 @@ grpc::ServerUnaryReactor* KvService::Push(grpc::CallbackServerContext* context,
         if (wire.found().ByteSizeLong() > kFoundBytesMax) wire.clear_found();
         context->AddTrailingMetadata(kRefusalTrailer, wire.SerializeAsString());
       }
-      if (const FailureReason reason = FailureReasonOf(result.status); reason != FailureReason::kUntold)
-        context->AddTrailingMetadata(kReasonTrailer, v1::Reason_Name(static_cast<v1::Reason>(reason)));
+      AddReasonTrailer(*context, result.status);
       if (const std::optional<Acks> acks = AcksOf(result.status)) {
         v1::Acknowledgements wire;
         FromAcks(*acks, wire);

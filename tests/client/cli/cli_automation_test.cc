@@ -91,8 +91,9 @@ TEST_F(AutomationTest, ZonesAreAdvisedWithACommandThatTakesThem) {
   Add("e");
   node.outcome = {grpc::StatusCode::FAILED_PRECONDITION, "plan again with --zone e=x"};
   EXPECT_EQ(Gyre({"cluster", "set-members", "a", "b", "c", "e", "--dry-run"}), kOtherFailure);
-  EXPECT_THAT(err, HasSubstr("gyre cluster plan --out plan.json --add " + Id(5) + " --remove " + Id(4) +
-                             " --zone e=x"));
+  EXPECT_THAT(err, HasSubstr("--zone e=x. Append those options to this command, and apply its plan: gyre "
+                             "cluster plan --out plan.json --add " +
+                             Id(5) + " --remove " + Id(4)));
 }
 
 TEST_F(AutomationTest, NoLossIsAccepted) {

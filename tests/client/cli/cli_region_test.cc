@@ -67,12 +67,5 @@ TEST_F(TwoRegionsTest, DroppingCopiesMayMoveWrites) {
   EXPECT_THAT(out, HasSubstr("\nno node gets a new copy, but writes that have not crossed"));
 }
 
-TEST_F(TwoRegionsTest, TooManyCopiesElsewhereAreRefusedWithTheFlag) {
-  east.outcome = {grpc::StatusCode::FAILED_PRECONDITION,
-                  "keyspace 'default' cannot have 3 copies; add nodes there first, or choose east=2"};
-  EXPECT_EQ(Gyre({"cluster", "plan", "--copies", "default:west=1"}), kOtherFailure);
-  EXPECT_THAT(err, HasSubstr("by appending --copies default:east=2 to this command"));
-}
-
 }  // namespace
 }  // namespace gyre::cli

@@ -1,13 +1,15 @@
 """A damaged store has the only replica of some keys. One command accepts the loss, and a restore then works."""
 
 import glob
+import os
 import tempfile
 import unittest
 
 import grpc
 
-from cluster import GYRED, Cluster, admin_pb2, kv_pb2, run
+from cluster import GYRED, Cluster, admin_pb2, kv_pb2, run, wait_until
 from losing import advised, said, wait_status
+from releases import needs_programs
 from rotting import RottingTest, flip, key_of, largest, store, value_of
 
 KEYS = 400
@@ -17,9 +19,14 @@ class OnlyReplica(RottingTest):
     def setUp(self):
         pass  # each test chooses the size of its cluster
 
-    def begin(self, nodes):
-        """Fills `default`, and `single`, which is linearizable with N = 1. Takes a backup."""
+    def begin(self, nodes, released=None):
+        """Fills `default`, and `single`, which is linearizable with N = 1. Takes a backup.
+
+        `released`: the index of a node that runs the last release.
+        """
         self.cluster = self.enterContext(Cluster(nodes))
+        if released is not None:
+            self.cluster.nodes[released].program = os.environ["GYRED_RELEASED"]
         self.cluster.start()
         self.sick = self.cluster.nodes[0]
         self.cluster.create_keyspace("single", n=1, conflict="linearizable")
@@ -48,15 +55,30 @@ class OnlyReplica(RottingTest):
         self.assertEqual(len(glob.glob(store(self.sick, "store.kept-*/CURRENT"))), 1)
         self.cluster.create_keyspace("later", n=1)  # it votes on layouts again
 
-    def test_one_of_two_nodes_follows_the_status(self):
-        self.begin(2)
-        self.assertIn("reported no damage", self.cluster.cli("cluster", "accept-damage", self.sick.address, "--yes").stderr)
+    def damage(self):
         said(self.cluster, "node", "compact")
         self.sick.stop()
         for in_each_keyspace in (0.3, 0.85):
             flip(largest(self.sick, ".sst"), in_each_keyspace)
         self.cluster.start()
         self.assert_exit(1, self.cluster.cli("node", "verify"))
+
+    @needs_programs("GYRED_RELEASED")
+    def test_a_peer_of_either_release_learns_that_consent_is_needed(self):
+        def advice_of_peer():
+            status = self.cluster.nodes[1].admin.ClusterStatus(admin_pb2.ClusterStatusRequest(), timeout=30)
+            return [advice.kind for advice in status.advice]
+
+        for released in (None, 0, 1):
+            self.begin(2, released)
+            self.damage()
+            wait_until(f"the peer advises it (released: {released})", lambda: advice_of_peer() == ["accept-damage"])
+            self.cluster.kill_all()
+
+    def test_one_of_two_nodes_follows_the_status(self):
+        self.begin(2)
+        self.assertIn("reported no damage", self.cluster.cli("cluster", "accept-damage", self.sick.address, "--yes").stderr)
+        self.damage()
         now = wait_status(self.cluster, "it names the way out", lambda now: advised(now) == ["accept-damage"])
         command = now["advice"][0]["command"].split()[1:]
 

@@ -176,7 +176,7 @@ class Imports(ClusterTest):
         faulty = ['{"Item": {', {"Item": {"id": {"N": "2"}}}, "[" * 100_000, {"Item": {**key(4), "x": {"S": "x" * 410_000}}}]
         folder = write_export(self.root, [[*lines(1), *faulty, *lines(5, 6)]])
         for flags in (["--dry-run"], []):
-            self.assertRegex(self.fails("rejected 4", folder, *flags), "gz:2: rejected: this is not valid JSON.*\n.*gz:3: .*depot.*\n"
+            self.assertRegex(self.fails("rejected 4", folder, *flags), "gz:2: rejected: the input is not valid JSON.*\n.*gz:3: .*depot.*\n"
                                                                        ".*gz:4: .*too deeply.*\n.*gz:5: rejected: Item size")
         self.fails("except for 4 rejected", folder)
         self.does("added 4", self.file("fixed", "\n".join(map(json.dumps, lines(1, 5)))), "--existing", "reject")
@@ -283,7 +283,7 @@ class Imports(ClusterTest):
 
     def test_common_mistakes_are_named(self):
         data, = write_export(self.root, [lines(1)]).glob("data/*")
-        self.fails("add nodes, or lower --replicas", data, "--replicas", 3)
+        self.fails("add nodes, or choose fewer replicas", data, "--replicas", 3)
         self.assert_no_table()
         self.does("not compared with a manifest", data, "--replicas", 1)
         self.does("cannot go to stdout", "-", verb="export", code=1)
@@ -373,7 +373,8 @@ class Imports(ClusterTest):
 
         self.does("added 9", write_export(self.root / "bucket", [lines(9)]))
         self.environment = {**ENVIRONMENT, **self.enterContext(Endpoint(answer)).environment}
-        self.does("add space. The export is incomplete; remove s3://bucket/AWSDynamoDB/", "s3://bucket", verb="export", code=1)
+        self.does("add space, or remove old backups or exports. The export is incomplete; remove s3://bucket/AWSDynamoDB/",
+                  "s3://bucket", verb="export", code=1)
         self.fails("manifest-summary.json is missing, so that export is incomplete", self.root / "bucket")
 
     def test_the_command_lines(self):

@@ -193,6 +193,25 @@ TEST(Health, TheStableCutCountsOnlyWhenItIsStuck) {
   EXPECT_EQ(Gist(cluster), "healthy tombstones");
 }
 
+TEST(Health, TheClockCheckAfterALongStopIsRoutine) {
+  for (const auto kind : {v1::CutBlocker::ROUTINE, v1::CutBlocker::UNTOLD}) {
+    MadeUpCluster cluster(3);
+    cluster.status.mutable_stable_cut()->set_lag_ms(600'000);
+    cluster.node(1).set_state_ms(5000);
+    cluster.HoldCutBack(1, "it has started after a long stop, and checks its clock", kind);
+    EXPECT_EQ(Gist(cluster), "healthy") << kind;
+  }
+}
+
+TEST(Health, AnUnusualBlockerWarnsAtOnceWhateverItsText) {
+  for (const auto kind :
+       {v1::CutBlocker::CLOCK_BEHIND, v1::CutBlocker::CUT_IN_FUTURE, v1::CutBlocker::JOIN_ABORTED}) {
+    MadeUpCluster cluster(3);
+    cluster.HoldCutBack(2, "reworded", kind);
+    EXPECT_EQ(Gist(cluster), "healthy tombstones") << kind;
+  }
+}
+
 TEST(Health, EachConditionOfANodeShows) {
   const std::pair<const char*, const char*> gists[] = {{"clock_off", "degraded clock"},
                                                        {"disk_low", "degraded disk-low"},

@@ -72,10 +72,11 @@ struct MadeUpCluster {
     advice.set_problem("The advice.");
     advice.set_command(command + " " + Id(number));
   }
-  void HoldCutBack(int number, const std::string& why) {
+  void HoldCutBack(int number, const std::string& why, v1::CutBlocker::Kind kind = v1::CutBlocker::UNTOLD) {
     v1::CutBlocker& blocker = *status.mutable_stable_cut()->add_blocked_by();
     blocker.set_node(Id(number));
     blocker.set_why(why);
+    blocker.set_kind(kind);
   }
   // The last member is being added, and has a quarter of its keys.
   v1::MovesReply& Rebalance() {

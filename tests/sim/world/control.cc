@@ -63,7 +63,7 @@ void SimControl::Stop() {
   out_ = {};
   blocked_ = false;
   notice_ = {};
-  obstacle_.clear();
+  obstacle_ = {};
   damage_accepted_ = false;
   rebuilds_next_ = false;
   wake_.reset();
@@ -111,7 +111,8 @@ NodeFactsValue SimControl::Facts() const {
                           .closed = core.catch_up().closed(),
                           .version = version_};
   if (node_.Steady() >= membership_->next_deadline()) facts.rows = rows_;  // only a round tells them
-  facts.rebuild_obstacle = obstacle_;
+  facts.rebuild_obstacle = obstacle_.why;
+  facts.rebuild_awaits_consent = obstacle_.awaits_consent;
   facts.rebuilds_next = rebuilds_next_;
   facts.awaited_rebuilds = core.awaited_rebuilds();
   return facts;
@@ -123,9 +124,9 @@ void SimControl::WatchStore() {
   const ClusterStatistics statistics = host_.StatisticsAt(node_);
   obstacle_ = ClusterObstacleToRebuild(node_.id(), layouts(), statistics,
                                        node_.lane().node().steps().hands_over, damage_accepted_);
-  if (EndsConsent(obstacle_)) damage_accepted_ = false;
+  if (obstacle_.ends_consent()) damage_accepted_ = false;
   rebuilds_next_ = obstacle_.empty();
-  if (!obstacle_.empty()) world_.Trace(node_.name(), [&] { return "does not rebuild: " + obstacle_; });
+  if (!obstacle_.empty()) world_.Trace(node_.name(), [&] { return "does not rebuild: " + obstacle_.why; });
   if (!notice_.HasRunOut(node_.Steady(), rebuilds_next_, layouts())) return;
   host_.Rebuilds(node_, std::ranges::any_of(statistics, [&](const auto& each) {
                    return IsAmong(each.second.awaited_rebuilds, node_.id());

@@ -49,7 +49,7 @@ class SimControl {
   using Done = std::function<void(const absl::Status& status)>;
   void Change(LayoutChange::What what, Micros timeout, Done done);
   // As StoreDamage::Accept.
-  void AcceptDamage() { damage_accepted_ = damage_accepted_ || AsksForConsent(obstacle_); }
+  void AcceptDamage() { damage_accepted_ = damage_accepted_ || obstacle_.awaits_consent; }
   bool damage_accepted() const { return damage_accepted_; }
 
   // It says that it runs that release, so later gates of ring/features.h close. Its code stays today's.
@@ -85,7 +85,7 @@ class SimControl {
   std::map<uint32_t, RowTotals> rows_;
   MachineLabel machine_;
   RebuildNotice notice_;
-  std::string obstacle_;  // why the rebuild waits
+  RebuildObstacle obstacle_;
   bool damage_accepted_ = false;
   bool rebuilds_next_ = false;
   Micros watch_at_;

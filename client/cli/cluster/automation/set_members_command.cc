@@ -5,7 +5,6 @@
 #include <CLI/CLI.hpp>
 #include <absl/strings/str_cat.h>
 #include <absl/strings/str_join.h>
-#include <absl/strings/str_replace.h>
 #include <algorithm>
 #include <memory>
 
@@ -27,13 +26,15 @@ struct SetMembersFlags {
 };
 
 // The cluster's advice on shared machines assumes `cluster plan`, and this command has no --zone.
-std::string WithZonesByPlan(const std::string& advice, const ClusterChanges& unapplied) {
+absl::Status WithPlanCommand(const absl::Status& refusal, const ClusterChanges& unapplied) {
+  if (ReasonOf(refusal) != Reason::kNeedsZones) return refusal;
   std::string command = "gyre cluster plan --out plan.json";
   for (const std::string& node : unapplied.add) absl::StrAppend(&command, " --add ", node);
   for (const std::string& node : unapplied.remove) absl::StrAppend(&command, " --remove ", node);
   for (const auto& [old, by] : unapplied.replace) absl::StrAppend(&command, " --replace ", old, "=", by);
-  return absl::StrReplaceAll(advice,
-                             {{"plan again with --zone", "apply the plan of " + command + " --zone"}});
+  return {refusal.code(),
+          absl::StrCat(refusal.message(),
+                       ". Append those options to this command, and apply its plan: ", command)};
 }
 
 class MemberSetting {
@@ -142,11 +143,7 @@ class MemberSetting {
           "and run this again if the list still holds");
     }
     auto plan = session_.Admin().Plan(changes);
-    if (!plan.ok())
-      return AfterRefusal(
-          {plan.status().code(), WithZonesByPlan(std::string(plan.status().message()), changes)});
-    for (std::string& warning : plan->warnings)
-      warning = WithZonesByPlan(warning, flags_.dry_run ? changes : ClusterChanges{});
+    if (!plan.ok()) return AfterRefusal(WithPlanCommand(plan.status(), changes));
     if (plan->base_epoch != info.layout_epoch) return Wait{"the layout is changing"};
     if (!plan->obstacles.empty()) return Wait{absl::StrJoin(plan->obstacles, "; ")};
     if (!plan->loss.empty())

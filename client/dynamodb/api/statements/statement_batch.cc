@@ -19,7 +19,7 @@ constexpr size_t kBatchStatementsMax = 25;
 bool IsTransient(const Error& error) {
   using enum Error::Kind;
   return error.kind() == kThrottled || error.kind() == kConflict || error.kind() == kUnavailable ||
-         error.kind() == kNoKeyspace;
+         error.kind() == kNoKeyspace || error.kind() == kTooFewMembers;
 }
 
 std::string_view CodeInBatch(const Error& error) {

@@ -6,6 +6,7 @@
 #include "server/core/layout/layout_line.h"
 #include "server/core/layout/needed.h"
 #include "server/core/layout/regions.h"
+#include "storage/format/failure_reason.h"
 
 namespace gyre {
 namespace {
@@ -42,10 +43,11 @@ absl::StatusOr<Layout> DuringRebalance(const ChangeBase& base, const Layout& cha
   if (old.regions.size() > 1 && next.keyspace_ids_used != newest.keyspace_ids_used)
     fits.Update(CheckCopiesFit(old, old.keyspaces.back()));
   if (!fits.ok()) {
-    return absl::FailedPreconditionError(
+    const absl::Status refusal = absl::FailedPreconditionError(
         "a rebalance is under way, and this does not fit the replicas from before it (" +
         std::string(fits.message()) +
         "); nothing was changed. Try again when gyre cluster moves shows that it has ended");
+    return WithFailureReason(refusal, FailureReasonOf(fits));
   }
   if (!newest.abort && !newest.given_up.empty() && !Strands(*base.other, base.newest, newest.given_up) &&
       Strands(**MakeView(old), **MakeView(next), newest.given_up)) {

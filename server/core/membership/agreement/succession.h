@@ -39,6 +39,7 @@ class Succession {
   bool has_promised() const { return formation_.cluster_id() != 0; }
   void TellPromise(MembershipOutbox& out);
   std::string obstacle() const { return known_.view() ? "" : formation_.Obstacle(known_.book.nodes()); }
+  bool formation_needs_zones() const { return !known_.view() && formation_.needs_zones(); }
 
   // A chosen layout, and the one that is active beside it.
   struct Checked {

@@ -43,9 +43,10 @@ struct NodeFactsValue {
   bool damaged = false;               // damage was found in the store that it uses, which is not rebuilt yet
   std::string damage = {};            // what was found first
   std::string rebuild_obstacle = {};  // why the rebuild waits; empty: it does not
-  uint64_t damage_met = 0;            // how often, since its process started
-  uint64_t rows_healed = 0;           // since then, too
-  uint64_t scrubbed_ms = 0;           // when its last complete scrub ended, since 1970; 0: none has
+  bool rebuild_awaits_consent = false;        // only an operator's consent is missing
+  uint64_t damage_met = 0;                    // how often, since its process started
+  uint64_t rows_healed = 0;                   // since then, too
+  uint64_t scrubbed_ms = 0;                   // when its last complete scrub ended, since 1970; 0: none has
   static constexpr size_t kNodesMax = 16;     // in each of the two lists
   std::vector<NodeId> cut_from = {};          // members that it hears, but has no link with
   std::vector<NodeId> awaited_rebuilds = {};  // as Node says

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "server/core/layout/shared_machines.h"
+#include "storage/format/failure_reason.h"
 
 namespace gyre {
 namespace {
@@ -78,8 +79,9 @@ TEST_F(ColocationTest, OnlyADeclaredMachineIsRefused) {
     EXPECT_EQ(VerdictOn({.add = {{{4}, "a"}}}), "fine");
     EXPECT_EQ(VerdictOn({.add = {{{4}, ""}}}), declared ? "refused" : "warned");
   }
-  EXPECT_THAT(MakePlan(*view_, {.add = {{{4}, ""}}}, statistics_).status().ToString(),
-              testing::EndsWith("plan again with --zone 0000000000000004=a"));
+  const absl::Status refusal = MakePlan(*view_, {.add = {{{4}, ""}}}, statistics_).status();
+  EXPECT_EQ(FailureReasonOf(refusal), FailureReason::kNeedsZones);
+  EXPECT_THAT(std::string(refusal.message()), testing::EndsWith("plan again with --zone 0000000000000004=a"));
 }
 
 TEST_F(ColocationTest, AClusterWithTheFaultMayBeRepairedButNotGrow) {

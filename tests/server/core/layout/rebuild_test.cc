@@ -20,7 +20,8 @@ struct Rebuilds : testing::Test {
     before = *MakeView(layout);
     layout = *WithMembers(layout, {.replace = {{C, {.node = D}}}});
   }
-  std::string ObstacleOf(NodeId node, bool consent = false) const {
+  std::string ObstacleOf(NodeId node, bool consent = false) const { return Check(node, consent).why; }
+  RebuildObstacle Check(NodeId node, bool consent = false) const {
     return ClusterObstacleToRebuild(node, {.view = *MakeView(layout), .other = before, .all_acked = true},
                                     said, /*hands_over=*/false, consent);
   }
@@ -33,7 +34,7 @@ struct Rebuilds : testing::Test {
 
 TEST_F(Rebuilds, NeedAClusterToFillFrom) {
   EXPECT_EQ(ObstacleOf(A), "");
-  EXPECT_THAT(ClusterObstacleToRebuild(A, {}, said), HasSubstr("no cluster"));
+  EXPECT_THAT(ClusterObstacleToRebuild(A, {}, said).why, HasSubstr("no cluster"));
   said[C].up = false;
   EXPECT_THAT(ObstacleOf(A), HasSubstr("a member is down"));
 }
@@ -43,8 +44,7 @@ TEST_F(Rebuilds, NeedConsentWithoutASecondReplica) {
   EXPECT_EQ(ObstacleOf(A),
             "keyspace 'default' has no second replica to fill from; see gyre cluster accept-damage "
             "0000000000000001");
-  EXPECT_TRUE(AsksForConsent(ObstacleOf(A)));
-  EXPECT_TRUE(AsksForConsent("keyspace 'default' has no second replica to fill from")) << "as 0.4 says it";
+  EXPECT_TRUE(Check(A).awaits_consent);
   EXPECT_EQ(ObstacleOf(A, /*consent=*/true), "");
 }
 
@@ -52,6 +52,7 @@ TEST_F(Rebuilds, AskForConsentLastAndPassNoOtherObstacleWithIt) {
   layout.keyspaces[0].n = 1;
   said[C].up = false;
   for (const bool consent : {false, true}) EXPECT_THAT(ObstacleOf(A, consent), HasSubstr("a member is down"));
+  EXPECT_FALSE(Check(A).awaits_consent);
 }
 
 TEST_F(Rebuilds, NeedConsentUntilTheSecondReplicaHasItsRows) {
@@ -59,14 +60,15 @@ TEST_F(Rebuilds, NeedConsentUntilTheSecondReplicaHasItsRows) {
   before = *MakeView(layout);
   layout = *WithMembers(layout, {.keyspace_n = {{"default", 3}}});
   said[B].awaited_rebuilds = {A};
-  EXPECT_TRUE(AsksForConsent(ObstacleOf(A)));
+  EXPECT_TRUE(Check(A).awaits_consent);
 }
 
 TEST_F(Rebuilds, WaitUntilMovedRowsAreHandedOverUnlessARecoveryWaitsForThem) {
   const Layouts layouts = {.view = *MakeView(layout)};
-  EXPECT_THAT(ClusterObstacleToRebuild(A, layouts, said, /*hands_over=*/true), HasSubstr("hands over rows"));
+  EXPECT_THAT(ClusterObstacleToRebuild(A, layouts, said, /*hands_over=*/true).why,
+              HasSubstr("hands over rows"));
   said[C].awaited_rebuilds = {A};
-  EXPECT_EQ(ClusterObstacleToRebuild(A, layouts, said, /*hands_over=*/true), "");
+  EXPECT_EQ(ClusterObstacleToRebuild(A, layouts, said, /*hands_over=*/true).why, "");
 }
 
 TEST_F(Rebuilds, WaitForTheVoteOfAnotherMember) {

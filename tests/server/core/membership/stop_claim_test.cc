@@ -147,7 +147,7 @@ TEST(StopClaimTest, PlansAndRebuildsWaitForIt) {
       StatisticsFrom(cluster[1].layouts(), cluster[1].known(), {}, [](NodeId) { return Sight{.up = true}; });
   EXPECT_THAT(MakePlan(*cluster[1].view(), Moving::Adding(3), statistics)->obstacles,
               testing::ElementsAre(HasSubstr("the stop of node 0000000000000001 is claimed")));
-  EXPECT_EQ(ClusterObstacleToRebuild(IdOf(1), cluster[1].layouts(), statistics),
+  EXPECT_EQ(ClusterObstacleToRebuild(IdOf(1), cluster[1].layouts(), statistics).why,
             "node 0000000000000001 is about to stop");
 }
 

@@ -90,6 +90,31 @@ TEST_F(StableCutTest, AMemberThatIsAwayIsNamed) {
   EXPECT_EQ(node->stable_cut().blockers(), std::vector{expected});
 }
 
+TEST_F(StableCutTest, OnlyWrongClocksAndAbortedJoinsAreNotRoutine) {
+  using Kind = StableCut::Blocker::Kind;
+  const auto expect_blocker = [&](NodeId id, Kind kind, const char* why) {
+    Run(Seconds(2));
+    const auto& blockers = node->stable_cut().blockers();
+    const auto found = std::ranges::find(blockers, id, &StableCut::Blocker::node);
+    ASSERT_NE(found, blockers.end()) << why;
+    EXPECT_EQ(found->kind, kind) << why;
+    EXPECT_TRUE(found->why.starts_with(why)) << found->why;
+  };
+  Say(kB, {.ready = kNow});
+  Say(kC, {.confirmed = kNow - CounterOfMillis(600'000)});
+  expect_blocker(kC, Kind::kRoutine, "it has started after a long stop");
+  peer::CutState slow = {.ready = kNow};
+  slow.wall_ms = kWallMs - 600'000;
+  Say(kC, slow);
+  expect_blocker(kC, Kind::kClockBehind, "its clock is behind");
+  Say(kC, {.confirmed = kNow + CounterOfMillis(600'000)});
+  expect_blocker(kC, Kind::kCutInFuture, "it has confirmed a time in the future");
+  Layouts layouts = node->layouts();
+  layouts.turned_back = {NodeId{9}};
+  Step(NewLayouts{layouts});
+  expect_blocker(NodeId{9}, Kind::kJoinAborted, "its join was aborted");
+}
+
 // What only it has would pass for old below a cut that rose meanwhile.
 TEST_F(StableCutTest, ItRestsWhileSomebodyWhoHasLeftMayHaveWhatNobodyElseHas) {
   Layouts layouts = node->layouts();
