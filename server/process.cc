@@ -104,10 +104,15 @@ absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::str
   }
   Lasting lasting = {.watchdog = {config.limits.thread_stall, go_on}};
   const auto resets = [&] { return config.node.reset_after_removal && lasting.has_left; };
+  // The exit code is 1 for every failure, so scripts recognise a removed node by this field.
+  const auto ended = [&](absl::Status end) {
+    if (!end.ok() && lasting.has_left) LogError("this node has left its cluster", {{"event", "left"}});
+    return end;
+  };
   for (;;) {
     absl::StatusOr<std::unique_ptr<Gyred>> node = Gyred::Start(config, lasting, go_on);
     if (!node.ok() && resets()) return ResetAfterRemoval(config, /*told_to_end=*/false);
-    if (!node.ok()) return absl::IsCancelled(node.status()) ? absl::OkStatus() : node.status();
+    if (!node.ok()) return absl::IsCancelled(node.status()) ? absl::OkStatus() : ended(node.status());
     NotifyServiceManager("READY=1\nSTATUS=serving");
     const timespec look_every = {.tv_sec = 0, .tv_nsec = 500'000'000};
     bool told_to_end = false;
@@ -131,7 +136,7 @@ absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::str
     absl::Status end = (*node)->end();
     node->reset();
     if (resets()) return ResetAfterRemoval(config, told_to_end);
-    if (told_to_end || !end.ok()) return end;
+    if (told_to_end || !end.ok()) return ended(end);
   }
 }
 

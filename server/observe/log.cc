@@ -159,6 +159,12 @@ void LogWarning(const std::string& sentence, const std::vector<LogField>& fields
   fields_of_line = nullptr;
 }
 
+void LogError(const std::string& sentence, const std::vector<LogField>& fields) {
+  fields_of_line = &fields;
+  spdlog::error("{}", sentence);
+  fields_of_line = nullptr;
+}
+
 std::string LogBytes(std::string_view bytes) {
   std::string text;
   for (const char c : bytes.substr(0, kLogBytesMax)) {

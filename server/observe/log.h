@@ -32,6 +32,7 @@ struct LogField {
   std::variant<std::string, int64_t> value;
 };
 void LogWarning(const std::string& sentence, const std::vector<LogField>& fields);
+void LogError(const std::string& sentence, const std::vector<LogField>& fields);
 
 // Bytes as a field's value: what is not printable ASCII, and '\', as \xNN; from kLogBytesMax bytes on cut
 // short, and "..." says so.

@@ -106,6 +106,11 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&lanes = parts.lanes] { return lanes.inputs_waiting(); });
   gauge("gyre_peer_waiting_bytes", "Bytes queued for sending to peers.",
         [&links = parts.links] { return links.WaitingBytes(); });
+  gauge("gyre_membership_unconfirmed",
+        "1 while this node refuses calls until it knows that it belongs to a cluster.", [&lane] {
+          const NodeNumbers numbers = lane.Read();
+          return numbers.steps.epoch == 0 || !numbers.confirmed ? 1 : 0;
+        });
   gauge("gyre_filling", "1 while this node refills (bootstraps) its store from other replicas.",
         [&lane] { return lane.Read().filling ? 1 : 0; });
   gauge("gyre_consensus_abstains", "1 while this node has no vote in linearizable keyspaces.",
