@@ -419,11 +419,11 @@ std::vector<StableCut::Blocker> StableCut::FindBlockers(const Turn& turn) const 
                                     "over what only it has; gyre cluster give-up ends the wait"});
   }
   for (const NodeId node : turn.layouts.turned_back)
-    blockers.push_back(
-        {node,
-         std::string(frozen::kJoinAborted) + ", and it hands over what only it has. It needs a link to each "
-                                             "member. Stopping it ends the wait, and gives that data up",
-         Blocker::Kind::kJoinAborted});
+    blockers.push_back({node,
+                        std::string(frozen::kJoinAborted) +
+                            ", and it hands over what only it has. It needs a link to each "
+                            "member. Stopping it ends the wait, and gives that data up",
+                        Blocker::Kind::kJoinAborted});
   if (!blockers.empty()) return blockers;
   for (const NodeId node : members) {
     if (const auto blocker = WhyNotReady(turn, node, *state(node))) blockers.push_back(*blocker);
