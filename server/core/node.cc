@@ -6,7 +6,8 @@
 #include <utility>
 
 #include "server/core/base/overloaded.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/layout/layout_line.h"
 #include "storage/format/row_key.h"
 

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "server/core/base/overloaded.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/node.h"
 #include "storage/format/row_key.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "server/core/base/overloaded.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_errors.h"
 
 namespace gyre {
 namespace {

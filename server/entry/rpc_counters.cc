@@ -2,7 +2,7 @@
 #include "server/entry/rpc_counters.h"
 
 #include "server/core/base/overloaded.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
 
 namespace gyre {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_errors.h"
 
 namespace gyre {
 namespace {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/entry/calls.h"
 
 namespace gyre {

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
 #include "storage/format/row_key.h"
 
 namespace gyre::sim {

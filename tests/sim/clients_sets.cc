@@ -1,6 +1,6 @@
 // With --sets, the clients call as gyre::Sets does. Each add has a value of its own, so that it can be
 // traced.
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
 #include "tests/sim/clients.h"
 
 namespace gyre::sim {

@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <set>
 
-#include "server/core/coordinator/coordinator_ops.h"
-
 namespace gyre::sim {
 
 // The call of which `fields` holds the fields.

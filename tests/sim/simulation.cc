@@ -6,7 +6,7 @@
 #include <numeric>
 
 #include "server/core/base/step_filter.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"
 #include "tests/sim/aftermath/aftermath.h"

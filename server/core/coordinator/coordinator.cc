@@ -6,7 +6,7 @@
 #include <functional>
 #include <utility>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_errors.h"
 
 namespace gyre {
 namespace {

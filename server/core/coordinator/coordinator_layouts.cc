@@ -4,8 +4,9 @@
 #include <cassert>
 #include <utility>
 
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/coordinator.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/sloppy_quorum.h"
 
 namespace gyre {
 

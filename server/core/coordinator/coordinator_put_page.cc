@@ -5,8 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/core/coordinator/call_checks.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/coordinator.h"
-#include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/replica/restored.h"
 #include "storage/format/row_key.h"
 

@@ -1,9 +1,11 @@
 // Scans and ranges: from the call to one page, merged from R replicas.
 #include <utility>
 
+#include "server/core/coordinator/call_checks.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/coordinator.h"
-#include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/coordinator/scan_plan.h"
+#include "server/core/coordinator/sloppy_quorum.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "server/core/coordinator/acks.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/coordinator.h"
-#include "server/core/coordinator/coordinator_ops.h"
 #include "server/core/message/far_replicas.h"
 #include "storage/format/record_codec.h"
 

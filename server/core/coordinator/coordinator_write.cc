@@ -5,8 +5,11 @@
 #include <utility>
 
 #include "server/core/coordinator/acks.h"
+#include "server/core/coordinator/call_checks.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/coordinator.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/record_values.h"
+#include "server/core/coordinator/sloppy_quorum.h"
 #include "server/core/replica/restored.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"

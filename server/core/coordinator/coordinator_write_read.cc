@@ -3,8 +3,9 @@
 #include <utility>
 
 #include "server/core/coordinator/acks.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/coordinator.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/sloppy_quorum.h"
 #include "server/core/replica/restored.h"
 #include "storage/format/context_codec.h"
 

@@ -4,7 +4,7 @@
 #include <absl/container/inlined_vector.h>
 #include <algorithm>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/record_values.h"
 
 namespace gyre {
 

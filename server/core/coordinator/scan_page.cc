@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/record_values.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/register_codec.h"
 #include "storage/format/row_key.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/sloppy_quorum.h"
 #include "server/core/layout/replica_set.h"
 #include "storage/format/row_key.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "ring/frozen_phrases.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
 #include "server/core/watch/sources.h"
 #include "storage/format/row_key.h"
 

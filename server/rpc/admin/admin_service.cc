@@ -8,7 +8,8 @@
 #include <utility>
 
 #include "ring/ownership.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/layout/plan.h"
 #include "server/rpc/admin/backup_session.h"
 #include "server/rpc/admin/cluster_status.h"

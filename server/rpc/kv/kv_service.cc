@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_errors.h"
 #include "server/core/layout/neighbours.h"
 #include "server/entry/unary_calls.h"
 #include "server/rpc/base/convert_kv.h"

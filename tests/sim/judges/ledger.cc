@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "server/core/base/overloaded.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
 #include "tests/server/core/describe.h"

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "ring/balance/allocator.h"
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/call_checks.h"
 #include "server/core/layout/layout_line.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/regions/region_layout.h"

@@ -1,5 +1,5 @@
 // Who holds a key while some of its replicas cannot be reached.
-#include "server/core/coordinator/coordinator_ops.h"
+#include "server/core/coordinator/sloppy_quorum.h"
 
 #include <gtest/gtest.h>
 

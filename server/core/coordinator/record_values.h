@@ -1,0 +1,30 @@
+// Finds the values in a decoded record.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "server/core/message/call.h"
+
+namespace gyre {
+
+// The version that the put `id` created, if the record still has it; otherwise nullptr.
+inline const Version* FindWrite(const Record& record, const WriteId& id) {
+  if (id.empty()) return nullptr;
+  for (const Version& version : record.versions) {
+    if (version.write_id == id) return &version;
+  }
+  return nullptr;
+}
+
+// Moves the values that have not expired at `now_ms` (since 1970) out of the record.
+inline std::vector<ReadValue> TakeValues(Record& record, uint64_t now_ms, bool keys_only) {
+  std::vector<ReadValue> values;
+  for (const Version* visible : VisibleVersions(record, now_ms)) {
+    Version& version = record.versions[static_cast<size_t>(visible - record.versions.data())];
+    values.push_back({keys_only ? std::string() : std::move(version.value), version.dot, version.expires_ms});
+  }
+  return values;
+}
+
+}  // namespace gyre
