@@ -1,7 +1,8 @@
-// Memory for large objects that come and go by the thousand: more than the allocator keeps at hand of one
-// size.
+// Recycles the memory of large objects that are created and destroyed by the thousand. The allocator's thread
+// cache holds too few blocks of that size.
 #pragma once
 
+#include <cassert>
 #include <cstddef>
 #include <memory>
 #include <utility>
@@ -9,38 +10,45 @@
 
 namespace gyre {
 
-// For one thread. It outlives what it makes.
-template <typename T>
+// Makes objects of classes whose only base is `Base`, which has a virtual destructor. The pool must outlive
+// them. Not thread-safe.
+template <typename Base>
 class Pool {
  public:
   struct GiveBack {
-    void operator()(T* object) const {
+    void operator()(Base* object) const {
       std::destroy_at(object);
-      if (pool->free_.size() == kFreeMax) return std::allocator<T>().deallocate(object, 1);
+      if (pool->free_.size() == kFreeMax) return ::operator delete(object);
       pool->free_.push_back(object);
     }
     Pool* pool;
   };
-  using Pointer = std::unique_ptr<T, GiveBack>;
+  using Pointer = std::unique_ptr<Base, GiveBack>;
 
-  Pool() = default;
+  // `block_bytes` is the size of the largest class.
+  explicit Pool(size_t block_bytes) : block_bytes_(block_bytes) {}
   Pool(const Pool&) = delete;
   Pool& operator=(const Pool&) = delete;
   ~Pool() {
-    for (T* const memory : free_) std::allocator<T>().deallocate(memory, 1);
+    for (void* const block : free_) ::operator delete(block);
   }
 
-  template <typename... Arguments>
+  template <typename Derived, typename... Arguments>
   Pointer Make(Arguments&&... arguments) {
-    if (free_.empty()) free_.push_back(std::allocator<T>().allocate(1));
-    T* const object = std::construct_at(free_.back(), std::forward<Arguments>(arguments)...);
+    static_assert(alignof(Derived) <= alignof(std::max_align_t));
+    assert(sizeof(Derived) <= block_bytes_);
+    if (free_.empty()) free_.push_back(::operator new(block_bytes_));
+    void* const block = free_.back();
     free_.pop_back();
+    Base* const object = new (block) Derived(std::forward<Arguments>(arguments)...);
+    assert(object == block);
     return Pointer(object, {this});
   }
 
  private:
   static constexpr size_t kFreeMax = 2048;
-  std::vector<T*> free_;
+  const size_t block_bytes_;
+  std::vector<void*> free_;
 };
 
 }  // namespace gyre

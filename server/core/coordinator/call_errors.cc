@@ -51,10 +51,27 @@ absl::Status ReadTimedOut(const Quorum& quorum) {
   return WithAcks(absl::UnavailableError(CountText(quorum) + "answered the read in time"), CountsOf(quorum));
 }
 
+absl::Status ReadLost(const Turn& turn, const ReplicaSet& readers, const Quorum& quorum) {
+  return WithAcks(absl::UnavailableError(DescribeMissing(turn, readers, quorum.need())), CountsOf(quorum));
+}
+
 absl::Status NotSeenYet() {
   return absl::UnavailableError(
       "no reachable replica is as new as the context of this read; try again when more replicas are up, or "
       "read without the context");
+}
+
+absl::Status NodesDisagree() {
+  return absl::UnavailableError(
+      "the nodes disagree for the moment on which of them hold this key or are up. "
+      "Nothing was changed; try again");
+}
+
+absl::Status TooManyAnswersHeld(size_t bytes) {
+  return absl::ResourceExhaustedError(
+      "this node holds " + std::to_string(bytes >> 20) +
+      " MiB of rows for gets and scans that wait for more replicas, its limit; "
+      "read fewer large values at a time");
 }
 
 absl::Status PartitionIsFull() {

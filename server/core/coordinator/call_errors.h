@@ -23,12 +23,17 @@ absl::Status ShutsDown();
 absl::Status GroupIsUnknown();         // See KnowsGroup.
 absl::Status WriteNotBegun(int need);  // The deadline passed before anything was stored or sent.
 absl::Status ReadTimedOut(const Quorum& quorum);
+// Too many of `readers` are down, or have failed.
+absl::Status ReadLost(const Turn& turn, const ReplicaSet& readers, const Quorum& quorum);
 
 // UNAVAILABLE: no replica that answers is as recent as the context of a read.
 absl::Status NotSeenYet();
+// UNAVAILABLE: a write was forwarded to a node that would forward it again.
+absl::Status NodesDisagree();
 
 // RESOURCE_EXHAUSTED.
 absl::Status PartitionIsFull();
+absl::Status TooManyAnswersHeld(size_t bytes);  // See NodeLimits::answer_bytes.
 
 // Explains a missed quorum, as in "2 of 3 replicas are needed but only 1 can be reached (down: …)".
 std::string DescribeMissing(const Turn& turn, const ReplicaSet& replicas, Quorum::Group group);

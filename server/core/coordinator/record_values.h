@@ -1,6 +1,8 @@
 // Finds the values in a decoded record.
 #pragma once
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -15,6 +17,17 @@ inline const Version* FindWrite(const Record& record, const WriteId& id) {
     if (version.write_id == id) return &version;
   }
   return nullptr;
+}
+
+// The latest expiry among the siblings, so that none expires early; 0 means never. Returns nullopt if the key
+// has no value at `now_ms`.
+inline std::optional<uint64_t> LatestExpiry(const Record& record, uint64_t now_ms) {
+  std::optional<uint64_t> latest;
+  for (const Version* const version : VisibleVersions(record, now_ms)) {
+    if (version->expires_ms == 0) return 0;
+    latest = std::max(latest.value_or(0), version->expires_ms);
+  }
+  return latest;
 }
 
 // Moves the values that have not expired at `now_ms` (since 1970) out of the record.

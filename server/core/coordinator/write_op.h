@@ -1,112 +1,106 @@
-// A put or delete that this node coordinates, and the stages that it goes through:
+// A put or delete: the quorum write.
 //
-//   Preparing ──▶ Replicating ──▶ Lingering
-//     ▲    │
-//     │    ▼
-//     Reading ──▶ AwaitingLayout
+//   1. Begin finds the key's replicas (sloppy_quorum.h), and forwards the call unless this node is the most
+//      suitable of them (write_route.h).
+//   2. Run loads this node's copy of the key (local_copy.h). Most writes need nothing else; some first read a
+//      quorum (pre_read.h).
+//   3. AddVersion gives the write a *dot*, which is this node's id and a timestamp, and applies it to the
+//   copy.
+//   4. Replicate stores the resulting record, and sends it to all other replicas (replicator.h).
+//   5. CheckQuorum replies to the client after W acknowledgements.
+//   6. StoreHintsAndEnd runs when all replicas have answered, or at the deadline. It leaves a hint for each
+//   that
+//      has not acknowledged. repair/handoff.h delivers the hints.
 //
-// Before Replicating it has changed nothing, and may fail or begin anew. From there on it may take effect
-// whatever happens.
+// Source: DeCandia et al., "Dynamo", sections 4.5 and 4.6.
 #pragma once
 
 #include <memory>
-#include <optional>
-#include <string>
-#include <variant>
 
-#include "server/core/coordinator/gather.h"
-#include "server/core/coordinator/origin.h"
+#include "server/core/coordinator/local_copy.h"
+#include "server/core/coordinator/pre_read.h"
+#include "server/core/coordinator/replicator.h"
 
 namespace gyre {
 
-struct WriteOp {
-  // It waits for its row, or for the clock that mints its dot.
-  struct Preparing {
-    CutRecord found;  // by Reading; without a record until it has been there
-    Gather::Recall recall;
-  };
-  // It reads a quorum, for this node's row may lack what it has to build on.
-  struct Reading {
-    std::unique_ptr<Gather> gather;             // large, and few writes need one
-    std::optional<Micros> optional_until = {};  // set: the write can do without it, and does from then on
-    std::shared_ptr<const View> view = {};      // For a put that restores: the layout by which it reads.
-  };
-  // It begins anew in a moment. A replica knows a later layout, or what was read does not fit the own row
-  // yet.
-  struct AwaitingLayout {};
+// Invariants: before Replicate the write has changed nothing, so it may be refused or restarted. From then on
+// it may take effect whatever happens. Its only error is then UNKNOWN, and it always ends by
+// StoreHintsAndEnd.
+class WriteOp final : public CallOp {
+ public:
+  // `call` is a PutCall or a DeleteCall.
+  template <typename WriteCall>
+  static void Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& call, Micros deadline);
 
-  // The record that went to the replicas, and what they said.
-  struct Sent {
-    RecordBytes record;
-    Quorum quorum;
-    // The row's cut when the record was made. A copy may leave later, when the cut covers a delete that this
-    // record has not seen.
-    uint64_t cut = 0;
+  // `hint_for` is the replica for which this node is a fallback, or zero.
+  WriteOp(OpId id, OpEnv& env, const Origin& origin, WriteRequest&& request, const WriteRoute& route,
+          NodeId hint_for, Micros deadline);
+
+  // Steps 2 to 4. If the write has to wait for its row, a pre-read or a timestamp, Run returns, and is later
+  // called again from the top, because other writes may have changed the row.
+  void Run(const Turn& turn);
+
+  void OnStoreReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply) override;
+  void OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) override;
+  void OnRowUnreadable(const Turn& turn, const absl::Status& status);
+  void OnAlarm(const Turn& turn) override;
+  void OnPeerLost(const Turn& turn, NodeId node) override;
+  void OnLayoutsChanged(const Turn& turn) override;
+  void StopLingering(const Turn& turn) override { StoreHintsAndEnd(turn); }
+  void Describe(SlowCall& slow) const override;
+
+ private:
+  //   kPreparing ──▶ kReplicating ──▶ kLingering
+  //     ▲    │
+  //     │    ▼
+  //   kPreReading          Both stages on the left can also lead to kAwaitingRestart.
+  enum class Stage : uint8_t {
+    kPreparing,        // It waits for its row, or for a timestamp.
+    kPreReading,       // It waits for the pre-read.
+    kAwaitingRestart,  // The pre-read is unusable. The write starts over at the next alarm.
+    kReplicating,      // It waits for W acknowledgements.
+    kLingering,        // It has replied, and waits for the remaining replicas.
   };
-  // It waits for W confirmations.
-  struct Replicating {
-    Sent sent;
-    std::string context_after;    // for the reply, encoded
-    Quorum::Slots to_resend = 0;  // A new layout sends to these: they know it already, or were left out.
-    Quorum::Slots spared = 0;  // They count, but their link is late. They get it only if the near ones fail.
-  };
-  // It was replied to, and waits for the other replicas: who does not confirm is owed a hint.
-  struct Lingering {
-    Sent sent;
-  };
 
-  // `asked` is a PutCall or a DeleteCall.
-  template <typename Write>
-  WriteOp(const Origin& from, std::shared_ptr<const View> layout, const KeyspaceSpec& in, Write&& asked,
-          Micros until)
-      : origin(from),
-        view(std::move(layout)),
-        keyspace(&in),
-        w(asked.w),
-        strict(asked.strict),
-        call(std::forward<Write>(asked)),
-        deadline(until) {}
+  // The common case, in order.
+  void AddVersion(const Turn& turn, WriteBase& base);
+  void Apply(const Turn& turn, const Dot& dot, Record& record);
+  void ReplicateChanged(const Turn& turn, const WriteBase& base, size_t siblings_before,
+                        const CausalContext& reply_context);
+  void Replicate(const Turn& turn, const WriteBase& base, RecordBytes record,
+                 const CausalContext& reply_context);
+  void CheckQuorum(const Turn& turn);
+  void StoreHintsAndEnd(const Turn& turn);
 
-  // nullptr: it is a delete.
-  PutCall* put() { return std::get_if<PutCall>(&call); }
-  const PutCall* put() const { return std::get_if<PutCall>(&call); }
-  const std::string& key() const {
-    return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
-  }
-  // Deletes are never retries here: only linearizable keyspaces recognise them again.
-  bool is_retry() const { return put() != nullptr && put()->retry; }
+  // Steps that few writes take.
+  void StartPreRead(const Turn& turn, PreReadReason reason);
+  void CheckPreRead(const Turn& turn);
+  void ReplicateEarlierAttempt(const Turn& turn, WriteBase& base, const Version& earlier);
+  void ResolveRetry(const Turn& turn, WriteBase& base);
+  void Restore(const Turn& turn, WriteBase& base);
+  void AwaitClock() { env().awaiting_clock.push_back(id()); }
+  void Reroute(const Turn& turn);
+  void TimeOut(const Turn& turn);
 
-  // The stage, or nullptr while it is in another.
-  template <typename Stage>
-  Stage* In() {
-    return std::get_if<Stage>(&stage);
-  }
-  // nullptr while it has changed nothing.
-  Sent* sent() {
-    if (auto* const replicating = In<Replicating>()) return &replicating->sent;
-    if (auto* const lingering = In<Lingering>()) return &lingering->sent;
-    return nullptr;
-  }
+  // REQUIRES for these three: !was_sent().
+  void Refuse(const Turn& turn, const absl::Status& status);
+  void Restart(const Turn& turn);
+  void RestartLater(const Turn& turn);
 
-  Origin origin;
-  std::shared_ptr<const View> view;  // keeps `keyspace` alive
-  const KeyspaceSpec* keyspace = nullptr;
-  std::optional<ReplicaCount> w;  // these two as the call has them
-  bool strict = false;
-  bool restores = false;    // It puts a value from a backup (restored.h).
-  bool was_absent = false;  // it found no value to delete
-  std::variant<PutCall, DeleteCall> call;
-  Token token;
-  std::string row_key;
-  std::string own_key;       // of what this node changes: the row, or as a fallback its hint
-  ReplicaSet replicas;       // and who stands in for them
-  Quorum::Group need;        // by the newest layout
-  Quorum::Group need_other;  // and while data moves, by the other one
-  Micros deadline;
-  std::optional<uint64_t> expires_ms;  // of a put; unset for a retry whose value was replaced
-  std::optional<CausalContext> context;
-  uint64_t floor_before_read = 0;  // For a put that restores.
-  std::variant<Preparing, Reading, AwaitingLayout, Replicating, Lingering> stage;
+  bool was_sent() const { return stage_ == Stage::kReplicating || stage_ == Stage::kLingering; }
+  bool has_pre_read() const { return found_.merged.record != nullptr; }
+  bool coordinates_as_fallback() const { return local_.is_hint(); }
+  const ReplicaSet& replicas() const { return replicator_.route().replicas; }
+  int w() const { return replicator_.route().need.need; }
+
+  Stage stage_ = Stage::kPreparing;
+  const Micros deadline_;
+  WriteRequest request_;
+  LocalCopy local_;
+  std::unique_ptr<PreRead> pre_read_;  // Set only in kPreReading.
+  PreReadResult found_;
+  Replicator replicator_;
+  WriteResult result_;  // The reply, if the quorum is reached.
 };
 
 }  // namespace gyre

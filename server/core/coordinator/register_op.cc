@@ -1,11 +1,13 @@
 // Calls in linearizable keyspaces: from the call to the proposer's command, and from its end to the reply.
+#include "server/core/coordinator/register_op.h"
+
 #include <algorithm>
 #include <utility>
 
 #include "server/core/coordinator/acks.h"
 #include "server/core/coordinator/call_checks.h"
 #include "server/core/coordinator/call_errors.h"
-#include "server/core/coordinator/coordinator.h"
+#include "server/core/coordinator/forward_op.h"
 #include "server/core/coordinator/reason.h"
 #include "storage/format/context_codec.h"
 #include "storage/format/row_key.h"
@@ -135,50 +137,43 @@ absl::Status StatusOf(const WriteOutcome& outcome, Operation operation) {
 }  // namespace
 
 template <typename KeyCall>
-void Coordinator::BeginRegister(const Turn& turn, Origin origin, const KeyspaceSpec& keyspace, KeyCall call,
-                                Micros deadline) {
-  absl::StatusOr<RegisterCommand> command = CommandOf(call, {keyspace, limits_, proposer_.NowMs(turn)});
-  if (!command.ok()) return Fail(turn, origin, command.status());
+void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const KeyspaceSpec& keyspace,
+                       KeyCall call, Micros deadline) {
+  absl::StatusOr<RegisterCommand> command = CommandOf(call, {keyspace, env.limits, env.proposer.NowMs(turn)});
+  if (!command.ok()) return env.replies.Fail(turn, origin, command.status());
 
-  // All go to the first replica that is up, so that two compete only while they disagree on who that is.
-  // The replicas in the keyspace's home come first.
+  // The first replica that is up coordinates, so two proposers compete only while nodes disagree on who is
+  // up. The replicas in the keyspace's home region come first.
   const Token token = keyspace.partition.TokenOf(call.key);
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
   const int majority = Majority(replicas.size());
   const auto first = std::ranges::find_if(replicas.ids(), [&](NodeId node) { return turn.Up(node); });
   if (first == replicas.ids().end()) {
-    return Fail(turn, origin,
-                WithAcks(absl::UnavailableError(DescribeMissing(turn, replicas, majority)), {0, majority}));
+    return env.replies.Fail(
+        turn, origin,
+        WithAcks(absl::UnavailableError(DescribeMissing(turn, replicas, majority)), {0, majority}));
   }
-  if (*first != turn.self && !origin.forwarded_by) {
-    return Forward(turn, origin, *first, std::move(call), deadline);
-  }
+  if (*first != turn.self && !origin.forwarded_by)
+    return ForwardOp::Begin(turn, env, origin, *first, std::move(call), deadline);
 
-  const OpId id = origin.op = next_op_++;
   std::string row_key = MakeRowKey(keyspace.id, token.value, call.key);
+  Request request = {std::move(call.keyspace), std::move(call.key), std::move(row_key), majority};
+  if constexpr (!std::is_same_v<KeyCall, GetCall>) request.returns_value_found = call.tell_value_found;
   if constexpr (std::is_same_v<KeyCall, PutCall>) {
     command->value = std::move(call.value);
-    command->may_create = call.beyond_partition_limit || !InFullPartition(row_key);
+    command->may_create = call.beyond_partition_limit || !env.InFullPartition(request.row_key);
   }
-  if (command->id.empty()) command->id = {turn.self.value, id};  // its rounds may be several
-  RegisterOp& op =
-      Add(id, RegisterOp{origin, std::move(call.keyspace), std::move(call.key), std::move(row_key), majority},
-          deadline);
-  if constexpr (!std::is_same_v<KeyCall, GetCall>) op.tells_value_found = call.tell_value_found;
-  proposer_.Submit(turn, id, op.row_key, *std::move(command));
+  const RegisterOp& op = env.ops.Add<RegisterOp>(env.ops.NewId(), deadline, env, origin, std::move(request));
+  // A command may take several rounds, and its id prevents it from being applied twice.
+  if (command->id.empty()) command->id = {turn.self.value, op.id()};
+  env.proposer.Submit(turn, op.id(), op.request_.row_key, *std::move(command));
 }
-template void Coordinator::BeginRegister(const Turn&, Origin, const KeyspaceSpec&, PutCall, Micros);
-template void Coordinator::BeginRegister(const Turn&, Origin, const KeyspaceSpec&, GetCall, Micros);
-template void Coordinator::BeginRegister(const Turn&, Origin, const KeyspaceSpec&, DeleteCall, Micros);
+template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, PutCall, Micros);
+template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, GetCall, Micros);
+template void RegisterOp::Begin(const Turn&, OpEnv&, const Origin&, const KeyspaceSpec&, DeleteCall, Micros);
 
-void Coordinator::ReplyToEnded(const Turn& turn) {
-  if (!proposer_.has_ended()) return;
-  for (const RegisterProposer::Ended& ended : proposer_.TakeEnded()) EndRegister(turn, ended);
-}
-
-void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& ended) {
-  const RegisterOp& op = *Find<RegisterOp>(ended.id);
-  const Operation operation = op.origin.operation;
+void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended& ended) {
+  const Operation operation = origin().operation;
   const WriteOutcome& outcome = ended.outcome;
   CallResult reply = {.status = StatusOf(outcome, operation)};
   if (!ended.status.ok()) {
@@ -186,26 +181,38 @@ void Coordinator::EndRegister(const Turn& turn, const RegisterProposer::Ended& e
     reply.status = ended.proposed ? OutcomeUnknown(why)
                                   : absl::Status(ended.status.code(), why + "; nothing was changed");
   } else if (operation == Operation::kGet) {
-    reply.result.emplace<GetResult>(ResultOfGet(*ended.state, op.origin.keyspace, op.key)).now_ms =
-        clock_.checked() ? proposer_.NowMs(turn) : 0;
+    reply.result.emplace<GetResult>(ResultOfGet(*ended.state, origin().keyspace, request_.key)).now_ms =
+        env().clock.checked() ? env().proposer.NowMs(turn) : 0;
   } else if (reply.status.ok()) {
     const bool is_delete = operation == Operation::kDelete;
-    reply.result =
-        WriteResult{.context = ContextOfVersion(is_delete ? 0 : outcome.version, op.origin.keyspace, op.key),
-                    .acks = ended.acks,
-                    .is_delete = is_delete,
-                    .was_absent = is_delete && outcome.sum == kDeletedNothing,
-                    .version = outcome.version,
-                    .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt,
-                    .expires_ms = is_delete ? std::nullopt : ended.expires_ms};
+    reply.result = WriteResult{
+        .context = ContextOfVersion(is_delete ? 0 : outcome.version, origin().keyspace, request_.key),
+        .acks = ended.acks,
+        .is_delete = is_delete,
+        .was_absent = is_delete && outcome.sum == kDeletedNothing,
+        .version = outcome.version,
+        .sum = operation == Operation::kAdd ? std::optional(outcome.sum) : std::nullopt,
+        .expires_ms = is_delete ? std::nullopt : ended.expires_ms};
   } else {
-    reply.refusal = {outcome.version, FreshStamp(*ended.state, proposer_.NowMs(turn))};
-    if (op.tells_value_found && outcome.kind == WriteOutcome::Kind::kNotSo)
-      reply.result = ResultOfGet(*ended.state, op.origin.keyspace, op.key);
+    reply.refusal = {outcome.version, FreshStamp(*ended.state, env().proposer.NowMs(turn))};
+    if (request_.returns_value_found && outcome.kind == WriteOutcome::Kind::kNotSo)
+      reply.result = ResultOfGet(*ended.state, origin().keyspace, request_.key);
   }
-  if (absl::IsUnavailable(reply.status)) reply.status = WithAcks(std::move(reply.status), {0, op.majority});
-  Reply(turn, op.origin, std::move(reply));
-  ops_.erase(ended.id);
+  if (absl::IsUnavailable(reply.status))
+    reply.status = WithAcks(std::move(reply.status), {0, request_.majority});
+  Reply(turn, std::move(reply));
+  End();
+}
+
+void RegisterOp::OnAlarm(const Turn& turn) {
+  OnCommandEnded(turn, {.id = id(),
+                        .status = absl::UnavailableError("no majority of the key's replicas agreed in time"),
+                        .proposed = env().proposer.Withdraw(id(), request_.row_key)});
+}
+
+void RegisterOp::Describe(SlowCall& slow) const {
+  slow.keyspace = request_.keyspace;
+  slow.key = request_.key;
 }
 
 }  // namespace gyre

@@ -1,0 +1,135 @@
+// When a write reads a quorum first, and how.
+#include "server/core/coordinator/pre_read.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "server/core/coordinator/acks.h"
+#include "server/core/coordinator/call_errors.h"
+#include "server/core/coordinator/record_checks.h"
+#include "server/core/coordinator/sloppy_quorum.h"
+#include "server/core/replica/restored.h"
+
+namespace gyre {
+namespace {
+
+// Suppose that B has given `milk` a timestamp an hour ahead, and A has missed that write. If A stamped the
+// later `tea` by its own clock, `milk` would win. So while any write may be ahead of A's clock, A reads the
+// key first.
+bool WritesMayBeAheadOfClock(const Turn& turn, const OpEnv& env, const Record& local) {
+  const bool clock_may_be_behind = env.step_filter.step_ms() > 0 || !env.clock.checked();
+  const uint64_t newest =
+      std::max({env.replica.clock().newest(), env.replica.holdings().mint_floor(), local.seen.Max()});
+  return clock_may_be_behind || newest > CounterOfMillis(turn.time_ms + env.limits.drift_ms);
+}
+
+Gather GatherFor(const Turn& turn, const WriteRequest& request, std::string_view region) {
+  const WriteId retried = request.is_retry() ? request.put()->write_id : WriteId{};
+  const bool has_siblings = request.keyspace->conflict == ConflictRule::kSiblings;
+  if (request.restores) {
+    const KeyspaceSpec& keyspace = AsRead(turn, *request.keyspace);
+    const int need = ReadersBeforeRestore(turn.reads()->ReplicationOf(keyspace).GroupOf(region));
+    return {ReplicaSet::Of(*turn.reads(), keyspace, request.token), need, request.row_key, retried,
+            has_siblings};
+  }
+  const ReplicaSet readers = ReadersOf(turn, *request.keyspace, request.token, request.strict, region);
+  return {readers, Majority(readers.size()), request.row_key, retried, has_siblings};
+}
+
+}  // namespace
+
+std::optional<PreReadReason> WhyPreRead(const Turn& turn, const OpEnv& env, const WriteRequest& request,
+                                        const Record& local, const ReplicaSet& replicas,
+                                        bool coordinates_as_fallback) {
+  using enum PreReadReason;
+  assert(!request.restores);
+  const std::optional<CausalContext>& context = request.context;
+  if (request.is_retry()) return kRetry;
+  if (request.is_delete() && !context) return kDeleteWithoutContext;
+  if (!request.is_delete() && request.put()->keep_expiry) return kKeepsExpiry;
+  if (env.replica.holdings().filling(request.row_key)) return kCopyIncomplete;
+  if (HasFutureContext(turn, env.limits, request, local)) return kFutureContext;
+  if (context && context->own && !local.seen.Covers(context->own->dot)) return kMissedWritersLastPut;
+  if (context && AddsToFullPartition(env, request, local)) return kFullPartition;
+
+  if (coordinates_as_fallback) return std::nullopt;  // No primary replica is up for a best-effort read.
+  const ConflictRule rule = request.keyspace->conflict;
+  if (rule == ConflictRule::kSiblings && !context && env.restarts.Unsettles(replicas)) return kRecentRestart;
+  if (rule == ConflictRule::kLastWriteWins && WritesMayBeAheadOfClock(turn, env, local)) return kClockSkew;
+  return std::nullopt;
+}
+
+PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& request, std::string_view region,
+                 PreReadReason reason, Micros deadline)
+    : op_(op),
+      request_(request),
+      view_(turn.reads()),
+      mint_floor_(env.replica.holdings().mint_floor()),
+      gather_(GatherFor(turn, request, region)) {
+  const Micros now = turn.now.steady;
+  if (reason == PreReadReason::kRecentRestart || reason == PreReadReason::kClockSkew) {
+    skip_at_ = now + std::min(Seconds(1), Micros{(deadline - now).value / 4});
+    env.ops.SetAlarm(*skip_at_, op);
+  }
+  const Fanout& fanout = gather_.fanout();
+  gather_.Start(turn, op, env.replica.cuts());
+  for (int i = 0; request.restores && i < fanout.replicas().size(); ++i) gather_.AskNext(turn, op);
+  env.ops.SetAlarm(now + env.read_latencies.For(turn, fanout.replicas(), fanout.quorum().need()).p95(), op);
+}
+
+void PreRead::OnReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
+  gather_.Answer(turn, op_, from, std::move(reply));
+}
+
+void PreRead::OnAlarm(const Turn& turn) {
+  timed_out_ = skip_at_ && turn.now.steady >= *skip_at_;
+  if (!timed_out_) gather_.AskNext(turn, op_);  // a hedged request
+}
+
+bool PreRead::done() const {
+  const Fanout& fanout = gather_.fanout();
+  if (timed_out_ || fanout.verdict() == Verdict::kLost) return true;
+  if (request_.restores && fanout.waiting()) return false;
+  return fanout.verdict() == Verdict::kMet;
+}
+
+absl::Status PreRead::CheckEnoughAnswers(const Turn& turn, int w) const {
+  assert(done());
+  if (skipped()) return absl::OkStatus();
+  const ReplicaSet& readers = gather_.fanout().replicas();
+  const Quorum& quorum = gather_.fanout().quorum();
+  if (quorum.verdict() == Verdict::kLost) {
+    return WithAcks(
+        absl::UnavailableError("the read before the write failed: " +
+                               DescribeMissing(turn, readers, quorum.need()) + "; nothing was changed"),
+        {quorum.acks(), quorum.need()});
+  }
+
+  const KeyspaceSpec* const restored = request_.restores ? view_->Keyspace(request_.keyspace->id) : nullptr;
+  if (restored == nullptr) return absl::OkStatus();
+  const std::optional<std::string_view> region = UnreadRegion(*view_, *restored, readers.ids(), quorum);
+  if (!region) return absl::OkStatus();
+  return WithAcks(
+      absl::UnavailableError("a restore must not replace newer values, and too few replicas in region " +
+                             std::string(*region) +
+                             " can be read to rule that out; nothing was changed. "
+                             "Try again when they are back, or give them up"),
+      {0, w});
+}
+
+std::optional<uint64_t> PreRead::RestartAtCut() const {
+  if (skipped() || !gather_.MustAskAgain()) return std::nullopt;
+  return gather_.highest_cut();
+}
+
+absl::StatusOr<PreReadResult> PreRead::Result() const {
+  if (skipped()) return PreReadResult{.merged = {EmptyRecord()}};
+  assert(gather_.fanout().verdict() == Verdict::kMet);
+  absl::StatusOr<CutRecord> merged = gather_.Merged(request_.keyspace->conflict);
+  if (!merged.ok()) return merged.status();
+  if (merged->record == nullptr) merged->record = EmptyRecord();
+  return PreReadResult{*std::move(merged), gather_.recall(), mint_floor_};
+}
+
+}  // namespace gyre

@@ -1,0 +1,197 @@
+// A get, from the call to the reply and read repair.
+#include "server/core/coordinator/read_op.h"
+
+#include <algorithm>
+#include <cassert>
+#include <utility>
+
+#include "server/core/coordinator/call_checks.h"
+#include "server/core/coordinator/call_errors.h"
+#include "server/core/coordinator/record_values.h"
+#include "server/core/coordinator/register_op.h"
+#include "server/core/coordinator/sloppy_quorum.h"
+#include "storage/format/context_codec.h"
+
+namespace gyre {
+namespace {
+
+// Adds the writes that the call's contexts have seen to `seen`.
+absl::Status JoinContexts(const GetCall& call, const KeyspaceSpec& keyspace, VersionVector& seen) {
+  if (call.contexts.size() > GetCall::kContextsMax) {
+    return absl::InvalidArgumentError("contexts are " + std::to_string(call.contexts.size()) +
+                                      "; there may be at most " + std::to_string(GetCall::kContextsMax));
+  }
+  for (const std::string& encoded : call.contexts) {
+    const absl::StatusOr<CausalContext> context = DecodeContext(encoded, keyspace.id, call.key);
+    if (!context.ok()) return context.status();
+    seen.Join(context->seen);
+    if (context->own) seen.Add(context->own->dot);
+  }
+  return absl::OkStatus();
+}
+
+// Whether `seen` includes all writes of `wanted`. Every replica has had the writes up to the stable `cut`,
+// even if garbage collection has removed them from the record.
+bool HasSeen(const VersionVector& seen, uint64_t cut, const VersionVector& wanted) {
+  return std::ranges::all_of(wanted.entries(), [&](const VersionVector::Entry& entry) {
+    return entry.counter <= cut || seen.Covers(Dot{entry.actor, entry.counter});
+  });
+}
+
+absl::StatusOr<Record> DecodeMerged(const absl::StatusOr<CutRecord>& merged) {
+  if (!merged.ok()) return merged.status();
+  if (merged->record == nullptr) return Record();
+  return DecodeRecord(*merged->record);
+}
+
+}  // namespace
+
+void ReadOp::Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Micros deadline) {
+  const auto refuse = [&](const absl::Status& status) { env.replies.Fail(turn, origin, status); };
+  const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
+  if (!found.ok()) return refuse(found.status());
+  const KeyspaceSpec& keyspace = **found;
+  origin.keyspace = keyspace.id;
+  if (keyspace.linearizable()) {
+    call.contexts.clear();  // A linearizable read is at least as recent as any context.
+    return RegisterOp::Begin(turn, env, origin, keyspace, std::move(call), deadline);
+  }
+  if (absl::Status status = CheckKey(call.key); !status.ok()) return refuse(status);
+
+  const Token token = keyspace.partition.TokenOf(call.key);
+  const std::string_view region = origin.region(turn);
+  if (!KnowsGroup(turn, keyspace, region)) return refuse(GroupIsUnknown());
+  const ReplicaSet readers = ReadersOf(turn, keyspace, token, call.strict, region);
+  const absl::StatusOr<int> r =
+      NeededReplicas("r", call.r, keyspace.r, AsRead(turn, keyspace), readers.size(), region);
+  if (!r.ok()) return refuse(r.status());
+  Setup setup = {keyspace, token, readers, *r, {}, env.read_latencies.For(turn, readers, *r), deadline};
+  if (absl::Status status = JoinContexts(call, keyspace, setup.client_has_seen); !status.ok())
+    return refuse(status);
+
+  // Most reads end before they are hedged, so the alarm for the deadline is set only then.
+  const bool can_hedge = *r < readers.size();
+  const Micros alarm = can_hedge ? std::min(turn.now.steady + setup.latency.p95(), deadline) : deadline;
+  ReadOp& op =
+      env.ops.Add<ReadOp>(env.ops.NewId(), alarm, env, origin, turn, std::move(call), std::move(setup));
+  op.gather_.Start(turn, op.id(), env.replica.cuts());
+  op.CheckQuorum(turn);  // Too many replicas may be down.
+}
+
+ReadOp::ReadOp(OpId id, OpEnv& env, const Origin& origin, const Turn& turn, GetCall&& call, Setup&& setup)
+    : CallOp(id, env, origin),
+      view_(turn.view()),
+      keyspace_(setup.keyspace),
+      call_(std::move(call)),
+      client_has_seen_(std::move(setup.client_has_seen)),
+      started_(turn.now.steady),
+      deadline_(setup.deadline),
+      latency_(setup.latency),
+      gather_(setup.readers, setup.r, MakeRowKey(keyspace_.id, setup.token.value, call_.key)),
+      held_(&env.answer_bytes) {}
+
+void ReadOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
+  if (stage_ == Stage::kAwaitingRestart) return;
+  if (stage_ == Stage::kReading) {
+    if (reply.code == kWrongLayout) {
+      stage_ = Stage::kAwaitingRestart;
+      return SetAlarm(turn.now.steady + kLayoutRetryDelay);
+    }
+    send_queue_was_full_ |= reply.code == absl::StatusCode::kResourceExhausted;
+    latency_.Add(turn.now.steady - started_);
+    if (!held_.Take(reply.record ? reply.record->size() : 0, env().limits.answer_bytes))
+      return Fail(turn, TooManyAnswersHeld(env().answer_bytes));
+  }
+  gather_.Answer(turn, id(), from, std::move(reply));
+  CheckQuorum(turn);
+}
+
+void ReadOp::CheckQuorum(const Turn& turn) {
+  const Fanout& fanout = gather_.fanout();
+  if (stage_ == Stage::kLingering) {
+    if (!fanout.waiting()) StopLingering(turn);
+    return;
+  }
+  assert(stage_ == Stage::kReading);
+  if (fanout.verdict() == Verdict::kPending) return;
+  if (fanout.verdict() == Verdict::kLost) return Fail(turn, QuorumError(turn));
+  if (gather_.MustAskAgain()) {  // A tombstone may have been garbage-collected between two answers.
+    env().replica.holdings().SomeMemberHolds(gather_.highest_cut());
+    return Restart(turn);
+  }
+
+  const absl::StatusOr<CutRecord> merged = gather_.Merged(keyspace_.conflict);
+  if (!TryReply(turn, merged)) return;
+  if (!fanout.waiting() || env().draining) return RepairAndEnd(turn, merged);
+  stage_ = Stage::kLingering;
+  held_.Clear();  // Lingering operations have a limit of their own.
+  env().ops.Linger(turn, id(), gather_.bytes());
+}
+
+// Returns false if the answers are older than what the client has seen, and another replica may still answer.
+bool ReadOp::TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged) {
+  absl::StatusOr<Record> record = DecodeMerged(merged);
+  if (!record.ok()) {
+    ReplyError(turn, record.status());
+  } else if (HasSeen(record->seen, gather_.highest_cut(), client_has_seen_)) {
+    Reply(turn, {.result = GetResult{TakeValues(*record, env().clock.Ms(turn.now), /*keys_only=*/false),
+                                     EncodeContext(ContextOf(*record), keyspace_.id, call_.key)}});
+  } else {
+    if (!gather_.fanout().waiting()) gather_.AskNext(turn, id());
+    if (!gather_.fanout().waiting()) ReplyError(turn, NotSeenYet());  // No replica is left to ask.
+  }
+  return has_replied();
+}
+
+// Read repair. Nothing waits for its acknowledgements, and a repair that is lost is left to anti-entropy.
+void ReadOp::RepairAndEnd(const Turn& turn, const absl::StatusOr<CutRecord>& merged) {
+  assert(gather_.fanout().verdict() == Verdict::kMet);
+  if (merged.ok() && merged->record != nullptr) {
+    for (const NodeId node : gather_.Stale(merged->record)) {
+      turn.Send(
+          node, /*op=*/0,
+          peer::StoreRow{
+              .row_key = gather_.row_key(), .record = merged->record, .cut = merged->cut, .repair = true});
+    }
+  }
+  End();
+}
+
+// The merge now includes the answers that arrived after the reply.
+void ReadOp::StopLingering(const Turn& turn) { RepairAndEnd(turn, gather_.Merged(keyspace_.conflict)); }
+
+void ReadOp::OnAlarm(const Turn& turn) {
+  if (turn.now.steady < deadline_) {
+    if (stage_ == Stage::kAwaitingRestart) return Restart(turn);
+    if (stage_ == Stage::kReading) gather_.AskNext(turn, id());  // the hedged request
+    return SetAlarm(deadline_);
+  }
+  if (stage_ == Stage::kLingering) return StopLingering(turn);
+  const Quorum& quorum = gather_.fanout().quorum();
+  Fail(turn, quorum.verdict() == Verdict::kMet ? NotSeenYet() : ReadTimedOut(quorum));
+}
+
+void ReadOp::OnPeerLost(const Turn& turn, NodeId node) {
+  if (stage_ == Stage::kAwaitingRestart) return;
+  gather_.Lost(turn, id(), node);
+  CheckQuorum(turn);
+}
+
+absl::Status ReadOp::QuorumError(const Turn& turn) const {
+  if (!send_queue_was_full_) return ReadLost(turn, gather_.fanout().replicas(), gather_.fanout().quorum());
+  return absl::ResourceExhaustedError(
+      "the replicas' send queues to this node are full; read fewer large values at a time");
+}
+
+// The new operation has another id, so late answers to this one are ignored.
+void ReadOp::Restart(const Turn& turn) {
+  EndWithoutReply();
+  Begin(turn, env(), origin(), std::move(call_), deadline_);
+}
+
+void ReadOp::Describe(SlowCall& slow) const {
+  slow.keyspace = call_.keyspace;
+  slow.key = call_.key;
+}
+
+}  // namespace gyre

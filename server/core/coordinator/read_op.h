@@ -1,0 +1,73 @@
+// A get: the quorum read, and read repair.
+//
+// The node that receives a get coordinates it, whether or not it is a replica of the key.
+//
+//   1. It asks R replicas (sloppy_quorum.h). It asks one more for each that fails, and one more if the read
+//      takes longer than 95 % of recent reads. The latter is a *hedged* request.
+//   2. With R answers, it merges their records and replies to the client.
+//   3. Once no request is outstanding, it sends the merged record to each primary replica that answered with
+//      a different one. This is *read repair*. Fallbacks, and replicas that were not asked, are not repaired.
+//
+// Source: DeCandia et al., "Dynamo", sections 4.5 and 5.
+#pragma once
+
+#include <memory>
+
+#include "server/core/coordinator/gather.h"
+#include "server/core/coordinator/held_bytes.h"
+#include "server/core/coordinator/op_env.h"
+
+namespace gyre {
+
+// Invariants: a successful reply merges at least R answers, and includes every write that the call's contexts
+// have seen. Read repair follows the reply, and only if R replicas have answered.
+class ReadOp final : public CallOp {
+ public:
+  static void Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Micros deadline);
+
+  // What Begin has derived from the call.
+  struct Setup {
+    const KeyspaceSpec& keyspace;
+    Token token;
+    const ReplicaSet& readers;
+    int r;
+    VersionVector client_has_seen;
+    LatencyQuantile& latency;
+    Micros deadline;
+  };
+  ReadOp(OpId id, OpEnv& env, const Origin& origin, const Turn& turn, GetCall&& call, Setup&& setup);
+
+  void OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) override;
+  void OnAlarm(const Turn& turn) override;
+  void OnPeerLost(const Turn& turn, NodeId node) override;
+  void OnLayoutsChanged(const Turn&) override {}  // Replicas refuse a read whose layout is outdated.
+  void StopLingering(const Turn& turn) override;
+  void Describe(SlowCall& slow) const override;
+
+ private:
+  enum class Stage : uint8_t {
+    kReading,          // It waits for R answers.
+    kAwaitingRestart,  // A replica has a newer layout. The read starts over at the next alarm.
+    kLingering,        // It has replied, and waits for the outstanding answers.
+  };
+
+  void CheckQuorum(const Turn& turn);
+  bool TryReply(const Turn& turn, const absl::StatusOr<CutRecord>& merged);
+  void RepairAndEnd(const Turn& turn, const absl::StatusOr<CutRecord>& merged);
+  absl::Status QuorumError(const Turn& turn) const;
+  void Restart(const Turn& turn);
+
+  const std::shared_ptr<const View> view_;  // Keeps `keyspace_` alive.
+  const KeyspaceSpec& keyspace_;
+  GetCall call_;
+  const VersionVector client_has_seen_;  // The union of the call's contexts.
+  const Micros started_;
+  const Micros deadline_;
+  LatencyQuantile& latency_;
+  Gather gather_;
+  HeldBytes held_;  // The size of the answers, until the reply.
+  Stage stage_ = Stage::kReading;
+  bool send_queue_was_full_ = false;  // A replica has refused for that reason.
+};
+
+}  // namespace gyre

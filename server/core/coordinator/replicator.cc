@@ -1,0 +1,142 @@
+// Sends a write to its replicas, counts their acknowledgements, and stores hints.
+#include "server/core/coordinator/replicator.h"
+
+#include <bit>
+#include <cassert>
+#include <utility>
+
+#include "storage/format/record_codec.h"
+
+namespace gyre {
+namespace {
+
+constexpr Quorum::Slots SlotBit(int slot) { return 1u << slot; }
+
+// A joining node is connected only after the layout that adds it has arrived.
+bool IsAboutToConnect(const Turn& turn, NodeId node) { return turn.layouts.Joins(node) && !turn.Up(node); }
+
+}  // namespace
+
+void Replicator::Start(const Turn& turn, RecordBytes record, uint64_t cut) {
+  assert(record_ == nullptr);
+  record_ = std::move(record);
+  cut_ = cut;
+  quorum_ = Quorum(route_.replicas.size(), route_.need, route_.need_previous);
+  for (int slot = 0; slot < route_.replicas.size(); ++slot) {
+    if (route_.replicas[slot] != turn.self) SendTo(turn, slot);
+  }
+}
+
+void Replicator::SendTo(const Turn& turn, int slot) {
+  const NodeId node = route_.replicas[slot];
+  // A node that is shutting down no longer counts as up, but still serves the calls that began before.
+  if (!turn.Up(node) && !env_.restarts.WaitsFor(node, op_)) {
+    quorum_.No(slot);
+    return;
+  }
+  if (turn.IsFar(node) && !AdmitToRemoteLink(turn, slot)) return;
+  // `hint_for` is set for a fallback, which then stores the record as a hint for that primary replica.
+  turn.Send(
+      node, op_,
+      peer::StoreRow{
+          .row_key = row_key_, .record = record_, .cut = cut_, .hint_for = route_.replicas.hint_for(slot)});
+}
+
+void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::StatusCode code) {
+  const int slot = route_.replicas.SlotOf(from);
+  if (slot < 0) return;
+  if (code == absl::StatusCode::kOk) {
+    quorum_.Yes(slot);
+  } else if (code != kWrongLayout || quorum_.verdict() != Verdict::kPending) {
+    quorum_.No(slot);
+  } else if (fence > turn.layouts.mark().fence) {
+    resend_ |= SlotBit(slot);  // The replica's layout is on its way here, and Reroute will send again.
+  } else {
+    SendTo(turn, slot);  // The layout arrived before this refusal, so Reroute has skipped the replica.
+  }
+}
+
+int Replicator::fallback_acks() const {
+  int acks = 0;
+  for (int slot = 0; slot < route_.replicas.size(); ++slot) {
+    if (route_.replicas.hint_for(slot) && quorum_.SaidYes(slot)) ++acks;
+  }
+  return acks;
+}
+
+void Replicator::StoreHints(const Turn& turn, bool coordinates_as_fallback) const {
+  assert(quorum_.replicas() == route_.replicas.size());
+  for (int slot = 0; slot < quorum_.replicas(); ++slot) {
+    const NodeId target = route_.replicas.primary(slot);
+    if (quorum_.SaidYes(slot) || target == turn.self) continue;
+    // A primary replica has the row, so its hint is only a marker. A fallback's hint must hold the record.
+    env_.replica.Owe(turn, target, row_key_, coordinates_as_fallback ? record_ : EmptyRecord());
+  }
+}
+
+// Keeps a copy off a congested link to another region if the quorum can do without it. A copy that is never
+// sent becomes a hint.
+bool Replicator::AdmitToRemoteLink(const Turn& turn, int slot) {
+  constexpr Micros kLocalQuorumTimeout = Millis(200);
+  LinkPace& pace = turn.PaceOf(route_.replicas[slot]);
+  const bool congested = pace.IsLate(turn.now.steady);
+  if (!route_.replicas.Counts(slot) && (congested || !pace.Admits())) {
+    quorum_.No(slot);
+    resend_ |= SlotBit(slot);  // It may count in the next layout.
+    return false;
+  }
+  const bool was_deferred = (deferred_ & SlotBit(slot)) != 0;
+  if (congested && !was_deferred && !NeedsFarReplicas(turn, route_.replicas, quorum_)) {
+    Defer(turn, slot, kLocalQuorumTimeout);
+    return false;
+  }
+  pace.Spend(row_key_.size() + record_->size());
+  return true;
+}
+
+void Replicator::Defer(const Turn& turn, int slot, Micros delay) {
+  if (deferred_ == 0) env_.ops.SetAlarm(turn.now.steady + delay, op_);
+  deferred_ |= SlotBit(slot);
+  resend_ |= SlotBit(slot);
+}
+
+void Replicator::SendDeferred(const Turn& turn) {
+  for (int slot = 0; slot < route_.replicas.size(); ++slot) {
+    if ((deferred_ & SlotBit(slot)) == 0 || IsAboutToConnect(turn, route_.replicas[slot])) continue;
+    SendTo(turn, slot);
+    deferred_ &= ~SlotBit(slot);
+    resend_ &= ~SlotBit(slot);
+  }
+  if (deferred_ != 0) env_.ops.SetAlarm(turn.now.steady + kLayoutRetryDelay, op_);
+}
+
+void Replicator::DropDeferred() {
+  for (; deferred_ != 0; deferred_ &= deferred_ - 1) quorum_.No(std::countr_zero(deferred_));
+}
+
+void Replicator::Reroute(const Turn& turn, const WriteRoute& route) {
+  assert((deferred_ & ~resend_) == 0);
+  const ReplicaSet old_replicas = std::exchange(route_, route).replicas;
+  const Quorum old_quorum =
+      std::exchange(quorum_, Quorum(route.replicas.size(), route.need, route.need_previous));
+  const Quorum::Slots resend = std::exchange(resend_, 0);
+  deferred_ = 0;
+  for (int slot = 0; slot < route.replicas.size(); ++slot) {
+    const NodeId node = route.replicas[slot];
+    const int old_slot = old_replicas.SlotOf(node);
+    const bool same_role = old_slot >= 0 && old_replicas.hint_for(old_slot) == route.replicas.hint_for(slot);
+    if (same_role && (resend & SlotBit(old_slot)) == 0) {
+      if (old_quorum.SaidYes(old_slot)) {
+        quorum_.Yes(slot);
+      } else if (old_quorum.Answered(old_slot)) {
+        quorum_.No(slot);
+      }
+    } else if (IsAboutToConnect(turn, node)) {
+      Defer(turn, slot, kLayoutRetryDelay);  // Waiting is better than failing with an unknown outcome.
+    } else if (node != turn.self) {
+      SendTo(turn, slot);
+    }
+  }
+}
+
+}  // namespace gyre

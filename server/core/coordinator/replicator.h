@@ -1,0 +1,60 @@
+// Replicates the record of one write: sends it, counts acknowledgements, and stores hints for the replicas
+// that did not acknowledge it.
+#pragma once
+
+#include <string>
+
+#include "server/core/coordinator/op_env.h"
+#include "server/core/coordinator/write_route.h"
+
+namespace gyre {
+
+// A part of WriteOp, which stores the coordinator's own copy. That copy is acknowledged like any other, so
+// the quorum need not include it.
+//
+// Invariants: the record never changes after Start. The quorum has one slot for each node of the route, and
+// counts each at most once. Every deferred slot is also marked for resending.
+class Replicator {
+ public:
+  // `env` and `row_key` must outlive it. Replies and alarms carry the id `op`.
+  Replicator(OpEnv& env, OpId op, const std::string& row_key, const WriteRoute& route)
+      : env_(env), op_(op), row_key_(row_key), route_(route) {}
+
+  // Sends the record to all other nodes of the route. `cut` is the stable cut under which the record was
+  // made.
+  void Start(const Turn& turn, RecordBytes record, uint64_t cut);
+  void OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::StatusCode code);
+  // To be called at each alarm while the verdict is pending.
+  void SendDeferred(const Turn& turn);
+  // Continues with the route of a new layout. Replies of nodes that keep their role still count.
+  void Reroute(const Turn& turn, const WriteRoute& route);
+  // Once the verdict is in, copies that are still deferred are not sent, and count as failed.
+  void DropDeferred();
+  // Stores a hint on this node for each other primary replica, unless it or its fallback has acknowledged.
+  // The cause does not matter, nor whether the write has reached its quorum.
+  void StoreHints(const Turn& turn, bool coordinates_as_fallback) const;
+
+  const WriteRoute& route() const { return route_; }
+  // REQUIRES for these three: Start was called.
+  const Quorum& quorum() const { return quorum_; }
+  size_t record_bytes() const { return record_->size(); }
+  int fallback_acks() const;
+
+ private:
+  void SendTo(const Turn& turn, int slot);
+  bool AdmitToRemoteLink(const Turn& turn, int slot);
+  void Defer(const Turn& turn, int slot, Micros delay);
+
+  OpEnv& env_;
+  const OpId op_;
+  const std::string& row_key_;
+  WriteRoute route_;
+  RecordBytes record_;
+  // A copy that is sent late keeps this cut. A newer one might cover a delete that the record has not seen.
+  uint64_t cut_ = 0;
+  Quorum quorum_;
+  Quorum::Slots deferred_ = 0;  // These get the record at the next alarm.
+  Quorum::Slots resend_ = 0;    // These lack the record, and get it if the layout changes.
+};
+
+}  // namespace gyre

@@ -1,0 +1,41 @@
+// Sends the results of calls.
+#include "server/core/coordinator/reply_sender.h"
+
+#include <cassert>
+#include <utility>
+
+namespace gyre {
+namespace {
+
+void LogSlowCall(const Turn& turn, const Origin& origin, absl::StatusCode code, const CallOp* op) {
+  SlowCall slow = {.operation = origin.operation, .took = turn.now.steady - origin.arrived, .code = code};
+  if (origin.forwarded_by) slow.forwarded = {origin.forwarded_by, origin.forwarded_op};
+  if (origin.op != 0) slow.request = {turn.self, origin.op};
+  if (op != nullptr) op->Describe(slow);
+  turn.out.slow.push_back(std::move(slow));
+}
+
+}  // namespace
+
+void ReplySender::Send(const Turn& turn, const Origin& origin, CallResult&& result, const CallOp* op) const {
+  result.layout_epoch = turn.view() ? turn.view()->layout.epoch : 0;
+  if (limits_.slow.value > 0 && origin.arrived.value > 0 &&
+      turn.now.steady - origin.arrived >= limits_.slow) {
+    LogSlowCall(turn, origin, result.status.code(), op);
+    if (!origin.forwarded_by) result.slow = {turn.self, origin.op};
+  }
+  if (origin.forwarded_by) {
+    turn.Send(origin.forwarded_by, origin.forwarded_op, peer::ForwardReply{std::move(result)});
+  } else {
+    turn.out.replies.push_back(
+        {origin.ticket, std::move(result), origin.operation, origin.quorum, origin.arrived, origin.keyspace});
+  }
+}
+
+void ReplySender::Fail(const Turn& turn, const Origin& origin, absl::Status status, const CallOp* op) {
+  assert(!status.ok());
+  if (origin.forwarded_by && absl::IsInvalidArgument(status)) ++forwards_refused_;
+  Send(turn, origin, {.status = std::move(status)}, op);
+}
+
+}  // namespace gyre

@@ -1,0 +1,373 @@
+// A put or delete. The common case comes first, from Begin to StoreHintsAndEnd.
+#include "server/core/coordinator/write_op.h"
+
+#include <algorithm>
+#include <bit>
+#include <cassert>
+#include <utility>
+
+#include "server/core/coordinator/call_checks.h"
+#include "server/core/coordinator/call_errors.h"
+#include "server/core/coordinator/forward_op.h"
+#include "server/core/coordinator/put_retry.h"
+#include "server/core/coordinator/record_checks.h"
+#include "server/core/coordinator/record_values.h"
+#include "server/core/coordinator/register_op.h"
+#include "server/core/coordinator/sloppy_quorum.h"
+#include "server/core/replica/restored.h"
+#include "storage/format/context_codec.h"
+
+namespace gyre {
+
+template <typename WriteCall>
+void WriteOp::Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& call, Micros deadline) {
+  const auto refuse = [&](const absl::Status& status) { env.replies.Fail(turn, origin, status); };
+  const absl::StatusOr<const KeyspaceSpec*> found = FindKeyspace(*turn.view(), call.keyspace);
+  if (!found.ok()) return refuse(found.status());
+  const KeyspaceSpec& keyspace = **found;
+  origin.keyspace = keyspace.id;
+  if (keyspace.linearizable())
+    return RegisterOp::Begin(turn, env, origin, keyspace, std::forward<WriteCall>(call), deadline);
+  WriteRequest request(turn.view(), keyspace, std::forward<WriteCall>(call));
+  if (absl::Status status = request.Validate(turn, env.limits); !status.ok()) return refuse(status);
+
+  const std::string_view region = origin.region(turn);
+  if (!KnowsGroup(turn, keyspace, region)) return refuse(GroupIsUnknown());
+  WriteRoute route = {HoldersOf(turn, keyspace, request.token, request.strict, region)};
+  if (absl::Status status = SetWriteQuorums(request, region, route); !status.ok()) return refuse(status);
+  if (absl::Status status = CheckQuorumsAreUp(turn, route); !status.ok()) return refuse(status);
+
+  const bool may_forward = !origin.forwarded_by;
+  const NodeId coordinator =
+      ChooseCoordinator(turn, request, region, route.replicas, env.clock_is_off && may_forward);
+  if (coordinator != turn.self) {
+    if (!may_forward) return refuse(NodesDisagree());
+    return ForwardOp::Begin(turn, env, origin, coordinator, std::get<WriteCall>(std::move(request.call)),
+                            deadline);
+  }
+  const NodeId hint_for = route.replicas.hint_for(route.replicas.SlotOf(turn.self));
+  WriteOp& op = env.ops.Add<WriteOp>(env.ops.NewId(), deadline, env, origin, std::move(request), route,
+                                     hint_for, deadline);
+  op.Run(turn);
+}
+template void WriteOp::Begin(const Turn&, OpEnv&, Origin, PutCall&&, Micros);
+template void WriteOp::Begin(const Turn&, OpEnv&, Origin, DeleteCall&&, Micros);
+
+WriteOp::WriteOp(OpId id, OpEnv& env, const Origin& origin, WriteRequest&& request, const WriteRoute& route,
+                 NodeId hint_for, Micros deadline)
+    : CallOp(id, env, origin),
+      deadline_(deadline),
+      request_(std::move(request)),
+      local_(env.replica, request_, hint_for),
+      replicator_(env, id, request_.row_key, route) {}
+
+void WriteOp::Run(const Turn& turn) {
+  assert(stage_ == Stage::kPreparing);
+  if (absl::Status status = local_.CheckWritable(turn); !status.ok()) return Refuse(turn, status);
+
+  WriteBase base;
+  const absl::StatusOr<LocalCopy::Load> load = local_.LoadBase(turn, id(), replicas(), found_.merged, base);
+  if (!load.ok()) return Refuse(turn, load.status());
+  if (*load == LocalCopy::Load::kPending) return;
+  if (*load == LocalCopy::Load::kNotMergeable) return RestartLater(turn);
+
+  // An ordinary put takes none of these branches.
+  if (request_.restores) return Restore(turn, base);
+  if (const PutCall* const put = request_.put()) {
+    const Version* const earlier = FindWrite(base.record, put->write_id);
+    if (earlier != nullptr) return ReplicateEarlierAttempt(turn, base, *earlier);
+  }
+  if (!has_pre_read()) {
+    const auto reason = WhyPreRead(turn, env(), request_, base.record, replicas(), coordinates_as_fallback());
+    if (reason) return StartPreRead(turn, *reason);
+  }
+  if (HasFutureContext(turn, env().limits, request_, base.record))
+    return Refuse(turn, FutureContextError(request_, w()));
+  if (request_.is_retry()) return ResolveRetry(turn, base);
+
+  AddVersion(turn, base);
+}
+
+void WriteOp::AddVersion(const Turn& turn, WriteBase& base) {
+  // If the pre-read or the client knows a write of this node that the row has lost, the node continues under
+  // a new incarnation. Otherwise the new dot would supersede that write unseen.
+  Replica& replica = env().replica;
+  replica.NoticeOwnDots(base.row->latest, found_.merged.record);
+  if (request_.context) replica.NoticeOwnDots(base.row->latest, *request_.context);
+  if (request_.is_retry() && !request_.put()->context)
+    request_.context =
+        ContextOfRetry(*request_.put(), base.record, env().clock.Ms(turn.now), env().limits.drift_ms);
+
+  // The timestamp must exceed every one that the write has seen, and every member's stable cut.
+  const CausalContext* const context = request_.context_or_null();
+  const uint64_t floor =
+      std::max({base.record.seen.Max(), context ? context->Max() : 0, replica.holdings().mint_floor()});
+  if (absl::Status status = CheckCanAddVersion(env(), request_, base.record, floor); !status.ok())
+    return Refuse(turn, status);
+  if (!replica.cuts().known) return AwaitClock();  // A new member has yet to learn the stable cut.
+  const std::optional<Dot> dot = replica.clock().Mint(turn.time_ms, floor, env().limits.drift_ms);
+  replica.PersistClock(turn, dot ? 0 : floor);
+  if (!dot) return AwaitClock();  // Timestamps are reserved on disk first, so that no crash can repeat one.
+
+  const size_t siblings_before = base.record.versions.size();
+  Apply(turn, *dot, base.record);
+  ReplicateChanged(turn, base, siblings_before, ContextAfterWrite(base.record, *dot, context));
+}
+
+void WriteOp::Apply(const Turn& turn, const Dot& dot, Record& record) {
+  const ConflictRule rule = request_.keyspace->conflict;
+  if (const auto* const del = std::get_if<DeleteCall>(&request_.call)) {
+    result_.is_delete = true;
+    // A delete with the client's context need not have read a quorum, so it cannot tell.
+    result_.was_absent = !del->context && VisibleVersions(record, env().clock.Ms(turn.now)).empty();
+    assert(request_.context);
+    return ApplyDelete(record, dot, *request_.context, rule);
+  }
+  PutCall& put = *request_.put();
+  uint64_t expires_ms = request_.expires_ms;
+  if (put.keep_expiry) expires_ms = LatestExpiry(record, env().clock.Ms(turn.now)).value_or(expires_ms);
+  // Every version needs an id, by which the context of its writer's next put can name it.
+  const WriteId write_id = put.write_id.empty() ? WriteId{dot.actor.node, dot.counter} : put.write_id;
+  ApplyPut(record,
+           {.dot = dot,
+            .write_id = write_id,
+            .retried = put.retry,
+            .expires_ms = expires_ms,
+            .value = std::move(put.value)},
+           request_.context_or_null(), rule);
+  const bool already_superseded = put.retry && FindWrite(record, write_id) == nullptr;
+  if (!already_superseded) result_.expires_ms = expires_ms;
+}
+
+// Encodes `base.record`, and replicates it unless it has grown beyond a limit.
+void WriteOp::ReplicateChanged(const Turn& turn, const WriteBase& base, size_t siblings_before,
+                               const CausalContext& reply_context) {
+  RecordBytes record = std::make_shared<const std::string>(EncodeRecord(base.record));
+  const RecordSize before = {siblings_before, base.row->latest ? base.row->latest->size() : 0};
+  absl::Status status =
+      CheckRecordGrowth(env().limits, before, {base.record.versions.size(), record->size()});
+  if (status.ok() && coordinates_as_fallback()) status = local_.CheckHintFits(turn, base, record);
+  if (!status.ok()) return Refuse(turn, status);
+  Replicate(turn, base, std::move(record), reply_context);
+}
+
+void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes record,
+                        const CausalContext& reply_context) {
+  if (coordinates_as_fallback()) {
+    if (absl::Status status = local_.CheckHintIsRecent(record); !status.ok()) return Refuse(turn, status);
+  }
+  stage_ = Stage::kReplicating;  // From here on, the write may take effect.
+  result_.context = EncodeContext(reply_context, request_.keyspace->id, request_.key());
+  // A lingering write is charged for its record only, so it must release everything else that is large.
+  found_.merged.record.reset();
+  if (PutCall* const put = request_.put()) std::string().swap(put->value);
+
+  local_.Store(turn, id(), base, record);
+  replicator_.Start(turn, std::move(record), local_.cut());
+  CheckQuorum(turn);
+}
+
+void WriteOp::OnStoreReply(const Turn& turn, NodeId from, uint64_t fence, const peer::StoreReply& reply) {
+  if (!was_sent()) return;
+  replicator_.OnReply(turn, from, fence, reply.code);
+  if (stage_ == Stage::kReplicating) return CheckQuorum(turn);
+  if (replicator_.quorum().all_answered()) StoreHintsAndEnd(turn);
+}
+
+void WriteOp::CheckQuorum(const Turn& turn) {
+  assert(stage_ == Stage::kReplicating);
+  const Quorum& quorum = replicator_.quorum();
+  if (quorum.verdict() == Verdict::kPending) return;
+  if (quorum.verdict() == Verdict::kMet) {
+    result_.acks = quorum.acks();
+    result_.fallbacks = replicator_.fallback_acks();
+    Reply(turn, {.result = std::move(result_)});
+  } else {
+    ReplyError(turn, WriteLost(quorum));
+  }
+  replicator_.DropDeferred();
+  if (quorum.all_answered() || env().draining) return StoreHintsAndEnd(turn);
+  stage_ = Stage::kLingering;
+  env().ops.Linger(turn, id(), replicator_.record_bytes());
+}
+
+void WriteOp::StoreHintsAndEnd(const Turn& turn) {
+  assert(was_sent());
+  replicator_.StoreHints(turn, coordinates_as_fallback());
+  End();
+}
+
+void WriteOp::StartPreRead(const Turn& turn, PreReadReason reason) {
+  assert(!has_pre_read());
+  stage_ = Stage::kPreReading;
+  pre_read_ =
+      std::make_unique<PreRead>(turn, env(), id(), request_, origin().region(turn), reason, deadline_);
+  CheckPreRead(turn);
+}
+
+void WriteOp::OnFetchReply(const Turn& turn, NodeId from, peer::FetchReply&& reply) {
+  if (stage_ != Stage::kPreReading) return;
+  if (reply.code == kWrongLayout) return RestartLater(turn);
+  pre_read_->OnReply(turn, from, std::move(reply));
+  CheckPreRead(turn);
+}
+
+void WriteOp::CheckPreRead(const Turn& turn) {
+  assert(stage_ == Stage::kPreReading);
+  if (!pre_read_->done()) return;
+  if (absl::Status status = pre_read_->CheckEnoughAnswers(turn, w()); !status.ok())
+    return Refuse(turn, status);
+  if (const std::optional<uint64_t> cut = pre_read_->RestartAtCut()) {
+    env().replica.holdings().SomeMemberHolds(*cut);
+    return Restart(turn);
+  }
+  absl::StatusOr<PreReadResult> result = pre_read_->Result();
+  if (!result.ok()) return Refuse(turn, result.status());
+  found_ = *std::move(result);
+  if (request_.is_delete() && !request_.context) {
+    absl::StatusOr<Record> read = DecodeRecord(*found_.merged.record);
+    if (!read.ok()) return Refuse(turn, read.status());
+    request_.context = CausalContext{.seen = std::move(read->seen)};
+  }
+  pre_read_.reset();
+  stage_ = Stage::kPreparing;
+  Run(turn);
+}
+
+// The record already holds this put. It gets no second version, but must still reach W replicas.
+void WriteOp::ReplicateEarlierAttempt(const Turn& turn, WriteBase& base, const Version& earlier) {
+  const CausalContext reply_context = ContextAfterWrite(base.record, earlier.dot, request_.context_or_null());
+  result_.expires_ms = earlier.expires_ms;
+  // The mark tells replicas that other attempts of this put may still turn up.
+  const bool marked = request_.is_retry() && MarkRetried(base.record, request_.put()->write_id);
+  Replicate(turn, base, marked ? std::make_shared<const std::string>(EncodeRecord(base.record)) : base.bytes,
+            reply_context);
+}
+
+void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {
+  const absl::StatusOr<RetryAction> action = DecideRetry(
+      *request_.put(), request_.keyspace->conflict, found_.recall, env().clock.Ms(turn.now), base.record);
+  if (!action.ok()) return Refuse(turn, action.status());
+  if (*action == RetryAction::kKeepRecord) return Replicate(turn, base, base.bytes, ContextOf(base.record));
+  AddVersion(turn, base);
+}
+
+// Adds a value from a backup, with a timestamp below that of any live write (replica/restored.h). If the key
+// already has a live value, that value is replicated instead.
+void WriteOp::Restore(const Turn& turn, WriteBase& base) {
+  if (!env().replica.cuts().known) return AwaitClock();
+  if (!has_pre_read()) return StartPreRead(turn, PreReadReason::kRestore);
+  Record& record = base.record;
+  const uint64_t floor = std::max(found_.mint_floor, record.seen.Max());
+  if (absl::Status status = CheckCanAddVersion(env(), request_, record, floor); !status.ok())
+    return Refuse(turn, status);
+  env().replica.NoticeOwnDots(base.row->latest, found_.merged.record);
+
+  PutCall& put = *request_.put();
+  const size_t siblings_before = record.versions.size();
+  const bool deleted_since_first_attempt = found_.recall.replaced && record.tombstone();
+  if (!deleted_since_first_attempt) {
+    ApplyRestored(record,
+                  {.write_id = put.write_id,
+                   .retried = put.retry,
+                   .expires_ms = request_.expires_ms,
+                   .value = std::move(put.value)},
+                  found_.mint_floor, env().clock.Ms(turn.now), request_.keyspace->conflict);
+  }
+  const Version* const restored = FindWrite(record, put.write_id);
+  if (restored != nullptr) result_.expires_ms = request_.expires_ms;
+  ReplicateChanged(turn, base, siblings_before,
+                   restored ? ContextAfterWrite(record, restored->dot, nullptr) : CausalContext{});
+}
+
+void WriteOp::OnAlarm(const Turn& turn) {
+  if (turn.now.steady >= deadline_) return TimeOut(turn);
+  switch (stage_) {
+    case Stage::kPreReading:
+      pre_read_->OnAlarm(turn);
+      return CheckPreRead(turn);
+    case Stage::kAwaitingRestart:
+      return Restart(turn);
+    case Stage::kReplicating:
+      replicator_.SendDeferred(turn);
+      return CheckQuorum(turn);
+    case Stage::kPreparing:
+    case Stage::kLingering:
+      return;
+  }
+}
+
+void WriteOp::TimeOut(const Turn& turn) {
+  if (request_.restores && stage_ == Stage::kPreReading) {
+    return Refuse(turn, absl::UnavailableError(
+                            "a restore reads every replica that is up, and one has not answered in time; "
+                            "nothing was changed. Try again, or stop that node"));
+  }
+  if (!was_sent()) return Refuse(turn, WriteNotBegun(w()));
+  if (stage_ == Stage::kReplicating) ReplyError(turn, WriteTimedOut(replicator_.quorum()));
+  StoreHintsAndEnd(turn);
+}
+
+void WriteOp::OnPeerLost(const Turn& turn, NodeId node) {
+  if (was_sent()) return OnStoreReply(turn, node, /*fence=*/0, {absl::StatusCode::kUnavailable});
+  if (stage_ != Stage::kPreReading) return;
+  pre_read_->OnPeerLost(turn, node);
+  CheckPreRead(turn);
+}
+
+void WriteOp::OnRowUnreadable(const Turn& turn, const absl::Status& status) {
+  Refuse(turn, absl::UnavailableError("the coordinator cannot read its copy of the key: " +
+                                      std::string(status.message()) + "; nothing was changed"));
+}
+
+void WriteOp::OnLayoutsChanged(const Turn& turn) {
+  if (!was_sent()) return Restart(turn);
+  if (stage_ == Stage::kReplicating) Reroute(turn);
+}
+
+// The record has been sent, so the write cannot start over. It must now reach the quorums of the new layout.
+void WriteOp::Reroute(const Turn& turn) {
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(request_.keyspace->id);
+  if (keyspace == nullptr) return;  // It was dropped.
+  const std::string_view region = origin().region(turn);
+  if (!KnowsGroup(turn, *keyspace, region)) {
+    // If the placement is the same, the write's quorums already include that of the new layout.
+    if (request_.view->layout.fence == turn.view()->layout.fence) return;
+    ReplyError(turn, OutcomeUnknown("the node that was asked has left the cluster"));
+    return StoreHintsAndEnd(turn);
+  }
+  request_.view = turn.view();
+  request_.keyspace = keyspace;
+  WriteRoute route = {HoldersOf(turn, *keyspace, request_.token, request_.strict, region)};
+  if (!SetWriteQuorums(request_, region, route).ok()) {  // There are fewer replicas than W now: require all.
+    route.need = {route.replicas.first(), static_cast<uint8_t>(std::popcount(route.replicas.first()))};
+  }
+  replicator_.Reroute(turn, route);
+  CheckQuorum(turn);
+}
+
+void WriteOp::Refuse(const Turn& turn, const absl::Status& status) {
+  assert(!was_sent());
+  Fail(turn, status);
+}
+
+// The new operation has another id, so late events for this one are ignored.
+void WriteOp::Restart(const Turn& turn) {
+  assert(!was_sent());
+  EndWithoutReply();
+  std::visit([&](auto& call) { Begin(turn, env(), origin(), std::move(call), deadline_); }, request_.call);
+}
+
+void WriteOp::RestartLater(const Turn& turn) {
+  assert(!was_sent());
+  stage_ = Stage::kAwaitingRestart;
+  pre_read_.reset();
+  SetAlarm(turn.now.steady + kLayoutRetryDelay);
+}
+
+void WriteOp::Describe(SlowCall& slow) const {
+  slow.keyspace = std::visit([](const auto& call) { return call.keyspace; }, request_.call);
+  slow.key = request_.key();
+}
+
+}  // namespace gyre

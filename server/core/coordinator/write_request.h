@@ -1,0 +1,54 @@
+// A put or delete after validation: what the client asks for, in the terms of the keyspace.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "server/core/message/turn.h"
+
+namespace gyre {
+
+struct WriteRequest {
+  // `asked` is a PutCall or a DeleteCall, and `in` belongs to `layout`.
+  template <typename WriteCall>
+  WriteRequest(std::shared_ptr<const View> layout, const KeyspaceSpec& in, WriteCall&& asked)
+      : view(std::move(layout)),
+        keyspace(&in),
+        w(asked.w),
+        strict(asked.strict),
+        call(std::forward<WriteCall>(asked)) {}
+
+  // Checks everything that does not depend on the stored row, and fills in the fields below `call`. Returns
+  // OK or INVALID_ARGUMENT.
+  absl::Status Validate(const Turn& turn, const NodeLimits& limits);
+
+  // Returns nullptr for a delete.
+  PutCall* put() { return std::get_if<PutCall>(&call); }
+  const PutCall* put() const { return std::get_if<PutCall>(&call); }
+  bool is_delete() const { return put() == nullptr; }
+  // Only puts: a repeated delete is recognised in linearizable keyspaces alone.
+  bool is_retry() const { return !is_delete() && put()->retry; }
+  const std::string& key() const {
+    return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
+  }
+  const CausalContext* context_or_null() const { return context ? &*context : nullptr; }
+
+  std::shared_ptr<const View> view;  // Keeps `keyspace` alive.
+  const KeyspaceSpec* keyspace;
+  std::optional<ReplicaCount> w;  // If unset, the keyspace's W applies.
+  bool strict;
+  std::variant<PutCall, DeleteCall> call;
+
+  Token token;
+  std::string row_key;
+  // The versions that this write supersedes. Without a context, a put supersedes all versions that its
+  // coordinator knows, and a delete gets its context from a pre-read.
+  std::optional<CausalContext> context;
+  uint64_t expires_ms = 0;  // When a put's value expires, since 1970; 0 means never.
+  bool restores = false;    // The value comes from a backup (replica/restored.h).
+};
+
+}  // namespace gyre

@@ -1,0 +1,32 @@
+// Where a write goes: its replicas, its quorum, and the node that coordinates it. Pure functions.
+#pragma once
+
+#include <absl/status/status.h>
+#include <string_view>
+
+#include "server/core/coordinator/write_request.h"
+#include "server/core/layout/replica_set.h"
+
+namespace gyre {
+
+// During a rebalance a write needs W acknowledgements among the new replicas, and also among the old ones.
+struct WriteRoute {
+  ReplicaSet replicas;               // From HoldersOf, so it includes fallbacks.
+  Quorum::Group need = {};           // in the newest layout
+  Quorum::Group need_previous = {};  // in the previous layout; empty unless data is moving
+};
+
+// Sets the two quorums of `route`. Fails as NeededReplicas does, and then changes nothing.
+absl::Status SetWriteQuorums(const WriteRequest& request, std::string_view region, WriteRoute& route);
+
+// Returns UNAVAILABLE if too few replicas and fallbacks are up for one of the quorums.
+absl::Status CheckQuorumsAreUp(const Turn& turn, const WriteRoute& route);
+
+// The node that coordinates the write. That is normally this node if it is a primary replica, and otherwise
+// the first primary replica that is up. A fallback coordinates only if no primary of the quorum group is up.
+// With `avoid_own_clock`, this node yields to any other that is as suitable.
+// REQUIRES: CheckQuorumsAreUp has passed.
+NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::string_view region,
+                         const ReplicaSet& replicas, bool avoid_own_clock);
+
+}  // namespace gyre
