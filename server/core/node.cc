@@ -287,7 +287,7 @@ void Node::Tick(Now now, Outbox& out) {
   }
   if (rollback_ == RollbackCheck::kWaiting && turn.now.steady >= check_until_)
     rollback_ = RollbackCheck::kTimedOut;
-  handoff_.SetDoubted(awaits_first_cut() || (replica_.filling() && !replica_.cuts().known));
+  handoff_.SetPaused(awaits_first_cut() || (replica_.filling() && !replica_.cuts().known));
   stable_cut_.SetHandsOver(mark().fence != 0 && !dropper_.done());
   ForEachJob(*this, [&](auto& job) {
     job.Tick(turn);

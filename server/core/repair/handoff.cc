@@ -1,368 +1,226 @@
-// Hinted handoff.
+// Hinted handoff: reads hints in pages, sends them, and erases those that were acknowledged.
 #include "server/core/repair/handoff.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
-#include <vector>
 
-#include "server/core/coordinator/sloppy_quorum.h"
-#include "server/core/layout/replica_set.h"
+#include "server/core/repair/hint_plan.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
-namespace {
-
-std::string FirstHintKey(NodeId node) { return RowKeyFloor(kHintsKeyspace, node.value); }
-
-}  // namespace
 
 void Handoff::Tick(const Turn& turn) {
   AnswerWaiting(turn);
-  if (turn.now.steady >= check_at_) EndLost(turn);
-  for (auto& [node, pass] : passes_) {
-    const std::optional<Micros> due = DeliveriesDue(pass);
-    if (due && turn.now.steady >= *due) BeginDeliveries(turn, node, pass);
-  }
-  if (page_op_ != 0) return;
-  if (!counted_) {
-    if (turn.now.steady >= count_at_)
-      ReadPage(turn, NodeId{}, counted_to_.empty() ? FirstHintKey({}) : counted_to_);
-    return;
-  }
-  if (turn.view() == nullptr) return;
-  for (const auto& [node, count] : replica_.hints()) {
-    // Others are given what was for a node that never takes it.
-    if (!turn.layouts.HasMember(node) || turn.layouts.GaveUp(node)) passes_[node].up = true;
-  }
-  for (auto& [node, pass] : passes_) {
-    const std::optional<Micros> due = PageDue(node, pass);
-    if (!due || turn.now.steady < *due) continue;
-    return ReadPage(turn, node, pass.after.empty() ? FirstHintKey(node) : pass.after);
-  }
-}
-
-// The next pass sends those hints again.
-void Handoff::EndLost(const Turn& turn) {
-  check_at_ = turn.now.steady + Links::kProbeEvery;
-  for (auto next = sent_.begin(); next != sent_.end() && turn.now.steady >= next->second.since + kPatience;) {
-    const OpId op = next->first;
-    const Delivery& late = (next++)->second;
-    passes_[late.target].window = kUnsentMax;
-    if (std::ranges::all_of(late.to, [&](NodeId node) { return turn.IsLost(node, late.since); })) End(op);
-  }
-}
-
-// A new pass waits for the end of the last one, or it would deliver the same hints again.
-std::optional<Micros> Handoff::PageDue(NodeId node, const Pass& pass) const {
-  if (doubted_ || !pass.up || !replica_.hints().contains(node)) return std::nullopt;
-  if (!pass.after.empty())
-    return pass.queued.size() < kUnderWayMax / 4 ? std::optional(pass.next) : std::nullopt;
-  if (pass.under_way > 0 || !pass.queued.empty()) return std::nullopt;
-  return std::max(pass.next, pass.next_pass);
-}
-
-std::optional<Micros> Handoff::DeliveriesDue(const Pass& pass) const {
-  const bool has_room = pass.unsent < kUnsentMax && pass.under_way < pass.window &&
-                        pass.bytes + pass.unsent * pass.last_bytes < pass.bytes_max;
-  if (doubted_ || pass.queued.empty() || !has_room) return std::nullopt;
-  return std::max(pass.next, paced_until_);
-}
-
-void Handoff::BeginDeliveries(const Turn& turn, NodeId node, Pass& pass) {
-  for (size_t left = kUnsentMax; left > 0 && DeliveriesDue(pass) && !MustWait(turn, node, pass); --left) {
-    const OpId op = next_op_++;
-    sent_[op] = {.target = node, .row_key = std::move(pass.queued.front()), .since = turn.now.steady};
-    pass.queued.pop_front();
-    ++pass.under_way;
-    ++pass.unsent;
-    pass.next_pass = turn.now.steady + kErasedAfter;
-    Resume(turn, op);
-  }
+  if (turn.now.steady >= next_loss_check_) EndLostDeliveries(turn);
+  for (auto& [target, queue] : queues_) BeginDeliveries(turn, target, queue);
+  if (!page_) ReadNextPage(turn);
 }
 
 std::optional<Micros> Handoff::next_deadline() const {
-  std::optional<Micros> next;
-  if (!counted_ && page_op_ == 0) next = count_at_;
-  for (const Waiting& waiting : waiting_) next = Earlier(next, waiting.deadline);
-  if (!sent_.empty()) next = Earlier(next, std::max(check_at_, sent_.begin()->second.since + kPatience));
-  for (const auto& [node, pass] : passes_) {
-    next = Earlier(next, DeliveriesDue(pass));
-    if (counted_ && page_op_ == 0) next = Earlier(next, PageDue(node, pass));
+  std::optional<Micros> next = waiters_.next_deadline();
+  if (!counted() && !page_) next = Earlier(next, inventory_.page_due());
+  if (!deliveries_.empty())
+    next =
+        Earlier(next, std::max(next_loss_check_, deliveries_.begin()->second.since + HintWindow::kTimeout));
+  for (const auto& [target, queue] : queues_) {
+    next = Earlier(next, DeliveryDue(queue));
+    if (counted() && !page_) next = Earlier(next, PageDue(target, queue));
   }
   return next;
 }
 
-void Handoff::ReadPage(const Turn& turn, NodeId target, const std::string& after) {
-  page_op_ = next_op_++;
-  page_of_ = target;
-  hint_changes_then_ = replica_.hint_changes();
+std::optional<Micros> Handoff::PageDue(NodeId target, const HintQueue& queue) const {
+  if (paused_ || !replica_.hints().contains(target)) return std::nullopt;
+  return queue.page_due();
+}
+
+std::optional<Micros> Handoff::DeliveryDue(const HintQueue& queue) const {
+  const std::optional<Micros> due = queue.delivery_due();
+  if (paused_ || !due) return std::nullopt;
+  return std::max(*due, throttled_until_);
+}
+
+void Handoff::ReadNextPage(const Turn& turn) {
+  if (!counted()) {
+    if (turn.now.steady >= inventory_.page_due()) ReadPage(turn, NodeId{}, inventory_.cursor());
+    return;
+  }
+  if (turn.view() == nullptr) return;
+  // A target that was removed or declared dead never comes up. Its hints go to the key's current replicas.
+  for (const auto& [target, count] : replica_.hints()) {
+    if (!turn.layouts.HasMember(target) || turn.layouts.GaveUp(target)) queues_[target].Activate();
+  }
+  for (const auto& [target, queue] : queues_) {
+    const std::optional<Micros> due = PageDue(target, queue);
+    if (due && turn.now.steady >= *due) return ReadPage(turn, target, queue.cursor());
+  }
+}
+
+// Reads the hints of `target`, or those of all targets if it is zero.
+void Handoff::ReadPage(const Turn& turn, NodeId target, const std::string& cursor) {
+  assert(!page_);
+  page_ = {.op = next_op_++, .target = target, .hint_changes = replica_.hint_changes()};
+  const std::string after = cursor.empty() ? RowKeyFloor(kHintsKeyspace, target.value) : cursor;
   const std::string end = target ? RowKeyCeiling(kHintsKeyspace, target.value) : std::string(16, '\xff');
   replica_.ReadPage(turn, {.asked_by = turn.self,
-                           .op = page_op_,
+                           .op = page_->op,
                            .use = PageRequest::Use::kHandoff,
                            .page = {after, end, ScanCall::kRowsMax, peer::FetchPage::kBytesMax,
                                     /*skip_damage=*/true}});
 }
 
 void Handoff::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page) {
-  if (op != page_op_) return;
-  page_op_ = 0;
-  if (!page_of_) return CountPage(turn, page);
-  Pass& pass = passes_[page_of_];
-  if (page.code != absl::StatusCode::kOk) {
-    pass.next = turn.now.steady + kPassesApart;
-    return;
-  }
-  for (const Row& row : page.rows) {
-    uint64_t node = 0;
-    std::string_view row_key;
-    if (ParseHintKey(row.row_key, node, row_key)) pass.queued.emplace_back(row_key);
-  }
-  // A hint that was counted while the page was on its way may be missing in it.
-  pass.found =
-      pass.found || !page.rows.empty() || page.skipped || replica_.hint_changes() != hint_changes_then_;
-  if (page.complete) {
-    if (!std::exchange(pass.found, false)) replica_.ForgetHintCount(page_of_);
-    pass.after.clear();
-    if (page.rows.empty())
-      pass.next_pass = turn.now.steady + (page.skipped ? kDamagedPassesApart : kPassesApart);
-  } else {
-    pass.after = page.rows.back().row_key;
-  }
-  if (turn.now.steady >= std::max(pass.next, paced_until_)) BeginDeliveries(turn, page_of_, pass);
+  if (!page_ || page_->op != op) return;
+  const PendingPage request = *std::exchange(page_, std::nullopt);
+  if (!request.target) return inventory_.AddPage(turn.now.steady, page, replica_);
+  HintQueue& queue = queues_.at(request.target);
+  if (page.code != absl::StatusCode::kOk) return queue.BackOff(turn.now.steady);
+  // A hint that was stored while the page was being read may be missing from it.
+  const bool may_be_stale = replica_.hint_changes() != request.hint_changes;
+  if (queue.AddPage(turn.now.steady, page, may_be_stale) == HintQueue::Scan::kNoHintsLeft)
+    replica_.ForgetHintCount(request.target);
+  BeginDeliveries(turn, request.target, queue);
 }
 
-void Handoff::CountPage(const Turn& turn, const peer::FetchPageReply& page) {
-  if (page.code != absl::StatusCode::kOk) {
-    count_at_ = turn.now.steady + kPassesApart;
-    return;
+void Handoff::BeginDeliveries(const Turn& turn, NodeId target, HintQueue& queue) {
+  const std::optional<Micros> due = DeliveryDue(queue);
+  if (!due || turn.now.steady < *due) return;
+  for (size_t i = 0; i < HintWindow::kLoadingMax && queue.delivery_due() && queue.AdmitSend(turn, target);
+       ++i) {
+    const OpId op = next_op_++;
+    deliveries_[op] = {.target = target, .row_key = queue.Pop(turn.now.steady), .since = turn.now.steady};
+    queue.window().BeginLoading();
+    Resume(turn, op);
   }
-  for (const Row& row : page.rows) replica_.CountHint(row.row_key, row.record);
-  damaged_ = damaged_ || page.skipped;
-  counted_ = page.complete;
-  if (!page.complete) counted_to_ = page.rows.back().row_key;
-}
-
-// The rows that were read together have turned out to be large, or the link to another region is full.
-bool Handoff::MustWait(const Turn& turn, NodeId target, Pass& pass) {
-  if (pass.bytes >= pass.bytes_max) return true;
-  if (!turn.IsFar(target) || !turn.Up(target)) return false;
-  LinkPace& pace = turn.PaceOf(target);
-  if (pace.Admits()) return false;
-  pass.next = std::max(pass.next, pace.period_end());
-  return true;
 }
 
 void Handoff::Resume(const Turn& turn, OpId op) {
-  const auto found = sent_.find(op);
-  if (found == sent_.end()) return;  // the target went away meanwhile
+  const auto found = deliveries_.find(op);
+  if (found == deliveries_.end()) return;  // It has timed out, or the link to its target has changed.
   Delivery& delivery = found->second;
   const std::string hint_key = MakeHintKey(delivery.target.value, delivery.row_key);
   RowTable& rows = replica_.rows();
-  RowTable::Entry* const hint = rows.Find(hint_key);
+  const RowTable::Entry* const hint = rows.Find(hint_key);
   if (hint == nullptr) return rows.Park(hint_key, ResumeHint{op}, turn.out);
-  const RowTable::Entry* const own = rows.Find(delivery.row_key);
-  if (own == nullptr) return rows.Park(delivery.row_key, ResumeHint{op}, turn.out, {&hint_key, 1});
-  if (hint->latest == nullptr) return End(op);
-  if (Pass& pass = passes_[delivery.target]; !delivery.sent && MustWait(turn, delivery.target, pass)) {
-    pass.queued.push_front(std::move(delivery.row_key));
-    return End(op);
-  }
-  if (!delivery.sent) return Send(turn, op, delivery, *own, *hint);
-  if (!delivery.confirmed) return;
-  if (SameRecord(hint->latest, delivery.hint) && SameRecord(own->latest, delivery.own)) {
-    Erase(turn, delivery, *hint);
-  }
-  End(op);
+  const RowTable::Entry* const row = rows.Find(delivery.row_key);
+  if (row == nullptr) return rows.Park(delivery.row_key, ResumeHint{op}, turn.out, /*kept=*/{&hint_key, 1});
+  if (hint->latest == nullptr) return EndDelivery(op);  // It was erased after its page was read.
+
+  if (delivery.stage == Delivery::Stage::kLoading) return Send(turn, op, delivery, hint->latest, row->latest);
+  EraseIfUnchanged(turn, delivery, hint->latest, row->latest);
+  EndDelivery(op);
 }
 
-void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable::Entry& own,
-                   const RowTable::Entry& hint) {
-  RowKeyParts parts;
-  ParseRowKey(delivery.row_key, parts);
-  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(parts.keyspace);
-  // All replicas have had what lies below the cut of all. If a hint still owes it, the hint is from an older
-  // copy of the disk, and the values may have been deleted since.
-  const auto is_outdated = [&](const RecordBytes& record) {
-    return turn.layouts.HasMember(turn.self) && NewestCounter(*record) <= replica_.cuts().all;
-  };
-  const CutRecord data = {IsEmptyRecord(hint.latest) || is_outdated(hint.latest) ? nullptr : hint.latest};
-  const bool has_row = keyspace != nullptr && own.latest && !(replica_.filling() && is_outdated(own.latest));
-  const absl::StatusOr<CutRecord> record =
-      has_row ? WithOwnRow(turn, *keyspace, delivery.row_key, own.latest, data.record) : data;
-  delivery.own = own.latest;
-  delivery.hint = hint.latest;
-  delivery.sent = true;
+void Handoff::Send(const Turn& turn, OpId op, Delivery& delivery, const RecordBytes& hint,
+                   const RecordBytes& row) {
+  HintQueue& queue = queues_.at(delivery.target);
+  if (!queue.AdmitSend(turn, delivery.target)) {  // The rows that were loaded with this one were large.
+    queue.PutBack(std::move(delivery.row_key));
+    return EndDelivery(op);
+  }
+  delivery.stage = Delivery::Stage::kSent;
   delivery.since = turn.now.steady;
-  delivery.bytes = (own.latest ? own.latest->size() : 0) + hint.latest->size();
-  Pass& pass = passes_[delivery.target];
-  --pass.unsent;
-  pass.bytes += delivery.bytes;
-  pass.last_bytes = delivery.bytes;
-  const uint64_t cost = std::max<uint64_t>(delivery.bytes, kRowCostMin);
+  delivery.hint = hint;
+  delivery.row = row;
+  queue.window().BeginSending(delivery.bytes());
+  const uint64_t cost = std::max<uint64_t>(delivery.bytes(), kRowCostMin);
   headroom_.Spent(cost);
-  paced_until_ = std::max(paced_until_, turn.now.steady) + TimeAtRate(cost, headroom_.rate());
-  // Nothing is owed of a row that is not there, or of a keyspace that is gone.
-  if (keyspace != nullptr) delivery.to = HeirsOf(turn, *keyspace, delivery);
-  const bool to_target = !delivery.to.empty() && delivery.to.front() == delivery.target;
-  const bool owed_to_nobody = !to_target && data.record == nullptr;
-  if (keyspace == nullptr || owed_to_nobody || (record.ok() && record->record == nullptr)) {
-    delivery.confirmed = true;
-    return Resume(turn, op);
-  }
-  if (!record.ok()) return End(op);  // unreadable: the next pass tries again
-  if (delivery.to.empty()) {
-    pass.next = turn.now.steady + kPassesApart;
-    return End(op);
-  }
-  // To a replica of now goes what was kept for the one of then, and no more.
-  const CutRecord& sent = to_target ? *record : data;
-  for (const NodeId heir : delivery.to) {
-    if (turn.IsFar(heir)) turn.PaceOf(heir).Spend(delivery.row_key.size() + sent.record->size());
-    turn.Send(heir, op, peer::StoreRow{.row_key = delivery.row_key, .record = sent.record, .cut = sent.cut});
-  }
-}
+  throttled_until_ = std::max(throttled_until_, turn.now.steady) + TimeAtRate(cost, headroom_.rate());
 
-// Only a full replica of the key gets all its deletes, so only its row travels with a cut. Any other row may
-// be refused, and must not take the hint's values with it. Nor may the cut cover an old value of the hint.
-absl::StatusOr<CutRecord> Handoff::WithOwnRow(const Turn& turn, const KeyspaceSpec& keyspace,
-                                              const std::string& row_key, const RecordBytes& own,
-                                              const RecordBytes& data) const {
-  RowKeyParts parts;
-  ParseRowKey(row_key, parts);
-  const bool replica =
-      ReplicaSet::Of(*turn.reads(), AsRead(turn, keyspace), Token{parts.token}).SlotOf(turn.self) >= 0;
-  if (!replica || replica_.holdings().filling(row_key)) return CutRecord{data ? data : own};
-  const uint64_t cut = replica_.cuts().cut;
-  if (LacksOldValue(own, data, cut)) return CutRecord{data};
-  return MergeAtCuts({own, cut}, {data, cut}, keyspace.conflict);
-}
-
-// Who is to have what a hint is for: the target, while a layout gives it the row; else a replica of now, this
-// node if it is one. For a replica that is given up, all the others. Empty: the hint has to stay for now.
-std::vector<NodeId> Handoff::HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace,
-                                     const Delivery& delivery) const {
-  RowKeyParts parts;
-  ParseRowKey(delivery.row_key, parts);
-  const Token token{parts.token};
-  ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
-  if (const View* const other = turn.layouts.other.get()) {
-    const KeyspaceSpec* const there = other->Keyspace(keyspace.id);
-    if (there != nullptr) replicas.Join(ReplicaSet::Of(*other, *there, token));
+  HintPlan plan = PlanHint(turn, replica_.holdings(), {delivery.target, delivery.row_key, hint, row});
+  switch (plan.action) {
+    case HintPlan::Action::kSend:
+      delivery.unacknowledged = std::move(plan.receivers);
+      for (const NodeId node : delivery.unacknowledged) {
+        if (turn.IsFar(node)) turn.PaceOf(node).Spend(delivery.row_key.size() + plan.payload.record->size());
+        turn.Send(node, op,
+                  peer::StoreRow{
+                      .row_key = delivery.row_key, .record = plan.payload.record, .cut = plan.payload.cut});
+      }
+      return;
+    case HintPlan::Action::kEraseObsolete:
+      delivery.stage = Delivery::Stage::kErasable;
+      return Resume(turn, op);
+    case HintPlan::Action::kAwaitReceivers:
+      queue.BackOff(turn.now.steady);
+      return EndDelivery(op);
+    case HintPlan::Action::kSkipCorrupt:
+      return EndDelivery(op);
   }
-  const auto ids = replicas.ids();
-  if (replicas.SlotOf(delivery.target) >= 0) {
-    if (!turn.layouts.GaveUp(delivery.target)) return {delivery.target};
-    // The hint counted as a copy of its own. It stays one unless the other replicas make up for it now.
-    const auto is_away = [&](NodeId node) { return !turn.Up(node) && !turn.layouts.GaveUp(node); };
-    const Replication replication = turn.reads()->ReplicationOf(keyspace);
-    std::vector<NodeId> up = replication.NodesOf(replication.HoldersOf(token));
-    std::erase_if(up, [&](NodeId node) { return !turn.Up(node); });
-    // Its write was promised as many copies as a quorum of the target's group has. They may lie in any
-    // region.
-    const size_t promised =
-        replication.GroupOf(turn.layouts.RegionOf(delivery.target)).QuorumSize(Replication::Need::kWrite);
-    if (std::ranges::any_of(ids, is_away) || up.size() < promised) return {};
-    std::vector<NodeId> others(ids.begin(), ids.end());
-    std::erase_if(others, [&](NodeId node) { return turn.layouts.GaveUp(node); });
-    return others;
-  }
-  if (replicas.SlotOf(turn.self) >= 0) return {turn.self};
-  auto up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node) && !turn.IsFar(node); });
-  if (up == ids.end()) up = std::ranges::find_if(ids, [&](NodeId node) { return turn.Up(node); });
-  if (up == ids.end()) return {};
-  return {*up};
 }
 
 void Handoff::StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code) {
-  const auto found = sent_.find(op);
-  if (found == sent_.end() || std::erase(found->second.to, from) == 0) return;
-  Pass& pass = passes_[found->second.target];
-  const Micros took = turn.now.steady - found->second.since;
-  turn.links.Answered(from, found->second.bytes, took);
-  pass.bytes_max = turn.links.Window(from);
-  pass.quickest = std::min(pass.quickest, took);
-  pass.window =
-      std::clamp(took < pass.quickest + kQuick ? pass.window + 1 : pass.window - 1, kUnsentMax, kUnderWayMax);
-  // Below the target's stable cut nothing is owed any more.
-  if (code != absl::StatusCode::kOk && code != absl::StatusCode::kOutOfRange) {
-    pass.window = kUnsentMax;
-    pass.next = turn.now.steady + kPassesApart;  // it cannot take any just now
-    return End(op);
+  const auto found = deliveries_.find(op);
+  if (found == deliveries_.end()) return;
+  Delivery& delivery = found->second;
+  if (std::erase(delivery.unacknowledged, from) == 0) return;
+  assert(delivery.stage == Delivery::Stage::kSent);
+  HintQueue& queue = queues_.at(delivery.target);
+  const Micros round_trip = turn.now.steady - delivery.since;
+  turn.links.Answered(from, delivery.bytes(), round_trip);
+  queue.window().Adapt(round_trip, turn.links.Window(from));
+
+  // OUT_OF_RANGE says that the record predates the receiver's garbage collection, and may hold a deleted
+  // value. The receiver would never accept it, so that counts as an acknowledgement.
+  const bool too_old = code == absl::StatusCode::kOutOfRange;
+  if (too_old) ++too_old_;
+  if (code != absl::StatusCode::kOk && !too_old) {
+    queue.window().Shrink();
+    queue.BackOff(turn.now.steady);
+    return EndDelivery(op);
   }
-  if (code == absl::StatusCode::kOutOfRange) ++too_old_;
-  if (!found->second.to.empty()) return;
-  found->second.confirmed = true;
+  if (!delivery.unacknowledged.empty()) return;
+  delivery.stage = Delivery::Stage::kErasable;
   Resume(turn, op);
 }
 
-// With the hint goes what it alone may have known of this node's own writes: the actor ends (design, section
-// 5).
-void Handoff::Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint) {
+void Handoff::EraseIfUnchanged(const Turn& turn, const Delivery& delivery, const RecordBytes& hint,
+                               const RecordBytes& row) {
+  assert(delivery.stage == Delivery::Stage::kErasable);
+  // A write that arrived meanwhile relies on the same hint, and has not been delivered.
+  if (!SameRecord(hint, delivery.hint) || !SameRecord(row, delivery.row)) return;
+
+  // If this node coordinated a write as a fallback, it now forgets that write. The version vector of its next
+  // write to the key would supersede the value unseen, so the node continues under a new incarnation.
   for (const Actor actor : {replica_.clock().actor(), replica_.clock().second_actor()}) {
-    if (SeenCounter(*hint.latest, actor) > 0) replica_.clock().Retire();
+    if (SeenCounter(*hint, actor) > 0) replica_.clock().Retire();
   }
   replica_.Erase(turn, {RowCause::kDelivered, 0, MakeHintKey(delivery.target.value, delivery.row_key),
                         replica_.holdings().changes()});
 }
 
-void Handoff::End(OpId op) {
-  const auto found = sent_.find(op);
-  if (found == sent_.end()) return;
-  Pass& pass = passes_[found->second.target];
-  --pass.under_way;
-  if (!found->second.sent) --pass.unsent;
-  pass.bytes -= found->second.bytes;
-  sent_.erase(found);
-}
-
-void Handoff::Await(const Turn& turn, const AwaitHints& asked) {
-  if (waiting_.size() >= kWaitingMax) {
-    const absl::Status full = absl::ResourceExhaustedError(
-        "too many requests are already waiting for hint delivery; ask again without waiting");
-    turn.out.replies.push_back({asked.ticket, {.status = full}});
-    return;
+void Handoff::EndDelivery(OpId op) {
+  const auto found = deliveries_.find(op);
+  if (found == deliveries_.end()) return;
+  const Delivery& delivery = found->second;
+  HintWindow& window = queues_.at(delivery.target).window();
+  if (delivery.stage == Delivery::Stage::kLoading) {
+    window.EndLoading();
+  } else {
+    window.EndSending(delivery.bytes());
   }
-  waiting_.push_back({.ticket = asked.ticket, .deadline = asked.deadline});
+  deliveries_.erase(found);
 }
 
-void Handoff::AnswerWaiting(const Turn& turn) {
-  std::erase_if(waiting_, [&](Waiting& waiting) {
-    if (counted_ && !std::exchange(waiting.counted, true)) {
-      for (const auto& [node, count] : replica_.hints())
-        waiting.delivered[node] = Delivered(node) + count.hints;
-    }
-    if (!IsOver(turn, waiting) && turn.now.steady < waiting.deadline) return false;
-    turn.out.replies.push_back({waiting.ticket, {}});
-    return true;
-  });
+// An overdue delivery may just be queued on a slow link, so it is abandoned only once it is known to be lost.
+void Handoff::EndLostDeliveries(const Turn& turn) {
+  next_loss_check_ = turn.now.steady + Links::kProbeEvery;
+  auto next = deliveries_.begin();
+  while (next != deliveries_.end() && turn.now.steady >= next->second.since + HintWindow::kTimeout) {
+    const OpId op = next->first;
+    const Delivery& overdue = (next++)->second;
+    queues_.at(overdue.target).window().Shrink();
+    const auto is_lost = [&](NodeId node) { return turn.IsLost(node, overdue.since); };
+    if (std::ranges::all_of(overdue.unacknowledged, is_lost)) EndDelivery(op);
+  }
 }
 
-uint64_t Handoff::Delivered(NodeId node) const {
-  const auto delivered = replica_.hints_delivered().find(node);
-  return delivered == replica_.hints_delivered().end() ? 0 : delivered->second;
+// Abandons the target's pass and deliveries. Its hints stay on disk.
+void Handoff::Reset(NodeId target, HintQueue queue) {
+  if (page_ && page_->target == target) page_.reset();
+  std::erase_if(deliveries_, [&](const auto& each) { return each.second.target == target; });
+  queues_[target] = std::move(queue);
 }
-
-bool Handoff::IsOver(const Turn& turn, const Waiting& waiting) const {
-  const bool all_up =
-      turn.view() != nullptr && std::ranges::all_of(turn.view()->layout.members, [&](const Member& member) {
-        return turn.Up(member.id) || turn.layouts.GaveUp(member.id);
-      });
-  return all_up && waiting.counted && std::ranges::all_of(waiting.delivered, [&](const auto& goal) {
-           return !replica_.hints().contains(goal.first) || Delivered(goal.first) >= goal.second;
-         });
-}
-
-void Handoff::BeginPass(NodeId node, Pass pass) {
-  if (page_of_ == node) page_op_ = 0;  // it is of the pass before
-  std::erase_if(sent_, [&](const auto& each) { return each.second.target == node; });
-  passes_[node] = std::move(pass);
-}
-
-void Handoff::PeerUp(const Turn& turn, NodeId node) {
-  BeginPass(node, {.up = true, .next = turn.now.steady});
-}
-
-void Handoff::PeerLost(NodeId node) { BeginPass(node, {}); }
 
 }  // namespace gyre

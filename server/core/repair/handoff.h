@@ -1,139 +1,116 @@
-// Hinted handoff: what this node holds for others is delivered when they are up.
+// Hinted handoff: delivers the hints that this node holds, once their targets are up.
 //
-// A hint is a row of its own (storage/format/row_key.h), named by the node that it is for and the row. It
-// holds a record, on a fallback; or the empty record, on a replica: its own row is what is owed. So hints are
-// bounded by keys, and a read, a merge or a restart treats them as rows. Each is sent merged with this node's
-// row, and erased when the target confirmed just that: if either changed meanwhile it stays for the next
-// pass. Where a layout took the row from the target, a hint with a record is for one of the replicas that the
-// row has now, and an empty one for nobody. Source: DeCandia et al., "Dynamo", section 4.6.
+// A hint says that a replica, its *target*, may have missed a write. It is stored as a row of its own, named
+// by the target and the key (storage/format/row_key.h), so many writes to one key leave one hint. There are
+// two kinds:
 //
-// A value driven by its node. Hints go as fast as clients allow (base/headroom.h). A hint does not tell how
-// large its row is, so only a few rows are read at a time, and only while little waits for a confirmation.
+// - A *data hint* holds the record. A fallback stores one in place of a replica that is down
+//   (coordinator/sloppy_quorum.h).
+// - A *marker* holds the empty record, and means "send my row". A primary replica that has coordinated a
+// write
+//   stores one for each replica that did not acknowledge it (Replicator::StoreHints).
+//
+// Handoff scans each target's hints in repeated *passes* (hint_queue.h). For each hint it loads the hint and
+// this node's row, decides what to send to whom (hint_plan.h), and erases the hint once that is acknowledged.
+// Hints do not expire. Deliveries yield to client calls (base/headroom.h).
+//
+// Source: DeCandia et al., "Dynamo", section 4.6.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "server/core/base/headroom.h"
-#include "server/core/message/message.h"
-#include "server/core/message/turn.h"
-#include "server/core/replica/replica.h"
+#include "server/core/repair/hint_inventory.h"
+#include "server/core/repair/hint_queue.h"
+#include "server/core/repair/hint_waiters.h"
 
 namespace gyre {
 
+// Invariants: a hint is erased only if it is obsolete, or if every receiver has acknowledged it and neither
+// the hint nor this node's row has changed since. After any other outcome it stays for the next pass. Each
+// delivery is counted in the window of its target. At most one page of hints is being read. Not thread-safe.
 class Handoff {
  public:
+  // The references must outlive it.
   Handoff(Replica& replica, Headroom& headroom, OpId first_op)
-      : replica_(replica), headroom_(headroom), next_op_(OfKind(OpKind::kHandoff, first_op)) {}
+      : replica_(replica),
+        headroom_(headroom),
+        next_op_(OfKind(OpKind::kHandoff, first_op)),
+        waiters_(replica) {}
 
   void Tick(const Turn& turn);
-  // Until a node has heard the members' stable cut, its hints may be those of an older copy, and must wait.
-  void SetDoubted(bool doubted) { doubted_ = doubted; }
   std::optional<Micros> next_deadline() const;
-  void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
-  void Resume(const Turn& turn, OpId op);  // a row that a delivery needs is in hand
-  void StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code);
-  void RowUnreadable(OpId op) { End(op); }
-  void Await(const Turn& turn, const AwaitHints& asked);
-  void AnswerWaiting(const Turn& turn);  // the part of Tick that answers callers whose wait is over
-  void PeerUp(const Turn& turn, NodeId node);
-  void PeerLost(NodeId node);
+  // A node pauses until it has heard the members' stable cut. Its disk may have been restored from a
+  // snapshot, and then its hints could bring deleted values back.
+  void SetPaused(bool paused) { paused_ = paused; }
+  void PeerUp(const Turn& turn, NodeId node) { Reset(node, HintQueue::ActiveFrom(turn.now.steady)); }
+  void PeerLost(NodeId node) { Reset(node, HintQueue()); }
 
-  // What was on disk at the start is known by now.
-  bool counted() const { return counted_; }
-  // Records that were from before their receiver's stable cut, and not taken.
+  void PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& page);
+  void Resume(const Turn& turn, OpId op);  // A row that the delivery `op` waits for has been loaded.
+  void RowUnreadable(OpId op) { EndDelivery(op); }
+  void StoreReply(const Turn& turn, NodeId from, OpId op, absl::StatusCode code);
+
+  // See HintWaiters. Tick calls AnswerWaiting, too.
+  void Await(const Turn& turn, const AwaitHints& asked) { waiters_.Add(turn, asked); }
+  void AnswerWaiting(const Turn& turn) { waiters_.Answer(turn, counted()); }
+
+  // Whether Replica::hints includes the hints that were on disk when the node started.
+  bool counted() const { return inventory_.complete(); }
+  // The same, and none of them was unreadable.
+  bool knows_all() const { return counted() && !inventory_.met_damage(); }
+  // How many records were refused as older than their receiver's garbage collection, since the node started.
   uint64_t too_old() const { return too_old_; }
-  // And all of it could be read.
-  bool knows_all() const { return counted_ && !damaged_; }
 
  private:
-  // Of one target: hints whose rows are being read; all that are not confirmed yet.
-  static constexpr size_t kUnsentMax = 128;
-  static constexpr size_t kUnderWayMax = 2048;
-  // A delivery costs the target a read. One that takes this much longer than the quickest has waited for the
-  // target's disk, as its clients then do, and fewer are kept under way.
-  static constexpr Micros kQuick = Millis(100);
-  static constexpr Micros kErasedAfter = Millis(20);  // then a new pass finds few of the hints just delivered
-  static constexpr Micros kPassesApart = Millis(500);
-  static constexpr Micros kDamagedPassesApart = Seconds(10);  // where nothing but damage was found
-  static constexpr Micros kPatience = Seconds(5);             // Then it checks whether a delivery is lost.
-
-  // A target's pass over what is held for it.
-  struct Pass {
-    std::string after;                    // hint key up to which it was read; empty: from the start
-    std::deque<std::string> queued = {};  // row keys of hints that were read, and are not under way yet
-    size_t window = kUnsentMax;           // so many may be under way
-    Micros quickest = kPatience;
-    size_t under_way = 0;
-    size_t unsent = 0;  // of those
-    size_t bytes = 0;   // of the others
-    size_t bytes_max = Links::kWindowFirst;
-    size_t last_bytes = 0;  // The size of the last row, as a guess for the next ones.
-    bool found = false;     // a hint, in this pass
-    bool up = false;        // the target
-    Micros next;            // when it goes on, after a refusal
-    Micros next_pass = {};  // when it may begin from the start again
-  };
   struct Delivery {
+    enum class Stage : uint8_t { kLoading, kSent, kErasable };
     NodeId target;
-    // Who has yet to confirm: the target, or replicas that take the hint in its place.
-    std::vector<NodeId> to;
     std::string row_key;
-    RecordBytes own;   // as sent
-    RecordBytes hint;  // as sent
-    bool sent = false;
-    size_t bytes = 0;
-    bool confirmed = false;
     Micros since;  // When it began, and later when it was sent.
+    Stage stage = Stage::kLoading;
+    // Set once the rows are loaded.
+    std::vector<NodeId> unacknowledged = {};
+    RecordBytes hint = {};
+    RecordBytes row = {};  // nullptr if this node has none
+
+    size_t bytes() const { return hint->size() + (row ? row->size() : 0); }
+  };
+  struct PendingPage {
+    OpId op = 0;
+    NodeId target;              // Zero if the page is for the inventory.
+    uint64_t hint_changes = 0;  // Replica::hint_changes when the page was requested.
   };
 
-  // Someone waits until so much was delivered to each of these.
-  struct Waiting {
-    Ticket ticket;
-    Micros deadline;
-    bool counted = false;  // what is waited for is known
-    std::map<NodeId, uint64_t> delivered;
-  };
-  static constexpr size_t kWaitingMax = 64;
+  void ReadNextPage(const Turn& turn);
+  void ReadPage(const Turn& turn, NodeId target, const std::string& cursor);
+  std::optional<Micros> PageDue(NodeId target, const HintQueue& queue) const;
+  std::optional<Micros> DeliveryDue(const HintQueue& queue) const;
 
-  bool IsOver(const Turn& turn, const Waiting& waiting) const;
-  uint64_t Delivered(NodeId node) const;
-  void ReadPage(const Turn& turn, NodeId target, const std::string& after);
-  void CountPage(const Turn& turn, const peer::FetchPageReply& page);
-  void Send(const Turn& turn, OpId op, Delivery& delivery, const RowTable::Entry& own,
-            const RowTable::Entry& hint);
-  absl::StatusOr<CutRecord> WithOwnRow(const Turn& turn, const KeyspaceSpec& keyspace,
-                                       const std::string& row_key, const RecordBytes& own,
-                                       const RecordBytes& data) const;
-  std::vector<NodeId> HeirsOf(const Turn& turn, const KeyspaceSpec& keyspace, const Delivery& delivery) const;
-  void Erase(const Turn& turn, const Delivery& delivery, RowTable::Entry& hint);
-  static bool MustWait(const Turn& turn, NodeId target, Pass& pass);
-  void End(OpId op);
-  void EndLost(const Turn& turn);
-  void BeginPass(NodeId node, Pass pass);
-  std::optional<Micros> PageDue(NodeId node, const Pass& pass) const;
-  std::optional<Micros> DeliveriesDue(const Pass& pass) const;
-  void BeginDeliveries(const Turn& turn, NodeId node, Pass& pass);
+  // The steps of a delivery, in order. Resume loads its rows before Send, and again before EraseIfUnchanged.
+  void BeginDeliveries(const Turn& turn, NodeId target, HintQueue& queue);
+  void Send(const Turn& turn, OpId op, Delivery& delivery, const RecordBytes& hint, const RecordBytes& row);
+  void EraseIfUnchanged(const Turn& turn, const Delivery& delivery, const RecordBytes& hint,
+                        const RecordBytes& row);
+  void EndDelivery(OpId op);
+
+  void EndLostDeliveries(const Turn& turn);
+  void Reset(NodeId target, HintQueue queue);
 
   Replica& replica_;
   Headroom& headroom_;
   OpId next_op_;
-  Micros paced_until_;  // what was sent has used the headroom until then
-  Micros check_at_;     // EndLost does not run again before.
-  bool doubted_ = false;
-  bool counted_ = false;
-  bool damaged_ = false;    // some could not be counted
-  std::string counted_to_;  // hint key
-  Micros count_at_;
-  OpId page_op_ = 0;                // of the page that is being read; 0: none
-  NodeId page_of_;                  // zero: of the count
-  uint64_t hint_changes_then_ = 0;  // Replica::hint_changes, when that page was asked for
-  std::map<NodeId, Pass> passes_;
-  std::map<OpId, Delivery> sent_;
-  std::vector<Waiting> waiting_;
+  HintInventory inventory_;
+  HintWaiters waiters_;
+  std::map<NodeId, HintQueue> queues_;  // by target
+  std::map<OpId, Delivery> deliveries_;
+  std::optional<PendingPage> page_;
+  bool paused_ = false;
+  Micros throttled_until_;  // What was sent has used up the rate limit until then.
+  Micros next_loss_check_;
   uint64_t too_old_ = 0;
 };
 
