@@ -1,7 +1,6 @@
 // A Fanout asks the replicas of one set until enough have answered, and no more of them than it must.
 //
-// A value of a coordinator's operation. It decides whom to ask; the caller says with what message, through
-// `ask`.
+// It is a part of an operation. It decides whom to ask, and the caller's function `ask` sends the message.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +20,7 @@ class Fanout {
   // REQUIRES: 1 <= need <= replicas.size().
   Fanout(const ReplicaSet& replicas, int need) : replicas_(replicas), quorum_(replicas.size(), need) {}
 
-  // Asks as many replicas as must answer, this node first. Replicas without a link count as refusals at once.
+  // Asks as many replicas as must answer, in AskNext's order. Replicas that are down count as failed at once.
   void Start(const Turn& turn, auto ask) {
     for (int slot = 0; slot < replicas_.size(); ++slot) {
       if (!turn.Up(replicas_[slot])) quorum_.No(slot);
@@ -30,9 +29,9 @@ class Fanout {
     for (int i = 0; i < quorum_.need(); ++i) AskNext(turn, ask);
   }
 
-  // Asks one replica more (a hedge, or in place of one that failed), if there is one that was not asked: this
-  // node first, and fallbacks last. Of the others, those in this region come first, and among equals those
-  // that were not slow lately.
+  // Asks one more replica, if one is left: as a hedge, or in place of one that has failed. It prefers this
+  // node if that is a primary replica, and asks fallbacks last. Among the others it prefers this region, and
+  // then nodes that have not been slow recently.
   void AskNext(const Turn& turn, auto ask) {
     const auto rank = [&](int slot) {
       const NodeId node = replicas_[slot];
@@ -58,7 +57,7 @@ class Fanout {
     return slot >= 0 && Waits(slot) ? slot : -1;
   }
 
-  // The replica in `slot` answered. Who was asked and is not needed any more was overtaken by a hedge.
+  // The replica in `slot` has answered. If that meets the quorum, those still outstanding are noted as slow.
   Verdict Yes(const Turn& turn, int slot) {
     if (quorum_.Yes(slot) == Verdict::kMet) {
       for (int other = 0; other < replicas_.size(); ++other) {

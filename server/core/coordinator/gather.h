@@ -13,7 +13,7 @@
 
 namespace gyre {
 
-// A value of a coordinator's operation. The coordinator calls AskNext when an answer is late (a hedge).
+// A part of an operation, which calls AskNext when an answer is late (a hedge).
 class Gather {
  public:
   Gather() = default;
@@ -44,12 +44,13 @@ class Gather {
   const std::string& row_key() const { return row_key_; }
 
   // The merge of all good answers so far, under the lowest of their cuts; without a record when none has a
-  // row. A replica's missing row counts as a delete only against an answer from below the cut of all.
+  // row. A replica's missing row counts as a delete only against an answer from below Cuts::forgotten.
   // DATA_LOSS when one cannot be decoded.
   absl::StatusOr<CutRecord> Merged(ConflictRule rule) const;
   uint64_t highest_cut() const;  // of the answers
-  // A has answered `milk`, and C has no such value under a cut that nobody knew at the start. Either C has
-  // lost it, or it was deleted and collected after A's answer. A read that starts with that cut tells which.
+  // Whether the answers are ambiguous. Suppose that replica A has returned an old value, and replica C lacks
+  // it, under a stable cut that was unknown when the read began. Either C has lost the value, or it was
+  // deleted and garbage-collected after A answered. A new read that starts from that cut tells which.
   bool MustAskAgain() const;
   // The primaries that answered with something else than `merged`: read repair owes it to them.
   std::vector<NodeId> Stale(const RecordBytes& merged) const;

@@ -24,7 +24,7 @@ absl::Status LocalCopy::CheckWritable(const Turn& turn) const {
 absl::StatusOr<LocalCopy::Load> LocalCopy::LoadBase(const Turn& turn, OpId op, const ReplicaSet& replicas,
                                                     const CutRecord& pre_read, WriteBase& base) const {
   base.row = replica_.rows().Find(key());
-  if (base.row == nullptr) {
+  if (base.row == nullptr) {  // It is not cached. A key that is known to be absent has an entry, too.
     replica_.rows().Park(key(), ResumeWrite{op}, turn.out);
     return Load::kPending;
   }

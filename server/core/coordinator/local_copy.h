@@ -17,8 +17,9 @@ struct WriteBase {
   Record record;
 };
 
-// A part of WriteOp. Invariant: the base of a write includes everything that this node holds of the key. The
-// new version vector covers all of this node's earlier writes, so a value left out would count as superseded.
+// A part of WriteOp. The version vector of a new write covers all of this node's earlier writes to the key,
+// so a value that its base leaves out would count as superseded. The base is therefore the latest state of
+// the row, including unsynced changes. A fallback merges in its hints for all current replicas.
 class LocalCopy {
  public:
   // `hint_for` is the replica for which this node is a fallback, or zero. The references must outlive it.
@@ -39,7 +40,7 @@ class LocalCopy {
   absl::StatusOr<Load> LoadBase(const Turn& turn, OpId op, const ReplicaSet& replicas,
                                 const CutRecord& pre_read, WriteBase& base) const;
 
-  // The two reasons for which a fallback refuses a record. REQUIRES: is_hint().
+  // The checks that only a fallback makes. REQUIRES: is_hint().
   absl::Status CheckHintFits(const Turn& turn, const WriteBase& base, const RecordBytes& record) const;
   absl::Status CheckHintIsRecent(const RecordBytes& record) const;
 

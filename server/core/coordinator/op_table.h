@@ -14,7 +14,9 @@
 namespace gyre {
 
 // A read or write replies once it has its quorum, but then *lingers* for the remaining replicas, so that it
-// can repair them or store hints for them. A lingering operation no longer counts as a call in flight.
+// can repair them or store hints for them. Lingering ends when they have all answered, at the call's
+// deadline, when the node shuts down, or when too many operations linger. A lingering operation does not
+// count as a call in flight.
 //
 // Invariants: ids only rise, and are never reused. Every operation starts with an alarm, so none waits
 // forever. Between events, lingering operations stay within their two limits. Not thread-safe.

@@ -5,8 +5,11 @@
 //   1. It asks R replicas (sloppy_quorum.h). It asks one more for each that fails, and one more if the read
 //      takes longer than 95 % of recent reads. The latter is a *hedged* request.
 //   2. With R answers, it merges their records and replies to the client.
-//   3. Once no request is outstanding, it sends the merged record to each primary replica that answered with
-//      a different one. This is *read repair*. Fallbacks, and replicas that were not asked, are not repaired.
+//   3. It lingers (op_table.h) for outstanding answers. Then it sends the merged record to each primary
+//      replica that answered with a different one. This is *read repair*.
+//
+// Unlike Dynamo, it does not ask all N replicas. Those that it has not asked are not repaired, nor are
+// fallbacks. So a read with R = 1 normally repairs nothing.
 //
 // Source: DeCandia et al., "Dynamo", sections 4.5 and 5.
 #pragma once
@@ -20,7 +23,7 @@
 namespace gyre {
 
 // Invariants: a successful reply merges at least R answers, and includes every write that the call's contexts
-// have seen. Read repair follows the reply, and only if R replicas have answered.
+// have seen. Read repair needs R answers, and follows the reply, even if that is an error.
 class ReadOp final : public CallOp {
  public:
   static void Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Micros deadline);

@@ -9,8 +9,8 @@
 
 namespace gyre {
 
-// A part of WriteOp, which stores the coordinator's own copy. That copy is acknowledged like any other, so
-// the quorum need not include it.
+// A part of WriteOp, which stores the coordinator's own copy. The coordinator acknowledges that copy as any
+// other node does. It counts towards W, but the others can also reach W without it.
 //
 // Invariants: the record never changes after Start. The quorum has one slot for each node of the route, and
 // counts each at most once. Every deferred slot is also marked for resending.
@@ -30,8 +30,9 @@ class Replicator {
   void Reroute(const Turn& turn, const WriteRoute& route);
   // Once the verdict is in, copies that are still deferred are not sent, and count as failed.
   void DropDeferred();
-  // Stores a hint on this node for each other primary replica, unless it or its fallback has acknowledged.
-  // The cause does not matter, nor whether the write has reached its quorum.
+  // Asks this node's Replica to store a hint for each other primary replica, unless that replica or its
+  // fallback has acknowledged. Strict and failed writes do so too. These hints never count towards W. If
+  // there is no room for one, anti-entropy repairs the replica.
   void StoreHints(const Turn& turn, bool coordinates_as_fallback) const;
 
   const WriteRoute& route() const { return route_; }

@@ -35,9 +35,10 @@ ReplicaSet HoldersOf(const Turn& turn, const KeyspaceSpec& keyspace, Token token
   ReplicaSet holders = ReplicaSet::ToWrite(*turn.view(), keyspace, token, region);
   const bool sloppy = !strict && !keyspace.strict;
 
-  // During a rebalance, the previous layout adds its replicas. Fallbacks for the original replicas come from
-  // the original members, because nobody would wait for a joining node's hints if the rebalance is aborted.
-  // After an abort, the original members are those of the newest layout.
+  // During a rebalance, `first()` has the slots of the newest layout's replicas, and `second()` those of the
+  // previous layout's. A replica that is in both gets its fallback from the layout without the joining nodes,
+  // because nobody waits for their hints after an abort. That is the previous layout, unless the newest one
+  // is itself the abort.
   Quorum::Slots from_previous = 0;  // These slots get their fallbacks from the previous layout.
   const View* const previous = turn.layouts.other.get();
   if (const KeyspaceSpec* there = previous == nullptr ? nullptr : previous->Keyspace(keyspace.id)) {

@@ -5,10 +5,10 @@
 // place as a *fallback*:
 //
 // - In a write, D stores the record as a hint for C, and its acknowledgement counts towards W.
-// - In a read, D counts towards R only if it holds such a hint for the key (Replica::FetchRow).
+// - In a read, D counts towards R only if it holds the key in such a hint for C (Replica::FetchRow).
 //
-// A *strict* call or keyspace uses no fallbacks. Fallbacks are chosen when a call begins, and again if the
-// layout changes. A replica that fails or hangs during the call is not replaced.
+// A *strict* call or keyspace uses no fallbacks. Fallbacks are chosen when a call begins, and a write chooses
+// again if the layout changes. No fallback is added for a replica that fails or hangs during the call.
 //
 // With regions, only the replicas of the client's *quorum group* count (ring/replication.h), and only they
 // get fallbacks. Below, `region` is Origin::region, which selects that group.

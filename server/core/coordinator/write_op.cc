@@ -158,7 +158,7 @@ void WriteOp::Replicate(const Turn& turn, const WriteBase& base, RecordBytes rec
   }
   stage_ = Stage::kReplicating;  // From here on, the write may take effect.
   result_.context = EncodeContext(reply_context, request_.keyspace->id, request_.key());
-  // A lingering write is charged for its record only, so it must release everything else that is large.
+  // A lingering write is charged for its record only, so it releases the other copies of values.
   found_.merged.record.reset();
   if (PutCall* const put = request_.put()) std::string().swap(put->value);
 

@@ -4,13 +4,14 @@
 //      suitable of them (write_route.h).
 //   2. Run loads this node's copy of the key (local_copy.h). Most writes need nothing else; some first read a
 //      quorum (pre_read.h).
-//   3. AddVersion gives the write a *dot*, which is this node's id and a timestamp, and applies it to the
-//   copy.
+//   3. AddVersion gives the write a *dot* (this node's id and a timestamp), and applies it to the copy.
 //   4. Replicate stores the resulting record, and sends it to all other replicas (replicator.h).
 //   5. CheckQuorum replies to the client after W acknowledgements.
-//   6. StoreHintsAndEnd runs when all replicas have answered, or at the deadline. It leaves a hint for each
-//   that
-//      has not acknowledged. repair/handoff.h delivers the hints.
+//   6. The write lingers (op_table.h) for the remaining replicas. Then StoreHintsAndEnd leaves a hint for
+//      each that has not acknowledged, and repair/handoff.h delivers the hints.
+//
+// The *stable cut* is a timestamp up to which a replica has seen every write. It decides when tombstones may
+// be garbage-collected (replica/cuts.h).
 //
 // Source: DeCandia et al., "Dynamo", sections 4.5 and 4.6.
 #pragma once

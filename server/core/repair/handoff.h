@@ -6,9 +6,8 @@
 //
 // - A *data hint* holds the record. A fallback stores one in place of a replica that is down
 //   (coordinator/sloppy_quorum.h).
-// - A *marker* holds the empty record, and means "send my row". A primary replica that has coordinated a
-// write
-//   stores one for each replica that did not acknowledge it (Replicator::StoreHints).
+// - A *marker* holds the empty record, and means "send my row". The coordinator of a write stores one for
+//   each replica that did not acknowledge it, or a data hint if it is a fallback (Replicator::StoreHints).
 //
 // Handoff scans each target's hints in repeated *passes* (hint_queue.h). For each hint it loads the hint and
 // this node's row, decides what to send to whom (hint_plan.h), and erases the hint once that is acknowledged.
@@ -29,9 +28,13 @@
 
 namespace gyre {
 
-// Invariants: a hint is erased only if it is obsolete, or if every receiver has acknowledged it and neither
-// the hint nor this node's row has changed since. After any other outcome it stays for the next pass. Each
-// delivery is counted in the window of its target. At most one page of hints is being read. Not thread-safe.
+// Invariants:
+// - A hint is erased only if it is obsolete, or if every receiver has stored it or refused it as too old. In
+//   addition, neither the hint nor this node's row may have changed meanwhile.
+// - Each delivery is counted in the window of its target.
+// - At most one page of hints is being read.
+//
+// Not thread-safe.
 class Handoff {
  public:
   // The references must outlive it.

@@ -11,7 +11,7 @@
 namespace gyre {
 namespace {
 
-// The hint has counted towards a write quorum. It may be erased only once the other replicas provide as many
+// The hint may have counted towards W. So it may be erased only once the other replicas provide as many
 // copies as that quorum promised; they may be in any region. Returns no receivers until they can.
 std::vector<NodeId> ReceiversForDeadTarget(const Turn& turn, const KeyspaceSpec& keyspace, Token token,
                                            NodeId target, std::span<const NodeId> replicas) {
