@@ -65,11 +65,11 @@ void RepairResponder::AnswerRows(const Turn& turn, PageRead read, bool busy) {
   if (asked.quick && offered_bytes > kQuickPageBytesMax)
     reply = {.code = absl::StatusCode::kAborted, .covered_to = asked.end};
   for (const Row& row : reply.rows) counters_.CountRecord(row.record);
-  // E1 and E2 both refill, and refuse each other's old rows until E1 has compared with a full replica in the
-  // west. E2 asks again without a pause. As E1's partner, it would keep E1 from that very comparison.
+  // A and B both refill, and B refuses A's old rows until A has compared with the full replica C. B asks
+  // again without a pause. As A's partner, it would keep A from that very comparison.
   const bool both_refill =
       holdings_.filling() && holdings_.cuts().highest > 0 && holdings_.CutOfPeer(from) == 0;
-  if (asked.quick || (both_refill && turn.spans_regions())) return turn.Send(from, op, std::move(reply));
+  if (asked.quick || both_refill) return turn.Send(from, op, std::move(reply));
   if (!asked.give_only || !reply.wanted.empty()) partner_.Set(turn, from);
   if (!reply.wanted.empty()) partner_.Await(turn, reply.wanted.back());
   turn.Send(from, op, std::move(reply));

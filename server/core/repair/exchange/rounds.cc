@@ -117,7 +117,7 @@ std::optional<RangeSurvey::Range> RepairRounds::TakeNext(const Turn& turn) {
   assert(compares());
   // Two stores that refill may differ in old rows, which only a full replica can settle. So full peers go
   // first, and a round within the region is followed by one with all regions.
-  if (turn.spans_regions() && !refill_.complete() && !left_.empty() && left_.front().peer_fills) {
+  if (!refill_.complete() && !left_.empty() && left_.front().peer_fills) {
     std::ranges::stable_partition(left_, [](const RangeSurvey::Range& range) { return !range.peer_fills; });
     if (rounds_in_region_ > 0) rounds_in_region_ = kRoundsInRegionMax;
   }
