@@ -49,11 +49,7 @@ void ControlThread::Receive(control::Message message) {
 
 void ControlThread::Change(LayoutChange::What what, Micros timeout, Done done) {
   LayoutChange change;
-  // A member that has not heard of a give-up would still hand its hints to that node, if it came back.
-  change.until_known = std::holds_alternative<LayoutChange::GiveUp>(what) ||
-                       std::holds_alternative<LayoutChange::Create>(what) ||
-                       std::holds_alternative<LayoutChange::Set>(what) ||
-                       std::holds_alternative<LayoutChange::Drop>(what);
+  change.until_known = MustWaitUntilKnown(what);
   change.what = std::move(what);
   inbox_.Push(ChangeWanted{std::move(change), timeout, std::move(done)});
 }

@@ -155,6 +155,11 @@ bool IsAboutKeyspace(const LayoutChange::What& what) {
          std::holds_alternative<LayoutChange::Set>(what) || std::holds_alternative<LayoutChange::Drop>(what);
 }
 
+// A member that has not heard of a give-up would still hand its hints to that node, if it came back.
+bool MustWaitUntilKnown(const LayoutChange::What& what) {
+  return IsAboutKeyspace(what) || std::holds_alternative<LayoutChange::GiveUp>(what);
+}
+
 absl::StatusOr<Layout> Apply(const ChangeBase& base, const LayoutChange::What& what) {
   const auto* const members = std::get_if<LayoutChange::Members>(&what);
   if (members != nullptr && members->base_digest != base.newest.digest) {

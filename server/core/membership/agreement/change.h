@@ -70,6 +70,9 @@ struct LayoutChange {
 // It creates, changes or drops one.
 bool IsAboutKeyspace(const LayoutChange::What& what);
 
+// Whether an operator's request for this change must set LayoutChange::until_known.
+bool MustWaitUntilKnown(const LayoutChange::What& what);
+
 // What a change is made of.
 struct ChangeBase {
   const View& newest;

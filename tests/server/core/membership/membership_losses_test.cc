@@ -39,6 +39,25 @@ TEST(AwayDuringAMove, AMemberThatGainsRowsIsWaitedForUntilItIsGivenUp) {
   EXPECT_EQ(c.layout().voters, NodesOf({0, 1, 2}));
 }
 
+// Until node 3 has the layout, it would deliver its hints to node 4 if that node came back.
+TEST(GiveUp, IsAnsweredOnlyWhenADistantMemberKnowsOfIt) {
+  Losing c(0, 5);
+  c.Die({4});
+  c.passes = [](int, int to, const control::Message&) { return to != 3; };
+  const LayoutChange::GiveUp give_up = {NodesOf({4})};
+  c.until_known = MustWaitUntilKnown(give_up);
+  const uint64_t ticket = c.Change(0, Seconds(10), give_up);
+  c.Run(Millis(500));
+  ASSERT_EQ(c.layout(0).given_up, NodesOf({4}));
+  ASSERT_EQ(c.layout(3).given_up, NodeIds());
+  EXPECT_EQ(c.AnswerTo(ticket), nullptr);
+
+  c.passes = nullptr;
+  ASSERT_TRUE(c.RunUntil(Seconds(1), [&] { return c.AnswerTo(ticket) != nullptr; }));
+  EXPECT_EQ(*c.AnswerTo(ticket), absl::OkStatus());
+  EXPECT_EQ(c.layout(3).given_up, NodesOf({4}));
+}
+
 // The one that is given up may still run, and the other would not know that it must refuse it.
 TEST(GiveUp, CountsAsMissingBesideAMemberThatHasNotHeardOfIt) {
   Losing c(1, 5);
