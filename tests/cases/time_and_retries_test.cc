@@ -51,6 +51,22 @@ TEST_F(LocksAndClocks, ANodeThatStartsSlowGrantsNoneUntilAThirdClockDecides) {
   EXPECT_EQ(Get(b), "mine");
 }
 
+TEST_F(LocksAndClocks, LocksWorkAMinuteAfterSplitClocksAreCorrectedAsTheErrorAdvises) {
+  cluster.Kill(c);
+  RestartWithClock(a, -600'000);
+  RestartWithClock(b, 600'000);
+  cluster.Run(Seconds(60));
+  cluster.node(a).JumpWallClock(600'000);
+  cluster.node(b).JumpWallClock(-600'000);
+  cluster.Run(Seconds(6));
+  const absl::Status refused = cluster.Ask(a, LockOf(300'000)).status;
+  ASSERT_TRUE(absl::IsUnavailable(refused)) << refused;
+  EXPECT_TRUE(absl::StrContains(refused.message(), "correct the clocks and wait a minute")) << refused;
+  cluster.Run(Seconds(50));
+  cluster.Put(a, LockOf(300'000));
+  EXPECT_EQ(Get(b), "mine");
+}
+
 TEST_F(LocksAndClocks, ALockThatIsGrantedAfterAPauseIsWhole) {
   cluster.Run(Seconds(2));
   hold = [this](size_t, size_t to, const Message& message) {

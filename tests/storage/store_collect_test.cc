@@ -117,6 +117,24 @@ TEST_F(StoreCollectTest, AWrongCountIsMendedWithTheNextSave) {
   EXPECT_EQ(store->collectible(), 1u);
 }
 
+// Two passes of the collector can meet an entry of no row before the first erasure is durable.
+TEST_F(StoreCollectTest, AnEntryThatIsErasedTwiceLeavesNoLastingErrorInTheCount) {
+  const std::string stale = MakeCollectKey(RowKey(1), 30);
+  const EngineWrite add[] = {{Table::kCollect, stale, std::make_shared<const std::string>()}};
+  ASSERT_TRUE(engine.Apply(add, Durability::kDisk, "").ok());
+  ASSERT_TRUE(Put(2, Tombstone(20)).ok());
+  Restart(MemoryEngine::CrashKind::kPower);
+  Recount();
+  ASSERT_EQ(store->collectible(), 2u);
+
+  const EngineWrite erase[] = {{Table::kCollect, stale, nullptr}};
+  for (int pass = 0; pass < 2; ++pass) ASSERT_TRUE(store->Commit({}, erase, Durability::kDisk).ok());
+  ASSERT_EQ(Index(), Keys{MakeCollectKey(RowKey(2), 20)});
+  ASSERT_TRUE(store->SaveSums().ok());
+  Recount();
+  EXPECT_EQ(store->collectible(), 1u);
+}
+
 TEST_F(StoreCollectTest, ADroppedKeyspaceLeavesNothingInIt) {
   ASSERT_TRUE(Put(1, Tombstone(20)).ok());
   ASSERT_TRUE(store->DropKeyspace(kKeyspace).ok());

@@ -159,6 +159,13 @@ TEST(PlanTakeOver, KeepsExactlyTheMembersThatAreUp) {
   EXPECT_EQ(PlanTakeOver(five, {A, X}, OnlyUp({A, X})).status().code(), absl::StatusCode::kInvalidArgument);
 }
 
+TEST(PlanTakeOver, WarnsThatChangesOfTheLostSideAreUndone) {
+  const Layouts three = Active(FirstOf({A, B, C}));
+  const auto warns = testing::Contains(HasSubstr("A change that only the lost side knew of is undone"));
+  EXPECT_THAT(PlanTakeOver(three, {A}, OnlyUp({A}))->warnings, warns);
+  EXPECT_THAT(PlanTakeOver(three, {A, B, C}, OnlyUp({A, B, C}))->warnings, testing::Not(warns));
+}
+
 TEST(Obstacles, OnlyForMembersThatTheRebalanceNeeds) {
   const auto five = *MakeView(FirstOf({A, B, C, D, E}));
   const auto obstacles = [&](const MemberChanges& changes, const ClusterStatistics& statistics) {

@@ -197,5 +197,34 @@ TEST_F(ExchangeProof, WhatIsNoLongerSharedIsNotComparedAnyMore) {
   EXPECT_GT(asked, 0u);
 }
 
+TEST_F(ExchangeProof, AMemberThatLeavesDuringAComparisonIsSentNoRow) {
+  BeginRound();
+  std::vector<Message> questions;  // about rows, which C has yet to answer
+  for (int look = 0; look < 2; ++look) {
+    Compare([&](const Outbox::Send& send) {
+      if (const auto* sums = std::get_if<peer::CompareSums>(&send.message.body)) {
+        Answer(send.to, send.message.op,
+               send.to == kC ? DiffersAt(TokenOf("k"), *sums) : peer::CompareSumsReply{});
+      } else if (std::holds_alternative<peer::CompareRows>(send.message.body)) {
+        questions.push_back(send.message);
+      }
+    });
+    TickAfter(Millis(500));
+  }
+  ASSERT_EQ(questions.size(), 1u);
+
+  Layout layout = ThreeNodes()->layout;
+  layout.epoch = layout.fence = 2;
+  std::erase_if(layout.members, [](const Member& member) { return member.id == kC; });
+  std::erase(layout.voters, kC);
+  Step(NewLayouts{{*MakeView(std::move(layout))}});
+  const peer::CompareRowsReply reply = {.covered_to = std::get<peer::CompareRows>(questions[0].body).end,
+                                        .wanted = {RowKeyOf("k")}};
+  Step(FromPeer{kC, node->mark(), {questions[0].op, reply}});
+  Settle();
+  for (const Outbox::Send& send : Sent())
+    EXPECT_FALSE(std::holds_alternative<peer::StoreRow>(send.message.body));
+}
+
 }  // namespace
 }  // namespace gyre

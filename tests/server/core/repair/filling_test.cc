@@ -96,6 +96,22 @@ TEST_F(FillingTest, ANewMemberThatLostItsStoreFillsUntilReadsGoByItsLayout) {
   EXPECT_FALSE(node->replica().filling());
 }
 
+// An older copy of a disk may hold a layout from before the node joined, by which it has nothing to refill.
+TEST_F(FillingTest, ANodeOutsideItsStoredLayoutWaitsForALaterOne) {
+  Layout stored = ThreeNodes()->layout;
+  std::erase_if(stored.members, [](const Member& member) { return member.id == kA; });
+  Restart(std::nullopt, *MakeView(stored));
+  for (int second = 0; second < 2; ++second) TickAfter(Seconds(1));
+  ASSERT_GT(node->exchange().counters().rounds, 0u);
+  ASSERT_TRUE(node->replica().filling());
+
+  Layout current = ThreeNodes()->layout;
+  current.epoch = current.fence = 2;
+  Step(NewLayouts{{.view = *MakeView(current), .stamp = 2}});
+  EXPECT_EQ(CompareAll(), (std::set<NodeId>{kB, kC}));
+  EXPECT_FALSE(node->replica().filling());
+}
+
 TEST_F(FillingTest, AMemberThatIsAwayKeepsItFilling) {
   Step(PeerDown{kC});
   EXPECT_EQ(CompareAll(), std::set<NodeId>{kB});
