@@ -20,7 +20,7 @@ Batch Run(const Campaign& campaign, unsigned threads) {
           if (seed > campaign.last) break;
           batch.Run({.seed = seed,
                      .nodes = campaign.nodes,
-                     .edition = campaign.edition,
+                     .kind = campaign.kind,
                      .losses = campaign.losses,
                      .watchers = campaign.watchers,
                      .sets = campaign.sets,

@@ -16,7 +16,7 @@ struct Campaign {
   int nodes = 0;                                     // as in Options
   bool losses = false;                               // the same
   bool fail_fast = false;                            // no seed begins after a violation
-  Edition edition = Options().edition;
+  SimulationKind kind = Options().kind;
   bool watchers = false;
   bool sets = false;
   bool regions = false;

@@ -74,7 +74,7 @@ void Clients::Act(Client& client, Micros end) {
   if (client.outstanding >= kOutstandingMax) return;
   const Key key = {keyspaces_[random.Below(keyspaces_.size())], AnyKey()};
   const uint64_t dice = random.Below(100);
-  if (dice < (world_.plain() ? 6 : 10)) return BeginScan(client, key);
+  if (dice < 10) return BeginScan(client, key);
   if (IsMember(key)) return AddOrRemove(client, key);
   const auto known = client.contexts.find(key);
   if (dice < 40 || (Careful(key) && known == client.contexts.end()))
@@ -88,7 +88,7 @@ void Clients::Act(Client& client, Micros end) {
 std::string Clients::AnyKey() {
   // Members are left alone after a while, so that the calm shows what each fault has done to them.
   const uint64_t number = world_.random().Below(keys_) + (world_.sets() ? written_ / 30 : 0);
-  return (world_.plain() ? "k" : number == 3 ? "b/" : "a/") + std::to_string(number);
+  return (number == 3 ? "b/" : "a/") + std::to_string(number);
 }
 
 // Where there are partitions, mostly a range of the key's.
@@ -179,8 +179,7 @@ void Clients::Write(Client& client, const Key& key, bool is_delete, const Claims
                   .context = bytes,
                   .ttl_ms = ttl_ms,
                   .write_id = write_id,
-                  .stamp_ms =
-                      world_.losses() && write_id.low % 2 == 0 ? static_cast<uint64_t>(world_.wall_ms()) : 0},
+                  .stamp_ms = write_id.low % 2 == 0 ? static_cast<uint64_t>(world_.wall_ms()) : 0},
           node);
 }
 
@@ -225,9 +224,7 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
     const auto& written = std::get<WriteResult>(result.result);
     if (written.fallbacks > 0) world_.Add(Count::kFallbacks);
     const KeyspaceSpec& keyspace = **FindKeyspace(cluster_.view(), key.keyspace);
-    if (world_.losses())
-      survivors_.Acknowledged(id, keyspace, written,
-                              strict_ && NeededFor(id) >= NeededFor(id, /*usual=*/true));
+    survivors_.Acknowledged(id, keyspace, written, strict_ && NeededFor(id) >= NeededFor(id, /*usual=*/true));
     const int copies = Lasting(id, written);
     cluster_.invariants().Acknowledged(
         history_.event(id), written, keyspace.id,
@@ -312,7 +309,7 @@ void Clients::Get(Client* client, const Key& key, std::optional<ReplicaCount> r,
                           .rule = (*FindKeyspace(cluster_.view(), key.keyspace))->conflict};
     for (const ReadValue& value : get.values) read.values.push_back(value.value);
     read.all_expired = all_expired_;
-    read.converged = good != nullptr && world_.losses();
+    read.converged = good != nullptr;
     Explain(read, call);
     if (good != nullptr) ++*good;
     if (client == nullptr || !world_.ok()) return;

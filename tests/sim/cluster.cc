@@ -48,11 +48,10 @@ Layout Cluster::DrawForStorm(int& nodes, bool losses) {
   if (nodes == 0) nodes = kUsualSizes[random.Below(std::size(kUsualSizes))];
   if (losses && nodes == 1) nodes = 3;  // one of them stays
   const int first = nodes;
-  if (world_.registers() && random.Chance(0.4))
-    weather_.layout_change = random.Between(Seconds(1), Seconds(3));
-  if (world_.losses() && first > 1) DrawLosses(losses);
+  if (random.Chance(0.4)) weather_.layout_change = random.Between(Seconds(1), Seconds(3));
+  if (first > 1) DrawLosses(losses);
   // A lasting loss ends most changes of members, so the seeds without one make up for it.
-  const bool more_changes = world_.losses() && !loses();
+  const bool more_changes = !loses();
   if (more_changes) weather_.layout_change = random.Between(Seconds(1), Seconds(3));
   if (first < 3) weather_.layout_change = {};
   if (more_changes && first >= 3) ++nodes;
@@ -64,14 +63,12 @@ Layout Cluster::DrawForStorm(int& nodes, bool losses) {
   Layout layout = FirstLayout(std::move(members));
   layout = *WithKeyspace(layout, DrawKeyspace(random, "lww", first, ConflictRule::kLastWriteWins));
   layout = *WithKeyspace(layout, DrawKeyspace(random, "other", first, ConflictRule::kSiblings));
-  if (world_.registers()) {
-    constexpr int kUsualReplicas[] = {3, 3, 3, 3, 5, 5, 4, 2, 1};
-    registers_n_min_ = std::min(first, kUsualReplicas[random.Below(std::size(kUsualReplicas))]);
-    layout = *WithKeyspace(
-        layout, {.name = kRegisters, .n = registers_n_min_, .conflict = ConflictRule::kLinearizable});
-    weather_.rot = weather_.rot || random.Chance(world_.losses() ? 0.9 : 0.5);
-  }
-  weather_.far_node = world_.losses() && random.Chance(0.2);
+  constexpr int kUsualReplicas[] = {3, 3, 3, 3, 5, 5, 4, 2, 1};
+  registers_n_min_ = std::min(first, kUsualReplicas[random.Below(std::size(kUsualReplicas))]);
+  layout = *WithKeyspace(
+      layout, {.name = kRegisters, .n = registers_n_min_, .conflict = ConflictRule::kLinearizable});
+  weather_.rot = weather_.rot || random.Chance(0.9);
+  weather_.far_node = random.Chance(0.2);
   if (world_.watchers()) layout = *WithKeyspace(layout, {.name = kWatched});
   for (const KeyspaceSpec& keyspace : layout.keyspaces)
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(keyspace.n));
@@ -332,9 +329,8 @@ bool Cluster::AllKnowTheirVotes() {
 // Once.
 void Cluster::LoseStore(size_t index) {
   if (healed_ || !store_to_lose_ || struck_) return;
-  if (!AllKnowTheirVotes() || (world_.registers() && !nodes_[index]->alive()))
+  if (!AllKnowTheirVotes() || !nodes_[index]->alive())
     return world_.In(kForgetfulRetry, [this, index] { LoseStore(index); });
-  if (!nodes_[index]->alive()) return;
   store_to_lose_ = false;
   Crash(index, Store::kIsLost);
 }
@@ -405,7 +401,7 @@ void Cluster::BeginFaults(Micros end) {
   if (loses()) BeginLosses(end);
   BeginRegionFaults(end);
   Repeat(weather_.crash, end, [this] { Crash(AnyNode()); });
-  Repeat(world_.losses() ? weather_.crash : Micros{}, end, [this, &random] {
+  Repeat(weather_.crash, end, [this, &random] {
     const size_t index = AnyNode();
     nodes_[index]->StopInOrder(random.Skewed(Millis(1), Seconds(1)), [this, index] {
       healed_ ? CrashFor(index, Store::kStays, Millis(5)) : Crash(index);
@@ -414,12 +410,11 @@ void Cluster::BeginFaults(Micros end) {
   if (weather_.disk_lost && nodes_.size() > 1) {
     store_to_lose_ = true;  // then, or earlier while data moves (ChangeMembers)
                             // Early, for it may have to wait its turn.
-    world_.At(random.Between({0}, {world_.registers() ? end.value / 2 : end.value}),
-              [this] { LoseStore(AnyNode()); });
+    world_.At(random.Between({0}, {end.value / 2}), [this] { LoseStore(AnyNode()); });
   }
   if (weather_.rot && nodes_.size() > 1) {
     // Early, for it may have to wait its turn, and no disk rots after a lasting loss.
-    world_.At(random.Between({0}, world_.losses() ? Micros{end.value / 8} : end), [this] { Rot(AnyNode()); });
+    world_.At(random.Between({0}, {end.value / 8}), [this] { Rot(AnyNode()); });
   }
   Repeat(weather_.partition, end, [this] { Partition(); });
   Repeat(weather_.pause, end, [this, &random] {
@@ -430,7 +425,7 @@ void Cluster::BeginFaults(Micros end) {
     const int64_t jump = static_cast<int64_t>(random.Below(static_cast<uint64_t>(2 * most))) - most;
     // Where one clock alone is wild, the time of most members stays right, and locks must be whole.
     const size_t any = AnyNode();
-    SimNode& node = *nodes_[world_.losses() && weather_.clock_jump.value % 2 == 1 ? 0 : any];
+    SimNode& node = *nodes_[weather_.clock_jump.value % 2 == 1 ? 0 : any];
     world_.Add(Count::kClockJumps);
     world_.Trace(node.name(), [&] { return "clock jumps by " + std::to_string(jump) + " ms"; });
     node.JumpWallClock(jump);

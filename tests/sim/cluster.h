@@ -319,7 +319,7 @@ class Cluster final : private SimNode::Host, private SimControl::Host {
 
 // Of a keyspace: half of them have none.
 inline PartitionRule DrawPartitionRule(World& world) {
-  if (world.plain() || world.random().Chance(0.5)) return {};
+  if (world.random().Chance(0.5)) return {};
   return world.random().Chance(0.5) ? PartitionRule{.until = "/"} : PartitionRule{.bytes = 2};
 }
 

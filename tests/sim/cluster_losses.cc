@@ -237,7 +237,7 @@ void Cluster::NoticeGivenUp() {
 void Cluster::Lost(bool silently) {
   if (!silently || !ever_lost()) last_loss_at_ = world_.now();
   ledger_.Look(silently);
-  if (world_.losses()) lost_();
+  lost_();
 }
 
 NodeId Cluster::AddNode(const std::string& region) {

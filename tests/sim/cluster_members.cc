@@ -200,7 +200,7 @@ std::optional<MemberChanges> Cluster::DrawChanges(const Layout& layout) {
     }
     return changes;
   }
-  if (world_.registers() && random.Chance(0.15)) {
+  if (random.Chance(0.15)) {
     const int n = std::min(2 + static_cast<int>(random.Below(4)), static_cast<int>(layout.members.size()));
     registers_n_min_ = std::min(registers_n_min_, n);
     replicas_max_ = std::max(replicas_max_, static_cast<size_t>(n));

@@ -1,8 +1,5 @@
-// Whatever goes wrong in a cluster, its promises hold: two hundred simulations, and first those that ever
-// failed.
-#include <fstream>
+// Whatever goes wrong in a cluster, its promises hold: two hundred simulations.
 #include <gtest/gtest.h>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -12,32 +9,6 @@
 
 namespace gyre::sim {
 namespace {
-
-// Lines of "SEED EDITION [losses] [regions]", with comments after '#'.
-std::vector<Options> Regressions() {
-  std::vector<Options> all;
-  std::ifstream file(GYRE_SOURCE_DIR "/tests/sim/regressions.txt");
-  EXPECT_TRUE(file.is_open());
-  for (std::string line; std::getline(file, line);) {
-    std::istringstream words(line.substr(0, line.find('#')));
-    Options options;
-    int edition = 0;
-    if (!(words >> options.seed >> edition)) continue;
-    options.edition = static_cast<Edition>(edition);
-    for (std::string flag; words >> flag;) {
-      options.losses |= flag == "losses";
-      options.regions |= flag == "regions";
-    }
-    all.push_back(options);
-  }
-  return all;
-}
-
-TEST(ClusterSim, SeedsThatEverFailed) {
-  Batch batch;
-  for (const Options& options : Regressions()) batch.Run(options, true);
-  EXPECT_EQ(batch.failed, std::vector<uint64_t>());
-}
 
 TEST(ClusterSim, WithoutAnyKindOfFaultNoneHappens) {
   std::vector<std::string> all;

@@ -55,13 +55,13 @@ int main(int argc, char** argv) {
   app.add_flag("--losses", options.losses,
                "nodes or stores are lost for good in every seed, and not in every second");
   app.add_flag_callback(
-      "--recoveries", [&] { options.edition = gyre::sim::Edition::kRecoveries; },
+      "--recoveries", [&] { options.kind = gyre::sim::SimulationKind::kRecoveries; },
       "keys rest, and faults and commands meet each other's recovery");
   app.add_flag_callback(
-      "--put-pages", [&] { options.edition = gyre::sim::Edition::kPutPages; },
+      "--put-pages", [&] { options.kind = gyre::sim::SimulationKind::kPutPages; },
       "as --recoveries, and most puts are first tried as pages");
   app.add_flag_callback(
-      "--aftermath", [&] { options.edition = gyre::sim::Edition::kAftermath; },
+      "--aftermath", [&] { options.kind = gyre::sim::SimulationKind::kAftermath; },
       "one step of the clocks, restore or slow link; what it leaves behind is judged");
   app.add_flag("--watchers", options.watchers, "programs watch the keys, and their copies are judged");
   app.add_flag("--sets", options.sets, "clients add and remove members of sets, which are judged")
@@ -69,13 +69,6 @@ int main(int argc, char** argv) {
   app.add_flag("--regions", options.regions, "the members are at distant sites, with clients at each")
       ->excludes("--nodes", "--aftermath");
   app.add_flag("--trace", options.trace, "print everything that happens")->excludes(many)->excludes(long_one);
-  app.add_option_function<int>(
-         "--edition", [&](int edition) { options.edition = static_cast<gyre::sim::Edition>(edition); },
-         "as regressions.txt says: 1 draws no partitions, 2 no linearizable keyspace, 3 no lasting losses")
-      ->check(CLI::Range(1, 4))
-      ->excludes("--regions")
-      ->excludes(many)
-      ->excludes(long_one);
   std::vector<std::string> kinds;
   for (const gyre::sim::FaultKind& kind : gyre::sim::kFaultKinds) kinds.emplace_back(kind.name);
   double until = 0;
@@ -117,7 +110,7 @@ int main(int argc, char** argv) {
                                         .end = end,
                                         .nodes = options.nodes,
                                         .losses = options.losses,
-                                        .edition = options.edition,
+                                        .kind = options.kind,
                                         .watchers = options.watchers,
                                         .sets = options.sets,
                                         .regions = options.regions},
@@ -146,7 +139,7 @@ int main(int argc, char** argv) {
                                .nodes = options.nodes,
                                .losses = options.losses,
                                .fail_fast = fail_fast,
-                               .edition = options.edition,
+                               .kind = options.kind,
                                .watchers = options.watchers,
                                .sets = options.sets,
                                .regions = options.regions};
@@ -160,7 +153,7 @@ int main(int argc, char** argv) {
   if (fail_fast && !batch.failed.empty()) {
     std::printf("replay: %s\n", gyre::sim::CommandOf({.seed = batch.failed[0],
                                                       .nodes = options.nodes,
-                                                      .edition = options.edition,
+                                                      .kind = options.kind,
                                                       .losses = options.losses,
                                                       .watchers = options.watchers,
                                                       .sets = options.sets,

@@ -10,7 +10,7 @@ namespace {
 TEST(RecoveriesSim, TheFirstSeeds) {
   Batch batch;
   for (uint64_t seed = 1; seed <= 150; ++seed)
-    batch.Run({.seed = seed, .edition = Edition::kRecoveries}, seed % 75 == 0);
+    batch.Run({.seed = seed, .kind = SimulationKind::kRecoveries}, seed % 75 == 0);
   std::printf("%s\n", batch.Summary().c_str());
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
   EXPECT_EQ(batch.Emptiness(), "");
@@ -19,14 +19,14 @@ TEST(RecoveriesSim, TheFirstSeeds) {
 TEST(RecoveriesSim, WithPagesOfPuts) {
   Batch batch;
   for (uint64_t seed = 1; seed <= 30; ++seed)
-    batch.Run({.seed = seed, .edition = Edition::kPutPages}, seed == 30);
+    batch.Run({.seed = seed, .kind = SimulationKind::kPutPages}, seed == 30);
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
 }
 
 TEST(RecoveriesSim, AmongMembersThatAreNoNeighbours) {
   Batch batch;
   for (uint64_t seed = 1; seed <= 6; ++seed)
-    batch.Run({.seed = seed, .nodes = 9, .edition = Edition::kRecoveries}, false);
+    batch.Run({.seed = seed, .nodes = 9, .kind = SimulationKind::kRecoveries}, false);
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
 }
 

@@ -40,8 +40,7 @@ void Shorten(Options& options) {
 }  // namespace
 
 Options Reduced(Options failing) {
-  if (failing.edition == Edition::kAftermath) return failing;   // It has only one fault.
-  if (failing.edition >= Edition::kRecoveries) return failing;  // its troubles are few already
+  if (failing.kind != SimulationKind::kStorm) return failing;  // The other kinds have few faults already.
   DropKinds(failing);
   Shorten(failing);
   while (DropKinds(failing)) {
@@ -56,11 +55,9 @@ std::string CommandOf(const Options& options) {
   if (options.losses) command += " --losses";
   if (options.watchers) command += " --watchers";
   if (options.sets) command += " --sets";
-  if (options.edition == Edition::kRecoveries) command += " --recoveries";
-  if (options.edition == Edition::kAftermath) command += " --aftermath";
-  if (options.edition == Edition::kPutPages) command += " --put-pages";
-  if (options.edition < Options().edition)
-    command += " --edition " + std::to_string(static_cast<int>(options.edition));
+  if (options.kind == SimulationKind::kRecoveries) command += " --recoveries";
+  if (options.kind == SimulationKind::kAftermath) command += " --aftermath";
+  if (options.kind == SimulationKind::kPutPages) command += " --put-pages";
   for (size_t i = 0; i < options.without.size(); ++i)
     command += (i == 0 ? " --without " : ",") + options.without[i];
   if (options.until) command += " --until " + std::to_string(static_cast<double>(options.until->value) / 1e6);

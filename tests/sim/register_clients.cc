@@ -59,7 +59,7 @@ void RegisterClients::DrawWrite(Entry& entry) {
   if (entry.key == kList) call.value = ValueOf(kList, seen).value_or("") + " " + call.value;
   if (entry.key != kLock) return;
   call.if_version = 0;
-  call.ttl_ms = world_.losses() && call.write_id.low % 4 == 0 ? 3000 : 1000;
+  call.ttl_ms = call.write_id.low % 4 == 0 ? 3000 : 1000;
 }
 
 void RegisterClients::AskAll(bool deletes) {

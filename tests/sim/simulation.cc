@@ -1,6 +1,7 @@
 // One simulation from its seed, and many of them.
 #include "tests/sim/simulation.h"
 
+#include <cassert>
 #include <cstdint>
 #include <cstdio>
 #include <numeric>
@@ -34,9 +35,7 @@ constexpr Micros kCalm = Seconds(6);  // longer than any timeout of a client, an
 void CheckConverged(World& world, Cluster& cluster, const History& history) {
   const auto written = history.Keys();
   std::vector<Key> keys(written.begin(), written.end());
-  for (const char* name : RegisterClients::kKeys) {
-    if (world.registers()) keys.push_back({kRegisters, name});
-  }
+  for (const char* name : RegisterClients::kKeys) keys.push_back({kRegisters, name});
   for (const Key& key : keys) {
     if (!world.ok()) return;
     const KeyspaceSpec& keyspace = **FindKeyspace(cluster.view(), key.keyspace);
@@ -177,9 +176,7 @@ void ReadAll(World& world, Cluster& cluster, Clients& clients) {
 
 // Chance alone may leave a kind of lasting loss out of a small batch. So the first seed of each hundred has
 // every kind, one after the other. That is too seldom to satisfy Batch::Emptiness in a large batch.
-bool HasEveryLoss(const World& world, const Options& options) {
-  return world.losses() && options.seed % 100 == 1;
-}
+bool HasEveryLoss(const Options& options) { return options.seed % 100 == 1; }
 
 void StrikeWithEveryLoss(World& world, Cluster& cluster, Operator& person) {
   using Loss = Cluster::Loss;
@@ -223,7 +220,7 @@ void StrikeAfterCollection(World& world, Cluster& cluster, Clients& clients, Ope
 
 // How long calls and faults went on.
 Micros Play(World& world, const Options& options) {
-  const bool every_loss = HasEveryLoss(world, options);
+  const bool every_loss = HasEveryLoss(options);
   const int nodes = every_loss && options.nodes == 0 ? 3 : options.nodes;
   Cluster cluster(world, nodes, options.without, options.losses || every_loss);
   Clients clients(world, cluster, 2 + world.random().Below(4));
@@ -231,7 +228,7 @@ Micros Play(World& world, const Options& options) {
   const Micros faults = std::min(drawn, options.until.value_or(drawn));
   clients.Begin(faults);
   RegisterClients registers(world, cluster);
-  if (world.registers()) registers.Begin(faults);
+  registers.Begin(faults);
   Watchers watchers(world, cluster);
   watchers.Write(faults, world.Slowly(Millis(400)));
   Operator person(world, cluster);
@@ -255,7 +252,7 @@ Micros Play(World& world, const Options& options) {
   AwaitSettled(world, cluster, person);
   if (cluster.loses()) AwaitNewKeyspace(world, cluster, "after");
   for (const bool deletes : {false, true}) {
-    if (!world.registers() || !world.ok()) break;
+    if (!world.ok()) break;
     world.RunUntil(world.now() + kCalm);
     SetClocksRightIfSplit(world, cluster);
     registers.AskAll(deletes);
@@ -298,10 +295,11 @@ bool MustComeUp(const Batch& batch, Count kind) {
 }  // namespace
 
 Report Simulate(const Options& options) {
-  if (options.edition == Edition::kAftermath) return PlayAftermath(options);
-  const bool storm = options.edition < Edition::kRecoveries;
+  assert(options.kind != SimulationKind::kScripted);
+  if (options.kind == SimulationKind::kAftermath) return PlayAftermath(options);
+  const bool storm = options.kind == SimulationKind::kStorm;
   const int64_t slower = options.regions ? kSlowerWithRegions : kSlower;
-  World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? slower : 1, options.edition,
+  World world(options.seed, options.trace, storm && options.seed % 4 == 0 ? slower : 1, options.kind,
               options.watchers);
   if (storm && options.sets) world.PlaySets();
   if (options.regions) world.PlayRegions();
@@ -316,8 +314,8 @@ void Batch::Run(const Options& options, bool twice) {
     report.violations.push_back("played twice, it was not the same");
   }
   ++seeds;
-  aftermath = options.edition == Edition::kAftermath;
-  recoveries = options.edition >= Edition::kRecoveries;
+  aftermath = options.kind == SimulationKind::kAftermath;
+  recoveries = options.kind != SimulationKind::kStorm;
   regions = options.regions;
   verdicts.Add(report.verdicts);
   simulated = simulated + report.simulated;

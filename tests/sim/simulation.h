@@ -18,7 +18,7 @@ struct Options {
   // To make a failure small.
   std::vector<std::string> without;  // names of kFaultKinds
   std::optional<Micros> until;       // when calls and faults end, earlier than chance would end them
-  Edition edition = Edition::kLosses;
+  SimulationKind kind = SimulationKind::kStorm;
   bool losses = false;    // there are lasting losses, and chance does not decide whether
   bool watchers = false;  // programs keep copies of the keys: watch/watchers.h
   bool sets = false;      // the clients of a storm add and remove members: clients_sets.cc

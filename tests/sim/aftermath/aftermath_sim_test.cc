@@ -9,7 +9,7 @@ namespace {
 TEST(AftermathSim, TheFirstSeeds) {
   Batch batch;
   for (uint64_t seed = 1; seed <= 300; ++seed)
-    batch.Run({.seed = seed, .edition = Edition::kAftermath}, seed <= 3);
+    batch.Run({.seed = seed, .kind = SimulationKind::kAftermath}, seed <= 3);
   EXPECT_EQ(batch.failed, std::vector<uint64_t>());
   EXPECT_EQ(batch.Emptiness(), "");
 }

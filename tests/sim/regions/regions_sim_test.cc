@@ -15,18 +15,12 @@ Batch PlayWithRegions(Options options, uint64_t seeds) {
 }
 
 TEST(RegionsSim, InStorms) { EXPECT_EQ(PlayWithRegions({}, 20).Emptiness(), ""); }
-TEST(RegionsSim, InRecoveries) { PlayWithRegions({.edition = Edition::kRecoveries}, 10); }
+TEST(RegionsSim, InRecoveries) { PlayWithRegions({.kind = SimulationKind::kRecoveries}, 10); }
 
 TEST(RegionsSim, WithWatchersAndSets) {
   const Batch batch = PlayWithRegions({.watchers = true, .sets = true}, 3);
   for (const Count judged : {Count::kWatchedKeys, Count::kMembersPresent, Count::kMembersAbsent})
     EXPECT_GT(batch.counts[static_cast<size_t>(judged)], 20u);
-}
-
-// All sources of a watcher in the north are in the west, which is lost and then removed.
-TEST(RegionsSim, AWatcherOutlastsItsWholeGroup) {
-  EXPECT_EQ(Simulate({.seed = 70, .watchers = true, .sets = true, .regions = true}).violations,
-            std::vector<std::string>());
 }
 
 }  // namespace

@@ -33,7 +33,7 @@ SimNode::SimNode(World& world, Host& host, const Weather& weather, NodeId id, in
   commit_max_ = random.Chance(0.3) ? weather_.slow_commit_max : weather_.commit_max;
   limits_.row_cache_bytes = kRowCacheBytes[random.Below(3)];
   constexpr double kCacheMisses[] = {0, 0.3, 1};
-  if (!world_.plain()) cache_misses_ = kCacheMisses[random.Below(3)];
+  if (!world_.scripted()) cache_misses_ = kCacheMisses[random.Below(3)];
   if (random.Chance(0.2)) limits_.hint_bytes = random.Below(400);
   if (world_.watchers() && number == 1 && random.Chance(0.3)) limits_.watch_bytes = 2000;
 }
@@ -197,7 +197,8 @@ void SimNode::SetDiskFull(bool full) {
   world_.Trace(name_, [&] { return full ? "disk is full" : "disk has room again"; });
   disk_full_ = full;
   // Within its reserve a disk still takes some writes.
-  const auto takes = static_cast<StoreHealth::Takes>(full && !world_.plain() ? world_.random().Below(3) : 0);
+  const auto takes =
+      static_cast<StoreHealth::Takes>(full && !world_.scripted() ? world_.random().Below(3) : 0);
   engine_.SetDiskFull(full && takes == StoreHealth::Takes::kNothing);
   Push(StoreHealth{full ? absl::ResourceExhaustedError("the disk is full") : absl::OkStatus(), takes});
 }
@@ -296,7 +297,7 @@ void SimNode::ReadPage(PageRequest request) {
 // The disk is read after a while, and the lane hears of it after another. Now and then that takes seconds.
 void SimNode::ReadLate(std::function<Input()> read) {
   const auto a_while = [this] {
-    if (world_.plain()) return Micros{20};
+    if (world_.scripted()) return Micros{20};
     if (!healed_ && world_.random().Chance(0.005))
       return world_.random().Between({20}, weather_.slow_read_max);
     return world_.random().Skewed({20}, Millis(healed_ ? 1 : 5));

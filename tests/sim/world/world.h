@@ -166,30 +166,26 @@ inline constexpr std::array kCountNames = {"ok",
                                            "regions removed"};
 using Counts = std::array<uint64_t, kCountNames.size()>;
 
-// What a seed draws. Those of regressions.txt are played as they were found.
-enum class Edition : uint8_t {
-  kPlain = 1,
-  kPartitions,
-  kRegisters,
-  kLosses,
-  kRecoveries,  // no storm, but recoveries.h
-  kPutPages,    // the same, and most puts are first tried as pages
-  kAftermath,   // neither, but aftermath/aftermath.h
+// What decides the faults and calls of a simulation.
+enum class SimulationKind : uint8_t {
+  kScripted,    // the test that owns the World; disks draw no cache misses, slow reads or reserves
+  kStorm,       // many overlapping faults on a few busy keys
+  kRecoveries,  // faults during the recovery from other faults (recoveries.h)
+  kPutPages,    // as kRecoveries, and most puts are first tried as pages
+  kAftermath,   // one fault on a calm cluster (aftermath/aftermath.h)
 };
 
 class World {
  public:
-  World(uint64_t seed, bool tracing, int64_t slower = 1, Edition edition = Edition::kPlain,
+  World(uint64_t seed, bool tracing, int64_t slower = 1, SimulationKind kind = SimulationKind::kScripted,
         bool watchers = false)
-      : random_(seed), tracing_(tracing), slower_(slower), edition_(edition), watchers_(watchers) {}
+      : random_(seed), tracing_(tracing), slower_(slower), kind_(kind), watchers_(watchers) {}
 
   Micros now() const { return now_; }
   Random& random() { return random_; }
-  bool plain() const { return edition_ == Edition::kPlain; }  // no partitions, and no slow reads
-  bool registers() const { return edition_ >= Edition::kRegisters; }
-  bool losses() const { return edition_ >= Edition::kLosses; }
-  bool recoveries() const { return edition_ >= Edition::kRecoveries; }
-  bool put_pages() const { return edition_ == Edition::kPutPages; }
+  bool scripted() const { return kind_ == SimulationKind::kScripted; }
+  bool recoveries() const { return kind_ == SimulationKind::kRecoveries || put_pages(); }
+  bool put_pages() const { return kind_ == SimulationKind::kPutPages; }
   bool watchers() const { return watchers_; }
   bool sets() const { return sets_; }
   void PlaySets() { sets_ = true; }
@@ -259,7 +255,7 @@ class World {
   Random random_;
   bool tracing_;
   int64_t slower_;
-  Edition edition_;
+  SimulationKind kind_;
   bool watchers_;
   bool sets_ = false;
   bool regions_ = false;
