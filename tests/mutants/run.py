@@ -13,6 +13,7 @@ import sys
 import time
 
 import bugs
+import rotation
 
 ROOT = bugs.HERE.parent.parent
 WORLD = ROOT / "build-mutants"  # a copy of the tree, and a build of it
@@ -24,6 +25,10 @@ MORE_TESTS = ["merkle_test", "memory_engine_test", "node_facts_test", "row_block
 NOT_THESE = ["membership_sim_test"]  # it plays seeds, too
 TEST_SECONDS = 300  # a test that hangs has found the bug, too
 SIM_SECONDS = 1800
+
+
+class Skipped(Exception):
+    """Every case of a Python test was skipped, for example because it needs the programs of an old release."""
 
 
 def build_of_a_copy():
@@ -56,6 +61,8 @@ def failure_of(command, environment, seconds):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)  # with the nodes that it has started
     if process.returncode == 0:
+        if re.search(r"^Ran (\d+) tests? in .*\n+OK \(skipped=\1\)$", output, re.MULTILINE):
+            raise Skipped
         return None
     if failed := re.search(r"^(?:\[  FAILED  \]|FAIL:|ERROR:) ([\w./]+)", output, re.MULTILINE):
         return failed.group(1)
@@ -153,15 +160,26 @@ def main():
     parser.add_argument("--check", action="store_true", help="only check that the old texts and the tests are there")
     parser.add_argument("--build", type=pathlib.Path, metavar="FOLDER", help="use this build, and plant the bugs in its own tree")
     parser.add_argument("--only-named", action="store_true", help="try no other test when the named one misses a bug")
+    parser.add_argument("--day", type=int, metavar="NUMBER", help="only the share that the rotation gives to this day")
+    parser.add_argument("--list", action="store_true", help="only print the names of the selected bugs")
     parser.add_argument("names", nargs="*", metavar="NAME", help="default: all")
     options = parser.parse_args()
     wanted = read_all(options.names)
+    if options.day is not None:
+        wanted = rotation.share_of_day(wanted, options.day)
+    if options.list:
+        return print(*(bug.name for bug in wanted), sep="\n")
     if options.check:
         return print(f"{len(wanted)} bugs fit")
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit("stopped"))  # so that the planted bug is taken out
     build = Build(options.build or build_of_a_copy())
-    build.passing(sorted({bug.test for bug in wanted}))
+    for test in sorted({bug.test for bug in wanted}):
+        try:
+            build.passing([test])
+        except Skipped:
+            print(f"NOT PLANTED, because {' '.join(test)} is skipped here:", *(bug.name for bug in wanted if bug.test == test))
+            wanted = [bug for bug in wanted if bug.test != test]
     missed = [bug for bug in wanted if not build.hunt(bug, [bug.test], "found by")]
     if missed and not options.only_named:
         others = build.other_tests()
