@@ -443,7 +443,7 @@ void AddKeyCommands(CLI::App& app, Session& session) {
     del->add_flag("--yes", flags->sure, "Do not ask for confirmation");
     AddReplicas(*del, *flags, "-w");
     del->add_option("--context", flags->context,
-                    "Delete only the values that the get or put with this context saw")
+                    "Delete only the values that this context has seen; last-write-wins ignores it")
         ->type_name("CONTEXT")
         ->check(NotEmpty());
     AddIfVersion(*del, *flags);

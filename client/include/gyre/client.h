@@ -135,8 +135,9 @@ class GYRE_EXPORT Client {
   absl::StatusOr<PutResult> Put(std::string key, std::string value, const PutOptions& options = {});
   /// Reads all siblings of the key, and their context. A missing key is not an error.
   absl::StatusOr<GetResult> Get(std::string key, const GetOptions& options = {});
-  /// Deletes a key. Without a context, it deletes the versions that a quorum read finds. A concurrent write
-  /// survives.
+  /// Deletes a key. Without a context, it deletes the versions that a quorum read finds. Where siblings are
+  /// kept, a concurrent write survives. In a last-write-wins keyspace it deletes any earlier write, whatever
+  /// the context, so calling it again after an unknown outcome can delete a value written in between.
   absl::StatusOr<DeleteResult> Delete(std::string key, const DeleteOptions& options = {});
   /// Adds `delta` to a counter in a linearizable keyspace. A retry never adds twice. A counter is a signed
   /// 64-bit integer in decimal, and an absent key counts as 0. Fails with FAILED_PRECONDITION if the value is
@@ -158,9 +159,10 @@ class GYRE_EXPORT Client {
   /// Deletes each of `keys` as Delete does, many at a time. It is not atomic: it returns the first error, and
   /// some keys may be deleted by then. A context belongs to one key, so one in `options` is INVALID_ARGUMENT.
   absl::Status DeleteMany(const std::vector<std::string>& keys, const DeleteOptions& options = {});
-  /// Deletes every key that begins with `prefix`, as a scan finds it: what others write meanwhile stays.
-  /// Returns how many it deleted. After an error some are deleted, and it may be called again. An empty
-  /// prefix is INVALID_ARGUMENT: to delete all keys, drop the keyspace.
+  /// Deletes every key that begins with `prefix`, as a scan finds it. A value written after the scan read its
+  /// key survives, except in a last-write-wins keyspace. Returns how many keys it deleted. After an error
+  /// some are deleted; another call scans again, and so also deletes newer values. An empty prefix is
+  /// INVALID_ARGUMENT: to delete all keys, drop the keyspace.
   absl::StatusOr<uint64_t> DeletePrefix(const std::string& prefix, const DeleteOptions& options = {});
   /// Calls `visit` for every row, in the order of the keys' tokens, until it returns false. OK means that all
   /// rows were visited or `visit` ended it; after an error some rows may have been visited.

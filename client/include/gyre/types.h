@@ -117,7 +117,8 @@ struct DeleteOptions {
   std::string keyspace = {};
   std::optional<Replicas> w = {};
   bool strict = false;  ///< count only primary replicas, not fallback nodes
-  /// Deletes the versions that this context covers. Unset: those that a quorum read finds.
+  /// Deletes the versions that this context covers. Unset: those that a quorum read finds. In a
+  /// last-write-wins keyspace the context does not limit the delete, which also removes a newer value.
   std::optional<std::string> context = {};
   std::optional<std::chrono::milliseconds> timeout = {};
   std::optional<uint64_t> if_version = {};  ///< see PutOptions::if_version
