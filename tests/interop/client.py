@@ -1,37 +1,127 @@
-"""Speaks to a cluster with TLS through the stubs that protoc makes of the .proto files, and prints what it was told as JSON.
+"""An example client with TLS, failover and retries. It makes a few calls, and prints their results as JSON.
 
-    PYTHONPATH=STUBS python3 client.py ENDPOINT CA CERTIFICATE KEY
+    PYTHONPATH=STUBS python3 client.py ENDPOINT[,ENDPOINT...] CA CERTIFICATE KEY
+
+The endpoints must be in one region. docs/using/other-languages.md explains the rules for retries.
 """
 
 import json
 import os
 import pathlib
+import random
 import sys
+import time
 
 import grpc
+from grpc import StatusCode
 from proto import admin_pb2, admin_pb2_grpc, kv_pb2, kv_pb2_grpc
 
-SECONDS = 10
-ATTEMPTS = 3
-WORTH_A_RETRY = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.UNKNOWN, grpc.StatusCode.DEADLINE_EXCEEDED)
+ATTEMPTS = 8
+ATTEMPT_SECONDS = 3
+RETRYABLE = (StatusCode.UNAVAILABLE, StatusCode.UNKNOWN, StatusCode.DEADLINE_EXCEEDED,
+             StatusCode.CANCELLED, StatusCode.INTERNAL)  # gRPC reports a reset stream as one of these two
+
+
+class OutcomeUnknown(grpc.RpcError):
+    """The write may have been applied, or may still be. A write that raises another error had no effect."""
+
+    def code(self):
+        return StatusCode.UNKNOWN
+
+
+class Failover:
+    """A stub for unary calls. It uses one node until a call fails there, and then the next node."""
+
+    def __init__(self, service, endpoints, credentials):
+        options = [("grpc.max_receive_message_length", 32 << 20)]
+        self.stubs = [service(grpc.secure_channel(endpoint, credentials, options)) for endpoint in endpoints]
+        self.current = 0
+
+    def __getattr__(self, method):
+        def call(request, **options):
+            index = self.current
+            try:
+                return getattr(self.stubs[index], method)(request, **options)
+            except grpc.RpcError as error:
+                if error.code() in RETRYABLE:
+                    self.current = (index + 1) % len(self.stubs)
+                raise
+        return call
+
+
+def back_off(attempt):
+    if attempt > 0:
+        time.sleep(min(0.02 * 2 ** attempt, 1) * random.uniform(0.5, 1))
+
+
+def read(method, request):
+    """A read is always safe to retry."""
+    for attempt in range(ATTEMPTS):
+        back_off(attempt)
+        try:
+            return method(request, timeout=ATTEMPT_SECONDS)
+        except grpc.RpcError as error:
+            if error.code() not in RETRYABLE or attempt == ATTEMPTS - 1:
+                raise
+
+
+def write(kv, method, request, prepare_retry):
+    """After an unknown outcome, sends the write again only if prepare_retry(topology) returns true."""
+    request.write_id = os.urandom(16)
+    request.stamp_ms = int(time.time() * 1000)
+    for attempt in range(ATTEMPTS):
+        back_off(attempt)
+        try:
+            if request.retry:
+                reply = kv.Topology(kv_pb2.TopologyRequest(brief=True), timeout=ATTEMPT_SECONDS)
+                if not prepare_retry(reply.topology):
+                    break
+            return method(request, timeout=ATTEMPT_SECONDS)
+        except grpc.RpcError as error:
+            failure = error
+        code, trailers = failure.code(), dict(failure.trailing_metadata() or ())
+        if "gyre-refusal-bin" in trailers:  # only in linearizable keyspaces
+            if code == StatusCode.UNKNOWN:
+                raise OutcomeUnknown() from failure
+            if code != StatusCode.UNAVAILABLE:
+                raise failure  # no attempt had an effect
+            if not request.retry:  # our clock is wrong, so use the cluster's
+                request.stamp_ms = kv_pb2.Refusal.FromString(trailers["gyre-refusal-bin"]).stamp_ms
+        elif code not in RETRYABLE:
+            break
+        elif code != StatusCode.UNAVAILABLE or "gyre-acknowledgements-bin" not in trailers:
+            request.retry = True  # this attempt may have had an effect
+    if request.retry:
+        raise OutcomeUnknown() from failure
+    raise failure
 
 
 def put(kv, key, value, **fields):
-    """Written once, however often it is sent: all attempts carry one write id, and the later ones say that they are retries."""
-    request = kv_pb2.PutRequest(key=key, value=value, write_id=os.urandom(16), **fields)
-    for _ in range(ATTEMPTS - 1):
-        try:
-            return kv.Put(request, timeout=SECONDS)
-        except grpc.RpcError as error:
-            if error.code() not in WORTH_A_RETRY:
-                raise
-            request.retry = True
-    return kv.Put(request, timeout=SECONDS)
+    request = kv_pb2.PutRequest(key=key, value=value, **fields)
+    started = time.monotonic()
+
+    def prepare_retry(topology):
+        # The earlier of two clocks, so that one which is ahead cannot make the retry replace a later write.
+        request.begun_ms = min(request.stamp_ms, int(topology.now_ms - (time.monotonic() - started) * 1000))
+        return True
+
+    return write(kv, kv.Put, request, prepare_retry)
+
+
+def delete(kv, key, **fields):
+    request = kv_pb2.DeleteRequest(key=key, **fields)
+
+    def is_safe_to_retry(topology):
+        # Any other retry could delete a value that was written after the first attempt.
+        conflict = {k.name: k.conflict for k in topology.keyspaces}.get(request.keyspace or "default")
+        return conflict == "linearizable" or (conflict == "siblings" and request.HasField("context"))
+
+    return write(kv, kv.Delete, request, is_safe_to_retry)
 
 
 def get(kv, key, **fields):
     """All siblings, and the context by which a write replaces them."""
-    reply = kv.Get(kv_pb2.GetRequest(key=key, **fields), timeout=SECONDS)
+    reply = read(kv.Get, kv_pb2.GetRequest(key=key, **fields))
     return sorted(value.value.decode() for value in reply.values), reply.context
 
 
@@ -39,32 +129,36 @@ def scan(kv, prefix):
     """A page may be empty; the end is where there is no cursor."""
     request = kv_pb2.ScanRequest(prefix=prefix)
     while True:
-        page = kv.Scan(request, timeout=SECONDS)
+        page = read(kv.Scan, request)
         yield from (row.key.decode() for row in page.rows)
         if not page.next_cursor:
             return
         request.cursor = page.next_cursor
 
 
-def main(endpoint, ca, certificate, key):
-    credentials = grpc.ssl_channel_credentials(*(pathlib.Path(name).read_bytes() for name in (ca, key, certificate)))
-    with grpc.secure_channel(endpoint, credentials) as channel:
-        kv = kv_pb2_grpc.KvStub(channel)
-        cart = b"python/cart"
-        first = put(kv, cart, b"milk", w=kv_pb2.Replicas(name=kv_pb2.Replicas.ALL))
-        told = {"acks": first.acks}
-        told["got"], _ = get(kv, cart, r=kv_pb2.Replicas(name=kv_pb2.Replicas.QUORUM))
-        for value in (b"bread", b"eggs"):
-            put(kv, cart, value, context=first.context)
-        told["siblings"], context = get(kv, cart)
-        put(kv, cart, b"bread,eggs", context=context)
-        told["resolved"], context = get(kv, cart)
-        told["scanned"] = list(scan(kv, b"python/"))
-        kv.Delete(kv_pb2.DeleteRequest(key=cart, context=context), timeout=SECONDS)
-        told["deleted"], _ = get(kv, cart)
-        told["left"] = list(scan(kv, b"python/"))
-        status = admin_pb2_grpc.AdminStub(channel).ClusterStatus(admin_pb2.ClusterStatusRequest(), timeout=SECONDS)
-        told["nodes"] = [[node.id, kv_pb2.Node.State.Name(node.state)] for node in status.topology.nodes]
+def load_credentials(ca, certificate, key):
+    return grpc.ssl_channel_credentials(*(pathlib.Path(name).read_bytes() for name in (ca, key, certificate)))
+
+
+def main(endpoints, *files):
+    credentials = load_credentials(*files)
+    kv = Failover(kv_pb2_grpc.KvStub, endpoints.split(","), credentials)
+    admin = Failover(admin_pb2_grpc.AdminStub, endpoints.split(","), credentials)
+    cart = b"python/cart"
+    first = put(kv, cart, b"milk", w=kv_pb2.Replicas(name=kv_pb2.Replicas.ALL))
+    told = {"acks": first.acks}
+    told["got"], _ = get(kv, cart, r=kv_pb2.Replicas(name=kv_pb2.Replicas.QUORUM))
+    for value in (b"bread", b"eggs"):
+        put(kv, cart, value, context=first.context)
+    told["siblings"], context = get(kv, cart)
+    put(kv, cart, b"bread,eggs", context=context)
+    told["resolved"], context = get(kv, cart)
+    told["scanned"] = list(scan(kv, b"python/"))
+    delete(kv, cart, context=context)
+    told["deleted"], _ = get(kv, cart)
+    told["left"] = list(scan(kv, b"python/"))
+    status = read(admin.ClusterStatus, admin_pb2.ClusterStatusRequest())
+    told["nodes"] = [[node.id, kv_pb2.Node.State.Name(node.state)] for node in status.topology.nodes]
     print(json.dumps(told))
 
 

@@ -6,7 +6,7 @@ import sys
 import unittest
 
 from cases import ClusterTest
-from cluster import ENVIRONMENT, run
+from cluster import ENVIRONMENT, free_ports, run
 from npm import install
 from secured import SecuredCluster
 
@@ -21,6 +21,7 @@ class Interop(ClusterTest):
         cls.cluster = cls.enterClassContext(SecuredCluster(3, permissions=["app default read+write+delete+scan"]))
         cls.nodes = cls.cluster.nodes
         cls.ids = sorted(node.id for node in cls.nodes)
+        cls.dead = f"127.0.0.1:{free_ports(1)[0]}"
 
     def assert_told(self, told):
         self.assertEqual(told["acks"], 3)
@@ -34,7 +35,7 @@ class Interop(ClusterTest):
         install(SOURCE, INSTALLED)
         authority, user = self.cluster.authority, self.cluster.admin
         for node in self.nodes:
-            result = run(["node", os.path.join(SOURCE, "client.js"), node.address, ROOT, authority.path("ca.pem"),
+            result = run(["node", os.path.join(SOURCE, "client.js"), f"{self.dead},{node.address}", ROOT, authority.path("ca.pem"),
                           authority.path(user + ".pem"), authority.path(user + "-key.pem"),
                           os.path.join(INSTALLED, "node_modules")], seconds=60)
             self.assertEqual(result.code, 0, result)
@@ -50,7 +51,7 @@ class Interop(ClusterTest):
     def test_python(self):
         files = [self.cluster.authority.path(name) for name in ("ca.pem", self.cluster.admin + ".pem", self.cluster.admin + "-key.pem")]
         for node in self.nodes:
-            result = run([sys.executable, "-B", os.path.join(SOURCE, "client.py"), node.address, *files],
+            result = run([sys.executable, "-B", os.path.join(SOURCE, "client.py"), f"{self.dead},{node.address}", *files],
                          environment={**ENVIRONMENT, "PYTHONPATH": os.environ["TEST_STUBS"]})
             self.assertEqual(result.code, 0, result)
             told = json.loads(result.stdout)
