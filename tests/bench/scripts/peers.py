@@ -145,6 +145,7 @@ class Etcd(System):
     name = "etcd"
 
     def __enter__(self):
+        print(checked(["etcd", "--version"]).splitlines()[0], flush=True)
         ports = free_ports(6)
         self.endpoints = [f"127.0.0.1:{port}" for port in ports[:3]]
         members = ",".join(f"etcd{i}=http://127.0.0.1:{port}" for i, port in enumerate(ports[3:]))
