@@ -4,11 +4,13 @@
 #include <absl/status/status.h>
 #include <absl/synchronization/notification.h>
 #include <condition_variable>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <stop_token>
 #include <utility>
+#include <vector>
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -25,11 +27,42 @@ class InCallback {
 // FAILED_PRECONDITION within a callback. Its thread has other answers to deliver, maybe the one waited for.
 absl::Status MayBlock();
 
-// An exception ends the program. gRPC would swallow it, and the other calls of a batch would get no answer.
-template <typename Callback, typename Result>
-void Answer(const Callback& done, Result&& result) noexcept {
+// Calls `code` at once. An exception ends the program, because gRPC would swallow it, and the other calls of
+// a batch would get no answer.
+template <typename Code, typename Argument>
+void CallProgram(const Code& code, Argument&& argument) noexcept {
   const InCallback in_callback;
-  done(std::forward<Result>(result));
+  code(std::forward<Argument>(argument));
+}
+
+// Bounds how deeply the answers on one thread nest. A call can be answered before it returns, and its
+// callback can start the next call, so a long chain would otherwise overflow the stack.
+class NestedAnswer {
+ public:
+  NestedAnswer();
+  ~NestedAnswer();  // Runs the postponed answers, in order.
+  NestedAnswer(const NestedAnswer&) = delete;
+  NestedAnswer& operator=(const NestedAnswer&) = delete;
+
+  static bool AtLimit();
+  // Runs `answer` after the innermost callback has returned. REQUIRES: AtLimit().
+  static void Postpone(std::function<void()> answer);
+
+ private:
+  NestedAnswer* const outer_;
+  const int depth_;
+  std::vector<std::function<void()>> postponed_;
+};
+
+// Gives a call's result to its callback, on this thread. `result` must own its data.
+template <typename Callback, typename Result>
+void Answer(const Callback& done, Result&& result) {
+  if (NestedAnswer::AtLimit()) {
+    return NestedAnswer::Postpone(
+        [done, result = std::forward<Result>(result)]() mutable { CallProgram(done, std::move(result)); });
+  }
+  const NestedAnswer nested;
+  CallProgram(done, std::forward<Result>(result));
 }
 
 // Calls `start` with a callback, and waits for what that is given.

@@ -187,7 +187,7 @@ void Call::Tell(void (Observer::*method)(const CallEvent&), const absl::Status& 
       .status = status,
       .attempts = attempts_,
       .slow_request = slow_request_};
-  Answer(std::bind_front(method, observer), event);
+  CallProgram(std::bind_front(method, observer), event);
 }
 
 }  // namespace sdk_v1

@@ -45,6 +45,26 @@ TEST_F(CallersCode, ThatOfACallbackEndsTheProgram) {
   EXPECT_DEATH(swallowed(), "mine");
 }
 
+TEST_F(CallersCode, AChainOfCallsThatAreAnsweredAtOnceDoesNotGrowTheStack) {
+  mock->when_unscripted = Holds({});
+  for (const auto& [timeout_ms, expected] :
+       {std::pair(0, absl::StatusCode::kInvalidArgument), {1000, absl::StatusCode::kOk}}) {
+    const GetOptions options = {.timeout = std::chrono::milliseconds(timeout_ms)};
+    std::vector<absl::StatusCode> codes;
+    int depth = 0;
+    int deepest = 0;
+    const Client::Callback<GetResult> next = [&](const absl::StatusOr<GetResult>& result) {
+      codes.push_back(result.status().code());
+      deepest = std::max(deepest, ++depth);
+      if (codes.size() < 200) client.AsyncGet("k", options, next);
+      --depth;
+    };
+    client.AsyncGet("k", options, next);
+    EXPECT_EQ(codes, std::vector(200, expected));
+    EXPECT_EQ(deepest, 16);
+  }
+}
+
 TEST_F(CallersCode, TheResolverOfUpdateMayReadAnotherKey) {
   mock->script = {Holds({}), Holds({{"7"}}), {.reply = PutResult{}}};
   EXPECT_TRUE(client.Update("cart", [&](const auto&) { return client.Get("price")->values[0].bytes; }).ok());
