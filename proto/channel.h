@@ -16,8 +16,10 @@ struct ChannelOptions {
   int receive_bytes_max = 0;  // of one message
   int send_bytes_max = 0;
   int window_bytes = 0;  // of a stream; if it is given, gRPC does not probe for a better one
-  int keepalive_ms = 0;  // between pings, which find a machine that is gone
-  int keepalive_timeout_ms = 0;
+  // Pings detect a connection that has died without a reset. Nodes of every release accept them at any rate.
+  // A ping queues behind the data that is being sent, so its timeout must allow for a slow link.
+  int keepalive_ms = 10'000;
+  int keepalive_timeout_ms = 20'000;
   int connect_ms = 0;  // how long one attempt may take
   int reconnect_first_ms = 0;
   int reconnect_max_ms = 0;

@@ -35,7 +35,8 @@ gyre_tests(server/entry          NEEDS gyre_entry gyre_memory_engine)
 gyre_tests(server/console        NEEDS gyre_console)
 gyre_tests(server/rpc            NEEDS gyre_rpc gyre_memory_engine)
 gyre_tests(server                NEEDS gyre_server gyre_describe)
-gyre_tests(client          BASIC NEEDS gyre_client)
+gyre_tests(client          BASIC NEEDS gyre_client EXCEPT dead_connection_test)
+gyre_test_load(dead_connection_test 1)  # it only waits
 gyre_tests(client/testing        NEEDS gyre_client)
 gyre_tests(client/backup         NEEDS gyre_backup)
 # The linker keeps the first copy of a template. With the tests' unoptimised JSON parser, 400 nights take three times as long.

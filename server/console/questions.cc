@@ -33,8 +33,7 @@ std::unique_ptr<v1::Admin::Stub> Questions::StubOf(const std::string& address) {
   const absl::MutexLock lock(&mutex_);
   if (const auto kept = channels_.find(address); kept != channels_.end())
     return v1::Admin::NewStub(kept->second);
-  const auto channel =
-      ChannelTo(address, credentials_, {.receive_bytes_max = kAnswerBytesMax, .keepalive_ms = 10'000});
+  const auto channel = ChannelTo(address, credentials_, {.receive_bytes_max = kAnswerBytesMax});
   if (channels_.size() < kChannelsMax) channels_[address] = channel;
   return v1::Admin::NewStub(channel);
 }
