@@ -6,13 +6,10 @@
 
 #include "client/admin/admin_stubs.h"
 #include "client/admin/cluster_ring.h"
-#include "client/admin/unreached.h"
 #include "client/admin/wire_status.h"
 #include "client/base/callbacks.h"
 #include "client/base/credentials.h"
-#include "client/base/endpoint.h"
 #include "client/transport/wire.h"
-#include "proto/channel.h"
 #include "ring/features.h"
 #include "ring/partition.h"
 #include "ring/ring.h"
@@ -23,10 +20,6 @@ inline namespace sdk_v1 {
 namespace {
 
 using std::chrono::milliseconds;
-
-constexpr milliseconds kReachMax{1000};
-constexpr int kAnswerBytesMax = 32 << 20;
-constexpr int kKeepaliveMs = 10'000;
 
 std::string StateName(v1::Node::State state) {
   if (state == v1::Node::UP) return "up";
@@ -133,43 +126,6 @@ AdminClient::AdminClient(std::vector<std::string> endpoints, milliseconds timeou
     : endpoints_(std::move(endpoints)), timeout_(timeout), tls_(std::move(tls)) {}
 
 AdminClient::~AdminClient() = default;
-
-absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
-  if (absl::Status status = MayBlock(); !status.ok()) return status;
-  const auto deadline = std::chrono::system_clock::now() + timeout_;
-  absl::Status failure = absl::UnavailableError("there is no node to ask: give at least one endpoint");
-  std::vector<std::string> endpoints;
-  for (const std::string& endpoint : endpoints_) {
-    if (endpoint.empty()) {  // of a NodeStatus
-      failure = absl::UnavailableError("the address of the node is not known yet: ask again in some seconds");
-      continue;
-    }
-    absl::StatusOr<std::string> read = ReadEndpoint(endpoint);
-    if (!read.ok()) return read.status();
-    endpoints.push_back(*std::move(read));
-  }
-  const auto credentials = MakeCredentials(tls_);
-  if (!credentials.ok()) return credentials.status();
-  for (const std::string& endpoint : endpoints) {
-    const Credentials for_node = ForOneNode(*credentials);
-    // With pings, because streams have no deadline.
-    const auto channel = ChannelTo(endpoint, for_node.channel,
-                                   {.receive_bytes_max = kAnswerBytesMax,
-                                    .keepalive_ms = kKeepaliveMs,
-                                    .keepalive_timeout_ms = kKeepaliveMs});
-    auto stubs = std::make_unique<Stubs>(
-        Stubs{channel, v1::Kv::NewStub(channel), v1::Admin::NewStub(channel), deadline});
-    stubs->endpoint = endpoint;
-    grpc::ClientContext context;
-    context.set_deadline(std::min(deadline, std::chrono::system_clock::now() + kReachMax));
-    const grpc::Status status = stubs->kv->Topology(&context, {}, &stubs->reached);
-    if (status.ok()) return stubs;
-    // One that is silent outweighs those that refuse.
-    const absl::Status why = NotReached(endpoint, for_node, status);
-    if (absl::IsDeadlineExceeded(why) || !absl::IsDeadlineExceeded(failure)) failure = why;
-  }
-  return AsUnreached(failure);
-}
 
 absl::StatusOr<WireStatus> WireStatus::Fetch(AdminClient& admin) {
   const auto stubs = admin.Reach();

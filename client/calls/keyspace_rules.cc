@@ -1,6 +1,6 @@
 // Client::RulesOf. It asks each time, because a keyspace may have been replaced since the last topology.
+#include <absl/synchronization/mutex.h>
 #include <algorithm>
-#include <atomic>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -17,23 +17,53 @@ namespace {
 
 constexpr size_t kAskedForRulesMax = 8;  // nodes in one round
 
-// The connection's own timeout may be longer than the call's.
-absl::StatusOr<KeyspaceRules> AskRulesUntil(TimePoint deadline, Connection& connection, PeerId peer,
-                                            const std::string& keyspace) {
-  return WaitFor<absl::StatusOr<KeyspaceRules>>([&](const auto& done) {
-    const auto first_only =
-        [done, answered = std::make_shared<std::atomic<bool>>()](absl::StatusOr<KeyspaceRules> rules) {
-          if (!answered->exchange(true)) done(std::move(rules));
-        };
-    connection.AskRules(peer, keyspace, first_only);
-    connection.RunAt(deadline, [first_only, address = connection.AddressOf(peer)](Wake) {
-      first_only(absl::DeadlineExceededError("node " + address + " did not answer in time"));
+// The attempts of one call. One that is overdue may still succeed while a later one is waited for, so neither
+// a hung nor a distant node makes a short call fail.
+class RulesAttempts : public std::enable_shared_from_this<RulesAttempts> {
+ public:
+  // Returns a final answer to any attempt so far, or else the error of this one.
+  absl::StatusOr<KeyspaceRules> Ask(Connection& connection, PeerId peer, const std::string& keyspace,
+                                    TimePoint overdue_at) {
+    const auto record = [self = shared_from_this(), attempt = Begin()](absl::StatusOr<KeyspaceRules> rules) {
+      self->Record(attempt, std::move(rules));
+    };
+    connection.AskRules(peer, keyspace, record);
+    connection.RunAt(overdue_at, [record, address = connection.AddressOf(peer)](Wake) {
+      record(absl::DeadlineExceededError("node " + address + " did not answer in time"));
     });
-  });
-}
+    const absl::MutexLock lock(&mutex_);
+    mutex_.Await(absl::Condition(&ended_));
+    return result_;
+  }
 
-absl::StatusOr<KeyspaceRules> AskAnyForRules(TimePoint deadline, Connection& connection,
+ private:
+  int Begin() {
+    const absl::MutexLock lock(&mutex_);
+    ended_ = final_;
+    return ++attempts_;
+  }
+
+  void Record(int attempt, absl::StatusOr<KeyspaceRules> rules) {
+    const absl::MutexLock lock(&mutex_);
+    const bool is_final =
+        rules.ok() || RetryPlan(CallKind::kRead).After(Fate::kNotSent, rules.status()) == NextStep::kFinish;
+    if (final_ || (!is_final && (ended_ || attempt != attempts_))) return;
+    result_ = std::move(rules);
+    ended_ = true;
+    final_ = is_final;
+  }
+
+  absl::Mutex mutex_;
+  int attempts_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;  // whether the newest attempt has a result
+  bool final_ ABSL_GUARDED_BY(mutex_) = false;  // whether that result ends the call
+  absl::StatusOr<KeyspaceRules> result_ ABSL_GUARDED_BY(mutex_);
+};
+
+absl::StatusOr<KeyspaceRules> AskAnyForRules(TimePoint::duration timeout, Connection& connection,
                                              const std::string& keyspace) {
+  const TimePoint deadline = connection.Now() + timeout;
+  const auto attempts = std::make_shared<RulesAttempts>();
   const Request like_a_scan = ScanRequest{.keyspace = keyspace};  // Any node will do.
   RetryPlan plan(CallKind::kRead);
   std::vector<PeerId> tried;
@@ -41,7 +71,8 @@ absl::StatusOr<KeyspaceRules> AskAnyForRules(TimePoint deadline, Connection& con
     const std::optional<PeerId> peer =
         tried.size() < kAskedForRulesMax ? connection.Pick(like_a_scan, tried) : std::nullopt;
     if (peer) {
-      absl::StatusOr<KeyspaceRules> rules = AskRulesUntil(deadline, connection, *peer, keyspace);
+      absl::StatusOr<KeyspaceRules> rules =
+          attempts->Ask(connection, *peer, keyspace, std::min(deadline, connection.Now() + timeout / 4));
       if (rules.ok() || plan.After(Fate::kNotSent, rules.status()) == NextStep::kFinish) return rules;
       tried.push_back(*peer);
       continue;
@@ -69,7 +100,7 @@ absl::StatusOr<KeyspaceRules> Client::RulesOf(const std::string& keyspace,
   if (allowed.count() <= 0 || allowed > std::chrono::hours(1))
     status.Update(absl::InvalidArgumentError("timeout must be positive and at most an hour"));
   if (!status.ok()) return status;
-  return AskAnyForRules(handle_->connection->Now() + allowed, *handle_->connection, name);
+  return AskAnyForRules(allowed, *handle_->connection, name);
 }
 
 }  // namespace sdk_v1

@@ -79,7 +79,7 @@ TEST_F(Collections, OpenAsksAnotherNodeAndKeepsItsTimeout) {
   EXPECT_CALL(*scripted, Pick)
       .WillOnce(testing::Return(1))
       .WillOnce(testing::Return(0))
-      .WillOnce(testing::Return(2));
+      .WillRepeatedly(testing::Return(2));  // It never answers.
   EXPECT_CALL(*scripted, RunAt).WillOnce(testing::Return()).WillRepeatedly(testing::DoDefault());
   EXPECT_TRUE(gyre::Sets::Open({scripted, {}}).ok());
   EXPECT_TRUE(absl::IsDeadlineExceeded(gyre::Sets::Open({scripted, {}}).status()));

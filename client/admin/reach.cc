@@ -1,0 +1,113 @@
+// Finds the endpoint that an operator's call goes to.
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "client/admin/admin_stubs.h"
+#include "client/admin/unreached.h"
+#include "client/base/callbacks.h"
+#include "client/base/credentials.h"
+#include "client/base/endpoint.h"
+#include "gyre/admin.h"
+#include "proto/channel.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace {
+
+constexpr std::chrono::milliseconds kReachMax{1000};
+constexpr int kAnswerBytesMax = 32 << 20;
+constexpr int kAdminPingTimeoutMs = 10'000;
+
+// Topology requests to several endpoints, which may overlap. The destructor cancels those that are pending.
+class EndpointProbes {
+ public:
+  using WallTime = std::chrono::system_clock::time_point;
+  struct Probe {
+    std::string endpoint;
+    Credentials credentials;
+    std::shared_ptr<grpc::Channel> channel;
+    grpc::ClientContext context;
+    std::unique_ptr<grpc::ClientAsyncResponseReader<v1::TopologyReply>> call;
+    v1::TopologyReply reply;
+    grpc::Status status;
+  };
+
+  ~EndpointProbes() {
+    for (Probe& probe : probes_) probe.context.TryCancel();
+    while (pending_ > 0) Next(WallTime::max());
+  }
+
+  void Start(const std::string& endpoint, const Credentials& credentials, WallTime deadline) {
+    Probe& probe = probes_.emplace_back();
+    probe.endpoint = endpoint;
+    probe.credentials = ForOneNode(credentials);
+    probe.channel =
+        ChannelTo(endpoint, probe.credentials.channel,
+                  {.receive_bytes_max = kAnswerBytesMax, .keepalive_timeout_ms = kAdminPingTimeoutMs});
+    probe.context.set_deadline(deadline);
+    probe.call = v1::Kv::NewStub(probe.channel)->AsyncTopology(&probe.context, {}, &queue_);
+    probe.call->Finish(&probe.reply, &probe.status, &probe);
+    ++pending_;
+  }
+
+  // The next probe that ends, or nullptr if none does before `until`.
+  Probe* Next(WallTime until) {
+    void* tag = nullptr;
+    bool ok = false;
+    if (queue_.AsyncNext(&tag, &ok, until) != grpc::CompletionQueue::GOT_EVENT) return nullptr;
+    --pending_;
+    return static_cast<Probe*>(tag);
+  }
+  size_t pending() const { return pending_; }
+
+ private:
+  grpc::CompletionQueue queue_;
+  std::deque<Probe> probes_;
+  size_t pending_ = 0;
+};
+
+}  // namespace
+
+// Endpoints are tried in order. The next one is asked after a failure, or after a quarter of the timeout. The
+// earlier ones may then still answer, so neither a hung nor a distant node makes a short call fail.
+absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
+  if (absl::Status status = MayBlock(); !status.ok()) return status;
+  const auto deadline = std::chrono::system_clock::now() + timeout_;
+  absl::Status failure = absl::UnavailableError("there is no node to ask: give at least one endpoint");
+  std::vector<std::string> endpoints;
+  for (const std::string& endpoint : endpoints_) {
+    if (endpoint.empty()) {  // of a NodeStatus
+      failure = absl::UnavailableError("the address of the node is not known yet: ask again in some seconds");
+      continue;
+    }
+    absl::StatusOr<std::string> read = ReadEndpoint(endpoint);
+    if (!read.ok()) return read.status();
+    endpoints.push_back(*std::move(read));
+  }
+  const auto credentials = MakeCredentials(tls_);
+  if (!credentials.ok()) return credentials.status();
+
+  EndpointProbes probes;
+  for (size_t next = 0; next < endpoints.size() || probes.pending() > 0; ++next) {
+    const auto now = std::chrono::system_clock::now();
+    if (next < endpoints.size())
+      probes.Start(endpoints[next], *credentials, std::min(deadline, now + kReachMax));
+    const bool more = next + 1 < endpoints.size();
+    EndpointProbes::Probe* const probe =
+        probes.Next(more ? now + timeout_ / 4 : EndpointProbes::WallTime::max());
+    if (probe == nullptr) continue;
+    if (probe->status.ok()) {
+      return std::make_unique<Stubs>(Stubs{probe->channel, v1::Kv::NewStub(probe->channel),
+                                           v1::Admin::NewStub(probe->channel), deadline,
+                                           std::move(probe->reply), probe->endpoint});
+    }
+    // A silent endpoint is reported in preference to those that refuse.
+    const absl::Status why = NotReached(probe->endpoint, probe->credentials, probe->status);
+    if (absl::IsDeadlineExceeded(why) || !absl::IsDeadlineExceeded(failure)) failure = why;
+  }
+  return AsUnreached(failure);
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre
