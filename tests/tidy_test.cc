@@ -237,6 +237,7 @@ const Ban kBans[] = {
     {"storage/causal/", kImpure, "arguments"},
     {"storage/format/", kImpure, "arguments"},
     {"client/transport/cluster/", kImpure, "arguments"},
+    {"client/transport/session_state", kImpure, "arguments"},
     {"client/watch/", kImpure, "arguments"},
     {"client/lock/turn_rules", kImpure, "arguments"},
     {"client/backup/take/snapshot_rounds", kImpure, "arguments"},

@@ -31,12 +31,28 @@ class RulesAttempts : public std::enable_shared_from_this<RulesAttempts> {
     connection.RunAt(overdue_at, [record, address = connection.AddressOf(peer)](Wake) {
       record(absl::DeadlineExceededError("node " + address + " did not answer in time"));
     });
+    return AwaitResult();
+  }
+
+  // Waits until `time`, unless a final answer arrives first.
+  std::optional<absl::StatusOr<KeyspaceRules>> Pause(Connection& connection, TimePoint time) {
+    connection.RunAt(time, [self = shared_from_this(), attempt = Begin()](Wake wake) {
+      self->Record(attempt, wake == Wake::kStopped
+                                ? absl::CancelledError("the client's connection was shut down")
+                                : absl::DeadlineExceededError("the pause is over"));
+    });
+    absl::StatusOr<KeyspaceRules> result = AwaitResult();
+    if (absl::IsDeadlineExceeded(result.status())) return std::nullopt;
+    return result;
+  }
+
+ private:
+  absl::StatusOr<KeyspaceRules> AwaitResult() {
     const absl::MutexLock lock(&mutex_);
     mutex_.Await(absl::Condition(&ended_));
     return result_;
   }
 
- private:
   int Begin() {
     const absl::MutexLock lock(&mutex_);
     ended_ = final_;
@@ -81,8 +97,7 @@ absl::StatusOr<KeyspaceRules> AskAnyForRules(TimePoint::duration timeout, Connec
       return absl::UnavailableError("there is no node to ask: give at least one endpoint");
     if (plan.AfterRound() == NextStep::kFinish) return plan.Final();
     const TimePoint again = std::min(deadline, connection.Now() + plan.Delay(connection.Random()));
-    if (WaitFor<Wake>([&](const auto& done) { connection.RunAt(again, done); }) == Wake::kStopped)
-      return absl::CancelledError("the client's connection was shut down");
+    if (auto answer = attempts->Pause(connection, again)) return *std::move(answer);
   }
   return plan.AtDeadline();
 }

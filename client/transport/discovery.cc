@@ -99,7 +99,12 @@ std::optional<PeerId> Discovery::Pick(const Request& request, std::span<const Pe
   const TimePoint now = Clock::now();
   const size_t in_flight = environment_.in_flight->load(std::memory_order_relaxed);
   const auto load_of = [&](PeerId id) { return PeerAt(id)->load(now); };
-  const std::optional<PeerId> peer = routes_.ForCall(request, avoid, now, in_flight, load_of);
+  std::optional<PeerId> peer = routes_.ForCall(request, avoid, now, in_flight, load_of);
+  // A call that has given up waiting for one connection must not wait for another. Nor should any call wait
+  // for a node that has just failed, which is the best choice only if all members have.
+  const bool has_moved = !avoid.empty() && PeerAt(avoid.back())->IsProbing();
+  if (peer && (has_moved || book_.IsAvoided(*peer, now)) && !PeerAt(*peer)->HasSession())
+    peer = WorkingSession(avoid, now).value_or(*peer);
   const bool stale =
       epoch_ != 0 && now - topology_at_ > (routes_.is_unsettled() ? kUnwellAgeMax : topology_age_max_);
   lock.unlock();
@@ -184,6 +189,29 @@ void Discovery::OnStall(PeerId peer, TimePoint::duration silence) {
     book_[peer].stalled_until = Clock::now() + pause;
   }
   Avoid(peer, pause);
+}
+
+std::optional<PeerId> Discovery::WorkingSession(std::span<const PeerId> avoid, TimePoint now) const {
+  for (const std::shared_ptr<Peer>& peer : peers_) {
+    const PeerId id = peer->id();
+    if (book_.IsAvoided(id, now) || std::ranges::count(avoid, id) > 0 || !peer->HasSession()) continue;
+    if (routes_.IsEndpoint(id) || routes_.IsMember(id)) return id;
+  }
+  return std::nullopt;
+}
+
+bool Discovery::HasWorkingSession() {
+  const std::lock_guard lock(mutex_);
+  return WorkingSession({}, Clock::now()).has_value();
+}
+
+void Discovery::ConnectToSeveral() {
+  std::vector<std::shared_ptr<Peer>> peers;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const PeerId id : routes_.ForTopology(std::nullopt, Clock::now())) peers.push_back(PeerAt(id));
+  }
+  for (const std::shared_ptr<Peer>& peer : peers) peer->Connect();
 }
 
 void Discovery::Avoid(PeerId peer, TimePoint::duration pause) {

@@ -56,9 +56,11 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   void OnWell(PeerId peer) override;
   void OnTrouble(PeerId peer, int failures) override;
   void OnStall(PeerId peer, TimePoint::duration silence) override;
+  bool HasWorkingSession() override;
+  void ConnectToSeveral() override;
 
  private:
-  // REQUIRES, for these six: mutex_ is held.
+  // REQUIRES, for these seven: mutex_ is held.
   const std::shared_ptr<Peer>& PeerAt(PeerId id);
   bool MayReplaceCluster(PeerId stranger) const;
   bool ReplacesCluster(PeerId stranger) const;
@@ -66,6 +68,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   // Returns the peers that may get no calls any more.
   std::vector<std::shared_ptr<Peer>> Follow(const v1::Topology& topology);
   bool IsUnwanted(PeerId peer) const;
+  std::optional<PeerId> WorkingSession(std::span<const PeerId> avoid, TimePoint now) const;
 
   void Avoid(PeerId peer, TimePoint::duration pause);
   void RefreshLater(TimePoint time);

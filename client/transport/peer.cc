@@ -28,8 +28,9 @@ constexpr int kTimeoutsPerConnect = 4;
 // What a stream may have sent before it was read. Fixed, for gRPC's way of finding one by itself sends a ping
 // and a window update for nearly every message.
 constexpr int kLookaheadBytes = 1 << 20;
-constexpr milliseconds kProbePauseFirst{25};
-constexpr milliseconds kProbePauseMax{1000};
+constexpr milliseconds kResolveIntervalMin{1000};
+// How often calls that wait for an overdue probe look for another session.
+constexpr milliseconds kQueuedCheckInterval{10};
 
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseconds connect_timeout,
                                            const std::shared_ptr<grpc::ChannelCredentials>& credentials) {
@@ -40,6 +41,12 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& address, milliseco
                     .connect_ms = static_cast<int>(kTimeoutsPerConnect * connect_timeout.count()),
                     .reconnect_first_ms = kReconnectFirstMs,
                     .reconnect_max_ms = kReconnectMaxMs});
+}
+
+bool IsSentWrite(const Outstanding::Entry& entry) {
+  const Request& request = entry.exchange->request();
+  return entry.stream != 0 &&
+         (std::holds_alternative<PutRequest>(request) || std::holds_alternative<DeleteRequest>(request));
 }
 
 void Fail(std::vector<Outstanding::Entry>& entries, Fate unsent_fate, const absl::Status& status) {
@@ -68,16 +75,13 @@ v1::Kv::Stub& Peer::Stub() {
   return *stub_;
 }
 
-absl::Status Peer::Admit(size_t bytes) const {
-  if (state_ == State::kClosed) return absl::CancelledError("the client was destroyed");
+absl::Status Peer::Admit(size_t bytes, TimePoint now) const {
+  if (session_.is_closed()) return absl::CancelledError("the client was destroyed");
   if (outstanding_.size() >= kOutstandingMax || outstanding_.bytes() + bytes > kOutstandingBytesMax) {
     return absl::ResourceExhaustedError("too many calls wait for node " + address_ +
                                         ": let some finish before making more");
   }
-  if (state_ == State::kIdle && failures_ > 0 && Clock::now() < probe_after_) {
-    return last_failure_;
-  }
-  return absl::OkStatus();
+  return session_.CheckBackoff(now);
 }
 
 void Peer::Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptions options) {
@@ -86,11 +90,12 @@ void Peer::Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptio
   bool probe = false;
   bool sweep = false;
   std::optional<TimePoint> flush_at;
+  TimePoint move_at;
   {
     const std::lock_guard lock(mutex_);
-    refusal = Admit(bytes);
+    const TimePoint now = Clock::now();
+    refusal = Admit(bytes, now);
     if (refusal.ok()) {
-      const TimePoint now = Clock::now();
       if (outstanding_.size() == 0) heard_at_ = now;
       const Outstanding::Id id = outstanding_.Add({.exchange = exchange,
                                                    .options = options,
@@ -107,8 +112,8 @@ void Peer::Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptio
         held_until_ = flush_at.value_or(TimePoint());
       }
       queue_.Add(id);
-      probe = state_ == State::kIdle;
-      if (probe) state_ = State::kProbing;
+      probe = session_.BeginProbe(now);
+      move_at = session_.MoveAt(options.time_allowed);
       sweep = options.deadline < sweep_at_;
       if (sweep) sweep_at_ = options.deadline;
     }
@@ -118,6 +123,7 @@ void Peer::Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptio
   if (flush_at) FlushAt(*flush_at);
   if (sweep) SweepAt(options.deadline);
   if (probe) return Probe();
+  if (move_at != TimePoint::max()) return CheckQueuedAt(move_at);
   if (!Cork::Defer(shared_from_this())) Flush();
 }
 
@@ -127,7 +133,7 @@ void Peer::Flush() {
   {
     const std::lock_guard lock(mutex_);
     const TimePoint now = Clock::now();
-    if (state_ != State::kOpen || now < held_until_ || !queue_.Ready() || !stream_->BeginWrite()) return;
+    if (!session_.is_open() || now < held_until_ || !queue_.Ready() || !stream_->BeginWrite()) return;
     stream = stream_;
     for (const Outstanding::Id id : queue_.Take(now)) {
       Outstanding::Entry& entry = *outstanding_.Find(id);
@@ -163,6 +169,7 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
     if (replies.replies_size() > 0) environment_.pace->Add(before.silent);
     if (replies.notice() == v1::SessionReplies::CLOSED) closed_stream_ = streams_;
     heard_at_ = now;
+    session_.StreamAnswered();
     for (v1::SessionReply& reply : *replies.mutable_replies()) {
       epoch = std::max(epoch, LayoutEpochOf(reply));
       // Late answers, of calls that have expired, find nothing.
@@ -196,10 +203,10 @@ void Peer::OnBroken(uint64_t stream) {
     const std::lock_guard lock(mutex_);
     if (stream_ == nullptr || stream_->number() != stream) return;
     stream_ = nullptr;
-    if (state_ == State::kClosed) return;
+    session_.StreamBroken();
+    if (session_.is_closed()) return;
     // What is still queued was not sent: it waits for the next session.
-    probe = !queue_.empty();
-    state_ = probe ? State::kProbing : State::kIdle;
+    probe = !queue_.empty() && session_.BeginProbe(Clock::now());
   }
   if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) host->OnTrouble(id_, 1);
   if (probe) Probe();
@@ -256,7 +263,7 @@ void Peer::Ask(WireRequest request, milliseconds timeout, const std::stop_token&
     stub = &Stub();
     std::erase_if(asks_, [](const auto& old) { return old.expired(); });
     asks_.push_back(std::shared_ptr<grpc::ClientContext>(ask, &ask->context));
-    if (state_ == State::kClosed) ask->context.TryCancel();
+    if (session_.is_closed()) ask->context.TryCancel();
   }
   start(*stub, &ask->context, &ask->request, &ask->reply,
         [self = shared_from_this(), ask, done = std::move(done)](const grpc::Status& status) mutable {
@@ -354,7 +361,12 @@ absl::Status Peer::WhyNotReached(const grpc::Status& status) {
 
 bool Peer::HasSession() {
   const std::lock_guard lock(mutex_);
-  return state_ == State::kOpen;
+  return session_.is_open();
+}
+
+bool Peer::IsProbing() {
+  const std::lock_guard lock(mutex_);
+  return session_.is_probing();
 }
 
 // Without a session the next connection may have another certificate; those that are open stay. gRPC must not
@@ -373,7 +385,7 @@ void Peer::RenewChannel() {
   std::shared_ptr<v1::Kv::Stub> gone;
   {
     const std::lock_guard lock(mutex_);
-    if (state_ == State::kClosed || credentials_.certificate != known.certificate) return;
+    if (session_.is_closed() || credentials_.certificate != known.certificate) return;
     now->accepted = credentials_.accepted;
     credentials_ = *std::move(now);
     // ResolveAgain may have replaced it only just now.
@@ -388,14 +400,13 @@ void Peer::ResolveAgain() {
   if (address_.starts_with('[') || address_.find_first_not_of("0123456789.:") == std::string::npos) return;
   std::unique_lock lock(mutex_);
   const TimePoint made_at = channel_made_at_;
-  if (stub_ == nullptr || stream_ != nullptr || Clock::now() - made_at < kProbePauseMax) return;
+  if (stub_ == nullptr || stream_ != nullptr || Clock::now() - made_at < kResolveIntervalMin) return;
   const std::shared_ptr<grpc::Channel> channel = channel_.lock();
   lock.unlock();
   const grpc_connectivity_state state = channel->GetState(/*try_to_connect=*/false);
   if (state == GRPC_CHANNEL_READY || state == GRPC_CHANNEL_CONNECTING) return;
   lock.lock();
-  if (state_ == State::kClosed || stub_ == nullptr || stream_ != nullptr || channel_made_at_ != made_at)
-    return;
+  if (session_.is_closed() || stub_ == nullptr || stream_ != nullptr || channel_made_at_ != made_at) return;
   // A long poll could outlast two replacements, and would then destroy its channel on gRPC's thread.
   if (!std::ranges::all_of(asks_, [](const auto& ask) { return ask.expired(); })) return;
   std::shared_ptr<v1::Kv::Stub> gone = std::exchange(replaced_stub_, std::move(stub_));
@@ -403,7 +414,17 @@ void Peer::ResolveAgain() {
   if (gone != nullptr) environment_.timer->RunAt(Clock::now(), [gone = std::move(gone)](Wake) {});
 }
 
+void Peer::Connect() {
+  {
+    const std::lock_guard lock(mutex_);
+    const TimePoint now = Clock::now();
+    if (!session_.CheckBackoff(now).ok() || !session_.BeginProbe(now)) return;
+  }
+  Probe();
+}
+
 void Peer::Probe() {
+  CheckQueuedAt(Clock::now());
   const std::shared_ptr<PeerHost> host = environment_.host.lock();
   AskTopology(
       [this](const grpc::Status& status, const v1::Topology& topology) { OnProbed(status, topology); },
@@ -422,14 +443,9 @@ void Peer::OnProbed(const grpc::Status& status, const v1::Topology& topology) {
   int failures = 0;
   {
     const std::lock_guard lock(mutex_);
-    if (state_ != State::kProbing) return;  // closed meanwhile
-    state_ = State::kIdle;
-    failures = ++failures_;
-    const milliseconds pause = std::min(kProbePauseMax, kProbePauseFirst * (1 << std::min(failures, 8)));
-    // Spread by what differs between clients and nodes alike: where this object happens to lie.
-    const auto spread = static_cast<int64_t>((reinterpret_cast<uintptr_t>(this) >> 6) % 32);
-    probe_after_ = Clock::now() + pause - pause * spread / 64;
-    last_failure_ = failure;
+    if (session_.is_closed()) return;
+    // The address of this object differs between clients and between nodes, which is random enough.
+    failures = session_.ProbeFailed(Clock::now(), failure, reinterpret_cast<uintptr_t>(this) >> 6);
     queue_.Clear();
     unsent = outstanding_.TakeIf([](const Outstanding::Entry& entry) { return entry.stream == 0; });
   }
@@ -442,18 +458,61 @@ void Peer::Open() {
   v1::Kv::Stub* stub = nullptr;
   {
     const std::lock_guard lock(mutex_);
-    if (state_ != State::kProbing) return;  // closed meanwhile
-    failures_ = 0;
-    stream = stream_ = std::make_shared<SessionStream>(shared_from_this(), environment_.running, ++streams_);
-    stub = &Stub();
+    if (session_.ProbeSucceeded()) {
+      stream = stream_ =
+          std::make_shared<SessionStream>(shared_from_this(), environment_.running, ++streams_);
+      stub = &Stub();
+    }
   }
-  stream->Start(*stub);  // without the lock, as gRPC may react at once
-  {
+  if (stream != nullptr) {
+    stream->Start(*stub);  // without the lock, as gRPC may react at once
     const std::lock_guard lock(mutex_);
-    if (stream_ != stream || state_ != State::kProbing) return;  // broken or closed meanwhile
-    state_ = State::kOpen;
+    if (stream_ == stream) session_.StreamStarted();  // unless it has broken already
   }
   Flush();
+}
+
+void Peer::CheckQueuedAt(TimePoint time) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (time >= check_queued_at_) return;
+    check_queued_at_ = time;
+  }
+  environment_.timer->RunAt(time, [weak = weak_from_this(), time](Wake wake) {
+    if (wake == Wake::kStopped) return;
+    if (const std::shared_ptr<Peer> self = weak.lock()) self->CheckQueued(time);
+  });
+}
+
+// Calls that wait for an overdue probe move on only once another session works, because all nodes may be
+// equally distant. The probe continues without them.
+void Peer::CheckQueued(TimePoint scheduled) {
+  const Cork cork;
+  const std::shared_ptr<PeerHost> host = environment_.host.lock();
+  if (host == nullptr) return;
+  const bool can_move = host->HasWorkingSession();
+  const TimePoint now = Clock::now();
+  std::vector<Outstanding::Entry> moved;
+  bool connect_others = false;
+  TimePoint next = TimePoint::max();
+  {
+    const std::lock_guard lock(mutex_);
+    if (scheduled != check_queued_at_) return;  // An earlier check has replaced this one.
+    check_queued_at_ = TimePoint::max();
+    moved = outstanding_.TakeIf([&](const Outstanding::Entry& entry) {
+      if (entry.stream != 0) return false;
+      const TimePoint move_at = session_.MoveAt(entry.options.time_allowed);
+      if (can_move && now >= move_at) return true;
+      connect_others |= now >= session_.ConnectOthersAt(entry.options.time_allowed);
+      next = std::min(next, std::max(move_at, now + kQueuedCheckInterval));
+      return false;
+    });
+  }
+  CheckQueuedAt(next);
+  if (connect_others) host->ConnectToSeveral();
+  if (moved.empty()) return;
+  host->OnTrouble(id_, 1);
+  Fail(moved, Fate::kNotSent, absl::DeadlineExceededError("node " + address_ + " did not answer in time"));
 }
 
 void Peer::EndSession() {
@@ -477,6 +536,8 @@ void Peer::Sweep() {
   const TimePoint now = Clock::now();
   std::vector<Outstanding::Entry> late;
   TimePoint next;
+  bool silent = false;
+  bool probe = false;
   std::shared_ptr<SessionStream> hung;
   {
     const std::lock_guard lock(mutex_);
@@ -484,18 +545,21 @@ void Peer::Sweep() {
       return entry.options.deadline <= now && !patience_.Grant(entry, heard_at_, now);
     });
     next = sweep_at_ = outstanding_.NextDeadline();
-    // A node that answered nothing since is not slow but away.
-    const bool silent = std::any_of(late.begin(), late.end(), [&](const Outstanding::Entry& entry) {
+    // A node that has answered nothing since a call was sent is more than slow.
+    silent = std::any_of(late.begin(), late.end(), [&](const Outstanding::Entry& entry) {
       return stream_ != nullptr && entry.stream == stream_->number() && heard_at_.load() <= entry.sent_at;
     });
-    if (silent) hung = stream_;
+    // A write that has timed out could still undo a later one. Cancelling discards it if gRPC still buffers
+    // it.
+    const bool keep_stream = outstanding_.sent_bytes() > 0 && std::ranges::none_of(late, IsSentWrite);
+    if (silent && session_.CallUnanswered(now, keep_stream)) hung = stream_;
+    probe = silent && !queue_.empty() && session_.BeginProbe(now);
   }
   if (next != TimePoint::max()) SweepAt(next);
-  if (hung != nullptr) {
-    if (const std::shared_ptr<PeerHost> host = environment_.host.lock())
-      host->OnStall(id_, now - heard_at_.load());
-    hung->Cancel();
-  }
+  if (const std::shared_ptr<PeerHost> host = environment_.host.lock(); silent && host != nullptr)
+    host->OnStall(id_, now - heard_at_.load());
+  if (hung != nullptr) hung->Cancel();
+  if (probe) Probe();
   Fail(late, Fate::kNotSent, absl::DeadlineExceededError("node " + address_ + " did not answer in time"));
 }
 
@@ -505,7 +569,7 @@ void Peer::Shutdown() {
   std::shared_ptr<SessionStream> stream;
   {
     const std::lock_guard lock(mutex_);
-    state_ = State::kClosed;
+    session_.Close();
     queue_.Clear();
     left = outstanding_.TakeIf([](const Outstanding::Entry&) { return true; });
     stream = stream_;

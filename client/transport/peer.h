@@ -20,6 +20,7 @@
 #include "client/transport/pace.h"
 #include "client/transport/patience.h"
 #include "client/transport/send_queue.h"
+#include "client/transport/session_state.h"
 #include "client/transport/session_stream.h"
 #include "proto/kv.grpc.pb.h"
 
@@ -44,6 +45,10 @@ class PeerHost {
   virtual void OnTrouble(PeerId peer, int failures) = 0;  // `failures` in a row, 1 or more
   // It owed answers and gave none for so long.
   virtual void OnStall(PeerId peer, TimePoint::duration silence) = 0;
+  // Whether a node that may get calls has an open session, and has not failed lately.
+  virtual bool HasWorkingSession() = 0;
+  // Opens sessions with a few of the nodes that calls would try next.
+  virtual void ConnectToSeveral() = 0;
 };
 
 // Threads: any. Everything it calls back is called without its lock.
@@ -87,6 +92,9 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   // As NotReached, for the status of AskTopology.
   absl::Status WhyNotReached(const grpc::Status& status);
   bool HasSession();
+  bool IsProbing();
+  // Opens a session without a call, unless the node has one or has just failed.
+  void Connect();
   // Writes what is queued if the stream is ready for it.
   void Flush();
   // Breaks the session, if there is one, so that the node is probed again before its next call.
@@ -95,10 +103,6 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void Shutdown();
 
  private:
-  // The node is asked for its topology before it gets a session: whatever fails before that certainly was not
-  // sent.
-  enum class State : uint8_t { kIdle, kProbing, kOpen, kClosed };
-
   // Makes a unary call that Shutdown or `stop` can end.
   template <typename WireReply, typename WireRequest, typename Start>
   void Ask(WireRequest request, std::chrono::milliseconds timeout, const std::stop_token& stop, Start start,
@@ -110,12 +114,14 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void OnBroken(uint64_t stream) override;
   void OnEnded(uint64_t stream, const grpc::Status& why) override;
 
-  absl::Status Admit(size_t bytes) const;  // REQUIRES: mutex_ is held
+  absl::Status Admit(size_t bytes, TimePoint now) const;  // REQUIRES: mutex_ is held
   void Probe();
   void RenewChannel();
   void ResolveAgain();
   void OnProbed(const grpc::Status& status, const v1::Topology& topology);
   void Open();
+  void CheckQueuedAt(TimePoint time);
+  void CheckQueued(TimePoint scheduled);
   void FlushAt(TimePoint time);
   void SweepAt(TimePoint time);
   void Sweep();
@@ -129,7 +135,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   std::atomic<bool> question_failed_ = false;
 
   std::mutex mutex_;  // guards what follows
-  State state_ = State::kIdle;
+  SessionState session_{environment_.connect_timeout};
   Credentials credentials_;                      // of stub_
   std::unique_ptr<v1::Kv::Stub> stub_;           // made when first needed
   std::shared_ptr<v1::Kv::Stub> replaced_stub_;  // by one with a newer certificate or address
@@ -143,9 +149,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   Patience patience_;
   TimePoint held_until_{};  // the queue waits for more calls
   TimePoint sweep_at_ = TimePoint::max();
-  TimePoint probe_after_{};
-  int failures_ = 0;  // probes in a row
-  absl::Status last_failure_;
+  TimePoint check_queued_at_ = TimePoint::max();
   std::vector<std::weak_ptr<grpc::ClientContext>> asks_;
 };
 
