@@ -1,7 +1,7 @@
 // Validates the arguments of a call.
 #include "server/core/coordinator/call_checks.h"
 
-#include "server/core/coordinator/reason.h"
+#include "storage/format/failure_reason.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {

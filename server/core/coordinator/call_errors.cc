@@ -4,7 +4,7 @@
 #include <bit>
 
 #include "server/core/coordinator/acks.h"
-#include "server/core/coordinator/reason.h"
+#include "storage/format/failure_reason.h"
 
 namespace gyre {
 namespace {

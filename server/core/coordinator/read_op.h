@@ -23,7 +23,7 @@
 namespace gyre {
 
 // Invariants: a successful reply merges at least R answers, and includes every write that the call's contexts
-// have seen. Read repair needs R answers, and follows the reply, even if that is an error.
+// have seen. Read repair needs R answers, and never precedes the reply.
 class ReadOp final : public CallOp {
  public:
   static void Begin(const Turn& turn, OpEnv& env, Origin origin, GetCall&& call, Micros deadline);

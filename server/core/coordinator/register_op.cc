@@ -8,8 +8,8 @@
 #include "server/core/coordinator/call_checks.h"
 #include "server/core/coordinator/call_errors.h"
 #include "server/core/coordinator/forward_op.h"
-#include "server/core/coordinator/reason.h"
 #include "storage/format/context_codec.h"
+#include "storage/format/failure_reason.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {

@@ -21,7 +21,7 @@ namespace gyre {
 // A value of its node. Not thread-safe.
 class Restarts {
  public:
-  // A peer of 0.3 releases nobody, and any peer may hang.
+  // A peer may hang, and then never releases this node.
   static constexpr Micros kReleasePatience = Seconds(2);
   // So long after its last sign, a restart still makes puts read.
   static constexpr Micros kAftermath = Seconds(10);

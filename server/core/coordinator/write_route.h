@@ -23,9 +23,9 @@ absl::Status SetWriteQuorums(const WriteRequest& request, std::string_view regio
 absl::Status CheckQuorumsAreUp(const Turn& turn, const WriteRoute& route);
 
 // The node that coordinates the write. That is normally this node if it is a primary replica, and otherwise
-// the first primary replica that is up. A fallback coordinates only if no primary of the quorum group is up.
-// With `avoid_own_clock`, this node yields to any other that is as suitable.
-// REQUIRES: CheckQuorumsAreUp has passed.
+// the first primary replica that is up; the definition has the full order. A fallback coordinates only if no
+// primary of the quorum group is up. With `avoid_own_clock`, this node yields to any other that is as
+// suitable. REQUIRES: CheckQuorumsAreUp has passed.
 NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::string_view region,
                          const ReplicaSet& replicas, bool avoid_own_clock);
 

@@ -62,8 +62,8 @@ struct StoreRow {
   std::string row_key;
   RecordBytes record;
   uint64_t cut = 0;          // the stable cut under which the record was read
-  NodeId hint_for;           // set: the receiver is a fallback
-  bool repair = false;       // nobody waits for the answer
+  NodeId hint_for;           // if set, the receiver stores the record as a hint for that node
+  bool repair = false;       // no client waits for it; a row, but no hint, may use the space kept for repair
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
   OpId returned_for = 0;     // set: it is sent back for that operation of the receiver; 0.3 does not say
 };

@@ -30,7 +30,7 @@ bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
 
 absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const {
   if (!health().ok()) return health().code();
-  // Who sent it owes this node a hint.
+  // The disk is too far behind. A hint or anti-entropy brings the record later.
   if (from != turn.self && bytes_on_the_way_ + rows_.parked_bytes() > kBytesOnTheWayFull)
     return absl::StatusCode::kResourceExhausted;
   RowKeyParts parts;

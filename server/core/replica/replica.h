@@ -107,12 +107,12 @@ class Replica {
   // The same of what a client's context claims.
   void NoticeOwnDots(const RecordBytes& ours, const CausalContext& claimed);
 
-  // Puts down that `node` may lack what this node's row holds, or with a record, that: as a hint, by way of a
-  // message to this node itself.
+  // Tries to store a hint for `node`: a marker if `record` is empty, else a data hint (repair/handoff.h). It
+  // sends this node a StoreRow, which may be refused for lack of room. A node declared dead gets no markers.
   void Owe(const Turn& turn, NodeId node, const std::string& row_key, const RecordBytes& record) const;
   // By node; without those for which nothing is held.
   const std::map<NodeId, HintCount>& hints() const { return hints_; }
-  // By node, hints that were erased: delivered. Rising numbers.
+  // By node, hints that were erased, because they were delivered or obsolete. Rising numbers.
   const std::map<NodeId, uint64_t>& hints_delivered() const { return hints_delivered_; }
   // Changes of hints that became durable. A rising number.
   uint64_t hint_changes() const { return hint_changes_; }

@@ -74,8 +74,8 @@ class RowTable {
   RowTable(const RowTable&) = delete;
   RowTable& operator=(const RowTable&) = delete;
 
-  // The row if it is in hand. The pointer is valid until the next LoadFailed, ChangeCommitted, ChangeFailed,
-  // DropIdle or Evict.
+  // Returns nullptr if the row is not loaded; an absent row has an entry without a record. The pointer is
+  // valid until the next LoadFailed, ChangeCommitted, ChangeFailed, DropIdle or Evict.
   Entry* Find(std::string_view row_key);
   // Changes nothing but how long Find will take.
   void Expect(const std::vector<std::string_view>& row_keys);
