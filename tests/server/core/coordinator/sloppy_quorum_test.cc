@@ -1,6 +1,7 @@
 // Who holds a key while some of its replicas cannot be reached.
 #include "server/core/coordinator/sloppy_quorum.h"
 
+#include <algorithm>
 #include <gtest/gtest.h>
 
 #include "tests/server/core/turns.h"
@@ -36,6 +37,26 @@ TEST_F(HoldersTest, NobodyDoesInAStrictKeyspace) {
   KeyspaceSpec strict = keyspace();
   strict.strict = true;
   EXPECT_EQ(Holders(strict, /*strict=*/false), (std::vector<NodeId>{Preferred(0), Preferred(1)}));
+}
+
+// After an abort, nobody would wait for the hints of the joining node.
+TEST_F(HoldersTest, AJoiningNodeIsNoFallbackForAReplicaThatStays) {
+  const NodeId down = Preferred(0);
+  const NodeId old_member = Preferred(2);
+  layouts.other = layouts.view;
+  // The new node is the first after the two replicas in the preference list.
+  constexpr NodeId kJoining{4};
+  Layout next = view->layout;
+  next.members = {{.id = down, .tokens = {Token{10}}},
+                  {.id = Preferred(1), .tokens = {Token{20}}},
+                  {.id = kJoining, .tokens = {Token{30}}},
+                  {.id = old_member, .tokens = {Token{40}}}};
+  std::ranges::sort(next.members, {}, &Member::id);
+  layouts.view = MakeView(std::move(next)).value();
+  up.insert(kJoining);
+  ASSERT_EQ(Preferred(0), down);
+  ASSERT_EQ(Preferred(2), kJoining);
+  EXPECT_EQ(Holders(keyspace(), /*strict=*/false), (std::vector<NodeId>{old_member, Preferred(1)}));
 }
 
 }  // namespace
