@@ -73,6 +73,9 @@ inline constexpr Feature kClaimedStops = {5, "a claimed stop needs",
 inline constexpr Feature kYieldingRestore = {5, "a restore beside live writes needs",
                                              "Stop those writes, or upgrade all nodes first"};
 
+// An older node applies a delayed attempt of a write, however late it arrives.
+inline constexpr Feature kTimestampLimits = {6, "failover of last-write-wins puts needs", "Upgrade it"};
+
 }  // namespace feature
 
 // 0 unless `version` begins with MAJOR.MINOR, both below 1000.

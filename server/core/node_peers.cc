@@ -106,11 +106,15 @@ void Node::StepFromPeer(const Turn& turn, FromPeer&& input) {
                      streams->PageReply(turn, from, op, reply);
                  },
                  [&](peer::CompareSums& asked) {
+                   // A ping must not wait for the disk.
+                   if (asked.slices.empty() && SilentPeers::IsPing(op))
+                     return turn.Send(from, op, peer::CompareSumsReply{});
                    turn.out.sum_reads.push_back(
                        {from, op, std::move(asked.slices), std::move(asked.sums), std::move(asked.edges)});
                  },
                  [&](peer::CompareSumsReply& reply) {
                    if (Links::IsProbe(op)) return links_.ProbeAnswered(turn.now.steady, from, op);
+                   if (SilentPeers::IsPing(op)) return coordinator_.PingAnswered(turn, from, op);
                    exchange_.SumsReply(turn, from, op, reply);
                  },
                  [&](peer::CompareRows& asked) {

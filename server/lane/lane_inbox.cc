@@ -68,12 +68,11 @@ void LaneInbox::TakeTurnAndReturnIt() {
     lender = lender_;
     MoveInputsTo(inputs);
   }
-  const absl::Time begun = SteadyNow();
   const NextTurn next = lender->TakeBorrowedTurn(inputs);
   const absl::Time now = SteadyNow();
   const absl::MutexLock lock(&mutex_);
   borrowed_ = false;
-  borrowed_time_ += now - begun;
+  borrowed_time_ += now - std::exchange(turn_begun_, absl::InfiniteFuture());
   // One deadline is a few microseconds earlier or later each time that it is converted.
   constexpr absl::Duration kSameDeadline = absl::Microseconds(100);
   if (now + next.within < wake_at_ - kSameDeadline) wake_at_ = now + next.within;
@@ -82,6 +81,7 @@ void LaneInbox::TakeTurnAndReturnIt() {
 
 bool LaneInbox::Drain(absl::Duration timeout, std::vector<Input>& out, Lender* lender) {
   const absl::MutexLock lock(&mutex_);
+  turn_begun_ = absl::InfiniteFuture();
   lender_ = lender;
   wake_at_ = SteadyNow() + timeout;
   while (!NeedsItsThread() && SteadyNow() < wake_at_) {
@@ -109,6 +109,7 @@ void LaneInbox::DrainLate(absl::Duration timeout, std::vector<Input>& out) {
 }
 
 void LaneInbox::MoveInputsTo(std::vector<Input>& out) {
+  turn_begun_ = SteadyNow();
   if (out.empty()) return out.swap(inputs_);
   std::ranges::move(inputs_, std::back_inserter(out));
   inputs_.clear();
@@ -117,6 +118,11 @@ void LaneInbox::MoveInputsTo(std::vector<Input>& out) {
 size_t LaneInbox::size() const {
   const absl::MutexLock lock(&mutex_);
   return inputs_.size();
+}
+
+absl::Duration LaneInbox::turn_age() const {
+  const absl::MutexLock lock(&mutex_);
+  return std::max(SteadyNow() - turn_begun_, absl::ZeroDuration());
 }
 
 absl::Duration LaneInbox::borrowed_time() const {

@@ -65,6 +65,8 @@ class LaneInbox {
   void DrainLate(absl::Duration timeout, std::vector<Input>& out);
 
   size_t size() const;
+  // How long the current turn has lasted; zero between turns.
+  absl::Duration turn_age() const;
   // The elapsed time of all borrowed turns. Their processor time would cost two system calls each.
   absl::Duration borrowed_time() const;
 
@@ -83,6 +85,7 @@ class LaneInbox {
   bool borrowed_ ABSL_GUARDED_BY(mutex_) = false;
   Lender* lender_ ABSL_GUARDED_BY(mutex_) = nullptr;  // null: no borrowed turn may begin
   absl::Time wake_at_ ABSL_GUARDED_BY(mutex_);        // by SteadyNow; only falls during a Drain
+  absl::Time turn_begun_ ABSL_GUARDED_BY(mutex_) = absl::InfiniteFuture();
   absl::Duration borrowed_time_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -27,6 +27,7 @@ class Lanes {
   static constexpr size_t kBorrowedInputsMax = LaneInbox::kBorrowedInputsMax;
 
   absl::Duration borrowed_time() const { return inbox_.borrowed_time(); }
+  absl::Duration turn_age() const { return inbox_.turn_age(); }
   size_t inputs_waiting() const { return inbox_.size(); }
   // The lanes refuse new calls, and end when those under way have ended.
   void Close() { inbox_.Close(); }

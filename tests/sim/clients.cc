@@ -215,6 +215,11 @@ int Clients::Lasting(EventId write, const WriteResult& written) const {
 
 void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
   history_.Attempt(id);
+  const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
+  if (auto* const put = std::get_if<PutCall>(&call); put != nullptr && put->stamp_ms != 0) {
+    const uint64_t from_ms = std::max(static_cast<uint64_t>(world_.wall_ms()), put->timestamp_limit_ms);
+    put->timestamp_limit_ms = from_ms + static_cast<uint64_t>(timeout.value / 3000);
+  }
   const std::optional<ReplicaCount> asked =
       std::holds_alternative<PutCall>(call) ? std::get<PutCall>(call).w : std::get<DeleteCall>(call).w;
   const Key key = history_.event(id).key;
@@ -266,11 +271,12 @@ void Clients::Attempt(Client& client, EventId id, Call call, size_t node) {
     // Those with a stamp do as the SDK does.
     again.retry = again.stamp_ms == 0 || event.unknown;
     again.begun_ms = again.stamp_ms;
+    if (outcome == Outcome::kUnknown) again.timestamp_floor_ms = put->timestamp_limit_ms;
+    if (result != nullptr && result->refusal) again.timestamp_limit_ms = result->refusal->stamp_ms;
     const size_t to = random.Chance(0.5) ? node : cluster_.AnyNodeIn(client.region);
     world_.In(random.Between({0}, Millis(300)),
               [this, &client, id, again, to] { Attempt(client, id, again, to); });
   };
-  const Micros timeout = world_.random().Between(Millis(200), Seconds(2));
   cluster_.Ask({.node = node, .call = call, .timeout = timeout, .answered = answered, .done = done});
 }
 

@@ -47,6 +47,19 @@ absl::Status WriteNotBegun(int need) {
                   {0, need});
 }
 
+absl::Status AttemptTooLate(int need) {
+  const absl::Status late = absl::UnavailableError(
+      "this attempt of the write was delayed beyond its timestamp limit; nothing was changed. Try again");
+  return WithFailureReason(WithAcks(late, {0, need}), FailureReason::kTooLate);
+}
+
+absl::Status FloorTooHigh(int need) {
+  return WithAcks(
+      absl::UnavailableError("the timestamp floor of this retry is too far ahead of the node's clock; this "
+                             "attempt changed nothing. Try again once that time has come"),
+      {0, need});
+}
+
 absl::Status ReadTimedOut(const Quorum& quorum) {
   return WithAcks(absl::UnavailableError(CountText(quorum) + "answered the read in time"), CountsOf(quorum));
 }

@@ -20,8 +20,10 @@ absl::Status WriteLost(const Quorum& quorum);  // Too many replicas have failed.
 
 // UNAVAILABLE with counts.
 absl::Status ShutsDown();
-absl::Status GroupIsUnknown();         // See KnowsGroup.
-absl::Status WriteNotBegun(int need);  // The deadline passed before anything was stored or sent.
+absl::Status GroupIsUnknown();          // See KnowsGroup.
+absl::Status WriteNotBegun(int need);   // The deadline passed before anything was stored or sent.
+absl::Status AttemptTooLate(int need);  // See timestamp_limit_ms in kv.proto.
+absl::Status FloorTooHigh(int need);    // See timestamp_floor_ms there.
 absl::Status ReadTimedOut(const Quorum& quorum);
 // Too many of `readers` are down, or have failed.
 absl::Status ReadLost(const Turn& turn, const ReplicaSet& readers, const Quorum& quorum);

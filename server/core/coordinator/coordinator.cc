@@ -82,6 +82,7 @@ void Coordinator::FetchPageReply(const Turn& turn, NodeId from, OpId asked, peer
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it misses the move through Dispatch.
 void Coordinator::ForwardReply(const Turn& turn, NodeId from, OpId id, CallResult result) {
+  env_.silent_peers.NoteReply(turn, from);
   Dispatch(id, &ForwardOp::OnForwardReply, turn, from, std::move(result));
 }
 
@@ -100,6 +101,7 @@ void Coordinator::ClockAdvanced(const Turn& turn) {
 }
 
 void Coordinator::PeerLost(const Turn& turn, NodeId node) {
+  env_.silent_peers.Forget(node);
   proposer_.PeerLost(turn, node);
   for (const OpId id : ops_.SortedIds()) Dispatch(id, &CallOp::OnPeerLost, turn, node);
 }
@@ -118,8 +120,10 @@ void Coordinator::Drain(const Turn& turn) {
 void Coordinator::Tick(const Turn& turn) {
   proposer_.Tick(turn);
   ReplyToEnded(turn);
-  while (const std::optional<OpId> id = ops_.TakeDueAlarm(turn.now.steady))
+  while (const std::optional<OpId> id = ops_.TakeDueAlarm(turn.now.steady)) {
     Dispatch(*id, &CallOp::OnAlarm, turn);
+    ReplyToEnded(turn);  // A call that fails over submits a command, which can end at once.
+  }
 }
 
 void Coordinator::ReplyToEnded(const Turn& turn) {

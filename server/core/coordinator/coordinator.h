@@ -33,6 +33,9 @@ class Coordinator {
   void FetchReply(const Turn& turn, NodeId from, OpId id, peer::FetchReply reply);
   void FetchPageReply(const Turn& turn, NodeId from, OpId asked, peer::FetchPageReply reply);
   void ForwardReply(const Turn& turn, NodeId from, OpId id, CallResult result);
+  void PingAnswered(const Turn& turn, NodeId from, OpId id) {
+    env_.silent_peers.NotePingAnswered(turn, from, id);
+  }
 
   // Results from this node's disk.
   void Resume(const Turn& turn, OpId id);  // The row that a write waits for has been loaded.

@@ -1,18 +1,71 @@
 // Forwards a call, and relays its result.
 #include "server/core/coordinator/forward_op.h"
 
+#include <algorithm>
 #include <cassert>
+#include <utility>
 
 #include "server/core/coordinator/call_errors.h"
+#include "server/core/coordinator/register_op.h"
 
 namespace gyre {
+namespace {
 
-void ForwardOp::Send(const Turn& turn, Call&& call, Micros deadline) const {
-  assert(!origin().forwarded_by);
-  assert(to_ != turn.self);
+std::optional<ForwardOp::KeyCall> RegisterRetryOf(const GetCall& get) { return get; }
+
+// Without an id and a stamp, the register could not tell whether the first attempt was applied.
+template <typename Write>
+std::optional<ForwardOp::KeyCall> RegisterRetryOf(const Write& write) {
+  if (write.write_id.empty() || write.stamp_ms == 0) return std::nullopt;
+  Write retry = write;
+  retry.retry = true;
+  return retry;
+}
+
+// From when an ordinary write may be retried elsewhere, in the cluster's time. Only a client that sets limits
+// is known to do so.
+template <typename KeyCall>
+uint64_t WhenClientRetries(const KeyCall& call, ConflictRule rule) {
+  if constexpr (!std::is_same_v<KeyCall, GetCall>) {
+    if (call.timestamp_limit_ms == 0 || call.write_id.empty() || call.retry) return UINT64_MAX;
+    if (rule == ConflictRule::kSiblings && call.context) return 0;
+    if (std::is_same_v<KeyCall, PutCall>) return call.timestamp_limit_ms;
+  }
+  return UINT64_MAX;
+}
+
+}  // namespace
+
+void ForwardOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId to, KeyCall&& call,
+                      Micros deadline) {
+  assert(!origin.forwarded_by);
+  assert(to != turn.self);
+  env.ops.Add<ForwardOp>(env.ops.NewId(), deadline, env, origin, to, deadline).Send(turn, std::move(call));
+}
+
+void ForwardOp::Send(const Turn& turn, KeyCall&& call) {
+  const Micros left = deadline_ - turn.now.steady;
+  const auto* const put = std::get_if<PutCall>(&call);
+  value_bytes_ = put == nullptr ? 0 : put->value.size();
+  patience_ = SilentPeers::Patience(left);
+  CheckLater(turn);
+  const KeyspaceSpec& keyspace = *turn.view()->Keyspace(origin().keyspace);
   // The other node gets a shorter timeout, so that its more specific error arrives before this node gives up.
-  const Micros left = deadline - turn.now.steady;
-  turn.Send(to_, id(), peer::Forward{std::move(call), Micros{left.value - left.value / 10}});
+  const Micros timeout = {left.value - left.value / 10};
+  std::visit(
+      [&](auto& each) {
+        keyspace_ = each.keyspace;
+        key_ = each.key;
+        if (!keyspace.linearizable()) client_retries_ms_ = WhenClientRetries(each, keyspace.conflict);
+        if (keyspace.linearizable() && !origin().failed_over) retry_ = RegisterRetryOf(each);
+        turn.Send(to_, id(), peer::Forward{std::move(each), timeout});
+      },
+      call);
+}
+
+void ForwardOp::CheckLater(const Turn& turn) {
+  check_at_ = turn.now.steady + patience_;
+  SetAlarm(check_at_);
 }
 
 void ForwardOp::OnForwardReply(const Turn& turn, NodeId from, CallResult&& result) {
@@ -23,8 +76,36 @@ void ForwardOp::OnForwardReply(const Turn& turn, NodeId from, CallResult&& resul
   End();
 }
 
+void ForwardOp::OnAlarm(const Turn& turn) {
+  if (turn.now.steady >= deadline_) return FailUnanswered(turn);
+  // If the alarm is this late, this node has been paused itself, and has yet to read its messages.
+  const bool was_paused = turn.now.steady - check_at_ > patience_;
+  if (!was_paused) env().silent_peers.NoteLateReply(turn, to_, patience_, value_bytes_);
+  if (!env().silent_peers.IsSilent(turn, to_) || !TryFailOver(turn)) CheckLater(turn);
+}
+
 void ForwardOp::OnPeerLost(const Turn& turn, NodeId node) {
-  if (node == to_) FailUnanswered(turn);
+  if (node == to_ && !TryFailOver(turn)) FailUnanswered(turn);
+}
+
+bool ForwardOp::TryFailOver(const Turn& turn) {
+  const KeyspaceSpec* const keyspace = turn.view()->Keyspace(origin().keyspace);
+  if ((!retry_ && turn.time_ms <= client_retries_ms_) || keyspace == nullptr) return false;
+  const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), *keyspace, keyspace->partition.TokenOf(key_));
+  const auto responsive = std::ranges::count_if(
+      replicas.ids(), [&](NodeId node) { return turn.Up(node) && !env().silent_peers.IsSilent(turn, node); });
+  if (responsive < Majority(replicas.size())) return false;  // No other coordinator would succeed either.
+  if (!retry_) {
+    FailUnanswered(turn);
+    return true;
+  }
+  EndWithoutReply();
+  Origin again = origin();
+  again.failed_over = true;
+  std::visit(
+      [&](auto& call) { RegisterOp::Begin(turn, env(), again, *keyspace, std::move(call), deadline_); },
+      *retry_);
+  return true;
 }
 
 void ForwardOp::FailUnanswered(const Turn& turn) {

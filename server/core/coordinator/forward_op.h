@@ -1,42 +1,53 @@
 // A call that another node coordinates. This node passes it on, and relays the result.
+//
+// If that node is silent (silent_peers.h) or its link breaks, a linearizable call *fails over*: it begins
+// again as a retry, which the next replica coordinates. An ordinary write is reported as unanswered as soon
+// as its client may retry it.
 #pragma once
 
+#include <optional>
 #include <string>
-#include <utility>
+#include <variant>
 
 #include "server/core/coordinator/op_env.h"
 
 namespace gyre {
 
-// Invariant: a call is forwarded at most once, so it cannot circle between nodes that disagree.
+// Invariant: only the node that the client has asked forwards a call, so it cannot circle between nodes that
+// disagree.
 class ForwardOp final : public CallOp {
  public:
-  // `call` is a put, a delete, or a get in a linearizable keyspace.
-  template <typename KeyCall>
-  static void Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId to, KeyCall call,
-                    Micros deadline) {
-    ForwardOp& op =
-        env.ops.Add<ForwardOp>(env.ops.NewId(), deadline, env, origin, to, call.keyspace, call.key);
-    op.Send(turn, std::move(call), deadline);
-  }
+  // A get is forwarded only in a linearizable keyspace.
+  using KeyCall = std::variant<PutCall, GetCall, DeleteCall>;
+  // REQUIRES: `origin.keyspace` is set.
+  static void Begin(const Turn& turn, OpEnv& env, const Origin& origin, NodeId to, KeyCall&& call,
+                    Micros deadline);
 
-  ForwardOp(OpId id, OpEnv& env, const Origin& origin, NodeId to, std::string keyspace, std::string key)
-      : CallOp(id, env, origin), to_(to), keyspace_(std::move(keyspace)), key_(std::move(key)) {}
+  ForwardOp(OpId id, OpEnv& env, const Origin& origin, NodeId to, Micros deadline)
+      : CallOp(id, env, origin), to_(to), deadline_(deadline) {}
 
   void OnForwardReply(const Turn& turn, NodeId from, CallResult&& result);
-  void OnAlarm(const Turn& turn) override { FailUnanswered(turn); }
+  void OnAlarm(const Turn& turn) override;
   void OnPeerLost(const Turn& turn, NodeId node) override;
   void OnLayoutsChanged(const Turn&) override {}  // The other node handles the change.
   void Describe(SlowCall& slow) const override;
 
  private:
-  void Send(const Turn& turn, Call&& call, Micros deadline) const;
+  void Send(const Turn& turn, KeyCall&& call);
+  void CheckLater(const Turn& turn);
+  bool TryFailOver(const Turn& turn);
   void FailUnanswered(const Turn& turn);
   bool is_get() const { return origin().operation == Operation::kGet; }
 
   const NodeId to_;
-  const std::string keyspace_;
-  const std::string key_;
+  const Micros deadline_;
+  std::string keyspace_;
+  std::string key_;
+  size_t value_bytes_ = 0;
+  Micros patience_;
+  Micros check_at_;
+  std::optional<KeyCall> retry_;  // Set if the call may fail over.
+  uint64_t client_retries_ms_ = UINT64_MAX;
 };
 
 }  // namespace gyre

@@ -12,6 +12,7 @@
 #include "server/core/coordinator/op_table.h"
 #include "server/core/coordinator/reply_sender.h"
 #include "server/core/coordinator/restarts.h"
+#include "server/core/coordinator/silent_peers.h"
 #include "server/core/layout/replica_ranges_cache.h"
 #include "server/core/message/far_replicas.h"
 #include "server/core/replica/replica.h"
@@ -58,6 +59,7 @@ struct OpEnv {
   size_t answer_bytes = 0;                // Rows that gets and scans hold until they reply (HeldBytes).
   std::vector<OpId> awaiting_clock = {};  // Writes that cannot get a timestamp yet.
   ReadLatencies read_latencies = {};
+  SilentPeers silent_peers = {};
   ReplicaRangesCache scan_ranges = {};
 
   bool InFullPartition(std::string_view row_key) const {

@@ -17,7 +17,8 @@ struct Origin {
   std::optional<ReplicaCount::How> quorum;
   uint32_t keyspace = 0;  // once it is found
   Micros arrived;
-  OpId op = 0;  // what works on it here, once something does
+  OpId op = 0;               // what works on it here, once something does
+  bool failed_over = false;  // It was first forwarded to a node that may still carry it out.
 
   // The region of the node that the client has asked. It decides which replicas count (ring/replication.h).
   // Empty if that node is no member, or the cluster has no regions.

@@ -37,4 +37,12 @@ CausalContext ContextOfRetry(const PutCall& put, const Record& record, uint64_t 
   return context;
 }
 
+std::optional<uint64_t> FloorOfRetry(const PutCall& put, const Record& record, uint64_t now_ms,
+                                     uint64_t drift_ms) {
+  if (put.timestamp_floor_ms == 0) return 0;
+  if (put.timestamp_floor_ms >= std::max(now_ms, MillisOfCounter(record.seen.Max())) + drift_ms)
+    return std::nullopt;
+  return CounterOfMillis(put.timestamp_floor_ms + 1) - 1;
+}
+
 }  // namespace gyre

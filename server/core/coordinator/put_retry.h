@@ -27,4 +27,10 @@ absl::StatusOr<RetryAction> DecideRetry(const PutCall& put, ConflictRule rule, c
 // first attempt began, given that clocks differ by at most `drift_ms`.
 CausalContext ContextOfRetry(const PutCall& put, const Record& record, uint64_t now_ms, uint64_t drift_ms);
 
+// The highest counter that an earlier attempt can have, by the put's timestamp_floor_ms, or 0. Returns
+// nullopt if that is `drift_ms` ahead of both the time and the record, and so would move the key into the
+// future.
+std::optional<uint64_t> FloorOfRetry(const PutCall& put, const Record& record, uint64_t now_ms,
+                                     uint64_t drift_ms);
+
 }  // namespace gyre

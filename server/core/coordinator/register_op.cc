@@ -1,7 +1,6 @@
 // Calls in linearizable keyspaces: from the call to the proposer's command, and from its end to the reply.
 #include "server/core/coordinator/register_op.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "server/core/coordinator/acks.h"
@@ -142,19 +141,19 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
   absl::StatusOr<RegisterCommand> command = CommandOf(call, {keyspace, env.limits, env.proposer.NowMs(turn)});
   if (!command.ok()) return env.replies.Fail(turn, origin, command.status());
 
-  // The first replica that is up coordinates, so two proposers compete only while nodes disagree on who is
-  // up. The replicas in the keyspace's home region come first.
+  // The first replica that responds coordinates, so two proposers compete only while nodes disagree on which
+  // one that is. The replicas in the keyspace's home region come first.
   const Token token = keyspace.partition.TokenOf(call.key);
   const ReplicaSet replicas = ReplicaSet::Of(*turn.view(), keyspace, token);
   const int majority = Majority(replicas.size());
-  const auto first = std::ranges::find_if(replicas.ids(), [&](NodeId node) { return turn.Up(node); });
-  if (first == replicas.ids().end()) {
+  const NodeId first = env.silent_peers.FirstResponsive(turn, replicas);
+  if (!first) {
     return env.replies.Fail(
         turn, origin,
         WithAcks(absl::UnavailableError(DescribeMissing(turn, replicas, majority)), {0, majority}));
   }
-  if (*first != turn.self && !origin.forwarded_by)
-    return ForwardOp::Begin(turn, env, origin, *first, std::move(call), deadline);
+  if (first != turn.self && !origin.forwarded_by)
+    return ForwardOp::Begin(turn, env, origin, first, std::move(call), deadline);
 
   std::string row_key = MakeRowKey(keyspace.id, token.value, call.key);
   Request request = {std::move(call.keyspace), std::move(call.key), std::move(row_key), majority};

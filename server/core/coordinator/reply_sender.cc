@@ -4,6 +4,8 @@
 #include <cassert>
 #include <utility>
 
+#include "server/core/coordinator/call_errors.h"
+
 namespace gyre {
 namespace {
 
@@ -15,9 +17,22 @@ void LogSlowCall(const Turn& turn, const Origin& origin, absl::StatusCode code, 
   turn.out.slow.push_back(std::move(slow));
 }
 
+// After a failover, an error describes only the second attempt of a write. A register's refusal is final for
+// all attempts, unless it merely rejects the stamp.
+bool LeavesFirstAttemptOpen(const Origin& origin, const CallResult& result) {
+  if (!origin.failed_over || origin.operation == Operation::kGet) return false;
+  if (result.status.ok() || absl::IsUnknown(result.status)) return false;
+  return !result.refusal || absl::IsUnavailable(result.status);
+}
+
 }  // namespace
 
 void ReplySender::Send(const Turn& turn, const Origin& origin, CallResult&& result, const CallOp* op) const {
+  if (LeavesFirstAttemptOpen(origin, result)) {
+    result = {.status =
+                  OutcomeUnknown("the key's first replica did not answer, and a second attempt failed (" +
+                                 std::string(result.status.message()) + ")")};
+  }
   result.layout_epoch = turn.view() ? turn.view()->layout.epoch : 0;
   if (limits_.slow.value > 0 && origin.arrived.value > 0 &&
       turn.now.steady - origin.arrived >= limits_.slow) {

@@ -38,8 +38,8 @@ void WriteOp::Begin(const Turn& turn, OpEnv& env, Origin origin, WriteCall&& cal
   if (absl::Status status = CheckQuorumsAreUp(turn, route); !status.ok()) return refuse(status);
 
   const bool may_forward = !origin.forwarded_by;
-  const NodeId coordinator =
-      ChooseCoordinator(turn, request, region, route.replicas, env.clock_is_off && may_forward);
+  const NodeId coordinator = ChooseCoordinator(turn, request, region, route.replicas,
+                                               env.clock_is_off && may_forward, env.silent_peers);
   if (coordinator != turn.self) {
     if (!may_forward) return refuse(NodesDisagree());
     return ForwardOp::Begin(turn, env, origin, coordinator, std::get<WriteCall>(std::move(request.call)),
@@ -88,7 +88,7 @@ void WriteOp::Run(const Turn& turn) {
   AddVersion(turn, base);
 }
 
-void WriteOp::AddVersion(const Turn& turn, WriteBase& base) {
+void WriteOp::AddVersion(const Turn& turn, WriteBase& base, uint64_t retry_floor) {
   // If the pre-read or the client knows a write of this node that the row has lost, the node continues under
   // a new incarnation. Otherwise the new dot would supersede that write unseen.
   Replica& replica = env().replica;
@@ -98,16 +98,18 @@ void WriteOp::AddVersion(const Turn& turn, WriteBase& base) {
     request_.context =
         ContextOfRetry(*request_.put(), base.record, env().clock.Ms(turn.now), env().limits.drift_ms);
 
-  // The timestamp must exceed every one that the write has seen, and every member's stable cut.
+  // The timestamp must exceed every one that the write has seen, every member's stable cut, and any that an
+  // earlier attempt may have.
   const CausalContext* const context = request_.context_or_null();
-  const uint64_t floor =
-      std::max({base.record.seen.Max(), context ? context->Max() : 0, replica.holdings().mint_floor()});
+  const uint64_t floor = std::max(
+      {base.record.seen.Max(), context ? context->Max() : 0, replica.holdings().mint_floor(), retry_floor});
   if (absl::Status status = CheckCanAddVersion(env(), request_, base.record, floor); !status.ok())
     return Refuse(turn, status);
   if (!replica.cuts().known) return AwaitClock();  // A new member has yet to learn the stable cut.
   const std::optional<Dot> dot = replica.clock().Mint(turn.time_ms, floor, env().limits.drift_ms);
   replica.PersistClock(turn, dot ? 0 : floor);
   if (!dot) return AwaitClock();  // Timestamps are reserved on disk first, so that no crash can repeat one.
+  if (!request_.AllowsTimestamp(dot->counter)) return RefuseLateAttempt(turn, *dot);
 
   const size_t siblings_before = base.record.versions.size();
   Apply(turn, *dot, base.record);
@@ -249,7 +251,12 @@ void WriteOp::ResolveRetry(const Turn& turn, WriteBase& base) {
       *request_.put(), request_.keyspace->conflict, found_.recall, env().clock.Ms(turn.now), base.record);
   if (!action.ok()) return Refuse(turn, action.status());
   if (*action == RetryAction::kKeepRecord) return Replicate(turn, base, base.bytes, ContextOf(base.record));
-  AddVersion(turn, base);
+  const std::optional<uint64_t> floor =
+      FloorOfRetry(*request_.put(), base.record, turn.time_ms, env().limits.drift_ms);
+  // Where siblings are kept, the record remembers the write id, which also stops the earlier attempt.
+  if (!floor && request_.keyspace->conflict == ConflictRule::kLastWriteWins)
+    return Refuse(turn, FloorTooHigh(w()));
+  AddVersion(turn, base, floor.value_or(0));
 }
 
 // Adds a value from a backup, with a timestamp below that of any live write (replica/restored.h). If the key
@@ -349,6 +356,15 @@ void WriteOp::Reroute(const Turn& turn) {
 void WriteOp::Refuse(const Turn& turn, const absl::Status& status) {
   assert(!was_sent());
   Fail(turn, status);
+}
+
+// The client may have retried this write elsewhere, and written the key again. If it is still waiting, it
+// learns which limit its next attempt needs.
+void WriteOp::RefuseLateAttempt(const Turn& turn, const Dot& dot) {
+  assert(!was_sent());
+  Reply(turn,
+        {.status = AttemptTooLate(w()), .refusal = KeyRefusal{.stamp_ms = MillisOfCounter(dot.counter)}});
+  End();
 }
 
 // The new operation has another id, so late events for this one are ignored.

@@ -64,7 +64,7 @@ class WriteOp final : public CallOp {
   };
 
   // The common case, in order.
-  void AddVersion(const Turn& turn, WriteBase& base);
+  void AddVersion(const Turn& turn, WriteBase& base, uint64_t retry_floor = 0);
   void Apply(const Turn& turn, const Dot& dot, Record& record);
   void ReplicateChanged(const Turn& turn, const WriteBase& base, size_t siblings_before,
                         const CausalContext& reply_context);
@@ -83,7 +83,8 @@ class WriteOp final : public CallOp {
   void Reroute(const Turn& turn);
   void TimeOut(const Turn& turn);
 
-  // REQUIRES for these three: !was_sent().
+  // REQUIRES for these four: !was_sent().
+  void RefuseLateAttempt(const Turn& turn, const Dot& dot);
   void Refuse(const Turn& turn, const absl::Status& status);
   void Restart(const Turn& turn);
   void RestartLater(const Turn& turn);

@@ -34,6 +34,11 @@ struct WriteRequest {
   const std::string& key() const {
     return std::visit([](const auto& each) -> const std::string& { return each.key; }, call);
   }
+  // Whether a dot's counter is within the call's timestamp_limit_ms.
+  bool AllowsTimestamp(uint64_t counter) const {
+    const uint64_t limit_ms = std::visit([](const auto& each) { return each.timestamp_limit_ms; }, call);
+    return limit_ms == 0 || MillisOfCounter(counter) <= limit_ms;
+  }
   const CausalContext* context_or_null() const { return context ? &*context : nullptr; }
 
   std::shared_ptr<const View> view;  // Keeps `keyspace` alive.

@@ -40,7 +40,7 @@ absl::Status CheckQuorumsAreUp(const Turn& turn, const WriteRoute& route) {
 }
 
 NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::string_view region,
-                         const ReplicaSet& replicas, bool avoid_own_clock) {
+                         const ReplicaSet& replicas, bool avoid_own_clock, SilentPeers& silent) {
   // During a rebalance, only the replicas that serve reads are sure to have the row.
   std::optional<ReplicaSet> readers;
   if (turn.layouts.moving())
@@ -52,10 +52,11 @@ NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::str
     const bool outside_quorum = !replicas.Counts(slot);
     const bool is_fallback = static_cast<bool>(replicas.hint_for(slot));
     const bool still_fetching = readers && readers->SlotOf(node) < 0;
+    const bool is_silent = node != turn.self && silent.IsSilent(turn, node);
     const bool clock_is_off = avoid_own_clock && node == turn.self;
     const bool needs_forwarding = node != turn.self;
     const bool in_other_region = turn.IsFar(node);
-    return std::tuple(outside_quorum, is_fallback, still_fetching, clock_is_off, needs_forwarding,
+    return std::tuple(outside_quorum, is_fallback, still_fetching, is_silent, clock_is_off, needs_forwarding,
                       in_other_region);
   };
   int best = -1;

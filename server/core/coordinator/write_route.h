@@ -1,9 +1,10 @@
-// Where a write goes: its replicas, its quorum, and the node that coordinates it. Pure functions.
+// Where a write goes: its replicas, its quorum, and the node that coordinates it.
 #pragma once
 
 #include <absl/status/status.h>
 #include <string_view>
 
+#include "server/core/coordinator/silent_peers.h"
 #include "server/core/coordinator/write_request.h"
 #include "server/core/layout/replica_set.h"
 
@@ -27,6 +28,6 @@ absl::Status CheckQuorumsAreUp(const Turn& turn, const WriteRoute& route);
 // primary of the quorum group is up. With `avoid_own_clock`, this node yields to any other that is as
 // suitable. REQUIRES: CheckQuorumsAreUp has passed.
 NodeId ChooseCoordinator(const Turn& turn, const WriteRequest& request, std::string_view region,
-                         const ReplicaSet& replicas, bool avoid_own_clock);
+                         const ReplicaSet& replicas, bool avoid_own_clock, SilentPeers& silent);
 
 }  // namespace gyre

@@ -47,6 +47,8 @@ struct PutCall {
   SumBounds bounds = {};      // of an add
   uint64_t not_after_ms = 0;  // for linearizable keyspaces
   uint64_t begun_ms = 0;      // of a retry; kv.proto says what it allows
+  uint64_t timestamp_limit_ms = 0;
+  uint64_t timestamp_floor_ms = 0;
 };
 struct DeleteCall {
   std::string keyspace;
@@ -61,6 +63,8 @@ struct DeleteCall {
   uint64_t stamp_ms = 0;
   bool tell_value_found = false;
   uint64_t not_after_ms = 0;
+  // For other keyspaces.
+  uint64_t timestamp_limit_ms = 0;
 };
 struct GetCall {
   static constexpr size_t kContextsMax = 64;
@@ -182,7 +186,7 @@ struct ChangesResult {
       sources;  // mostly null; apart, so that the results of other calls stay small
 };
 
-// That a linearizable key itself has refused a write, as in proto/kv.proto.
+// Details of a refused write; see Refusal in proto/kv.proto.
 struct KeyRefusal {
   uint64_t version = 0;
   uint64_t stamp_ms = 0;

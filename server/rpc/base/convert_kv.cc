@@ -189,7 +189,9 @@ absl::StatusOr<Call> ToCall(v1::PutRequest&& request) {
                   .tell_value_found = request.tell_value_found(),
                   .else_expires_ms = request.else_expires_at_ms(),
                   .not_after_ms = request.not_after_ms(),
-                  .begun_ms = request.begun_ms()};
+                  .begun_ms = request.begun_ms(),
+                  .timestamp_limit_ms = request.timestamp_limit_ms(),
+                  .timestamp_floor_ms = request.timestamp_floor_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.if_absent() || request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -231,7 +233,8 @@ absl::StatusOr<Call> ToCall(v1::DeleteRequest&& request) {
                      .w = *w,
                      .strict = request.strict(),
                      .tell_value_found = request.tell_value_found(),
-                     .not_after_ms = request.not_after_ms()};
+                     .not_after_ms = request.not_after_ms(),
+                     .timestamp_limit_ms = request.timestamp_limit_ms()};
   if (absl::Status status = ToAttempt(request, call); !status.ok()) return status;
   if (request.has_if_version()) call.if_version = request.if_version();
   if (request.has_context()) call.context = std::move(*request.mutable_context());
@@ -335,6 +338,8 @@ void FromCall(PutCall&& call, v1::PutRequest& request) {
   request.set_tell_value_found(call.tell_value_found);
   request.set_else_expires_at_ms(call.else_expires_ms);
   request.set_not_after_ms(call.not_after_ms);
+  request.set_timestamp_limit_ms(call.timestamp_limit_ms);
+  request.set_timestamp_floor_ms(call.timestamp_floor_ms);
   request.set_begun_ms(call.begun_ms);
   request.set_beyond_partition_limit(call.beyond_partition_limit);
 }
@@ -349,6 +354,7 @@ void FromCall(DeleteCall&& call, v1::DeleteRequest& request) {
   if (call.if_version) request.set_if_version(*call.if_version);
   request.set_tell_value_found(call.tell_value_found);
   request.set_not_after_ms(call.not_after_ms);
+  request.set_timestamp_limit_ms(call.timestamp_limit_ms);
 }
 
 void FromCall(PutCall&& call, v1::AddRequest& request) {

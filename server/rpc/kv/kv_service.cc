@@ -162,6 +162,14 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
   v1::TopologyRequest asked;
   if (absl::Status status = Parse(*request, asked); !status.ok()) return Finished(context, status);
   v1::TopologyReply wire;
+  if (asked.ping()) {
+    // A node is of no use to a client if only gRPC's threads respond.
+    constexpr absl::Duration kStalledTurn = absl::Milliseconds(100);
+    if (backend_.lanes.turn_age() > kStalledTurn)
+      return Finished(context, absl::UnavailableError("this node's event loop is stalled; ask another node"));
+    *reply = Serialize(wire);
+    return Finished(context, absl::OkStatus());
+  }
   v1::Topology& topology = *wire.mutable_topology();
   FillTopology(backend_.outlook(), topology,
                asked.brief() ? TopologyDetail::kWithoutCounts : TopologyDetail::kAll);

@@ -76,6 +76,16 @@ TEST_F(LaneInboxTest, ManyOrLargeInputsAreLeftToItsThread) {
   EXPECT_TRUE(turns_.empty());
 }
 
+TEST_F(LaneInboxTest, ATurnAgesOnlyWhileItRuns) {
+  EXPECT_EQ(inbox_.turn_age(), absl::ZeroDuration());
+  in_turn_ = [this] { EXPECT_GT(inbox_.turn_age(), absl::ZeroDuration()); };
+  EXPECT_TRUE(Bring(1));
+  EXPECT_EQ(inbox_.turn_age(), absl::ZeroDuration());
+  inbox_.Push(Drain{});
+  ExpectWokenWith(1);
+  EXPECT_GT(inbox_.turn_age(), absl::ZeroDuration());
+}
+
 TEST_F(LaneInboxTest, TurnsNeverOverlap) {
   in_turn_ = [this] {
     EXPECT_FALSE(inbox_.Borrow(1, 0).held());

@@ -1,0 +1,86 @@
+// Pings, round-trip times and the verdict that a node is silent.
+#include "server/core/coordinator/silent_peers.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace gyre {
+namespace {
+
+constexpr Micros kForwardPatienceMin = Millis(10);
+constexpr Micros kForwardPatienceMax = Millis(50);
+constexpr Micros kPingAgainAfter = Seconds(1);
+
+OpId PingSentAt(Micros time) { return OfKind(OpKind::kCall, static_cast<OpId>(time.value)); }
+
+}  // namespace
+
+Micros SilentPeers::Patience(Micros timeout) {
+  return std::clamp(Micros{timeout.value / 16}, kForwardPatienceMin, kForwardPatienceMax);
+}
+
+Micros SilentPeers::RoundTrip(const Turn& turn, NodeId node, const Peer& peer) {
+  constexpr Micros kAssumedBetweenRegions = Millis(150);
+  if (turn.now.steady < peer.round_trip_valid_until) return peer.round_trip;
+  return turn.IsFar(node) ? kAssumedBetweenRegions : Micros{};
+}
+
+void SilentPeers::NoteLateReply(const Turn& turn, NodeId node, Micros patience, size_t bytes) {
+  constexpr uint64_t kSlowBytesPerSecond = 1'000'000;
+  Peer& peer = peers_[node];
+  const Micros now = turn.now.steady;
+  if (peer.unanswered_since) {
+    const Micros round_trip = RoundTrip(turn, node, peer);
+    const Micros allowance = round_trip + round_trip + TimeAtRate(bytes, kSlowBytesPerSecond);
+    // The allowance is rounded to whole checks, so that a tiny one does not cost a further check.
+    peer.silent |= now - *peer.unanswered_since >= std::max(patience, allowance + Micros{patience.value / 2});
+  } else if (now - peer.heard_at >= patience) {
+    Ping(turn, node, peer);
+  }
+}
+
+void SilentPeers::Ping(const Turn& turn, NodeId node, Peer& peer) {
+  peer.pinged_at = turn.now.steady;
+  peer.unanswered_since = peer.unanswered_since.value_or(peer.pinged_at);
+  turn.Send(node, PingSentAt(peer.pinged_at), peer::CompareSums{});
+}
+
+void SilentPeers::NoteReply(const Turn& turn, NodeId node) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return;
+  found->second.heard_at = turn.now.steady;
+  found->second.unanswered_since.reset();
+  found->second.silent = false;
+}
+
+// A slow answer may show the length of a pause rather than the distance, so it is measured a second time.
+void SilentPeers::NotePingAnswered(const Turn& turn, NodeId node, OpId op) {
+  NoteReply(turn, node);
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || op != PingSentAt(found->second.pinged_at)) return;
+  Peer& peer = found->second;
+  const Micros took = turn.now.steady - peer.pinged_at;
+  peer.remeasuring = !peer.remeasuring && took > RoundTrip(turn, node, peer) + kForwardPatienceMin;
+  if (peer.remeasuring) return Ping(turn, node, peer);
+  peer.round_trip = std::min(took, kPingAgainAfter);
+  peer.round_trip_valid_until = turn.now.steady + Seconds(10);
+}
+
+bool SilentPeers::IsSilent(const Turn& turn, NodeId node) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.silent) return false;
+  if (turn.now.steady - found->second.pinged_at >= kPingAgainAfter) Ping(turn, node, found->second);
+  return true;
+}
+
+NodeId SilentPeers::FirstResponsive(const Turn& turn, const ReplicaSet& replicas) {
+  NodeId first_up;
+  for (const NodeId node : replicas.ids()) {
+    if (!turn.Up(node)) continue;
+    if (!IsSilent(turn, node)) return node;
+    if (!first_up) first_up = node;
+  }
+  return first_up;
+}
+
+}  // namespace gyre

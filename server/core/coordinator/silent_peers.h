@@ -1,0 +1,55 @@
+// Finds out quickly that a node to which calls are forwarded has stopped responding.
+//
+// The failure detector takes seconds, and a late reply alone proves nothing, because the call may be waiting
+// for a disk or a distant replica. So a node whose reply is late gets a ping, which its event loop answers at
+// once. If it does not, it is *silent*, and other replicas coordinate its keys until it answers again. A
+// wrong verdict costs competing Paxos rounds, but never correctness.
+//
+// A ping is an empty comparison of Merkle hashes, which every release answers. Not thread-safe.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+#include <optional>
+
+#include "server/core/layout/replica_set.h"
+#include "server/core/message/turn.h"
+
+namespace gyre {
+
+class SilentPeers {
+ public:
+  // Whether a CompareSums with this id, or its reply, is a ping.
+  static bool IsPing(OpId op) { return KindOf(op) == OpKind::kCall; }
+
+  // How long a call with `timeout` waits before the ping, and again for the ping's answer.
+  static Micros Patience(Micros timeout);
+  // To be called each time that a forwarded call has waited for `patience`. The ping also gets the time of
+  // two round trips, and that for the transfer of the call's `bytes`.
+  void NoteLateReply(const Turn& turn, NodeId node, Micros patience, size_t bytes);
+
+  void NoteReply(const Turn& turn, NodeId node);
+  void NotePingAnswered(const Turn& turn, NodeId node, OpId op);
+  void Forget(NodeId node) { peers_.erase(node); }
+
+  // Pings a silent node again from time to time, because messages can be lost.
+  bool IsSilent(const Turn& turn, NodeId node);
+  // The first replica that is up and not silent, or else the first that is up, or else zero.
+  NodeId FirstResponsive(const Turn& turn, const ReplicaSet& replicas);
+
+ private:
+  struct Peer {
+    Micros heard_at;
+    std::optional<Micros> unanswered_since;  // The first ping after `heard_at`.
+    bool silent = false;
+    Micros pinged_at;
+    Micros round_trip;
+    Micros round_trip_valid_until;  // It may have been measured during an overload.
+    bool remeasuring = false;
+  };
+  static Micros RoundTrip(const Turn& turn, NodeId node, const Peer& peer);
+  static void Ping(const Turn& turn, NodeId node, Peer& peer);
+
+  absl::flat_hash_map<NodeId, Peer> peers_;  // Linked nodes that have been late at least once.
+};
+
+}  // namespace gyre

@@ -1,0 +1,127 @@
+// Calls on a linearizable key while its first replica is silent, and the failure detector still shows it up.
+#include <gtest/gtest.h>
+
+#include "tests/sim/hangs/hang_scene.h"
+
+namespace gyre::sim {
+namespace {
+
+struct CounterScene : HangScene {
+  explicit CounterScene(uint64_t seed) : HangScene(seed, ConflictRule::kLinearizable) {}
+
+  PutCall NewAdd() {
+    return {.keyspace = kKeyspace,
+            .key = kKey,
+            .write_id = {random.Next(), random.Next()},
+            .delta = 1,
+            .stamp_ms = NowMs()};
+  }
+  absl::Status Within(Micros patience, Call call, size_t node, Micros timeout = Millis(300)) {
+    const std::optional<CallResult> result = Try(node, std::move(call), patience, timeout);
+    return result ? result->status : absl::DeadlineExceededError("no reply");
+  }
+  std::string Count() {
+    const CallResult read = cluster.Ask(AnyOther(), GetCall{.keyspace = kKeyspace, .key = kKey});
+    return read.status.ok() ? std::get<GetResult>(read.result).values.at(0).value : read.status.ToString();
+  }
+  void CountOtherProposers() {
+    cluster.on_frame = [this](size_t from, size_t, const std::vector<Message>& batch) {
+      for (const Message& each : batch)
+        other_proposals += from != first && std::holds_alternative<peer::Propose>(each.body) ? 1 : 0;
+      return true;
+    };
+  }
+
+  int other_proposals = 0;
+};
+
+// A pause can begin at any stage of an add, and the paused node carries on with that add later.
+TEST(SilentReplica, AnotherCoordinatesAndEachAddCountsOnce) {
+  for (uint64_t seed = 1; seed <= 100; ++seed) {
+    SCOPED_TRACE(seed);
+    CounterScene scene(seed);
+    for (int pause = 0; pause < 4; ++pause) {
+      const Micros end = scene.world.now() + scene.random.Between(Millis(20), Seconds(2));
+      scene.world.In(scene.random.Between({0}, Millis(8)),
+                     [&scene, end] { scene.cluster.node(scene.first).PauseUntil(end); });
+      for (int add = 0; add < 5; ++add) {
+        ASSERT_EQ(scene.Within(Millis(100), scene.NewAdd(), scene.AnyOther()), absl::OkStatus());
+        ASSERT_EQ(scene.Within(Millis(100), GetCall{.keyspace = "shop", .key = "cart"}, scene.AnyOther()),
+                  absl::OkStatus());
+      }
+      scene.cluster.Run(Seconds(3));
+    }
+    scene.CountOtherProposers();
+    EXPECT_EQ(scene.Count(), "20");
+    EXPECT_EQ(scene.other_proposals, 0) << "the first replica coordinates again";
+  }
+}
+
+TEST(SilentReplica, SlowDisksAreNoSilence) {
+  CounterScene scene(2);
+  for (size_t i = 0; i < scene.cluster.size(); ++i) scene.cluster.node(i).SetCommitMax(Millis(300));
+  scene.CountOtherProposers();
+  for (int add = 0; add < 50; ++add)
+    ASSERT_EQ(scene.Within(Seconds(5), scene.NewAdd(), scene.AnyOther(), Seconds(5)), absl::OkStatus());
+  EXPECT_EQ(scene.other_proposals, 0);
+}
+
+TEST(SilentReplica, AWriteWithoutAStampIsNotRepeatedButTheNextAvoidsTheNode) {
+  CounterScene scene(2);
+  scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(2));
+  const size_t node = scene.AnyOther();
+  const PutCall add = {.keyspace = "shop", .key = "cart", .delta = 1};
+  EXPECT_EQ(scene.Within(Seconds(1), add, node).code(), absl::StatusCode::kUnknown);
+  EXPECT_EQ(scene.Within(Millis(20), add, node), absl::OkStatus());
+}
+
+TEST(SilentReplica, IfTheSecondAttemptFailsTheOutcomeIsUnknown) {
+  CounterScene scene(2);
+  const size_t node = scene.AnyOther();
+  // The first replica decides the add with the third node, while `node` hears from nobody.
+  scene.cluster.loses = [node](size_t, size_t to, const Message&) { return to == node; };
+  EXPECT_EQ(scene.Within(Seconds(1), scene.NewAdd(), node).code(), absl::StatusCode::kUnknown);
+  scene.cluster.loses = nullptr;
+  EXPECT_EQ(scene.Count(), "1");
+}
+
+TEST(SilentReplica, OrdinaryWritesAreForwardedToAnotherReplica) {
+  HangScene scene(1, ConflictRule::kSiblings);
+  scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(5));
+  const auto failures = [&] {
+    int failed = 0;
+    for (size_t node = 0; node < scene.cluster.size(); ++node) {
+      if (node == scene.first) continue;
+      const auto result =
+          scene.Try(node, PutCall{.keyspace = "shop", .key = "cart"}, Seconds(1), Millis(300));
+      failed += result && result->status.ok() ? 0 : 1;
+    }
+    return failed;
+  };
+  EXPECT_EQ(failures(), 2) << "one at each node that is no replica";
+  EXPECT_EQ(failures(), 0);
+}
+
+TEST(SilentReplica, APutWithALimitIsReturnedForItsRetry) {
+  HangScene scene(1, ConflictRule::kLastWriteWins);
+  scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(5));
+  int retries = 0;
+  for (size_t node = 0; node < scene.cluster.size(); ++node) {
+    if (node == scene.first) continue;
+    PutCall put = {
+        .keyspace = "shop", .key = "cart", .write_id = {1, node}, .timestamp_limit_ms = scene.NowMs() + 100};
+    const CallResult silence = {.status = absl::DeadlineExceededError("no reply")};
+    const absl::Status status = scene.Try(node, put, Millis(130), Millis(300)).value_or(silence).status;
+    if (status.ok()) continue;
+    EXPECT_EQ(status.code(), absl::StatusCode::kUnknown);
+    EXPECT_GT(scene.NowMs(), put.timestamp_limit_ms);
+    put.retry = true;
+    put.timestamp_floor_ms = std::exchange(put.timestamp_limit_ms, 0);
+    EXPECT_EQ(scene.Try(node, put, Millis(50), Millis(170)).value_or(silence).status, absl::OkStatus());
+    ++retries;
+  }
+  EXPECT_EQ(retries, 2);
+}
+
+}  // namespace
+}  // namespace gyre::sim
