@@ -53,7 +53,21 @@ Watcher::Calls Watcher::Advance(TimePoint now) {
   return calls;
 }
 
+// One hung node must not delay the listing. Its first answer will open a gap, as after any failed poll.
+void Watcher::SkipStraggler(TimePoint now, Calls& calls) {
+  constexpr milliseconds kStragglerWait{500};
+  if (phase_ != Phase::kNoting || replicas_ < 3) return;
+  const auto is_unheard = [](const auto& each) { return !each.second.noted || each.second.failures > 0; };
+  if (std::ranges::count_if(sources_, is_unheard) != 1) return;
+  auto& [node, source] = *std::ranges::find_if(sources_, is_unheard);
+  if (source.noted || !source.asked || !HasCome(source.due + kStragglerWait, now, calls)) return;
+  CancelQuestions([straggler = node](uint64_t each) { return each == straggler; });
+  source.asked = false;
+  NotHeard(now, node, absl::DeadlineExceededError("a replica did not answer in time"));
+}
+
 void Watcher::AdvancePhase(TimePoint now, Calls& calls) {
+  SkipStraggler(now, calls);
   const auto is_noted = [](const auto& each) { return each.second.noted || each.second.given_up; };
   if (phase_ == Phase::kNoting && std::ranges::all_of(sources_, is_noted)) {
     phase_ = std::exchange(skips_scan_, false) ? Phase::kFollowing : Phase::kScanning;

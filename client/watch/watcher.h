@@ -100,6 +100,7 @@ class Watcher {
   };
 
   bool ReadsLists() const { return phase_ >= Phase::kStalled; }
+  void SkipStraggler(TimePoint now, Calls& calls);
   void AdvancePhase(TimePoint now, Calls& calls);
   TimePoint JudgeFreshness(TimePoint now);
   TimePoint UnreadSince() const;

@@ -476,5 +476,13 @@ TEST(ToldKeysTest, TheDeleteOfAForgottenKeyIsNews) {
   EXPECT_TRUE(told.IsNews("0", {}));
 }
 
+TEST_F(WatcherTest, OneHungReplicaDoesNotHoldUpAListing) {
+  c.slow = true;
+  ++sources.version;
+  ++sources.placement;
+  EXPECT_EQ(Run(400ms), "reset");
+  EXPECT_EQ(Run(200ms), "cart=1 listed");
+}
+
 }  // namespace
 }  // namespace gyre
