@@ -21,7 +21,7 @@ gyre_protocol(kv      proto/kv.proto)
 gyre_protocol(proto   proto/admin.proto     NEEDS gyre_kv)
 gyre_folder(tls       proto/support/tls     NEEDS absl::status absl::statusor OpenSSL::Crypto)
 gyre_folder(input     proto/support/input   NEEDS absl::status absl::statusor)
-gyre_folder(client    client                WITH base transport transport/cluster watch calls lock collections admin testing
+gyre_folder(client    client                WITH base transport transport/cluster transport/failover watch calls lock collections admin testing
                                             NEEDS gyre_proto gyre_tls gyre_input gyre_ring absl::flat_hash_set absl::synchronization)
 set_target_properties(gyre_client PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
 include(deploy/cmake/sdk.cmake)

@@ -69,8 +69,8 @@ class EndpointProbes {
 
 }  // namespace
 
-// Endpoints are tried in order. The next one is asked after a failure, or after a quarter of the timeout. The
-// earlier ones may then still answer, so neither a hung nor a distant node makes a short call fail.
+// Endpoints are tried in order. The next one is asked after a failure, or after a quarter of the time left.
+// The earlier ones may then still answer, so neither a hung nor a distant node makes a short call fail.
 absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
   if (absl::Status status = MayBlock(); !status.ok()) return status;
   const auto deadline = std::chrono::system_clock::now() + timeout_;
@@ -95,7 +95,7 @@ absl::StatusOr<std::unique_ptr<AdminClient::Stubs>> AdminClient::Reach() {
       probes.Start(endpoints[next], *credentials, std::min(deadline, now + kReachMax));
     const bool more = next + 1 < endpoints.size();
     EndpointProbes::Probe* const probe =
-        probes.Next(more ? now + timeout_ / 4 : EndpointProbes::WallTime::max());
+        probes.Next(more ? now + (deadline - now) / 4 : EndpointProbes::WallTime::max());
     if (probe == nullptr) continue;
     if (probe->status.ok()) {
       return std::make_unique<Stubs>(Stubs{probe->channel, v1::Kv::NewStub(probe->channel),

@@ -10,6 +10,7 @@
 
 #include "client/base/callbacks.h"
 #include "client/transport/found.h"
+#include "gyre/client.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -68,12 +69,26 @@ void Call::Start() { AttemptElsewhere(); }
 
 // Asked after an attempt, for the first one brings the topology.
 bool Call::IsExactWrite() const {
-  bool exact = false;
-  IfWrite(request_, [&](const auto& write) {
-    exact = write.if_version || write.not_after_ms != 0 || connection_->IsLinearizable(write.keyspace);
-  });
-  const auto* const put = std::get_if<PutRequest>(&request_);
-  return exact || (put != nullptr && (put->if_absent || put->delta));
+  bool exact = IsConditionalWrite(request_);
+  IfWrite(request_, [&](const auto& write) { exact = exact || connection_->IsLinearizable(write.keyspace); });
+  return exact;
+}
+
+// A node that loses the link to a write's coordinator answers UNKNOWN, and has no acknowledgements to report.
+bool Call::WasLostByForwarder(const AttemptResult& result) {
+  const RetrySafety safety = history().safety;
+  return absl::IsUnknown(result.status) && !AcknowledgementsOf(result.status) && first_attempt_ &&
+         !plan_.may_have_effect() && safety != RetrySafety::kUnsafe && safety != RetrySafety::kUnprotected;
+}
+
+// The attempt has missed its timestamp limit, and changed nothing. Its node responds, so it gets the next
+// one.
+void Call::Resend(const absl::Status& status, uint64_t needed_ms) {
+  history().NoteRefused(needed_ms);
+  // To programs, Reason::kTooLate means that their own not_after_ms has passed.
+  plan_.After(Fate::kAnswered, WithAcknowledgements(absl::UnavailableError(status.message()),
+                                                    AcknowledgementsOf(status).value_or(Acknowledgements{})));
+  history().refusals == 1 ? Attempt(peer_) : Later(NextStep::kSameNode);
 }
 
 void Call::Done(AttemptResult result) {
@@ -92,9 +107,14 @@ void Call::Done(AttemptResult result) {
       AttachValueFound(*found, result.status);
     return End(std::move(result.status));
   }
+  if (result.refusal && ReasonOf(result.status) == Reason::kTooLate)
+    return Resend(result.status, result.refusal->stamp_ms);
   if (result.refusal && stamp_is_given_) return End(WrongFirstSentAt(result.refusal->stamp_ms));
   if (result.refusal) connection_->CorrectStamp(result.refusal->stamp_ms);
   if (result.refusal || IsExactWrite()) plan_.Exact();
+  if (history().safety == RetrySafety::kSafe) plan_.Repeatable();
+  if (WasLostByForwarder(result)) result.fate = Fate::kLost;
+  if (result.fate == Fate::kLost) history().NoteLost();
   const NextStep next = plan_.After(result.fate, result.status);
   if (next == NextStep::kFinish) return End(plan_.Final());
   if (next == NextStep::kSameNode) return Later(next);
@@ -140,7 +160,8 @@ void Call::AttemptElsewhere() {
 }
 
 void Call::Later(NextStep next) {
-  const TimePoint time = std::min(deadline_, connection_->Now() + plan_.Delay(connection_->Random()));
+  const TimePoint after_backoff = connection_->Now() + plan_.Delay(connection_->Random());
+  const TimePoint time = std::min(deadline_, std::max(after_backoff, history().retry_at()));
   connection_->RunAt(time, [self = shared_from_this(), next](Wake wake) {
     if (wake == Wake::kStopped) {
       self->plan_.After(Fate::kNotSent, absl::CancelledError("the client was destroyed"));

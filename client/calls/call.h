@@ -10,7 +10,7 @@
 
 #include "client/calls/retry.h"
 #include "client/calls/tracker.h"
-#include "gyre/connection.h"
+#include "client/transport/failover/attempt_history.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -20,7 +20,7 @@ inline constexpr char kAskedPayload[] = "gyre/asked";
 inline constexpr char kVersionPayload[] = "gyre/version";  // decimal
 
 // Threads: attempts follow one another, so no two threads are ever inside one Call.
-class Call : public Exchange, public std::enable_shared_from_this<Call> {
+class Call : public ExchangeWithHistory, public std::enable_shared_from_this<Call> {
  public:
   struct Settings {
     CallKind kind = CallKind::kRead;
@@ -54,6 +54,8 @@ class Call : public Exchange, public std::enable_shared_from_this<Call> {
   static constexpr size_t kAskedMax = 8;
 
   bool IsExactWrite() const;
+  bool WasLostByForwarder(const AttemptResult& result);
+  void Resend(const absl::Status& status, uint64_t needed_ms);
   void Attempt(PeerId peer);
   void AttemptElsewhere();
   void Later(NextStep next);

@@ -4,14 +4,14 @@
 #include <algorithm>
 #include <string>
 
+#include "client/transport/failover/failover_policy.h"
+
 namespace gyre {
 inline namespace sdk_v1 {
 namespace {
 
 constexpr int64_t kDelayFirstMs = 20;
 constexpr int64_t kDelayMaxMs = 1000;
-constexpr std::chrono::milliseconds kAttemptMin{1000};
-constexpr int kAttemptsPerTimeout = 3;
 
 }  // namespace
 
@@ -21,8 +21,8 @@ NextStep RetryPlan::After(Fate fate, const absl::Status& status) {
     unavailable_ = status;
   if (fate == Fate::kAnswered) answered_ = true;
   if (fate == Fate::kNotSent && status.code() == absl::StatusCode::kDeadlineExceeded) silent_ = true;
-  hurry_ = fate == Fate::kNotSent;
-  if (!hurry_) {
+  hurry_ = fate == Fate::kNotSent || (fate == Fate::kLost && absl::IsDeadlineExceeded(status));
+  if (fate != Fate::kNotSent) {
     round_unreached_ = false;
     ++waits_;
   }
@@ -99,8 +99,7 @@ std::chrono::milliseconds RetryPlan::Delay(uint64_t random) const {
 }
 
 std::chrono::milliseconds RetryPlan::AttemptTimeout(CallKind kind, std::chrono::milliseconds timeout) {
-  if (kind == CallKind::kDelete) return timeout;
-  return std::min(timeout, std::max(kAttemptMin, timeout / kAttemptsPerTimeout));
+  return kind == CallKind::kDelete ? timeout : AttemptTimeoutOf(timeout);
 }
 
 }  // namespace sdk_v1

@@ -29,6 +29,10 @@ class RetryPlan {
   explicit RetryPlan(CallKind kind) : kind_(kind) {}
   // The write has turned out to be one of that kind.
   void Exact() { kind_ = CallKind::kExact; }
+  // A delete has turned out to be as safe to repeat as a put.
+  void Repeatable() {
+    if (kind_ == CallKind::kDelete) kind_ = CallKind::kPut;
+  }
 
   // Takes the result of an attempt (but not its reply).
   NextStep After(Fate fate, const absl::Status& status);
@@ -46,7 +50,7 @@ class RetryPlan {
   bool may_have_effect() const { return may_have_effect_; }
   // How long to wait before the next attempt: 20 ms, doubling to a second, of which the lower half is sure
   // and the upper half follows `random`. Nothing before another node is tried because the last could not be
-  // reached.
+  // reached, or was silent.
   std::chrono::milliseconds Delay(uint64_t random) const;
 
   // How long to wait for one node's answer before another is asked.

@@ -169,7 +169,10 @@ void LockHolding::Renew() {
     if (!IsHeld()) return;
     version = version_;
   }
-  client_.AsyncPut(key_, value_, OfWrite(version),
+  // The timeout decides how soon a call leaves a hung node, and a later answer would be of no use anyway.
+  PutOptions renewal = OfWrite(version);
+  renewal.timeout = std::min(kLockCallTimeout, safe_time_);
+  client_.AsyncPut(key_, value_, renewal,
                    [self = shared_from_this(), begun = connection_->Now()](
                        const absl::StatusOr<PutResult>& put) { self->Renewed(begun, put); });
 }

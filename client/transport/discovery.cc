@@ -47,6 +47,8 @@ Discovery::Discovery(const GrpcConnectionOptions& options, std::shared_ptr<Timer
                    .in_flight = std::make_shared<std::atomic<size_t>>(0),
                    .pace = std::make_shared<Pace>(),
                    .congestion = std::make_shared<Congestion>(),
+                   .statistics = std::make_shared<ClientStatistics>(),
+                   .clocks = std::make_shared<NodeClocks>(),
                    .connect_timeout = options.connect_timeout,
                    .credentials = options.credentials},
       topology_age_max_(options.topology_age_max),
@@ -84,6 +86,7 @@ const std::shared_ptr<Peer>& Discovery::PeerAt(PeerId id) {
     Peer::Environment environment = environment_;
     environment.host = weak_from_this();
     peers_.push_back(std::make_shared<Peer>(next, book_[next].address, std::move(environment)));
+    peers_.back()->SetKeyspaces(keyspaces_);
     if (ended_) peers_.back()->Shutdown();  // It has no calls yet, so it calls nothing back.
   }
   return peers_[id];
@@ -214,6 +217,27 @@ void Discovery::ConnectToSeveral() {
   for (const std::shared_ptr<Peer>& peer : peers) peer->Connect();
 }
 
+void Discovery::PingOthers(PeerId silent, const std::function<void()>& answered) {
+  std::vector<std::shared_ptr<Peer>> others;
+  std::unique_lock lock(mutex_);
+  const TimePoint now = Clock::now();
+  const std::optional<PeerId> working = WorkingSession({&silent, 1}, now);
+  if (working) others.push_back(PeerAt(*working));
+  // The working session may have gone silent at the same moment, so one more node is asked.
+  for (const PeerId id : routes_.ForTopology(silent, now)) {
+    if (working && others.size() > 1) break;
+    if (id != silent && id != working && !IsUnwanted(id)) others.push_back(PeerAt(id));
+  }
+  const std::string digest = layout_digest_;
+  lock.unlock();
+  for (const std::shared_ptr<Peer>& other : others) {
+    other->channel().Ping(digest, [other, answered] {
+      other->Connect();
+      answered();
+    });
+  }
+}
+
 void Discovery::Avoid(PeerId peer, TimePoint::duration pause) {
   {
     const std::lock_guard lock(mutex_);
@@ -255,7 +279,7 @@ void Discovery::Vet(PeerId peer, const v1::Topology& topology,
   };
   const auto round = std::make_shared<Round>(Round{topology, std::move(then), witnesses.size()});
   for (const std::shared_ptr<Peer>& witness : witnesses) {
-    witness->AskUnvetted(
+    witness->channel().AskTopology(
         [self = shared_from_this(), round](const grpc::Status& status, const v1::Topology& told) {
           {
             const std::lock_guard lock(self->mutex_);
@@ -280,10 +304,10 @@ absl::Status Discovery::OnTopology(PeerId peer, const v1::Topology& topology) {
   const bool replaced = lineage_.IsStranger(origin);
   if (replaced && !ReplacesCluster(peer)) return Disowned(book_[peer].address);
   if (replaced) {
-    clocks_.Forget();
+    clocks().Forget();
     region_.Forget();
   }
-  clocks_.Learn(topology, Clock::now());
+  clocks().Learn(topology, Clock::now());
   if (origin.cluster == 0) return region_.Admits(origin, book_[peer].address);  // It has joined none yet.
   unopposed_ = 0;
   // The nodes are left out if this client has that layout already.
@@ -309,6 +333,8 @@ std::vector<std::shared_ptr<Peer>> Discovery::Follow(const v1::Topology& topolog
   if (region.empty() || !routes_.Follow(topology, region)) return {};
   lineage_.Follow(topology);
   region_.Follow(topology);
+  keyspaces_ = std::make_shared<KeyspaceKinds>(topology);
+  for (const std::shared_ptr<Peer>& peer : peers_) peer->SetKeyspaces(keyspaces_);
   environment_.congestion->SetMembers(routes_.map().members.size());
   // Across a cut link all near nodes look down. So the first of them that answers has to send its own view.
   layout_digest_ = RegionOrDefault(topology.region()) == region ? topology.layout_digest() : "";
@@ -331,7 +357,8 @@ void Discovery::Probe(PeerId id, std::function<void(const absl::Status&, const v
                               const grpc::Status& status, const v1::Topology& topology) {
     const std::shared_ptr<Discovery> self = weak.lock();
     if (self == nullptr) return done(absl::CancelledError("the client was destroyed"), topology);
-    done(status.ok() ? self->OnTopology(id, topology) : self->PeerOf(id)->WhyNotReached(status), topology);
+    done(status.ok() ? self->OnTopology(id, topology) : self->PeerOf(id)->channel().WhyNotReached(status),
+         topology);
   });
 }
 

@@ -41,7 +41,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   };
   // A node outside `tried` to ask for a watcher's sources.
   Informant ForSources(std::span<const PeerId> tried);
-  NodeClocks& clocks() { return clocks_; }
+  NodeClocks& clocks() const { return *environment_.clocks; }
 
   // Asks the node for its topology, and learns from it. `done` gets OK if the node may get calls.
   void Probe(PeerId id, std::function<void(const absl::Status&, const v1::Topology&)> done);
@@ -58,6 +58,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   void OnStall(PeerId peer, TimePoint::duration silence) override;
   bool HasWorkingSession() override;
   void ConnectToSeveral() override;
+  void PingOthers(PeerId silent, const std::function<void()>& answered) override;
 
  private:
   // REQUIRES, for these seven: mutex_ is held.
@@ -78,7 +79,6 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
 
   const Peer::Environment environment_;
   const std::chrono::milliseconds topology_age_max_;
-  NodeClocks clocks_;
   std::atomic<uint64_t> epoch_{0};  // The epoch of the layout that is followed; 0: none.
 
   // Guards what follows. Every call takes it, and an absl::Mutex is slow in programs that leave its search
@@ -87,6 +87,7 @@ class Discovery final : public PeerHost, public std::enable_shared_from_this<Dis
   AddressBook book_;
   Routes routes_;
   std::vector<std::shared_ptr<Peer>> peers_;  // By PeerId; each is made when first needed.
+  std::shared_ptr<const KeyspaceKinds> keyspaces_ = std::make_shared<KeyspaceKinds>();
   Lineage lineage_;
   OwnRegion region_;
   uint64_t unopposed_ = 0;  // Another cluster, for which Vet has found no node of this one alive. 0: none.

@@ -53,7 +53,8 @@ class GrpcConnection final : public Connection, public std::enable_shared_from_t
     return discovery_->Pick(request, avoid);
   }
   void Send(PeerId peer, std::shared_ptr<Exchange> exchange, SendOptions options) override {
-    discovery_->PeerOf(peer)->Send(exchange, options);
+    discovery_->PeerOf(peer)->Send(std::static_pointer_cast<ExchangeWithHistory>(std::move(exchange)),
+                                   options);
   }
 
   void AskChanges(const ChangesRequest& request, const ChangesDone& done) override {

@@ -22,7 +22,8 @@ struct GrpcConnectionOptions {
   std::string region = {};  // as in Options
 };
 
-// Connects to nothing yet. REQUIRES: Shutdown is called before the last reference goes.
+// Connects to nothing yet. REQUIRES: Shutdown is called before the last reference goes, and every exchange
+// is an ExchangeWithHistory.
 std::shared_ptr<Connection> MakeGrpcConnection(const GrpcConnectionOptions& options);
 
 }  // namespace sdk_v1

@@ -1,6 +1,7 @@
 // What a client has learnt of the nodes' clocks.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 
@@ -17,6 +18,7 @@ class NodeClocks {
 
   void Learn(const v1::Topology& topology, TimePoint now) {
     drift_ = std::max(drift(), Millis(topology.clock_drift_ms()));
+    ahead_ms_ = 0;
     if (topology.now_ms() != 0) epoch_ = now - Millis(topology.now_ms());
   }
   void Forget() {
@@ -33,12 +35,23 @@ class NodeClocks {
     return epoch == TimePoint::max() ? 0 : static_cast<uint64_t>((time - epoch) / Millis(1));
   }
 
+  // The timestamp that a write would probably get now; 0 if that is not known. `needed_ms` is one for which
+  // an attempt was refused, or 0. It shows that some node is ahead, which then counts for all writes until
+  // the next topology. But a timestamp that is further ahead than clocks may be belongs only to its key.
+  uint64_t TimestampAt(TimePoint now, uint64_t needed_ms) {
+    const uint64_t time_ms = NodeTimeAt(now);
+    if (needed_ms > time_ms + ahead_ms_ && needed_ms - time_ms <= static_cast<uint64_t>(drift().count()))
+      ahead_ms_ = needed_ms - time_ms;
+    return time_ms + ahead_ms_;
+  }
+
  private:
   static uint64_t WallMs() {
     return static_cast<uint64_t>(std::chrono::system_clock::now().time_since_epoch() / Millis(1));
   }
 
   std::atomic<uint64_t> stamp_offset_ms_{0};  // Modulo 2^64.
+  std::atomic<uint64_t> ahead_ms_{0};
   std::atomic<Millis> drift_{Millis(0)};
   // 1970 by the clock of the node that answered last. A slow answer makes it later, and so times earlier.
   std::atomic<TimePoint> epoch_{TimePoint::max()};

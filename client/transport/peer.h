@@ -1,5 +1,5 @@
-// One node as the SDK talks to it: a probe, then a session; the queue before it, and the calls it has not
-// answered. Internal to the SDK: includes gRPC.
+// The session with one node. It queues and sends calls, and carries out what the state machines in failover/
+// decide. Internal to the SDK: includes gRPC.
 #pragma once
 
 #include <atomic>
@@ -10,17 +10,16 @@
 #include <string>
 #include <vector>
 
-#include "client/base/credentials.h"
-#include "client/base/running.h"
-#include "client/base/timer.h"
 #include "client/transport/cluster/routing.h"
 #include "client/transport/congestion.h"
 #include "client/transport/cork.h"
-#include "client/transport/outstanding.h"
+#include "client/transport/failover/failover_policy.h"
+#include "client/transport/failover/session_state.h"
+#include "client/transport/keyspace_kinds.h"
+#include "client/transport/node_channel.h"
+#include "client/transport/node_clocks.h"
 #include "client/transport/pace.h"
-#include "client/transport/patience.h"
 #include "client/transport/send_queue.h"
-#include "client/transport/session_state.h"
 #include "client/transport/session_stream.h"
 #include "proto/kv.grpc.pb.h"
 
@@ -49,6 +48,8 @@ class PeerHost {
   virtual bool HasWorkingSession() = 0;
   // Opens sessions with a few of the nodes that calls would try next.
   virtual void ConnectToSeveral() = 0;
+  // Pings a few nodes that could take over the calls of `silent`. Calls `answered` for each that answers.
+  virtual void PingOthers(PeerId silent, const std::function<void()>& answered) = 0;
 };
 
 // Threads: any. Everything it calls back is called without its lock.
@@ -65,6 +66,8 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
     Outstanding::Count in_flight;            // calls of all nodes
     std::shared_ptr<Pace> pace;              // of all nodes
     std::shared_ptr<Congestion> congestion;  // the same
+    std::shared_ptr<ClientStatistics> statistics;
+    std::shared_ptr<NodeClocks> clocks;
     std::chrono::milliseconds connect_timeout;
     Credentials credentials;
   };
@@ -72,6 +75,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
 
   PeerId id() const { return id_; }
   const std::string& address() const { return address_; }
+  NodeChannel& channel() const { return *channel_; }
 
   Load load(TimePoint now) const {
     return {.outstanding = outstanding_.size(),
@@ -79,18 +83,15 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
             .usually = environment_.pace->usual()};
   }
   // As Connection::Send.
-  void Send(const std::shared_ptr<Exchange>& exchange, Connection::SendOptions options);
-  // Asks the node for its topology, within the connect timeout. `known_digest`: as in TopologyRequest.
+  void Send(const std::shared_ptr<ExchangeWithHistory>& exchange, Connection::SendOptions options);
+  // As NodeChannel::AskTopology, followed by PeerHost::Vet.
   void AskTopology(std::function<void(const grpc::Status&, const v1::Topology&)> done,
-                   std::string known_digest = {});
-  // The same, without PeerHost::Vet.
-  void AskUnvetted(std::function<void(const grpc::Status&, const v1::Topology&)> done,
                    std::string known_digest = {});
   // As Connection::AskChanges. It is a unary call: in the session, its long wait would look like a node that
   // hangs.
   void AskChanges(const ChangesRequest& request, std::function<void(absl::StatusOr<ChangesReply>)> done);
-  // As NotReached, for the status of AskTopology.
-  absl::Status WhyNotReached(const grpc::Status& status);
+  // To be called before the first Send, and for each new topology.
+  void SetKeyspaces(std::shared_ptr<const KeyspaceKinds> keyspaces);
   bool HasSession();
   bool IsProbing();
   // Opens a session without a call, unless the node has one or has just failed.
@@ -103,54 +104,49 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void Shutdown();
 
  private:
-  // Makes a unary call that Shutdown or `stop` can end.
-  template <typename WireReply, typename WireRequest, typename Start>
-  void Ask(WireRequest request, std::chrono::milliseconds timeout, const std::stop_token& stop, Start start,
-           std::function<void(const grpc::Status&, const grpc::ClientContext&, WireReply&)> done);
-  absl::Status FailureOfQuestion(const grpc::Status& status, const grpc::ClientContext& context);
-
   void OnReplies(v1::SessionReplies& replies) override;
   void OnWritten() override { Flush(); }
   void OnBroken(uint64_t stream) override;
   void OnEnded(uint64_t stream, const grpc::Status& why) override;
 
-  absl::Status Admit(size_t bytes, TimePoint now) const;  // REQUIRES: mutex_ is held
+  // REQUIRES, for these two: mutex_ is held.
+  absl::Status Admit(size_t bytes, TimePoint now) const;
+  WriteConditions ConditionsOf(const Outstanding::Entry& entry, TimePoint now) const;
+
   void Probe();
-  void RenewChannel();
-  void ResolveAgain();
-  void OnProbed(const grpc::Status& status, const v1::Topology& topology);
-  void Open();
+  void OnProbed(const grpc::Status& status, const v1::Topology& topology, TimePoint asked_at);
+  void Open(TimePoint asked_at);
   void CheckQueuedAt(TimePoint time);
   void CheckQueued(TimePoint scheduled);
   void FlushAt(TimePoint time);
-  void SweepAt(TimePoint time);
-  void Sweep();
-  v1::Kv::Stub& Stub();  // REQUIRES: mutex_ is held
+
+  // Runs `step` on the timer's thread, and passes it `time`.
+  void RunAt(TimePoint time, void (Peer::*step)(TimePoint));
+  // Unlocks, and makes sure that Tick runs when the policy needs it.
+  void UnlockAndPlanTick(std::unique_lock<std::mutex>& lock);
+  void Tick(TimePoint scheduled);
+  void SendPings(PeerHost& host, const FailoverPolicy::Decision& decision);
+  absl::Status NoAnswerInTime() const;
 
   const PeerId id_;
   const std::string address_;
   const Environment environment_;
+  const std::shared_ptr<NodeChannel> channel_;
 
   std::atomic<TimePoint> heard_at_{TimePoint()};  // it answered last, or was asked while it owed nothing
-  std::atomic<bool> question_failed_ = false;
 
   std::mutex mutex_;  // guards what follows
   SessionState session_{environment_.connect_timeout};
-  Credentials credentials_;                      // of stub_
-  std::unique_ptr<v1::Kv::Stub> stub_;           // made when first needed
-  std::shared_ptr<v1::Kv::Stub> replaced_stub_;  // by one with a newer certificate or address
-  std::weak_ptr<grpc::Channel> channel_;         // of stub_
-  TimePoint channel_made_at_;
   std::shared_ptr<SessionStream> stream_;
   uint64_t streams_ = 0;
   uint64_t closed_stream_ = 0;  // the node has answered all that it took from this one
+  std::shared_ptr<const KeyspaceKinds> keyspaces_;
   Outstanding outstanding_;
   SendQueue queue_{outstanding_};
-  Patience patience_;
+  FailoverPolicy policy_{outstanding_, *environment_.statistics};
   TimePoint held_until_{};  // the queue waits for more calls
-  TimePoint sweep_at_ = TimePoint::max();
+  TimePoint tick_at_ = TimePoint::max();
   TimePoint check_queued_at_ = TimePoint::max();
-  std::vector<std::weak_ptr<grpc::ClientContext>> asks_;
 };
 
 }  // namespace sdk_v1

@@ -5,7 +5,7 @@
 #include <deque>
 #include <vector>
 
-#include "client/transport/outstanding.h"
+#include "client/transport/failover/outstanding.h"
 
 namespace gyre {
 inline namespace sdk_v1 {

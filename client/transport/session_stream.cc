@@ -10,6 +10,18 @@
 
 namespace gyre {
 inline namespace sdk_v1 {
+namespace {
+
+// The other kinds of write are linearizable, and need no bounds.
+void SetTimestampBounds(const TimestampBounds& bounds, v1::SessionRequest& request) {
+  if (request.has_delete_()) return request.mutable_delete_()->set_timestamp_limit_ms(bounds.limit_ms);
+  if (!request.has_put() && !request.has_put_keeping()) return;
+  v1::PutRequest& put = request.has_put() ? *request.mutable_put() : *request.mutable_put_keeping();
+  put.set_timestamp_limit_ms(bounds.limit_ms);
+  put.set_timestamp_floor_ms(bounds.floor_ms);
+}
+
+}  // namespace
 
 void SessionStream::Start(v1::Kv::Stub& stub) {
   self_ = shared_from_this();
@@ -43,6 +55,7 @@ void SessionStream::Write(std::span<const Item> items) {
     request.set_timeout_ms(
         static_cast<uint32_t>(std::clamp<int64_t>(timeout_ms, 1, std::numeric_limits<int32_t>::max())));
     ToWire(item.exchange->request(), request);
+    if (item.bounds.limit_ms != 0) SetTimestampBounds(item.bounds, request);
   }
   StartWrite(batch_.get());
 }

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/base/running.h"
-#include "client/transport/outstanding.h"
+#include "client/transport/failover/outstanding.h"
 #include "proto/arena_message.h"
 #include "proto/kv.grpc.pb.h"
 
@@ -36,6 +36,7 @@ class SessionStream final : private grpc::ClientBidiReactor<v1::SessionBatch, v1
     Outstanding::Id id = 0;
     std::shared_ptr<Exchange> exchange;
     std::chrono::milliseconds time_allowed{0};
+    TimestampBounds bounds = {};
   };
 
   // `number` is not 0 and names this stream to its owner.

@@ -66,7 +66,9 @@ class FakeKv final : private v1::Kv::Service {
   }
 
  private:
-  grpc::Status Topology(grpc::ServerContext*, const v1::TopologyRequest*, v1::TopologyReply* reply) override {
+  grpc::Status Topology(grpc::ServerContext*, const v1::TopologyRequest* request,
+                        v1::TopologyReply* reply) override {
+    if (request->ping()) return grpc::Status::OK;
     const std::lock_guard lock(mutex_);
     *reply->mutable_topology() = topology_;
     ++topologies_;

@@ -86,12 +86,19 @@ TEST_F(HungNode, TheTimeoutOfAReadLeavesTheOtherCallsOfTheStreamAlone) {
   EXPECT_EQ(slow.sessions(), 1);
 }
 
-TEST_F(HungNode, TheTimeoutOfAWriteCancelsTheStream) {
-  FakeKv silent([](const v1::SessionBatch&, v1::SessionReplies&) { return true; });
-  Client client = Connect({silent.address()});
+TEST_F(HungNode, SoDoesTheTimeoutOfAWrite) {
+  v1::SessionBatch held;
+  FakeKv slow([&](const v1::SessionBatch& batch, v1::SessionReplies& replies) {
+    held.MergeFrom(batch);
+    if (batch.requests(0).has_get()) AnswerAll(held, replies, "value");
+    return true;
+  });
+  Client client = Connect({slow.address()});
   auto deleted = client.StartDelete("cart", {.timeout = 1min});
-  EXPECT_EQ(client.Put("cart", "milk", {.timeout = 2s}).status().code(), absl::StatusCode::kDeadlineExceeded);
-  EXPECT_EQ(deleted.get().status().code(), absl::StatusCode::kUnknown);
+  EXPECT_EQ(client.Put("cart", "milk", {.timeout = 1s}).status().code(), absl::StatusCode::kDeadlineExceeded);
+  EXPECT_EQ(client.Get("price", {.timeout = 1min}).status(), absl::OkStatus());
+  EXPECT_EQ(deleted.get().status(), absl::OkStatus());
+  EXPECT_EQ(slow.sessions(), 1);
 }
 
 }  // namespace

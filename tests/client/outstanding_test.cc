@@ -1,5 +1,5 @@
 // Calls are found by id, once; ids of calls that ended find nothing.
-#include "client/transport/outstanding.h"
+#include "client/transport/failover/outstanding.h"
 
 #include <gtest/gtest.h>
 

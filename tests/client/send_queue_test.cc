@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "client/transport/patience.h"
+#include "client/transport/failover/patience.h"
 
 namespace gyre {
 namespace {

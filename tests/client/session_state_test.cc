@@ -1,5 +1,5 @@
 // The state machine of a session, on a fake clock.
-#include "client/transport/session_state.h"
+#include "client/transport/failover/session_state.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // A table of slots with a free list; an id is a slot and how often the slot was used.
-#include "client/transport/outstanding.h"
+#include "client/transport/failover/outstanding.h"
 
 #include <algorithm>
 #include <cassert>
@@ -45,6 +45,14 @@ TimePoint Outstanding::NextDeadline() const {
     if (slot.entry.exchange != nullptr) next = std::min(next, slot.entry.options.deadline);
   }
   return next;
+}
+
+size_t Outstanding::LargestSent() const {
+  size_t largest = 0;
+  for (const Slot& slot : slots_) {
+    if (slot.entry.stream != 0) largest = std::max(largest, slot.entry.bytes);
+  }
+  return largest;
 }
 
 void Outstanding::NoteSent(Entry& entry, uint64_t stream, TimePoint now) {

@@ -13,8 +13,8 @@ inline namespace sdk_v1 {
 // Calls are written to a stream only after the node has answered a *probe*, which asks for its topology. A
 // call that is still queued has certainly had no effect, so it can go to another node, whatever its kind.
 //
-// If a read times out and the node has answered nothing since it was sent, the stream is *suspended*. The
-// calls that are already on it keep waiting until their own deadlines, and new calls wait for another probe.
+// If the node is hung, or has answered nothing during a call's whole timeout, the stream is *suspended*. The
+// calls that are already on it keep their own timeouts, and new calls wait for another probe.
 //
 // Invariants: there is at most one probe and one stream. It does no I/O and reads no clock; Peer acts on its
 // results. Not thread-safe.
@@ -45,6 +45,9 @@ class SessionState {
   void StreamStarted();
   void StreamAnswered() { unanswered_since_.reset(); }
   void StreamBroken();
+  void Suspend() {
+    if (stream_ == Stream::kOpen) stream_ = Stream::kSuspended;
+  }
   // A call has timed out, and the stream has been silent since it was sent. `keep_stream` asks to suspend the
   // stream for the sake of its other calls. Returns whether the caller must cancel it instead.
   bool CallUnanswered(TimePoint now, bool keep_stream);

@@ -7,7 +7,7 @@
 #include <memory>
 #include <vector>
 
-#include "gyre/connection.h"
+#include "client/transport/failover/attempt_history.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -29,7 +29,9 @@ class Outstanding {
     TimePoint last;                   // when the whole call ends
     uint64_t stream = 0;              // that it was written to; 0: not sent yet
     TimePoint sent_at;
-    size_t bytes = 0;  // of its request, about
+    size_t bytes = 0;                       // of its request, about
+    AttemptHistory* history = nullptr;      // that of `exchange`
+    TimePoint early_at = TimePoint::max();  // from when it may leave a hung node
   };
 
   Id Add(Entry entry);
@@ -55,6 +57,8 @@ class Outstanding {
   }
   // The earliest deadline, or TimePoint::max().
   TimePoint NextDeadline() const;
+  // The size in bytes of the largest request that was written.
+  size_t LargestSent() const;
 
  private:
   struct Slot {

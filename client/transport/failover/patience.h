@@ -2,9 +2,8 @@
 #pragma once
 
 #include <algorithm>
-#include <variant>
 
-#include "client/transport/outstanding.h"
+#include "client/transport/failover/outstanding.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
@@ -32,10 +31,7 @@ class Patience {
 
  private:
   static size_t Kind(const Outstanding::Entry& entry) {
-    const Request& request = entry.exchange->request();
-    const bool write =
-        std::holds_alternative<PutRequest>(request) || std::holds_alternative<DeleteRequest>(request);
-    return write ? 1 : 0;
+    return IsWriteRequest(entry.exchange->request()) ? 1 : 0;
   }
 
   TimePoint answered_[2];  // of reads and writes, when the latest that was answered had been sent

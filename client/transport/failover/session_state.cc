@@ -1,5 +1,5 @@
 // The transitions of a session.
-#include "client/transport/session_state.h"
+#include "client/transport/failover/session_state.h"
 
 #include <algorithm>
 #include <cassert>

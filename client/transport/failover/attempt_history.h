@@ -1,0 +1,63 @@
+// What one call remembers of its attempts, so that the next one is safe.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "client/transport/failover/retry_safety.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+
+// An attempt that the client has abandoned may still be applied, long after its retry and the caller's next
+// write. So every attempt of a write carries a *timestamp limit*, and its coordinator refuses it rather than
+// give it a higher timestamp. A retry gets a timestamp above the limits of the attempts before it.
+//
+// Times in milliseconds are the cluster's. It belongs to the transport while an attempt is outstanding, and
+// otherwise to the call.
+struct AttemptHistory {
+  // Of the last attempt that was sent.
+  RetrySafety safety = RetrySafety::kUnsafe;
+  uint64_t limit_ms = 0;
+  TimePoint limit_at;  // When the cluster's time reaches `limit_ms`.
+
+  // The highest limit of the attempts whose outcome is unknown.
+  uint64_t floor_ms = 0;
+  TimePoint floor_at;
+
+  // Attempts that were refused for their limit, and the timestamp that the last would have needed.
+  int refusals = 0;
+  uint64_t needed_ms = 0;
+
+  bool failed_over_early = false;
+
+  void NoteLost() {
+    floor_ms = std::max(floor_ms, limit_ms);
+    floor_at = std::max(floor_at, limit_at);
+  }
+  void NoteRefused(uint64_t timestamp_ms) {
+    ++refusals;
+    needed_ms = timestamp_ms;
+  }
+  // The earliest time for the next attempt. An earlier retry would need a timestamp in the future.
+  TimePoint retry_at() const { return safety == RetrySafety::kAfterLimit ? floor_at : TimePoint(); }
+};
+
+// timestamp_floor_ms and timestamp_limit_ms of kv.proto.
+struct TimestampBounds {
+  uint64_t floor_ms = 0;
+  uint64_t limit_ms = 0;
+  bool operator==(const TimestampBounds&) const = default;
+};
+
+// The exchanges that the gRPC connection takes. Other connections leave the history as it is.
+class ExchangeWithHistory : public Exchange {
+ public:
+  AttemptHistory& history() { return history_; }
+
+ private:
+  AttemptHistory history_;
+};
+
+}  // namespace sdk_v1
+}  // namespace gyre

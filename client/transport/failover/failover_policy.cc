@@ -1,0 +1,162 @@
+// The timeouts of attempts, and the timestamp limits of writes.
+#include "client/transport/failover/failover_policy.h"
+
+#include <algorithm>
+
+namespace gyre {
+inline namespace sdk_v1 {
+namespace {
+
+using std::chrono::milliseconds;
+
+// At 1 MB/s, which is a slow link.
+TimePoint::duration TransferTimeOf(size_t bytes) { return std::chrono::microseconds(bytes); }
+
+}  // namespace
+
+milliseconds AttemptTimeoutOf(milliseconds timeout) {
+  return std::min(timeout, std::max(milliseconds(1000), timeout / 3));
+}
+
+// The detector waits twice this long, so however slow the answers are, the retry gets over half of the time.
+FailoverPolicy::Duration FailoverPolicy::PingPatience(const Outstanding::Entry& call, TimePoint now) const {
+  constexpr Duration kLeast = milliseconds(10);
+  constexpr Duration kMostIfFast = milliseconds(125);
+  const Duration latency =
+      (IsWriteRequest(call.exchange->request()) ? statistics_.write_latency : statistics_.read_latency)
+          .value();
+  const Duration time_left = call.last - now;
+  return std::max({kLeast, std::min(time_left / 16, kMostIfFast), std::min(time_left / 6, latency)});
+}
+
+// How long the coordinator has to give this attempt its timestamp.
+FailoverPolicy::Duration FailoverPolicy::TimestampWindow(const Outstanding::Entry& call,
+                                                         TimePoint now) const {
+  // If its node crashes, a last-write-wins put must wait this long before its retry.
+  constexpr Duration kLastWriteWinsWindow = milliseconds(250);
+  // A write with a context does harm only once tombstones have been collected, so clock skew need not refuse
+  // it.
+  constexpr Duration kClockMargin = std::chrono::seconds(4);
+  constexpr int kDoublingsMax = 8;
+  const Duration left = std::max(call.last - now, Duration{});
+  const RetrySafety safety = call.history->safety;
+  if (safety == RetrySafety::kSafe) return left + kClockMargin;
+  if (safety != RetrySafety::kMayLeaveSibling && safety != RetrySafety::kAfterLimit) return left;
+  const Duration least =
+      safety == RetrySafety::kAfterLimit ? std::min(left / 3, kLastWriteWinsWindow) : left / 3;
+  Duration window = std::max({least, std::min(left / 2, TransferTimeOf(calls_.sent_bytes())),
+                              2 * statistics_.write_latency.value()});
+  for (int i = 0; i < std::min(call.history->refusals, kDoublingsMax) && window < left; ++i) window *= 2;
+  return std::min(window, left);
+}
+
+void FailoverPolicy::SetTimeouts(Outstanding::Entry& call, TimePoint now) const {
+  const AttemptHistory& history = *call.history;
+  TimePoint& deadline = call.options.deadline;
+  switch (history.safety) {
+    case RetrySafety::kSafe:
+      call.early_at = now + TransferTimeOf(call.bytes);
+      // The caller gives a delete its whole timeout, because it does not know the keyspace.
+      if (std::holds_alternative<DeleteRequest>(call.exchange->request())) {
+        call.patience = AttemptTimeoutOf(call.options.time_allowed);
+        deadline = std::min(deadline, now + call.patience);
+      }
+      break;
+    case RetrySafety::kMayLeaveSibling:
+    case RetrySafety::kAfterLimit:
+      call.early_at = std::max(history.limit_at, call.added_at + Duration(call.options.time_allowed) / 3);
+      deadline = std::max(deadline, history.limit_at);
+      break;
+    case RetrySafety::kUnprotected:
+    case RetrySafety::kUnsafe:
+      deadline = call.last;
+      break;
+  }
+  if (history.failed_over_early) call.early_at = TimePoint::max();
+}
+
+TimestampBounds FailoverPolicy::Send(Outstanding::Entry& call, uint64_t stream,
+                                     const WriteConditions& conditions, TimePoint now) {
+  const bool was_idle = calls_.sent_bytes() == 0;
+  if (was_idle) detector_.Restart(now);
+  last_patience_ = PingPatience(call, now);
+  least_patience_ = was_idle ? last_patience_ : std::min(least_patience_, last_patience_);
+  calls_.NoteSent(call, stream, now);
+
+  AttemptHistory& history = *call.history;
+  history.safety = RetrySafetyOf(call.exchange->request(), conditions);
+  TimestampBounds bounds;
+  if (conditions.cluster_ms != 0 && conditions.keyspace != KeyspaceKind::kLinearizable) {
+    const Duration window = TimestampWindow(call, now);
+    if (now >= history.floor_at) bounds.floor_ms = history.floor_ms;
+    bounds.limit_ms = std::max({conditions.cluster_ms, history.needed_ms, bounds.floor_ms}) +
+                      static_cast<uint64_t>(window / milliseconds(1));
+    history.limit_ms = bounds.limit_ms;
+    history.limit_at = now + window;
+  }
+  SetTimeouts(call, now);
+  Queued(call.options.deadline);
+  return bounds;
+}
+
+void FailoverPolicy::Answered(const Outstanding::Entry& call, TimePoint now) {
+  patience_.NoteAnswered(call);
+  ++batch_.answers;
+  const bool is_write = IsWriteRequest(call.exchange->request());
+  // If a read is slow at its second node too, its answer is probably large, and had delayed the ping.
+  if (!is_write && call.history->failed_over_early) statistics_.read_latency.RaiseTo(now - call.sent_at);
+  Duration& slowest = is_write ? batch_.slowest_write : batch_.slowest_read;
+  slowest = std::max(slowest, now - call.sent_at);
+}
+
+void FailoverPolicy::BatchAnswered(TimePoint now) {
+  if (batch_.slowest_read > Duration{}) statistics_.read_latency.Add(batch_.slowest_read);
+  if (batch_.slowest_write > Duration{}) statistics_.write_latency.Add(batch_.slowest_write);
+  statistics_.budget.Earn(batch_.answers);
+  batch_ = {};
+  least_patience_ = last_patience_;
+  detector_.Restart(now);
+}
+
+// Before any call has been answered, the probe is the only measure of the distance. It includes a handshake.
+void FailoverPolicy::ProbeAnswered(TimePoint now, Duration took) {
+  statistics_.read_latency.Seed(took / 2);
+  statistics_.write_latency.Seed(took / 2);
+  detector_.Restart(now);
+}
+
+bool FailoverPolicy::FailsOverEarly(Outstanding::Entry& call, TimePoint now) {
+  if (now < call.early_at) return false;
+  call.early_at = TimePoint::max();  // Without a budget, it waits for the attempt's timeout.
+  call.history->failed_over_early = statistics_.budget.Spend();
+  return call.history->failed_over_early;
+}
+
+FailoverPolicy::Decision FailoverPolicy::Tick(TimePoint now, TimePoint heard_at) {
+  Decision decision;
+  if (calls_.sent_bytes() > 0) decision.action = detector_.Advance(now, least_patience_);
+  decision.episode = detector_.episode();
+  if (decision.action == HangDetector::Action::kPingNode)
+    detector_.AllowForTransfer(std::min(TransferTimeOf(calls_.LargestSent()), 2 * least_patience_));
+  if (now < expire_at_ && decision.action != HangDetector::Action::kFailOver) return decision;
+
+  decision.timed_out = calls_.TakeIf([&](Outstanding::Entry& call) {
+    return call.options.deadline <= now && !patience_.Grant(call, heard_at, now);
+  });
+  expire_at_ = calls_.NextDeadline();
+  if (!detector_.is_hung()) return decision;
+  decision.failed_over = calls_.TakeIf([&](Outstanding::Entry& call) {
+    if (FailsOverEarly(call, now)) return true;
+    expire_at_ = std::min(expire_at_, call.early_at);
+    return false;
+  });
+  return decision;
+}
+
+TimePoint FailoverPolicy::next_tick() const {
+  if (calls_.sent_bytes() == 0) return expire_at_;
+  return std::min(expire_at_, detector_.due(least_patience_));
+}
+
+}  // namespace sdk_v1
+}  // namespace gyre

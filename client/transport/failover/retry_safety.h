@@ -1,0 +1,40 @@
+// Which calls may be repeated after an attempt whose outcome is unknown. Pure functions.
+#pragma once
+
+#include <cstdint>
+#include <variant>
+
+#include "gyre/connection.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+
+enum class KeyspaceKind : uint8_t { kUnknown, kSiblings, kLastWriteWins, kLinearizable };
+
+// What the client knows when it sends a write.
+struct WriteConditions {
+  KeyspaceKind keyspace = KeyspaceKind::kUnknown;
+  bool limits_enforced = false;  // No member is known to ignore timestamp limits (attempt_history.h).
+  uint64_t cluster_ms = 0;       // The cluster's time, in milliseconds since 1970; 0 if it is not known.
+};
+
+enum class RetrySafety : uint8_t {
+  kSafe,             // A read, a linearizable write, or a write with a context where siblings are kept.
+  kMayLeaveSibling,  // A put without a context where siblings are kept.
+  kAfterLimit,       // A last-write-wins put. It may be repeated once its timestamp limit has passed.
+  kUnprotected,      // The same if limits are not enforced. It is repeated only if its connection breaks.
+  kUnsafe,           // Any other delete, whose retry could remove a later value.
+};
+
+inline bool IsWriteRequest(const Request& request) {
+  return std::holds_alternative<PutRequest>(request) || std::holds_alternative<DeleteRequest>(request);
+}
+
+// Whether only a linearizable keyspace accepts this request.
+bool IsConditionalWrite(const Request& request);
+
+// A keyspace of unknown kind is treated as last-write-wins, which is the most restrictive.
+RetrySafety RetrySafetyOf(const Request& request, const WriteConditions& conditions);
+
+}  // namespace sdk_v1
+}  // namespace gyre

@@ -1,0 +1,27 @@
+// How each keyspace resolves conflicts, by the topology that the client follows.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "client/transport/failover/retry_safety.h"
+#include "proto/kv.pb.h"
+
+namespace gyre {
+inline namespace sdk_v1 {
+
+// Immutable, so any thread may use it.
+class KeyspaceKinds {
+ public:
+  KeyspaceKinds() = default;
+  explicit KeyspaceKinds(const v1::Topology& topology);
+  // Leaves `cluster_ms` unset.
+  WriteConditions Of(const std::string& keyspace) const;
+
+ private:
+  std::map<std::string, KeyspaceKind> kinds_;
+  bool limits_enforced_ = false;
+};
+
+}  // namespace sdk_v1
+}  // namespace gyre
