@@ -21,6 +21,8 @@ const credentials = grpc.credentials.createSsl(...[ca, key, certificate].map((f)
 
 const ATTEMPTS = 8;
 const ATTEMPT_MS = 3000;
+const LIMIT_MS = 1000;  // how long a write may take to get its timestamp; raise it for a slow link
+const TOPOLOGY_MAX_AGE_MS = 10000;
 const {UNAVAILABLE, UNKNOWN, DEADLINE_EXCEEDED, CANCELLED, INTERNAL} = grpc.status;
 // gRPC reports a reset stream as one of the last two.
 const RETRYABLE = [UNAVAILABLE, UNKNOWN, DEADLINE_EXCEEDED, CANCELLED, INTERNAL];
@@ -68,28 +70,58 @@ async function read(service, method, request) {
   }
 }
 
+const topologies = new WeakMap();  // by stub: the last topology, and when it arrived
+
+// A recent topology, and the cluster's time in milliseconds. Our own wall clock may be wrong.
+async function topologyAndTime(kv, refresh) {
+  let [topology, arrived] = topologies.get(kv) ?? [];
+  if (refresh || !topology || performance.now() - arrived > TOPOLOGY_MAX_AGE_MS) {
+    topology = (await read(kv, 'Topology', {brief: true})).topology;
+    arrived = performance.now();
+    topologies.set(kv, [topology, arrived]);
+  }
+  return [topology, Number(topology.now_ms) + Math.floor(performance.now() - arrived)];
+}
+
 // After an unknown outcome, sends the write again only if prepareRetry(request, topology) returns true.
 async function write(kv, method, fields, prepareRetry) {
-  const request = {...fields, write_id: randomBytes(16), stamp_ms: Date.now()};
+  const request = {...fields, write_id: randomBytes(16)};
+  let neededMs = 0;  // the next attempt's timestamp will be at least this
   let failure;
   for (let attempt = 0; attempt < ATTEMPTS; ++attempt) {
     await backOff(attempt);
+    let topology, nowMs;
     try {
-      if (request.retry && !prepareRetry(request, (await kv.call('Topology', {brief: true})).topology)) break;
+      [topology, nowMs] = await topologyAndTime(kv, attempt > 0);
+    } catch (error) {
+      failure = error;
+      break;
+    }
+    if (request.retry && !prepareRetry(request, topology)) break;
+    request.stamp_ms ??= nowMs;
+    // If this attempt is delayed, its limit keeps it from undoing a later write.
+    request.timestamp_limit_ms = Math.max(nowMs, neededMs) + LIMIT_MS;
+    const limitPasses = performance.now() + LIMIT_MS;
+    try {
       return await kv.call(method, request);
     } catch (error) {
       failure = error;
     }
     const trailers = failure.metadata?.getMap() ?? {};
-    if ('gyre-refusal-bin' in trailers) {  // only in linearizable keyspaces
+    if ('gyre-refusal-bin' in trailers) {
       if (failure.code === UNKNOWN) throw new OutcomeUnknown(failure);
       if (failure.code !== UNAVAILABLE) throw failure;  // no attempt had an effect
-      // Our clock is wrong, so use the cluster's.
-      if (!request.retry) request.stamp_ms = Number(Refusal.decode(trailers['gyre-refusal-bin']).stampMs);
+      const stampMs = Number(Refusal.decode(trailers['gyre-refusal-bin']).stampMs);
+      if (trailers['gyre-reason'] === 'REASON_TOO_LATE') neededMs = stampMs;  // this attempt had no effect
+      else if (!request.retry) request.stamp_ms = stampMs;  // a linearizable keyspace rejected our stamp
     } else if (!RETRYABLE.includes(failure.code)) {
       break;
     } else if (failure.code !== UNAVAILABLE || !('gyre-acknowledgements-bin' in trailers)) {
-      request.retry = true;  // this attempt may have had an effect
+      // This attempt may still have an effect, so whatever follows must get a higher timestamp.
+      request.retry = true;
+      neededMs = request.timestamp_limit_ms;
+      if (method === 'Put') request.timestamp_floor_ms = neededMs;
+      await timers.setTimeout(Math.max(0, limitPasses - performance.now()));
     }
   }
   throw request.retry ? new OutcomeUnknown(failure) : failure;
@@ -156,8 +188,10 @@ async function main() {
   told.siblings = values(siblings);
   await put(kv, {key: name, value: Buffer.from('bread,eggs'), context: siblings.context});
   told.resolved = values(await get(kv, {key: name}));
-  const replies = await session(kv, [1, 2].map((id) => ({
-    id, timeout_ms: 5000, put: {key: Buffer.from(`node-js/${id}`), value: Buffer.from([id, 0, 255])}})));
+  const [, nowMs] = await topologyAndTime(kv, false);
+  const replies = await session(kv, [1, 2].map((id) => ({id, timeout_ms: 5000, put: {
+    key: Buffer.from(`node-js/${id}`), value: Buffer.from([id, 0, 255]), timestamp_limit_ms: nowMs + 5000,
+  }})));
   told.session = replies.map((reply) => [reply.id, reply.code]).sort();
   told.bytes = (await get(kv, {key: Buffer.from('node-js/1')})).values[0].value.toString('hex');
   told.scanned = await scan(kv, 'node-js/');

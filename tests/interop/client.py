@@ -11,6 +11,7 @@ import pathlib
 import random
 import sys
 import time
+import weakref
 
 import grpc
 from grpc import StatusCode
@@ -18,6 +19,8 @@ from proto import admin_pb2, admin_pb2_grpc, kv_pb2, kv_pb2_grpc
 
 ATTEMPTS = 8
 ATTEMPT_SECONDS = 3
+LIMIT_MS = 1000  # how long a write may take to get its timestamp; raise it for a slow link
+TOPOLOGY_MAX_AGE_SECONDS = 10
 RETRYABLE = (StatusCode.UNAVAILABLE, StatusCode.UNKNOWN, StatusCode.DEADLINE_EXCEEDED,
              StatusCode.CANCELLED, StatusCode.INTERNAL)  # gRPC reports a reset stream as one of these two
 
@@ -65,32 +68,60 @@ def read(method, request):
                 raise
 
 
+topologies = weakref.WeakKeyDictionary()  # by stub: the last topology, and when it arrived
+
+
+def topology_and_time(kv, refresh):
+    """A recent topology, and the cluster's time in milliseconds. Our own wall clock may be wrong."""
+    topology, arrived = topologies.get(kv, (None, 0))
+    if refresh or topology is None or time.monotonic() - arrived > TOPOLOGY_MAX_AGE_SECONDS:
+        topology = read(kv.Topology, kv_pb2.TopologyRequest(brief=True)).topology
+        arrived = time.monotonic()
+        topologies[kv] = topology, arrived
+    return topology, topology.now_ms + int((time.monotonic() - arrived) * 1000)
+
+
 def write(kv, method, request, prepare_retry):
     """After an unknown outcome, sends the write again only if prepare_retry(topology) returns true."""
     request.write_id = os.urandom(16)
-    request.stamp_ms = int(time.time() * 1000)
+    needed_ms = 0  # the next attempt's timestamp will be at least this
     for attempt in range(ATTEMPTS):
         back_off(attempt)
         try:
-            if request.retry:
-                reply = kv.Topology(kv_pb2.TopologyRequest(brief=True), timeout=ATTEMPT_SECONDS)
-                if not prepare_retry(reply.topology):
-                    break
+            topology, now_ms = topology_and_time(kv, refresh=attempt > 0)
+        except grpc.RpcError as error:
+            failure = error
+            break
+        if request.retry and not prepare_retry(topology):
+            break
+        request.stamp_ms = request.stamp_ms or now_ms
+        # If this attempt is delayed, its limit keeps it from undoing a later write.
+        request.timestamp_limit_ms = max(now_ms, needed_ms) + LIMIT_MS
+        limit_passes = time.monotonic() + LIMIT_MS / 1000
+        try:
             return method(request, timeout=ATTEMPT_SECONDS)
         except grpc.RpcError as error:
             failure = error
         code, trailers = failure.code(), dict(failure.trailing_metadata() or ())
-        if "gyre-refusal-bin" in trailers:  # only in linearizable keyspaces
+        if "gyre-refusal-bin" in trailers:
             if code == StatusCode.UNKNOWN:
                 raise OutcomeUnknown() from failure
             if code != StatusCode.UNAVAILABLE:
                 raise failure  # no attempt had an effect
-            if not request.retry:  # our clock is wrong, so use the cluster's
-                request.stamp_ms = kv_pb2.Refusal.FromString(trailers["gyre-refusal-bin"]).stamp_ms
+            stamp_ms = kv_pb2.Refusal.FromString(trailers["gyre-refusal-bin"]).stamp_ms
+            if trailers.get("gyre-reason") == "REASON_TOO_LATE":  # this attempt had no effect
+                needed_ms = stamp_ms
+            elif not request.retry:  # a linearizable keyspace rejected our stamp
+                request.stamp_ms = stamp_ms
         elif code not in RETRYABLE:
             break
         elif code != StatusCode.UNAVAILABLE or "gyre-acknowledgements-bin" not in trailers:
-            request.retry = True  # this attempt may have had an effect
+            # This attempt may still have an effect, so whatever follows must get a higher timestamp.
+            request.retry = True
+            needed_ms = request.timestamp_limit_ms
+            if isinstance(request, kv_pb2.PutRequest):
+                request.timestamp_floor_ms = needed_ms
+            time.sleep(max(0, limit_passes - time.monotonic()))
     if request.retry:
         raise OutcomeUnknown() from failure
     raise failure
