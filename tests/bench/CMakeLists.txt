@@ -14,13 +14,23 @@ function(bench_proto target name)
     VERBATIM)
   set_source_files_properties(${made} PROPERTIES COMPILE_OPTIONS -w)
   target_sources(${target} PRIVATE ${made})
-  target_include_directories(${target} SYSTEM PRIVATE ${out})
-  target_link_libraries(${target} PRIVATE gRPC::grpc++ protobuf::libprotobuf ${GYRE_ALLOCATOR})
+  target_include_directories(${target} SYSTEM PUBLIC ${out})
+  target_link_libraries(${target} PUBLIC gRPC::grpc++ protobuf::libprotobuf ${GYRE_ALLOCATOR})
 endfunction()
 
+add_library(etcd_proto STATIC)
+bench_proto(etcd_proto etcd)
+
 add_executable(unary_load programs/unary_load.cc)
-bench_proto(unary_load etcd)
-target_link_libraries(unary_load PRIVATE gyre_proto)
+target_link_libraries(unary_load PRIVATE etcd_proto gyre_proto)
+
+# Only tests/bench/availability builds these. tests/lint notices if they no longer compile.
+foreach(program availability_load availability_locks availability_etcd)
+  add_executable(${program} EXCLUDE_FROM_ALL programs/${program}.cc)
+  target_link_libraries(${program} PRIVATE gyre_client)
+endforeach()
+target_link_libraries(availability_etcd PRIVATE etcd_proto)
+add_library(slow_syncs MODULE EXCLUDE_FROM_ALL programs/slow_syncs.cc)
 
 add_library(slow_reads MODULE programs/slow_reads.cc)
 
@@ -60,4 +70,4 @@ add_executable(scale_sim programs/scale_sim.cc)
 target_link_libraries(scale_sim PRIVATE gyre_sim_world gyre_rpc ${GYRE_ALLOCATOR})
 gyre_build_fast(scale_sim)
 
-gyre_use_rpc_pch(unary_load ceiling lanes placement bench_many_keys blocking_load)
+gyre_use_rpc_pch(etcd_proto availability_etcd unary_load ceiling lanes placement bench_many_keys blocking_load)

@@ -1,0 +1,105 @@
+// Runs an OpenLoop against one keyspace, with the public SDK and its default options.
+//
+// Usage: availability_load KEYSPACE RATE KEYS TIMEOUT_MS CSV ENDPOINT...
+// It writes every key, prints the node that coordinated its last put, and waits for an empty line of input.
+// Then it runs until its input is closed. CSV may be empty.
+#include <atomic>
+#include <cstdlib>
+#include <iostream>
+#include <memory>
+#include <mutex>
+
+#include "gyre/client.h"
+#include "tests/bench/programs/open_loop.h"
+
+namespace {
+
+using gyre::bench::OpenLoop;
+constexpr std::chrono::seconds kSetupTimeout(20);
+
+struct AttemptCounter : gyre::Observer {
+  void OnCall(const gyre::CallEvent& call) override {
+    attempts += call.attempts;
+    if (print_node) std::cout << call.node << '\n' << std::flush;
+  }
+  std::atomic<uint64_t> attempts = 0;
+  std::atomic<bool> print_node = false;
+};
+
+// Puts have no context. Where siblings are kept, a delete has that of the key's last successful put.
+class Workload {
+ public:
+  Workload(gyre::Client& client, OpenLoop& loop, size_t keys)
+      : client_(client),
+        loop_(loop),
+        siblings_(client.RulesOf("", kSetupTimeout).value().conflict == "siblings") {
+    std::vector<gyre::PutEntry> entries(keys);
+    for (size_t key = 0; key < keys; ++key) entries[key] = {loop.Key(key), value_};
+    for (const auto& put : client.PutMany(entries, {.timeout = kSetupTimeout})) {
+      contexts_.push_back(put.value().context);
+    }
+  }
+
+  void Start(OpenLoop::Call& call) {
+    const auto end = [this, &call](const auto& result) { loop_.End(call, result.status()); };
+    switch (call.kind) {
+      case OpenLoop::kGet:
+        return client_.AsyncGet(loop_.Key(call.key), {}, end);
+      case OpenLoop::kDelete:
+        return client_.AsyncDelete(loop_.Key(call.key), {.context = ContextOf(call.key)}, end);
+      case OpenLoop::kPut:
+        return client_.AsyncPut(loop_.Key(call.key), value_, {}, [this, &call](const auto& put) {
+          if (put.ok()) {
+            const std::lock_guard lock(mutex_);
+            contexts_[call.key] = put->context;
+          }
+          loop_.End(call, put.status());
+        });
+    }
+  }
+
+ private:
+  std::optional<std::string> ContextOf(size_t key) {
+    if (!siblings_) return std::nullopt;
+    const std::lock_guard lock(mutex_);
+    return contexts_[key];
+  }
+
+  gyre::Client& client_;
+  OpenLoop& loop_;
+  const bool siblings_;
+  const std::string value_ = std::string(OpenLoop::kValueBytes, 'v');
+  std::mutex mutex_;
+  std::vector<std::string> contexts_;  // guarded by mutex_
+};
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  const size_t keys = argc < 7 ? 0 : std::strtoull(argv[3], nullptr, 10);
+  if (keys == 0) {
+    std::cerr << "usage: availability_load KEYSPACE RATE KEYS TIMEOUT_MS CSV ENDPOINT...\n";
+    return 2;
+  }
+  const auto counter = std::make_shared<AttemptCounter>();
+  const gyre::Options options = {.endpoints = std::vector<std::string>(argv + 6, argv + argc),
+                                 .keyspace = argv[1],
+                                 .timeout = std::chrono::milliseconds(std::strtoll(argv[4], nullptr, 10)),
+                                 .observer = counter};
+  gyre::Client client = gyre::Client::Connect(options).value();
+  OpenLoop loop(std::strtoll(argv[2], nullptr, 10), keys);
+  Workload workload(client, loop, keys);
+  counter->print_node = true;
+  if (!client.Put(loop.Key(keys), "", {.timeout = kSetupTimeout}).ok()) return 1;
+  counter->print_node = false;
+  counter->attempts = 0;
+
+  std::cin.get();
+  loop.Run([&](const std::vector<OpenLoop::Call*>& batch) {
+    gyre::Client::Together([&] {
+      for (OpenLoop::Call* call : batch) workload.Start(*call);
+    });
+  });
+  loop.PrintSummary(counter->attempts);
+  return loop.WriteCsv(argv[5]) ? 0 : 1;
+}

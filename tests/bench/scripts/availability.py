@@ -1,0 +1,317 @@
+"""Measures what an application notices of faults on three nodes, beside etcd. tests/bench/README.md has the method.
+
+Usage: tests/bench/availability [SCENARIO...] [OPTION...]
+
+kill:       each node in turn gets SIGKILL.
+hang:       each node in turn is stopped for 6 s.
+pauses:     each node in turn is stopped for half of each second, six times.
+slow-disk:  for 6 s, each sync of one node takes 400 ms longer.
+restart:    a rolling restart.
+refill:     one node loses its store, with --rows keys.
+rebalance:  a fourth node is added, with --rows keys.
+
+These run only if they are named:
+none:       no fault, to see whether the machine is quiet enough.
+locks:      30 locks with a TTL of 5 s, while each node in turn is stopped for 6 s.
+overload:   twice the measured capacity for 8 s, in one keyspace after the other.
+distance:   100 calls a second with a timeout of 5 s, and a delay on the links of clients and nodes.
+"""
+
+import argparse
+import contextlib
+import functools
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+
+from loaded import are_equal, gyre
+from peers import Etcd, checked
+
+from cluster import DIE_WITH_PARENT, ENVIRONMENT, GYRED, Cluster, free_ports, wait_until
+from moving import add_node, change, id_of
+from relays import Relays
+
+PROGRAMS = pathlib.Path(GYRED).parent / "tests/bench"
+KEYSPACES = ["siblings", "linearizable", "last-write-wins"]  # each is named after its conflict rule
+SETTINGS = {"storage": {"memory": "1GiB"}}  # the nodes share one machine
+SECONDS_BEFORE, FAULT_SECONDS, SECONDS_AFTER = 2, 6, 4
+ROW = "{:<10} {:<16} {:>6} {:>8} {:>8} {:>8} {:>8} {:>9} {:>9} {:>11} {:>7}"
+HEADER = ROW.format("scenario", "system", "node", "calls", "failed", ">150 ms", "both, %", "p99.9 ms", "attempts", "successes/s", "lag ms")
+
+
+def run_clients(commands, during):
+    """Runs the load generators while `during` runs, and returns their results under the keys of `commands`.
+
+    `during` receives the address of the node to which the first generator sends its puts.
+    """
+    with contextlib.ExitStack() as stack:
+        clients = {}
+        for name, command in commands.items():
+            clients[name] = stack.enter_context(subprocess.Popen(
+                [*DIE_WITH_PARENT, *map(str, command)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=ENVIRONMENT))
+            stack.callback(clients[name].kill)
+        preferred = [client.stdout.readline().strip() for client in clients.values()]
+        assert all(preferred), "a load generator could not start"
+        for client in clients.values():
+            print(file=client.stdin, flush=True)
+        during(preferred[0])
+        for client in clients.values():
+            client.stdin.close()
+        assert all(client.wait(60) == 0 for client in clients.values()), "a load generator has failed"
+        return {name: json.load(client.stdout) for name, client in clients.items()}
+
+
+def measure(options, label, systems, endpoints, during, rate=500, keys=1000, timeout_ms=300):
+    """Runs one client for each system, all at once. `label` begins the names of the CSV files."""
+    def command(system):
+        program = [PROGRAMS / "availability_etcd"] if system == "etcd" else [options.load, system]
+        csv = options.csv / f"{label}-{system}.csv" if options.csv else ""
+        return [*program, rate, keys, options.timeout_ms or timeout_ms, csv, *endpoints]
+
+    return run_clients({system: command(system) for system in systems}, during)
+
+
+def with_margins(fault):
+    def during(preferred):
+        time.sleep(SECONDS_BEFORE)
+        fault(preferred)
+        time.sleep(SECONDS_AFTER)
+    return during
+
+
+def bad_share(result):
+    return (result["failed"] + result["slow"]) / result["calls"]
+
+
+def success_rate(result):
+    return round((result["calls"] - result["failed"]) / result["seconds"])
+
+
+def report(scenario, results, node=""):
+    for system, result in results.items():
+        print(ROW.format(scenario, system, node, result["calls"], result["failed"], result["slow"], f"{100 * bad_share(result):.2f}",
+                         result["p999_ms"], f"{result['attempts'] / result['calls']:.3f}", success_rate(result), round(result["lag_ms"])),
+              flush=True)
+
+
+def addresses(cluster):
+    return [node.advertised or node.address for node in cluster.nodes]
+
+
+def node_at(cluster, address):
+    return cluster.nodes[addresses(cluster).index(address)]
+
+
+def wait_healthy(cluster):
+    cluster.start()
+    gyre(cluster, "cluster", "status", "--wait", "--max-wait", "5m")
+
+
+@contextlib.contextmanager
+def started(options, cluster=None):
+    cluster = cluster or Cluster(3, SETTINGS)
+    for node in cluster.nodes:
+        node.program = options.gyred
+    with cluster:
+        for keyspace in KEYSPACES:
+            cluster.create_keyspace(keyspace, n=3, conflict=keyspace)
+        wait_healthy(cluster)
+        yield cluster
+
+
+def kill(process):
+    process.kill()
+    time.sleep(FAULT_SECONDS)
+
+
+def hang(process, seconds=FAULT_SECONDS):
+    process.send_signal(signal.SIGSTOP)
+    time.sleep(seconds)
+    process.send_signal(signal.SIGCONT)
+
+
+def pauses(process):
+    for _ in range(FAULT_SECONDS):
+        hang(process, 0.5)
+        time.sleep(0.5)
+
+
+def hit_each_node(fault, options):
+    name, rounds = fault.__name__, {}
+    with started(options) as cluster:
+        for index in options.nodes:
+            during = with_margins(lambda _: fault(cluster.nodes[index - 1].process))
+            rounds[index] = measure(options, f"{name}-{index}", options.keyspaces, addresses(cluster), during)
+            wait_healthy(cluster)
+    for keyspace in options.keyspaces:
+        worst = max(rounds, key=lambda index: (bad_share(rounds[index][keyspace]), rounds[index][keyspace]["p999_ms"]))
+        report(name, {keyspace: rounds[worst][keyspace]}, worst)
+
+
+def etcd_leader(etcd):
+    members = json.loads(checked(["etcdctl", "--endpoints", ",".join(etcd.endpoints), "endpoint", "status", "-w", "json"]))
+    return next(each["Endpoint"] for each in members if each["Status"]["leader"] == each["Status"]["header"]["member_id"])
+
+
+def hit_etcd_leader(fault, options):
+    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+        with contextlib.redirect_stdout(None):  # the version is printed once, above the table
+            etcd = stack.enter_context(Etcd(directory))
+        leader = etcd_leader(etcd)
+        followers_first = sorted(etcd.endpoints, key=lambda endpoint: endpoint == leader)
+        during = with_margins(lambda _: fault(etcd.processes[etcd.endpoints.index(leader)]))
+        report(fault.__name__, measure(options, fault.__name__, ["etcd"], followers_first, during), "leader")
+
+
+def measure_once(scenario, options, cluster, fault, **load):
+    report(scenario, measure(options, scenario, options.keyspaces, addresses(cluster), with_margins(fault), **load))
+
+
+def no_fault(options):
+    with started(options) as cluster:
+        measure_once("none", options, cluster, lambda _: None)
+
+
+def slow_disk(options):
+    def fault(preferred):
+        switch = pathlib.Path(node_at(cluster, preferred).directory, "slow")
+        switch.touch()
+        time.sleep(FAULT_SECONDS)
+        switch.unlink()
+
+    cluster = Cluster(3, SETTINGS)
+    for node in cluster.nodes:
+        node.through = ["env", f"LD_PRELOAD={PROGRAMS}/libslow_syncs.so", f"SLOW_SYNCS_FILE={node.directory}/slow"]
+    with started(options, cluster):
+        measure_once("slow-disk", options, cluster, fault)
+
+
+def restart(options):
+    def fault(_):
+        for node in cluster.nodes:
+            claim = cluster.cli("cluster", "claim-stop", node.address, "--wait", seconds=120)
+            assert claim.code == 0, claim
+            node.stop()
+            cluster.start()
+
+    with started(options) as cluster:
+        measure_once("restart", options, cluster, fault)
+
+
+def load_rows(options, cluster):
+    gyre(cluster, "bench", "--keys", options.rows, "--op", "get", "--load", "--in-flight", 2048, "--seconds", 0.001)
+    wait_until("the replicas are equal", lambda: are_equal(cluster.nodes), 600)
+    os.sync()
+
+
+def refill(options):
+    def fault(preferred):
+        node = node_at(cluster, preferred)
+        node.close()
+        shutil.rmtree(os.path.join(node.data_dir, "store"))
+        node.start()
+        wait_until("the store is full", lambda: node.check_running() or node.http("/readyz")[0] == 200, 600)
+
+    with started(options) as cluster:
+        load_rows(options, cluster)
+        measure_once("refill", options, cluster, fault)
+
+
+def rebalance(options):
+    def fault(_):
+        change(cluster, "--add", id_of(add_node(cluster, SETTINGS, program=options.gyred)), seconds=600)
+
+    with started(options) as cluster:
+        load_rows(options, cluster)
+        measure_once("rebalance", options, cluster, fault)
+
+
+def locks(options):
+    with started(options) as cluster:
+        for index in options.nodes:
+            command = [PROGRAMS / "availability_locks", "linearizable", *addresses(cluster)]
+            result = run_clients({"locks": command}, with_margins(lambda _: hang(cluster.nodes[index - 1].process)))["locks"]
+            print(f"locks      node {index} hung: {result['lost']} of {result['locks']} lost", flush=True)
+            wait_healthy(cluster)
+
+
+def overload(options):
+    def load(label, keyspace, rate, seconds, **more):
+        # A new cluster each time, so that a run with --rates starts from the same state as one without.
+        with started(options) as cluster:
+            results = measure(options, label, [keyspace], addresses(cluster), lambda _: time.sleep(seconds), rate, keys=30_000, **more)
+        report(label, results)
+        return results[keyspace]
+
+    rates = options.rates or [2 * success_rate(load("capacity", keyspace, 0, 3, timeout_ms=5000)) for keyspace in options.keyspaces]
+    for keyspace, rate in zip(options.keyspaces, rates):
+        load("overload", keyspace, rate, 8)
+    print("overload   offered: --rates", *rates, flush=True)
+
+
+def distance(options):
+    cluster = Cluster(3)
+    peer_ports, client_ports = free_ports(3), free_ports(3)
+    seeds = [f"127.0.0.1:{port}" for port in peer_ports]
+    targets = {}
+    for node, seed, peer_port, client_port in zip(cluster.nodes, seeds, peer_ports, client_ports):
+        node.write_config(3, seeds, {**SETTINGS, "listen": {"advertise_peer": seed}})
+        node.advertise(client_port)
+        targets |= {peer_port: node.peer_port, client_port: node.client_port}
+    with Relays(targets) as relays, started(options, cluster):
+        relays.one_way_seconds = options.round_trip_ms / 2000
+        measure_once("distance", options, cluster, lambda _: time.sleep(FAULT_SECONDS), rate=100, timeout_ms=5000)
+
+
+PROCESS_FAULTS = {"kill": kill, "hang": hang, "pauses": pauses}
+DEFAULT_SCENARIOS = {**{name: functools.partial(hit_each_node, fault) for name, fault in PROCESS_FAULTS.items()},
+                     "slow-disk": slow_disk, "restart": restart, "refill": refill, "rebalance": rebalance}
+SCENARIOS = {**DEFAULT_SCENARIOS, "none": no_fault, "locks": locks, "overload": overload, "distance": distance}
+
+
+def parse_options():
+    parser = argparse.ArgumentParser("tests/bench/availability", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    systems = [*KEYSPACES, "etcd"]
+    parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", default=list(DEFAULT_SCENARIOS))
+    parser.add_argument("--systems", nargs="+", choices=[*systems, "gyre"], default=systems, metavar="SYSTEM",
+                        help=f"any of {', '.join(systems)}; gyre means the first three (default: all)")
+    parser.add_argument("--nodes", nargs="+", type=int, choices=[1, 2, 3], default=[1, 2, 3], help="the nodes to hit in turn")
+    parser.add_argument("--csv", type=pathlib.Path, metavar="FOLDER", help="write each call's start, kind, latency and error there")
+    parser.add_argument("--rows", type=int, default=1_000_000, help="for refill and rebalance (default: %(default)s)")
+    parser.add_argument("--rates", nargs="+", type=int, help="for overload: calls a second for each keyspace, as an earlier run printed")
+    parser.add_argument("--round-trip-ms", type=int, default=200, help="for distance (default: %(default)s)")
+    parser.add_argument("--timeout-ms", type=int, help="the timeout of a call (default: 300; 5000 for distance)")
+    parser.add_argument("--gyred", default=GYRED, help="another build's gyred")
+    parser.add_argument("--load", default=PROGRAMS / "availability_load", help="availability_load, built against another SDK")
+    options = parser.parse_args()
+    options.keyspaces = [each for each in KEYSPACES if {each, "gyre"} & set(options.systems)]
+    if unknown := set(options.scenarios) - set(SCENARIOS):
+        parser.error(f"there is no scenario {min(unknown)}; choose from {', '.join(SCENARIOS)}")
+    if options.rates and (len(options.rates) != len(options.keyspaces) or min(options.rates) < 1):
+        parser.error(f"--rates needs one positive number for each of {', '.join(options.keyspaces)}")
+    return options
+
+
+def main():
+    options = parse_options()
+    if options.csv:
+        options.csv.mkdir(parents=True, exist_ok=True)
+    with_etcd = set(options.scenarios) & set(PROCESS_FAULTS) if "etcd" in options.systems else set()
+    print(checked([options.gyred, "--version"]).splitlines()[0])
+    if with_etcd:
+        print(checked(["etcd", "--version"]).splitlines()[0])
+    print(HEADER, flush=True)
+    for scenario in options.scenarios:
+        if options.keyspaces:
+            SCENARIOS[scenario](options)
+        if scenario in with_etcd:
+            hit_etcd_leader(PROCESS_FAULTS[scenario], options)
+
+
+if __name__ == "__main__":
+    main()
