@@ -47,6 +47,12 @@ target_link_libraries(shoppers PRIVATE gyre_client)
 gyre_cold(shoppers)
 gyre_use_rpc_pch(shoppers)
 
+# The clients of tests/campaign/pauses.py, with the simulator's checker.
+add_executable(pause_clients ../campaign/pause_clients.cc ../sim/judges/linearizable.cc)
+target_link_libraries(pause_clients PRIVATE gyre_client)
+gyre_cold(pause_clients)
+gyre_use_rpc_pch(pause_clients)
+
 # Makes a silent loss, for backup_loss_test.py.
 add_executable(erase_rows programs/erase_rows.cc)
 target_link_libraries(erase_rows PRIVATE gyre_storage)
