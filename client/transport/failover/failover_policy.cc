@@ -143,7 +143,9 @@ FailoverPolicy::Decision FailoverPolicy::Tick(TimePoint now, TimePoint heard_at)
   decision.timed_out = calls_.TakeIf([&](Outstanding::Entry& call) {
     return call.options.deadline <= now && !patience_.Grant(call, heard_at, now);
   });
-  expire_at_ = calls_.NextDeadline();
+  // Under overload some call expires at every moment, and searching for each would occupy a core.
+  const Duration pause = std::chrono::nanoseconds(500) * static_cast<int64_t>(calls_.size());
+  expire_at_ = std::max(calls_.NextDeadline(), now + pause);
   if (!detector_.is_hung()) return decision;
   decision.failed_over = calls_.TakeIf([&](Outstanding::Entry& call) {
     if (FailsOverEarly(call, now)) return true;

@@ -75,6 +75,8 @@ PreRead::PreRead(const Turn& turn, OpEnv& env, OpId op, const WriteRequest& requ
   const Fanout& fanout = gather_.fanout();
   gather_.Start(turn, op, env.replica.cuts());
   for (int i = 0; request.restores && i < fanout.replicas().size(); ++i) gather_.AskNext(turn, op);
+  // A put is usually retried because a replica hangs, and it has little time left for a hedged request.
+  if (reason == PreReadReason::kRetry) gather_.AskNext(turn, op);
   env.ops.SetAlarm(now + env.read_latencies.For(turn, fanout.replicas(), fanout.quorum().need()).p95(), op);
 }
 

@@ -53,16 +53,20 @@ void SilentPeers::NoteReply(const Turn& turn, NodeId node) {
   found->second.silent = false;
 }
 
-// A slow answer may show the length of a pause rather than the distance, so it is measured a second time.
+// A slow answer may show a pause, or the backlog after one, rather than the distance. So the ping is repeated
+// for as long as the answers get much faster.
 void SilentPeers::NotePingAnswered(const Turn& turn, NodeId node, OpId op) {
   NoteReply(turn, node);
   const auto found = peers_.find(node);
   if (found == peers_.end() || op != PingSentAt(found->second.pinged_at)) return;
   Peer& peer = found->second;
   const Micros took = turn.now.steady - peer.pinged_at;
-  peer.remeasuring = !peer.remeasuring && took > RoundTrip(turn, node, peer) + kForwardPatienceMin;
-  if (peer.remeasuring) return Ping(turn, node, peer);
-  peer.round_trip = std::min(took, kPingAgainAfter);
+  const std::optional<Micros> before = std::exchange(peer.unconfirmed, std::nullopt);
+  if (before ? took + took < *before : took > RoundTrip(turn, node, peer) + kForwardPatienceMin) {
+    peer.unconfirmed = took;
+    return Ping(turn, node, peer);
+  }
+  peer.round_trip = std::min({took, before.value_or(took), kPingAgainAfter});
   peer.round_trip_valid_until = turn.now.steady + Seconds(10);
 }
 

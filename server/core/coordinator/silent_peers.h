@@ -43,8 +43,8 @@ class SilentPeers {
     bool silent = false;
     Micros pinged_at;
     Micros round_trip;
-    Micros round_trip_valid_until;  // It may have been measured during an overload.
-    bool remeasuring = false;
+    Micros round_trip_valid_until;      // It may have been measured during an overload.
+    std::optional<Micros> unconfirmed;  // A round trip that is being measured again.
   };
   static Micros RoundTrip(const Turn& turn, NodeId node, const Peer& peer);
   static void Ping(const Turn& turn, NodeId node, Peer& peer);
