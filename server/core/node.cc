@@ -19,6 +19,14 @@ bool DropsKeyspace(const View& before, const View& after) {
                              [&](const KeyspaceSpec& each) { return after.Keyspace(each.id) == nullptr; });
 }
 
+// A renewal of the clock's lease that falls due during a sync waits for that sync and for its own. On a slow
+// disk the lease would run out meanwhile, and writes could get no timestamps. So it is renewed between
+// batches.
+void RenewLeaseEarly(const Turn& turn, Replica& replica) {
+  if (replica.clock().NeedsPersist(turn.time_ms + ActorClock::kLeaseMillis / 4))
+    replica.PersistClock(turn, CounterOfMillis(turn.time_ms));
+}
+
 }  // namespace
 
 Node::Node(Config config, ActorClock clock)
@@ -152,7 +160,9 @@ void Node::StepCommitted(const Turn& turn, Committed&& batch) {
   if (batch.moves) movement_.Committed(turn, batch.status.ok());
   for (Streams* const streams : {&moved_, &refilled_}) streams->Committed(batch);
   feed_.Committed(turn, batch);
+  const bool had_rows = !batch.rows.empty();
   replica_.Committed(turn, std::move(batch));
+  if (had_rows && !draining_) RenewLeaseEarly(turn, replica_);
   if (replica_.TakeClockAdvanced()) coordinator_.ClockAdvanced(turn);
   for (FromPeer& prepare : prepares) StepFromPeer(turn, std::move(prepare));
 }

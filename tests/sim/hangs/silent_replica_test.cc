@@ -66,6 +66,16 @@ TEST(SilentReplica, SlowDisksAreNoSilence) {
   EXPECT_EQ(scene.other_proposals, 0);
 }
 
+TEST(SilentReplica, ACoordinatorsSlowDiskDoesNotHoldUpOrdinaryWrites) {
+  HangScene scene(2, ConflictRule::kSiblings);
+  scene.cluster.node(0).SetCommitMax(Millis(400));
+  for (int put = 0; put < 5000; ++put) {
+    const auto result = scene.Try(0, PutCall{.keyspace = "shop", .key = "cart"}, Millis(100), Millis(300));
+    ASSERT_TRUE(result && result->status.ok()) << put;
+    scene.cluster.Run(Millis(20));
+  }
+}
+
 TEST(SilentReplica, AWriteWithoutAStampIsNotRepeatedButTheNextAvoidsTheNode) {
   CounterScene scene(2);
   scene.cluster.node(scene.first).PauseUntil(scene.world.now() + Seconds(2));
