@@ -273,6 +273,13 @@ void Ledger::RowDurable(SimNode& node, const RowCommit& change) {
       LookForRepair(entry, version.value, value);
     }
   }
+  if (change.cause == RowCause::kHandedOver && HandsOverLate(node)) {
+    for (auto& [text, value] : entry.values) {  // The row may have been the last trace of a delete.
+      if (!value.deleted || value.may_return) continue;
+      LookForDelete(entry, text, value);
+      if (value.may_return) value.may_return = Excuse::kHandedOverLate;
+    }
+  }
   if (change.cause == RowCause::kCollected) {
     for (auto& [text, value] : entry.values)
       value.collected =

@@ -124,6 +124,7 @@ class Ledger {
   void LookForRepair(const Entry& entry, const std::string& text, Value& value);
   void ForgetLostDelete(const Entry& entry, Value& value);
   bool MayBeHidden(const Value& value) const;
+  bool HandsOverLate(SimNode& node);
   bool ReceiverLostIt(const SimNode& sender, const Entry& entry, const Harm& harm);
   std::optional<Excuse> ExcuseFor(SimNode& node, const Entry& entry, const Value& value,
                                   const Erasure& erasure);

@@ -178,9 +178,13 @@ std::optional<Excuse> Ledger::ExcuseFor(SimNode& node, const Entry& entry, const
   const bool is_row = erasure.cause != RowCause::kDelivered;
   if (is_row && std::ranges::count(ReplicasIn(complete, entry), &node) > 0) return std::nullopt;
   if (suspect) return Excuse::kOnlyOnSuspectStore;
-  const bool cut_went_on = node.DurableCuts().vouched < highest_cut_;
-  return only_if(complete.ring.IndexOf(node.id()) < 0 && cluster_.WasAway(node.id()) && cut_went_on,
-                 Excuse::kHandedOverLate);
+  return only_if(HandsOverLate(node), Excuse::kHandedOverLate);
+}
+
+// Whether the node is no member, and the cut has advanced while it was away.
+bool Ledger::HandsOverLate(SimNode& node) {
+  return cluster_.CompleteView().ring.IndexOf(node.id()) < 0 && cluster_.WasAway(node.id()) &&
+         node.DurableCuts().vouched < highest_cut_;
 }
 
 // What a reader of the trace wants to know first about a violation.
