@@ -71,8 +71,8 @@ NextStep RetryPlan::AfterRound() {
 
 absl::Status RetryPlan::Final() const {
   const absl::StatusCode code = last_.code();
-  if (!may_have_effect_ || code == absl::StatusCode::kOk || code == absl::StatusCode::kUnknown ||
-      code == absl::StatusCode::kDeadlineExceeded) {
+  if (may_have_effect_ && code == absl::StatusCode::kDeadlineExceeded) return AtDeadline();
+  if (!may_have_effect_ || code == absl::StatusCode::kOk || code == absl::StatusCode::kUnknown) {
     return last_;
   }
   return absl::UnknownError(

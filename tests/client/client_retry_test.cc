@@ -77,6 +77,12 @@ TEST(RetryPlan, OnceSentAWriteNeverFailsForCertain) {
   EXPECT_EQ(plan.Final().code(), StatusCode::kUnknown);
 }
 
+TEST(RetryPlan, ADeleteThatTimesOutSaysThatItsOutcomeIsUnknown) {
+  RetryPlan plan(CallKind::kDelete);
+  plan.After(Fate::kLost, Error(StatusCode::kDeadlineExceeded));
+  EXPECT_EQ(plan.Final().message(), "outcome unknown: the write was sent and no answer came in time");
+}
+
 TEST(RetryPlan, AtTheDeadlineUnavailableStays) {
   RetryPlan plan(CallKind::kRead);
   EXPECT_EQ(plan.AtDeadline().code(), StatusCode::kDeadlineExceeded);
