@@ -121,6 +121,19 @@ TEST(LateAttempt, ALateDeleteChangesNothing) {
   EXPECT_EQ(std::get<GetResult>(read.result).values.size(), 1U);
 }
 
+TEST(LateAttempt, ARetryIsStampedAboveItsFloor) {
+  HangScene scene(2, ConflictRule::kLastWriteWins);
+  const PutCall put = {.keyspace = "shop",
+                       .key = "cart",
+                       .write_id = {1, 1},
+                       .retry = true,
+                       .timestamp_floor_ms = scene.NowMs() + 300};
+  ASSERT_EQ(scene.cluster.Ask(0, put).status, absl::OkStatus());
+  const CallResult read = scene.cluster.Ask(1, GetCall{.keyspace = "shop", .key = "cart"});
+  EXPECT_EQ(MillisOfCounter(std::get<GetResult>(read.result).values.at(0).dot.counter),
+            put.timestamp_floor_ms + 1);
+}
+
 TEST(LateAttempt, AFloorCannotMoveAKeyIntoTheFuture) {
   HangScene scene(2, ConflictRule::kLastWriteWins);
   for (const uint64_t floor_ms : {scene.NowMs() + 60'000, UINT64_MAX}) {

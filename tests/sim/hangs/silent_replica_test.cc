@@ -66,13 +66,14 @@ TEST(SilentReplica, SlowDisksAreNoSilence) {
   EXPECT_EQ(scene.other_proposals, 0);
 }
 
-TEST(SilentReplica, ACoordinatorsSlowDiskDoesNotHoldUpOrdinaryWrites) {
+// A renewal can wait for two syncs. If the lease ran out meanwhile, one slow disk would hold up writes.
+TEST(SilentReplica, ACoordinatorThatWritesKeepsMostOfItsClocksLease) {
   HangScene scene(2, ConflictRule::kSiblings);
-  scene.cluster.node(0).SetCommitMax(Millis(400));
-  for (int put = 0; put < 5000; ++put) {
-    const auto result = scene.Try(0, PutCall{.keyspace = "shop", .key = "cart"}, Millis(100), Millis(300));
-    ASSERT_TRUE(result && result->status.ok()) << put;
+  for (int put = 0; put < 200; ++put) {
+    ASSERT_EQ(scene.cluster.Ask(0, PutCall{.keyspace = "shop", .key = "cart"}).status, absl::OkStatus());
     scene.cluster.Run(Millis(20));
+    ActorClock copy = scene.cluster.core(0).replica().clock();
+    ASSERT_TRUE(copy.Mint(scene.cluster.node(0).Time().wall_ms + 650, 0, 0)) << put;
   }
 }
 
