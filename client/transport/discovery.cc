@@ -194,13 +194,17 @@ void Discovery::OnStall(PeerId peer, TimePoint::duration silence) {
   Avoid(peer, pause);
 }
 
+// A node that has stalled lately is the last choice, but it is still better than one that hangs.
 std::optional<PeerId> Discovery::WorkingSession(std::span<const PeerId> avoid, TimePoint now) const {
+  std::optional<PeerId> stalled;
   for (const std::shared_ptr<Peer>& peer : peers_) {
     const PeerId id = peer->id();
-    if (book_.IsAvoided(id, now) || std::ranges::count(avoid, id) > 0 || !peer->HasSession()) continue;
-    if (routes_.IsEndpoint(id) || routes_.IsMember(id)) return id;
+    if (std::ranges::count(avoid, id) > 0 || !peer->HasSession()) continue;
+    if (!routes_.IsEndpoint(id) && !routes_.IsMember(id)) continue;
+    if (!book_.IsAvoided(id, now)) return id;
+    if (!stalled && now < book_[id].stalled_until) stalled = id;
   }
-  return std::nullopt;
+  return stalled;
 }
 
 bool Discovery::HasWorkingSession() {

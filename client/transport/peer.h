@@ -44,7 +44,7 @@ class PeerHost {
   virtual void OnTrouble(PeerId peer, int failures) = 0;  // `failures` in a row, 1 or more
   // It owed answers and gave none for so long.
   virtual void OnStall(PeerId peer, TimePoint::duration silence) = 0;
-  // Whether a node that may get calls has an open session, and has not failed lately.
+  // Whether a node that may get calls has an open session, and has at worst been slow lately.
   virtual bool HasWorkingSession() = 0;
   // Opens sessions with a few of the nodes that calls would try next.
   virtual void ConnectToSeveral() = 0;

@@ -2,6 +2,7 @@
 #include <absl/synchronization/notification.h>
 #include <gtest/gtest.h>
 
+#include "client/transport/discovery.h"
 #include "gyre/admin.h"
 #include "gyre/client.h"
 #include "tests/client/fake_kv.h"
@@ -65,6 +66,24 @@ TEST_F(HungNode, AWorkingConnectionIsPreferredToASilentAddress) {
   const std::vector<std::string> asked = NodesAsked(client.Delete("cart").status());
   ASSERT_EQ(asked.size(), 2U) << "only one of the silent members is tried";
   EXPECT_EQ(asked.back(), node.address());
+}
+
+TEST_F(HungNode, SoIsOneThatHasStalled) {
+  const auto timer = std::make_shared<Timer>();
+  const auto running = std::make_shared<Running>();
+  const auto discovery = std::make_shared<Discovery>(
+      GrpcConnectionOptions{.endpoints = {hung.address(), node.address()}, .connect_timeout = 1min}, timer,
+      running);
+  discovery->PeerOf(1)->Connect();
+  const auto give_up = std::chrono::steady_clock::now() + 1min;
+  while (!discovery->HasWorkingSession() && std::chrono::steady_clock::now() < give_up)
+    std::this_thread::yield();
+  discovery->OnStall(0, 1s);
+  discovery->OnStall(1, 1s);
+  EXPECT_EQ(discovery->Pick(GetRequest{}, {}), 1U);
+  discovery->Shutdown();
+  timer->Stop();
+  EXPECT_TRUE(running->Wait(1min));
 }
 
 TEST_F(HungNode, TheTimeoutOfAReadLeavesTheOtherCallsOfTheStreamAlone) {
