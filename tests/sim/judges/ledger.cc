@@ -109,8 +109,13 @@ void Ledger::RecordSeen(const SimNode& node, const std::string& row_key, const R
     if (std::ranges::count(value.dots, version.dot) > 0) continue;
     value.dots.push_back(version.dot);
     if (world_.sets()) NoteLaterAdds(entry, version.dot, value);
+    // A fallback shows its write only when the commit begins. Its handoff may have sent a later one by then.
+    const auto later = entry.last_written.find(node.id());
+    if (!minted && version.dot.actor.node == node.id().value && later != entry.last_written.end())
+      Written(node.id(), entry, AsShown(later->second, entry.rule), {});
   }
   if (!minted) return;
+  entry.last_written[node.id()] = bytes;
   std::set<std::string> puts;
   for (const Version& version : record.versions) {
     if (world_.sets() && !entry.writes.Covers(version.dot)) puts.insert(version.value);

@@ -90,6 +90,7 @@ class Ledger {
     bool may_replace = false;  // a client has asked for more than a sibling
     std::optional<Excuse> excused;
     std::map<NodeId, Micros> handled_at;
+    std::map<NodeId, RecordBytes> last_written = {};  // by each coordinator
   };
 
   struct Erasure {
