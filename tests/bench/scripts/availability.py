@@ -1,4 +1,4 @@
-"""Measures what an application notices of faults on three nodes, beside etcd. tests/bench/README.md has the method.
+"""Measures what an application notices of faults on three nodes, beside etcd. tests/bench/AVAILABILITY.md has the method.
 
 Usage: tests/bench/availability [SCENARIO...] [OPTION...]
 
