@@ -367,7 +367,7 @@ void Peer::RunAt(TimePoint time, void (Peer::*step)(TimePoint)) {
   });
 }
 
-void Peer::UnlockAndPlanTick(std::unique_lock<std::mutex>& lock) {
+void Peer::UnlockAndPlanTick(HeldLock& lock) {
   const TimePoint time = policy_.next_tick();
   const bool is_earlier = time < tick_at_;
   if (is_earlier) tick_at_ = time;

@@ -104,6 +104,8 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   void Shutdown();
 
  private:
+  using HeldLock = std::unique_lock<std::mutex>;
+
   void OnReplies(v1::SessionReplies& replies) override;
   void OnWritten() override { Flush(); }
   void OnBroken(uint64_t stream) override;
@@ -123,7 +125,7 @@ class Peer final : public SessionStream::Owner, public std::enable_shared_from_t
   // Runs `step` on the timer's thread, and passes it `time`.
   void RunAt(TimePoint time, void (Peer::*step)(TimePoint));
   // Unlocks, and makes sure that Tick runs when the policy needs it.
-  void UnlockAndPlanTick(std::unique_lock<std::mutex>& lock);
+  void UnlockAndPlanTick(HeldLock& lock);
   void Tick(TimePoint scheduled);
   void SendPings(PeerHost& host, const FailoverPolicy::Decision& decision);
   absl::Status NoAnswerInTime() const;

@@ -48,7 +48,7 @@ class FailoverBudget {
   }
   // Returns false, and takes nothing, if the budget is used up.
   bool Spend() {
-    if ((answers_ -= kAnswersPerFailover) >= 0) return true;
+    if (answers_.fetch_sub(kAnswersPerFailover) >= kAnswersPerFailover) return true;
     answers_ += kAnswersPerFailover;
     return false;
   }

@@ -146,7 +146,7 @@ TEST_F(NodeTest, AMarkedRetryThatIsNotKnownHereReadsAQuorumFirst) {
   again.retry = true;
   Call(again);
   std::vector<Outbox::Send> fetches = Sent();
-  ASSERT_EQ(fetches.size(), 1u) << "itself and one more";
+  ASSERT_EQ(fetches.size(), 2u) << "both other replicas, of which one may hang";
   ASSERT_TRUE(std::holds_alternative<peer::FetchRow>(fetches[0].message.body));
   Record known;
   ApplyPut(known, {.dot = {{kB.value, 1}, 5}, .write_id = kPut.write_id, .value = "v"}, nullptr);
@@ -340,7 +340,6 @@ TEST_F(NodeTest, AClockThatCouldNotBeSavedIsTriedAgainAtOnce) {
   Call(kPut);
   Sent();
   Commit(absl::UnavailableError("input/output error"));  // ends the actor
-  out = {};
   Call({PutCall{.key = "k", .value = "next"}});
   ASSERT_TRUE(out.actor);
   Commit(absl::UnavailableError("input/output error"));
