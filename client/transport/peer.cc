@@ -84,9 +84,10 @@ void Peer::Send(const std::shared_ptr<ExchangeWithHistory>& exchange, Connection
 // Asked only when the call is written, because a client's first call is queued before it has a topology.
 WriteConditions Peer::ConditionsOf(const Outstanding::Entry& entry, TimePoint now) const {
   const Request& request = entry.exchange->request();
-  if (!IsWriteRequest(request)) return {};
-  WriteConditions conditions =
-      std::visit([&](const auto& each) { return keyspaces_->Of(each.keyspace); }, request);
+  const auto* const put = std::get_if<PutRequest>(&request);
+  const auto* const del = std::get_if<DeleteRequest>(&request);
+  if (put == nullptr && del == nullptr) return {};
+  WriteConditions conditions = keyspaces_->Of(put != nullptr ? put->keyspace : del->keyspace);
   conditions.cluster_ms = environment_.clocks->TimestampAt(now, entry.history->needed_ms);
   return conditions;
 }
