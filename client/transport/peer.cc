@@ -141,6 +141,7 @@ void Peer::OnReplies(v1::SessionReplies& replies) {
       Outstanding::Entry entry = outstanding_.Take(reply.id());
       if (entry.exchange == nullptr) continue;
       policy_.Answered(entry, now);
+      queue_.NoteAnswered(entry);
       environment_.congestion->NoteAnswered(entry.exchange->request(), now - entry.sent_at);
       answered.emplace_back(std::move(entry.exchange), &reply);
     }
@@ -384,6 +385,7 @@ void Peer::Tick(TimePoint scheduled) {
   const TimePoint now = Clock::now();
   const TimePoint heard_at = heard_at_;
   FailoverPolicy::Decision decision = policy_.Tick(now, heard_at);
+  queue_.NoteTimedOut(decision.timed_out);
   const bool hung = decision.action == HangDetector::Action::kFailOver;
   if (hung) session_.Suspend();
   // A node that has answered nothing since a call was sent is more than slow, even if it answers pings.
@@ -394,8 +396,10 @@ void Peer::Tick(TimePoint scheduled) {
   const std::shared_ptr<SessionStream> useless =
       silent && session_.CallUnanswered(now, keep_stream) ? stream_ : nullptr;
   const bool probe = (hung || (silent && !queue_.empty())) && session_.BeginProbe(now);
+  const bool has_room = queue_.Ready();
   UnlockAndPlanTick(lock);
 
+  if (has_room) Cork::Defer(shared_from_this());
   if (const std::shared_ptr<PeerHost> host = environment_.host.lock()) {
     if (hung || silent) host->OnStall(id_, now - heard_at);
     SendPings(*host, decision);

@@ -1,6 +1,7 @@
 // Which of the waiting calls go next.
 #include "client/transport/send_queue.h"
 
+#include <algorithm>
 #include <cassert>
 
 namespace gyre {
@@ -20,7 +21,14 @@ bool SendQueue::HasNext(Queue& queue) {
   return !queue.empty();
 }
 
-bool SendQueue::Ready() { return HasNext(small_) || LargeMayGo(); }
+bool SendQueue::Ready() { return (HasNext(small_) || LargeMayGo()) && Room() > 0; }
+
+void SendQueue::NoteTimedOut(const std::vector<Outstanding::Entry>& calls) {
+  size_t waiting = outstanding_.sent_calls();
+  for (const Outstanding::Entry& call : calls) {
+    if (call.stream != 0) window_.NoteTimedOut(++waiting);
+  }
+}
 
 std::vector<Outstanding::Entry> SendQueue::Shed(TimePoint now) {
   std::vector<Outstanding::Entry> shed;
@@ -44,12 +52,14 @@ std::vector<Outstanding::Id> SendQueue::Take(TimePoint now) {
   const bool last_first = now - oldest.added_at > 2 * (oldest.last - now);
   std::vector<Outstanding::Id> batch;
   size_t bytes = 0;
-  while (HasNext(queue) && batch.size() < kBatchRequestsMax) {
+  const size_t calls_max = std::min(kBatchRequestsMax, Room());
+  while (HasNext(queue) && batch.size() < calls_max) {
     while (last_first && outstanding_.Find(queue.back()) == nullptr) queue.pop_back();
     const Outstanding::Id id = last_first ? queue.back() : queue.front();
-    const size_t more = outstanding_.Find(id)->bytes;
-    if (!batch.empty() && bytes + more > kBatchBytesMax) break;
-    bytes += more;
+    Outstanding::Entry& call = *outstanding_.Find(id);
+    if (!batch.empty() && bytes + call.bytes > kBatchBytesMax) break;
+    bytes += call.bytes;
+    call.sequence = window_.NoteSent();
     batch.push_back(id);
     last_first ? queue.pop_back() : queue.pop_front();
   }

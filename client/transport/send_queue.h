@@ -6,13 +6,14 @@
 #include <vector>
 
 #include "client/transport/failover/outstanding.h"
+#include "client/transport/send_window.h"
 
 namespace gyre {
 inline namespace sdk_v1 {
 
 // Large requests wait here until the node has answered most of those that it has: there they cost nothing, at
 // a busy node they cost memory, and a disk that writes what nobody waits for any more. Small ones do not wait
-// behind them. Not thread-safe; no clock.
+// behind them, and are limited only by the SendWindow. Not thread-safe; no clock.
 class SendQueue {
  public:
   // With so much that a node has not answered it gets small requests only. It writes such a window to disk in
@@ -40,12 +41,18 @@ class SendQueue {
   // too late, and their outcome be unknown.
   std::vector<Outstanding::Entry> Shed(TimePoint now);
 
+  // These calls have just been taken out of `outstanding`.
+  void NoteAnswered(const Outstanding::Entry& call) { window_.NoteAnswered(call.sequence); }
+  void NoteTimedOut(const std::vector<Outstanding::Entry>& calls);
+
  private:
   using Queue = std::deque<Outstanding::Id>;
   bool HasNext(Queue& queue);
+  size_t Room() const { return window_.Room(outstanding_.sent_calls()); }
   bool LargeMayGo() { return HasNext(large_) && outstanding_.sent_bytes() < kWindowBytes; }
 
   Outstanding& outstanding_;
+  SendWindow window_;
   Queue small_;
   Queue large_;
   bool large_was_last_ = false;

@@ -49,10 +49,48 @@ class SendQueueTest : public testing::Test {
     return batch;
   }
 
+  // Queues `count` small calls, and sends as many of the queued ones as may go.
+  Ids Offer(size_t count) {
+    for (size_t i = 0; i < count; ++i) Add(0, 100);
+    Ids sent;
+    while (queue_.Ready()) {
+      for (const Outstanding::Id id : Send(0)) sent.push_back(id);
+    }
+    return sent;
+  }
+  void Answer(Outstanding::Id id) { queue_.NoteAnswered(calls_.Take(id)); }
+  void TimeOutAllSent() {
+    queue_.NoteTimedOut(calls_.TakeIf([](const Outstanding::Entry& call) { return call.stream != 0; }));
+  }
+
   static constexpr size_t kLarge = 1 << 20;
   Outstanding calls_{std::make_shared<std::atomic<size_t>>(0)};
   SendQueue queue_{calls_};
 };
+
+TEST_F(SendQueueTest, TimeoutsLimitTheBacklogAndAnswersRaiseTheLimit) {
+  EXPECT_EQ(Offer(5000).size(), 5000U);
+  TimeOutAllSent();
+  const Ids sent = Offer(5000);
+  EXPECT_EQ(sent.size(), 256U);
+  for (const Outstanding::Id id : sent) Answer(id);
+  EXPECT_EQ(Offer(0).size(), 256U + 16);
+  TimeOutAllSent();
+  EXPECT_EQ(Offer(0).size(), 256U);
+}
+
+TEST_F(SendQueueTest, TimeoutsWithoutABacklogSetNoLimit) {
+  Offer(256);
+  TimeOutAllSent();
+  EXPECT_EQ(Offer(5000).size(), 5000U);
+}
+
+TEST_F(SendQueueTest, CallsThatALaterAnswerHasOvertakenDoNotHoldUpOthers) {
+  Offer(5000);
+  TimeOutAllSent();
+  Answer(Offer(5000).back());
+  EXPECT_EQ(Offer(0).size(), 256U);
+}
 
 TEST_F(SendQueueTest, LargeRequestsWaitForAnswersAndSmallOnesDoNot) {
   Ids sent;

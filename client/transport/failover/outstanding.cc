@@ -60,6 +60,7 @@ void Outstanding::NoteSent(Entry& entry, uint64_t stream, TimePoint now) {
   entry.stream = stream;
   entry.sent_at = now;
   sent_bytes_ += entry.bytes;
+  ++sent_calls_;
 }
 
 Outstanding::Entry Outstanding::Free(uint32_t slot) {
@@ -69,7 +70,10 @@ Outstanding::Entry Outstanding::Free(uint32_t slot) {
   --used_;
   --*all_;
   bytes_ -= entry.bytes;
-  if (entry.stream != 0) sent_bytes_ -= entry.bytes;
+  if (entry.stream != 0) {
+    sent_bytes_ -= entry.bytes;
+    --sent_calls_;
+  }
   return entry;
 }
 

@@ -32,6 +32,7 @@ class Outstanding {
     size_t bytes = 0;                       // of its request, about
     AttemptHistory* history = nullptr;      // that of `exchange`
     TimePoint early_at = TimePoint::max();  // from when it may leave a hung node
+    uint64_t sequence = 0;                  // its place among the calls that were sent
   };
 
   Id Add(Entry entry);
@@ -45,6 +46,7 @@ class Outstanding {
   size_t size() const { return used_.load(std::memory_order_relaxed); }  // any thread
   size_t bytes() const { return bytes_; }
   size_t sent_bytes() const { return sent_bytes_; }  // of what was written and is not answered
+  size_t sent_calls() const { return sent_calls_; }
 
   // Removes and returns the entries for which `chosen` is true.
   template <typename Chosen>
@@ -73,6 +75,7 @@ class Outstanding {
   std::atomic<size_t> used_ = 0;
   size_t bytes_ = 0;
   size_t sent_bytes_ = 0;
+  size_t sent_calls_ = 0;
 };
 
 }  // namespace sdk_v1
