@@ -69,17 +69,16 @@ void ControlThread::Stop() {
 
 void ControlThread::Loop() {
   NameThisThread("control");
-  std::vector<Item> items;
   bool open = true;
   while (open) {
     hooks_.pulse->Beat();
     const Micros wait = membership_->next_deadline() - clock_.Read().steady;
-    open = inbox_.Drain(absl::Microseconds(std::max<int64_t>(wait.value, 0)), items);
-    for (Item& item : items) {
-      Step(clock_.Read(), std::move(item));
+    open = TakeInputs(absl::Microseconds(inputs_.empty() ? std::max<int64_t>(wait.value, 0) : 0));
+    while (!inputs_.empty()) {
+      Step(clock_.Read(), std::move(inputs_.front()));
+      inputs_.pop_front();
       Carry(out_);
     }
-    items.clear();
     membership_->SetFacts(hooks_.facts());
     membership_->SetLaneSteps(hooks_.steps());
     membership_->Tick(clock_.Read(), out_);
@@ -99,6 +98,36 @@ void ControlThread::Loop() {
   for (auto& [ticket, done] : waiting_)
     done(absl::UnknownError("outcome unknown: this node is shutting down"));
   hooks_.pulse->Pause();
+}
+
+// Returns false once the inbox is closed.
+bool ControlThread::TakeInputs(absl::Duration timeout) {
+  std::vector<Item> items;
+  const bool open = inbox_.Drain(timeout, items);
+  for (Item& item : items) inputs_.push_back(std::move(item));
+  return open;
+}
+
+// No timeout fires while this thread waits for the disk, and a shutdown waits for every call. So the callers
+// are answered here.
+void ControlThread::AnswerCallers(const absl::Status& disk_error) {
+  const std::string why =
+      "this node cannot store changes to the cluster: " + std::string(disk_error.message());
+  for (auto& [ticket, done] : std::exchange(waiting_, {}))
+    done(absl::UnknownError("outcome unknown: " + why + ". The change may still take effect"));
+  const absl::Status refusal(
+      absl::IsResourceExhausted(disk_error) ? disk_error.code() : absl::StatusCode::kUnavailable,
+      why + "; nothing was changed");
+  TakeInputs(absl::ZeroDuration());
+  for (Item& item : std::exchange(inputs_, {})) {
+    if (const auto* change = std::get_if<ChangeWanted>(&item)) {
+      change->done(refusal);
+    } else if (const auto* stop = std::get_if<StopWanted>(&item)) {
+      stop->done(refusal);
+    } else if (inputs_.size() < kWaitingMax) {
+      inputs_.push_back(std::move(item));
+    }
+  }
 }
 
 void ControlThread::Step(Now now, Item item) {
@@ -155,6 +184,7 @@ void ControlThread::Persist(const std::vector<MembershipOutbox::Persist>& persis
       hooks_.warn("a decision about membership cannot be written to disk, and will be retried: " +
                   std::string(status.message()));
     }
+    if (ran) AnswerCallers(status);
     stopping_.WaitFor(kPersistAgain);
   }
 }

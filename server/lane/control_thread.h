@@ -5,6 +5,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -58,7 +59,8 @@ class ControlThread {
   }
 
   // Asks for a change of the layout; `done` is called once, on the control thread: the view that has it, or
-  // why not. A change of a keyspace is told as LayoutChange::until_known says.
+  // why not. A change of a keyspace is told as LayoutChange::until_known says. While the disk refuses to
+  // store a decision, changes in progress end with UNKNOWN, and new ones with the disk's error.
   using Done = std::function<void(absl::StatusOr<std::shared_ptr<const View>>)>;
   void Change(LayoutChange::What what, Micros timeout, Done done);
   // The same for a claim or its release; errors as of StopClaim::Ask. While too many inputs wait, `done` is
@@ -89,6 +91,8 @@ class ControlThread {
   using Item = std::variant<control::Message, ChangeWanted, StopWanted, LayoutWantedFrom>;
 
   void Loop();
+  bool TakeInputs(absl::Duration timeout);
+  void AnswerCallers(const absl::Status& disk_error);
   void Step(Now now, Item item);
   void Carry(MembershipOutbox& out);
   void Persist(const std::vector<MembershipOutbox::Persist>& persists);
@@ -99,6 +103,7 @@ class ControlThread {
   ClusterState& state_;
   const Hooks hooks_;
   Inbox<Item> inbox_;
+  std::deque<Item> inputs_;  // taken from the inbox, and not stepped yet
   MembershipOutbox out_;
   std::map<uint64_t, Done> waiting_;  // by ticket
   uint64_t next_ticket_ = 1;

@@ -50,6 +50,25 @@ class NoDescriptors(unittest.TestCase):
         wait_until("it says so", lambda: "this node takes writes again" in node.log())
 
 
+class FailedLog(unittest.TestCase):
+    def test_changes_of_keyspaces_name_the_disk_and_the_node_stops(self):
+        disks = self.enterContext(SmallDisks(1))
+        cluster = self.enterContext(Cluster(1, {"limits": {"disk_reserve_bytes": 0}}, [os.path.join(disks.paths[0], "data")]))
+        node = cluster.nodes[0]
+        cluster.create_keyspace("old", n=1)
+        disks.fill(0)
+        with self.assertRaises(grpc.RpcError):
+            for number in range(100):  # until the space that the log has preallocated is used up
+                node.put(b"%d" % number, bytes(1 << 20))
+        disks.fill(0)
+        for code, ending in ((UNKNOWN, "may still take effect"), (EXHAUSTED, "nothing was changed")):
+            with self.assertRaises(grpc.RpcError) as raised:
+                cluster.drop_keyspace("old")
+            self.assertEqual(raised.exception.code(), code)
+            self.assertRegex(raised.exception.details(), f"the disk of .* is full.*{ending}$")
+        node.stop()
+
+
 class DiskFull(ClusterTest):
     """`reserve` is what the nodes want left: with none they run into the end of the disk itself."""
 
