@@ -2,11 +2,13 @@
 #include "client/cli/data/many_keys.h"
 
 #include <absl/strings/str_cat.h>
+#include <cassert>
 #include <cstdio>
 #include <utility>
 
 #include "client/cli/base/question.h"
 #include "client/cli/base/text.h"
+#include "client/cli/data/bulk_delete.h"
 #include "client/cli/data/failures.h"
 #include "client/cli/data/in_order.h"
 
@@ -14,36 +16,24 @@ namespace gyre::cli {
 namespace {
 
 constexpr size_t kGetsMax = 32;  // each may bring a record of 12 MiB
-constexpr size_t kDeletesMax = 256;
 
-template <typename Result>
 struct Answer {
   std::string key;
-  absl::StatusOr<Result> result;
+  absl::StatusOr<GetResult> result;
 };
 
-// Calls `start` for each key, and `look` for each answer.
-template <typename Result>
-void ForEach(const Session& session, Failures& failures, KeyList& keys, size_t most, Effect effect,
-             const std::function<void(const std::string& key, Client::Callback<Result> done)>& start,
-             const std::function<void(const std::string& key, const Result& result)>& look) {
-  using Calls = InOrder<Answer<Result>>;
-  Calls calls(most, [&](const Answer<Result>& answer) {
-    const absl::Status& status = answer.result.status();
-    if (status.ok()) return look(answer.key, *answer.result);
-    failures.Add(ExitCodeOf(status, effect), CodeName(status.code()),
-                 "key \"" + answer.key + "\": " + std::string(status.message()));
-  });
+void AddFailureOfKey(Failures& failures, const std::string& key, const absl::Status& status, Effect effect) {
+  failures.Add(ExitCodeOf(status, effect), CodeName(status.code()),
+               "key \"" + key + "\": " + std::string(status.message()));
+}
+
+// Calls `start` for each key and then `finish`. After that, it reports any problem with the list.
+void ForEach(const Session& session, Failures& failures, KeyList& keys,
+             const std::function<void(const std::string& key)>& start, const std::function<void()>& finish) {
   std::string key;
   absl::StatusOr<bool> more = true;
-  while ((more = keys.Next(key)).value_or(false)) {
-    const std::shared_ptr<typename Calls::Call> call = calls.Add({key, absl::UnknownError("no answer")});
-    start(key, [call](absl::StatusOr<Result> result) {
-      call->work.result = std::move(result);
-      call->done.Notify();
-    });
-  }
-  calls.LookAtAll();
+  while ((more = keys.Next(key)).value_or(false)) start(key);
+  finish();
   if (const std::string warning = keys.Warning(); !warning.empty()) session.Note(warning);
   if (!more.ok()) failures.End(kUsage, more.status());
 }
@@ -59,9 +49,9 @@ void SayDeleted(Session& session, uint64_t deleted, uint64_t failed = 0, uint64_
   session.Print(json);
 }
 
-// `find` visits the keys that `erase` deletes, and `which` says in words.
+// `find` visits the keys to delete, and `which` describes them. The first error ends the command.
 void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const auto& find,
-                    const auto& erase) {
+                    DeleteOptions options) {
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   if (!sure) {
@@ -77,9 +67,22 @@ void DeleteIfAgreed(Session& session, const std::string& which, bool sure, const
                              session.keyspace, "\" ", which, "?")))
       return session.Fail(kOtherFailure, "CANCELLED", "nothing was deleted");
   }
-  const absl::StatusOr<uint64_t> deleted = erase(*client);
-  if (!deleted.ok()) return session.Fail(deleted.status(), Effect::kWrite);
-  SayDeleted(session, *deleted);
+  uint64_t deleted = 0;
+  absl::Status failure;
+  BulkDelete deletes(session, *client, [&](const std::string&, const absl::StatusOr<DeleteResult>& result) {
+    if (result.ok()) ++deleted;
+    // A linearizable key that was written after the scan stays.
+    if (!VersionFound(result.status())) failure.Update(result.status());
+  });
+  absl::Status status = find(*client, [&](const ScanRow& row) {
+    options.context = row.context;
+    deletes.Add(row.key, options);
+    return failure.ok();
+  });
+  deletes.Finish();
+  status.Update(failure);
+  if (!status.ok()) return session.Fail(status, Effect::kWrite);
+  SayDeleted(session, deleted);
 }
 
 }  // namespace
@@ -89,12 +92,18 @@ void GetMany(Session& session, KeyList keys, const GetOptions& options,
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   Failures failures(session);
-  ForEach<GetResult>(
-      session, failures, keys, kGetsMax, Effect::kRead,
-      [&](const std::string& key, Client::Callback<GetResult> done) {
-        client->AsyncGet(key, options, std::move(done));
-      },
-      print);
+  InOrder<Answer> gets(kGetsMax, [&](const Answer& answer) {
+    if (answer.result.ok()) return print(answer.key, *answer.result);
+    AddFailureOfKey(failures, answer.key, answer.result.status(), Effect::kRead);
+  });
+  const auto start = [&](const std::string& key) {
+    const auto call = gets.Add({key, absl::UnknownError("no answer")});
+    client->AsyncGet(key, options, [call](absl::StatusOr<GetResult> result) {
+      call->work.result = std::move(result);
+      call->done.Notify();
+    });
+  };
+  ForEach(session, failures, keys, start, [&] { gets.LookAtAll(); });
 }
 
 void DeleteMany(Session& session, KeyList keys, const DeleteOptions& options) {
@@ -104,31 +113,31 @@ void DeleteMany(Session& session, KeyList keys, const DeleteOptions& options) {
   uint64_t deleted = 0;
   uint64_t absent = 0;
   keys.RefuseValues();
-  ForEach<DeleteResult>(
-      session, failures, keys, kDeletesMax, Effect::kWrite,
-      [&](const std::string& key, Client::Callback<DeleteResult> done) {
-        client->AsyncDelete(key, options, std::move(done));
-      },
-      [&](const std::string& /*key*/, const DeleteResult& result) {
-        ++(result.was_absent ? absent : deleted);
-      });
+  const auto count = [&](const std::string& key, const absl::StatusOr<DeleteResult>& result) {
+    if (!result.ok()) return AddFailureOfKey(failures, key, result.status(), Effect::kWrite);
+    ++(result->was_absent ? absent : deleted);
+  };
+  BulkDelete deletes(session, *client, count);
+  ForEach(
+      session, failures, keys, [&](const std::string& key) { deletes.Add(key, options); },
+      [&] { deletes.Finish(); });
   SayDeleted(session, deleted, failures.count(), absent);
 }
 
 void DeletePrefix(Session& session, const std::string& prefix, bool sure, const DeleteOptions& options) {
+  assert(!prefix.empty());
   DeleteIfAgreed(
       session, "that begin with \"" + prefix + "\"", sure,
       [&](Client& client, const auto& visit) {
         return client.Scan({.prefix = prefix, .keys_only = true}, visit);
       },
-      [&](Client& client) { return client.DeletePrefix(prefix, options); });
+      options);
 }
 
 void DeleteRange(Session& session, const RangeOptions& which, bool sure, const DeleteOptions& options) {
   DeleteIfAgreed(
       session, "in that range", sure,
-      [&](Client& client, const auto& visit) { return client.Range(which, visit); },
-      [&](Client& client) { return client.DeleteRange(which, options); });
+      [&](Client& client, const auto& visit) { return client.Range(which, visit); }, options);
 }
 
 }  // namespace gyre::cli
