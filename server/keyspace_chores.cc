@@ -14,8 +14,12 @@ void KeyspaceChores::EraseDropped(const Layouts& layouts) {
   disk_.Start([this, layouts](Store& store) {
     for (const uint32_t keyspace : store.keyspaces()) {
       if (!layouts.HasDropped(keyspace)) continue;
+      // A drop writes deletions, and must not outrun the compactions that turn them into free space.
+      const Engine::Space space = disk_.MeasureSpace();
+      const bool is_full = space.free_bytes < space.budget.deletes;
       const absl::Status status = store.DropSome(keyspace).status();
-      if (status.ok()) return EraseDropped(layouts);
+      if (status.ok() && !is_full) return EraseDropped(layouts);
+      if (status.ok() || absl::IsResourceExhausted(status)) break;
       return spdlog::error("{}: rows of keyspaces that were dropped stay until the next start",
                            std::string(status.message()));
     }

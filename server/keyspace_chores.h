@@ -20,9 +20,10 @@ class KeyspaceChores {
     rows_max_ = limits.rows;
     bytes_max_ = limits.bytes;
   }
-  // Starts to erase the rows of dropped keyspaces. For any thread.
+  // Starts to erase the rows of dropped keyspaces. On a full disk it stops early, and the next call
+  // continues. For any thread.
   void EraseDropped(const Layouts& layouts);
-  bool erasing() const { return erasing_; }  // it stays so after a failure
+  bool erasing() const { return erasing_; }  // it stays so after a failure other than a full disk
   // For the control thread.
   void CountPartitions(const std::shared_ptr<const View>& view);
 

@@ -5,8 +5,8 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include "server/lane/write_limits.h"
 #include "storage/format/meta_codec.h"
+#include "storage/space_budget.h"
 
 namespace gyre {
 
@@ -73,7 +73,9 @@ bool StoreWatch::WantsNewStart() {
 bool StoreWatch::DiskIsFull() const {
   return absl::IsResourceExhausted(parts_.disk.health()) &&
          parts_.disk.free_bytes() <=
-             ReserveFor(std::max<uint64_t>(parts_.disk_reserve_bytes, 1), parts_.occupied.bytes());
+             BudgetFor({.reserve_setting = std::max<uint64_t>(parts_.disk_reserve_bytes, 1),
+                        .store_bytes = parts_.occupied.bytes()})
+                 .puts;
 }
 
 // The damaged store is kept until this node is durably full. But it holds on to each shared file that a

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "storage/format/record_codec.h"
+#include "storage/space_budget.h"
 
 namespace gyre {
 
@@ -126,9 +127,14 @@ class Engine {
   // space of what was erased, in the background, and keeps what the engine writes by itself within the disk.
   struct Space {
     uint64_t free_bytes = UINT64_MAX;
-    uint64_t reserve_bytes = 0;  // of these, which the caller does not fill with new entries
+    SpaceBudget budget = {};
     // Of the keys and values in Table::kRows, by the first four bytes of the key. nullopt: not counted yet.
     std::map<std::string, std::optional<uint64_t>> live_bytes = {};
+
+    // The bytes that can be written before only `threshold` bytes are free.
+    uint64_t RoomAbove(uint64_t threshold) const {
+      return free_bytes > threshold ? free_bytes - threshold : 0;
+    }
   };
   virtual void Tidy(const Space& space) = 0;
 
@@ -152,6 +158,9 @@ class Engine {
     uint64_t bytes = 0;                  // on disk, without the logs
     std::array<uint64_t, 7> files = {};  // SST files of rows, by level
     uint64_t cached_bytes = 0;           // of blocks in memory
+    // What compactions could free. It includes overwritten values only while the disk is low.
+    uint64_t garbage_bytes = 0;
+    uint64_t snapshots = 0;  // that are open
   };
   virtual Size EstimateSize() = 0;
 

@@ -317,7 +317,9 @@ absl::Status Store::SaveSums() {
     sums->unannounced.Clear();
     sums->unreadable.Clear();
   }
-  if (dropping_.empty()) engine_.ForgetLogBefore(log_place);  // else an older snapshot may be left
+  // A commit during a drop leaves a snapshot that was not renewed above, and so still needs the log.
+  const auto has_snapshot = [&](const auto& drop) { return SumsOf(drop.first).saved; };
+  if (std::ranges::none_of(dropping_, has_snapshot)) engine_.ForgetLogBefore(log_place);
   bytes_since_save_ = 0;
   CountCollectibleAnew();
   return absl::OkStatus();

@@ -27,7 +27,11 @@ absl::StatusOr<bool> Store::DropSome(uint32_t keyspace) {
         .collect = {.begin = CollectKeyFloor(keyspace, 0), .end = CollectKeyFloor(keyspace + 1, 0)},
         .rows = {.begin = RowKeyFloor(keyspace, 0), .end = RowKeyCeiling(keyspace, UINT64_MAX)}};
   }
+  const uint64_t sequence = engine_.LastSequence();
   absl::StatusOr<bool> all = EraseSome(dropping_[keyspace]);
+  // The log of these deletions stays on disk until the sums are saved.
+  constexpr uint64_t kTypicalDeletionBytes = 48;
+  bytes_since_save_ += (engine_.LastSequence() - sequence) * kTypicalDeletionBytes;
   blocks_.Forget(keyspace);
   if (all.ok() && !*all) return false;
   CountCollectibleAnew();

@@ -167,7 +167,9 @@ void CommitThread::Loop() {
 
 void CommitThread::Background() {
   const absl::Time now = SteadyNow();
-  if (now >= watch_at_ || bytes_since_watch_ > kWatchAfterBytes) {
+  // With its index entry, its log and a flush, a small row takes several times its size.
+  const uint64_t watch_after = std::clamp(free_bytes_ / 32, kWatchAfterBytes / 16, kWatchAfterBytes);
+  if (now >= watch_at_ || bytes_since_watch_ > watch_after) {
     WatchDisk();
     store_.PassTime((options_.clock != nullptr ? *options_.clock : clock_).Read().wall_ms);
     std::vector<LargePartition> largest = store_.LargestPartitions();
@@ -193,24 +195,34 @@ bool CommitThread::ShouldSaveSums(absl::Time now) const {
   return !failed_ && (bytes > most || (bytes > most / 16 && now > written_at_ + kQuietAfter));
 }
 
-// Refuses writes before the disk is really full, and takes them again when there is space.
-void CommitThread::WatchDisk() {
-  const absl::Time now = SteadyNow();
-  watch_at_ = now + kWatchEvery;
-  bytes_since_watch_ = 0;
-  Engine::Space space = {.reserve_bytes = ReserveFor(options_.disk_reserve_bytes, store_bytes())};
+Engine::Space CommitThread::MeasureSpace() {
+  Engine::Space space;
   std::error_code error;
   if (const std::filesystem::space_info found = std::filesystem::space(options_.path, error); !error) {
     free_bytes_ = space.free_bytes = found.available;
     size_bytes_ = found.capacity;
   }
+  space.budget = BudgetFor({options_.disk_reserve_bytes, size_bytes_, store_bytes()});
+  const absl::MutexLock lock(&health_mutex_);
+  budget_ = space.budget;
+  return space;
+}
+
+// Refuses writes before the disk is really full, and takes them again when there is space.
+void CommitThread::WatchDisk() {
+  const absl::Time now = SteadyNow();
+  watch_at_ = now + kWatchEvery;
+  bytes_since_watch_ = 0;
+  const Engine::Space space = MeasureSpace();
+  if (space.free_bytes < space.budget.warning) low_until_ = now + kShortageLasts;
+  is_low_ = now < low_until_;
   store_.Tidy(space);
-  StoreHealth health = HealthBySpace(options_.path, space.free_bytes, space.reserve_bytes);
+  StoreHealth health = HealthBySpace(options_.path, space.free_bytes, space.budget);
   // Flushes and compactions take space for moments. Puts would else be refused and taken by turns.
   if (!health.status.ok()) shortage_ = {health.status, now + kShortageLasts};
   if (health.status.ok() && now < shortage_.until)
     health = {shortage_.status, StoreHealth::Takes::kRepairs, health.hints_yield};
-  if (failed_ && (health.status.ok() || health.takes != StoreHealth::Takes::kNothing)) {
+  if (failed_ && space.free_bytes >= space.budget.restart) {
     if (absl::Status status = store_.Resume(); !status.ok()) return SetHealth({std::move(status)});
     failed_ = false;
     recounting_ = true;

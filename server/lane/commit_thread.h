@@ -36,7 +36,7 @@ class CommitThread : public Disk {
   struct Options {
     Durability durability = Durability::kDisk;
     std::string path;                               // of the store: its file system's free space is watched
-    uint64_t disk_reserve_bytes = 0;                // as ReserveFor takes it
+    uint64_t disk_reserve_bytes = 0;                // as DiskFacts::reserve_setting
     std::function<void(absl::Duration)> took = {};  // is told how long each batch took
     // Is told when the disk begins to refuse writes, and with OK when it takes them again.
     std::function<void(const absl::Status&)> turned = {};
@@ -95,6 +95,14 @@ class CommitThread : public Disk {
   // Of the store's file system, a second ago.
   uint64_t free_bytes() const { return free_bytes_; }
   uint64_t size_bytes() const { return size_bytes_; }
+  SpaceBudget budget() const {
+    const absl::MutexLock lock(&health_mutex_);
+    return budget_;
+  }
+  // Whether the free space has been below SpaceBudget::warning within the last seconds.
+  bool is_low() const { return is_low_; }
+  // Measures the free space now. Only for a job that runs on this object's thread.
+  Engine::Space MeasureSpace();
   // As Store::LargestPartitions, a second ago.
   std::vector<LargePartition> largest_partitions() const {
     const absl::MutexLock lock(&health_mutex_);
@@ -131,7 +139,9 @@ class CommitThread : public Disk {
   std::atomic<uint64_t> failures_ = 0;
   std::atomic<uint64_t> free_bytes_ = 0;
   std::atomic<uint64_t> size_bytes_ = 0;
+  std::atomic<bool> is_low_ = false;
   mutable absl::Mutex health_mutex_;
+  SpaceBudget budget_ ABSL_GUARDED_BY(health_mutex_);
   absl::Status health_ ABSL_GUARDED_BY(health_mutex_);  // as last told to the lane
   std::vector<LargePartition> largest_partitions_ ABSL_GUARDED_BY(health_mutex_);
   std::string last_compared_ ABSL_GUARDED_BY(health_mutex_);
@@ -139,6 +149,7 @@ class CommitThread : public Disk {
   bool recounting_ = true;
   absl::Time save_at_;
   absl::Time watch_at_;
+  absl::Time low_until_ = absl::InfinitePast();
   absl::Time written_at_;  // when rows last were
   uint64_t bytes_since_watch_ = 0;
   bool hints_yield_ ABSL_GUARDED_BY(health_mutex_) = false;  // as last told to the lane

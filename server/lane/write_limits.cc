@@ -6,27 +6,21 @@
 
 namespace gyre {
 
-uint64_t ReserveFor(uint64_t setting, uint64_t store_bytes) {
-  constexpr uint64_t kStepBytes = 64 << 20;  // so that it does not move with every flush
-  constexpr uint64_t kForCompactionsMax = uint64_t{4} << 30;
-  return setting == 0
-             ? 0
-             : std::max(setting, std::min(store_bytes / 4 / kStepBytes * kStepBytes, kForCompactionsMax));
-}
-
-StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, uint64_t reserve_bytes) {
-  if (free_bytes >= reserve_bytes) return {.hints_yield = free_bytes / 2 < reserve_bytes};
+StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, const SpaceBudget& budget) {
+  if (free_bytes >= budget.puts) return {.hints_yield = free_bytes < budget.hints};
   using Takes = StoreHealth::Takes;
-  const Takes takes = free_bytes >= reserve_bytes / 2   ? Takes::kRepairs
-                      : free_bytes >= reserve_bytes / 8 ? Takes::kDeletes
+  const Takes takes = free_bytes >= budget.repairs      ? Takes::kRepairs
+                      : free_bytes >= budget.deletes    ? Takes::kDeletes
+                      : free_bytes >= budget.tombstones ? Takes::kTombstones
+                      : free_bytes >= budget.erasures() ? Takes::kErasures
                                                         : Takes::kNothing;
-  return {absl::ResourceExhaustedError(
-              "the disk of " + path + " has only " + std::to_string(free_bytes >> 20) +
-              " MiB free, less than the reserve of " + std::to_string(reserve_bytes >> 20) +
-              " MiB (limits.disk_reserve_bytes); " +
-              (takes == Takes::kNothing ? "make space" : "delete keys or make space") +
-              ", writes then go on by themselves"),
-          takes, /*hints_yield=*/true};
+  return {
+      absl::ResourceExhaustedError("the disk of " + path + " has only " + std::to_string(free_bytes >> 20) +
+                                   " MiB free, less than the reserve of " +
+                                   std::to_string(budget.puts >> 20) + " MiB (limits.disk_reserve_bytes); " +
+                                   (takes < Takes::kDeletes ? "wait for compactions" : "delete keys") +
+                                   " or make space, as gyre cluster status advises"),
+      takes, /*hints_yield=*/true};
 }
 
 StoreHealth HealthOfOverload(const std::string& path) {

@@ -7,17 +7,13 @@
 #include <string>
 
 #include "server/core/message/message.h"
+#include "storage/space_budget.h"
 
 namespace gyre {
 
-// The free space that puts leave alone. A compaction writes its new files before it deletes the old ones, so
-// a large store needs more than `setting`: a quarter of its size, at most 4 GiB. A setting of 0 stays 0.
-uint64_t ReserveFor(uint64_t setting, uint64_t store_bytes);
-
-// Below twice the reserve, hints are refused. Within the reserve, puts are refused. Repairs may use half of
-// it, because tombstones are only collected when the replicas are equal. Deletes may use all but an eighth.
+// Which writes the budget allows with so many bytes free.
 // `path`: of the store, for the message.
-StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, uint64_t reserve_bytes);
+StoreHealth HealthBySpace(const std::string& path, uint64_t free_bytes, const SpaceBudget& budget);
 
 // For a store whose Engine::Backlog::pressure has reached 1.
 StoreHealth HealthOfOverload(const std::string& path);

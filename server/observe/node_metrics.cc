@@ -236,11 +236,17 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&disk] { return disk.free_bytes(); });
   gauge("gyre_disk_size_bytes", "Size of the store's file system.", [&disk] { return disk.size_bytes(); });
   gauge("gyre_disk_is_low",
-        "1 while free disk space is below both 10% and the larger of 1 GiB and the store's size.",
-        [&disk, &engine] {
-          if (disk.free_bytes() >= disk.size_bytes() / 10) return 0;
-          return disk.free_bytes() < std::max<uint64_t>(engine.EstimateSize().bytes, 1 << 30) ? 1 : 0;
-        });
+        "1 while free disk space is below the warning threshold, which is at least twice the reserve.",
+        [&disk] { return disk.is_low() ? 1 : 0; });
+  gauge("gyre_disk_reserve_bytes", "Free disk space below which puts are refused.",
+        [&disk] { return disk.budget().puts; });
+  gauge("gyre_disk_delete_reserve_bytes", "Free disk space below which deletes are refused, too.",
+        [&disk] { return disk.budget().deletes; });
+  gauge("gyre_store_garbage_bytes",
+        "Estimated bytes that compactions can free; includes overwritten values only while the disk is low.",
+        [&engine] { return engine.EstimateSize().garbage_bytes; });
+  gauge("gyre_store_snapshots", "Snapshots that running backups hold; they keep deleted values on disk.",
+        [&engine] { return engine.EstimateSize().snapshots; });
   gauge("gyre_store_keys", "Estimated rows on disk, tombstones included.",
         [&engine] { return engine.EstimateSize().keys; });
   gauge("gyre_store_bytes", "Bytes of SST files, blob files and memtables.",

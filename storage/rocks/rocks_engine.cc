@@ -163,6 +163,7 @@ class Database final : public Engine {
         });
     if (!scanned.ok()) return scanned;
     if (erased.empty()) return true;
+    if (opened_->sweeper && !opened_->sweeper->HasRoomToErase()) return false;
     if (absl::Status applied = ApplyNow(erased, Durability::kDisk, {}); !applied.ok()) return applied;
     range.begin = erased.back().key + '\0';
     if (blobs) opened_->blobs->Erased(bytes);

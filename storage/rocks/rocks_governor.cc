@@ -16,10 +16,6 @@ using Properties = rocksdb::DB::Properties;
 constexpr uint64_t kEarlyFlushMin = 2 << 20;
 constexpr absl::Duration kPostponedFor = absl::Seconds(5);
 
-uint64_t RoomAboveReserve(const Engine::Space& space) {
-  return space.free_bytes - std::min(space.free_bytes, space.reserve_bytes);
-}
-
 }  // namespace
 
 Governor::Governor(OpenedRocks& opened)
@@ -42,7 +38,9 @@ bool Governor::NeedsEarlyFlush(const Engine::Space& space) const {
   uint64_t unflushed = 0;
   for (rocksdb::ColumnFamilyHandle* family : families_)
     unflushed += PropertyOf(db_, family, Properties::kCurSizeAllMemTables);
-  return unflushed > std::max(RoomAboveReserve(space) / 2, kEarlyFlushMin) && unflushed < space.free_bytes;
+  const uint64_t most =
+      std::max({space.RoomAbove(space.budget.puts) / 2, space.budget.restart / 2, kEarlyFlushMin});
+  return unflushed > most && unflushed < space.free_bytes;
 }
 
 void Governor::StartFlush() {
@@ -54,7 +52,7 @@ void Governor::StartFlush() {
 
 uint64_t Governor::RoomForPuts(const Engine::Space& space) const {
   constexpr uint64_t kFlushesDuringMerge = 4;  // the one that starts it, and three that its pace allows
-  return std::min(RoomAboveReserve(space), kFlushesDuringMerge * flush_bytes_);
+  return std::min(space.RoomAbove(space.budget.puts), kFlushesDuringMerge * flush_bytes_);
 }
 
 void Governor::PostponeMerges(rocksdb::ColumnFamilyHandle& family) {
@@ -64,15 +62,19 @@ void Governor::PostponeMerges(rocksdb::ColumnFamilyHandle& family) {
 // The largest merge is that of level 0 with the level below. If it ran into the end of the disk, so would the
 // write-ahead log. Puts go on during the merge until they reach the reserve, so it leaves room for them, too.
 void Governor::PostponeMergesWithoutRoom(const Engine::Space& space) {
-  if (space.free_bytes / 8 > first_level_bytes_ + space.reserve_bytes / 8) return;
-  const uint64_t for_puts = RoomForPuts(space);
+  const SpaceBudget& budget = space.budget;
+  merging_.KeepFree(budget.tombstones);
+  if (space.RoomAbove(budget.puts) / 8 > first_level_bytes_) return;
+  // A merge may borrow from the reserve, but must not cause a refusal that no warning has preceded.
+  const uint64_t keep_free = space.free_bytes < budget.warning ? budget.deletes : budget.puts;
+  const uint64_t room = space.RoomAbove(keep_free + RoomForPuts(space));
+  // A single file with many deletions also starts a merge, so the number of files does not matter.
   for (rocksdb::ColumnFamilyHandle* family : families_) {
-    if (FilesAtLevel(db_, family, 0) + 2 < kFlushesPerCompaction) continue;
     rocksdb::ColumnFamilyMetaData files;
     db_.GetColumnFamilyMetaData(family, &files);
     const uint64_t needed =
         files.levels[0].size + files.levels[static_cast<size_t>(FirstLevelOf(db_, family))].size;
-    if (needed + for_puts + space.reserve_bytes / 2 > space.free_bytes) PostponeMerges(*family);
+    if (needed > room) PostponeMerges(*family);
   }
 }
 
@@ -90,7 +92,7 @@ void Governor::SetPace(const Engine::Space& space, uint64_t written, bool sweepi
     load.pending_bytes += PropertyOf(db_, family, Properties::kEstimatePendingCompactionBytes);
   }
   if (blobs_.running()) load.pending_bytes = 0;  // it lacks the blobs, and would make their collection crawl
-  const bool short_of_space = space.free_bytes / 2 < space.reserve_bytes + first_level_bytes_;
+  const bool short_of_space = space.free_bytes / 2 < space.budget.puts + first_level_bytes_;
   pace_.Set(short_of_space || sweeping ? BackgroundRates() : RatesFor(load));
 }
 

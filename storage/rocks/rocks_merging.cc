@@ -128,7 +128,8 @@ void Merging::MergeLevel0(Family& family) {
   std::vector<rocksdb::SstFileMetaData> files = all.levels.front().files;
   std::erase_if(files, [&](const auto& file) { return file.smallest_seqno <= damaged_up_to; });
   std::error_code error;  // then the space is the largest number
-  files = NewestToMerge(std::move(files), std::filesystem::space(db_->GetName(), error).available / 2);
+  const Engine::Space space = {.free_bytes = std::filesystem::space(db_->GetName(), error).available};
+  files = NewestToMerge(std::move(files), space.RoomAbove(keep_free_) / 2);
   std::vector<std::string> names;
   names.reserve(files.size());
   for (const rocksdb::SstFileMetaData& file : files) names.push_back(file.name);

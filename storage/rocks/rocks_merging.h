@@ -14,6 +14,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
+#include <atomic>
 #include <map>
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
@@ -43,6 +44,8 @@ class Merging final : public rocksdb::EventListener {
   bool keeps_up(const rocksdb::ColumnFamilyHandle& family) const;
   // Leaves them as they are for that long, because the disk has no room for a merge.
   void Postpone(const rocksdb::ColumnFamilyHandle& family, absl::Duration time);
+  // The bytes of free disk that a merge within level 0 must leave.
+  void KeepFree(uint64_t bytes) { keep_free_ = bytes; }
 
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& job) override;
   void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& job) override;
@@ -75,6 +78,7 @@ class Merging final : public rocksdb::EventListener {
   bool IsDue() const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
 
   rocksdb::DB* db_ = nullptr;
+  std::atomic<uint64_t> keep_free_ = 0;
   mutable absl::Mutex mutex_;
   std::map<std::string, Family> families_ ABSL_GUARDED_BY(mutex_);  // by name; never added to after Start
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;

@@ -308,6 +308,7 @@ absl::StatusOr<std::shared_ptr<OpenedRocks>> OpenRocks(const std::string& path, 
   rows.memtable_factory = BTreeMemtables();
   rows.enable_blob_files = options.blob_files;
   rows.min_blob_size = 64 << 10;
+  rows.blob_file_size = 4 * options.file_bytes;  // collecting a file needs as much free disk
   rows.blob_compression_type = rocksdb::kLZ4Compression;
   opened->merging = std::make_shared<Merging>();
   database.listeners.push_back(opened->merging);

@@ -35,7 +35,9 @@ Engine::Size SizeOf(const OpenedRocks& opened) {
   rocksdb::ColumnFamilyHandle* const rows = opened.Family(Table::kRows);
   Engine::Size size = {.keys = PropertyOf(db, rows, Properties::kEstimateNumKeys),
                        .bytes = BlobBytes(db, rows),
-                       .cached_bytes = PropertyOf(db, rows, Properties::kBlockCacheUsage)};
+                       .cached_bytes = PropertyOf(db, rows, Properties::kBlockCacheUsage),
+                       .garbage_bytes = opened.sweeper ? opened.sweeper->garbage_bytes() : 0,
+                       .snapshots = PropertyOf(db, rows, Properties::kNumSnapshots)};
   for (rocksdb::ColumnFamilyHandle* family : opened.families) {
     size.bytes += PropertyOf(db, family, Properties::kTotalSstFilesSize);
     size.bytes += PropertyOf(db, family, Properties::kCurSizeAllMemTables);

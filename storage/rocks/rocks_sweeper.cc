@@ -52,13 +52,10 @@ struct Retries {
   }
 };
 
-// The bytes that a compaction and the puts beside it may write.
-uint64_t RoomOf(const Engine::Space& space) {
-  return space.free_bytes - std::min(space.free_bytes, space.reserve_bytes / 8);
-}
+}  // namespace
 
 // Of all rows, before compression. nullopt while some are being counted.
-std::optional<uint64_t> LiveBytesOf(const Engine::Space& space) {
+std::optional<uint64_t> Sweeper::LiveBytesOf(const Engine::Space& space) {
   uint64_t sum = 0;
   for (const auto& [prefix, bytes] : space.live_bytes) {
     if (!bytes) return std::nullopt;
@@ -66,8 +63,6 @@ std::optional<uint64_t> LiveBytesOf(const Engine::Space& space) {
   }
   return sum;
 }
-
-}  // namespace
 
 Sweeper::Sweeper(std::string path, OpenedRocks& opened, bool by_itself)
     : path_(std::move(path)),
@@ -100,6 +95,8 @@ void Sweeper::Applied(std::span<const EngineWrite> writes) {
 void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
   if (may_flush) Flush(space);
   governor_.PostponeMergesWithoutRoom(space);
+  if (moving_blobs_) governor_.PostponeMerges(*Family(Table::kRows));  // they would move blobs, too
+  blobs_.SetRoom(space.RoomAbove(space.budget.warning));
   const uint64_t written = written_.exchange(0, std::memory_order_relaxed);
   governor_.SetPace(space, written, sweeping_);
   const absl::MutexLock lock(&mutex_);
@@ -145,8 +142,11 @@ void Sweeper::Loop() {
     sweeping_ = false;
     garbage_.Save();
     CompactAllNow();
-    if (!by_itself_ || merging_.stopped() || SteadyNow() < rest_until_) continue;
-    if (!SweepWhatIsDue() && !MergeLevel0IfQuiet()) RewriteOneOldFile();
+    if (!by_itself_ || merging_.stopped()) continue;
+    if (const Engine::Space space = LastSpace(); space.free_bytes < space.budget.puts)
+      rest_until_ = std::min(rest_until_, SteadyNow() + kAgainAfterFailure);
+    if (SteadyNow() >= rest_until_ && !SweepWhatIsDue() && !MergeLevel0IfQuiet()) RewriteOneOldFile();
+    ReclaimIfLow();
   }
   garbage_.Save();
 }
@@ -211,18 +211,29 @@ bool Sweeper::SweepWhatIsDue() {
   const absl::Time begun = SteadyNow();
   Garbage::Counts due = garbage_.counts();
   const Engine::Space space = LastSpace();
-  const bool short_of_space = space.free_bytes / 2 < space.reserve_bytes;
+  const bool short_of_space = space.free_bytes < space.budget.hints;
   const uint64_t sequence = db_.GetLatestSequenceNumber();
+  // The room for deletes can be a tiny share of a large store, and be spread over many keyspaces. They must
+  // be swept before that room is used up.
+  const uint64_t urgent = space.free_bytes < space.budget.puts && !HasSnapshot()
+                              ? space.budget.restart / std::max<size_t>(due.size(), 1)
+                              : UINT64_MAX;
+  uint64_t counted = 0;
   std::erase_if(due, [&](const auto& each) {
     const auto& [area, garbage] = each;
-    if (garbage < (short_of_space ? kGarbageMin / 8 : kGarbageMin)) return true;
-    return BytesOnDisk(area, garbage) < BytesOf(area) / (short_of_space ? 32 : 4);
+    if (garbage < std::min(urgent, short_of_space ? kGarbageMin / 8 : kGarbageMin)) return true;
+    const uint64_t on_disk = BytesOnDisk(area, garbage);
+    counted += on_disk;
+    return garbage < urgent && on_disk < BytesOf(area) / (short_of_space ? 32 : 4);
   });
+  counted_garbage_ = counted;
   // Looking copies the list of all files, which is long in a large store.
   if (due.empty()) rest_until_ = SteadyNow() + 20 * (SteadyNow() - begun);
   if (due.empty() || !AwaitFlush()) return false;
   for (const auto& [area, garbage] : due)
     Sweep(area, garbage, sequence, area.first == Table::kRows ? LiveBytesOf(space) : std::nullopt);
+  counted_garbage_ = 0;
+  for (const auto& [area, garbage] : garbage_.counts()) counted_garbage_ += BytesOnDisk(area, garbage);
   return true;
 }
 
@@ -237,7 +248,9 @@ void Sweeper::Sweep(const Area& area, uint64_t garbage, uint64_t sequence,
     rest_until_ = SteadyNow() + (DoesNotFit(status) ? kAgainWithoutRoom : kAgainAfterFailure);
     return;
   }
-  if (BytesOf(area) > before - before / 16) rest_until_ = SteadyNow() + 4 * (SteadyNow() - begun);
+  const Engine::Space space = LastSpace();
+  if (space.free_bytes >= space.budget.puts && BytesOf(area) > before - before / 16)
+    rest_until_ = SteadyNow() + 4 * (SteadyNow() - begun);
   garbage_.Remove(area, garbage);
 }
 
@@ -288,19 +301,23 @@ rocksdb::Status Sweeper::PushDown(const Area& area, uint64_t sequence, const Sur
     const auto next = NextStepDown(files, first_level, prefix, sequence);
     if (!next) return rocksdb::Status::OK();
     const Engine::Space space = LastSpace();
-    const uint64_t room = RoomOf(space) - std::min(governor_.RoomForPuts(space), RoomOf(space) / 2);
     // A step keeps deleted values for a backup's snapshot, and if their deletions are still in a file above.
-    const bool pinned = PropertyOf(db_, Family(table), Properties::kNumSnapshots) > 0;
+    const bool pinned = HasSnapshot();
     const bool keeps_deleted = pinned || next != NextStepDown(files, first_level, "", sequence);
+    const uint64_t needed = std::min(BytesOfStep(files, *next),
+                                     keeps_deleted ? UINT64_MAX : survivors.bytes.value_or(UINT64_MAX));
+    std::optional<CompactionStep> step;
+    for (const uint64_t room : RoomsForStep(space)) {
+      if (!step && needed <= room) step = next;
+      if (!step && !pinned) step = SmallerStep(files, *next, room);
+    }
     rocksdb::Status status = rocksdb::Status::SpaceLimit();
-    if (BytesOfStep(files, *next) <= room ||
-        (!keeps_deleted && survivors.bytes.value_or(UINT64_MAX) <= room)) {
-      status = Compact(table, *next);
-    } else if (LiveBytesOf(space).value_or(UINT64_MAX) < survivors.bytes.value_or(0) / 4 * 3) {
+    if (step != next && LiveBytesOf(space).value_or(UINT64_MAX) < survivors.bytes.value_or(0) / 4 * 3)
       return status;  // Much was deleted meanwhile, so a new sweep has less to rewrite.
-    } else if (const auto smaller = pinned ? std::nullopt : SmallerStep(files, *next, room)) {
-      governor_.PostponeMerges(*Family(table));  // RocksDB's own would count on the same room
-      status = Compact(table, *smaller);
+    if (step) {
+      // RocksDB's own would count on the same room.
+      if (step != next || space.free_bytes < space.budget.hints) governor_.PostponeMerges(*Family(table));
+      status = Compact(table, *step);
     } else if (retries.without_room == 0) {
       status = Rewrite(table, *next, pinned ? 1 : survivors.share);
     }
@@ -310,11 +327,37 @@ rocksdb::Status Sweeper::PushDown(const Area& area, uint64_t sequence, const Sur
   }
 }
 
+// The sizes of step to try, in bytes, ascending. While a step runs, its output counts against the budget. So
+// the first size disturbs other writes little, and only the last takes all that a compaction may.
+std::vector<uint64_t> Sweeper::RoomsForStep(const Engine::Space& space) const {
+  const auto beside_puts = [&](uint64_t threshold) {
+    const uint64_t room = space.RoomAbove(threshold);
+    return room - std::min(governor_.RoomForPuts(space), room / 2);
+  };
+  const uint64_t most = beside_puts(space.budget.restart);
+  const uint64_t within_reserve =
+      std::min(space.RoomAbove(space.budget.tombstones), space.budget.repairs) / 2;
+  std::vector<uint64_t> rooms = {std::min(most, std::max(beside_puts(space.budget.puts), within_reserve))};
+  while (rooms.back() < most) rooms.push_back(rooms.back() + std::min(most - rooms.back(), most / 8 + 1));
+  return rooms;
+}
+
+// During a backup, deletions free nothing.
+bool Sweeper::HasRoomToErase() const {
+  const Engine::Space space = LastSpace();
+  return space.free_bytes >= (HasSnapshot() ? space.budget.deletes : space.budget.erasures());
+}
+
+bool Sweeper::HasSnapshot() const {
+  return PropertyOf(db_, Family(Table::kRows), Properties::kNumSnapshots) > 0;
+}
+
 // `live_share`: how much of the step's files will be left. If that ran into the end of the disk, so would the
 // write-ahead log.
 rocksdb::Status Sweeper::Rewrite(Table table, const CompactionStep& step, double live_share) {
   const double needed = live_share * static_cast<double>(BytesOfStep(FilesOf(table), step));
-  if (needed <= static_cast<double>(RoomOf(LastSpace()))) return Compact(table, step);
+  const Engine::Space space = LastSpace();
+  if (needed <= static_cast<double>(space.RoomAbove(space.budget.restart))) return Compact(table, step);
   return rocksdb::Status::SpaceLimit("a compaction needs up to " +
                                      std::to_string((static_cast<uint64_t>(needed) >> 20) + 1) + " MiB");
 }
@@ -338,7 +381,7 @@ bool Sweeper::MergeLevel0IfQuiet() {
   {
     const absl::MutexLock lock(&mutex_);
     if (quiet_ticks_ < kQuietTicks) return false;
-    room = space_.free_bytes - std::min(space_.free_bytes, space_.reserve_bytes);
+    room = space_.RoomAbove(space_.budget.puts);
   }
   if (SteadyNow() < merge_again_at_ || FilesAtLevel(db_, Family(Table::kRows), 0) < 2) return false;
   const rocksdb::ColumnFamilyMetaData files = FilesOf(Table::kRows);
@@ -370,7 +413,7 @@ void Sweeper::RewriteOneOldFile() {
   }
   {
     const absl::MutexLock lock(&mutex_);
-    if (old_files_->empty() || space_.free_bytes < space_.reserve_bytes + 2 * options_.target_file_size_base)
+    if (old_files_->empty() || space_.RoomAbove(space_.budget.puts) < 2 * options_.target_file_size_base)
       return;
   }
   const auto [table, file] = std::move(old_files_->back());

@@ -9,6 +9,9 @@
 // It does one small compaction at a time (rocks_steps.h), by CompactFiles. CompactRange would first wait for
 // a flush, and RocksDB 7.8 can lose a request to flush several memtables.
 //
+// Overwritten values are left to RocksDB's own compactions. On a low disk those may not fit, so the sweeper
+// then does their work in steps, and also collects blob files (rocks_sweeper_low_disk.cc).
+//
 // When it has nothing else to do, it makes reads cheaper. It merges level 0 while the store is quiet, and it
 // rewrites the files of earlier releases, whose indexes are not partitioned.
 #pragma once
@@ -17,6 +20,7 @@
 #include <absl/status/statusor.h>
 #include <absl/synchronization/mutex.h>
 #include <absl/time/time.h>
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <optional>
@@ -55,6 +59,10 @@ class Sweeper {
   // As Engine::StartCompaction and Engine::CompactionEnded.
   void CompactAll();
   absl::StatusOr<bool> CompactedAll() const;
+  // Whether a drop may write deletions. Removing whole files needs no room.
+  bool HasRoomToErase() const;
+  // As in Engine::Size.
+  uint64_t garbage_bytes() const { return std::max(counted_garbage_.load(), measured_garbage_.load()); }
 
  private:
   using Area = Garbage::Area;
@@ -78,6 +86,17 @@ class Sweeper {
   rocksdb::Status PushDown(const Area& area, uint64_t sequence, const Survivors& survivors);
   rocksdb::Status Rewrite(Table table, const CompactionStep& step, double live_share = 1);
   rocksdb::Status Compact(Table table, const CompactionStep& step);
+  std::vector<uint64_t> RoomsForStep(const Engine::Space& space) const;
+  bool HasSnapshot() const;
+  static std::optional<uint64_t> LiveBytesOf(const Engine::Space& space);
+
+  // In rocks_sweeper_low_disk.cc.
+  void ReclaimIfLow();
+  uint64_t MeasureGarbage(const Engine::Space& space) const;
+  rocksdb::Status MergeAllLevels(Table table, double live_share = 1);
+  rocksdb::Status CollectBlobs();
+  rocksdb::Status EmptyBlobFiles(uint64_t last_file);
+
   bool MergeLevel0IfQuiet();
   void RewriteOneOldFile();
   void Flush(const Engine::Space& space);
@@ -98,6 +117,9 @@ class Sweeper {
   std::atomic<uint64_t> written_ = 0;   // bytes, since the last call of Tidy
   std::atomic<uint64_t> scanned_ = 0;   // the same
   std::atomic<bool> sweeping_ = false;  // for space, or because it was asked to
+  std::atomic<bool> moving_blobs_ = false;
+  std::atomic<uint64_t> counted_garbage_ = 0;   // bytes on disk, by garbage_
+  std::atomic<uint64_t> measured_garbage_ = 0;  // by the files; 0 unless the disk is low
 
   mutable absl::Mutex mutex_;
   Engine::Space space_ ABSL_GUARDED_BY(mutex_);
@@ -111,6 +133,7 @@ class Sweeper {
 
   // Of the sweeper's thread.
   absl::Time rest_until_ = absl::InfinitePast();
+  absl::Time reclaim_again_at_ = absl::InfinitePast();
   absl::Time merge_again_at_ = absl::InfinitePast();
   std::optional<std::vector<std::pair<Table, std::string>>> old_files_;  // nullopt: not looked for yet
   std::thread thread_;

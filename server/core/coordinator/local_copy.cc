@@ -16,7 +16,8 @@ LocalCopy::LocalCopy(Replica& replica, const WriteRequest& request, NodeId hint_
       hint_key_(hint_for ? MakeHintKey(hint_for.value, request.row_key) : std::string()) {}
 
 absl::Status LocalCopy::CheckWritable(const Turn& turn) const {
-  const absl::Status& health = request_.is_delete() ? replica_.health() : replica_.holdings().room();
+  const absl::Status& health =
+      request_.is_delete() ? replica_.holdings().room_for_deletes() : replica_.holdings().room();
   if (health.ok()) return absl::OkStatus();
   return {health.code(), "node " + ToString(turn.self) + " refuses writes: " + std::string(health.message())};
 }

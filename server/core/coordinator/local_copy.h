@@ -27,7 +27,7 @@ class LocalCopy {
 
   bool is_hint() const { return !hint_key_.empty(); }
 
-  // Returns the store's error if it accepts no such write. A full disk still accepts deletes.
+  // Returns the store's error if it accepts no such write. Deletes may use part of the disk's reserve.
   absl::Status CheckWritable(const Turn& turn) const;
 
   enum class Load : uint8_t {

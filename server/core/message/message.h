@@ -331,8 +331,10 @@ struct NewLayouts {
 struct StoreHealth {
   enum class Takes : uint8_t {
     kNothing,
-    kDeletes,  // and whatever else makes rows smaller, or is small itself
-    kRepairs,  // those, and rows that other replicas have already
+    kErasures,    // of collected and moved rows, and the stable cut
+    kTombstones,  // those, tombstones from other replicas, and whatever else makes rows smaller
+    kDeletes,     // those, and clients' deletes
+    kRepairs,     // those, and rows that other replicas have already
   };
   absl::Status status;
   Takes takes = Takes::kNothing;  // in spite of `status`

@@ -9,7 +9,7 @@ namespace gyre {
 
 void Collector::Tick(const Turn& turn) {
   if (reads() || turn.view() == nullptr || turn.now.steady < next_at_) return;
-  if (replica_.disk_is_behind()) {
+  if (replica_.disk_is_behind() || !replica_.health().ok()) {
     next_at_ = turn.now.steady + kDiskPause;
     return;
   }
@@ -63,7 +63,8 @@ void Collector::PageRead(const Turn& turn, OpId op, const peer::FetchPageReply& 
                    {RowCause::kCollected, collected, std::string(row_key), replica_.holdings().changes()});
   }
   if (target_ == 0) return;  // it starts over
-  next_at_ = turn.now.steady + kPagesApart;
+  // Erasing takes space until a compaction has run, so it must not outrun those on a full disk.
+  next_at_ = turn.now.steady + (replica_.holdings().room_for_deletes().ok() ? kPagesApart : kRetryAfter);
   if (!page.complete) {
     after_ = page.rows.back().row_key;
     return;

@@ -95,6 +95,8 @@ void Holdings::SetHealth(StoreHealth health) {
   hints_yield_ = health.hints_yield;
   room_ = std::move(health.status);
   health_ = health.takes == StoreHealth::Takes::kNothing ? room_ : absl::OkStatus();
+  room_for_deletes_ = health.takes < StoreHealth::Takes::kDeletes ? room_ : absl::OkStatus();
+  takes_tombstones_ = room_.ok() || health.takes >= StoreHealth::Takes::kTombstones;
   takes_repairs_ = room_.ok() || health.takes == StoreHealth::Takes::kRepairs;
 }
 

@@ -184,7 +184,10 @@ class Holdings {
   const absl::Status& health() const { return health_; }
   // Not OK while it takes no new values.
   const absl::Status& room() const { return room_; }
+  // Not OK while it refuses clients' deletes.
+  const absl::Status& room_for_deletes() const { return room_for_deletes_; }
   bool takes_repairs() const { return takes_repairs_; }
+  bool takes_tombstones() const { return takes_tombstones_; }
   bool hints_yield() const { return hints_yield_; }
 
  private:
@@ -205,8 +208,10 @@ class Holdings {
   Strays strays_ = Strays::kSuspect;
   absl::Status health_;
   absl::Status room_;
+  absl::Status room_for_deletes_;
   bool takes_repairs_ = true;
   bool hints_yield_ = false;
+  bool takes_tombstones_ = true;
 };
 
 }  // namespace gyre

@@ -64,6 +64,7 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
 bool Replica::HasRoomFor(const peer::StoreRow& store, const RecordBytes& before,
                          const RecordBytes& after) const {
   if (holdings_.room().ok() || after == nullptr || after == before) return true;
+  if (!holdings_.takes_tombstones()) return false;
   if (holdings_.takes_repairs() && store.repair && !store.hint_for) return true;
   const bool has_value = NewestPut(*after).dot.counter != 0;
   return !has_value || (before != nullptr && after->size() < before->size());

@@ -8,22 +8,19 @@ namespace {
 
 constexpr uint64_t kOneMiB = 1 << 20;
 
-TEST(WriteLimits, TheReserveGrowsWithTheStore) {
-  EXPECT_EQ(ReserveFor(8 * kOneMiB, 200 * kOneMiB), 8 * kOneMiB);
-  EXPECT_EQ(ReserveFor(64 * kOneMiB, 2048 * kOneMiB), 512 * kOneMiB);
-  EXPECT_EQ(ReserveFor(64 * kOneMiB, kOneMiB * kOneMiB), 4096 * kOneMiB);
-  EXPECT_EQ(ReserveFor(0, kOneMiB * kOneMiB), 0u);
-}
-
 TEST(WriteLimits, TheLessIsFreeTheLessIsWritten) {
-  const auto at = [](uint64_t free) { return HealthBySpace("store", free, 64 * kOneMiB); };
+  const auto at = [](uint64_t free) { return HealthBySpace("store", free, BudgetFor({64 * kOneMiB})); };
   EXPECT_TRUE(at(64 * kOneMiB).status.ok());
   EXPECT_TRUE(absl::IsResourceExhausted(at(64 * kOneMiB - 1).status));
-  EXPECT_EQ(at(32 * kOneMiB).takes, StoreHealth::Takes::kRepairs);
-  EXPECT_EQ(at(32 * kOneMiB - 1).takes, StoreHealth::Takes::kDeletes);
-  EXPECT_EQ(at(8 * kOneMiB).takes, StoreHealth::Takes::kDeletes);
+  EXPECT_EQ(at(48 * kOneMiB).takes, StoreHealth::Takes::kRepairs);
+  EXPECT_EQ(at(48 * kOneMiB - 1).takes, StoreHealth::Takes::kDeletes);
+  EXPECT_EQ(at(32 * kOneMiB).takes, StoreHealth::Takes::kDeletes);
+  EXPECT_EQ(at(32 * kOneMiB - 1).takes, StoreHealth::Takes::kTombstones);
+  EXPECT_EQ(at(16 * kOneMiB).takes, StoreHealth::Takes::kTombstones);
+  EXPECT_EQ(at(16 * kOneMiB - 1).takes, StoreHealth::Takes::kErasures);
+  EXPECT_EQ(at(8 * kOneMiB).takes, StoreHealth::Takes::kErasures);
   EXPECT_EQ(at(8 * kOneMiB - 1).takes, StoreHealth::Takes::kNothing);
-  EXPECT_TRUE(HealthBySpace("store", 0, 0).status.ok());
+  EXPECT_TRUE(HealthBySpace("store", 0, BudgetFor({})).status.ok());
 }
 
 TEST(WriteLimits, PausesGrowEvenlyAndStayShort) {
@@ -35,10 +32,10 @@ TEST(WriteLimits, PausesGrowEvenlyAndStayShort) {
 }
 
 TEST(WriteLimits, HintsYieldBelowTwiceTheReserve) {
-  EXPECT_FALSE(HealthBySpace("store", 200, 100).hints_yield);
-  EXPECT_TRUE(HealthBySpace("store", 199, 100).hints_yield);
-  EXPECT_TRUE(HealthBySpace("store", 199, 100).status.ok());
-  EXPECT_FALSE(HealthBySpace("store", 0, 0).hints_yield);
+  EXPECT_FALSE(HealthBySpace("store", 200, BudgetFor({100})).hints_yield);
+  EXPECT_TRUE(HealthBySpace("store", 199, BudgetFor({100})).hints_yield);
+  EXPECT_TRUE(HealthBySpace("store", 199, BudgetFor({100})).status.ok());
+  EXPECT_FALSE(HealthBySpace("store", 0, BudgetFor({})).hints_yield);
 }
 
 }  // namespace

@@ -198,7 +198,7 @@ void SimNode::SetDiskFull(bool full) {
   disk_full_ = full;
   // Within its reserve a disk still takes some writes.
   const auto takes =
-      static_cast<StoreHealth::Takes>(full && !world_.scripted() ? world_.random().Below(3) : 0);
+      static_cast<StoreHealth::Takes>(full && !world_.scripted() ? world_.random().Below(5) : 0);
   engine_.SetDiskFull(full && takes == StoreHealth::Takes::kNothing);
   Push(StoreHealth{full ? absl::ResourceExhaustedError("the disk is full") : absl::OkStatus(), takes});
 }

@@ -89,6 +89,20 @@ TEST_F(BlobFiles, OneLiveValueDoesNotKeepAFileOfGarbage) {
   EXPECT_TRUE(Contents(*engine, Table::kRows) == rows);
 }
 
+TEST_F(BlobFiles, OnALowDiskLessThanAThirdOfGarbageIsCollected) {
+  for (int i = 0; i < kRows / 4; ++i) Write(i);
+  Open(true);
+  const uint64_t live = (kRows / 2 + 1) * kLargeBytes;
+  bool shrunk = false;
+  for (const absl::Time end = absl::Now() + absl::Seconds(30); !shrunk && absl::Now() < end;
+       std::this_thread::yield()) {
+    engine->Tidy({.free_bytes = 3 << 20, .budget = BudgetFor({4 << 20})});
+    shrunk = BytesOfBlobs() <= live;
+  }
+  EXPECT_TRUE(shrunk);
+  EXPECT_TRUE(Contents(*engine, Table::kRows) == rows);
+}
+
 TEST_F(BlobFiles, WhatIsErasedLeavesTheDiskWithoutFurtherWrites) {
   ASSERT_TRUE(EraseRange(*engine, Table::kRows, {}).ok());
   EXPECT_TRUE(BlobsShrinkTo(0));

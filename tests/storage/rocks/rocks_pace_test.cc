@@ -89,7 +89,7 @@ TEST(RocksPace, TidySetsTheRatesUnlessSpaceIsShort) {
     return opened->pace->rates().flushes;
   };
   EXPECT_GE(rate_after_write({}), 4 * kPaceMiB);
-  EXPECT_EQ(rate_after_write({.free_bytes = 600 * kPaceMiB, .reserve_bytes = 256 * kPaceMiB}), 0U);
+  EXPECT_EQ(rate_after_write({.free_bytes = 600 * kPaceMiB, .budget = BudgetFor({256 * kPaceMiB})}), 0U);
 }
 
 }  // namespace

@@ -169,7 +169,7 @@ TEST_F(RocksSweeper, ASweepThatDoesNotFitGoesInSmallerSteps) {
     if (row % 4 < 2) Write(row, nullptr);  // half of each keyspace
   }
   const auto contents = Contents(world_.engine(), Table::kRows);
-  space_ = {.free_bytes = 6 << 20, .reserve_bytes = 8 << 20};
+  space_ = {.free_bytes = 6 << 20, .budget = BudgetFor({8 << 20})};
   EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < 205 * kSweptValueBytes; })) << BytesOf(".sst");
   EXPECT_TRUE(Contents(world_.engine(), Table::kRows) == contents);
 }
@@ -188,6 +188,54 @@ TEST_F(RocksSweeper, ASweepWithoutRoomWaitsForASnapshotAndNeedsNoReserve) {
   TidyRounds();
   snapshot.reset();
   EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < 205 * kSweptValueBytes; })) << BytesOf(".sst");
+}
+
+TEST_F(RocksSweeper, OverwrittenValuesAreReclaimedOnlyOnALowDisk) {
+  Fill();
+  ASSERT_TRUE(Compact());
+  Fill(kSweptRows / 2);
+  Reopen();
+  const auto contents = Contents(world_.engine(), Table::kRows);
+  TidyRounds(/*bytes_per_tick=*/250'000);
+  ASSERT_GT(BytesOf(".sst"), 600 * kSweptValueBytes);
+  space_ = {.free_bytes = 20 << 20, .budget = BudgetFor({24 << 20})};
+  EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < 415 * kSweptValueBytes; })) << BytesOf(".sst");
+  EXPECT_TRUE(Contents(world_.engine(), Table::kRows) == contents);
+}
+
+TEST_F(RocksSweeper, ValuesThatASnapshotKeptInTheLastLevelAreReportedAndReclaimed) {
+  Fill();
+  auto snapshot = world_.engine().Snapshot().value();
+  for (int row = 20; row < kSweptRows; ++row) Write(row, Bytes("a tombstone"));
+  ASSERT_TRUE(Compact());
+  space_ = {.free_bytes = 20 << 20, .budget = BudgetFor({24 << 20})};
+  EXPECT_TRUE(
+      TidyUntil([&] { return world_.engine().EstimateSize().garbage_bytes > 370 * kSweptValueBytes; }));
+  EXPECT_EQ(world_.engine().EstimateSize().snapshots, 1u);
+  snapshot.reset();
+  EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < 25 * kSweptValueBytes; })) << BytesOf(".sst");
+}
+
+TEST_F(RocksSweeper, WithinTheReserveASmallShareOfGarbageIsSwept) {
+  Fill();
+  ASSERT_TRUE(Compact());
+  const uint64_t before = BytesOf(".sst");
+  for (int row = 0; row < 8; ++row) Write(row, nullptr);
+  space_ = {.free_bytes = 7 << 20, .budget = BudgetFor({8 << 20})};
+  EXPECT_TRUE(TidyUntil([&] { return BytesOf(".sst") < before - 7 * kSweptValueBytes; })) << BytesOf(".sst");
+}
+
+TEST_F(RocksSweeper, WithoutRoomADropRemovesWholeFilesAndWritesNothing) {
+  Fill();
+  ASSERT_TRUE(Compact());
+  Write(0, Bytes("in a memtable"));
+  Engine& engine = world_.engine();
+  engine.Tidy({.free_bytes = 1 << 20, .budget = BudgetFor({64 << 20})});
+  KeyRange all;
+  EXPECT_FALSE(engine.EraseSome(Table::kRows, all).value());
+  EXPECT_EQ(Contents(engine, Table::kRows).size(), 1u);
+  engine.Tidy({});
+  EXPECT_TRUE(engine.EraseSome(Table::kRows, all).value());
 }
 
 // A tenth of the rows is more, before compression, than a quarter of the files.
@@ -250,7 +298,7 @@ TEST_F(RocksSweeper, Level0IsMergedIntoTheFirstLevelOnceWritesAndScansPauseAndTh
   ASSERT_EQ(files().front(), 3u);
   TidyRounds(/*bytes_per_tick=*/1, /*rows_scanned_per_tick=*/50);
   ASSERT_EQ(files().front(), 3u);
-  space_ = {.free_bytes = uint64_t{4} << 30, .reserve_bytes = uint64_t{4} << 30};
+  space_ = {.free_bytes = uint64_t{4} << 30, .budget = BudgetFor({uint64_t{4} << 30})};
   TidyRounds();
   ASSERT_EQ(files().front(), 3u);
   space_ = {};
@@ -339,7 +387,7 @@ TEST(RocksMergeRoom, AMergeWaitsUnlessThePutsDuringItFitToo) {
     ASSERT_TRUE(opened->db->Flush({}, rows).ok());
   }
   const auto merges_with = [&](uint64_t free_mib, uint64_t reserve_mib) {
-    engine->Tidy({.free_bytes = free_mib << 20, .reserve_bytes = reserve_mib << 20});
+    engine->Tidy({.free_bytes = free_mib << 20, .budget = BudgetFor({reserve_mib << 20})});
     return opened->merging->keeps_up(*rows);
   };
   EXPECT_TRUE(merges_with(10, 16)) << "within the reserve there are no puts";
