@@ -120,7 +120,8 @@ bool RegisterClients::Concludes(Entry& entry, const CallResult& result) {
   } else if (absl::IsAborted(result.status) && result.refusal) {
     entry.refused = true;
     entry.version = result.refusal->version;
-  } else if (!absl::IsUnknown(result.status) && !absl::IsUnavailable(result.status)) {
+  } else if (!absl::IsUnknown(result.status) && !absl::IsUnavailable(result.status) &&
+             !absl::IsResourceExhausted(result.status)) {
     world_.Violated("a good call to " + entry.call.key + " was refused: " + result.status.ToString());
   }
   return result.status.ok() || entry.refused;

@@ -73,6 +73,11 @@ void RegisterAcceptor::Prepare(const Turn& turn, FromPeer input, const RecordByt
   const auto answer = [&](peer::Vote vote) { turn.Send(input.from, input.message.op, std::move(vote)); };
   const uint64_t bar = std::max(Bar(asked.row_key), BallotOf(row));
   if (asked.ballot <= bar) return answer({.code = peer::Vote::kOutbid, .ballot = bar});
+  // A refusal of the accept would leave the outcome unknown, because another replica may have stored it.
+  const Holdings& holdings = replica_.holdings();
+  const absl::Status& room = asked.room == peer::Room::kPuts ? holdings.room() : holdings.room_for_deletes();
+  if (asked.room != peer::Room::kUnspecified && absl::IsResourceExhausted(room))
+    return answer({.code = peer::Vote::kNoRoom});
   if (!replica_.health().ok()) return answer({.code = replica_.health().code()});
   if (asked.ballot + kLease / 2 > (on_its_way_ ? state_ : durable_).reach) {
     state_.reach = std::max(state_.reach, asked.ballot + kLease);
@@ -99,7 +104,10 @@ void RegisterAcceptor::Accept(const Turn& turn, FromPeer input, const RecordByte
     input.message.op = 0;  // it may be decided by others: a copy saves its repair
   }
   const uint64_t cut = replica_.holdings().read_cut(asked.row_key);
-  input.message.body = peer::StoreRow{std::move(asked.row_key), std::move(asked.record), cut};
+  input.message.body = peer::StoreRow{.row_key = std::move(asked.row_key),
+                                      .record = std::move(asked.record),
+                                      .cut = cut,
+                                      .as_delete = asked.room == peer::Room::kDeletes};
   replica_.StoreRow(turn, std::move(input));
 }
 

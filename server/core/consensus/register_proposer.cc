@@ -52,8 +52,14 @@ bool MayPass(absl::StatusCode refusal) { return refusal == peer::Vote::kOutbid |
 
 const char* WhyNoVote(const Turn& turn, NodeId node, absl::StatusCode code) {
   if (!turn.Up(node)) return " is down";
+  if (code == peer::Vote::kNoRoom) return " has a disk that is full or overloaded";
   return code == peer::Vote::kAbstains ? " has lost its store and not caught up"
                                        : " has a disk that is full, overloaded or failing";
+}
+
+peer::Room RoomFor(const RegisterCommand& command) {
+  using enum RegisterCommand::Kind;
+  return command.kind == kPut || command.kind == kAdd ? peer::Room::kPuts : peer::Room::kDeletes;
 }
 
 std::optional<uint64_t> ExpiryMade(const RegisterCommand& command, const WriteOutcome& outcome,
@@ -84,13 +90,14 @@ void RegisterProposer::Submit(const Turn& turn, OpId id, const std::string& row_
                              .acks = MajoritiesOf(VotersOf(turn.layouts, row_key)).need(),
                              .expires_ms = write->expires_ms});
   }
+  const peer::Room room = RoomFor(command);
   if (const auto busy = by_key_.find(row_key); busy != by_key_.end()) {
-    return busy->second->waiting.push_back({id, std::move(command)});
+    return busy->second->waiting.push_back({id, std::move(command), room});
   }
   Round& round = rounds_[id];
   round.op = id;
   round.row_key = row_key;
-  round.waiting.push_back({id, std::move(command)});
+  round.waiting.push_back({id, std::move(command), room});
   by_key_[round.row_key] = &round;
   Begin(turn, round, /*may_read=*/true);
 }
@@ -115,8 +122,10 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
   const RowTable::Entry* const row = replica_.rows().Find(round.row_key);
   round.tally = {.own = row == nullptr ? nullptr : row->latest};
   const uint64_t known = BallotOf(round.tally.own);
+  round.room = peer::Room::kDeletes;
   for (Waiting& waiting : round.waiting) {
     waiting.in_round = true;
+    round.room = std::max(round.room, waiting.room);
     may_read = may_read && waiting.command.kind == RegisterCommand::Kind::kGet;
     round.bar = std::max(round.bar, CounterOfVersion(waiting.command.version_above));
   }
@@ -135,7 +144,8 @@ void RegisterProposer::Begin(const Turn& turn, Round& round, bool may_read) {
         round, absl::DataLossError("the key has reached the highest possible Paxos ballot; use another key"));
   round.ballot = BallotAbove(round.bar);
   assert(round.ballot > known);  // no ballot of this key is used twice
-  Ask(turn, round, Stage::kPreparing, {.row_key = round.row_key, .ballot = round.ballot, .known = known});
+  Ask(turn, round, Stage::kPreparing,
+      {.row_key = round.row_key, .ballot = round.ballot, .known = known, .room = round.room});
 }
 
 // Under a new name, so that answers to the stage before find nobody.
@@ -296,6 +306,7 @@ bool RegisterProposer::GoesOnWithoutTime(const Turn& turn, Round& round, bool va
 }
 
 // What came during the prepare goes along: it takes effect with the accept, and that is still to be sent.
+// But a put waits for the next round unless the prepare has asked for its disk space.
 void RegisterProposer::Propose(const Turn& turn, Round& round) {
   // Only a majority of promises shows every value that may have been decided.
   assert(round.stage == Stage::kPreparing && round.tally.quorum.verdict() == Verdict::kMet);
@@ -314,13 +325,15 @@ void RegisterProposer::Propose(const Turn& turn, Round& round) {
   for (Waiting& waiting : round.waiting) {
     const bool is_get = waiting.command.kind == RegisterCommand::Kind::kGet;
     waiting.in_round = is_get || (waiting.command.version_above < FirstVersionOf(round.ballot) &&
-                                  ++writes <= kWritesPerBallot);
+                                  waiting.room <= round.room && ++writes <= kWritesPerBallot);
     if (waiting.in_round && !is_get) waiting.outcome = draft.Write(waiting.command);
   }
   round.proposed = std::make_shared<const Register>(draft.Finish());
   round.tally = {};
   Ask(turn, round, Stage::kAccepting,
-      {.row_key = round.row_key, .record = EncodeRegister(*round.proposed, round.ballot)});
+      {.row_key = round.row_key,
+       .record = EncodeRegister(*round.proposed, round.ballot),
+       .room = round.room});
 }
 
 void RegisterProposer::Conclude(const Turn& turn, Round& round,
@@ -355,11 +368,34 @@ void RegisterProposer::Lost(const Turn& turn, Round& round) {
       const NodeId node = round.replicas[slot];
       why += " " + ToString(node) + WhyNoVote(turn, node, tally.codes[static_cast<size_t>(slot)]) + ",";
     }
-    return GiveUp(round, absl::UnavailableError(why + " see gyre cluster status"));
+    why += " see gyre cluster status";
+    if (std::ranges::count(tally.codes, peer::Vote::kNoRoom) > 0)
+      return RefuseForRoom(turn, round, absl::ResourceExhaustedError(why));
+    return GiveUp(round, absl::UnavailableError(why));
   }
   const auto most = static_cast<uint64_t>(kPauseFirst.value) << std::min(round.failures - 1, kDoublingsMax);
   Enter(turn, round, Stage::kPausing,
         Micros{static_cast<int64_t>(PlaceInRound(turn.self.value, round.op) % most)});
+}
+
+// Ends the commands that need the space which was refused. The others start over, and ask for less. A put
+// that shrinks the value counts as a delete.
+void RegisterProposer::RefuseForRoom(const Turn& turn, Round& round, const absl::Status& why) {
+  const std::optional<Register> own = DecodeRegister(round.tally.own).value_or(std::nullopt);
+  for (Waiting& waiting : round.waiting) {
+    const RegisterCommand& command = waiting.command;
+    if (own && command.kind == RegisterCommand::Kind::kPut && command.value.size() < own->value.size())
+      waiting.room = peer::Room::kDeletes;
+    if (waiting.room < round.room) continue;
+    ended_.push_back({.id = waiting.id,
+                      .status = why,
+                      .proposed = command.proposed_ms != 0,
+                      .refused_retry = command.retry});
+  }
+  std::erase_if(round.waiting, [&](const Waiting& waiting) { return waiting.room >= round.room; });
+  if (round.waiting.empty()) return Remove(round);
+  round.failures = 0;
+  Begin(turn, round, /*may_read=*/true);
 }
 
 void RegisterProposer::GiveUp(Round& round, const absl::Status& why) {

@@ -44,6 +44,7 @@ class RegisterProposer {
     std::shared_ptr<const Register> state;  // after the round; nullptr for a retry that needed none
     int acks = 0;
     std::optional<uint64_t> expires_ms = {};  // of the version that it made, if that is still known
+    bool refused_retry = false;  // for lack of disk space; an earlier attempt may have taken effect
   };
 
   // `next_op` names the rounds, too. All outlive this.
@@ -82,6 +83,7 @@ class RegisterProposer {
   struct Waiting {
     OpId id = 0;
     RegisterCommand command;
+    peer::Room room = peer::Room::kPuts;
     bool in_round = false;
     WriteOutcome outcome;
   };
@@ -104,7 +106,8 @@ class RegisterProposer {
     uint64_t ballot = 0;
     uint64_t bar = 0;  // that the next ballot has to exceed
     int failures = 0;
-    Quorum::Slots spared = 0;  // Replicas behind a late link that this stage does without.
+    peer::Room room = peer::Room::kPuts;  // that the prepare has asked for
+    Quorum::Slots spared = 0;             // Replicas behind a late link that this stage does without.
     Tally tally;
     std::shared_ptr<const Register> proposed;
   };
@@ -120,6 +123,7 @@ class RegisterProposer {
   void Propose(const Turn& turn, Round& round);
   void Conclude(const Turn& turn, Round& round, const std::shared_ptr<const Register>& state);
   void Lost(const Turn& turn, Round& round);
+  void RefuseForRoom(const Turn& turn, Round& round, const absl::Status& why);
   void GiveUp(Round& round, const absl::Status& why);
   void Remove(Round& round);
   void WakeBy(Round& round, Micros when);

@@ -177,8 +177,9 @@ void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended&
   CallResult reply = {.status = StatusOf(outcome, operation)};
   if (!ended.status.ok()) {
     const std::string why(ended.status.message());
-    reply.status = ended.proposed ? OutcomeUnknown(why)
-                                  : absl::Status(ended.status.code(), why + "; nothing was changed");
+    const char* const effect =
+        ended.refused_retry ? "; an earlier attempt may have taken effect" : "; nothing was changed";
+    reply.status = ended.proposed ? OutcomeUnknown(why) : absl::Status(ended.status.code(), why + effect);
   } else if (operation == Operation::kGet) {
     reply.result.emplace<GetResult>(ResultOfGet(*ended.state, origin().keyspace, request_.key)).now_ms =
         env().clock.checked() ? env().proposer.NowMs(turn) : 0;

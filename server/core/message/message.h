@@ -66,6 +66,7 @@ struct StoreRow {
   bool repair = false;       // no client waits for it; a row, but no hint, may use the space kept for repair
   bool return_more = false;  // what the receiver's merge holds beyond it is to be sent back
   OpId returned_for = 0;     // set: it is sent back for that operation of the receiver; 0.3 does not say
+  bool as_delete = false;    // an accept that may use the space kept for deletes; never sent to another node
 };
 struct StorePage {
   std::vector<Row> rows;  // at least one, ascending
@@ -187,16 +188,20 @@ struct CutState {
   uint64_t checked_least_ms = 0;
   uint64_t checked_most_ms = 0;
 };
+// The part of the space budget that a round needs. Nodes of 0.5 neither send nor check it.
+enum class Room : uint8_t { kUnspecified, kDeletes, kPuts };
 // Registers (consensus/register_proposer.h): a read, with a ballot a prepare, with a record an accept.
 struct Propose {
   std::string row_key;
   uint64_t ballot = 0;
   uint64_t known = 0;  // the sender has the row of this ballot
   RecordBytes record;
+  Room room = Room::kUnspecified;
 };
 struct Vote {
   static constexpr absl::StatusCode kOutbid = absl::StatusCode::kAlreadyExists;
   static constexpr absl::StatusCode kAbstains = absl::StatusCode::kUnauthenticated;
+  static constexpr absl::StatusCode kNoRoom = absl::StatusCode::kPermissionDenied;  // for Propose::room
   absl::StatusCode code = absl::StatusCode::kOk;
   uint64_t ballot = 0;  // of its row, 0: none; with kOutbid, what the next has to exceed
   RecordBytes record;   // unless it is known

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/core/layout/replica_set.h"
+#include "storage/format/register_codec.h"
 #include "storage/format/row_key.h"
 
 namespace gyre {
@@ -24,6 +25,13 @@ uint64_t BytesOfHint(const std::string& hint_key, const RecordBytes& record) {
 bool AreOfOnePage(const Turn& turn, const RowCommit& a, const RowCommit& b) {
   const bool comes_in_pages = a.cause == RowCause::kStreamed || a.cause == RowCause::kWritten;
   return a.op == b.op && comes_in_pages && a.asked_by == turn.self && b.asked_by == turn.self;
+}
+
+// The tombstone of a linearizable key is an ordinary version, which holds an empty register.
+bool HoldsValue(const RecordBytes& row, ConflictRule rule) {
+  if (rule != ConflictRule::kLinearizable) return NewestPut(*row).dot.counter != 0;
+  const absl::StatusOr<std::optional<Register>> state = DecodeRegister(row);
+  return !state.ok() || (state->has_value() && (*state)->version != 0);
 }
 
 }  // namespace
@@ -61,13 +69,13 @@ absl::StatusCode Replica::CheckStore(const Turn& turn, NodeId from, const peer::
   return absl::StatusCode::kOk;
 }
 
-bool Replica::HasRoomFor(const peer::StoreRow& store, const RecordBytes& before,
+bool Replica::HasRoomFor(const peer::StoreRow& store, ConflictRule rule, const RecordBytes& before,
                          const RecordBytes& after) const {
   if (holdings_.room().ok() || after == nullptr || after == before) return true;
   if (!holdings_.takes_tombstones()) return false;
   if (holdings_.takes_repairs() && store.repair && !store.hint_for) return true;
-  const bool has_value = NewestPut(*after).dot.counter != 0;
-  return !has_value || (before != nullptr && after->size() < before->size());
+  if (store.as_delete && holdings_.room_for_deletes().ok()) return true;
+  return !HoldsValue(after, rule) || (before != nullptr && after->size() < before->size());
 }
 
 absl::StatusOr<Intake> Replica::Take(const Turn& turn, const std::string& row_key, const RecordBytes& own,
@@ -123,7 +131,7 @@ void Replica::StoreRow(const Turn& turn, FromPeer&& input) {
     merged = holdings_.WithoutCollectible(turn, key, std::move(merged));
     if (IsEmptyRecord(merged)) merged = nullptr;
   }
-  if (!HasRoomFor(store, row->latest, merged)) return answer(holdings_.room().code());
+  if (!HasRoomFor(store, rule, row->latest, merged)) return answer(holdings_.room().code());
   if (store.hint_for && !HintFits(turn, key, *row, merged))
     return answer(absl::StatusCode::kResourceExhausted);
   if (!below) NoticeOwnDots(row->latest, store.record);

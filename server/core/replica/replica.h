@@ -166,7 +166,8 @@ class Replica {
   void Commit(const Turn& turn, RowCommit change);  // fills in `before`
   void Count(const std::string& hint_key, const RecordBytes& before, const RecordBytes& after);
   absl::StatusCode CheckStore(const Turn& turn, NodeId from, const peer::StoreRow& store) const;
-  bool HasRoomFor(const peer::StoreRow& store, const RecordBytes& before, const RecordBytes& after) const;
+  bool HasRoomFor(const peer::StoreRow& store, ConflictRule rule, const RecordBytes& before,
+                  const RecordBytes& after) const;
   void RowsCommitted(const Turn& turn, std::span<const RowCommit> rows, absl::StatusCode code);
   void Remember(const Turn& turn, const std::string& record, const RecordBytes& before);
   void Recall(const Turn& turn, const peer::FetchRow& fetch, peer::FetchReply& reply);

@@ -101,6 +101,7 @@ struct ToWire {
     asked.set_row_key(std::move(from.row_key));
     asked.set_ballot(from.ballot);
     asked.set_known(from.known);
+    asked.set_room(static_cast<uint32_t>(from.room));
     if (from.record) asked.set_record(*from.record);
   }
   void operator()(peer::Vote& from) const {
