@@ -8,7 +8,9 @@ namespace {
 
 // Of a write whose replicas refused, or perhaps did.
 bool MayBeARefusal(const Outbox::Reply& reply) {
-  if (reply.operation != Operation::kPut && reply.operation != Operation::kDelete) return false;
+  if (reply.operation != Operation::kPut && reply.operation != Operation::kDelete &&
+      reply.operation != Operation::kAdd)
+    return false;
   const absl::StatusCode code = reply.result.status.code();
   return code == absl::StatusCode::kUnknown || code == absl::StatusCode::kUnavailable;
 }
@@ -32,10 +34,12 @@ std::string FitForGossip(std::string text) {
 void NameWhoRefuses(const ClusterState::Known& known, Outbox::Reply& reply) {
   if (!MayBeARefusal(reply)) return;
   std::string text(reply.result.status.message());
+  int left = 3;  // All nodes of a large cluster may be full, and gRPC limits the size of an error.
   for (const auto& [node, info] : known) {
     const std::string who = "node " + ToString(node) + " refuses writes";
     if (info.facts.refuses_writes.empty() || text.find(who) != std::string::npos) continue;
     text += "; " + who + ": " + info.facts.refuses_writes;
+    if (--left == 0) break;
   }
   absl::Status named(reply.result.status.code(), text);
   reply.result.status.ForEachPayload(

@@ -101,5 +101,12 @@ TEST_F(FullDisk, DeletesAreRefusedBeforeTheTombstonesOfOtherReplicas) {
       cluster.RunUntil([&] { return cluster.RowsOnDisk(a) + cluster.RowsOnDisk(c) == 0; }, Seconds(120)));
 }
 
+TEST_F(FullDisk, APutThatOnlyItsCoordinatorStoresNamesTheDiskAndStaysUnknown) {
+  Limit({b, c}, kRepairs);
+  const absl::Status status = cluster.Ask(a, PutCall{.key = "k", .value = "v"}).status;
+  EXPECT_EQ(status.code(), absl::StatusCode::kUnknown);
+  EXPECT_THAT(std::string(status.message()), testing::HasSubstr("has a full disk"));
+}
+
 }  // namespace
 }  // namespace gyre::cases

@@ -25,6 +25,14 @@ std::string Told(Outbox::Reply reply) {
   return std::string(reply.result.status.message());
 }
 
+TEST(NameWhoRefuses, NamesThreeOfManyNodesAlsoForAnAdd) {
+  ClusterState::Known known;
+  for (uint64_t node = 1; node <= 300; ++node) known[NodeId{node}].facts.refuses_writes = "full";
+  Outbox::Reply reply = ReplyOf(absl::UnknownError("lost"), Operation::kAdd);
+  NameWhoRefuses(known, reply);
+  EXPECT_EQ(std::ranges::count(reply.result.status.message(), ';'), 3);
+}
+
 TEST(RefusalOf, IsPrintableAndShort) {
   EXPECT_EQ(RefusalOf(absl::OkStatus()), "");
   EXPECT_EQ(RefusalOf(absl::UnavailableError("/mnt/\xff\n: it is full")), "/mnt/??: it is full");

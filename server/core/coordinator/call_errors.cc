@@ -26,9 +26,10 @@ absl::Status WriteTimedOut(const Quorum& quorum) {
   return WithAcks(OutcomeUnknown(CountText(quorum) + "confirmed the write in time"), CountsOf(quorum));
 }
 
-absl::Status WriteLost(const Quorum& quorum) {
-  return WithAcks(OutcomeUnknown(CountText(quorum) + "confirmed the write and too many of the others failed"),
-                  CountsOf(quorum));
+absl::Status WriteLost(const Quorum& quorum, NodeId exhausted) {
+  std::string why = CountText(quorum) + "confirmed the write and too many of the others failed";
+  if (exhausted) why += " (node " + ToString(exhausted) + " has a full disk, or is overloaded)";
+  return WithAcks(OutcomeUnknown(why), CountsOf(quorum));
 }
 
 absl::Status ShutsDown() {

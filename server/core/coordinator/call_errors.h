@@ -16,7 +16,7 @@ namespace gyre {
 // UNKNOWN: the write was sent, but has not reached its quorum.
 absl::Status OutcomeUnknown(const std::string& why);
 absl::Status WriteTimedOut(const Quorum& quorum);
-absl::Status WriteLost(const Quorum& quorum);  // Too many replicas have failed.
+absl::Status WriteLost(const Quorum& quorum, NodeId exhausted = {});  // Too many replicas have failed.
 
 // UNAVAILABLE with counts.
 absl::Status ShutsDown();

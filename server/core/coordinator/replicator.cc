@@ -48,6 +48,7 @@ void Replicator::OnReply(const Turn& turn, NodeId from, uint64_t fence, absl::St
   if (code == absl::StatusCode::kOk) {
     quorum_.Yes(slot);
   } else if (code != kWrongLayout || quorum_.verdict() != Verdict::kPending) {
+    if (code == absl::StatusCode::kResourceExhausted) exhausted_ = from;
     quorum_.No(slot);
   } else if (fence > turn.layouts.mark().fence) {
     resend_ |= SlotBit(slot);  // The replica's layout is on its way here, and Reroute will send again.

@@ -40,6 +40,8 @@ class Replicator {
   const Quorum& quorum() const { return quorum_; }
   size_t record_bytes() const { return record_->size(); }
   int fallback_acks() const;
+  // A node that has answered RESOURCE_EXHAUSTED, if any.
+  NodeId exhausted() const { return exhausted_; }
 
  private:
   void SendTo(const Turn& turn, int slot);
@@ -54,6 +56,7 @@ class Replicator {
   // A copy that is sent late keeps this cut. A newer one might cover a delete that the record has not seen.
   uint64_t cut_ = 0;
   Quorum quorum_;
+  NodeId exhausted_;
   Quorum::Slots deferred_ = 0;  // These get the record at the next alarm.
   Quorum::Slots resend_ = 0;    // These lack the record, and get it if the layout changes.
 };

@@ -185,7 +185,7 @@ void WriteOp::CheckQuorum(const Turn& turn) {
     result_.fallbacks = replicator_.fallback_acks();
     Reply(turn, {.result = std::move(result_)});
   } else {
-    ReplyError(turn, WriteLost(quorum));
+    ReplyError(turn, WriteLost(quorum, replicator_.exhausted()));
   }
   replicator_.DropDeferred();
   if (quorum.all_answered() || env().draining) return StoreHintsAndEnd(turn);
