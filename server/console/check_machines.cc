@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "server/console/checkup.h"
+#include "server/console/disk_causes.h"
 
 namespace gyre::health {
 namespace {
@@ -109,13 +110,15 @@ void CheckDisks(Checkup& checkup) {
   const Nodes low = writable_with("disk_low");
   checkup.Add("disk-low", low, "is running out of disk", "are running out of disk",
               [&](const v1::Node& node) -> Finding {
-                return {.cause = "On " + node.id() + ", " +
-                                 RoundedBytes(checkup.Metric(node, "gyre_disk_free_bytes")) + " of " +
-                                 RoundedBytes(checkup.Metric(node, "gyre_disk_size_bytes")) + " are free.",
-                        .impact = "It refuses writes when only limits.disk_reserve_bytes are left.",
-                        .steps = {{"Free some space, or add a node:", {OnHost(node, "df -h")}}},
-                        .runbook = "Disks",
-                        .since_ms = checkup.SinceMs(low, "disk_low")};
+                const Finding finding = {
+                    .cause = "On " + node.id() + ", " +
+                             RoundedBytes(checkup.Metric(node, "gyre_disk_free_bytes")) + " of " +
+                             RoundedBytes(checkup.Metric(node, "gyre_disk_size_bytes")) + " are free.",
+                    .impact = "It refuses puts when only the reserve is left.",
+                    .steps = {{"Free some space, or add a node:", {OnHost(node, "df -h")}}},
+                    .runbook = "Disks",
+                    .since_ms = checkup.SinceMs(low, "disk_low")};
+                return WithDiskCauses(checkup, node, finding);
               });
   const Nodes failed = writable_with("commit_failures");
   checkup.Add(

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "server/console/checkup.h"
+#include "server/console/disk_causes.h"
 
 namespace gyre::health {
 namespace {
@@ -140,19 +141,24 @@ void CheckDead(Checkup& checkup) {
 }
 
 void CheckRefusedWrites(Checkup& checkup) {
-  const Nodes nodes = checkup.Where(RefusesWrites);
+  Nodes nodes = checkup.Where(RefusesWrites);
+  // Only the first is explained, so prefer one whose disk metrics are known.
+  std::ranges::stable_partition(
+      nodes, [&](const v1::Node* node) { return checkup.Metric(*node, "gyre_disk_reserve_bytes") > 0; });
   checkup.Add(
       "refuses-writes", nodes, "refuses writes", "refuse writes", [&](const v1::Node& node) -> Finding {
         const bool fail = !checkup.KeysThatAre(&Quorums::unwritable).empty();
-        return {.severity = fail ? Severity::kUnavailable : Severity::kDegraded,
-                .cause = node.id() + " reports: " + node.facts().refuses_writes() + ".",
-                .impact = fail ? "Stored data is safe, but too few replicas accept writes."
-                               : "Stored data is safe. The other replicas accept the writes, and keep hints.",
-                .steps = {{"Free some space, or repair the file system. Writes then resume by themselves:",
-                           {OnHost(node, "df -h"), LogCommand(node)}}},
-                .screens = {"nodes", "hints"},
-                .runbook = "Disks",
-                .since_ms = checkup.SinceMs(nodes, "writes_refused")};
+        const Finding finding = {
+            .severity = fail ? Severity::kUnavailable : Severity::kDegraded,
+            .cause = node.id() + " reports: " + node.facts().refuses_writes() + ".",
+            .impact = fail ? "Stored data is safe, but too few replicas accept writes."
+                           : "Stored data is safe. The other replicas accept the writes, and keep hints.",
+            .steps = {{"Free some space, or repair the file system. Writes then resume by themselves:",
+                       {OnHost(node, "df -h"), LogCommand(node)}}},
+            .screens = {"nodes", "hints"},
+            .runbook = "Disks",
+            .since_ms = checkup.SinceMs(nodes, "writes_refused")};
+        return WithDiskCauses(checkup, node, finding);
       });
 }
 

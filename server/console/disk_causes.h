@@ -1,0 +1,12 @@
+// Explains what fills a node's disk, and what frees it.
+#pragma once
+
+#include "server/console/checkup.h"
+
+namespace gyre::health {
+
+// Replaces the cause and the steps of `finding` if the node reports a low disk. Returns it unchanged
+// otherwise, and for a node of 0.5, which lacks the necessary metrics.
+Finding WithDiskCauses(const Checkup& checkup, const v1::Node& node, Finding finding);
+
+}  // namespace gyre::health
