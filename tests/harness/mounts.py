@@ -11,16 +11,17 @@ DISK_BYTES = 160 << 20  # RocksDB allocates tens of MiB for each log at once
 
 
 class SmallDisks:
-    """Directories that are file systems of DISK_BYTES each."""
+    """Directories that are file systems of `size` bytes each."""
 
-    def __init__(self, count):
+    def __init__(self, count, size=DISK_BYTES):
+        self.size = size
         self.root = tempfile.mkdtemp(prefix="gyre-test-disks-")
         self.paths = [os.path.join(self.root, str(i)) for i in range(count)]
 
     def __enter__(self):
         for path in self.paths:
             os.mkdir(path)
-            mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "gyre-test", path],
+            mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={self.size}", "gyre-test", path],
                                      capture_output=True, text=True, check=False)
             if mounted.returncode != 0:
                 self.__exit__()
