@@ -138,7 +138,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the disk of {{ $labels.instance }} is almost full"
-          action: "Make space, or add a node. At limits.disk_reserve_bytes it refuses writes."
+          action: "gyre cluster status says what fills it, and what helps. At gyre_disk_reserve_bytes it refuses puts."
       - alert: GyrePartitionFull
         expr: gyre_partition_fullness_max >= 0.8
         labels: {severity: warning}

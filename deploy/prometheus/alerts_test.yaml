@@ -83,7 +83,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "the disk of a is almost full"
-              action: "Make space, or add a node. At limits.disk_reserve_bytes it refuses writes."
+              action: "gyre cluster status says what fills it, and what helps. At gyre_disk_reserve_bytes it refuses puts."
   - interval: 30s
     input_series:
       - {series: 'gyre_certificate_expiry_seconds{job="gyre", instance="a"}', values: "259500x30"}
