@@ -134,7 +134,7 @@ groups:
           action: "Its log says whether the disk is the cause. If so, check the disk; if not, restart the node."
       - alert: GyreDiskLow
         expr: gyre_disk_is_low == 1
-        for: 5m
+        for: 30s
         labels: {severity: warning}
         annotations:
           summary: "the disk of {{ $labels.instance }} is almost full"

@@ -76,8 +76,8 @@ tests:
     input_series:
       - {series: 'gyre_disk_is_low{job="gyre", instance="a"}', values: "0x4 1x30"}
     alert_rule_test:
-      - {eval_time: 4m, alertname: GyreDiskLow, exp_alerts: []}
-      - eval_time: 10m
+      - {eval_time: 2m, alertname: GyreDiskLow, exp_alerts: []}
+      - eval_time: 4m
         alertname: GyreDiskLow
         exp_alerts:
           - exp_labels: {job: gyre, severity: warning, instance: a}
