@@ -89,12 +89,17 @@ void Sweeper::ReclaimIfLow() {
     if (status.IsCorruption() || (status.IsIOError() && status.subcode() != rocksdb::Status::kSpaceLimit))
       reclaim_again_at_ = SteadyNow() + absl::Seconds(30);
   };
+  // Deleted rows are left to a sweep, which flushes their tombstones first, and so has less to rewrite.
+  uint64_t uncounted = measured;
+  for (const auto& [area, bytes] : garbage_.counts()) {
+    if (area.first == Table::kRows) uncounted -= std::min(uncounted, BytesOnDisk(area, bytes));
+  }
   // The small tables go first, which makes room for the steps of the rows.
   for (const Table table : {Table::kMeta, Table::kHints, Table::kCollect, Table::kRows}) {
     const rocksdb::ColumnFamilyMetaData files = FilesOf(table);
     // The measurement misses garbage among blobs that compress well.
     const bool is_measured = table == Table::kRows && files.blob_file_size <= files.size / 16;
-    const uint64_t garbage = std::min(UnmergedBytes(files), is_measured ? measured : UINT64_MAX);
+    const uint64_t garbage = std::min(UnmergedBytes(files), is_measured ? uncounted : UINT64_MAX);
     if (!IsWorthReclaiming(garbage, files, space)) continue;
     // A step that fits only by this estimate must not compete with puts.
     const bool may_estimate = is_measured && space.free_bytes < space.budget.puts;
