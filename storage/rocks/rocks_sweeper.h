@@ -6,11 +6,7 @@
 // where deletions meet the values. So it rewrites about three bytes for each byte that comes back. It rests
 // longer after a sweep that found little, as when ordinary compactions were quicker.
 //
-// It does one small compaction at a time (rocks_steps.h), by CompactFiles. CompactRange would first wait for
-// a flush, and RocksDB 7.8 can lose a request to flush several memtables.
-//
-// Overwritten values are left to RocksDB's own compactions. On a low disk those may not fit, so the sweeper
-// then does their work in steps, and also collects blob files (rocks_sweeper_low_disk.cc).
+// The Compactor carries that out. The sweeper's thread also runs the LowDiskReclaimer.
 //
 // When it has nothing else to do, it makes reads cheaper. It merges level 0 while the store is quiet, and it
 // rewrites the files of earlier releases, whose indexes are not partitioned.
@@ -34,8 +30,9 @@
 #include "storage/engine.h"
 #include "storage/rocks/compaction/rocks_blobs.h"
 #include "storage/rocks/compaction/rocks_garbage.h"
-#include "storage/rocks/compaction/rocks_steps.h"
+#include "storage/rocks/rocks_compactor.h"
 #include "storage/rocks/rocks_governor.h"
+#include "storage/rocks/rocks_low_disk.h"
 #include "storage/rocks/rocks_merging.h"
 
 namespace gyre {
@@ -62,78 +59,44 @@ class Sweeper {
   // Whether a drop may write deletions. Removing whole files needs no room.
   bool HasRoomToErase() const;
   // As in Engine::Size.
-  uint64_t garbage_bytes() const { return std::max(counted_garbage_.load(), measured_garbage_.load()); }
+  uint64_t garbage_bytes() const { return std::max(counted_garbage_.load(), low_disk_.garbage_bytes()); }
 
  private:
   using Area = Garbage::Area;
-  // What a sweep will keep.
-  struct Survivors {
-    std::optional<uint64_t> bytes = {};  // of the whole table
-    // Of the area's files. One step can keep far more, as when only the oldest rows have expired. So the
-    // sweeper relies on it only if no smaller step fits.
-    double share = 1;
-  };
 
   void Loop();
-  bool AwaitTick();
   void EstimateGarbage();
   void CompactAllNow();
   bool SweepWhatIsDue();
   void Sweep(const Area& area, uint64_t garbage, uint64_t sequence, std::optional<uint64_t> live_bytes);
-  uint64_t BytesOf(const Area& area) const;
-  uint64_t BytesOnDisk(const Area& area, uint64_t garbage) const;
   bool AwaitFlush();
-  rocksdb::Status PushDown(const Area& area, uint64_t sequence, const Survivors& survivors);
-  rocksdb::Status Rewrite(Table table, const CompactionStep& step, double live_share = 1);
-  rocksdb::Status Compact(Table table, const CompactionStep& step);
-  std::vector<uint64_t> RoomsForStep(const Engine::Space& space) const;
-  bool HasSnapshot() const;
-  static std::optional<uint64_t> LiveBytesOf(const Engine::Space& space);
-
-  // In rocks_sweeper_low_disk.cc.
-  void ReclaimIfLow();
-  uint64_t MeasureGarbage(const Engine::Space& space) const;
-  rocksdb::Status MergeAllLevels(Table table, double live_share = 1);
-  rocksdb::Status CollectBlobs();
-  rocksdb::Status EmptyBlobFiles(uint64_t last_file);
-
   bool MergeLevel0IfQuiet();
   void RewriteOneOldFile();
   void Flush(const Engine::Space& space);
-  rocksdb::ColumnFamilyHandle* Family(Table table) const { return families_[static_cast<size_t>(table)]; }
-  rocksdb::ColumnFamilyMetaData FilesOf(Table table) const;
-  Engine::Space LastSpace() const;
 
   const std::string path_;
   rocksdb::DB& db_;
-  const std::vector<rocksdb::ColumnFamilyHandle*> families_;
   Merging& merging_;
   BlobSweeper& blobs_;
-  Fences& fences_;
   Governor governor_;
-  const rocksdb::Options options_;
   const bool by_itself_;
   Garbage garbage_;
-  std::atomic<uint64_t> written_ = 0;   // bytes, since the last call of Tidy
-  std::atomic<uint64_t> scanned_ = 0;   // the same
-  std::atomic<bool> sweeping_ = false;  // for space, or because it was asked to
-  std::atomic<bool> moving_blobs_ = false;
-  std::atomic<uint64_t> counted_garbage_ = 0;   // bytes on disk, by garbage_
-  std::atomic<uint64_t> measured_garbage_ = 0;  // by the files; 0 unless the disk is low
+  SweepTicks ticks_;
+  Compactor compactor_;
+  LowDiskReclaimer low_disk_;
+  std::atomic<int> quiet_ticks_ = 0;           // calls of Tidy in a row, with little work between them
+  std::atomic<uint64_t> written_ = 0;          // bytes, since the last call of Tidy
+  std::atomic<uint64_t> scanned_ = 0;          // the same
+  std::atomic<bool> sweeping_ = false;         // for space, or because it was asked to
+  std::atomic<uint64_t> counted_garbage_ = 0;  // bytes on disk, by garbage_
 
   mutable absl::Mutex mutex_;
-  Engine::Space space_ ABSL_GUARDED_BY(mutex_);
-  bool ticked_ ABSL_GUARDED_BY(mutex_) = false;
-  int quiet_ticks_ ABSL_GUARDED_BY(mutex_) = 0;     // calls of Tidy in a row, with little work between them
-  int flush_steps_ ABSL_GUARDED_BY(mutex_) = 0;     // that Tidy has yet to take for AwaitFlush
   uint64_t all_asked_ ABSL_GUARDED_BY(mutex_) = 0;  // counts the calls of CompactAll
   uint64_t all_answered_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status all_status_ ABSL_GUARDED_BY(mutex_);
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
 
   // Of the sweeper's thread.
   absl::Time rest_until_ = absl::InfinitePast();
-  absl::Time reclaim_again_at_ = absl::InfinitePast();
   absl::Time merge_again_at_ = absl::InfinitePast();
   std::optional<std::vector<std::pair<Table, std::string>>> old_files_;  // nullopt: not looked for yet
   std::thread thread_;
