@@ -96,6 +96,10 @@ std::vector<uint64_t> Compactor::RoomsForStep(const Engine::Space& space) const 
   return rooms;
 }
 
+void Compactor::KeepVersionsInOneFile() {
+  fences_.CutBetweenKeysAfter(HasSnapshot() ? options_.target_file_size_base / 2 : UINT64_MAX);
+}
+
 bool Compactor::HasSnapshot() const {
   return PropertyOf(db_, Family(Table::kRows), Properties::kNumSnapshots) > 0;
 }

@@ -43,6 +43,9 @@ class Compactor {
   rocksdb::Status PushDown(const Area& area, uint64_t sequence, const Survivors& survivors);
   // Takes one step if it fits. `live_share` says how much of the step's files will be left.
   rocksdb::Status Rewrite(Table table, const CompactionStep& step, double live_share = 1);
+  // To be called at each tick. With a snapshot, a key can have two versions, and RocksDB 7.8 may end a file
+  // between them. Files that share keys can only be compacted together, which might never fit.
+  void KeepVersionsInOneFile();
   // The sizes of step to try, in bytes, ascending. While a step runs, its output counts against the budget.
   // So the first size disturbs other writes little, and only the last takes all that a compaction may.
   std::vector<uint64_t> RoomsForStep(const Engine::Space& space) const;

@@ -148,9 +148,10 @@ rocksdb::Status LowDiskReclaimer::MergeAllLevels(Table table, double live_share)
       compactor_.PushDown({table, ""}, db_.GetLatestSequenceNumber(), {.share = live_share});
   const rocksdb::LevelMetaData last = compactor_.FilesOf(table).levels.back();
   for (const rocksdb::SstFileMetaData& file : last.files) {
-    if (status.ok() && MayHideOldVersions(file) && !compactor_.HasSnapshot() &&
-        file.size <= compactor_.RoomsForStep(ticks_.space()).back())
-      status = compactor_.Rewrite(table, {file.name, last.level});
+    if (!status.ok() || compactor_.HasSnapshot()) break;
+    if (!MayHideOldVersions(file) || file.size > compactor_.RoomsForStep(ticks_.space()).back()) continue;
+    status = compactor_.Rewrite(table, {file.name, last.level});
+    if (DoesNotFit(status) || WasOvertaken(status)) status = rocksdb::Status::OK();
   }
   return status;
 }

@@ -61,6 +61,7 @@ void Sweeper::Applied(std::span<const EngineWrite> writes) {
 }
 
 void Sweeper::Tidy(const Engine::Space& space, bool may_flush) {
+  compactor_.KeepVersionsInOneFile();
   if (may_flush) Flush(space);
   governor_.PostponeMergesWithoutRoom(space);
   if (low_disk_.is_moving_blobs()) governor_.PostponeMerges(*compactor_.Family(Table::kRows));

@@ -52,19 +52,23 @@ std::optional<CompactionStep> MoveOldest(const rocksdb::LevelMetaData& level0, i
 
 class Cutter final : public rocksdb::SstPartitioner {
  public:
-  explicit Cutter(std::vector<std::string> fences) : fences_(std::move(fences)) {}
+  Cutter(std::vector<std::string> fences, uint64_t file_bytes)
+      : fences_(std::move(fences)), file_bytes_(file_bytes) {}
 
   const char* Name() const override { return "GyreFences"; }
   rocksdb::PartitionerResult ShouldPartition(const rocksdb::PartitionerRequest& request) override {
     const auto fence =
         std::upper_bound(fences_.begin(), fences_.end(), request.prev_user_key->ToStringView());
     const bool crosses = fence != fences_.end() && *fence <= request.current_user_key->ToStringView();
-    return crosses ? rocksdb::kRequired : rocksdb::kNotRequired;
+    const bool is_full = request.current_output_file_size >= file_bytes_ &&
+                         *request.prev_user_key != *request.current_user_key;
+    return crosses || is_full ? rocksdb::kRequired : rocksdb::kNotRequired;
   }
   bool CanDoTrivialMove(const rocksdb::Slice&, const rocksdb::Slice&) override { return true; }
 
  private:
   const std::vector<std::string> fences_;
+  const uint64_t file_bytes_;
 };
 
 }  // namespace
@@ -129,6 +133,11 @@ void Fences::SetFor(const rocksdb::ColumnFamilyMetaData& files, const Compaction
     keys_.push_back(below.files[i].smallestkey);
 }
 
+void Fences::CutBetweenKeysAfter(uint64_t file_bytes) {
+  const absl::MutexLock lock(&mutex_);
+  file_bytes_ = file_bytes;
+}
+
 void Fences::Clear() {
   const absl::MutexLock lock(&mutex_);
   keys_.clear();
@@ -137,8 +146,9 @@ void Fences::Clear() {
 std::unique_ptr<rocksdb::SstPartitioner> Fences::CreatePartitioner(
     const rocksdb::SstPartitioner::Context& context) const {
   const absl::MutexLock lock(&mutex_);
-  if (!context.is_manual_compaction || keys_.empty()) return nullptr;
-  return std::make_unique<Cutter>(keys_);
+  const bool has_fences = context.is_manual_compaction && !keys_.empty();
+  if (!has_fences && file_bytes_ == UINT64_MAX) return nullptr;
+  return std::make_unique<Cutter>(has_fences ? keys_ : std::vector<std::string>(), file_bytes_);
 }
 
 }  // namespace gyre

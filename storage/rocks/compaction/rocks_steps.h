@@ -50,6 +50,8 @@ class Fences final : public rocksdb::SstPartitionerFactory {
  public:
   void SetFor(const rocksdb::ColumnFamilyMetaData& files, const CompactionStep& next);
   void Clear();
+  // Makes all compactions end a file of this size before the next key. UINT64_MAX leaves that to RocksDB.
+  void CutBetweenKeysAfter(uint64_t file_bytes);
 
   const char* Name() const override { return "GyreFences"; }
   std::unique_ptr<rocksdb::SstPartitioner> CreatePartitioner(
@@ -57,7 +59,8 @@ class Fences final : public rocksdb::SstPartitionerFactory {
 
  private:
   mutable absl::Mutex mutex_;
-  std::vector<std::string> keys_ ABSL_GUARDED_BY(mutex_);  // sorted; each begins a new file
+  std::vector<std::string> keys_ ABSL_GUARDED_BY(mutex_);
+  uint64_t file_bytes_ ABSL_GUARDED_BY(mutex_) = UINT64_MAX;  // sorted; each begins a new file
 };
 
 }  // namespace gyre
