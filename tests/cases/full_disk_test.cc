@@ -38,6 +38,11 @@ TEST_F(FullDisk, ARefusedRetryDoesNotDenyItsFirstAttempt) {
   PutCall add = AddOf(1);
   add.retry = true;
   ExpectRefusal(cluster.Ask(a, add).status, "an earlier attempt may have taken effect");
+
+  for (const size_t node : replicas)
+    cluster.node(node).Push(StoreHealth{absl::UnavailableError("I/O error")});
+  cluster.Run(Millis(10));
+  EXPECT_THAT(std::string(cluster.Ask(a, add).status.message()), testing::EndsWith("may have taken effect"));
 }
 
 TEST_F(FullDisk, AMajorityWithRoomDecidesForAFullCoordinator) {

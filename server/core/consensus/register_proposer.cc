@@ -387,10 +387,7 @@ void RegisterProposer::RefuseForRoom(const Turn& turn, Round& round, const absl:
     if (own && command.kind == RegisterCommand::Kind::kPut && command.value.size() < own->value.size())
       waiting.room = peer::Room::kDeletes;
     if (waiting.room < round.room) continue;
-    ended_.push_back({.id = waiting.id,
-                      .status = why,
-                      .proposed = command.proposed_ms != 0,
-                      .refused_retry = command.retry});
+    ended_.push_back({.id = waiting.id, .status = why, .proposed = command.proposed_ms != 0});
   }
   std::erase_if(round.waiting, [&](const Waiting& waiting) { return waiting.room >= round.room; });
   if (round.waiting.empty()) return Remove(round);

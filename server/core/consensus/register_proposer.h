@@ -44,7 +44,6 @@ class RegisterProposer {
     std::shared_ptr<const Register> state;  // after the round; nullptr for a retry that needed none
     int acks = 0;
     std::optional<uint64_t> expires_ms = {};  // of the version that it made, if that is still known
-    bool refused_retry = false;  // for lack of disk space; an earlier attempt may have taken effect
   };
 
   // `next_op` names the rounds, too. All outlive this.

@@ -157,6 +157,7 @@ void RegisterOp::Begin(const Turn& turn, OpEnv& env, const Origin& origin, const
 
   std::string row_key = MakeRowKey(keyspace.id, token.value, call.key);
   Request request = {std::move(call.keyspace), std::move(call.key), std::move(row_key), majority};
+  request.is_retry = command->retry;
   if constexpr (!std::is_same_v<KeyCall, GetCall>) request.returns_value_found = call.tell_value_found;
   if constexpr (std::is_same_v<KeyCall, PutCall>) {
     command->value = std::move(call.value);
@@ -178,7 +179,7 @@ void RegisterOp::OnCommandEnded(const Turn& turn, const RegisterProposer::Ended&
   if (!ended.status.ok()) {
     const std::string why(ended.status.message());
     const char* const effect =
-        ended.refused_retry ? "; an earlier attempt may have taken effect" : "; nothing was changed";
+        request_.is_retry ? "; an earlier attempt may have taken effect" : "; nothing was changed";
     reply.status = ended.proposed ? OutcomeUnknown(why) : absl::Status(ended.status.code(), why + effect);
   } else if (operation == Operation::kGet) {
     reply.result.emplace<GetResult>(ResultOfGet(*ended.state, origin().keyspace, request_.key)).now_ms =

@@ -24,6 +24,7 @@ class RegisterOp final : public CallOp {
     std::string row_key;
     int majority = 0;
     bool returns_value_found = false;  // if its condition fails
+    bool is_retry = false;
   };
   RegisterOp(OpId id, OpEnv& env, const Origin& origin, Request&& request)
       : CallOp(id, env, origin), request_(std::move(request)) {}
