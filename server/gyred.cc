@@ -304,6 +304,10 @@ absl::Status RunningNode::Serve() {
       Metrics::Kind::kGauge, "gyre_config_last_reload_successful",
       "0 if the last reload of the settings failed, so that the earlier ones still apply; otherwise 1.",
       [this] { return last_reload_failed_ ? 0.0 : 1.0; });
+  metrics_.AddCallback(
+      Metrics::Kind::kGauge, "gyre_seeds_in_other_clusters",
+      "Seeds that have answered within the last minute that they belong to another cluster.",
+      [this] { return static_cast<double>(teller_.CountInOtherClusters(config_.cluster.seeds)); });
   metrics_.AddCallback(Metrics::Kind::kCounter, "gyre_log_lines_dropped_total",
                        "Log lines dropped because stderr was blocked.",
                        [] { return static_cast<double>(QueuedLog::Get()->dropped()); });

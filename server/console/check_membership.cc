@@ -162,6 +162,26 @@ void CheckNewcomers(Checkup& checkup) {
       });
 }
 
+// A cluster of one node has probably formed by mistake. In a larger one, the seed may be merely outdated.
+void CheckSeeds(Checkup& checkup) {
+  const Nodes nodes = checkup.With("foreign_seed");
+  const bool is_alone = checkup.Where(&v1::Node::member).size() == 1;
+  checkup.Add(
+      "foreign-seed", nodes, "has a seed in another cluster", "have seeds in another cluster",
+      [&](const v1::Node& node) -> Finding {
+        return {
+            .severity = is_alone ? Severity::kDegraded : Severity::kWarning,
+            .cause = "Two clusters have formed, or cluster.seeds names a wrong address.",
+            .impact = "Writes to one cluster never reach the other.",
+            .steps = {{"The log names the seed. If it is wrong, correct cluster.seeds and restart the node:",
+                       {LogCommand(node)}},
+                      {"If a node has formed a cluster by mistake, export its keys. Then start it with an "
+                       "empty data directory, and import them."}},
+            .runbook = "Add a node, remove a node",
+            .since_ms = checkup.SinceMs(nodes, "foreign_seed")};
+      });
+}
+
 void CheckLayout(Checkup& checkup) {
   if (const std::string& why = checkup.survey.status.layout_blocked(); !why.empty()) {
     std::vector<Step> steps = {{"Bring all members up. Their votes then return by themselves."}};
@@ -238,6 +258,7 @@ void CheckOtherAdvice(Checkup& checkup) {
 }  // namespace
 
 void CheckMembership(Checkup& checkup) {
+  CheckSeeds(checkup);
   CheckLayout(checkup);
   CheckRebalance(checkup);
   CheckLeavers(checkup);

@@ -19,6 +19,7 @@ constexpr Named kStates[] = {
     {"writes_refused", "gyre_writes_refused"},
     {"disk_low", "gyre_disk_is_low"},
     {"filling", "gyre_filling"},
+    {"foreign_seed", "gyre_seeds_in_other_clusters"},
     {"clock_off", "gyre_clock_is_off"},
     {"writes_slowed", "gyre_store_writes_slowed"},
     {"compactions_stopped", "gyre_store_compactions_stopped"},

@@ -26,6 +26,7 @@ struct Given {
   std::string where;  // "default", "gyred.toml:7", "environment GYRE_…", "flag --…"
   std::vector<std::string> item_where = {};  // of each text of a list, where that is known
 };
+constexpr char kByDefault[] = "default";                  // as Given::where
 using GivenSettings = std::map<std::string_view, Given>;  // by the names in the table
 
 absl::Status Wrong(const std::string& where, const std::string& what) {
@@ -42,7 +43,7 @@ absl::Status Give(GivenSettings& given, const Setting& setting, std::string text
 
 GivenSettings Defaults() {
   GivenSettings given;
-  for (const Setting& setting : Settings()) given[setting.name] = {std::string(setting.initial), "default"};
+  for (const Setting& setting : Settings()) given[setting.name] = {std::string(setting.initial), kByDefault};
   return given;
 }
 
@@ -343,6 +344,7 @@ absl::Status CheckTogether(GivenSettings& given, const Config& config) {
 void StoreAll(const GivenSettings& given, Config& config) {
   for (const Setting& setting : Settings())
     setting.store(config, *ParseSetting(setting, given.at(setting.name).text));
+  config.cluster.bootstrap_expect_is_set = given.at("cluster.bootstrap_expect").where != kByDefault;
 }
 
 // A configuration file with every setting, each line saying where its value came from.
@@ -373,9 +375,9 @@ Without settings, gyred forms a cluster of one node, serves clients at 127.0.0.1
 data in ./gyre-data. For a new cluster of three, start each node with cluster.bootstrap_expect=3,
 and with the peer addresses of the others in cluster.seeds.
 
-To add a node later, start it with an empty data directory, cluster.seeds, and a
-cluster.bootstrap_expect above 1; with 1 it would form a cluster of its own. It holds no data until
-a plan adds it, or lets it replace a dead node: see gyre help cluster plan.
+To add a node later, start it with an empty data directory and cluster.seeds. It holds no data until
+a plan adds it, or lets it replace a dead node: see gyre help cluster plan. If no seed tells it of a
+cluster within five seconds, it forms its own, unless cluster.bootstrap_expect is above 1.
 
 Across machines, set listen.client and listen.peer to addresses that the others can reach. That
 needs TLS (security.ca, security.certificate and security.key), or security.allow_insecure=true.

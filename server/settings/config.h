@@ -49,6 +49,7 @@ struct Config {
   struct {
     std::vector<std::string> seeds;  // peer addresses
     int bootstrap_expect = 0;
+    bool bootstrap_expect_is_set = false;
     bool auto_join = false;
   } cluster;
   struct {

@@ -94,7 +94,8 @@ std::span<const Setting> Settings() {
              "peer addresses that this node contacts to find its cluster",
              [](Config& c, const Value& v) { Take(v, c.cluster.seeds); }),
       Within("cluster.bootstrap_expect", kNumber, "1", 1, 64,
-             "number of nodes that form a new cluster; set the same on each",
+             "number of nodes that form a new cluster; set the same on each. If unset, a new node asks its "
+             "seeds for their cluster first",
              [](Config& c, const Value& v) { Take(v, c.cluster.bootstrap_expect); }),
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",

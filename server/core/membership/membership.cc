@@ -17,8 +17,9 @@ constexpr Micros kLookAtMoves = Millis(50);
 Membership::Membership(const Config& config, const Persisted& persisted, absl::Status* status)
     : known_(config.self, config.random_seed, config.store),
       random_(config.random_seed ^ config.self.id.value),
+      seed_wait_(config.self.id, config.asks_seeds, config.cluster_id),
       store_(known_, config.filling, config.restarted),
-      succession_(known_, post_, config.bootstrap_expect, config.cluster_id),
+      succession_(known_, post_, seed_wait_, config.bootstrap_expect, config.cluster_id),
       upkeep_(known_, take_over_, votes_, proposals_, config.auto_join),
       gossip_(known_, post_, random_, votes_, departure_, leavers_, config.seeds, config.bootstrap_expect),
       stop_claim_(known_, post_, departure_, gossip_.facts(), config.random_seed) {
@@ -26,6 +27,7 @@ Membership::Membership(const Config& config, const Persisted& persisted, absl::S
   *status = succession_.Load(persisted, config.filling);
   if (!status->ok()) return;
   store_.Check();
+  status->Update(seed_wait_.Load(persisted));
   status->Update(votes_.Load(persisted));
   status->Update(gossip_.Load(persisted));
   status->Update(leavers_.Load(persisted));
@@ -125,6 +127,11 @@ void Membership::Receive(Now now, control::Peer from, const control::Body& body,
 void Membership::ReceiveHello(Now now, control::Peer from, const control::Hello& hello,
                               MembershipOutbox& out) {
   if (!gossip_.IsCurrent(now, from, hello, out)) return;
+  // The seeds may be in two clusters, so a new node takes no addresses before it has adopted a layout.
+  if (succession_.cluster_id() == 0 && hello.layout_epoch != 0) {
+    seed_wait_.HeardOfCluster(out);
+    return post_.Send(from, control::LayoutWanted{}, out);
+  }
   belonging_.HeardOfItself(now, hello, out);
   gossip_.Merge(now, hello, out);
   succession_.Heard(from.id, hello);
@@ -157,7 +164,7 @@ void Membership::ReceiveLayouts(Now now, control::Peer from, const control::Layo
 // Handles what this node said to itself, and what may have become possible.
 void Membership::Settle(Now now, MembershipOutbox& out) {
   if (take_over_.under_way()) proposals_.EndAttempt();
-  if (const std::optional<Layout> first = view() ? std::nullopt : succession_.Form(out)) {
+  if (const std::optional<Layout> first = view() ? std::nullopt : succession_.Form(now, out)) {
     votes_.Formed();
     Adopt(now, control::LayoutPush{.layout = *first}, out);
   }

@@ -40,6 +40,7 @@ class Membership {
     uint64_t cluster_id = 0;         // that this node belonged to, also if its store is lost; 0: none
     bool filling = false;            // its store was lost, and the lane has yet to fill it
     bool restarted = false;          // its store was used before, and the lane has yet to check it
+    bool asks_seeds = false;         // bootstrap_expect is 1 only by default, and a seed is another node
   };
   // `persisted`: what Persist wrote in earlier lives, by key. When that cannot be read `*status` is DATA_LOSS
   // (or UNIMPLEMENTED, if a later version wrote it), and this object is good for nothing.
@@ -115,6 +116,7 @@ class Membership {
   ControlPost post_{known_};
   SplitMix random_;
 
+  SeedWait seed_wait_;
   StoreCheck store_;
   Belonging belonging_{known_};
   LayoutCheck layout_check_{known_};

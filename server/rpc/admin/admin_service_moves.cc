@@ -135,6 +135,8 @@ grpc::ServerUnaryReactor* AdminService::Plan(grpc::CallbackServerContext* contex
       ToMemberChanges(*layouts.view, *backend_.state.known(), request->changes());
   if (!changes.ok()) return Finished(context, changes.status());
   return OnPlanner(context, [this, context, layouts, changes, reply](grpc::ServerUnaryReactor* reactor) {
+    if (const absl::Status status = AwaitNewcomers(backend_.outlook(), *changes); !status.ok())
+      return reactor->Finish(ToGrpc(status));
     const absl::StatusOr<gyre::Plan> plan =
         MakePlan(*layouts.view, *changes, SettledStatisticsOf(backend_.outlook()));
     if (plan.ok()) FromPlan(*plan, *reply);
@@ -191,6 +193,7 @@ absl::StatusOr<LayoutChange::Members> AdminService::PlannedAnew(const Layouts& l
   absl::StatusOr<MemberChanges> changes =
       ToMemberChanges(*layouts.view, *backend_.state.known(), request.changes());
   if (!changes.ok()) return changes.status();
+  if (absl::Status status = AwaitNewcomers(backend_.outlook(), *changes); !status.ok()) return status;
   const ClusterStatistics statistics = SettledStatisticsOf(backend_.outlook());
   absl::StatusOr<gyre::Plan> plan = MakePlan(*layouts.view, *changes, statistics);
   if (!plan.ok()) return plan.status();

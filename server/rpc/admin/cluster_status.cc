@@ -131,6 +131,31 @@ ClusterStatistics SettledStatisticsOf(const Outlook& outlook) {
   return statistics;
 }
 
+absl::Status AwaitNewcomers(const Outlook& outlook, const MemberChanges& changes) {
+  std::vector<MemberChanges::Newcomer> newcomers = changes.add;
+  for (const MemberChanges::Replacement& replacement : changes.replace) newcomers.push_back(replacement.by);
+  // Gossip from another cluster is dropped, so any layout that a node has reported is one of this cluster.
+  const auto is_outside = [&](NodeId node) {
+    const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
+    return known->contains(node) && known->at(node).facts.layout_epoch == 0 &&
+           LivenessOf(outlook, node).state == Liveness::State::kUp;
+  };
+  const Micros end = outlook.clock.Read().steady + Seconds(3);
+  for (const MemberChanges::Newcomer& newcomer : newcomers) {
+    while (is_outside(newcomer.node)) {
+      if (outlook.clock.Read().steady >= end) {
+        return absl::FailedPreconditionError(
+            NodeName(newcomer.node) +
+            " has not joined this cluster, and may belong to another; nothing was changed. If its log says "
+            "that it has formed its own, restart it with an empty data directory, and without "
+            "cluster.bootstrap_expect = 1");
+      }
+      outlook.state.AwaitNews(absl::Milliseconds(200));
+    }
+  }
+  return absl::OkStatus();
+}
+
 Diagnosis DiagnosisOf(const Outlook& outlook) {
   const Layouts layouts = outlook.state.layouts();
   if (layouts.view == nullptr) return {};

@@ -12,6 +12,9 @@ ClusterStatistics StatisticsOf(const Outlook& outlook);
 // The same, for a command. A node that has just stopped looks like one behind a cut link, so this waits until
 // the heartbeats tell which it is. It blocks for up to five seconds: not for a thread of gRPC.
 ClusterStatistics SettledStatisticsOf(const Outlook& outlook);
+// Blocks for up to three seconds, until each node that is to be added has a layout of this cluster. Otherwise
+// FAILED_PRECONDITION. Nodes that are down are left to the plan's obstacles.
+absl::Status AwaitNewcomers(const Outlook& outlook, const MemberChanges& changes);
 // Empty before the cluster has formed.
 Diagnosis DiagnosisOf(const Outlook& outlook);
 // Data moves, and this node waits for one that is away: for its step, or for its rows.

@@ -1,6 +1,7 @@
 // Tells other nodes about membership.
 #include "server/rpc/peer/teller.h"
 
+#include <algorithm>
 #include <chrono>
 #include <spdlog/spdlog.h>
 #include <utility>
@@ -34,9 +35,12 @@ void Teller::ForgetUnreachable(const Telling& telling) {
 }
 
 // A node of another cluster sends nothing back, so its refusal is all that this one ever hears of it.
-void Teller::WarnOfRefusal(const Telling& telling) {
+void Teller::NoteRefusal(const Telling& telling) {
+  if (telling.status.ok()) refused_at_.erase(telling.address);
   if (telling.status.error_code() != grpc::StatusCode::FAILED_PRECONDITION) return;
   const auto now = std::chrono::steady_clock::now();
+  if (refused_at_.size() >= kStubsMax) refused_at_.clear();
+  refused_at_[telling.address] = now;
   if (now < warn_at_) return;
   warn_at_ = now + std::chrono::minutes(1);
   spdlog::warn(
@@ -55,7 +59,7 @@ void Teller::Tell(const std::string& address, const control::Message& message) {
     ended.swap(ended_);
     for (const auto& other : ended) {
       ForgetUnreachable(*other);
-      WarnOfRefusal(*other);
+      NoteRefusal(*other);
     }
     const std::shared_ptr<grpc::ChannelCredentials> credentials = credentials_.ForChannels();
     if (stubs_.size() >= kStubsMax || credentials != used_) stubs_.clear();
@@ -75,6 +79,16 @@ void Teller::Tell(const std::string& address, const control::Message& message) {
                                  ended_.push_back(std::move(telling));
                                  --under_way_;
                                });
+}
+
+size_t Teller::CountInOtherClusters(const std::vector<std::string>& addresses) {
+  const auto since = std::chrono::steady_clock::now() - std::chrono::minutes(1);
+  const absl::MutexLock lock(&mutex_);
+  size_t count = 0;
+  for (const auto& [address, time] : refused_at_) {
+    if (time > since && std::ranges::count(addresses, address) > 0) ++count;
+  }
+  return count;
 }
 
 void Teller::Stop() {

@@ -23,13 +23,15 @@ class Teller {
 
   // Dropped when too many calls are under way: gossip says it again.
   void Tell(const std::string& address, const control::Message& message);
+  // How many of these addresses have refused this node within the last minute as one of another cluster.
+  size_t CountInOtherClusters(const std::vector<std::string>& addresses);
   // Waits for the calls under way, each of which ends by its deadline. Idempotent.
   void Stop();
 
  private:
   struct Telling;
   void ForgetUnreachable(const Telling& telling) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void WarnOfRefusal(const Telling& telling) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void NoteRefusal(const Telling& telling) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   static constexpr int kUnderWayMax = 1024;
   static constexpr size_t kStubsMax = 4096;
@@ -38,6 +40,7 @@ class Teller {
   absl::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::chrono::steady_clock::time_point warn_at_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<std::string, std::chrono::steady_clock::time_point> refused_at_ ABSL_GUARDED_BY(mutex_);
   int under_way_ ABSL_GUARDED_BY(mutex_) = 0;
   std::shared_ptr<grpc::ChannelCredentials> used_ ABSL_GUARDED_BY(mutex_);  // by the stubs
   absl::flat_hash_map<std::string, std::shared_ptr<v1::Peer::Stub>> stubs_ ABSL_GUARDED_BY(mutex_);

@@ -73,6 +73,7 @@ void Succession::Heard(NodeId from, const control::Hello& hello) {
   if (known_.view() || !known_.book.nodes().contains(from)) return;
   if (hello.layout_epoch == 0) {
     formation_.HeardExpect(from, hello.bootstrap_expect);
+    if (hello.bootstrap_expect == 1) seed_wait_.HeardOfFounder(from);
   } else {
     formation_.HeardOfLayout(from);
   }
@@ -82,8 +83,10 @@ void Succession::Heard(NodeId from, const control::FormationPromise& promise) {
   if (!known_.view()) formation_.HeardPromise(from, promise);
 }
 
-std::optional<Layout> Succession::Form(MembershipOutbox& out) {
-  if (formation_.TryPromise(known_.book.nodes())) {
+std::optional<Layout> Succession::Form(Now now, MembershipOutbox& out) {
+  const Formation::Known alone = {{known_.self(), known_.book.self()}};
+  if (seed_wait_.MayForm(now) &&
+      formation_.TryPromise(seed_wait_.forms_alone() ? alone : known_.book.nodes())) {
     out.persists.push_back({MembershipKey("promise"), EncodePromise(*formation_.promise())});
     for (const NodeInfoValue& node : formation_.promise()->nodes) {
       if (node.id != known_.self()) post_.Send({node.id, node.peer_address}, *formation_.promise(), out);
@@ -92,11 +95,19 @@ std::optional<Layout> Succession::Form(MembershipOutbox& out) {
   std::optional<Layout> first = formation_.Formed();
   if (first && first->members.size() == 1) {
     out.warnings.push_back(
-        "This node has formed a cluster of its own, as cluster.bootstrap_expect is 1: each key has one copy. "
+        std::string("This node has formed a cluster of its own, as ") +
+        (seed_wait_.forms_alone() ? "no seed has told it of one" : "cluster.bootstrap_expect is 1") +
+        ": each key has one copy. "
         "If it was meant for a cluster with others, stop it, remove its data directory with what was "
         "written to it, and set cluster.seeds and cluster.bootstrap_expect as those have them.");
   }
   return first;
+}
+
+std::string Succession::obstacle() const {
+  if (known_.view()) return "";
+  const std::string wait = has_promised() ? "" : seed_wait_.obstacle();
+  return wait.empty() ? formation_.Obstacle(known_.book.nodes()) : wait;
 }
 
 void Succession::TellPromise(MembershipOutbox& out) {

@@ -14,15 +14,18 @@
 #include "server/core/membership/base/codec.h"
 #include "server/core/membership/base/formation.h"
 #include "server/core/membership/base/post.h"
+#include "server/core/membership/lifecycle/seed_wait.h"
 
 namespace gyre {
 
 class Succession {
  public:
   // `cluster_id`: that this node belonged to, also if its store is lost; 0: none.
-  Succession(Knowledge& known, ControlPost& post, int bootstrap_expect, uint64_t cluster_id)
+  Succession(Knowledge& known, ControlPost& post, SeedWait& seed_wait, int bootstrap_expect,
+             uint64_t cluster_id)
       : known_(known),
         post_(post),
+        seed_wait_(seed_wait),
         formation_(known.self(), bootstrap_expect),
         earlier_cluster_(cluster_id) {}
   // `filling`: the store may lack what this node had fetched. Errors: as LoadOne.
@@ -35,10 +38,10 @@ class Succession {
   void Heard(NodeId from, const control::Hello& hello);
   void Heard(NodeId from, const control::FormationPromise& promise);
   // Promises if it can. The first layout, once all have promised.
-  std::optional<Layout> Form(MembershipOutbox& out);
+  std::optional<Layout> Form(Now now, MembershipOutbox& out);
   bool has_promised() const { return formation_.cluster_id() != 0; }
   void TellPromise(MembershipOutbox& out);
-  std::string obstacle() const { return known_.view() ? "" : formation_.Obstacle(known_.book.nodes()); }
+  std::string obstacle() const;
   bool formation_needs_zones() const { return !known_.view() && formation_.needs_zones(); }
 
   // A chosen layout, and the one that is active beside it.
@@ -65,6 +68,7 @@ class Succession {
 
   Knowledge& known_;
   ControlPost& post_;
+  SeedWait& seed_wait_;
   Formation formation_;
   uint64_t earlier_cluster_;
   std::string obstacle_said_;

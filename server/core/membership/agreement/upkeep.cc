@@ -83,6 +83,7 @@ std::optional<LayoutChange::What> Upkeep::Join(Now now) {
       continue;
     const std::optional<Micros> heard = known_.book.last_heard(id);
     if (!heard || now.steady - *heard >= kHeardLately) continue;
+    if (info.facts.layout_epoch == 0) continue;  // It may yet form or join another cluster.
     // A new region takes a plan: its name may be a typing error.
     if (MembersInRegion(known_.view()->layout, info.region).empty()) continue;
     MemberChanges changes;

@@ -1,0 +1,44 @@
+// Holds back the formation of a cluster while the seeds are asked, and once they have told of one.
+#include "server/core/membership/lifecycle/seed_wait.h"
+
+#include <utility>
+
+namespace gyre {
+
+// After the loss of its store, only a node that had founded its cluster alone can form that cluster again.
+SeedWait::SeedWait(NodeId self, bool asks_seeds, uint64_t earlier_cluster)
+    : self_(self),
+      asks_seeds_(asks_seeds),
+      knows_cluster_(asks_seeds && earlier_cluster != 0 &&
+                     earlier_cluster != ClusterIdOf(std::vector{self})) {}
+
+absl::Status SeedWait::Load(const Persisted& persisted) {
+  return LoadOne(persisted, "heard-of-cluster", DecodeRound, [&](uint64_t /*unused*/) {
+    knows_cluster_ = true;
+    return true;
+  });
+}
+
+void SeedWait::HeardOfCluster(MembershipOutbox& out) {
+  if (!std::exchange(knows_cluster_, true))
+    out.persists.push_back({MembershipKey("heard-of-cluster"), EncodeRound(1)});
+}
+
+bool SeedWait::MayForm(Now now) {
+  if (!begun_) begun_ = now.steady;
+  if (now.steady - *begun_ >= (yields_ ? kPatience + kPatience : kPatience)) is_waiting_ = false;
+  return !is_waiting_ && !knows_cluster_;
+}
+
+std::string SeedWait::obstacle() const {
+  if (knows_cluster_) {
+    return "This node knows of an existing cluster, and waits for a member to send its layout. Check "
+           "cluster.seeds and the network. To form a new cluster instead, use a new data directory.";
+  }
+  return is_waiting_
+             ? "This node is asking its seeds for their cluster. If none has one after a few seconds, "
+               "it forms its own."
+             : "";
+}
+
+}  // namespace gyre
