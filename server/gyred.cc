@@ -269,8 +269,8 @@ void RunningNode::Joined(const Layouts& layouts) {
 
 // Nobody asks this node for anything any more.
 void RunningNode::Removed(const std::string& why) {
-  spdlog::error("{}", why);
   absl::MutexLock lock(&end_mutex_);
+  if (end_.ok()) spdlog::error("{}", why);
   end_ = absl::FailedPreconditionError(why);
 }
 

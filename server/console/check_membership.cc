@@ -182,6 +182,20 @@ void CheckSeeds(Checkup& checkup) {
       });
 }
 
+void CheckIgnoredTakeOver(Checkup& checkup) {
+  const Nodes nodes = checkup.With("take_over_ignored");
+  checkup.Add(
+      "take-over-ignored", nodes, "ignores a take-over", "ignore a take-over",
+      [&](const v1::Node&) -> Finding {
+        return {.cause = "Other nodes have taken the cluster over, and cluster.ignore_take_over is set here.",
+                .impact = "Writes to this side never reach the other.",
+                .steps = {{"Export the keys that you need, and stop this side. To keep this side instead, "
+                           "stop the other, and declare its nodes dead."}},
+                .runbook = "What is lost",
+                .since_ms = checkup.SinceMs(nodes, "take_over_ignored")};
+      });
+}
+
 void CheckLayout(Checkup& checkup) {
   if (const std::string& why = checkup.survey.status.layout_blocked(); !why.empty()) {
     std::vector<Step> steps = {{"Bring all members up. Their votes then return by themselves."}};
@@ -259,6 +273,7 @@ void CheckOtherAdvice(Checkup& checkup) {
 
 void CheckMembership(Checkup& checkup) {
   CheckSeeds(checkup);
+  CheckIgnoredTakeOver(checkup);
   CheckLayout(checkup);
   CheckRebalance(checkup);
   CheckLeavers(checkup);

@@ -62,6 +62,7 @@ class ClusterState {
     bool formation_needs_zones = false;
     bool stop_claimed = false;
     uint64_t stop_claims_expired = 0;
+    bool superseded = false;
   };
   Standing standing() const {
     absl::MutexLock lock(&mutex_);

@@ -91,7 +91,8 @@ void ControlThread::Loop() {
                         .formation_obstacle = membership_->view() ? "" : membership_->obstacle(),
                         .formation_needs_zones = membership_->formation_needs_zones(),
                         .stop_claimed = !membership_->stop_claim().holder().empty(),
-                        .stop_claims_expired = membership_->stop_claim().expired()});
+                        .stop_claims_expired = membership_->stop_claim().expired(),
+                        .superseded = membership_->lost_side().is_superseded()});
     state_.SetHeard(HeardOf(*membership_));
     hooks_.known(membership_->known(), membership_->detector().suspects());
   }
@@ -211,6 +212,8 @@ void ControlThread::Carry(MembershipOutbox& out) {
   }
   if (!membership_->removed().empty()) hooks_.has_left();
   if (!out.removed.empty()) hooks_.removed(out.removed);
+  // Unlike a node that has left, this one is never reset.
+  if (membership_->lost_side().must_stop()) hooks_.removed(membership_->lost_side().why_stopped());
   if (out.outlived != 0) hooks_.outlived(out.outlived);
   if (!out.older_copy.empty()) hooks_.older_copy(out.older_copy);
   out = {};

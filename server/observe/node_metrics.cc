@@ -204,6 +204,9 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
   gauge("gyre_moves_paused", "1 while an operator has paused rebalancing to this node.",
         [&lane] { return lane.Read().moves_paused ? 1 : 0; });
 
+  gauge("gyre_take_over_ignored", "1 while this node serves although the cluster was taken over without it.",
+        [&state = parts.state] { return state.standing().superseded ? 1 : 0; });
+
   gauge("gyre_clock_offset_seconds",
         "How far this node's clock is ahead of the median of the members' clocks; negative: behind.",
         [&lane] { return static_cast<double>(lane.Read().clock_offset_ms) / 1000; });

@@ -20,6 +20,7 @@ constexpr Named kStates[] = {
     {"disk_low", "gyre_disk_is_low"},
     {"filling", "gyre_filling"},
     {"foreign_seed", "gyre_seeds_in_other_clusters"},
+    {"take_over_ignored", "gyre_take_over_ignored"},
     {"clock_off", "gyre_clock_is_off"},
     {"writes_slowed", "gyre_store_writes_slowed"},
     {"compactions_stopped", "gyre_store_compactions_stopped"},

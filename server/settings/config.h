@@ -51,6 +51,7 @@ struct Config {
     int bootstrap_expect = 0;
     bool bootstrap_expect_is_set = false;
     bool auto_join = false;
+    bool ignore_take_over = false;
   } cluster;
   struct {
     Durability durability = Durability::kDisk;

@@ -100,6 +100,10 @@ std::span<const Setting> Settings() {
       Plain("cluster.auto_join", kSwitch, "false",
             "add new nodes automatically, one at a time, without gyre cluster plan",
             [](Config& c, const Value& v) { Take(v, c.cluster.auto_join); }),
+      Plain(
+          "cluster.ignore_take_over", kSwitch, "false",
+          "serve although the cluster was taken over without this node, to export its data or undo a mistake",
+          [](Config& c, const Value& v) { Take(v, c.cluster.ignore_take_over); }),
 
       Choice(
           "storage.durability", "disk", {"disk", "memory"},

@@ -19,6 +19,7 @@ Membership::Membership(const Config& config, const Persisted& persisted, absl::S
       random_(config.random_seed ^ config.self.id.value),
       seed_wait_(config.self.id, config.asks_seeds, config.cluster_id),
       store_(known_, config.filling, config.restarted),
+      lost_side_(known_, config.ignores_take_over),
       succession_(known_, post_, seed_wait_, config.bootstrap_expect, config.cluster_id),
       upkeep_(known_, take_over_, votes_, proposals_, config.auto_join),
       gossip_(known_, post_, random_, votes_, departure_, leavers_, config.seeds, config.bootstrap_expect),
@@ -33,6 +34,7 @@ Membership::Membership(const Config& config, const Persisted& persisted, absl::S
   status->Update(leavers_.Load(persisted));
   status->Update(take_over_.Load(persisted));
   status->Update(departure_.Load(persisted));
+  status->Update(lost_side_.Load(persisted));
   belonging_.Doubt();
   machines_.Update();
   known_.moves.SetKept(take_over_.kept());

@@ -41,6 +41,7 @@ class Membership {
     bool filling = false;            // its store was lost, and the lane has yet to fill it
     bool restarted = false;          // its store was used before, and the lane has yet to check it
     bool asks_seeds = false;         // bootstrap_expect is 1 only by default, and a seed is another node
+    bool ignores_take_over = false;  // it serves even if the cluster was taken over without it
   };
   // `persisted`: what Persist wrote in earlier lives, by key. When that cannot be read `*status` is DATA_LOSS
   // (or UNIMPLEMENTED, if a later version wrote it), and this object is good for nothing.
@@ -87,6 +88,7 @@ class Membership {
   std::string removed() const { return departure_.removed(); }
   // This node has left, and may be stopped.
   bool may_be_stopped() const { return departure_.may_be_stopped(); }
+  const LostSide& lost_side() const { return lost_side_; }
   const StopClaim& stop_claim() const { return stop_claim_; }
   // All nodes heard of, by id, this one included; remembered over restarts.
   const std::map<NodeId, NodeInfoValue>& known() const { return known_.book.nodes(); }
@@ -118,7 +120,8 @@ class Membership {
 
   SeedWait seed_wait_;
   StoreCheck store_;
-  Belonging belonging_{known_};
+  LostSide lost_side_;
+  Belonging belonging_{known_, lost_side_};
   LayoutCheck layout_check_{known_};
   Departure departure_{known_};
   LeaverWatch leavers_{known_};
@@ -132,7 +135,7 @@ class Membership {
   Upkeep upkeep_;
 
   Gossip gossip_;
-  MessageFilter filter_{known_, post_, succession_, take_over_, votes_};
+  MessageFilter filter_{known_, post_, succession_, take_over_, votes_, lost_side_};
   StopClaim stop_claim_;
 
   uint64_t handed_out_ = 0;  // the stamp of the layouts that were last handed out

@@ -28,7 +28,7 @@ bool MessageFilter::Admit(Now now, const control::Message& message, MembershipOu
         "Dropped a message from node " + ToString(message.from) + " at " + message.from_address +
             ", which was given up and still runs: stop it for good, and remove its data directory.",
         out);
-    // It ends when it sees that. The lost side of a take-over only warns, because it might be the larger one.
+    // It ends when it sees that.
     if (std::holds_alternative<control::Hello>(message.body))
       post_.Send({message.from, message.from_address}, known_.Push(), out);
     return false;
@@ -60,11 +60,12 @@ bool MessageFilter::AdmitOtherCluster(Now now, const control::Message& message, 
   const auto* const push = std::get_if<control::LayoutPush>(&message.body);
   if (push != nullptr && push->layout.Succeeds(succession_.cluster_id())) {
     if (!push->layout.GaveUp(known_.self()) && push->layout.epoch > known_.epoch()) return true;
+    lost_side_.HeardOfTakeOver(push->layout, out);
     post_.WarnOncePerMinute(
         now, known_.self(),
         dropped +
             ", which has taken this cluster over without this node. What clients write here "
-            "never gets there: stop this node for good, and remove its data directory.",
+            "never gets there: see docs/operating/recovery.md.",
         out);
     return false;
   }

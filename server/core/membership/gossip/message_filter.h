@@ -5,14 +5,20 @@
 #include "server/core/membership/agreement/take_over.h"
 #include "server/core/membership/agreement/votes.h"
 #include "server/core/membership/base/post.h"
+#include "server/core/membership/lifecycle/lost_side.h"
 
 namespace gyre {
 
 class MessageFilter {
  public:
   MessageFilter(const Knowledge& known, ControlPost& post, const Succession& succession,
-                const TakeOver& take_over, const Votes& votes)
-      : known_(known), post_(post), succession_(succession), take_over_(take_over), votes_(votes) {}
+                const TakeOver& take_over, const Votes& votes, LostSide& lost_side)
+      : known_(known),
+        post_(post),
+        succession_(succession),
+        take_over_(take_over),
+        votes_(votes),
+        lost_side_(lost_side) {}
 
   // A message that is dropped may cause a warning, and its sender may be sent the newest layout.
   bool Admit(Now now, const control::Message& message, MembershipOutbox& out);
@@ -26,6 +32,7 @@ class MessageFilter {
   const Succession& succession_;
   const TakeOver& take_over_;
   const Votes& votes_;
+  LostSide& lost_side_;
 };
 
 }  // namespace gyre

@@ -57,7 +57,7 @@ void Belonging::HeardOfItself(Now now, const control::Hello& hello, MembershipOu
 
 void Belonging::HeardWhatItKnows(Now now, NodeId from, const control::Hello& hello) {
   if (!known_.view() || known_.layouts().confirmed || known_.HasLeft(known_.self()) ||
-      known_.layouts().GaveUp(known_.self()) || twin_.known())
+      known_.layouts().GaveUp(known_.self()) || twin_.known() || lost_side_.must_stop())
     return;
   if (hello.layout_epoch > known_.epoch()) confirm_at_ = now.steady + kAlone;  // its layout is on its way
   if (hello.layout_epoch != known_.epoch() || hello.layout_digest != known_.view()->digest) return;
@@ -78,7 +78,7 @@ bool Belonging::Asks(Now now) const {
 void Belonging::Tick(Now now, MembershipOutbox& out) {
   if (!known_.view() || known_.HasLeft(known_.self()) || known_.layouts().GaveUp(known_.self())) return;
   // Who is believed instead may confirm writes that this one would supersede without having seen them.
-  if (twin_.known()) return known_.moves.SetConfirmed(false);
+  if (twin_.known() || lost_side_.must_stop()) return known_.moves.SetConfirmed(false);
   if (known_.layouts().confirmed) return;
   if (!confirm_at_) confirm_at_ = now.steady + kAlone;
   if (now.steady < *confirm_at_) return;

@@ -13,6 +13,7 @@
 
 #include "server/core/membership/base/knowledge.h"
 #include "server/core/membership/base/outbox.h"
+#include "server/core/membership/lifecycle/lost_side.h"
 #include "server/core/membership/lifecycle/twin.h"
 
 namespace gyre {
@@ -20,7 +21,7 @@ namespace gyre {
 // Its verdict is Layouts::confirmed.
 class Belonging {
  public:
-  explicit Belonging(Knowledge& known) : known_(known) {}
+  Belonging(Knowledge& known, const LostSide& lost_side) : known_(known), lost_side_(lost_side) {}
 
   // After the stored layouts were loaded.
   void Doubt();
@@ -35,6 +36,7 @@ class Belonging {
 
  private:
   Knowledge& known_;
+  const LostSide& lost_side_;
   std::optional<Micros> confirm_at_;  // when this node answers clients though nobody said that it belongs
   std::set<NodeId> agreeing_;         // who knows no later layout, in this life
   Twin twin_;
