@@ -1,4 +1,4 @@
-// What each node reports of its own machine: disk, clock, certificate and load.
+// What each node reports of its own machine: disk, certificate and load.
 #include <absl/strings/str_cat.h>
 #include <algorithm>
 #include <cmath>
@@ -164,19 +164,6 @@ void CheckPastDamage(Checkup& checkup) {
       });
 }
 
-void CheckClocks(Checkup& checkup) {
-  const Nodes nodes = checkup.With("clock_off");
-  checkup.Add("clock", nodes, "has a wrong clock", "have wrong clocks", [&](const v1::Node& node) -> Finding {
-    const auto offset_ms = static_cast<int64_t>(checkup.Metric(node, "gyre_clock_offset_seconds") * 1000);
-    return {.cause = node.id() + " is " + RoundedDuration(std::abs(offset_ms)) +
-                     (offset_ms > 0 ? " ahead of" : " behind") + " the other nodes.",
-            .impact = "They coordinate its writes. Values that are read through it can expire early or late.",
-            .steps = {{"Synchronise the clock:", {OnHost(node, "sudo timedatectl set-ntp true")}}},
-            .runbook = "Clocks and layouts",
-            .since_ms = checkup.SinceMs(nodes, "clock_off")};
-  });
-}
-
 void CheckCertificates(Checkup& checkup) {
   constexpr int64_t kWarnedMs = 30 * kDayMs;
   const auto ms_until = [&](int64_t expiry_s) {
@@ -279,7 +266,6 @@ void CheckMachines(Checkup& checkup) {
   CheckSilence(checkup);
   CheckDisks(checkup);
   CheckPastDamage(checkup);
-  CheckClocks(checkup);
   CheckCertificates(checkup);
   CheckCalls(checkup);
   CheckSymptoms(checkup);

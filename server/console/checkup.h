@@ -76,6 +76,7 @@ std::vector<std::string> PlanAndApply(const std::string& options);
 void CheckRegions(Checkup& checkup);
 void CheckReplicas(Checkup& checkup);
 void CheckMembership(Checkup& checkup);
+void CheckClocks(Checkup& checkup);
 void CheckMachines(Checkup& checkup);
 void CheckUpkeep(Checkup& checkup);
 

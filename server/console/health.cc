@@ -95,6 +95,7 @@ Health HealthOf(const Survey& survey, int64_t now_ms, int64_t own_expiry_s) {
   if (checkup.topology().layout_epoch() == 0) return NotFormed(checkup);
   CheckRegions(checkup);  // It comes first, because the others leave out the nodes that it has named.
   CheckReplicas(checkup);
+  CheckClocks(checkup);
   CheckMachines(checkup);
   CheckUpkeep(checkup);
   CheckMembership(checkup);  // It comes last, because it shows all advice that no other check has taken.

@@ -246,11 +246,13 @@ void Lane::Publish(Now now) {
   numbers_.hints_counted = node_.handoff().counted();
   numbers_.clock_offset_ms = node_.stable_cut().clock_offset_ms();
   numbers_.clock_is_off = node_.stable_cut().clock_is_off();
-  const auto ahead = [time_ms = node_.TimeMs(now)](uint64_t counter) {
-    return MillisOfCounter(counter) > time_ms + 60'000 ? MillisOfCounter(counter) - time_ms : 0;
+  numbers_.clock_is_checked = node_.clock().checked();
+  const auto ahead = [time_ms = node_.TimeMs(now)](uint64_t counter, uint64_t tolerance_ms) {
+    return MillisOfCounter(counter) > time_ms + tolerance_ms ? MillisOfCounter(counter) - time_ms : 0;
   };
-  numbers_.cut_ahead_ms = ahead(node_.replica().holdings().mint_floor());
-  numbers_.timestamps_ahead_ms = std::max(numbers_.cut_ahead_ms, ahead(node_.replica().clock().newest()));
+  const uint64_t cut = node_.replica().holdings().mint_floor();
+  numbers_.cut_ahead_ms = ahead(cut, 2 * node_.clock().drift_ms);
+  numbers_.timestamps_ahead_ms = ahead(std::max(cut, node_.replica().clock().newest()), 60'000);
   numbers_.time_of_day_offset_ms = static_cast<int64_t>(node_.TimeMs(now)) - now.steady.value / 1000;
   numbers_.records_from_the_future = node_.replica().records_from_the_future();
   numbers_.stable_cut_ms = MillisOfCounter(node_.replica().cuts().all);

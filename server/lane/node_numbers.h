@@ -72,11 +72,13 @@ struct NodeNumbers {
   ExchangeCounters repair = {};
   bool repair_busy = false;
   uint64_t unequal_ranges = 0;
-  uint64_t stable_cut_ms = 0;   // since 1970; the cut that all members hold
-  int64_t clock_offset_ms = 0;  // ahead of the median of the members' clocks
-  bool clock_is_off = false;    // by more than clocks may be apart
-  // How far the newest known timestamp and the confirmed cut are in the future. 0 below a minute.
+  uint64_t stable_cut_ms = 0;     // since 1970; the cut that all members hold
+  int64_t clock_offset_ms = 0;    // ahead of the median of the members' clocks
+  bool clock_is_off = false;      // by more than clocks may be apart
+  bool clock_is_checked = false;  // as in AgreedClock
+  // How far the newest known timestamp is in the future. 0 below a minute.
   uint64_t timestamps_ahead_ms = 0;
+  // The same for the confirmed cut. 0 within the difference that clocks may have.
   uint64_t cut_ahead_ms = 0;
   // The time of day that the core goes by, minus the steady clock. Unset before the first turn.
   std::optional<int64_t> time_of_day_offset_ms = {};

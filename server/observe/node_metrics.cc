@@ -214,6 +214,13 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         "1 while this node's clock offset exceeds limits.clock_drift_ms. Other nodes then coordinate its "
         "writes.",
         [&lane] { return lane.Read().clock_is_off ? 1 : 0; });
+  gauge("gyre_clock_is_unverified",
+        "1 until a majority of the members has confirmed this node's time. Meanwhile its linearizable calls "
+        "with an expiry fail.",
+        [&lane] { return lane.Read().clock_is_checked ? 0 : 1; });
+  gauge("gyre_stable_cut_ahead_seconds",
+        "How far wrong clocks have left the stable cut in the future. No lock expires meanwhile.",
+        [&lane] { return static_cast<double>(lane.Read().cut_ahead_ms) / 1000; });
   gauge("gyre_timestamps_ahead_seconds",
         "How far a wrong clock has left timestamps in the future; 0 below a minute. Meanwhile each "
         "last-write-wins put reads its key first.",

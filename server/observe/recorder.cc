@@ -22,6 +22,8 @@ constexpr Named kStates[] = {
     {"foreign_seed", "gyre_seeds_in_other_clusters"},
     {"take_over_ignored", "gyre_take_over_ignored"},
     {"clock_off", "gyre_clock_is_off"},
+    {"clock_unverified", "gyre_clock_is_unverified"},
+    {"cut_ahead", "gyre_stable_cut_ahead_seconds"},
     {"writes_slowed", "gyre_store_writes_slowed"},
     {"compactions_stopped", "gyre_store_compactions_stopped"},
     {"unequal", "gyre_repair_unequal_ranges"},
