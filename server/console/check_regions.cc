@@ -21,15 +21,28 @@ bool HasCopiesIn(const v1::Keyspace& keyspace, const std::string& region) {
   return std::ranges::count(keyspace.copies(), region, &v1::RegionCopies::region) > 0;
 }
 
-// The highest lag that a node reports for the region. Unset if a region that writes to it reports nothing.
-std::optional<int64_t> LagMsOf(const Checkup& checkup, const std::string& region) {
-  std::set<std::string> unheard;
+// The other regions that share a keyspace with it, unless all their members are given up.
+std::set<std::string> RegionsThatWriteTo(const Checkup& checkup, const std::string& region) {
+  std::set<std::string> senders;
   for (const v1::Keyspace& keyspace : checkup.topology().keyspaces()) {
     if (!HasCopiesIn(keyspace, region)) continue;
-    for (const v1::RegionCopies& copies : keyspace.copies()) unheard.insert(copies.region());
+    for (const v1::RegionCopies& copies : keyspace.copies()) senders.insert(copies.region());
   }
-  std::erase_if(unheard,
+  std::erase_if(senders,
                 [&](const auto& name) { return name == region || MembersIn(checkup, {name}).empty(); });
+  return senders;
+}
+
+// Nobody knows which hints such a node holds.
+bool HasSenderDown(const Checkup& checkup, const std::string& region) {
+  const std::set<std::string> senders = RegionsThatWriteTo(checkup, region);
+  return std::ranges::any_of(MembersIn(checkup, {senders.begin(), senders.end()}),
+                             [](const v1::Node* node) { return !IsUp(*node); });
+}
+
+// The highest lag that a node reports for the region. Unset if a region that writes to it reports nothing.
+std::optional<int64_t> LagMsOf(const Checkup& checkup, const std::string& region) {
+  std::set<std::string> unheard = RegionsThatWriteTo(checkup, region);
   const std::string metric = "gyre_region_lag_seconds{peer_region=\"" + region + "\"}";
   double seconds = 0;
   for (const v1::Node& node : checkup.topology().nodes()) {
@@ -121,6 +134,8 @@ void CheckRegionsBehind(Checkup& checkup) {
         [&](const v1::Node& node) { return node.member() && IsUp(node) && node.region() == region; });
     const int64_t its_ms = LagMsOf(checkup, region).value_or(0);
     if (up.empty() || its_ms < kRoutineMs) continue;
+    // Then the lag is only a bound, and the node that is down has a finding of its own.
+    if (HasSenderDown(checkup, region) && HintsOwedTo(checkup, region) == 0) continue;
     regions.push_back(region);
     lag_ms = std::max(lag_ms, its_ms);
     hints += HintsOwedTo(checkup, region);
@@ -278,6 +293,7 @@ std::vector<RegionHealth> HealthOfRegions(const Checkup& checkup) {
                    .members = std::ssize(members),
                    .up = std::ranges::count_if(members, [](const v1::Node* node) { return IsUp(*node); }),
                    .lag_ms = LagMsOf(checkup, name),
+                   .lag_is_unknown = HasSenderDown(checkup, name),
                    .hints_owed = HintsOwedTo(checkup, name),
                    .loss = i < losses.size() ? Sentence(losses[i]) : ""});
   }

@@ -146,6 +146,7 @@ Json HealthJson(const health::Health& report) {
     json["members"] = region.members;
     json["up"] = region.up;
     if (region.lag_ms) json["lag_ms"] = *region.lag_ms;
+    json["lag_is_unknown"] = region.lag_is_unknown;
     json["hints_owed"] = region.hints_owed;
     json["loss"] = region.loss;
   }

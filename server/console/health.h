@@ -49,6 +49,7 @@ struct RegionHealth {
   int64_t members = 0;
   int64_t up = 0;
   std::optional<int64_t> lag_ms;  // How far it may be behind the other regions. Unset if that is not known.
+  bool lag_is_unknown = false;    // A node that writes to it is down, so `lag_ms` is at best a bound.
   uint64_t hints_owed = 0;        // Other regions hold these for it.
   std::string loss;               // A sentence: what its loss would stop.
 };

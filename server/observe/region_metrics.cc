@@ -3,6 +3,7 @@
 #include <map>
 #include <string>
 
+#include "server/core/layout/regions.h"
 #include "server/observe/node_metrics.h"
 #include "server/observe/region_lag.h"
 
@@ -44,17 +45,40 @@ std::map<std::string, PeerRegion> PeerRegionsOf(const MeasuredParts& parts) {
   return regions;
 }
 
+// The members of this node's region.
+struct Senders {
+  bool any_down = false;
+  uint64_t lost = 0;  // as in RegionLag::Sample
+};
+
+// REQUIRES: the cluster has formed.
+Senders SendersOf(const MeasuredParts& parts) {
+  const std::shared_ptr<const View> view = parts.state.view();
+  const std::shared_ptr<const ClusterState::Known> known = parts.state.known();
+  const NodeId self = parts.outlook().self;
+  Senders senders;
+  for (const NodeId node : MembersInRegion(view->layout, view->ring.RegionOf(self))) {
+    const bool given_up = view->layout.GaveUp(node);
+    if (given_up || (known->contains(node) && known->at(node).facts.filling)) ++senders.lost;
+    senders.any_down |=
+        !given_up && node != self && parts.links.LivenessOf(node).state != Liveness::State::kUp;
+  }
+  return senders;
+}
+
 Metrics::Samples SampleRegionLags(const MeasuredParts& parts, std::map<std::string, RegionLag>& lags) {
   const std::map<std::string, PeerRegion> regions = PeerRegionsOf(parts);
   std::erase_if(lags, [&](const auto& each) { return !regions.contains(each.first); });
   Metrics::Samples samples;
   for (const auto& [name, region] : regions) {
     const NodeNumbers numbers = parts.lane.Read();
+    const Senders senders = region.shares_copies ? SendersOf(parts) : Senders();
     const uint64_t lag_ms =
         lags[name].Observe({.now_ms = parts.lane.TimeOfDayMs(parts.outlook().clock.Read()),
-                            .owed = region.owed && region.shares_copies,
+                            .owed = (region.owed && region.shares_copies) || senders.any_down,
                             .stable_cut_ms = numbers.stable_cut_ms,
-                            .hints_refused = numbers.hints_refused});
+                            .hints_refused = numbers.hints_refused,
+                            .senders_lost = senders.lost});
     samples.push_back({{{"peer_region", name}}, static_cast<double>(lag_ms) / 1000});
   }
   return samples;
@@ -77,7 +101,8 @@ void AddRegionMetrics(Metrics& metrics, const MeasuredParts& parts) {
   // The recorder reads this twice a second, which gives RegionLag its samples between scrapes.
   gauge(
       "gyre_region_lag_seconds",
-      "Time since another region (peer_region) was last known to have all of this node's writes.",
+      "Time since another region (peer_region) was last known to have all of this node's writes. It also "
+      "grows while a member of this node's region is down.",
       [parts, lags = std::map<std::string, RegionLag>()]() mutable { return SampleRegionLags(parts, lags); });
   gauge("gyre_region_hint_bytes", "Bytes of hints held for another region (peer_region).",
         by_region(&PeerRegion::hint_bytes));

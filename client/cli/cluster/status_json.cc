@@ -77,6 +77,7 @@ Json RegionJson(const health::RegionHealth& region) {
           {"members", region.members},
           {"up", region.up},
           {"lag_seconds", region.lag_ms ? Json(static_cast<double>(*region.lag_ms) / 1000) : Json()},
+          {"lag_is_unknown", region.lag_is_unknown},
           {"hints_owed", region.hints_owed},
           {"loss", region.loss}};
 }

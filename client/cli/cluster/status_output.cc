@@ -180,7 +180,7 @@ void PrintNodeTable(const Session& session, const ClusterInfo& info, const NodeL
 }
 
 std::string RegionLagText(const health::RegionHealth& region) {
-  if (!region.lag_ms) return "unknown";
+  if (!region.lag_ms || region.lag_is_unknown) return "unknown";
   return *region.lag_ms < 1000 ? "0s" : HumanDuration(static_cast<uint64_t>(*region.lag_ms) / 1000 * 1000);
 }
 

@@ -35,7 +35,8 @@ function Regions({ regions }) {
     text("Region", (region) => region.id),
     text("State", (region) => region.state, ({ state }) => html`<${Mark} level=${levelOf(state)}>${state}<//>`),
     text("Nodes up", (region) => `${count(region.up)} of ${count(region.members)}`),
-    number("Behind", (region) => region.lag_ms, duration), number("Pending hints", (region) => region.hints_owed),
+    number("Behind", (region) => (region.lag_is_unknown ? undefined : region.lag_ms), duration),
+    number("Pending hints", (region) => region.hints_owed),
   ];
   return html`
     <${Card} title="Regions">
