@@ -1,5 +1,7 @@
 // keyspace create, list, set, drop.
 #include <CLI/CLI.hpp>
+#include <absl/strings/str_cat.h>
+#include <algorithm>
 #include <memory>
 
 #include "client/admin/cluster_ring.h"
@@ -122,6 +124,16 @@ void Told(Session& session, const absl::StatusOr<KeyspaceResult>& result) {
   session.Print(json);
 }
 
+// On a single node, the default N needs no warning: nobody expects a second copy there.
+void WarnOfTooFewNodes(Session& session, const KeyspaceInfo& keyspace, bool n_is_given) {
+  const auto info = session.ClusterStatus();
+  if (!info.ok()) return;
+  const auto members = std::ranges::count_if(info->nodes, [](const auto& node) { return node.member; });
+  if (keyspace.n <= members || (members == 1 && !n_is_given)) return;
+  session.Note(absl::StrCat("warning: N is ", keyspace.n, ", but each key has only ", members,
+                            members == 1 ? " replica" : " replicas", " until you add nodes"));
+}
+
 void List(Session& session) {
   const auto info = session.ClusterStatus();
   if (!info.ok()) return session.Fail(info.status(), Effect::kRead);
@@ -198,7 +210,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
       "cannot change --conflict or the partitioning later.",
       {{"Keep sessions for a day", "gyre keyspace create sessions --conflict last-write-wins --ttl 1d"},
        {"Keep the keys alice/1, alice/2, ... together", "gyre keyspace create inbox --partition-until /"}});
-  create->callback([&session, flags, encoded] {
+  create->callback([&session, flags, create, encoded] {
     KeyspaceInfo made;
     made.name = flags->name;
     made.n = flags->n;
@@ -217,7 +229,9 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
                                ? BytesOfBase64("--partition-until-base64", flags->partition_until)
                                : flags->partition_until;
     made.partition_bytes = flags->partition_bytes;
-    Told(session, session.Admin().CreateKeyspace(made));
+    const absl::StatusOr<KeyspaceResult> created = session.Admin().CreateKeyspace(made);
+    if (created.ok()) WarnOfTooFewNodes(session, created->keyspace, /*n_is_given=*/create->count("--n") > 0);
+    Told(session, created);
   });
 }
 

@@ -242,7 +242,7 @@ Layout SuccessorOf(const Layout& base) {
 absl::StatusOr<Layout> WithKeyspace(const Layout& base, KeyspaceSpec keyspace) {
   // A cluster with a single region may grow towards a bare N.
   const bool must_fit = !keyspace.regions.empty() || base.regions.size() > 1;
-  keyspace = PlacedIn(base, std::move(keyspace));
+  keyspace = PlacedAsNew(base, std::move(keyspace));
   if (absl::Status status = CheckKeyspace(keyspace); !status.ok()) return status;
   Layout next = SuccessorOf(base);
   if (FindByName(next.keyspaces, keyspace.name) != next.keyspaces.end()) {
@@ -254,7 +254,6 @@ absl::StatusOr<Layout> WithKeyspace(const Layout& base, KeyspaceSpec keyspace) {
                                         " keyspaces, and no more are possible; drop one first");
   }
   if (absl::Status status = CheckCopiesFit(base, keyspace); must_fit && !status.ok()) return status;
-  // A bare N means the oldest region, even after that is lost.
   const auto is_lost = [&](const RegionCopies& each) { return RemainingInRegion(base, each.region) == 0; };
   if (base.regions.size() > 1 && std::ranges::all_of(keyspace.regions, is_lost)) {
     return absl::FailedPreconditionError(

@@ -128,6 +128,7 @@ class Planning {
     WarnOfNodes(plan);
     WarnOfReplacements(plan);
     for (const KeyspaceSpec& keyspace : next_.layout.keyspaces) {
+      WarnOfQuorums(keyspace, plan);
       if (keyspace.regions.empty()) WarnOfReplicas(keyspace, {"", keyspace.n}, plan);
       for (const RegionCopies& copies : keyspace.regions) WarnOfReplicas(keyspace, copies, plan);
     }
@@ -298,6 +299,20 @@ class Planning {
                                 " of " + NodeName(old) + "; --weight changes it");
       }
     }
+  }
+
+  // Numeric quorums stay as they are when the copies, or the nodes that can hold them, become more.
+  void WarnOfQuorums(const KeyspaceSpec& keyspace, Plan& plan) const {
+    const auto overlap = [](const Replication& all) {
+      return std::ranges::all_of(all.Groups(), &Replication::ReadsMeetWrites);
+    };
+    if (keyspace.linearizable() || overlap(next_.ReplicationOf(keyspace)) ||
+        !overlap(base_.ReplicationOf(*base_.Keyspace(keyspace.id))))
+      return;
+    plan.warnings.push_back("keyspace '" + keyspace.name +
+                            "' would no longer have R + W > N, so reads could miss acknowledged writes. To "
+                            "prevent that, first run gyre keyspace set " +
+                            keyspace.name + " --r quorum --w quorum");
   }
 
   void WarnOfReplicas(const KeyspaceSpec& keyspace, const RegionCopies& copies, Plan& plan) const {

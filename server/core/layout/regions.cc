@@ -60,6 +60,17 @@ KeyspaceSpec PlacedIn(const Layout& layout, KeyspaceSpec keyspace) {
   return keyspace;
 }
 
+KeyspaceSpec PlacedAsNew(const Layout& layout, KeyspaceSpec keyspace) {
+  const auto usual = std::ranges::find(layout.keyspaces, std::string_view("default"), &KeyspaceSpec::name);
+  if (keyspace.regions.empty() && layout.regions.size() > 1 && usual != layout.keyspaces.end()) {
+    const std::string& oldest = layout.regions.front();
+    if (std::cmp_less(MembersInRegion(layout, oldest).size(), keyspace.n) ||
+        RemainingInRegion(layout, oldest) == 0)
+      keyspace.regions = {{usual->regions.front().region, keyspace.n}};
+  }
+  return PlacedIn(layout, std::move(keyspace));
+}
+
 absl::Status CheckRegionsOf(const KeyspaceSpec& keyspace) {
   if (const absl::Status status = CheckCopies(keyspace.regions); !status.ok())
     return absl::InvalidArgumentError("copies: " + std::string(status.message()));

@@ -17,6 +17,9 @@ size_t RemainingInRegion(const Layout& layout, std::string_view region);
 
 // `keyspace` as `layout` would hold it: a bare N lies in the oldest region, and the regions are in order.
 KeyspaceSpec PlacedIn(const Layout& layout, KeyspaceSpec keyspace);
+// The same for a new keyspace. If the oldest region is lost or too small for a bare N, it is placed in the
+// home of the keyspace `default`.
+KeyspaceSpec PlacedAsNew(const Layout& layout, KeyspaceSpec keyspace);
 
 // The parts of CheckKeyspace and CheckLayout that are about regions.
 absl::Status CheckRegionsOf(const KeyspaceSpec& keyspace);

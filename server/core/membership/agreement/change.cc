@@ -129,7 +129,7 @@ struct Shower {
   bool operator()(const LayoutChange::Create& create) const {
     const KeyspaceSpec* const found = view.Keyspace(create.keyspace.name);
     if (found == nullptr) return false;
-    KeyspaceSpec asked = PlacedIn(view.layout, create.keyspace);
+    KeyspaceSpec asked = PlacedAsNew(view.layout, create.keyspace);
     asked.id = found->id;
     return *found == asked;
   }
