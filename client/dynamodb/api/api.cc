@@ -226,6 +226,7 @@ void Api::Handle(ApiRequest request, std::function<void(ApiReply)> done) {
   const size_t bytes =
       seat ? seat->bytes() : admitted->work_bytes + kBytesPerBodyByte * request.body.size() + literal_bytes;
   const auto only_reads = request.only_reads = has_statements ? std::make_shared<bool>() : nullptr;
+  request.always_reads = served->kind == Served::Kind::kRead;
   auto call = std::make_shared<Call>(
       tables_, served->run, std::move(request),
       [=, this, &turnstile, done = std::move(done)](const Failure& failure, ReplyText json) {

@@ -48,7 +48,9 @@ TableRef Call::CachedTable(const std::string& name) {
 
 void Call::FindTable(const std::string& name, std::function<void(Failure, TableRef)> done) {
   if (TableRef table = CachedTable(name)) return done(std::nullopt, std::move(table));
-  tables_.catalog.Fetch(name, std::move(done));
+  // A transaction may write locks even if it only reads.
+  const bool reads = !seat_ && (request_.only_reads ? *request_.only_reads : request_.always_reads);
+  tables_.catalog.Fetch(name, std::move(done), reads ? Catalog::Use::kReading : Catalog::Use::kAny);
 }
 
 void Call::WithTables(const std::vector<std::string>& names,

@@ -31,6 +31,7 @@ struct ApiRequest {
   Policy policy = {};
   // For the operations that can read or write: set to true once the request is known to change nothing.
   std::shared_ptr<bool> only_reads = {};
+  bool always_reads = false;  // The operation cannot write.
 };
 
 // An operation ends its call exactly once: by Reply, Fail, Cancel or EndWith, or by throwing from a function

@@ -31,13 +31,13 @@ TableRef Catalog::Cached(std::string_view name) {
   return table;
 }
 
-void Catalog::Fetch(const std::string& name, std::function<void(Failure, TableRef)> done) {
+void Catalog::Fetch(const std::string& name, std::function<void(Failure, TableRef)> done, Use use) {
   cluster_.client.AsyncGet(
       kTablesPartition + name, {.keyspace = kCatalogKeyspace},
-      [this, name, asked_at = cluster_.now(), done = std::move(done)](absl::StatusOr<GetResult> row) {
+      [this, name, use, asked_at = cluster_.now(), done = std::move(done)](absl::StatusOr<GetResult> row) {
         TableRef active;
         Failure failure = Caught([&] {
-          std::optional<Table> table = Remember(name, OrThrow(std::move(row)), asked_at);
+          std::optional<Table> table = Remember(name, OrThrow(std::move(row)), asked_at, use);
           if (!table) throw NoSuchTable(name);
           if (table->state != State::kActive) {
             throw Error(Error::Kind::kNotFound, Join(phrases::kNotFound, ": the table ", Quoted(name),
@@ -66,10 +66,11 @@ Task<TableRef> Catalog::FetchById(std::string name, std::string id) {
 }
 
 std::optional<Table> Catalog::Remember(const std::string& name, const GetResult& row,
-                                       Clock::time_point asked_at) {
+                                       Clock::time_point asked_at, Use use) {
   std::optional<Table> table;
   if (row.found()) {
     table = DecodeTable(row.values.front().bytes);
+    if (row.now_ms == 0 && use == Use::kReading && table->expiry_attribute.empty()) return table;
     table->replied_at = {TimeOf(row), cluster_.now()};
     table->read_at_ms =
         row.now_ms - static_cast<uint64_t>(

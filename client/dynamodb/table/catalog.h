@@ -27,8 +27,11 @@ class Catalog {
 
   // An active table whose description was read within the last second; otherwise nullptr.
   TableRef Cached(std::string_view name);
+  // Only writes and expiry need the cluster's time. While that is not verified, a description for reading
+  // has the time 0, and is not cached.
+  enum class Use : uint8_t { kAny, kReading };
   // Reads the description now. A table that is not active is a ResourceNotFoundException.
-  void Fetch(const std::string& name, std::function<void(Failure, TableRef)> done);
+  void Fetch(const std::string& name, std::function<void(Failure, TableRef)> done, Use use = Use::kAny);
 
   // The same for the table with that id; nullptr if it is deleted. Throws Error.
   Task<TableRef> FetchById(std::string name, std::string id);
@@ -68,7 +71,8 @@ class Catalog {
     bool refreshing = false;
   };
 
-  std::optional<Table> Remember(const std::string& name, const GetResult& row, Clock::time_point asked_at);
+  std::optional<Table> Remember(const std::string& name, const GetResult& row, Clock::time_point asked_at,
+                                Use use = Use::kAny);
   void Forget(const std::string& name);
 
   Cluster& cluster_;
