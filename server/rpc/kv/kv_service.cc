@@ -186,6 +186,12 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
     topology.clear_keyspaces();
     topology.clear_serving_ring();
   }
+  // An SDK that found the other side of a take-over would move there, perhaps in the middle of an export.
+  if (backend_.state.standing().superseded) {
+    for (v1::Node& node : *topology.mutable_nodes()) {
+      if (node.state() != v1::Node::UP) node.clear_address();
+    }
+  }
   SetDistantNodesApart(topology);
   topology.set_clock_drift_ms(backend_.clock_drift_ms);
   topology.set_now_ms(backend_.lane_stats.TimeOfDayMs(backend_.clock.Read()));
