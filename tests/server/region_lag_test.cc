@@ -20,6 +20,13 @@ TEST(RegionLag, IsAtMostTheAgeOfTheStableCut) {
   EXPECT_EQ(lag.Observe({.now_ms = 9500, .owed = true, .stable_cut_ms = 60'000}), 0U);
 }
 
+TEST(RegionLag, AfterALostSenderItEndsOnlyByTheStableCut) {
+  RegionLag lag;
+  lag.Observe({.now_ms = 1000});
+  EXPECT_EQ(lag.Observe({.now_ms = 3000, .stable_cut_ms = 900, .senders_lost = 1}), 2000U);
+  EXPECT_EQ(lag.Observe({.now_ms = 4000, .stable_cut_ms = 3000, .senders_lost = 1}), 0U);
+}
+
 TEST(RegionLag, OutlastsARestart) {
   RegionLag lag;
   EXPECT_EQ(lag.Observe({.now_ms = 9000, .owed = true}), 0U);

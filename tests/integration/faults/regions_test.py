@@ -6,6 +6,7 @@ import time
 import unittest
 
 from cluster import Cluster, wait_until
+from fronts import Front, Unsigned, table
 from losing import gyre, said, wait_status
 from regional import RegionalCluster
 
@@ -29,6 +30,22 @@ class Regions(unittest.TestCase):
                          cluster.nodes[0].http("/metrics")[1]):
                 self.assertNotIn("region", text.lower())
 
+    def test_a_restart_without_a_majority_keeps_tables_readable(self):
+        cluster = self.enterContext(RegionalCluster({"east": 1, "west": 1}))
+        east, west = cluster.nodes
+        gateway = Unsigned(self.enterContext(Front(cluster, "--replicas", "1")).port)
+        item = {"id": {"S": "milk"}}
+        gateway.must("CreateTable", **table("carts", ["id"], id="S"))
+        gateway.must("PutItem", TableName="carts", Item=item)
+        west.kill()
+        east.stop()
+        east.start()
+        east.wait_ready()
+        wait_status(cluster, "it names the clock", lambda now: "clock-unverified" in [each["kind"] for each in now["problems"]])
+        wait_until("the item is read", lambda: gateway.ask("GetItem", TableName="carts", Key=item) == (200, {"Item": item}))
+        self.assertEqual(gateway.must("Scan", TableName="carts")["Items"], [item])
+        self.assertIn("does not report its time", gateway.ask("DeleteItem", TableName="carts", Key=item)[1]["message"])
+
     def test_a_link_is_cut_and_healed_and_then_a_region_is_lost(self):
         self.cluster = cluster = self.enterContext(RegionalCluster({"east": 3, "west": 2}, round_trip_ms=60))
         self.east, self.west = (nodes[0] for nodes in cluster.regions.values())
@@ -40,6 +57,7 @@ class Regions(unittest.TestCase):
         self.align_dynamodb_keyspaces()
         self.serve_through_a_cut()
         self.converge()
+        self.miss_a_sender()
         self.lose_the_west()
 
     def wait_status(self, what, holds):
@@ -90,6 +108,12 @@ class Regions(unittest.TestCase):
                          lambda now: now["converged"] and [each["lag_seconds"] for each in now["regions"]] == [0, 0])
         for node in (self.east, self.west):
             self.assertEqual(self.carts(node), {b"cart": [b"bread", b"milk"]})
+
+    def miss_a_sender(self):
+        self.cluster.regions["east"][2].kill()
+        status = self.wait_status("the lag rises", lambda now: now["regions"][1]["lag_seconds"] > 1)
+        self.assertEqual([each["lag_is_unknown"] for each in status["regions"]], [False, True])
+        self.cluster.start()
 
     def back_up_the_east(self):
         """A backup that lacks a region prunes nothing."""

@@ -60,6 +60,22 @@ class TakeOver(unittest.TestCase):
         delete_keys(kept, [b"k-1"])
         self.assertEqual(json.loads(said(cluster, "-o", "json", "cluster", "restore", "before"))["written"], 1)
 
+    def start_lost_side(self, cluster, ignore_take_over):
+        for node in cluster.nodes[1:]:
+            node.close()
+            node.write_config(3, [each.peer_address for each in cluster.nodes],
+                              {"cluster": {"ignore_take_over": ignore_take_over}, "node": {"reset_after_removal": True}})
+            node.start()
+        if ignore_take_over:
+            cluster.wait_connected(cluster.nodes[1:])
+
+    def assert_lost_side_exits(self, cluster):
+        self.start_lost_side(cluster, ignore_take_over=False)
+        for node in cluster.nodes[1:]:
+            self.assertEqual(node.process.wait(60), 1)
+            self.assertIn("--cluster.ignore_take_over=true", node.log_tail(1))
+            node.close()
+
     def test_the_lost_side_lives_after_all(self):
         cluster = self.enterContext(Cluster(3))
         kept, *lost = cluster.nodes
@@ -72,9 +88,7 @@ class TakeOver(unittest.TestCase):
 
         # The lost side has a majority of the old voters, and goes on to higher epochs while the kept node is away.
         kept.stop()
-        for node in lost:
-            node.start()
-        cluster.wait_connected(lost)
+        self.start_lost_side(cluster, ignore_take_over=True)
         for name in ("one", "two", "three"):
             said(cluster, "keyspace", "create", name, nodes=lost)
         lost[0].put(b"side", b"lost")
@@ -102,8 +116,32 @@ class TakeOver(unittest.TestCase):
         self.assertEqual(now["cluster"], ours["cluster"])
         self.assertEqual([node["address"] for node in now["nodes"] if node["state"] == "up"], [kept.address])
         self.assertEqual(([each.name for each in kept.topology().keyspaces], kept.values(b"side")), (["default"], [b"kept"]))
+
+        # With the override, the lost side can be exported. It leads no client to the kept one.
+        for node in lost:
+            wait_until("it has learned of the take-over", lambda node=node: node.metric("gyre_take_over_ignored"))
+            self.assertNotIn(kept.address, [each.address for each in node.topology().nodes])
+        wait_status(cluster, "it says so", lambda now: "take-over-ignored" in [each["kind"] for each in now["problems"]], nodes=lost)
+        self.assertEqual(json.loads(said(cluster, "export", "-r", "one", nodes=lost))["value"], "lost")
         kept.kill()
         self.assertIn("UNAVAILABLE", side())
+
+    def test_the_lost_side_stops_and_a_mistaken_take_over_is_undone(self):
+        cluster = self.enterContext(Cluster(3))
+        kept, *lost = cluster.nodes
+        keys = put_keys(kept, "k", 10)
+        kill_for_good(cluster, *lost)
+        said(cluster, "cluster", "take-over", "--keep", kept.address, "--yes")
+        self.assert_lost_side_exits(cluster)
+        kept_id, = kill_for_good(cluster, kept)
+        self.assert_lost_side_exits(cluster)
+
+        self.start_lost_side(cluster, ignore_take_over=True)
+        wait_status(cluster, "it advises to give the other side up", lambda now: "give-up" in advised(now))
+        said(cluster, "cluster", "give-up", kept_id, "--yes")
+        self.start_lost_side(cluster, ignore_take_over=False)
+        cluster.wait_connected(lost)
+        self.assertEqual({row.key for row in lost[0].scan()}, keys)
 
     def test_a_majority_is_gone_during_a_rebalance(self):
         cluster = self.enterContext(Cluster(3))

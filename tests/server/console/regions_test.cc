@@ -114,6 +114,17 @@ TEST(HealthOfRegions, ASilentRegionMayStillAcknowledgeWrites) {
                                                        MadeUpCluster::Id(5) + " " + MadeUpCluster::Id(6)));
 }
 
+TEST(HealthOfRegions, TheLagIsUnknownWhileASenderIsDown) {
+  MadeUpRegions cluster;
+  cluster.Kill(2);
+  cluster.SetLag(1, "west", 45);
+  EXPECT_EQ(cluster.States(), "degraded healthy healthy +down");
+  const health::Health report = cluster.Judge();
+  EXPECT_FALSE(report.regions[0].lag_is_unknown);
+  EXPECT_TRUE(report.regions[1].lag_is_unknown);
+  EXPECT_EQ(report.regions[1].lag_ms, 45'000);
+}
+
 TEST(HealthOfRegions, ATakeOverIsNotOfferedForOneDeadNodeBesideACutLink) {
   MadeUpRegions cluster;
   cluster.LoseTheWest("take-over");

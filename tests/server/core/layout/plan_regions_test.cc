@@ -103,6 +103,24 @@ TEST(PlanRegions, AllCompareAfterARegroupingAndAnAbortUndoesIt) {
   EXPECT_THAT(PlanFor(base, Copying("carts", "west=0"), {N1}).obstacles, IsEmpty());
 }
 
+TEST(PlanRegions, WarnsIfReadsWouldNoLongerMeetWrites) {
+  const ReplicaCount two = {ReplicaCount::How::kCount, 2};
+  const Layout base = *WithKeyspace(Shop(), {.name = "fixed", .r = two, .w = two});
+  const auto warns = Contains(HasSubstr("would no longer have R + W > N"));
+  EXPECT_THAT(PlanFor(base, Copying("fixed", "west=2")).warnings, warns);
+  EXPECT_THAT(PlanFor(base, Copying("default", "west=2")).warnings, testing::Not(warns));
+  EXPECT_THAT(PlanFor(After(base, Copying("fixed", "west=2")), Copying("fixed", "west=3")).warnings,
+              testing::Not(warns));
+}
+
+TEST(PlanRegions, ANewKeyspaceThatDoesNotFitTheOldestRegionGoesToTheHomeOfDefault) {
+  const Layout moved = After(Shop(), Copying("*", "east=0,west=3"));
+  EXPECT_EQ(CopiesOfLast(*WithKeyspace(moved, {.name = "new"})), "east=3");
+  const Layout created = WithKeyspace(After(moved, {.remove = {E3}}), {.name = "new"}).value();
+  EXPECT_EQ(CopiesOfLast(created), "west=3");
+  EXPECT_TRUE(Shows(*Seen(created), LayoutChange::Create{{.name = "new"}}));
+}
+
 TEST(PlanRegions, RefusesWithTheWayOut) {
   const Layout base = *WithKeyspace(Shop(), {.name = "locks", .conflict = ConflictRule::kLinearizable});
   MemberChanges many;

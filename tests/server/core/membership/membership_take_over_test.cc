@@ -77,6 +77,31 @@ TEST(TakeOver, ANodeThatHasPromisedHearsTheLostSideNoMore) {
   EXPECT_EQ(c.layout(1).epoch, 1u);
 }
 
+TEST(TakeOver, TheLostSideStopsUntilAnOperatorDecidesForIt) {
+  Losing c(0);
+  c.node(0).side = 1;
+  c.Run(Seconds(4));
+  ASSERT_TRUE(c.TakeOver(0, {0}).ok());
+  EXPECT_FALSE(c[1].lost_side().must_stop());
+  c.node(0).side = 0;
+  c.Run(Seconds(2));
+  EXPECT_FALSE(c[0].lost_side().must_stop());
+  EXPECT_FALSE(c[1].layouts().confirmed);
+  c.Crash(0);
+  const auto serves_after_restart = [&](bool ignores) {
+    c.node(1).config.ignores_take_over = ignores;
+    c.Restart(1);
+    c.Run(Seconds(7));
+    return c[1].layouts().confirmed;
+  };
+  EXPECT_FALSE(serves_after_restart(false));
+  EXPECT_TRUE(serves_after_restart(true));
+  EXPECT_FALSE(serves_after_restart(false));
+  ASSERT_TRUE(serves_after_restart(true));
+  ASSERT_TRUE(c.GiveUp(1, {0}).ok());
+  EXPECT_TRUE(serves_after_restart(false));
+}
+
 TEST(TakeOver, TheTwoLinesNeverMeet) {
   Losing c(0);
   c.node(0).side = 1;
