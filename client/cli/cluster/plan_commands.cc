@@ -300,7 +300,7 @@ void ExplainPlan(CLI::App& plan) {
                       "cluster apply. One plan may have several changes.\n\n"
                       "To add or replace a node, first start the new one. Give it the settings of a member, "
                       "but its own name and addresses, and an empty data directory. Its seeds are the peer "
-                      "addresses of members, and its cluster.bootstrap_expect must be above 1. For example, "
+                      "addresses of members, and its cluster.bootstrap_expect must not be 1. For example, "
                       "beside three members on this machine:\n"
                       "  gyred --node.name=node-4 --node.data_dir=node-4 --cluster.seeds=127.0.0.1:7401 \\\n"
                       "    --cluster.bootstrap_expect=3 --listen.client=127.0.0.1:7430 \\\n"
