@@ -226,6 +226,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
   return {
       .tell = [this](const std::string& address,
                      const control::Message& message) { teller_.Tell(address, message); },
+      .reached_cluster = [this] { return teller_.reached_cluster(); },
       .new_layouts = [this](const Layouts& layouts) { Joined(layouts); },
       .steps = [this] { return lane_stats_.Read().steps; },
       .known =

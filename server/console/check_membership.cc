@@ -169,16 +169,18 @@ void CheckSeeds(Checkup& checkup) {
   checkup.Add(
       "foreign-seed", nodes, "has a seed in another cluster", "have seeds in another cluster",
       [&](const v1::Node& node) -> Finding {
-        return {
-            .severity = is_alone ? Severity::kDegraded : Severity::kWarning,
-            .cause = "Two clusters have formed, or cluster.seeds names a wrong address.",
-            .impact = "Writes to one cluster never reach the other.",
-            .steps = {{"The log names the seed. If it is wrong, correct cluster.seeds and restart the node:",
-                       {LogCommand(node)}},
-                      {"If a node has formed a cluster by mistake, export its keys. Then start it with an "
-                       "empty data directory, and import them."}},
-            .runbook = "Add a node, remove a node",
-            .since_ms = checkup.SinceMs(nodes, "foreign_seed")};
+        return {.severity = is_alone ? Severity::kDegraded : Severity::kWarning,
+                .cause =
+                    "Two clusters have formed, the lost side of a take-over still runs, or cluster.seeds "
+                    "names a wrong address.",
+                .impact = "Writes to one cluster never reach the other.",
+                .steps =
+                    {{"The log names the seed. If it is wrong, correct cluster.seeds and restart the node:",
+                      {LogCommand(node)}},
+                     {"If a new node has formed a cluster by mistake, export its keys. Then start it with an "
+                      "empty data directory, and import them."}},
+                .runbook = "Add a node, remove a node",
+                .since_ms = checkup.SinceMs(nodes, "foreign_seed")};
       });
 }
 

@@ -63,6 +63,7 @@ class ClusterState {
     bool stop_claimed = false;
     uint64_t stop_claims_expired = 0;
     bool superseded = false;
+    bool ignores_take_over = false;
   };
   Standing standing() const {
     absl::MutexLock lock(&mutex_);

@@ -81,6 +81,7 @@ void ControlThread::Loop() {
     }
     membership_->SetFacts(hooks_.facts());
     membership_->SetLaneSteps(hooks_.steps());
+    if (hooks_.reached_cluster()) membership_->HeardOfCluster(out_);
     membership_->Tick(clock_.Read(), out_);
     Carry(out_);
     state_.SetKnown(membership_->known());
@@ -92,7 +93,8 @@ void ControlThread::Loop() {
                         .formation_needs_zones = membership_->formation_needs_zones(),
                         .stop_claimed = !membership_->stop_claim().holder().empty(),
                         .stop_claims_expired = membership_->stop_claim().expired(),
-                        .superseded = membership_->lost_side().is_superseded()});
+                        .superseded = membership_->lost_side().is_superseded(),
+                        .ignores_take_over = membership_->lost_side().serves_anyway()});
     state_.SetHeard(HeardOf(*membership_));
     hooks_.known(membership_->known(), membership_->detector().suspects());
   }

@@ -30,6 +30,8 @@ class ControlThread {
   // Called on the control thread.
   struct Hooks {
     std::function<void(const std::string& to_address, const control::Message& message)> tell;
+    // Whether a node with a layout has received a message from before this node had one.
+    std::function<bool()> reached_cluster = [] { return false; };
     std::function<void(const Layouts& layouts)> new_layouts;  // in the order of their stamps
     std::function<LaneSteps()> steps;                         // what the lane has done about them
     // After every round: who there is, and (sorted by id) who of the members is suspected.
@@ -38,7 +40,7 @@ class ControlThread {
     std::function<Presence()> presence;     // what it tells a member that wants to stop
     std::function<void(const std::string& sentence)> log;
     std::function<void(const std::string& sentence)> warn;
-    std::function<void(const std::string& sentence)> removed;  // this node must end, and why; called once
+    std::function<void(const std::string& sentence)> removed;  // this node must end, and why
     // Called again and again once this node was given up, or has handed over. It need not end.
     std::function<void()> has_left = [] {};
     std::function<void(uint64_t generation)>

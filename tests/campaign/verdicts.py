@@ -18,7 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "harness
 
 from cluster import Cluster, wait_until  # noqa: E402
 from fronts import Front, Unsigned, table  # noqa: E402
-from losing import said, status, wipe_store  # noqa: E402
+from losing import said, status, wait_status, wipe_store  # noqa: E402
 from regional import RegionalCluster  # noqa: E402
 from wall_clocks import WallClock, need_wall_clocks  # noqa: E402
 
@@ -31,11 +31,11 @@ SETTINGS = {"storage": {"memory": "128MiB"}}
 class Judge:
     """Asks the first node for the verdict, and uses the cluster as clients do."""
 
-    def __init__(self, cluster, gateway):
+    def __init__(self, cluster, gateway, replicas):
         self.cluster, self.gateway = cluster, gateway
         self.probes = 0
         self.items = [{"id": {"S": str(number)}} for number in range(KEYS)]
-        said(cluster, "keyspace", "create", "locks", "--conflict", "linearizable", "--n", str(cluster.nodes[0].topology().keyspaces[0].n))
+        said(cluster, "keyspace", "create", "locks", "--conflict", "linearizable", "--n", replicas)
         client = Unsigned(gateway.port)
         client.must("CreateTable", **table("carts", ["id"], id="S"))
         for item in self.items:
@@ -150,7 +150,9 @@ KINDS = {
 def play(kind, chance):
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(RegionalCluster({"east": 2, "west": 2}, SETTINGS) if kind == "regions" else Cluster(3, SETTINGS))
-        judge = Judge(cluster, stack.enter_context(Front(cluster, "--replicas", "2" if kind == "regions" else "3")))
+        replicas = "2" if kind == "regions" else "3"
+        judge = Judge(cluster, stack.enter_context(Front(cluster, "--replicas", replicas)), replicas)
+        wait_status(cluster, "there is a stable cut", lambda now: now["stable_cut"]["lag_seconds"] is not None)
         faults = Faults(cluster, chance, stack)
         for name in [chance.choice(candidates) for candidates in KINDS[kind]]:
             getattr(faults, name)()

@@ -407,7 +407,7 @@ absl::StatusOr<Farewell> PlanTakeOver(const Layouts& layouts, const Nodes& kept,
   if (!others.empty()) {
     farewell.warnings.push_back(
         "Make sure that " + NodeNames(others) +
-        " cannot run again. The lost side would not notice the take-over: it would still serve "
+        " cannot run again. Until the lost side hears of the take-over, it would still serve "
         "clients and grant locks, and those writes would never reach this side.");
     farewell.warnings.emplace_back(
         "A change that only the lost side knew of is undone. A keyspace that was created just before the "

@@ -47,6 +47,7 @@ std::pair<std::string, std::string> Membership::VotesForgotten() {
 
 void Membership::Step(Now now, const control::Message& message, MembershipOutbox& out) {
   if (StopsAsOlderCopy(out) || !filter_.Admit(now, message, out)) return;
+  if (message.cluster_id != 0) HeardOfCluster(out);
   Receive(now, {message.from, message.from_address}, message.body, out);
   Settle(now, out);
 }
@@ -130,10 +131,8 @@ void Membership::ReceiveHello(Now now, control::Peer from, const control::Hello&
                               MembershipOutbox& out) {
   if (!gossip_.IsCurrent(now, from, hello, out)) return;
   // The seeds may be in two clusters, so a new node takes no addresses before it has adopted a layout.
-  if (succession_.cluster_id() == 0 && hello.layout_epoch != 0) {
-    seed_wait_.HeardOfCluster(out);
+  if (succession_.cluster_id() == 0 && hello.layout_epoch != 0)
     return post_.Send(from, control::LayoutWanted{}, out);
-  }
   belonging_.HeardOfItself(now, hello, out);
   gossip_.Merge(now, hello, out);
   succession_.Heard(from.id, hello);

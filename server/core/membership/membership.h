@@ -66,6 +66,11 @@ class Membership {
   // The lane heard that `peer` knows more of the layouts.
   void WantLayout(Now now, NodeId peer, MembershipOutbox& out) { gossip_.WantLayout(now, peer, out); }
 
+  // Another node has a layout, even if that cannot be sent here.
+  void HeardOfCluster(MembershipOutbox& out) {
+    if (!view() && !succession_.has_promised()) seed_wait_.HeardOfCluster(out);
+  }
+
   void SetFacts(NodeFactsValue facts) {
     gossip_.SetFacts(std::move(facts));
   }                                                            // layout_epoch is filled in here

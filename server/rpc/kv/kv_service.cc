@@ -187,7 +187,7 @@ grpc::ServerUnaryReactor* KvService::Topology(grpc::CallbackServerContext* conte
     topology.clear_serving_ring();
   }
   // An SDK that found the other side of a take-over would move there, perhaps in the middle of an export.
-  if (backend_.state.standing().superseded) {
+  if (backend_.state.standing().ignores_take_over) {
     for (v1::Node& node : *topology.mutable_nodes()) {
       if (node.state() != v1::Node::UP) node.clear_address();
     }

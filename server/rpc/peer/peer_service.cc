@@ -13,6 +13,7 @@
 #include "server/rpc/peer/peer_format.h"
 #include "server/rpc/peer/peer_link.h"
 #include "server/rpc/peer/peer_links.h"
+#include "server/rpc/peer/teller.h"
 
 namespace gyre {
 namespace {
@@ -211,6 +212,7 @@ grpc::ServerUnaryReactor* PeerService::Tell(grpc::CallbackServerContext* context
     backend_.counters.peer_messages_refused.fetch_add(1, std::memory_order_relaxed);
     status = OtherCluster(message->from, message->cluster_id, *view);
   }
+  if (view != nullptr && message->cluster_id == 0) context->AddTrailingMetadata(kHasClusterTrailer, "1");
   backend_.control.Receive(
       *std::move(message));  // which drops what is of another cluster, and says so in the log
   return Finished(context, status);

@@ -72,13 +72,16 @@ void Teller::Tell(const std::string& address, const control::Message& message) {
   }
   FromControl(message, telling->message);
   telling->context.set_deadline(std::chrono::system_clock::now() + kDeadline);
-  telling->stub->async()->Tell(&telling->context, &telling->message, &telling->receipt,
-                               [this, telling](const grpc::Status& status) mutable {
-                                 telling->status = status;
-                                 absl::MutexLock lock(&mutex_);
-                                 ended_.push_back(std::move(telling));
-                                 --under_way_;
-                               });
+  telling->stub->async()->Tell(
+      &telling->context, &telling->message, &telling->receipt,
+      [this, telling](const grpc::Status& status) mutable {
+        telling->status = status;
+        if (telling->context.GetServerTrailingMetadata().contains(kHasClusterTrailer))
+          reached_cluster_ = true;
+        absl::MutexLock lock(&mutex_);
+        ended_.push_back(std::move(telling));
+        --under_way_;
+      });
 }
 
 size_t Teller::CountInOtherClusters(const std::vector<std::string>& addresses) {

@@ -3,6 +3,7 @@
 
 #include <absl/container/flat_hash_map.h>
 #include <absl/synchronization/mutex.h>
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -15,6 +16,10 @@
 
 namespace gyre {
 
+// A trailer of Peer.Tell: the receiver has a layout, and the sender has none. It reaches even a sender that
+// cannot be called back. Nodes of 0.5 do not send it.
+inline constexpr char kHasClusterTrailer[] = "gyre-has-cluster";
+
 // Threads: thread-safe.
 class Teller {
  public:
@@ -25,6 +30,8 @@ class Teller {
   void Tell(const std::string& address, const control::Message& message);
   // How many of these addresses have refused this node within the last minute as one of another cluster.
   size_t CountInOtherClusters(const std::vector<std::string>& addresses);
+  // Whether any answer had kHasClusterTrailer.
+  bool reached_cluster() const { return reached_cluster_; }
   // Waits for the calls under way, each of which ends by its deadline. Idempotent.
   void Stop();
 
@@ -37,6 +44,7 @@ class Teller {
   static constexpr size_t kStubsMax = 4096;
 
   Credentials& credentials_;
+  std::atomic<bool> reached_cluster_ = false;
   absl::Mutex mutex_;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
   std::chrono::steady_clock::time_point warn_at_ ABSL_GUARDED_BY(mutex_);

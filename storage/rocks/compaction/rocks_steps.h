@@ -59,8 +59,8 @@ class Fences final : public rocksdb::SstPartitionerFactory {
 
  private:
   mutable absl::Mutex mutex_;
-  std::vector<std::string> keys_ ABSL_GUARDED_BY(mutex_);
-  uint64_t file_bytes_ ABSL_GUARDED_BY(mutex_) = UINT64_MAX;  // sorted; each begins a new file
+  std::vector<std::string> keys_ ABSL_GUARDED_BY(mutex_);  // sorted; each begins a new file
+  uint64_t file_bytes_ ABSL_GUARDED_BY(mutex_) = UINT64_MAX;
 };
 
 }  // namespace gyre

@@ -4,7 +4,7 @@ import pathlib
 import re
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import Cluster, Node, free_ports, wait_until
 from losing import wait_status
 from moving import add_node, id_of
 
@@ -22,13 +22,26 @@ class Strangers(unittest.TestCase):
                 node.wait_logged(" warning This node has formed a cluster of its own")
                 self.assertEqual(node.log().count(" warning This node has formed a cluster of its own"), 1)
 
-    def test_a_node_with_only_seeds_joins_their_cluster(self):
-        cluster, new = self.enterContext(Cluster(1)), Cluster(1)
-        new.nodes[0].write_config(1, [cluster.nodes[0].peer_address], {})
-        config = pathlib.Path(new.nodes[0].config)
+    def start_with_only_seeds(self, cluster, settings):
+        node = Node(f"{cluster.directory}/new", 2, free_ports(3))
+        self.addCleanup(node.close)
+        node.write_config(1, [cluster.nodes[0].peer_address], settings)
+        config = pathlib.Path(node.config)
         config.write_text(config.read_text().replace("bootstrap_expect = 1\n", ""))
-        self.enterContext(new)
-        self.assertEqual(new.nodes[0].topology().cluster_id, cluster.nodes[0].topology().cluster_id)
+        node.start()
+        return node
+
+    def test_a_node_with_only_seeds_joins_their_cluster(self):
+        cluster = self.enterContext(Cluster(1))
+        node = self.start_with_only_seeds(cluster, {})
+        node.wait_ready()
+        self.assertEqual(node.topology().cluster_id, cluster.nodes[0].topology().cluster_id)
+
+    def test_a_node_that_its_seed_cannot_call_back_waits(self):
+        cluster = self.enterContext(Cluster(1))
+        node = self.start_with_only_seeds(cluster, {"listen": {"advertise_peer": f"127.0.0.1:{free_ports(1)[0]}"}})
+        node.wait_logged("knows of an existing cluster")
+        self.assertEqual(node.http("/readyz")[0], 503)
 
     def test_a_node_of_another_cluster_reports_its_seed_and_cannot_be_added(self):
         cluster = self.enterContext(Cluster(1))

@@ -27,6 +27,7 @@ class LostSide {
 
   // It becomes false again once this side has declared the other's voters dead, or has taken over in turn.
   bool is_superseded() const;
+  bool serves_anyway() const { return serves_anyway_; }
   bool must_stop() const { return !serves_anyway_ && is_superseded(); }
   // The error with which the node ends, or empty unless must_stop().
   std::string why_stopped() const;

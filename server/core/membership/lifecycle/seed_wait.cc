@@ -33,7 +33,8 @@ bool SeedWait::MayForm(Now now) {
 std::string SeedWait::obstacle() const {
   if (knows_cluster_) {
     return "This node knows of an existing cluster, and waits for a member to send its layout. Check "
-           "cluster.seeds and the network. To form a new cluster instead, use a new data directory.";
+           "cluster.seeds, and that the members can reach listen.advertise_peer. To form a new cluster "
+           "instead, use a new data directory.";
   }
   return is_waiting_
              ? "This node is asking its seeds for their cluster. If none has one after a few seconds, "
