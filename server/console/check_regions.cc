@@ -56,9 +56,11 @@ std::optional<int64_t> LagMsOf(const Checkup& checkup, const std::string& region
 }
 
 // The hints that other regions hold for it, as far as they can be reached.
-uint64_t HintsOwedTo(const Checkup& checkup, const std::string& region) {
+uint64_t HintsOwedTo(const Checkup& checkup, const std::string& region, bool only_if_up = false) {
   std::set<std::string> ids;
-  for (const v1::Node* node : MembersIn(checkup, {region})) ids.insert(node->id());
+  for (const v1::Node* node : MembersIn(checkup, {region})) {
+    if (!only_if_up || IsUp(*node)) ids.insert(node->id());
+  }
   uint64_t owed = 0;
   for (const v1::Node& holder : checkup.topology().nodes()) {
     if (!IsUp(holder) || holder.region() == region) continue;
@@ -135,7 +137,7 @@ void CheckRegionsBehind(Checkup& checkup) {
     const int64_t its_ms = LagMsOf(checkup, region).value_or(0);
     if (up.empty() || its_ms < kRoutineMs) continue;
     // Then the lag is only a bound, and the node that is down has a finding of its own.
-    if (HasSenderDown(checkup, region) && HintsOwedTo(checkup, region) == 0) continue;
+    if (HasSenderDown(checkup, region) && HintsOwedTo(checkup, region, /*only_if_up=*/true) == 0) continue;
     regions.push_back(region);
     lag_ms = std::max(lag_ms, its_ms);
     hints += HintsOwedTo(checkup, region);

@@ -25,7 +25,7 @@ class RegionLag {
     bool owed = false;
     uint64_t stable_cut_ms = 0;  // 0: there is none yet
     uint64_t hints_refused = 0;  // since the node started
-    uint64_t senders_lost = 0;   // that are given up or refilling, and so have lost their hints
+    uint64_t senders_lost = 0;   // that are given up, refilling, or removed while they are down
   };
 
   // Returns the lag in milliseconds. It is as exact as the samples are frequent.

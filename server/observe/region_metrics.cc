@@ -53,7 +53,8 @@ struct Senders {
 
 // REQUIRES: the cluster has formed.
 Senders SendersOf(const MeasuredParts& parts) {
-  const std::shared_ptr<const View> view = parts.state.view();
+  const Layouts layouts = parts.state.layouts();
+  const std::shared_ptr<const View>& view = layouts.view;
   const std::shared_ptr<const ClusterState::Known> known = parts.state.known();
   const NodeId self = parts.outlook().self;
   Senders senders;
@@ -62,6 +63,12 @@ Senders SendersOf(const MeasuredParts& parts) {
     if (given_up || (known->contains(node) && known->at(node).facts.filling)) ++senders.lost;
     senders.any_down |=
         !given_up && node != self && parts.links.LivenessOf(node).state != Liveness::State::kUp;
+  }
+  // A sender that a plan removes while it is down may never deliver its hints.
+  if (!layouts.moving()) return senders;
+  for (const NodeId node : MembersInRegion(layouts.other->layout, view->ring.RegionOf(self))) {
+    if (view->ring.IndexOf(node) < 0 && parts.links.LivenessOf(node).state != Liveness::State::kUp)
+      ++senders.lost;
   }
   return senders;
 }

@@ -123,6 +123,9 @@ TEST(HealthOfRegions, TheLagIsUnknownWhileASenderIsDown) {
   EXPECT_FALSE(report.regions[0].lag_is_unknown);
   EXPECT_TRUE(report.regions[1].lag_is_unknown);
   EXPECT_EQ(report.regions[1].lag_ms, 45'000);
+  cluster.Kill(4);
+  (*cluster.facts(1).mutable_hints_for())[MadeUpCluster::RawId(4)] = 10;
+  EXPECT_THAT(cluster.States(), testing::Not(HasSubstr("region-behind")));
 }
 
 TEST(HealthOfRegions, ATakeOverIsNotOfferedForOneDeadNodeBesideACutLink) {
