@@ -121,10 +121,10 @@ uint64_t Catalog::NowMs() {
   return TimeOf(OrThrow(cluster_.client.Get(kTablesPartition, {.keyspace = kCatalogKeyspace})));
 }
 
-std::optional<Table> Catalog::Read(const std::string& name) {
+std::optional<Table> Catalog::Read(const std::string& name, Use use) {
   const Clock::time_point asked_at = cluster_.now();
   return Remember(name, OrThrow(cluster_.client.Get(kTablesPartition + name, {.keyspace = kCatalogKeyspace})),
-                  asked_at);
+                  asked_at, use);
 }
 
 std::vector<std::string> Catalog::Names() {

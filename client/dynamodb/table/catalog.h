@@ -51,7 +51,7 @@ class Catalog {
   void Measure();
   // The cluster's time.
   uint64_t NowMs();
-  std::optional<Table> Read(const std::string& name);
+  std::optional<Table> Read(const std::string& name, Use use = Use::kAny);
   // Of all tables, ascending.
   std::vector<std::string> Names();
   // The tables as a scan finds them, each perhaps a moment old. Descriptions that cannot be read are left

@@ -44,6 +44,7 @@ class Regions(unittest.TestCase):
         wait_status(cluster, "it names the clock", lambda now: "clock-unverified" in [each["kind"] for each in now["problems"]])
         wait_until("the item is read", lambda: gateway.ask("GetItem", TableName="carts", Key=item) == (200, {"Item": item}))
         self.assertEqual(gateway.must("Scan", TableName="carts")["Items"], [item])
+        self.assertEqual(gateway.must("DescribeTable", TableName="carts")["Table"]["TableStatus"], "ACTIVE")
         self.assertIn("does not report its time", gateway.ask("DeleteItem", TableName="carts", Key=item)[1]["message"])
 
     def test_a_link_is_cut_and_healed_and_then_a_region_is_lost(self):

@@ -11,7 +11,7 @@
 namespace gyre::dynamodb {
 
 inline Table ReadTable(const Call& call, const std::string& name) {
-  std::optional<Table> table = call.tables().catalog.Read(name);
+  std::optional<Table> table = call.tables().catalog.Read(name, Catalog::Use::kReading);
   if (!table) throw NoSuchTable(name);
   return *std::move(table);
 }
