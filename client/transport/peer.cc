@@ -189,6 +189,7 @@ void Peer::OnEnded(uint64_t stream, const grpc::Status& why) {
     lost = outstanding_.TakeIf([&](const Outstanding::Entry& entry) { return entry.stream == stream; });
     closed = closed_stream_ == stream;
   }
+  Cork::Defer(shared_from_this());  // A newer stream may have waited for this room.
   if (closed) {
     for (Outstanding::Entry& entry : lost) entry.stream = 0;
     return Fail(lost,
@@ -385,7 +386,7 @@ void Peer::Tick(TimePoint scheduled) {
   const TimePoint now = Clock::now();
   const TimePoint heard_at = heard_at_;
   FailoverPolicy::Decision decision = policy_.Tick(now, heard_at);
-  queue_.NoteTimedOut(decision.timed_out);
+  queue_.NoteTimedOut(decision.timed_out, now);
   const bool hung = decision.action == HangDetector::Action::kFailOver;
   if (hung) session_.Suspend();
   // A node that has answered nothing since a call was sent is more than slow, even if it answers pings.

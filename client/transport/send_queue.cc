@@ -23,7 +23,8 @@ bool SendQueue::HasNext(Queue& queue) {
 
 bool SendQueue::Ready() { return (HasNext(small_) || LargeMayGo()) && Room() > 0; }
 
-void SendQueue::NoteTimedOut(const std::vector<Outstanding::Entry>& calls) {
+void SendQueue::NoteTimedOut(const std::vector<Outstanding::Entry>& calls, TimePoint now) {
+  if (!calls.empty()) limited_until_ = now + kLimitLasts;
   size_t waiting = outstanding_.sent_calls();
   for (const Outstanding::Entry& call : calls) {
     if (call.stream != 0) window_.NoteTimedOut(++waiting);
@@ -43,6 +44,7 @@ std::vector<Outstanding::Entry> SendQueue::Shed(TimePoint now) {
 
 std::vector<Outstanding::Id> SendQueue::Take(TimePoint now) {
   assert(Ready());
+  if (now >= limited_until_) window_.LiftLimit();
   const bool small = HasNext(small_);
   large_was_last_ = LargeMayGo() && !(small && large_was_last_);  // in turn
   Queue& queue = large_was_last_ ? large_ : small_;

@@ -24,6 +24,8 @@ class SendQueue {
   // stream.
   static constexpr size_t kBatchBytesMax = 256 << 10;
   static constexpr size_t kBatchRequestsMax = 512;
+  // The overload is over once no call has timed out for this long, whether it was sent or not.
+  static constexpr std::chrono::seconds kLimitLasts{10};
 
   // The calls are in `outstanding`, which outlives this and may lose them at any time.
   explicit SendQueue(Outstanding& outstanding) : outstanding_(outstanding) {}
@@ -43,7 +45,7 @@ class SendQueue {
 
   // These calls have just been taken out of `outstanding`.
   void NoteAnswered(const Outstanding::Entry& call) { window_.NoteAnswered(call.sequence); }
-  void NoteTimedOut(const std::vector<Outstanding::Entry>& calls);
+  void NoteTimedOut(const std::vector<Outstanding::Entry>& calls, TimePoint now);
 
  private:
   using Queue = std::deque<Outstanding::Id>;
@@ -53,6 +55,7 @@ class SendQueue {
 
   Outstanding& outstanding_;
   SendWindow window_;
+  TimePoint limited_until_{};
   Queue small_;
   Queue large_;
   bool large_was_last_ = false;

@@ -40,8 +40,12 @@ class SendWindow {
     if (waiting > kCallsMin) calls_ = std::max(kCallsMin, std::min(calls_, waiting) - 1);
   }
 
+  void LiftLimit() { calls_ = kUnlimited; }
+
  private:
-  size_t calls_ = SIZE_MAX / 2;
+  static constexpr size_t kUnlimited = SIZE_MAX / 2;
+
+  size_t calls_ = kUnlimited;
   uint64_t sent_ = 0;
   uint64_t newest_answered_ = 0;
   uint64_t answers_ = 0;

@@ -60,7 +60,8 @@ class SendQueueTest : public testing::Test {
   }
   void Answer(Outstanding::Id id) { queue_.NoteAnswered(calls_.Take(id)); }
   void TimeOutAllSent() {
-    queue_.NoteTimedOut(calls_.TakeIf([](const Outstanding::Entry& call) { return call.stream != 0; }));
+    queue_.NoteTimedOut(calls_.TakeIf([](const Outstanding::Entry& call) { return call.stream != 0; }),
+                        At(0));
   }
 
   static constexpr size_t kLarge = 1 << 20;
@@ -77,6 +78,13 @@ TEST_F(SendQueueTest, TimeoutsLimitTheBacklogAndAnswersRaiseTheLimit) {
   EXPECT_EQ(Offer(0).size(), 256U + 16);
   TimeOutAllSent();
   EXPECT_EQ(Offer(0).size(), 256U);
+}
+
+TEST_F(SendQueueTest, TheLimitEndsAfterTenSecondsWithoutATimeout) {
+  Offer(5000);
+  TimeOutAllSent();
+  for (int i = 0; i < 500; ++i) Add(10, 100);
+  EXPECT_EQ(Send(10).size(), 500U);
 }
 
 TEST_F(SendQueueTest, TimeoutsWithoutABacklogSetNoLimit) {
