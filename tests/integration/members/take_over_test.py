@@ -122,9 +122,17 @@ class TakeOver(unittest.TestCase):
             wait_until("it has learned of the take-over", lambda node=node: node.metric("gyre_take_over_ignored"))
             self.assertNotIn(kept.address, [each.address for each in node.topology().nodes])
         wait_status(cluster, "it says so", lambda now: "take-over-ignored" in [each["kind"] for each in now["problems"]], nodes=lost)
-        self.assertEqual(json.loads(said(cluster, "export", "-r", "one", nodes=lost))["value"], "lost")
+        self.assertEqual(json.loads(said(cluster, "export", nodes=lost))["value"], "lost")
         kept.kill()
         self.assertIn("UNAVAILABLE", side())
+
+        # Without a read quorum, the lost side first takes over itself.
+        lost[0].put(b"cart", b"milk", keyspace="one")
+        kill_for_good(cluster, lost[1])
+        said(cluster, "cluster", "take-over", "--keep", lost[0].address, "--yes")
+        said(cluster, "cluster", "repair", "--wait")
+        said(cluster, "keyspace", "set", "one", "--r", "one")
+        self.assertEqual(json.loads(said(cluster, "-k", "one", "export"))["value"], "milk")
 
     def test_the_lost_side_stops_and_a_mistaken_take_over_is_undone(self):
         cluster = self.enterContext(Cluster(3))
