@@ -71,6 +71,14 @@ absl::Status CheckNamedFiles(const Config& config) {
                                  *self);
 }
 
+// Locks the data directory only to create an identity, so it works while the node runs.
+absl::StatusOr<NodeId> ReadOrCreateNodeId(const std::string& data_dir) {
+  if (absl::StatusOr<NodeId> id = PeekNodeId(data_dir); id.ok() && *id) return id;
+  const absl::StatusOr<Identity> identity = OpenIdentity(data_dir);
+  if (!identity.ok()) return identity.status();
+  return identity->node();
+}
+
 // With node.reset_after_removal, a node ends this long after its hand-over. By then the members know of that,
 // and whoever removed the node has usually stopped it.
 constexpr std::chrono::seconds kServeAfterLeaving{30};
@@ -163,12 +171,12 @@ int RunProcess(int argc, char** argv) {
     return 0;
   }
   if (invocation->action == Invocation::Action::kPrintIdentity) {
-    const absl::StatusOr<Identity> identity = OpenIdentity(invocation->config.node.data_dir);
-    if (!identity.ok()) {
-      std::fprintf(stderr, "gyred: %s\n", std::string(identity.status().message()).c_str());
+    const absl::StatusOr<NodeId> id = ReadOrCreateNodeId(invocation->config.node.data_dir);
+    if (!id.ok()) {
+      std::fprintf(stderr, "gyred: %s\n", std::string(id.status().message()).c_str());
       return 1;
     }
-    std::printf("%s\n", ToString(identity->node()).c_str());
+    std::printf("%s\n", ToString(*id).c_str());
     return 0;
   }
   // Abseil looks for deadlocks at every lock in builds with asserts; ours keep these, but the search is for

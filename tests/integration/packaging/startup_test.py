@@ -55,6 +55,10 @@ class Startup(ClusterTest):
         self.node.wait_ready()
         self.assertEqual([os.readlink(f"/proc/{self.node.process.pid}/fd/{file}") for file in (0, 2)], ["/dev/null"] * 2)
 
+    def test_a_running_node_prints_its_identity(self):
+        result = run([GYRED, "--config", self.nodes[0].config, "--print-identity"])
+        self.assertEqual((result.code, result.stdout.decode()), (0, self.nodes[0].topology().answered_by + "\n"), result)
+
     def test_unknown_settings(self):
         self.refuse_file("[node]\n\nzzone = 'a'\n", ":3:", "node.zzone", "did you mean node.zone?")
         self.refuse_file("[nodes]\nzone = 'a'\n", ":2:", "nodes.zone")
