@@ -4,6 +4,7 @@
 
 #include <absl/strings/str_join.h>
 #include <absl/synchronization/mutex.h>
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <signal.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 #include <vector>
 
+#include "proto/support/input/utf8.h"
 #include "proto/support/queued_log.h"
 #include "proto/support/service_manager.h"
 #include "server/datadir/files.h"
@@ -69,6 +71,20 @@ absl::Status CheckNamedFiles(const Config& config) {
   if (!self.ok() || !config.security.on()) return self.status();
   return CertificateWatch::Check({config.security.ca, config.security.certificate, config.security.key},
                                  *self);
+}
+
+// Earlier releases accepted any bytes as a zone, so a node that has run before only gets a warning.
+absl::Status CheckZoneName(Invocation& invocation) {
+  std::string& zone = invocation.config.node.zone;
+  if (IsPrintableUtf8(zone)) return absl::OkStatus();
+  const std::string problem = "node.zone must be printable UTF-8, not \"" + LogBytes(zone) + "\"";
+  if (IsNewNode(invocation.config.node.data_dir)) return absl::InvalidArgumentError(problem);
+  invocation.warnings.push_back(problem + "; correct it, because a new node would not start with it");
+  // Peers cannot parse gossip that holds invalid UTF-8. A member keeps the zone that the layout gives it.
+  if (!IsUtf8(zone))
+    std::ranges::replace_if(
+        zone, [](unsigned char byte) { return byte >= 0x80; }, '?');
+  return absl::OkStatus();
 }
 
 // Locks the data directory only to create an identity, so it works while the node runs.
@@ -155,6 +171,9 @@ int RunProcess(int argc, char** argv) {
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) environment.emplace_back(*entry);
   absl::StatusOr<Invocation> invocation = ReadConfig(arguments, environment);
+  if (invocation.ok() && invocation->action != Invocation::Action::kPrint) {
+    if (absl::Status status = CheckZoneName(*invocation); !status.ok()) invocation = status;
+  }
   const bool checks = invocation.ok() && invocation->action == Invocation::Action::kCheck;
   if (checks) {
     if (absl::Status status = CheckNamedFiles(invocation->config); !status.ok()) invocation = status;

@@ -190,6 +190,15 @@ absl::StatusOr<NodeId> PeekNodeId(const std::string& data_dir) {
   return identity.node();
 }
 
+bool IsNewNode(const std::string& data_dir) {
+  const auto is_missing = [](const std::string& path) {
+    return access(path.c_str(), F_OK) != 0 && errno == ENOENT;
+  };
+  Identity identity(data_dir, /*lock=*/-1);
+  if (!is_missing(identity.store_dir())) return false;
+  return is_missing(data_dir + "/identity") || (identity.Read().ok() && identity.cluster() == 0);
+}
+
 absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known) {
   std::error_code gone;
   if (known && !fs::exists(data_dir + "/identity", gone)) {

@@ -39,6 +39,7 @@ class Identity {
  private:
   friend absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known);
   friend absl::StatusOr<NodeId> PeekNodeId(const std::string& data_dir);
+  friend bool IsNewNode(const std::string& data_dir);
   Identity(std::string data_dir, int lock) : data_dir_(std::move(data_dir)), lock_(lock) {}
   absl::Status Read();
   absl::Status Save() const;
@@ -61,5 +62,9 @@ absl::StatusOr<Identity> OpenIdentity(const std::string& data_dir, bool known = 
 // Reads the node's id without locking or creating anything, so the node may be running. Zero if it has no
 // identity yet, or this user may not read it. DATA_LOSS and UNAVAILABLE as above.
 absl::StatusOr<NodeId> PeekNodeId(const std::string& data_dir);
+
+// Whether the node has neither a store nor a cluster yet. False if that cannot be read. It locks and creates
+// nothing.
+bool IsNewNode(const std::string& data_dir);
 
 }  // namespace gyre

@@ -14,23 +14,6 @@ namespace {
 
 constexpr std::string_view kBase64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-// The bytes that the sequence at the front of `rest` takes, or 0 when it is no valid UTF-8.
-size_t SequenceBytes(std::string_view rest) {
-  const auto at = [&](size_t i) { return static_cast<uint8_t>(rest[i]); };
-  const uint8_t lead = at(0);
-  if (lead < 0x80) return 1;
-  const size_t bytes = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc2 || lead > 0xf4 || rest.size() < bytes) return 0;
-  for (size_t i = 1; i < bytes; ++i) {
-    if ((at(i) & 0xc0) != 0x80) return 0;
-  }
-  // Overlong forms, surrogates, and what lies beyond the last code point.
-  const uint8_t second = at(1);
-  if ((lead == 0xe0 && second < 0xa0) || (lead == 0xed && second > 0x9f)) return 0;
-  if ((lead == 0xf0 && second < 0x90) || (lead == 0xf4 && second > 0x8f)) return 0;
-  return bytes;
-}
-
 }  // namespace
 
 std::optional<Replicas> ParseReplicas(std::string_view text) {
@@ -97,15 +80,6 @@ std::optional<std::string> FromBase64(std::string_view text) {
   return bytes;
 }
 
-bool IsUtf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const size_t sequence = SequenceBytes(bytes);
-    if (sequence == 0) return false;
-    bytes.remove_prefix(sequence);
-  }
-  return true;
-}
-
 std::optional<uint64_t> FromHex(std::string_view text) {
   uint64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, 16);
@@ -150,7 +124,7 @@ nlohmann::ordered_json RowJson(const std::string& key, const std::vector<RowValu
 std::string Escaped(std::string_view text, bool keeps_layout) {
   std::string shown;
   while (!text.empty()) {
-    const size_t bytes = SequenceBytes(text);
+    const size_t bytes = Utf8SequenceBytes(text);
     const auto lead = static_cast<uint8_t>(text.front());
     const auto last = static_cast<uint8_t>(text[std::max<size_t>(bytes, 1) - 1]);
     const bool is_layout = lead == '\n' || lead == '\t' || text.starts_with("\r\n");

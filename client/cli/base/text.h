@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "gyre/types.h"
+#include "proto/support/input/utf8.h"
 #include "proto/support/numbers/number_text.h"
 #include "ring/hex.h"
 
@@ -28,8 +29,6 @@ std::vector<std::string> SplitList(std::string_view text);
 
 std::string ToBase64(std::string_view bytes);
 std::optional<std::string> FromBase64(std::string_view text);
-
-bool IsUtf8(std::string_view bytes);
 
 // The inverse of ToHex: takes exactly sixteen hexadecimal digits.
 std::optional<uint64_t> FromHex(std::string_view text);

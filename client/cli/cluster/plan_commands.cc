@@ -118,6 +118,8 @@ ClusterChanges ChangesOf(const PlanFlags& flags) {
   changes.weight = Numbers("--weight", flags.weight, "NODE=WEIGHT", kWeightMax);
   for (const std::string& value : flags.zone) {
     const auto [node, zone] = Split("--zone", value, "NODE=ZONE", /*may_be_empty=*/true);
+    // A node could not parse the request. It checks the rest, because it knows which zones exist.
+    if (!IsUtf8(zone)) throw CLI::ValidationError("--zone", "the name of a zone must be printable UTF-8");
     changes.zone.push_back({node, zone});
   }
   changes.tokens = Numbers("--tokens", flags.tokens, "NODE=COUNT", kTokensMax);

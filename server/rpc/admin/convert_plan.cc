@@ -5,6 +5,8 @@
 #include <set>
 #include <string>
 
+#include "proto/support/input/utf8.h"
+
 namespace gyre {
 namespace {
 
@@ -112,6 +114,11 @@ absl::StatusOr<MemberChanges> ToMemberChanges(const View& view, const ClusterSta
   if (absl::Status status = resolver.Fill("weight", from.weight(), number, to.weight); !status.ok())
     return status;
   if (absl::Status status = resolver.Fill("zone", from.zone(), zone, to.zone); !status.ok()) return status;
+  for (const auto& [node, name] : to.zone) {
+    if (!IsPrintableUtf8(name) && std::ranges::count(view.layout.members, name, &Member::zone) == 0)
+      return Invalid("zone: the name for " + NodeName(node) +
+                     " must be printable UTF-8; remove its control characters");
+  }
   if (absl::Status status = resolver.Fill("tokens", from.tokens(), number, to.tokens); !status.ok())
     return status;
   for (const v1::MemberChanges::ReplicaNumber& n : from.n()) {
