@@ -34,6 +34,7 @@
 #include "server/observe/log.h"
 #include "server/observe/node_metrics.h"
 #include "server/observe/partition_watch.h"
+#include "server/observe/quorum_log.h"
 #include "server/observe/slow_log.h"
 #include "server/observe/state_log.h"
 #include "server/orderly_stop.h"
@@ -171,6 +172,7 @@ class RunningNode : public Gyred {
                            [this] { return StatisticsOf(backend_->outlook()); }, core_clock_,
                            config_.limits.disk_reserve_bytes}};
   StateLog state_log_;
+  QuorumLog quorum_log_{identity_.node(), links_};
   HealedRows healed_{damage_};
   LastBackup last_backup_{identity_.store_dir()};
   Scrubber scrubber_{{identity_.store_dir(), *engine_, disk_, damage_},
@@ -236,7 +238,7 @@ ControlThread::Hooks RunningNode::MembershipHooks() {
             const Layouts layouts = state_.layouts();
             if (layouts.view == nullptr) return;
             chores_.CountPartitions(layouts.view);
-            for (const std::string& sentence : links_.Update(layouts, known, suspects)) Log(sentence);
+            links_.Update(layouts, known, suspects);
           },
       .facts = [this] { return Facts(); },
       .presence = [this] { return PresenceNow(); },
@@ -405,6 +407,7 @@ void RunningNode::Tend() {
     partitions_.Look(*view, disk_.largest_partitions(), counters_.hot_partitions, clock_.Read().steady);
   }
   state_log_.Look(lane_stats_.Read());
+  quorum_log_.Look(state_.layouts());
   healed_.Look(lane_stats_.Read().rows_healed, clock_.Read().steady);
   recorder_.Look(metrics_, core_clock_.Read());
   occupied_.Look();

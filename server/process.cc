@@ -153,6 +153,7 @@ absl::Status ServeUntilTheEnd(Invocation& invocation, const std::vector<std::str
         TakeReload(reloaded, invocation, **node);
       }
       told_to_end = caught == SIGTERM || caught == SIGINT;
+      if (told_to_end) spdlog::info("received {}: shutting down", caught == SIGTERM ? "SIGTERM" : "SIGINT");
     }
     if (told_to_end) lasting.watchdog.ProcessEnds();
     NotifyServiceManager(told_to_end || resets() ? "STOPPING=1" : "STATUS=restarting with a new store");
@@ -214,7 +215,11 @@ int RunProcess(int argc, char** argv) {
   if (invocation->action == Invocation::Action::kAcceptDamage)
     return ExitCode(AcceptDamageOffline(invocation->config));
 
-  return ExitCode(ServeUntilTheEnd(*invocation, arguments, environment));
+  spdlog::info("gyred {} is starting as process {}, with the data directory {}", kGyredVersion, getpid(),
+               invocation->config.node.data_dir);
+  const absl::Status end = ServeUntilTheEnd(*invocation, arguments, environment);
+  if (end.ok()) spdlog::info("gyred has stopped as requested");
+  return ExitCode(end);
 }
 
 }  // namespace gyre

@@ -2,6 +2,7 @@
 #include "server/rpc/peer/peer_links.h"
 
 #include <algorithm>
+#include <spdlog/spdlog.h>
 #include <utility>
 
 #include "ring/features.h"
@@ -29,12 +30,11 @@ std::string Refusal(const NodeInfoValue& info) {
 PeerLinks::PeerLinks(NodeId self, Clock& clock, Lanes& lanes, PeerLink::World world)
     : self_(self), clock_(clock), started_(clock.Read().steady), lanes_(lanes), world_(world) {}
 
-std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const ClusterState::Known& known,
-                                           const std::vector<NodeId>& suspects) {
+void PeerLinks::Update(const Layouts& layouts, const ClusterState::Known& known,
+                       const std::vector<NodeId>& suspects) {
   const Micros now = clock_.Read().steady;
-  std::vector<std::string> log;
   absl::MutexLock lock(&mutex_);
-  if (stopped_) return log;
+  if (stopped_) return;
   cluster_id_ = layouts.view->layout.cluster_id;
   large_ = IsLarge(layouts.view->layout);
   outsider_ = !layouts.MayLink(self_);
@@ -52,11 +52,14 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
     peer.address = info.peer_address;
     const bool too_old = Predates(feature::kServing, info.facts.version);
     if (too_old) End(std::exchange(peer.link, nullptr));
-    if (!std::exchange(peer.too_old, too_old) && too_old) log.push_back(Refusal(info));
+    if (!std::exchange(peer.too_old, too_old) && too_old) spdlog::warn("{}", Refusal(info));
     if (peer.link == nullptr && now >= peer.retry_at && !outsider_ && !too_old) OpenLink(id, peer);
     peer.suspected = std::ranges::binary_search(suspects, id);
     TellLane(id, peer);
-    if (std::exchange(peer.logged, peer.state) != peer.state) log.push_back(Sentence(id, peer));
+    if (const Liveness::State before = std::exchange(peer.logged, peer.state); before != peer.state) {
+      const bool worse = before == Liveness::State::kUp || peer.state == Liveness::State::kDown;
+      spdlog::log(worse ? spdlog::level::warn : spdlog::level::info, "{}", Sentence(id, peer));
+    }
   }
   absl::erase_if(peers_, [&](auto& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     auto& [id, peer] = entry;
@@ -66,7 +69,6 @@ std::vector<std::string> PeerLinks::Update(const Layouts& layouts, const Cluster
     peer.address.clear();
     return peer.incoming == 0;  // its own link to this node is counted until it ends
   });
-  return log;
 }
 
 std::string PeerLinks::Sentence(NodeId node, const Peer& peer) {

@@ -29,10 +29,9 @@ class PeerLinks {
   ~PeerLinks() { Stop(); }
 
   // Who the members are, where they live and (sorted by id) who of them is suspected: opens, re-opens and
-  // closes links. Called some times a second, and on changes. Returns sentences for the log: whose state is
-  // another one than at the last call.
-  std::vector<std::string> Update(const Layouts& layouts, const ClusterState::Known& known,
-                                  const std::vector<NodeId>& suspects);
+  // closes links. Called some times a second, and on changes. Logs each peer whose state has changed since
+  // the last call.
+  void Update(const Layouts& layouts, const ClusterState::Known& known, const std::vector<NodeId>& suspects);
 
   // A peer's link to this node was opened or ended. One that opens shows that the peer is there: this node's
   // own link to it is opened at once.
