@@ -4,7 +4,7 @@
 #include <absl/synchronization/mutex.h>
 #include <spdlog/spdlog.h>
 
-#include "server/observe/line_budget.h"
+#include "proto/support/line_budget.h"
 #include "storage/time/steady_now.h"
 
 namespace gyre {

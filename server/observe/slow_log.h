@@ -8,9 +8,9 @@
 #include <thread>
 #include <vector>
 
+#include "proto/support/line_budget.h"
 #include "server/lane/inbox.h"
 #include "server/lane/runtime.h"
-#include "server/observe/line_budget.h"
 #include "server/observe/metrics.h"
 
 namespace gyre {

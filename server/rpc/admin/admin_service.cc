@@ -106,7 +106,9 @@ namespace {
 absl::Status MayManage(Backend& backend, const grpc::CallbackServerContext& context,
                        const std::string& keyspace) {
   absl::Status status = backend.access.MayManage(context, keyspace);
-  if (!status.ok()) backend.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
+  if (status.ok()) return status;
+  backend.counters.calls_denied.fetch_add(1, std::memory_order_relaxed);
+  LogRefusedCall(status);
   return status;
 }
 

@@ -1,12 +1,16 @@
 // Asks a connection who it is, and the permissions what that means for a call.
 #include "server/rpc/base/access.h"
 
+#include <absl/synchronization/mutex.h>
+#include <algorithm>
+#include <chrono>
 #include <google/protobuf/text_format.h>
 #include <grpc/grpc_security_constants.h>
 #include <spdlog/spdlog.h>
 #include <string_view>
 #include <vector>
 
+#include "proto/support/line_budget.h"
 #include "server/rpc/base/status.h"
 
 namespace gyre {
@@ -70,6 +74,22 @@ void Access::LogChange(const grpc::ServerContextBase& context,
     if (principal.ok()) who = ToString(*principal) + " at " + who;
   }
   spdlog::info("{}: {} {}", who, request.GetDescriptor()->name(), BoundedMessage(InOneLine(request)));
+}
+
+void LogRefusedCall(const absl::Status& refusal) {
+  struct SharedBudget {
+    absl::Mutex mutex;
+    LineBudget lines ABSL_GUARDED_BY(mutex){10};
+  };
+  static auto* const budget = new SharedBudget;  // gRPC's threads may still call while the process exits
+  const absl::MutexLock lock(&budget->mutex);
+  const absl::Duration uptime = absl::FromChrono(std::chrono::steady_clock::now().time_since_epoch());
+  if (!budget->lines.Take(absl::UnixEpoch() + uptime)) return;
+  // The message quotes a method or a keyspace, with which the caller could forge a line.
+  std::string text = BoundedMessage({refusal.message().data(), refusal.message().size()});
+  std::ranges::replace_if(
+      text, [](char c) { return c < ' ' || c > '~'; }, '?');
+  spdlog::warn("a call was refused: {}", text);
 }
 
 }  // namespace gyre

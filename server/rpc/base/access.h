@@ -43,4 +43,8 @@ class Access {
   const CurrentPermissions* permissions_;
 };
 
+// Logs a call that was refused for its caller's role, as a warning. The process writes at most ten such lines
+// a second, so that a client cannot fill the disk. Thread-safe.
+void LogRefusedCall(const absl::Status& refusal);
+
 }  // namespace gyre

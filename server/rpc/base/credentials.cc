@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/rpc/base/access.h"
 #include "server/rpc/base/status.h"
 #include "server/security/principal.h"
 
@@ -41,6 +42,12 @@ std::string_view PathOf(const grpc_metadata* metadata, size_t count) {
   return {};
 }
 
+// The console, monitoring scripts and waiting commands repeat these calls, which change nothing.
+bool IsStatusPoll(std::string_view path) {
+  return path == "/gyre.v1.Admin/ClusterStatus" || path == "/gyre.v1.Admin/NodeStats" ||
+         path == "/gyre.v1.Admin/Moves" || path == "/gyre.v1.Admin/Hints";
+}
+
 // What gRPC asks at a server's handshakes and calls. Lives as long as gRPC's part of the credentials, which
 // is longer than their C++ face.
 class Doorkeeper {
@@ -67,8 +74,10 @@ class Doorkeeper {
     const absl::Status status = principal.ok() ? Authorize(*principal, path) : principal.status();
     if (!status.ok()) {
       static_cast<Doorkeeper*>(self)->counters_.calls_denied.fetch_add(1, std::memory_order_relaxed);
+      LogRefusedCall(status);
     } else if (path.starts_with("/gyre.v1.Admin/")) {
-      spdlog::info("{} calls {}", ToString(*principal), path);
+      spdlog::log(IsStatusPoll(path) ? spdlog::level::debug : spdlog::level::info, "{} calls {}",
+                  ToString(*principal), path);
     }
     done(user_data, nullptr, 0, nullptr, 0, static_cast<grpc_status_code>(status.code()),
          BoundedMessage({status.message().data(), status.message().size()}).c_str());
