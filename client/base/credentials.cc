@@ -137,8 +137,19 @@ absl::Status NotReached(const std::string& address, const Credentials& credentia
       return absl::UnauthenticatedError("node " + address + " refused this client: " + why);
     case grpc::StatusCode::PERMISSION_DENIED:
       return absl::PermissionDeniedError("node " + address + " refused this client: " + why);
+    case grpc::StatusCode::UNIMPLEMENTED:
+      return absl::UnavailableError("node " + address +
+                                    " cannot be reached: that port does not serve clients, and is probably "
+                                    "the peer port. Use the port of listen.client, 7400 by default" +
+                                    (why.empty() ? "" : " (" + why + ")"));
     default:
       break;
+  }
+  // UNAVAILABLE, because it may pass: a cached DNS answer can lead to an address that another node has taken.
+  if (Says(why, "Hostname Verification Check failed")) {
+    return absl::UnavailableError("node " + address +
+                                  " cannot be reached: its certificate does not list that host name. Connect "
+                                  "by a name in the certificate, or issue one that includes this name");
   }
   // gRPC says in words only what failed. With TLS 1.3 the node judges after this side is done with the
   // handshake, and closes the connection before its first byte.

@@ -1,7 +1,6 @@
 // Output and errors of commands.
 #include "client/cli/base/session.h"
 
-#include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 #include <algorithm>
 #include <cstdio>
@@ -30,8 +29,8 @@ std::string ErrorWithNames(const Session& session, const std::string& message) {
   constexpr std::chrono::milliseconds kTimeout{500};
   if (isatty(STDERR_FILENO) != 1) return message;
   if (!session.labels.empty()) return session.labels.InText(message);
-  const std::string marked = ReplaceNodeIds(message, [](const std::string&) { return "<id>"; });
-  if (!absl::StrContains(marked, "node <id>") && !absl::StrContains(marked, "nodes <id>")) return message;
+  const std::string without_ids = ReplaceNodeIds(message, [](const std::string&) { return ""; });
+  if (without_ids.size() == message.size()) return message;
   const auto info = AdminClient(session.endpoints, kTimeout, session.tls).ClusterStatus();
   return info.ok() ? NodeLabels(*info, session.wide).InText(message) : message;
 }
