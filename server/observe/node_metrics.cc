@@ -106,6 +106,9 @@ void AddNodeMetrics(Metrics& metrics, MeasuredParts parts) {
         [&lanes = parts.lanes] { return lanes.inputs_waiting(); });
   gauge("gyre_peer_waiting_bytes", "Bytes queued for sending to peers.",
         [&links = parts.links] { return links.WaitingBytes(); });
+  gauge("gyre_isolated_since_start_seconds",
+        "Time since this node started, if it has reached none of the other members since; otherwise 0.",
+        [&links = parts.links] { return links.IsolatedSinceStart().value / Seconds(1).value; });
   gauge("gyre_membership_unconfirmed",
         "1 while this node refuses calls until it knows that it belongs to a cluster.", [&lane] {
           const NodeNumbers numbers = lane.Read();

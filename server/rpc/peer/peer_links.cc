@@ -38,6 +38,9 @@ void PeerLinks::Update(const Layouts& layouts, const ClusterState::Known& known,
   cluster_id_ = layouts.view->layout.cluster_id;
   large_ = IsLarge(layouts.view->layout);
   outsider_ = !layouts.MayLink(self_);
+  expects_links_ = !outsider_ && std::ranges::any_of(layouts.view->layout.members, [&](const Member& member) {
+    return member.id != self_ && !layouts.GaveUp(member.id);
+  });
   // Send may hold a link on one of gRPC's threads, where it must not be destroyed.
   std::erase_if(ending_, [](const auto& link) { return link->ended() && link.use_count() == 1; });
   for (const auto& [id, info] : known) {
@@ -112,6 +115,7 @@ void PeerLinks::Settle(NodeId node) {
 
 void PeerLinks::TellLane(NodeId node, Peer& peer) {
   const bool linked = peer.incoming > 0 && peer.link != nullptr && peer.link->up();
+  was_linked_ |= linked;
   const bool was_up = peer.state == Liveness::State::kUp;
   if ((linked || (outsider_ && !peer.address.empty())) && !peer.suspected) {
     peer.state = Liveness::State::kUp;
@@ -195,6 +199,11 @@ size_t PeerLinks::WaitingBytes() const {
     if (peer.link != nullptr) bytes += peer.link->waiting_bytes();
   }
   return bytes;
+}
+
+Micros PeerLinks::IsolatedSinceStart() const {
+  const absl::MutexLock lock(&mutex_);
+  return expects_links_ && !was_linked_ ? clock_.Read().steady - started_ : Micros{};
 }
 
 void PeerLinks::Stop() {

@@ -43,6 +43,9 @@ class PeerLinks {
   std::vector<NodeId> CutFrom(const Layouts& layouts) const;
   size_t Count(Liveness::State state) const;  // of the other members
   size_t WaitingBytes() const;                // of messages that no link has written yet
+  // The time since the start, if this node has had no link with any other member in all that time. Otherwise
+  // zero, as it is for the only member and for a node that has yet to join.
+  Micros IsolatedSinceStart() const;
 
   // Cancels all streams and waits for their end. Idempotent.
   void Stop();
@@ -82,6 +85,8 @@ class PeerLinks {
   // This node is no member yet, so members refuse its links. It judges them by their heartbeats alone.
   bool outsider_ ABSL_GUARDED_BY(mutex_) = false;
   bool large_ ABSL_GUARDED_BY(mutex_) = false;  // the cluster
+  bool expects_links_ ABSL_GUARDED_BY(mutex_) = false;
+  bool was_linked_ ABSL_GUARDED_BY(mutex_) = false;  // with any peer, at any time
   uint64_t cluster_id_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::flat_hash_map<NodeId, Peer> peers_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<PeerLink>> ending_ ABSL_GUARDED_BY(mutex_);  // cancelled; kept until they ended
