@@ -164,6 +164,14 @@ void CheckPastDamage(Checkup& checkup) {
       });
 }
 
+Step RenewalOf(const v1::Node& node) {
+  if (const std::string rollout = RolloutCommand(node); !rollout.empty())
+    return {"The Helm chart issues a certificate to each new pod. Restart the nodes, and then any gateways:",
+            {rollout}};
+  return {"Issue a new one with all the node's host names, and install both files. No restart is needed:",
+          {"/usr/share/gyre/certs certs node " + node.id() + " " + HostOf(node) + " OTHER_NAMES"}};
+}
+
 void CheckCertificates(Checkup& checkup) {
   constexpr int64_t kWarnedMs = 30 * kDayMs;
   const auto ms_until = [&](int64_t expiry_s) {
@@ -182,10 +190,7 @@ void CheckCertificates(Checkup& checkup) {
                 return {.severity = left_ms(&node) < 3 * kDayMs ? Severity::kDegraded : Severity::kWarning,
                         .title = expires(left_ms(&node)),
                         .impact = "After that, neither clients nor other nodes can connect.",
-                        .steps = {{"Issue a new one with all the node's host names, and install both files. "
-                                   "No restart is needed:",
-                                   {"/usr/share/gyre/certs certs node " + node.id() + " " + HostOf(node) +
-                                    " OTHER_NAMES"}},
+                        .steps = {RenewalOf(node),
                                   {"If the log says that it is the CA that expires, replace the CA first:",
                                    {LogCommand(node)}}},
                         .runbook = "Certificates"};

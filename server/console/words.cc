@@ -3,7 +3,10 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
 #include <algorithm>
+#include <optional>
+#include <string_view>
 
 namespace gyre::health {
 namespace {
@@ -18,6 +21,21 @@ std::string LocalNumber(const v1::Node& node) {
   if (!IsOnThisMachine(node) || !node.name().starts_with("node-")) return "";
   const std::string number = node.name().substr(node.name().find('-') + 1);
   return std::ranges::all_of(number, absl::ascii_isdigit) ? number : "";
+}
+
+struct PodNames {
+  std::string pod;
+  std::string stateful_set;
+  std::string kubectl;  // the command with its namespace
+};
+
+// The pods of deploy/helm and deploy/kubernetes advertise POD.SET-nodes.NAMESPACE.svc, and perhaps a domain.
+std::optional<PodNames> PodNamesOf(const v1::Node& node) {
+  constexpr std::string_view kSuffix = "-nodes";
+  const std::vector<std::string> labels = absl::StrSplit(HostOf(node), '.');
+  if (labels.size() < 4 || !labels[1].ends_with(kSuffix) || labels[3] != "svc") return std::nullopt;
+  return PodNames{labels[0], labels[1].substr(0, labels[1].size() - kSuffix.size()),
+                  "kubectl --namespace " + labels[2]};
 }
 
 }  // namespace
@@ -60,7 +78,13 @@ std::string StartCommand(const v1::Node& node) {
   return number.empty() ? OnHost(node, "sudo systemctl restart gyred") : "deploy/local start " + number;
 }
 
+std::string RolloutCommand(const v1::Node& node) {
+  const std::optional<PodNames> names = PodNamesOf(node);
+  return names ? names->kubectl + " rollout restart statefulset/" + names->stateful_set : "";
+}
+
 std::string LogCommand(const v1::Node& node) {
+  if (const auto names = PodNamesOf(node)) return names->kubectl + " logs --tail=50 " + names->pod;
   return LocalNumber(node).empty() ? OnHost(node, "sudo journalctl -u gyred -n 50")
                                    : "tail -n 50 .local/" + node.name() + "/gyred.log";
 }

@@ -22,5 +22,7 @@ std::string StartCommand(const v1::Node& node);
 std::string LogCommand(const v1::Node& node);
 // Heals the link to a node of deploy/local. For any other, it shows whether its peer port can be reached.
 std::string LinkCommand(const v1::Node& node);
+// Restarts all pods of the node's StatefulSet in turn. Empty unless the node has the address of a pod.
+std::string RolloutCommand(const v1::Node& node);
 
 }  // namespace gyre::health

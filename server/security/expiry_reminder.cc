@@ -29,9 +29,9 @@ std::vector<std::string> ExpiryReminder::Due(const CertificateFacts& facts, int6
   }
   // One that lives as long as its authority is replaced with it.
   if (facts.expires_s < facts.authority_expires_s && facts.expires_s - now_s <= kAheadS) {
-    sentences.push_back(
-        Ends("the certificate " + files_.certificate, facts.expires_s, now_s,
-             "from then on nobody can connect to this node. Replace the certificate and its key"));
+    sentences.push_back(Ends("the certificate " + files_.certificate, facts.expires_s, now_s,
+                             "from then on nobody can connect to this node. Replace the certificate and its "
+                             "key; with the Helm chart, kubectl rollout restart does that"));
   }
   if (sentences.empty()) return {};
   told_of_ = ends;

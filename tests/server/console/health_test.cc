@@ -245,6 +245,20 @@ TEST(Health, WarningsLeaveItHealthyUntilTheyAreUrgent) {
   EXPECT_THAT(Gist(cluster), StartsWith("degraded certificate "));
 }
 
+TEST(Health, TheAdviceOnACertificateFitsAPod) {
+  constexpr int64_t kNowS = MadeUpCluster::kNowMs / 1000;
+  MadeUpCluster cluster(3);
+  cluster.SetMetric(2, "gyre_certificate_expiry_seconds", kNowS + 86'400);
+  const auto command = [&](size_t step) -> std::string {
+    return cluster.Judge().findings.at(0).steps.at(step).commands.at(0);
+  };
+  cluster.node(2).set_address("db2.gyre-nodes.example.com:7400");
+  EXPECT_THAT(command(0), StartsWith("/usr/share/gyre/certs "));
+  cluster.node(2).set_address("gyre-east-1.gyre-east-nodes.shop.svc.cluster.local:7400");
+  EXPECT_EQ(command(0), "kubectl --namespace shop rollout restart statefulset/gyre-east");
+  EXPECT_EQ(command(1), "kubectl --namespace shop logs --tail=50 gyre-east-1");
+}
+
 TEST(Health, OnlyTheClustersOwnErrorsDegradeIt) {
   MadeUpCluster cluster(3);
   cluster.Lasts(2, "calls_fail", 10'000);

@@ -29,7 +29,8 @@ TEST_F(ExpiryReminderTest, ACertificateIsToldOfOnceADayFromThirtyDaysBefore) {
   EXPECT_THAT(reminder.Due(facts, kEnd - 30 * kDay - 1), IsEmpty());
   EXPECT_THAT(reminder.Due(facts, kEnd - 30 * kDay),
               ElementsAre("the certificate node.pem expires in 30 days, at 2027-01-15T08:00:00Z: from then "
-                          "on nobody can connect to this node. Replace the certificate and its key"));
+                          "on nobody can connect to this node. Replace the certificate and its key; with the "
+                          "Helm chart, kubectl rollout restart does that"));
   EXPECT_THAT(reminder.Due(facts, kEnd - 29 * kDay - 1), IsEmpty());
   EXPECT_THAT(reminder.Due(facts, kEnd - 29 * kDay), ElementsAre(HasSubstr("in 29 days")));
   EXPECT_THAT(reminder.Due(facts, kEnd + 1),
