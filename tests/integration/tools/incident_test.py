@@ -1,0 +1,105 @@
+"""The log and the errors explain an incident: a start, a stop, lost peers, a wrong address, a refusal, an odd zone."""
+
+import os
+import re
+import unittest
+
+import grpc
+
+from cases import ClusterTest
+from cluster import CALL_SECONDS, ENVIRONMENT, GYRE, GYRED, Cluster, admin_pb2, open_channel, run, wait_until
+from moving import id_of
+from secured import SecuredCluster
+from terminal import Terminal
+
+ISOLATED = "gyre_isolated_since_start_seconds"
+LATIN_1 = os.fsdecode(b"Z\xfcrich")
+
+
+class LostPeers(unittest.TestCase):
+    def test_the_log_follows_an_outage(self):
+        cluster = Cluster(3)
+        ant, bee, cat = cluster.nodes
+        for node, name in zip(cluster.nodes, ("ant", "bee", "cat")):
+            node.write_config(3, [each.peer_address for each in cluster.nodes], {"node": {"name": name}})
+        self.enterContext(cluster)
+        ant.wait_logged(run([GYRED, "--version"]).stdout.decode().strip() + " is starting")
+
+        cat.kill()
+        ant.wait_logged(re.compile(r" warning Node \w+ \(cat\) at \S+ is down"))
+        bee.stop()
+        self.assertRegex(bee.log(), r"(?s)received SIGTERM: shutting down\n.*gyred has stopped as requested\n")
+        ant.wait_logged(" warning The quorum is lost for keys of keyspace 'default', because this node cannot reach nodes ")
+        self.assertEqual(ant.metric(ISOLATED), 0, "it has reached them before")
+
+        terminal = Terminal([GYRE, "--endpoints", ant.address, "get", "cart"], ENVIRONMENT)
+        self.addCleanup(terminal.close)
+        self.assertRegex(terminal.read()[0], r"\(down: (bee, cat|cat, bee)\)")
+        self.assertRegex(cluster.cli("get", "cart", nodes=[ant]).stderr, r"\(down: \w{16}, \w{16}\)")
+
+        bee.start()
+        ant.wait_logged("The quorum is restored")
+        self.assertEqual(ant.log().count("The quorum is lost"), 1, "one node of three costs no quorum")
+
+        cluster.kill_all([ant, bee])
+        cat.start()
+        cat.wait_logged("The quorum is lost")
+        self.assertGreaterEqual(cat.metric(ISOLATED), 4)
+        ant.start()
+        wait_until("it has reached a member", lambda: cat.metric(ISOLATED) == 0)
+
+
+class WrongCallers(ClusterTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(SecuredCluster(1))
+        cls.nodes = cls.cluster.nodes
+
+    def assert_unreachable(self, endpoint, words):
+        flags = self.cluster.authority.flags(self.cluster.admin)
+        for command in (["get", "cart"], ["cluster", "status"]):
+            self.assert_exit(5, run([GYRE, "--endpoints", endpoint, *flags, *command]), words)
+
+    def test_a_client_at_the_peer_port(self):
+        self.assert_unreachable(self.nodes[0].peer_address, "is probably the peer port")
+
+    def test_a_host_name_that_the_certificate_lacks(self):
+        self.assert_unreachable(f"localhost:{self.nodes[0].client_port}", "its certificate does not list that host name")
+
+    def test_refusals_are_logged_and_forge_no_line(self):
+        node, authority = self.nodes[0], self.cluster.authority
+        shop = authority.user("client", "shop")
+        self.assert_exit(7, self.cluster.cli("cluster", "status", user=shop))
+        node.wait_logged(" warning a call was refused: client shop may not call /gyre.v1.Admin/ClusterStatus")
+        with open_channel(node.client_port, authority.credentials(shop)) as channel:
+            self.assert_status(grpc.StatusCode.PERMISSION_DENIED, "", channel.unary_unary("/gyre.v1.Admin/DropKeyspace"),
+                               admin_pb2.DropKeyspaceRequest(name="a\nb").SerializeToString(), timeout=CALL_SECONDS)
+        node.wait_logged(' warning a call was refused: client shop may not call for keyspace "a?b"')
+
+
+class ZoneNames(ClusterTest):
+    def test_a_new_name_must_be_printable(self):
+        unused = os.path.join(self.cluster.directory, "unused")
+        gyred = [GYRED, "--config", self.nodes[0].config, f"--node.data_dir={unused}"]
+        for zone in (LATIN_1, "a\tb", "a\x7f", "a\u009b"):
+            with self.subTest(ascii(zone)):
+                for flags in ([], ["--check-config"]):
+                    result = run([*gyred, f"--node.zone={zone}", *flags])
+                    self.assertEqual((result.code, "node.zone must be" in result.stderr), (2, True), result)
+                self.assert_exit(2, self.cluster.cli("cluster", "plan", "--zone", f"{id_of(self.nodes[0])}={zone}"), "printable UTF-8")
+        self.assertFalse(os.path.exists(unused))
+        self.assert_exit(0, run([*gyred, "--node.zone=Zürich § 東", "--check-config"]))
+        self.assert_exit(0, self.cluster.cli("cluster", "plan", "--zone", f"{id_of(self.nodes[0])}=Zürich § 東"))
+
+    def test_a_member_with_an_odd_name_starts_and_is_heard(self):
+        first, _, odd = self.nodes
+        odd.stop()
+        odd.through = ["env", f"GYRE_NODE_ZONE={LATIN_1}", "GYRE_NODE_NAME=renamed"]
+        odd.start()
+        odd.wait_logged(r' warning node.zone must be printable UTF-8, not "Z\xfcrich"')
+        wait_until("its gossip arrives", lambda: "renamed" in [node.name for node in first.topology().nodes])
+        self.cluster.wait_connected()
+
+
+if __name__ == "__main__":
+    unittest.main()
