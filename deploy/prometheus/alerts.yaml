@@ -191,13 +191,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires in {{ $value | humanizeDuration }}"
-          action: "Its log says which of the two. Replace it without a restart: docs/operating/security.md, Rotate certificates."
+          action: "Its log says which of the two. Replace it without a restart: docs/operating/security.md, Rotate certificates. With the Helm chart: docs/operating/kubernetes.md, Renew certificates."
       - alert: GyreCertificateExpiresSoon
         expr: gyre_certificate_expiry_seconds - time() < 3 * 86400
         labels: {severity: critical}
         annotations:
           summary: "the certificate of {{ $labels.instance }}, or its authority, expires within three days"
-          action: "Replace it now, or nobody will be able to connect to the node: docs/operating/security.md, Rotate certificates."
+          action: "Replace it now, or nobody will be able to connect to the node: docs/operating/security.md, Rotate certificates. With the Helm chart: docs/operating/kubernetes.md, Renew certificates."
       - alert: GyreCertificateRefused
         expr: increase(gyre_certificate_reload_failures_total[10m]) > 0
         labels: {severity: warning}

@@ -23,7 +23,7 @@ tests:
           - exp_labels: {job: gyre, severity: warning, instance: a}
             exp_annotations:
               summary: "the certificate of a, or its authority, expires in 29d 23h 55m 0s"
-              action: "Its log says which of the two. Replace it without a restart: docs/operating/security.md, Rotate certificates."
+              action: "Its log says which of the two. Replace it without a restart: docs/operating/security.md, Rotate certificates. With the Helm chart: docs/operating/kubernetes.md, Renew certificates."
       - {eval_time: 2m, alertname: GyrePeersDown, exp_alerts: []}
       - eval_time: 4m
         alertname: GyrePeersDown
@@ -95,7 +95,7 @@ tests:
           - exp_labels: {job: gyre, severity: critical, instance: a}
             exp_annotations:
               summary: "the certificate of a, or its authority, expires within three days"
-              action: "Replace it now, or nobody will be able to connect to the node: docs/operating/security.md, Rotate certificates."
+              action: "Replace it now, or nobody will be able to connect to the node: docs/operating/security.md, Rotate certificates. With the Helm chart: docs/operating/kubernetes.md, Renew certificates."
   - interval: 30s
     input_series:
       - {series: 'gyre_certificate_reload_failures_total{job="gyre", instance="a"}', values: "0x12 1x30"}

@@ -71,6 +71,12 @@ class Rendering(unittest.TestCase):
             result = helm("lint", "--strict", values=values)
             self.assertEqual(result.code, 0, result)
 
+    def test_the_alerts_are_copies_because_helm_warns_of_symlinks(self):
+        self.assertEqual([path for path in CHART.rglob("*") if path.is_symlink()], [])
+        for copy, original in (("node", "alerts"), ("dynamodb", "dynamodb-alerts")):
+            copy, original = f"deploy/helm/gyre/alerts/{copy}.yaml", f"deploy/prometheus/{original}.yaml"
+            self.assertEqual(read(copy), read(original), f"run: cp {original} {copy}")
+
     def test_no_upgrade_deletes_pods_that_were_added_by_hand(self):
         chart = shutil.copytree(CHART, pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "gyre")
         # Without a cluster, lookup finds nothing. Here Helm has made four pods, and there are six.
