@@ -4,7 +4,10 @@ WORKDIR /src
 COPY deploy/install-packages deploy/packages deploy/dynamodb-packages deploy/
 RUN deploy/install-packages deploy/packages deploy/dynamodb-packages
 COPY . .
-RUN cmake --preset release -DGYRE_BUILD_TESTS=OFF -DGYRE_COLD_OPTIMISATION=-O2 && ninja -C build gyre_installable \
+# Each compiler needs 3 GB, so the memory limits their number. This argument overrides that.
+ARG CMAKE_BUILD_PARALLEL_LEVEL
+RUN cmake --preset release -DGYRE_BUILD_TESTS=OFF -DGYRE_COLD_OPTIMISATION=-O2 \
+    && ninja -C build -j "$(root=. bash -c '. deploy/build.sh && build_jobs')" gyre_installable \
     && cmake --install build --prefix /usr/local --strip \
     --component server && cmake --install build --prefix /usr/local --strip --component cli \
     && cmake --install build --prefix /usr/local --strip --component dynamodb

@@ -31,6 +31,7 @@ services:
       dockerfile: deploy/docker/Dockerfile
     environment:
       <<: *settings
+      GYRE_NODE_NAME: gyre-1
       GYRE_LISTEN_ADVERTISE_CLIENT: gyre-1:7400
       GYRE_LISTEN_ADVERTISE_PEER: gyre-1:7401
     volumes: ["gyre-1:/var/lib/gyre"]
@@ -39,6 +40,7 @@ services:
     <<: *node
     environment:
       <<: *settings
+      GYRE_NODE_NAME: gyre-2
       GYRE_LISTEN_ADVERTISE_CLIENT: gyre-2:7400
       GYRE_LISTEN_ADVERTISE_PEER: gyre-2:7401
     volumes: ["gyre-2:/var/lib/gyre"]
@@ -46,6 +48,7 @@ services:
     <<: *node
     environment:
       <<: *settings
+      GYRE_NODE_NAME: gyre-3
       GYRE_LISTEN_ADVERTISE_CLIENT: gyre-3:7400
       GYRE_LISTEN_ADVERTISE_PEER: gyre-3:7401
     volumes: ["gyre-3:/var/lib/gyre"]

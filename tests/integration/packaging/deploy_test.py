@@ -160,6 +160,7 @@ class Containers(unittest.TestCase):
         for name, service in compose["services"].items():
             self.assertIn(f'"{name}:7401"', self.settings_hold(service["environment"]))
             self.assertIn(name, compose["volumes"])
+            self.assertEqual(service["environment"]["GYRE_NODE_NAME"], name)
             self.assertTrue(all(port.startswith("127.0.0.1:") for port in service.get("ports", [])))
 
     def test_pods_have_the_job_that_the_alerts_name(self):
@@ -176,6 +177,13 @@ class Containers(unittest.TestCase):
         for source in re.findall(r"^COPY (?!--from)(.*) \S+$", text_of("docker", "Dockerfile"), re.MULTILINE):
             for path in source.split():
                 self.assertTrue(os.path.exists(os.path.join(ROOT, path)), path)
+
+    def test_the_memory_limits_the_compilers_of_the_image(self):
+        jobs, = re.findall(r'ninja -C build -j (".*") ', text_of("docker", "Dockerfile"))
+        machine = "nproc() { echo 64; }; cat() { echo 1000000000; }; export -f nproc cat"  # 64 cores, and a limit of 1 GB
+        for argument, expected in (("", "1"), ("5", "5")):
+            script = f'cd "$0"; {machine}; export CMAKE_BUILD_PARALLEL_LEVEL={argument}; echo {jobs}'
+            self.assertEqual(output("bash", "-c", script, ROOT).strip(), expected)
 
     def test_kubernetes(self):
         import yaml
