@@ -62,6 +62,7 @@ spec:
             - {name: http, containerPort: 7402}
           # A rollout stops a pod whatever state the others are in, and one whose volume was lost is ready: as a new node, which
           # has nothing. So it claims its stop, and pods that end together take turns. Exit code 1 is "not now".
+          # A node that has reached no member since its start can get no turn, and needs none.
           lifecycle:
             preStop:
               exec:
@@ -69,7 +70,11 @@ spec:
                   - sh
                   - -c
                   - |
-                    while gyre cluster claim-stop --self; [ $? = 1 ]; do sleep 1; done
+                    while gyre cluster claim-stop --self; [ $? = 1 ]; do
+                      isolated=$(gyre node stats | sed -n 's/^gyre_isolated_since_start_seconds \([0-9]*\).*/\1/p')
+                      [ "${isolated:-0}" -lt 30 ] || break
+                      sleep 1
+                    done
           # Answered from the beginning on, also while a damaged store is rebuilt.
           livenessProbe:
             httpGet: {path: /livez, port: http}

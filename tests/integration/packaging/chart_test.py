@@ -221,9 +221,20 @@ class Commands(unittest.TestCase):
         result, calls = self.hook(render(waitForNodes="1s"), "post", [{"address": ""}])
         self.assertEqual((result.code, calls), (1, []), "it might be another's")
 
+    def grant_the_twentieth_claim(self, stats):
+        self.stub("gyre", f'[[ $* != "node stats" ]] || exec echo {stats}; echo "$*" >>calls; (($(wc -l <calls) == 20))')
+
+    def test_a_pod_that_was_isolated_from_its_start_needs_no_turn(self):
+        self.stub("getent", "")
+        for nodes in (render()["StatefulSet/gyre"], yaml.safe_load(read("deploy/kubernetes/statefulset.yaml"))):
+            for seconds, attempts in ((29.0, 20), (30.0, 1)):
+                self.grant_the_twentieth_claim(f"gyre_isolated_since_start_seconds {seconds}")
+                result, calls = self.execute(container_of(nodes)["lifecycle"]["preStop"]["exec"]["command"], {})
+                self.assertEqual((result.code, len(calls)), (0, attempts), result)
+
     def test_a_pod_waits_for_its_turn_unless_the_release_is_gone(self):
         command = container_of(render(**EVERYTHING)["StatefulSet/gyre"])["lifecycle"]["preStop"]["exec"]["command"]
-        self.stub("gyre", 'echo "$*" >>calls; (($(wc -l <calls) == 20))')
+        self.grant_the_twentieth_claim(stats="")
         for case, resolves, attempts in (("installed", "*", 20), ("no DNS", "nothing", 20), ("uninstalled", "kubernetes.*", 5)):
             self.stub("getent", f"[[ $2 == {resolves} ]]")
             result, calls = self.execute(command, {})
