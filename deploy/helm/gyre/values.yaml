@@ -19,7 +19,7 @@ waitForNodes: 10m
 # Settings of gyred, by section, such as {limits: {siblings: 16}}. A change restarts the pods in turn.
 settings: {}
 
-# Each node's volume. Kubernetes refuses to change these after the installation.
+# Each node's volume. An upgrade cannot change these; the manual says how to grow the volumes.
 storage:
   size: 20Gi
   # Empty means the default StorageClass.
@@ -57,9 +57,11 @@ tls:
   # Cannot change while the release is installed. Without TLS, a NetworkPolicy admits only this namespace.
   enabled: true
   # A Secret with an authority's tls.crt and tls.key. If empty, the chart makes one that lasts ten years.
+  # Never edit that Secret: the manual says how to replace the authority.
   authoritySecret: ""
-  # How long a pod's certificates last. Each new pod gets new ones.
-  days: 365
+  # How long a pod's certificates last. Only a new pod gets new ones, so by default they last as long as the
+  # chart's authority. If you lower this, enable monitoring, and restart the pods in time.
+  days: 3650
 
 # The DynamoDB gateway.
 dynamodb:

@@ -77,12 +77,33 @@ class Rendering(unittest.TestCase):
             copy, original = f"deploy/helm/gyre/alerts/{copy}.yaml", f"deploy/prometheus/{original}.yaml"
             self.assertEqual(read(copy), read(original), f"run: cp {original} {copy}")
 
-    def test_no_upgrade_deletes_pods_that_were_added_by_hand(self):
+    def chart_that_finds(self, stateful_set, has_secret=True):
+        """Without a cluster, lookup finds nothing. This copy finds a release of four nodes, with that spec of its StatefulSet."""
         chart = shutil.copytree(CHART, pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "gyre")
-        # Without a cluster, lookup finds nothing. Here Helm has made four pods, and there are six.
-        found = {"ConfigMap": 'dict "data" (dict "tls" "true" "nodes" "4")', "StatefulSet": 'dict "spec" (dict "replicas" 6)'}
+        found = {"ConfigMap": {"data": {"tls": "true", "nodes": "4"}}, "StatefulSet": {"spec": stateful_set},
+                 "Secret": {"kind": "Secret"} if has_secret else {}}
         checks = chart / "templates/checks.yaml"
-        checks.write_text(re.sub(r'lookup "\S+" "(\w+)" .*\)', lambda call: found[call[1]], checks.read_text()))
+        checks.write_text(re.sub(r'lookup "\S+" "(\w+)" .*\)', lambda call: f"fromJson `{json.dumps(found[call[1]])}`", checks.read_text()))
+        return chart
+
+    def test_no_upgrade_changes_the_volumes(self):
+        chart = self.chart_that_finds({"volumeClaimTemplates": [{"spec": {"resources": {"requests": {"storage": "1536Mi"}}}}]})
+        for storage, refused in (({"size": "1.5Gi"}, False), ({"size": "1536M"}, True), ({"size": "1536Mi", "className": "fast"}, True)):
+            result = helm("template", "gyre", "--is-upgrade", values={"storage": storage}, chart=chart)
+            self.assertEqual((result.code != 0, "keep storage.size=1536Mi" in result.stderr), (refused, refused), result)
+
+    def test_no_upgrade_makes_a_new_authority(self):
+        result = helm("template", "gyre", "--is-upgrade", values={}, chart=self.chart_that_finds({}, has_secret=False))
+        self.assertIn("the Secret gyre-authority is missing", result.stderr)
+
+    def test_certificates_last_as_long_as_the_authority_or_the_notes_warn(self):
+        self.assertIn({"name": "DAYS", "value": "3650"}, pod_of(self.default["StatefulSet/gyre"])["initContainers"][0]["env"])
+        for values, warns in (({}, False), ({"tls": {"days": 365}}, True)):
+            result = helm("install", "gyre", "--dry-run=client", values=values)
+            self.assertEqual((result.code, b"WARNING: each pod's certificates expire" in result.stdout), (0, warns), result.stderr)
+
+    def test_no_upgrade_deletes_pods_that_were_added_by_hand(self):
+        chart = self.chart_that_finds({"replicas": 6})
         for nodes, refused in ((3, False), (4, True), (5, True), (6, False), (7, False)):
             result = helm("template", "gyre", "--is-upgrade", values={"nodes": nodes}, chart=chart)
             self.assertEqual((result.code != 0, "first upgrade with --set nodes=6" in result.stderr), (refused, refused), result)
@@ -126,7 +147,8 @@ class Rendering(unittest.TestCase):
 
     def test_a_release_that_joins_cannot_form_a_cluster(self):
         west = render(region="west", join=["east:7401"], nodes=1, tls={"authoritySecret": "shared"})
-        self.assertEqual(west["ConfigMap/gyre"]["data"], {"nodes": "1", "tls": "true", "seeds": "east:7401", "bootstrap-expect": "64"})
+        self.assertEqual(west["ConfigMap/gyre"]["data"], {"nodes": "1", "tls": "true", "seeds": "east:7401", "bootstrap-expect": "64",
+                                                          "volume": f"{20 << 30}/"})
 
     def test_every_alert_is_there_and_sees_only_its_release(self):
         for name, file in (("gyre", "alerts.yaml"), ("gyre-dynamodb", "dynamodb-alerts.yaml")):
@@ -182,7 +204,7 @@ class Commands(unittest.TestCase):
 
     def hook(self, objects, which, members, **variables):
         status = json.dumps({"nodes": [{"member": True, **member} for member in members]})
-        self.stub("gyre", f"""if [[ $* == *status ]]; then echo '{status}'; else echo "$*" >>calls; fi""")
+        self.stub("gyre", f"""if [[ $* == *status ]]; then echo '{status}'; elif [[ $* != *stats ]]; then echo "$*" >>calls; fi""")
         return self.execute(container_of(objects[which])["command"], variables_of(objects, which) | variables)
 
     def test_gyred_takes_the_settings(self):
@@ -210,6 +232,19 @@ class Commands(unittest.TestCase):
             self.assertEqual((result.code, calls), (0, expected), result)
         result, calls = self.hook(objects, "pre", [], NODES_NOW="10", GYRE_LIMITS_SIBLINGS="0")
         self.assertEqual((result.code, calls), (2, []), result)
+
+    def test_no_member_leaves_in_a_rollback_to_other_volumes(self):
+        result, calls = self.hook(render(), "pre", [{"address": f"gyre-0.{DOMAIN}:7400"}], NODES_NOW="4", VOLUME_NOW=f"{40 << 30}/")
+        self.assertEqual((result.code, calls), (1, []))
+        self.assertIn("storage cannot change", result.stderr)
+
+    def test_an_authority_that_most_nodes_refuse_is_refused(self):
+        objects = render()
+        # The exit codes for gyre-0 to gyre-2: 7 is a refused certificate, and 5 a node that is down.
+        for codes, refused in (("7 7 7", True), ("7 7 0", True), ("5 5 7", True), ("0 0 7", False), ("0 5 7", False), ("5 5 5", False)):
+            self.stub("gyre", f"codes=({codes}); exit ${{codes[${{2:5:1}}]}}")
+            result, _ = self.execute(container_of(objects["pre"])["command"], variables_of(objects, "pre"))
+            self.assertEqual((result.code, "would split the cluster" in result.stderr), (int(refused), refused), codes)
 
     def test_a_release_removes_no_member_of_another(self):
         objects = render(**EVERYTHING)

@@ -41,3 +41,10 @@ labels:
 {{- define "gyre.authority" -}}
 {{ .Values.tls.authoritySecret | default (printf "%s-authority" (include "gyre.name" .)) }}
 {{- end }}
+
+{{/* Takes a dict like .Values.storage, and gives BYTES/CLASS for comparisons. Kubernetes stores 1.5Gi as 1536Mi. */}}
+{{- define "gyre.volume" -}}
+{{- $factors := dict "m" 1e-3 "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 }}
+{{- $number := regexFind "^[0-9.]+" .size }}
+{{- printf "%.0f/%s" (mulf $number (get $factors (trimPrefix $number .size))) .className }}
+{{- end }}

@@ -37,4 +37,16 @@
 {{- if and $.Release.IsUpgrade (lt (int $.Values.nodes) $pods) (ge (int $.Values.nodes) (int .data.nodes)) }}
 {{- fail (printf "the StatefulSet was scaled to %d pods outside Helm, and this upgrade would delete pods before their data has moved: first upgrade with --set nodes=%d, and lower nodes afterwards" $pods $pods) }}
 {{- end }}
+{{- /* Kubernetes refuses this, too, but only after the hook has removed members. */}}
+{{- range dig "spec" "volumeClaimTemplates" list $set }}
+{{- $now := dict "size" .spec.resources.requests.storage "className" (.spec.storageClassName | default "") }}
+{{- if ne (include "gyre.volume" $now) (include "gyre.volume" $.Values.storage) }}
+{{- fail (printf "the volumes of a StatefulSet cannot change: keep storage.size=%s and storage.className=%q, or see docs/operating/kubernetes.md, Grow the volumes" $now.size $now.className) }}
+{{- end }}
+{{- end }}
+{{- /* The hook checks an authority that exists. Without the Secret it could not start. */}}
+{{- $authority := lookup "v1" "Secret" $.Release.Namespace (include "gyre.authority" $) }}
+{{- if and $.Release.IsUpgrade $.Values.tls.enabled (not $authority) }}
+{{- fail (printf "the Secret %s is missing, and a new authority would split the cluster: put it back, or see docs/operating/kubernetes.md, Replace the authority" (include "gyre.authority" $)) }}
+{{- end }}
 {{- end }}

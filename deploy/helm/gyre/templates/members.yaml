@@ -58,6 +58,9 @@ spec:
             {{- include "gyre.settings" $ | trim | nindent 12 }}
             - name: NODES_NOW
               valueFrom: {configMapKeyRef: {name: {{ $name }}, key: nodes, optional: true}}
+            - {name: VOLUME, value: {{ include "gyre.volume" $.Values.storage | quote }}}
+            - name: VOLUME_NOW
+              valueFrom: {configMapKeyRef: {name: {{ $name }}, key: volume, optional: true}}
           command:
             {{- $nodes := toString (int $.Values.nodes) }}
             {{- include "gyre.script" (concat (list $ "before-change" $nodes) $declare) | nindent 12 }}

@@ -9,6 +9,7 @@ metadata:
 data:
   nodes: "{{ int .Values.nodes }}"
   tls: "{{ .Values.tls.enabled }}"
+  volume: {{ include "gyre.volume" .Values.storage | quote }}
   # A cluster forms only of exactly so many empty nodes. So a few new pods cannot form a second one.
   bootstrap-expect: "{{ if .Values.join }}64{{ else }}{{ min .Values.nodes 64 }}{{ end }}"
   seeds: {{ join "," .Values.join | default (include "gyre.addresses" (list . 3 7401)) | quote }}
