@@ -44,6 +44,9 @@ class ControlPlane:
         self._start("kube-controller-manager", controllers=CONTROLLERS, root_ca_file=certificate, **shared)
         self._start("kube-scheduler", **shared)
         wait_until("the controllers run", lambda: self.get("/api/v1/namespaces/default/serviceaccounts/default"), 180)
+        self.call("POST", "/apis/storage.k8s.io/v1/storageclasses", {
+            "metadata": {"name": "disks", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
+            "provisioner": "kubernetes.io/no-provisioner", "allowVolumeExpansion": True})
 
     def _start(self, program, **flags):
         words = [f"--{name.replace('_', '-')}={value}" for name, value in flags.items()]
@@ -85,4 +88,5 @@ class ControlPlane:
         directory.mkdir(parents=True)
         self.call("POST", "/api/v1/persistentvolumes", {
             "metadata": {"name": directory.name},
-            "spec": {"capacity": {"storage": "20Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": str(directory)}}})
+            "spec": {"capacity": {"storage": "20Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": str(directory)},
+                     "storageClassName": "disks"}})

@@ -23,6 +23,7 @@ from pods import PODS_MAX, Kubelet
 
 CHART = "deploy/helm/gyre"
 SECONDS = 600
+BACKUPS = "backup.enabled=true,backup.volumeClaim=backups,backup.passphraseSecret=passphrase"
 ACCESS_KEY, SECRET = "shop", "0123456789abcdef01234567"
 
 
@@ -45,7 +46,7 @@ class Lifecycle(unittest.TestCase):
         cls.api = ControlPlane(WORK)
         for number in range(6):
             cls.api.add_host(f"host-{number}", zone="abc"[number % 3])
-        for number in range(30):
+        for number in range(50):
             cls.api.add_volume(WORK / "volumes" / f"volume-{number}")
         cls.kubelet = Kubelet(cls.api, WORK / "pods", WORK / "bin")
 
@@ -126,6 +127,87 @@ class Lifecycle(unittest.TestCase):
         play(section("Install"), self.shell)
         play(section("Connect an application"), self.shell)
 
+    def test_authority(self):
+        with self.step("install"):
+            self.install_as_in_the_manual()
+            self.start_client("gyre", "default")
+            pods, ids = self.nodes(), self.ids()
+        with self.step("an unrelated authority is refused"):
+            self.assertIn("the Secret other is missing", self.shell(self.upgrade("tls.authoritySecret=other")).stderr)
+            self.must("deploy/certs other ca && kubectl create secret tls other --cert other/ca.pem --key other/ca-key.pem")
+            self.hook_refuses(self.upgrade("tls.authoritySecret=other"), "would split the cluster")
+            self.must("helm rollback gyre 1")
+            self.assertEqual(self.nodes(), pods)
+        with self.step("it is forced, and isolates a pod"):
+            self.must(self.upgrade("tls.authoritySecret=other --no-hooks"))
+            wait_until("the next pod waits for its turn", pods["gyre-1"].deleted.is_set, SECONDS)
+            isolated = self.nodes()["gyre-2"]
+            wait_until("it has been isolated for 30 s",
+                       lambda: self.gyre("node", "stats", pod="gyre-2")["counters"]["gyre_isolated_since_start_seconds"] >= 30, SECONDS)
+            for question in (["can-restart", "gyre-2"], ["claim-stop", "gyre-2"], ["claim-stop", "--self"]):
+                self.assertEqual(isolated.exec("gyre", "cluster", *question).code, 1)
+            self.assertFalse(pods["gyre-1"].gone)
+        with self.step("roll back from the isolated pod"):
+            play(section("Roll back a change that cuts a pod off"), self.shell)
+            self.settle(3)
+            self.assertTrue(isolated.gone)
+            self.assertEqual({name: node["id"] for name, node in self.members().items() if node["state"] == "up"}, ids)
+        with self.step("replace the authority in three steps"):
+            trust, switch = section("Replace the authority").split("Now make your applications")
+            play(trust, self.shell)
+            self.must("cat new/ca.pem >>certs/ca.pem && deploy/certs new client shop && mv new/client-shop* certs")
+            play(switch, self.shell)
+            self.settle(3)
+            self.assertEqual({pod.exec("cat", "/run/gyre/tls/ca.pem").stdout for pod in self.nodes().values()},
+                             {(WORK / "new/ca.pem").read_bytes()})
+            self.stop_clients()
+        self.must("helm uninstall gyre")
+        self.wait_uninstalled()
+
+    def test_restore(self):
+        with self.step("install, write and back up"):
+            self.install_as_in_the_manual()
+            self.gyre("keyspace", "create", "orders", "--conflict=linearizable")
+            for keyspace in ("default", "orders"):
+                self.start_client("gyre", keyspace)
+            self.stop_clients()
+            self.back_up()
+        with self.step("lose all volumes, and install again"):
+            self.must("helm uninstall gyre && kubectl delete pvc data-gyre-{0,1,2}")
+            self.must(f"helm install gyre {CHART} --values gyre.yaml --set {BACKUPS} --wait")
+            self.assertNotIn("orders", json.dumps(self.gyre("keyspace", "list")))
+        with self.step("restore, and read every key"):
+            play(section("Restore a backup"), self.shell)
+            for client in self.clients:
+                client.check_all_keys()
+        self.must("helm uninstall gyre")
+        self.wait_uninstalled()
+
+    def test_trial(self):
+        self.must("kubectl cordon host-{1..5}")
+        self.addCleanup(self.must, "kubectl uncordon host-{1..5}")
+        with self.step("the first install fails on one host, and is removed"):
+            self.assertEqual(self.shell(f"helm install gyre {CHART} --wait --timeout 15s").code, 1)
+            play(section("If the first install fails"), self.shell)
+            self.assertEqual(self.must("kubectl get pvc,job -o name"), "")
+        with self.step("install on one host"):
+            play(section("A trial on one host"), self.shell)
+            pods = self.nodes()
+            self.assertEqual([pod.spec["nodeName"] for pod in pods.values()], ["host-0"] * 3)
+            self.gyre("put", "cart", "milk")
+        with self.step("grow the volumes"):
+            play(section("Grow the volumes"), self.shell)
+            self.assertEqual(self.must("kubectl get pvc,statefulset -o 'jsonpath={..requests.storage}'").split(), ["40Gi"] * 4)
+            self.settle(3)
+            self.assertEqual(self.nodes(), pods)
+        with self.step("renew the certificates"):
+            play(section("Renew certificates"), self.shell)
+            self.settle(3)
+            self.assertEqual([pod.gone for pod in pods.values()], [True] * 3)
+            self.assertEqual(self.gyre("get", "cart")["values"][0]["value"], "milk")
+        self.must("helm uninstall gyre")
+        self.wait_uninstalled()
+
     def test_everyday_work(self):
         with self.step("install with TLS"):
             self.install_as_in_the_manual()
@@ -195,7 +277,7 @@ class Lifecycle(unittest.TestCase):
         self.api.call("POST", "/api/v1/namespaces/default/persistentvolumeclaims", {
             "metadata": {"name": "backups"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}})
         self.must("openssl rand -hex 20 >passphrase && kubectl create secret generic passphrase --from-file=passphrase")
-        self.must(self.upgrade("backup.enabled=true,backup.volumeClaim=backups,backup.passphraseSecret=passphrase"))
+        self.must(self.upgrade(BACKUPS))
         play(section("Backups, gateways and alerts"), self.shell)
         self.must(f"gyre backups check {self.kubelet.newest('first-backup').sandbox.volumes['backups']}/repository "
                   "--passphrase-file passphrase")
@@ -208,6 +290,9 @@ class Lifecycle(unittest.TestCase):
             play(section("Connect an application"), self.shell)
             self.start_client("gyre", "default")
             self.assertIn("tls.enabled cannot change", self.shell(self.upgrade("tls.enabled=false")).stderr)
+        with self.step("a shrink with another volume size moves no data"):
+            self.assertIn("keep storage.size=20Gi", self.shell(self.upgrade("nodes=4,storage.size=40Gi")).stderr)
+            self.assertEqual(len(self.ids()), 5)
         with self.step("a shrink times out, and is rolled back"):
             pods, before = self.nodes(), self.ids()
             self.gyre("cluster", "moves", "pause")

@@ -17,7 +17,7 @@ from names import Names
 from network import Network
 from sandbox import Sandbox
 
-PODS_MAX = 160  # in a whole run, because each gets a new address
+PODS_MAX = 240  # in a whole run, because each gets a new address
 RESTART_SECONDS = 10  # a kubelet's first back-off
 
 _TRUST_ALL = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # as a kubelet's probes do
