@@ -101,7 +101,7 @@ bool Service::Correct(Failure& failure, const Settings& used) {
       failure.code != absl::StatusCode::kPermissionDenied)
     return false;
   if (settings_.keys != used.keys) return true;  // another thread has renewed them
-  if (const auto fresh = LoadSettings(ProcessEnvironment); fresh.ok()) {
+  if (const auto fresh = LoadSettings(ProcessEnvironment, used.keys); fresh.ok()) {
     settings_.keys = fresh->keys;
   } else {
     absl::StrAppend(&failure.text, ". There are no newer keys: ", fresh.status().message());

@@ -3,6 +3,8 @@
 
 #include <absl/strings/ascii.h>
 #include <absl/strings/numbers.h>
+#include <absl/synchronization/mutex.h>
+#include <absl/time/clock.h>
 #include <algorithm>
 #include <cstdlib>
 #include <nlohmann/json.hpp>
@@ -18,8 +20,9 @@ namespace {
 
 struct Profile {
   std::string name;
-  IniSection values;  // of both files
-  Keys keys;          // all from one file
+  IniSection values;            // of both files
+  Keys keys;                    // all from one file
+  bool lacks_services = false;  // It names a services section that does not exist.
 };
 
 std::string FirstGiven(std::initializer_list<std::string> values) {
@@ -62,13 +65,19 @@ absl::StatusOr<Profile> LoadProfile(const Environment& environment) {
   if (const Keys others = KeysIn((*config)[heading], config_path); keys.id.empty() && !others.id.empty())
     keys = others;
   values.merge((*config)[heading]);
+  const bool lacks_services =
+      !values["services"].empty() && !config->contains("services " + values["services"]);
   values["endpoint_url"] = FirstGiven({(*config)["services " + values["services"]]["s3.endpoint_url"],
                                        values["s3.endpoint_url"], values["endpoint_url"]});
-  return Profile{.name = name, .values = values, .keys = keys};
+  return Profile{.name = name, .values = values, .keys = keys, .lacks_services = lacks_services};
 }
 
-// Their Expiration is not needed, because the command runs again when the service refuses them.
-absl::StatusOr<Keys> KeysOfProcess(const std::string& command, const std::string& profile) {
+struct ExpiringKeys {
+  Keys keys;
+  absl::Time expiry = absl::InfinitePast();
+};
+
+absl::StatusOr<ExpiringKeys> KeysOfProcess(const std::string& command, const std::string& profile) {
   const std::string process = "the credential_process of the profile " + profile;
   const absl::StatusOr<std::string> output = CommandOutput(command);
   if (!output.ok()) {
@@ -84,12 +93,35 @@ absl::StatusOr<Keys> KeysOfProcess(const std::string& command, const std::string
                .secret = text("SecretAccessKey"),
                .token = text("SessionToken"),
                .file = process};
-  if (fields["Version"] == 1 && !keys.id.empty() && !keys.secret.empty()) return keys;
+  // Keys without a readable expiry are used until the service refuses them.
+  absl::Time expiry;
+  if (!absl::ParseTime(absl::RFC3339_full, text("Expiration"), &expiry, nullptr))
+    expiry = absl::InfiniteFuture();
+  if (fields["Version"] == 1 && !keys.id.empty() && !keys.secret.empty()) return ExpiringKeys{keys, expiry};
   return absl::PermissionDeniedError(
       process + " must print a JSON object with \"Version\": 1, AccessKeyId and SecretAccessKey");
 }
 
-absl::StatusOr<Keys> FindKeys(const Environment& environment, const Profile& profile) {
+// An import opens a store for each location, and the command may ask for a one-time password at each run.
+class ProcessKeyCache {
+ public:
+  absl::StatusOr<Keys> Get(const std::string& command, const std::string& profile, const Keys& refused) {
+    const absl::MutexLock lock(&mutex_);
+    ExpiringKeys& cached = cached_[{profile, command}];
+    if (absl::Now() < cached.expiry && cached.keys != refused) return cached.keys;
+    const absl::StatusOr<ExpiringKeys> fresh = KeysOfProcess(command, profile);
+    cached = fresh.value_or(ExpiringKeys());
+    if (!fresh.ok()) return fresh.status();
+    return cached.keys;
+  }
+
+ private:
+  absl::Mutex mutex_;
+  std::map<std::pair<std::string, std::string>, ExpiringKeys> cached_ ABSL_GUARDED_BY(mutex_);
+};
+
+absl::StatusOr<Keys> FindKeys(const Environment& environment, const Profile& profile, const Keys& refused) {
+  static auto* const cache = new ProcessKeyCache;
   Keys keys = {.id = environment("AWS_ACCESS_KEY_ID"),
                .secret = environment("AWS_SECRET_ACCESS_KEY"),
                .token = environment("AWS_SESSION_TOKEN"),
@@ -101,7 +133,7 @@ absl::StatusOr<Keys> FindKeys(const Environment& environment, const Profile& pro
   if (!keys.id.empty()) return keys;
   if (!profile.keys.id.empty() && !profile.keys.secret.empty()) return profile.keys;
   if (const auto command = profile.values.find("credential_process"); command != profile.values.end())
-    return KeysOfProcess(command->second, profile.name);
+    return cache->Get(command->second, profile.name, refused);
   if (const std::string source = UnsupportedKeySource(environment, profile.values); !source.empty()) {
     return absl::PermissionDeniedError("the profile " + profile.name + " gets its keys by " + source +
                                        ", which is not supported; " + kExportKeys);
@@ -189,10 +221,10 @@ std::string ProcessEnvironment(const char* name) {
   return value == nullptr ? "" : std::string(absl::StripAsciiWhitespace(value));
 }
 
-absl::StatusOr<Settings> LoadSettings(const Environment& environment) {
+absl::StatusOr<Settings> LoadSettings(const Environment& environment, const Keys& refused) {
   auto profile = LoadProfile(environment);
   if (!profile.ok()) return profile.status();
-  const auto keys = FindKeys(environment, *profile);
+  const auto keys = FindKeys(environment, *profile, refused);
   if (!keys.ok()) return keys.status();
   IniSection& values = profile->values;
 
@@ -224,6 +256,14 @@ absl::StatusOr<Settings> LoadSettings(const Environment& environment) {
     settings.stall = absl::Seconds(seconds);
   }
   settings.warnings = IgnoredSettings(environment, values, settings);
+  if (profile->lacks_services) {
+    settings.warnings.push_back("gyre ignores services in the profile " + profile->name +
+                                ", because the config file has no such section; check its spelling");
+  }
+  if (*keys == profile->keys && values.contains("credential_process")) {
+    settings.warnings.push_back("gyre ignores credential_process, and uses the keys in " + keys->file +
+                                "; remove one of the two");
+  }
   absl::Status status = CheckSettings(settings);
   if (status.ok()) status = SetAddressing(S3Setting("addressing_style", environment, values), settings);
   if (status.ok()) status = SetPutHeaders(environment, values, settings);

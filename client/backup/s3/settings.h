@@ -41,7 +41,8 @@ std::string ProcessEnvironment(const char* name);
 
 // A variable is stronger than the credentials file, which is stronger than the config file. Without other
 // keys it runs the profile's credential_process, for up to two minutes. It asks no metadata service.
+// The process remembers that command's keys until they expire, or are passed as `refused`. Threads: any.
 // PERMISSION_DENIED if there are no usable keys, FAILED_PRECONDITION if anything else is wrong.
-absl::StatusOr<Settings> LoadSettings(const Environment& environment);
+absl::StatusOr<Settings> LoadSettings(const Environment& environment, const Keys& refused = {});
 
 }  // namespace gyre::backup::s3

@@ -93,16 +93,28 @@ TEST_F(S3Settings, AProcessSuppliesKeysIfNothingElseDoes) {
                           home_ + "/my keys' 2>&1");
   EXPECT_EQ(Load({}).value().keys.id, "id");
   ExpectRefused({{"AWS_PROFILE", "p"}}, "credential_process of the profile p has exited with code 1");
-  Save("my keys", R"({"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": null})");
-  EXPECT_EQ(Load({{"AWS_DEFAULT_PROFILE", "p"}}).value().keys,
-            (Keys{"a", "b", "", "the credential_process of the profile p"}));
-  EXPECT_EQ(Load({{"AWS_DEFAULT_PROFILE", "p"}, {"AWS_PROFILE", "default"}}).value().keys.id, "id");
   for (const char* output :
        {"", "hush", "[1]", R"({"Version": 2, "AccessKeyId": "a", "SecretAccessKey": "hush"})",
         R"({"Version": 1, "AccessKeyId": 5, "SecretAccessKey": "hush"})"}) {
     Save("my keys", output);
     ExpectRefused({{"AWS_PROFILE", "p"}}, "must print a JSON object");
   }
+  Save("my keys", R"({"Version": 1, "AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": null})");
+  EXPECT_EQ(Load({{"AWS_DEFAULT_PROFILE", "p"}}).value().keys,
+            (Keys{"a", "b", "", "the credential_process of the profile p"}));
+  EXPECT_EQ(Load({{"AWS_DEFAULT_PROFILE", "p"}, {"AWS_PROFILE", "default"}}).value().keys.id, "id");
+}
+
+TEST_F(S3Settings, TheKeysOfAProcessAreReusedUntilTheyExpire) {
+  Save(".aws/config", "[profile p]\ncredential_process = cat " + home_ + "/expiring");
+  const auto load_after_saving = [&](const std::string& id, const std::string& year) {
+    Save("expiring", R"({"Version": 1, "SecretAccessKey": "b", "AccessKeyId": ")" + id +
+                         R"(", "Expiration": ")" + year + R"(-01-01T00:00:00Z"})");
+    return Load({{"AWS_PROFILE", "p"}}).value().keys.id;
+  };
+  EXPECT_EQ(load_after_saving("first", "2001"), "first");
+  EXPECT_EQ(load_after_saving("second", "2999"), "second");
+  EXPECT_EQ(load_after_saving("third", "2999"), "second");
 }
 
 TEST_F(S3Settings, WritesGetTheirHeaders) {
@@ -130,6 +142,9 @@ TEST_F(S3Settings, IgnoredOnesAreWarnedOf) {
   EXPECT_THAT(
       warnings("output=json\nuse_fips_endpoint=false\ns3=\n multipart_threshold=1\n[profile q]\nrole_arn=r"),
       testing::IsEmpty());
+  EXPECT_THAT(warnings("services=minio\n[services mino]\nx=1"), ignores("services"));
+  EXPECT_THAT(warnings("services=minio\n[services minio]\nx=1"), testing::IsEmpty());
+  EXPECT_THAT(warnings("credential_process=false"), ignores("credential_process"));
   EXPECT_THAT(warnings("role_arn=r"), ignores("role_arn"));
   Variables exported = {{"AWS_ACCESS_KEY_ID", "a"}, {"AWS_SECRET_ACCESS_KEY", "b"}};
   EXPECT_THAT(warnings("role_arn=r", exported), ignores("role_arn"));
