@@ -19,17 +19,27 @@ namespace {
 // By number: the keyspaces that remain of a generation. With none, it is removed.
 using PrunePlan = std::map<uint64_t, std::vector<std::string>>;
 
-// For the cluster whose newest generation is `last`. Later ones make its generations expire. Those of a copy
-// that had the repository in between take no place of theirs.
+PrunePlan PlanOfGenerations(std::span<const Generation> generations, const Retention& retention) {
+  PrunePlan plan = Trimmable(generations, retention);
+  for (const uint64_t number : Expired(generations, retention)) plan[number] = {};
+  return plan;
+}
+
+// For the cluster whose newest generation is `last`. The counts apply to its own generations only, because
+// the nightly backups of a copy must not displace the weekly ones of the original. Later generations of
+// other clusters only show how much time has passed.
 PrunePlan PlanOfCluster(const History& history, const Generation& last, const Retention& retention) {
-  std::vector<Generation> counted;
+  std::vector<Generation> own;
+  std::vector<Generation> with_later;
   for (const Generation& each : history.generations) {
-    if (each.cluster_id == last.cluster_id || &each > &last) counted.push_back(each);
+    if (each.cluster_id == last.cluster_id) own.push_back(each);
+    if (each.cluster_id == last.cluster_id || &each > &last) with_later.push_back(each);
   }
-  PrunePlan plan = Trimmable(counted, retention);
-  for (const uint64_t number : Expired(counted, retention)) plan[number] = {};
-  std::erase_if(plan,
-                [&](const auto& each) { return history.Find(each.first)->cluster_id != last.cluster_id; });
+  Retention counts = retention;
+  counts.age_ms = 0;
+  PrunePlan plan = PlanOfGenerations(own, counts);
+  const PrunePlan too_old = PlanOfGenerations(with_later, {.count = 0, .age_ms = retention.age_ms});
+  std::erase_if(plan, [&](const auto& each) { return !too_old.contains(each.first); });
   return plan;
 }
 

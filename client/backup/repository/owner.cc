@@ -70,8 +70,8 @@ std::string AdoptionAdvice(const ObjectStore& store, const History& history, uin
   }
   return store.location() +
          " belongs to another cluster, and refuses backups of this one. If this cluster replaces that one, "
-         "add --adopt to its next gyre cluster backup. If it is a copy, as for staging, give it a repository "
-         "of its own";
+         "add --adopt to its first gyre cluster backup after the restore. If it is a copy, as for staging, "
+         "give it a repository of its own";
 }
 
 const Generation* LastOfCluster(const History& history, uint64_t cluster_id) {

@@ -1,6 +1,7 @@
 // Goes through the generations from the newest to the oldest.
 #include "client/backup/repository/retention.h"
 
+#include <absl/strings/str_cat.h>
 #include <absl/time/time.h>
 #include <algorithm>
 
@@ -63,6 +64,25 @@ Retention RetentionChange::AppliedTo(const Retention& before) const {
 Retention LongerOf(const Retention& a, const Retention& b) {
   return {std::max(a.count, b.count), std::max(a.age_ms, b.age_ms), std::max(a.daily, b.daily),
           std::max(a.weekly, b.weekly), std::max(a.monthly, b.monthly)};
+}
+
+std::string FlagsToLengthen(const Retention& current, const Retention& wanted) {
+  std::string flags;
+  if (wanted.count > current.count) absl::StrAppend(&flags, " --keep ", wanted.count);
+  if (wanted.age_ms > current.age_ms)
+    absl::StrAppend(&flags, " --keep-for ", DurationArgument(wanted.age_ms));
+  if (wanted.daily > current.daily) absl::StrAppend(&flags, " --keep-daily ", wanted.daily);
+  if (wanted.weekly > current.weekly) absl::StrAppend(&flags, " --keep-weekly ", wanted.weekly);
+  if (wanted.monthly > current.monthly) absl::StrAppend(&flags, " --keep-monthly ", wanted.monthly);
+  return flags;
+}
+
+std::string DurationArgument(uint64_t ms) {
+  if (ms == 0) return "0s";
+  for (const auto& [unit, length] : {std::pair("d", 86'400'000U), {"h", 3'600'000U}, {"s", 1000U}}) {
+    if (ms % length == 0) return absl::StrCat(ms / length, unit);
+  }
+  return absl::StrCat(ms, "ms");
 }
 
 std::map<uint64_t, Retention> RetentionsByCluster(std::span<const Generation> generations) {

@@ -26,6 +26,12 @@ struct RetentionChange {
 // The shortest retention that keeps all that either keeps.
 Retention LongerOf(const Retention& a, const Retention& b);
 
+// The flags for each part of `wanted` that exceeds `current`, each after a space, as in " --keep-monthly 12".
+// Empty if `current` keeps at least as much.
+std::string FlagsToLengthen(const Retention& current, const Retention& wanted);
+// An exact duration for a flag, such as "7d". It never uses minutes, which --keep-for treats specially.
+std::string DurationArgument(uint64_t ms);
+
 // `generations` has the oldest first, and the results go by their numbers.
 
 // By cluster id: the retention that each cluster had at its last generation.

@@ -89,6 +89,8 @@ absl::StatusOr<RestoreResult> Restoring::Run() {
     result_.crossed = AwaitRegions(*client);
   result_.generation = manifest_.generation;
   WarnOfCounts(options_, history_, result_);
+  status = CheckForFullerGeneration(options_, history_, result_, cluster->cluster_id);
+  if (!status.ok()) return status;
   if (const std::string advice = AdoptionAdvice(store_, history_, cluster->cluster_id); !advice.empty())
     options_.warn(advice);
   result_.chunks = totals_.chunks;
@@ -282,6 +284,7 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog
   if (status.ok()) status = Verify(cluster);
   if (!status.ok()) return status;
   WarnOfGeneration(options_, history_, manifest_.generation);
+  WarnOfSettings(options_, manifest_.generation, cluster);
   std::ranges::for_each(tables_.warnings, options_.warn);
   result_.resumed = was_begun && interrupted->overwrite == options_.overwrite;
   if (result_.resumed && options_.overwrite) {

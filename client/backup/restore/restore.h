@@ -46,7 +46,8 @@ struct RestoreResult {
 // The next attempt goes on where this one stops. It reads what this one has written, too, and writes again
 // what is gone. The repository may be read-only.
 //
-// Errors, beside those of the repository and of Candidates: FAILED_PRECONDITION: it does not fit;
+// Errors, beside those of the repository and of Candidates: FAILED_PRECONDITION: it does not fit, or an
+// earlier generation is probably meant (warnings.h);
 // UNAVAILABLE: a key could not be read or written; RESOURCE_EXHAUSTED: the cluster stayed busy.
 absl::StatusOr<RestoreResult> Restore(ObjectStore& store, const RestoreOptions& options);
 

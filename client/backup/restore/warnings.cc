@@ -1,12 +1,64 @@
 // Each warning says what to do about it, where something can be done.
 #include "client/backup/restore/warnings.h"
 
+#include <absl/strings/str_cat.h>
 #include <algorithm>
 
 #include "client/backup/repository/retention.h"
 #include "client/backup/restore/saved_catalog.h"
 
 namespace gyre::backup {
+namespace {
+
+std::string QuorumArgument(const std::optional<Replicas>& replicas) {
+  if (!replicas || replicas->kind() == Replicas::Kind::kQuorum) return "quorum";
+  if (replicas->kind() == Replicas::Kind::kCount) return std::to_string(replicas->count());
+  return replicas->kind() == Replicas::Kind::kOne ? "one" : "all";
+}
+
+struct SelectedKeys {
+  uint64_t count = 0;
+  bool whole = true;
+};
+
+SelectedKeys SelectedKeysOf(const Generation& generation, const Selection& selection) {
+  SelectedKeys keys;
+  for (const SavedKeyspace& keyspace : generation.keyspaces) {
+    if (!selection.table.empty() && !TableMayUse(selection.table, keyspace.name)) continue;
+    if (!selection.only.empty() && std::ranges::count(selection.only, keyspace.name) == 0) continue;
+    keys.count += keyspace.keys;
+    keys.whole &= keyspace.whole;
+  }
+  return keys;
+}
+
+struct FullerGeneration {
+  const Generation* generation = nullptr;  // nullptr if there is none
+  const char* cause = nullptr;             // of the decrease; nullptr if it may be ordinary deletes
+};
+
+// Finds the newest generation that has more keys than all its successors up to `chosen`. It prefers one that
+// a loss or an adoption has followed. `chosen` points into `history`.
+FullerGeneration FindFullerGeneration(const History& history, const Generation& chosen,
+                                      const Selection& selection) {
+  FullerGeneration found;
+  const Generation* next = &chosen;
+  uint64_t most = SelectedKeysOf(chosen, selection).count;
+  for (auto each = history.generations.rbegin(); each != history.generations.rend(); ++each) {
+    if (&*each >= &chosen || each->trimmed) continue;
+    if (const SelectedKeys keys = SelectedKeysOf(*each, selection); keys.count > most) {
+      if (each->cluster_id != next->cluster_id) return {&*each, "the repository was adopted"};
+      if (keys.whole && !SelectedKeysOf(*next, selection).whole)
+        return {&*each, "replicas were lost or left out"};
+      if (found.generation == nullptr) found.generation = &*each;
+      most = keys.count;
+    }
+    next = &*each;
+  }
+  return found;
+}
+
+}  // namespace
 
 void WarnOfGeneration(const RestoreOptions& options, const History& history, const Generation& generation) {
   const Selection& selection = options.selection;
@@ -65,6 +117,48 @@ void WarnOfCounts(const RestoreOptions& options, const History& history, const R
                  ". For those, choose an older one with --generation");
   if (!selection.prefix.empty() && counts.keys() + counts.expired == 0)
     options.warn("no selected key of this generation begins with the prefix");
+}
+
+void WarnOfSettings(const RestoreOptions& options, const Generation& generation, const ClusterInfo& cluster) {
+  if (!options.selection.as.empty()) return;
+  for (const SavedKeyspace& saved : generation.keyspaces) {
+    const auto live = std::ranges::find(cluster.keyspaces, saved.name, &KeyspaceInfo::name);
+    if (live == cluster.keyspaces.end()) continue;
+    // In the original keyspace, a difference is a deliberate change since the backup.
+    if (generation.cluster_id == cluster.cluster_id && live->id == saved.id) continue;
+    std::string flags;
+    if (live->ttl_ms != saved.ttl_ms) flags += " --ttl " + DurationArgument(saved.ttl_ms);
+    if (QuorumArgument(live->r) != QuorumArgument(saved.r)) flags += " --r " + QuorumArgument(saved.r);
+    if (QuorumArgument(live->w) != QuorumArgument(saved.w)) flags += " --w " + QuorumArgument(saved.w);
+    if (live->strict != saved.strict) flags += saved.strict ? " --strict" : " --sloppy";
+    if (flags.empty()) continue;
+    options.warn(
+        absl::StrCat("keyspace ", saved.name,
+                     " exists, and keeps its settings. For those of the backup, run: gyre keyspace set ",
+                     saved.name, flags));
+  }
+}
+
+absl::Status CheckForFullerGeneration(const RestoreOptions& options, const History& history,
+                                      const RestoreResult& result, uint64_t cluster_id) {
+  const Selection& selection = options.selection;
+  const Generation& chosen = *history.Find(result.generation.number);
+  if (selection.generation || selection.at_ms || chosen.is_old()) return absl::OkStatus();
+  const FullerGeneration fuller = FindFullerGeneration(history, chosen, selection);
+  if (fuller.generation == nullptr) return absl::OkStatus();
+  const uint64_t keys = SelectedKeysOf(chosen, selection).count;
+  // In another cluster, keys that are all present mean that an earlier restore has succeeded.
+  const bool restores_nothing = TotalOf(result.counts).written + result.written_earlier == 0 &&
+                                (keys == 0 || chosen.cluster_id == cluster_id);
+  const std::string advice = absl::StrCat(
+      NameOf(chosen), restores_nothing ? " has nothing to restore. It" : "", " has fewer keys (", keys,
+      ") than ", NameOf(*fuller.generation), " (", SelectedKeysOf(*fuller.generation, selection).count, ")",
+      fuller.cause == nullptr ? "" : absl::StrCat(", after which ", fuller.cause),
+      ". To restore those, add --", NameOf(*fuller.generation));
+  if (restores_nothing && fuller.cause != nullptr) return absl::FailedPreconditionError(advice);
+  // For --no-expiry, WarnOfCounts already suggests an older generation.
+  if (fuller.cause != nullptr || (restores_nothing && !selection.no_expiry)) options.warn(advice);
+  return absl::OkStatus();
 }
 
 }  // namespace gyre::backup

@@ -8,6 +8,14 @@ namespace gyre::backup {
 // `generation` is the chosen one, with the selected keyspaces.
 void WarnOfGeneration(const RestoreOptions& options, const History& history, const Generation& generation);
 void WarnOfCounts(const RestoreOptions& options, const History& history, const RestoreResult& result);
+// An existing keyspace keeps its settings, and every new cluster already has the keyspace `default`.
+void WarnOfSettings(const RestoreOptions& options, const Generation& generation, const ClusterInfo& cluster);
+
+// A scheduled backup may have saved the cluster after it lost its keys. Unless the operator has chosen the
+// generation, this names an earlier one with more keys. FAILED_PRECONDITION instead of a warning: the restore
+// has written nothing, and lost replicas or an adoption explain that. `cluster_id` is that of the target.
+absl::Status CheckForFullerGeneration(const RestoreOptions& options, const History& history,
+                                      const RestoreResult& result, uint64_t cluster_id);
 
 inline std::string NameOf(const Generation& generation) {
   return "generation " + std::to_string(generation.number);

@@ -50,8 +50,8 @@ std::string AdoptionWarning(const History& history, uint64_t cluster_id) {
   }
   return "the repository now belongs to this cluster, and refuses backups of cluster " +
          ToHex(OwnerOf(history)) +
-         ". That cluster's generations expire as before, unless it still tries to back up. Its last does "
-         "not: generation " +
+         ". That cluster's generations expire by age, except those that its --keep counts retain. Its last "
+         "never expires: generation " +
          std::to_string(history.generations.back().number) +
          " stays until you remove it with gyre backups forget";
 }
@@ -71,6 +71,13 @@ void SetRetention(const History& history, const RetentionChange& change, Generat
         "months write $0mo. If you mean minutes, give the same flags to gyre backups prune, or write $1s",
         minutes, minutes * 60));
     retention = longer;
+  }
+  if (const std::string flags = FlagsToLengthen(retention, before);
+      !flags.empty() && !history.generations.empty()) {
+    warnings.push_back(
+        "this backup has shortened the repository's retention, also for later backups. To set it back, give "
+        "the next backup" +
+        flags);
   }
 }
 
@@ -143,6 +150,7 @@ class Taking {
   PackList written_;
   bool serves_old_release_ = false;
   bool met_damage_ = false;
+  std::optional<uint64_t> nonempty_previous_;  // The number of the previous generation, if it has keys.
   TakeResult result_;
 };
 
@@ -170,6 +178,8 @@ absl::Status Taking::Prepare(const ClusterInfo& cluster) {
   generation.cluster_id = cluster.cluster_id;
   generation.number = history->highest_number();
   if (!history->generations.empty()) result_.previous_ms = history->generations.back().made_at_ms;
+  if (const Generation* const latest = history->Latest(); latest != nullptr && latest->keys() > 0)
+    nonempty_previous_ = latest->number;
   generation.chunk_rows = ChunkRows(cluster, history->Latest(), store_.key() != nullptr);
   generation.packed_apart = true;
   SetRetention(*history, options_.retention, generation, result_.warnings);
@@ -259,6 +269,12 @@ absl::Status Taking::Finish(const SnapshotRounds& snapshots, const Lease& lease)
   met_damage_ = absl::IsDataLoss(published.status());
   if (!published.ok()) return published.status();
   result_.generation = *std::move(published);
+  if (nonempty_previous_ && result_.generation.keys() == 0) {
+    result_.warnings.push_back(
+        "this backup has no keys, unlike the previous one. If they were lost, restore them with "
+        "--generation " +
+        std::to_string(*nonempty_previous_));
+  }
   result_.absent_region = moment.absent_region;
   result_.wanted_hold = moment.wants_hold;
   for (const NodeStatus& node : moment.cluster.nodes) {

@@ -105,25 +105,43 @@ TEST(BackupOwner, AnAdoptionCannotShortenTheHistoryOfTheFormerOwner) {
   EXPECT_EQ(store.objects().size(), objects);
   store.ahead = absl::Hours(48);
   const TakeResult adopted = BackUpAs(8, store, {.adopt = true, .retention = {.count = 1}}).value();
-  EXPECT_THAT(adopted.warnings, ElementsAre(HasSubstr("generation 3 stays")));
+  EXPECT_THAT(adopted.warnings,
+              ElementsAre(HasSubstr("generation 3 stays"), HasSubstr("next backup --keep 4")));
   EXPECT_TRUE(adopted.generation.stops_old_prunes);
   EXPECT_THAT(Prune(store, {.now = absl::Now()}).value().removed, ElementsAre());
   EXPECT_THAT(Prune(store, {.retention = {.age_ms = 0}, .now = absl::Now()}).value().removed, ElementsAre());
   EXPECT_THAT(BackUpAs(8, store, {.adopt = true}).value().warnings,
               ElementsAre(HasSubstr("Leave --adopt out")));
   for (int i = 0; i < 2; ++i) EXPECT_THAT(BackUpAs(8, store).value().warnings, ElementsAre());
-  EXPECT_THAT(Prune(store, {.now = absl::Now()}).value().removed, ElementsAre(1, 2, 4, 5, 6));
+  EXPECT_THAT(Prune(store, {.now = absl::Now()}).value().removed, ElementsAre(4, 5, 6));
   EXPECT_EQ(BackUpAs(7, store, {.adopt = true}).value().generation.retention, (Retention{4, 0}));
-  EXPECT_THAT(ClustersIn(store), ElementsAre(7, 8, 7));
+  EXPECT_THAT(ClustersIn(store), ElementsAre(7, 7, 7, 8, 7));
 }
 
-// Cluster 7 keeps three generations, and has 1 to 3. Its copy 8 has adopted, and added 4 to 6.
+TEST(BackupOwner, AFormerOwnersGenerationsExpireByAgeButKeepTheirCounts) {
+  constexpr uint64_t kOneDayMs = 86'400'000;
+  MemoryStore store;
+  std::vector<uint64_t> removed;
+  for (uint64_t day = 1; day <= 14; ++day) {
+    FakeCluster cluster(day <= 5 ? 7 : 8);
+    cluster.keyspaces[1] = {"apples"};
+    cluster.now_ms += day * kOneDayMs;
+    store.ahead += absl::Hours(24);
+    ASSERT_TRUE(cluster.BackUp(store, {.adopt = day == 6, .retention = {.count = 2, .daily = 3}}).ok());
+    const PruneResult pruned = Prune(store, {.now = absl::Now() + store.ahead}).value();
+    removed.insert(removed.end(), pruned.removed.begin(), pruned.removed.end());
+    EXPECT_EQ(removed.empty(), day < 8) << day;
+  }
+  EXPECT_THAT(removed, ElementsAre(1, 2, 6, 7));
+}
+
+// Cluster 7 has the generations 1 to 3. Its copy 8 has adopted, and added 4 to 6.
 class BackupCopy : public testing::Test {
  protected:
-  BackupCopy() {
+  void BackUpBoth(uint64_t keep) {
     for (int i = 0; i < 6; ++i)
       EXPECT_TRUE(
-          BackUpAs(i < 3 ? 7 : 8, store_, {.adopt = i == 3, .retention = {.count = 3, .age_ms = 0}}).ok());
+          BackUpAs(i < 3 ? 7 : 8, store_, {.adopt = i == 3, .retention = {.count = keep, .age_ms = 0}}).ok());
   }
   PruneResult Pruned(const std::set<uint64_t>& forget = {}) {
     return Prune(store_, {.forget = forget, .now = absl::Now() + store_.ahead}).value();
@@ -133,11 +151,12 @@ class BackupCopy : public testing::Test {
 };
 
 TEST_F(BackupCopy, ItPrunesNothingOfAnOriginalThatStillRuns) {
-  EXPECT_THAT(Pruned().removed, ElementsAre());
+  BackUpBoth(/*keep=*/1);
+  EXPECT_THAT(Pruned().removed, ElementsAre(4, 5));
   EXPECT_TRUE(absl::IsFailedPrecondition(BackUpAs(7, store_).status()));
   store_.ahead = absl::Hours(48);
   ASSERT_TRUE(BackUpAs(8, store_).ok());
-  EXPECT_THAT(Pruned().removed, ElementsAre(4));
+  EXPECT_THAT(Pruned().removed, ElementsAre(6));
   EXPECT_THAT(Pruned().warnings, ElementsAre(HasSubstr("remove generation 3 with gyre backups forget")));
   Pruned({3});
   EXPECT_THAT(Pruned().removed, ElementsAre(1));
@@ -145,6 +164,7 @@ TEST_F(BackupCopy, ItPrunesNothingOfAnOriginalThatStillRuns) {
 }
 
 TEST_F(BackupCopy, ItTakesNoPlaceOfAnOriginalThatHasAdoptedAgain) {
+  BackUpBoth(/*keep=*/3);
   EXPECT_FALSE(BackUpAs(7, store_).ok());
   ASSERT_TRUE(BackUpAs(7, store_, {.adopt = true}).ok());
   EXPECT_THAT(Pruned().removed, ElementsAre(1));

@@ -80,7 +80,8 @@ TEST(BackupMinutes, TheyLengthenARetentionButNeverShortenIt) {
   };
   const auto warns = ElementsAre(HasSubstr("For months write 1mo"));
   EXPECT_THAT(take({.age_ms = 60'000, .age_in_minutes = true}), Pair(Retention(), warns));
-  EXPECT_THAT(take({.count = 30, .age_ms = 0}), Pair(Retention{30, 0}, ElementsAre()));
+  EXPECT_THAT(take({.count = 30, .age_ms = 0}),
+              Pair(Retention{30, 0}, ElementsAre(testing::EndsWith("next backup --keep-for 7d"))));
   EXPECT_THAT(take({.count = 1, .age_ms = 60'000, .age_in_minutes = true}),
               Pair(Retention{30, 60'000}, warns));
   EXPECT_THAT(take({.age_ms = 120'000, .age_in_minutes = true}), Pair(Retention{30, 120'000}, ElementsAre()));

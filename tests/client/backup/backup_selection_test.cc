@@ -1,6 +1,7 @@
 // Which generations a restore may mean, and which ones a prune keeps.
 #include "client/backup/repository/retention.h"
 #include "client/backup/restore/selection.h"
+#include "client/backup/restore/warnings.h"
 #include "tests/client/backup/backup_world.h"
 
 namespace gyre::backup {
@@ -28,6 +29,31 @@ TEST_F(BackupSelection, ItIsTheNewestThatFits) {
   EXPECT_EQ(Chosen({.at_ms = kNow + 5}).value(), 4U);
   EXPECT_EQ(Chosen({.at_ms = kNow + 4}).value(), 4U);
   EXPECT_EQ(Chosen({.only = {"carts"}}).value(), 2U);
+}
+
+TEST_F(BackupSelection, ARestoreOfNothingFailsOnlyAfterALossOrAnAdoption) {
+  const auto outcome = [&](uint64_t written, const Selection& selection = {}, uint64_t target = 7) {
+    std::string said;
+    RestoreOptions options;
+    options.selection = selection;
+    options.warn = [&](const std::string& warning) { said = "warns " + warning.substr(warning.rfind("--")); };
+    RestoreResult result;
+    result.generation = all_.back();
+    result.counts["apples"].written = written;
+    const std::string error = MessageOf(CheckForFullerGeneration(options, history_, result, target));
+    return error.empty() ? said : "fails " + error.substr(error.rfind("--"));
+  };
+  for (Generation& each : all_) each.keyspaces[0].keys = each.number <= 3 ? 100 : 60;
+  EXPECT_EQ(outcome(0), "warns --generation 3");
+  EXPECT_EQ(outcome(1), "");
+  all_[3].keyspaces[0].whole = false;
+  EXPECT_EQ(outcome(0), "fails --generation 3");
+  EXPECT_EQ(outcome(1), "warns --generation 3");
+  EXPECT_EQ(outcome(0, {}, /*target=*/8), "warns --generation 3");
+  EXPECT_EQ(outcome(0, {.generation = 6}), "");
+  EXPECT_EQ(outcome(0, {.only = {"carts"}}), "");
+  all_[4].keyspaces[0].keys = 100;
+  EXPECT_EQ(outcome(0), "");
 }
 
 TEST_F(BackupSelection, ADamagedHeadIsNotSkippedInSilence) {
