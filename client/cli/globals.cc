@@ -2,8 +2,6 @@
 #include "client/cli/globals.h"
 
 #include <CLI/CLI.hpp>
-#include <absl/strings/ascii.h>
-#include <absl/strings/str_replace.h>
 #include <algorithm>
 #include <cstdlib>
 
@@ -36,14 +34,6 @@ std::chrono::milliseconds TimeoutOf(const std::string& text) {
   if (!parsed || parsed->count() == 0 || *parsed > kTimeoutMax)
     throw CLI::ValidationError("--timeout", "must be like 500ms, 5s or 1m");
   return *parsed;
-}
-
-std::string AsShellWord(const std::string& text) {
-  const bool plain = !text.empty() && std::ranges::all_of(text, [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           std::string_view("-_.,:/").find(c) != std::string_view::npos;
-  });
-  return plain ? text : "'" + absl::StrReplaceAll(text, {{"'", "'\\''"}}) + "'";
 }
 
 }  // namespace

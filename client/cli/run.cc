@@ -131,16 +131,24 @@ class Program {
     return absl::OkStatus();
   }
 
-  int Run(std::vector<std::string> words) {
+  int Run(const std::vector<std::string>& typed) {
+    std::vector<std::string> words = typed;
     PrepareWords(words);
     KeepLiteral(app_, words);
     try {
       app_.parse(words);
     } catch (const CLI::CallForHelp&) {
+      if (!AsksForHelp(typed)) {
+        return Refuse(
+            "-h prints the help, and takes no value. Name a node with --endpoints, and put -- before a key "
+            "or value that begins with -");
+      }
       std::fputs(HelpPage(Deepest()).c_str(), stdout);
     } catch (const CLI::RuntimeError&) {
       return session_.exit_code;  // KeepToRegion has said why.
     } catch (const CLI::Success& version) {
+      if (&Deepest() != &app_ && !Deepest().parse_order().empty())
+        return Refuse("--version prints the version of gyre, and runs no command; see gyre " + HelpFor(""));
       return app_.exit(version);
     } catch (const CLI::ParseError& error) {
       session_.json = globals_.json();
@@ -156,6 +164,21 @@ class Program {
   }
 
  private:
+  // The parser also finds -h in `put token -hX3k9` and in `-h HOST put a b`, which must not exit with 0.
+  bool AsksForHelp(const std::vector<std::string>& words) const {
+    if (std::ranges::count(words, "--help") > 0) return true;
+    const std::string path = " " + PathOf(Deepest()) + " ";
+    const auto is_command = [&](const std::string& word) { return path.find(" " + word + " ") != path.npos; };
+    const auto flag = std::ranges::find(words, "-h");
+    return flag != words.end() && std::all_of(flag + 1, words.end(), is_command);
+  }
+
+  int Refuse(const std::string& why) {
+    session_.json = globals_.json();
+    session_.FailUsage(why);
+    return session_.exit_code;
+  }
+
   void TakeGlobals() {
     const std::string& command = app_.get_subcommands().front()->get_name();
     globals_.Take(session_, std::ranges::find(kWithoutCluster, command) == std::end(kWithoutCluster));

@@ -26,7 +26,7 @@ struct BackupFlags {
 };
 
 absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::ObjectStore& store,
-                                              const BackupFlags& flags, NodeLabels& labels) {
+                                              const BackupFlags& flags) {
   ProgressLine line;
   backup::TakeOptions options = flags.options;
   options.cluster = AccessOf(session);
@@ -34,7 +34,7 @@ absl::StatusOr<backup::TakeResult> TakeBackup(const Session& session, backup::Ob
   if (flags.wait_ms) options.wait = std::chrono::milliseconds(*flags.wait_ms);
   const absl::StatusOr<ClusterInfo> cluster = backup::AwaitCluster(options);
   if (!cluster.ok()) return cluster.status();
-  labels = NodeLabels(*cluster, session.wide);
+  session.labels = NodeLabels(*cluster, session.wide);
   for (const std::string& name : flags.without) {
     const absl::StatusOr<std::string> id = MemberOf(*cluster, name);
     if (!id.ok()) return id.status();
@@ -78,9 +78,8 @@ std::vector<std::string> WarningsOf(const backup::TakeResult& taken) {
   return warnings;
 }
 
-void PrintTaken(Session& session, const std::string& location, const NodeLabels& labels,
-                const backup::TakeResult& taken, const backup::PruneResult& pruned,
-                const std::vector<std::string>& warnings) {
+void PrintTaken(Session& session, const std::string& location, const backup::TakeResult& taken,
+                const backup::PruneResult& pruned, const std::vector<std::string>& warnings) {
   const backup::Generation& generation = taken.generation;
   if (session.json) {
     return session.Print(Json{{"generation", generation.number},
@@ -109,8 +108,7 @@ void PrintTaken(Session& session, const std::string& location, const NodeLabels&
                                generation.keys(), " keys, ", generation.bytes, " bytes, of which ",
                                generation.added_bytes, " are new; it is generation ", generation.number));
   }
-  for (const std::string& warning : warnings)
-    session.PrintWrapped(session.terminal ? labels.InText(warning) : warning);
+  for (const std::string& warning : warnings) session.Warn(warning);
   PrintPruned(session, pruned, /*dry_run=*/false);
 }
 
@@ -120,8 +118,7 @@ void Backup(Session& session, const BackupFlags& flags) {
       OpenOrFail(session, flags.location, flags.passphrase, /*create=*/true);
   if (store == nullptr) return;
   const std::vector<std::string> shown = store->warnings();  // by OpenOrFail
-  NodeLabels labels;
-  const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags, labels);
+  const absl::StatusOr<backup::TakeResult> taken = TakeBackup(session, *store, flags);
   if (!taken.ok()) return session.Fail(taken.status(), Effect::kRead);
   std::vector<std::string> warnings = WarningsOf(*taken);
   absl::StatusOr<backup::PruneResult> pruned = backup::PruneResult();
@@ -140,7 +137,7 @@ void Backup(Session& session, const BackupFlags& flags) {
   for (const std::string& warning : store->warnings()) {
     if (session.json || std::ranges::count(shown, warning) == 0) warnings.push_back(warning);
   }
-  PrintTaken(session, flags.location, labels, *taken, *pruned, warnings);
+  PrintTaken(session, flags.location, *taken, *pruned, warnings);
   if (taken->absent_region.empty()) return;
   session.FailHere(absl::UnavailableError(
       absl::StrCat("generation ", taken->generation.number,

@@ -12,6 +12,7 @@
 #include "client/cli/base/help.h"
 #include "client/cli/base/options.h"
 #include "client/cli/base/question.h"
+#include "client/cli/base/text.h"
 #include "proto/support/numbers/number_text.h"
 
 namespace gyre::cli {
@@ -154,9 +155,16 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
   const backup::Retention retention = flags.retention.AppliedTo(repository.history.retention());
   const backup::PruneOptions options = {
       .retention = flags.retention, .dry_run = flags.dry_run, .now = absl::Now()};
-  const absl::StatusOr<backup::PruneResult> pruned = backup::Prune(repository.store, options);
+  absl::StatusOr<backup::PruneResult> pruned = backup::Prune(repository.store, options);
   if (!pruned.ok()) return session.Fail(pruned.status(), Effect::kRead);
   if (pruned->blocked) return session.FailHere(absl::DataLossError(pruned->postponed));
+  if (const std::string longer = backup::FlagsToLengthen(repository.history.retention(), retention);
+      !longer.empty()) {
+    pruned->warnings.push_back(
+        "these flags apply to this prune only, and each backup without --no-prune keeps less. To make the "
+        "repository remember them, run: gyre cluster backup " +
+        AsShellWord(flags.location) + longer);
+  }
   if (session.json) {
     Json json = PruneJson(*pruned);
     json["warnings"] = pruned->warnings;
@@ -168,7 +176,7 @@ void PruneGenerations(Session& session, const OpenedRepository& repository, cons
                            RetentionText(retention));
     PrintPruned(session, *pruned, flags.dry_run);
     PrintLastCopies(session, repository);
-    for (const std::string& warning : pruned->warnings) session.PrintWrapped(warning);
+    for (const std::string& warning : pruned->warnings) session.Note("warning: " + warning);
   }
   if (!pruned->damage.ok()) session.Fail(pruned->damage, Effect::kRead);
 }

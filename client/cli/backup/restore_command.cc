@@ -84,6 +84,14 @@ void PrintRestored(const Session& session, const backup::RestoreOptions& options
   session.PrintSentences("skipped:", DamageSentences(restored.skipped));
 }
 
+// A restore that fails does not say which keyspaces it has changed.
+void ForgetRestoredContexts(const Session& session, const absl::StatusOr<backup::RestoreResult>& restored) {
+  if (!restored.ok()) return session.ForgetContextsIn("");
+  for (const auto& [name, counts] : restored->counts) {
+    if (counts.written > 0) session.ForgetContextsIn(name);
+  }
+}
+
 void Restore(Session& session, const std::string& location, const PassphraseFlags& passphrase,
              backup::RestoreOptions options) {
   if (session.keyspace != "default" && options.selection.only.empty() && options.selection.table.empty())
@@ -111,6 +119,7 @@ void Restore(Session& session, const std::string& location, const PassphraseFlag
   };
   const absl::StatusOr<backup::RestoreResult> restored = backup::Restore(*store, options);
   line.Clear();
+  if (!options.dry_run) ForgetRestoredContexts(session, restored);
   if (!restored.ok())
     return session.Fail(restored.status(), options.dry_run ? Effect::kRead : Effect::kWrite);
   if (session.json) {

@@ -6,13 +6,23 @@
 namespace gyre::cli {
 
 void Memory::Saw(const std::string& keyspace, const std::string& key, const std::string& context) {
-  const std::pair name(keyspace, key);
-  std::string kept = context;
-  if (const auto place = places_.find(name); place != places_.end()) {
-    if (kept.empty()) kept = place->second->context;
-    seen_.erase(place->second);
+  Set(keyspace, key, context.empty() ? ContextOf(keyspace, key).value_or("") : context);
+}
+
+void Memory::ForgetContext(const std::string& keyspace, const std::string& key) {
+  if (ContextOf(keyspace, key)) Set(keyspace, key, "");
+}
+
+void Memory::ForgetContextsIn(const std::string& keyspace) {
+  for (const Seen& seen : Since(0)) {
+    if (keyspace.empty() || seen.keyspace == keyspace) ForgetContext(seen.keyspace, seen.key);
   }
-  seen_.push_front({keyspace, key, std::move(kept), ++last_});
+}
+
+void Memory::Set(const std::string& keyspace, const std::string& key, const std::string& context) {
+  const std::pair name(keyspace, key);
+  if (const auto place = places_.find(name); place != places_.end()) seen_.erase(place->second);
+  seen_.push_front({keyspace, key, context, ++last_});
   places_[name] = seen_.begin();
   if (seen_.size() <= kKeysMax) return;
   places_.erase({seen_.back().keyspace, seen_.back().key});

@@ -23,11 +23,16 @@ class Memory {
     std::string keyspace;
     std::string key;
     std::string context;
-    uint64_t number = 0;  // counts up with each call of Saw
+    uint64_t number = 0;  // counts up with each change
   };
 
   // An empty context only says that the key is there.
   void Saw(const std::string& keyspace, const std::string& key, const std::string& context);
+  // Like Saw, but an empty context replaces the remembered one.
+  void Set(const std::string& keyspace, const std::string& key, const std::string& context);
+  // The keys stay known, and Since reports the change. An empty `keyspace` in the second means all.
+  void ForgetContext(const std::string& keyspace, const std::string& key);
+  void ForgetContextsIn(const std::string& keyspace);
   // Of the last read or write of the key, if there was one.
   std::optional<std::string> ContextOf(const std::string& keyspace, const std::string& key) const;
   // Of all keyspaces, the last used first.

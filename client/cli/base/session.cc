@@ -2,6 +2,7 @@
 #include "client/cli/base/session.h"
 
 #include <absl/strings/str_split.h>
+#include <absl/strings/strip.h>
 #include <algorithm>
 #include <cstdio>
 #include <unistd.h>
@@ -33,6 +34,27 @@ std::string ErrorWithNames(const Session& session, const std::string& message) {
   if (without_ids.size() == message.size()) return message;
   const auto info = AdminClient(session.endpoints, kTimeout, session.tls).ClusterStatus();
   return info.ok() ? NodeLabels(*info, session.wide).InText(message) : message;
+}
+
+// gRPC reports a failed connection only as text, such as "failed to connect to all addresses; last error:
+// UNKNOWN: ipv4:127.0.0.1:7400: Failed to connect to remote host: Connection refused". This keeps the cause.
+// Any other message is returned unchanged.
+std::string ShortConnectionError(const std::string& message, const std::vector<std::string>& endpoints) {
+  constexpr std::string_view kNotConnected = "failed to connect to all addresses; last error: ";
+  std::string text;
+  if (const size_t at = message.find(kNotConnected); at != message.npos) {
+    const std::vector<std::string> parts =
+        absl::StrSplit(message.substr(at + kNotConnected.size()), absl::MaxSplits(": ", 2));
+    text = message.substr(0, at) +
+           std::string(absl::StripPrefix(parts.back(), "Failed to connect to remote host: "));
+  } else if (const size_t dns = message.find("DNS resolution failed"); dns != message.npos) {
+    text = std::string(message).replace(dns, message.find(';', dns) - dns, "its name cannot be resolved");
+  } else {
+    return message;
+  }
+  const auto is_named = [&](const std::string& endpoint) { return absl::StrContains(text, endpoint); };
+  if (std::ranges::none_of(endpoints, is_named)) return text;
+  return text + ". Check that the node is running, or name another with --endpoints";
 }
 
 }  // namespace
@@ -112,6 +134,12 @@ void Session::Note(const std::string& message) const {
   Write(stderr, "gyre: " + (isatty(STDERR_FILENO) == 1 ? labels.InText(message) : message) + "\n");
 }
 
+void Session::Warn(const std::string& message) const {
+  if (json || isatty(STDERR_FILENO) != 1) return Note("warning: " + message);
+  std::fflush(stdout);
+  Write(stderr, Wrapped("gyre: warning: " + labels.InText(message), 2) + "\n");
+}
+
 void Session::Fail(const absl::Status& status, Effect effect) {
   Fail(ExitCodeOf(status, effect), CodeName(status.code()), std::string(status.message()),
        VersionFound(status));
@@ -127,7 +155,8 @@ void Session::Fail(ExitCode code, const std::string& name, const std::string& wh
   const uint64_t line = memory == nullptr ? 0 : memory->line;
   if (!json) {
     const std::string where = line == 0 ? "" : "line " + std::to_string(line) + ": ";
-    return Write(stderr, "gyre: " + where + ErrorWithNames(*this, message) + " (" + name + ")\n");
+    const std::string shown = code == kUnavailable ? ShortConnectionError(message, endpoints) : message;
+    return Write(stderr, "gyre: " + where + ErrorWithNames(*this, shown) + " (" + name + ")\n");
   }
   Json error = {{"code", name}, {"message", message}};
   if (version) error["version"] = *version;

@@ -81,6 +81,17 @@ struct Session {
 
   // Something to know, on stderr; nothing for programs that read JSON.
   void Note(const std::string& message) const;
+  // A Note that begins with "warning:", and is wrapped on a terminal.
+  void Warn(const std::string& message) const;
+
+  // In a shell, drops the remembered context of a key of `keyspace` that this command is about to change.
+  void ForgetContext(const std::string& key) const {
+    if (memory != nullptr) memory->ForgetContext(keyspace, key);
+  }
+  // The same for all keys of the keyspace `name`, or of all keyspaces if it is empty.
+  void ForgetContextsIn(const std::string& name) const {
+    if (memory != nullptr) memory->ForgetContextsIn(name);
+  }
 
   // Says the error on stderr, with the line of a shell's script, and sets the exit code.
   void Fail(const absl::Status& status, Effect effect);

@@ -54,4 +54,7 @@ std::string Escaped(std::string_view text, bool keeps_layout);
 // A key as a column of a table: what would break the line or the terminal is escaped.
 std::string ShownKey(const std::string& key);
 
+// Quoted for sh, if it needs that.
+std::string AsShellWord(const std::string& text);
+
 }  // namespace gyre::cli

@@ -441,6 +441,7 @@ void AddBenchCommand(CLI::App& app, Session& session) {
       ->transform(Decimal(.001, 1e7));
   ExplainBench(*bench);
   bench->callback([&session, flags, bench] {
+    session.ForgetContextsIn(session.keyspace);
     if (!flags->history.empty() && flags->op.empty()) flags->op = "register";
     if (!flags->history.empty() && flags->op != "register" && flags->op != "add")
       throw CLI::ValidationError("--history", "needs --op register or add");

@@ -75,7 +75,7 @@ void PrintPreview(const Session& session, const ClusterInfo& info, const GiveUpR
                     ? "No acknowledged write is lost, unless it used a lower W than its keyspace has now."
                     : "no key loses a whole write quorum of its replicas");
   }
-  session.PrintSentences("warnings", preview.warnings);
+  for (const std::string& warning : preview.warnings) session.Warn(warning);
 }
 
 // The advice that follows from layout `epoch`. The decision stands whether or not this can be had.

@@ -230,6 +230,7 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
                                : flags->partition_until;
     made.partition_bytes = flags->partition_bytes;
     const absl::StatusOr<KeyspaceResult> created = session.Admin().CreateKeyspace(made);
+    if (created.ok()) session.ForgetContextsIn(made.name);
     if (created.ok()) WarnOfTooFewNodes(session, created->keyspace, /*n_is_given=*/create->count("--n") > 0);
     Told(session, created);
   });
@@ -281,6 +282,7 @@ void AddKeyspaceDrop(CLI::App& keyspace, Session& session) {
       return session.Fail(kOtherFailure, "CANCELLED", "nothing was dropped");
     const auto dropped = session.Admin().DropKeyspace(flags->name);
     if (!dropped.ok()) return session.Fail(dropped.status(), Effect::kWrite);
+    session.ForgetContextsIn(flags->name);
     if (session.json) session.Print(Json{{"name", flags->name}, {"layout", dropped->layout_epoch}});
   });
 }

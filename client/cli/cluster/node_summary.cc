@@ -45,8 +45,8 @@ Table NodeSummary(const NodeCounters& stats) {
                          " denied, " + count("slow_requests_total") + " slow"},
           {"Clients", HumanCount(sum("sessions"), "session") + ", " +
                           HumanCount(sum("calls_in_flight"), "call") + " in flight"},
-          {"Store", HumanCount(sum("store_keys"), "key") + ", " + bytes("store_compaction_backlog_bytes") +
-                        " to compact"},
+          {"Store", HumanCount(sum("store_keys"), "row") + " (with tombstones and internal rows), " +
+                        bytes("store_compaction_backlog_bytes") + " to compact"},
           {"Disk", bytes("disk_occupied_bytes") + " used, " + bytes("disk_free_bytes") + " free of " +
                        bytes("disk_size_bytes")},
           {"Reads", HumanCount(sum("row_reads_total", "_cache"), "row") + " from caches, " +

@@ -100,7 +100,7 @@ void PrintPlanForTerminal(const Session& session, const ClusterPlan& plan) {
 void PrintPlan(const Session& session, const ClusterPlan& plan) {
   session.terminal ? PrintPlanForTerminal(session, plan) : PrintPlanForPipe(session, plan);
   session.PrintSentences("regions afterwards", plan.region_losses);
-  session.PrintSentences("warnings", plan.warnings);
+  for (const std::string& warning : plan.warnings) session.Warn(warning);
   session.PrintSentences("may be lost (cluster apply refuses, unless --force is given)", plan.loss);
   session.PrintSentences("obstacles (the rebalance would stand still)", plan.obstacles);
 }

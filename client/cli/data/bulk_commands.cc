@@ -249,8 +249,10 @@ void Export(Session& session, const std::string& path) {
   if (path.ends_with(".gz")) gzip.emplace();
   const bool apart = path != "-" || isatty(STDOUT_FILENO) != 1;
   absl::Status status;
+  uint64_t keys = 0;
   if (written.ok()) {
     status = client->Scan({}, [&](const ScanRow& row) {
+      ++keys;
       const Json json = JsonOf(row, MayHaveTtl(keyspace));
       if (file == nullptr) {
         session.Print(json);
@@ -268,7 +270,10 @@ void Export(Session& session, const std::string& path) {
   if (!status.ok()) return session.Fail(status, Effect::kRead);
   if (written.ok() && gzip) written = file->Write(gzip->Finish());
   if (written.ok() && file != nullptr) written = file->Finish();
-  if (!written.ok()) session.FailHere(written);
+  if (!written.ok()) return session.FailHere(written);
+  if (keys == 0) return session.Warn("keyspace " + session.keyspace + " has no keys; -k chooses another");
+  if (isatty(STDERR_FILENO) == 1 && std::fflush(stdout) == 0 && std::ferror(stdout) == 0)
+    session.Note("exported " + HumanCount(keys, "key") + " of keyspace " + session.keyspace);
 }
 
 }  // namespace

@@ -16,6 +16,7 @@ BulkDelete::BulkDelete(const Session& session, Client& client, OnResult on_resul
       calls_(/*most=*/256, [this](Delete& call) { Complete(call); }) {}
 
 void BulkDelete::Add(const std::string& key, const DeleteOptions& options) {
+  session_.ForgetContext(key);
   client_.AsyncDelete(key, options, [call = calls_.Add({key, options})](absl::StatusOr<DeleteResult> result) {
     call->work.result = std::move(result);
     call->done.Notify();

@@ -112,7 +112,7 @@ std::optional<KeyList> KeysOf(Flags& flags) {
   return KeyList(flags.keys);
 }
 
-std::string ValueOf(const Flags& flags) {
+std::string ValueOf(const Session& session, const Flags& flags) {
   const bool key_elsewhere = !flags.key_base64.empty();
   const std::string* positional = nullptr;
   if (key_elsewhere && flags.second_given->count() > 0) throw CLI::ValidationError("VALUE", "is given twice");
@@ -126,6 +126,8 @@ std::string ValueOf(const Flags& flags) {
   if (positional != nullptr && *positional != "-") return *positional;
   absl::StatusOr<std::string> value = ReadInput(positional == nullptr ? flags.file : "-", kValueBytesMax);
   if (!value.ok()) throw CLI::ValidationError("VALUE", std::string(value.status().message()));
+  // Under cron, or after a failed command in a pipe, stdin is empty.
+  if (value->empty() && positional != nullptr) session.Warn("stdin is empty, so the value is empty");
   return *std::move(value);
 }
 
@@ -155,7 +157,7 @@ void Put(Session& session, const Flags& flags) {
                            .if_absent = flags.if_absent,
                            .if_version = flags.if_version,
                            .keep_expiry = flags.keep_expiry};
-  std::string value = ValueOf(flags);
+  std::string value = ValueOf(session, flags);
   absl::StatusOr<Client> client = session.Connect();
   if (!client.ok()) return session.Fail(client.status(), Effect::kRead);
   const auto put = client->Put(key, std::move(value), options);
@@ -248,6 +250,14 @@ void Get(Session& session, Flags& flags) {
   PrintJson(session, key, ShownSiblings(*get, flags));
 }
 
+// A delete with a context spares the values that the context does not cover, and its reply does not list
+// them. Returns 0 if the read fails, because the delete itself has succeeded.
+size_t ValuesLeft(Client& client, const std::string& key, const DeleteResult& deleted) {
+  if (deleted.version != 0) return 0;  // A linearizable delete fails instead.
+  const absl::StatusOr<GetResult> get = client.Get(key, {.context = deleted.context});
+  return get.ok() ? get->values.size() : 0;
+}
+
 void Delete(Session& session, Flags& flags) {
   DeleteOptions options{.keyspace = {},
                         .w = ReplicasOf("-w", flags.replicas),
@@ -272,11 +282,17 @@ void Delete(Session& session, Flags& flags) {
   const auto result = client->Delete(key, options);
   if (!result.ok()) return session.Fail(result.status(), Effect::kWrite);
   Remember(session, key, result->context);
+  const size_t left = options.context ? ValuesLeft(*client, key, *result) : 0;
+  if (left > 0) {
+    session.Warn("key \"" + key + "\" still has " + HumanCount(left, "value") +
+                 " from a concurrent write; get the key, and delete it again");
+  }
   if (!session.json) return;
   Json json;
   AddBytes(json, "key", key);
   json["context"] = ToBase64(result->context);
   if (result->version != 0) json["version"] = result->version;
+  if (left > 0) json["values_left"] = left;
   session.Print(json);
 }
 

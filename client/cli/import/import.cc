@@ -82,6 +82,7 @@ void Import::Add(Row row, bool again) {
   bytes_ += bytes;
   if (!work->row.status.ok() || work->row.values.empty()) return call->done.Notify();
   keys_.insert(work->row.key);
+  session_.ForgetContext(work->row.key);
   const auto done = [call](RowOutcome outcome) {
     call->work->outcome = std::move(outcome);
     call->done.Notify();

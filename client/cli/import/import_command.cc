@@ -61,6 +61,9 @@ class Importing {
     status = AddAll(import);
     import.Finish(status, remarks_.AsJson(rows_));
     remarks_.Tell(session_, rows_, flags_.form);
+    if (status.ok() && is_empty_) session_.Warn(input_.name() + " has no rows");
+    if (before_.rejects_bytes > 0)
+      session_.Warn("rows that failed before the interruption are not counted here; see " + flags_.rejects);
     rejects_kept_ = import.CheckRejects().ok();
     End(import, /*may_go_on=*/!rejects_kept_ || absl::IsUnavailable(status) || absl::IsCancelled(status) ||
                     (rejects_ == nullptr && import.missed()));
@@ -143,6 +146,7 @@ class Importing {
       const absl::StatusOr<bool> more = rows_.Next(row);
       if (!more.ok()) return more.status();
       if (!*more) return absl::OkStatus();
+      is_empty_ = false;
       if (number < before_.done) continue;
       if (interrupted) return absl::CancelledError("interrupted");
       if (absl::Status kept = Save(import, number); !kept.ok()) return kept;
@@ -186,6 +190,7 @@ class Importing {
   std::unique_ptr<OutputFile> rejects_;
   ImportRemarks remarks_;
   bool rejects_kept_ = true;  // all of them; else the place stays that of the last ones that were
+  bool is_empty_ = true;
   uint64_t begun_ = 0;
   absl::Time save_at_;
 };

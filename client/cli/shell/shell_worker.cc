@@ -74,7 +74,7 @@ std::optional<std::vector<std::string>> ReceiveTexts(int channel) {
 int ShellWorker::Run(const std::vector<std::string>& words) {
   const std::vector<std::string> answer = Ask(Task::kRun, words);
   if (answer.empty()) return End();
-  for (size_t i = 1; i + 2 < answer.size(); i += 3) memory_.Saw(answer[i], answer[i + 1], answer[i + 2]);
+  for (size_t i = 1; i + 2 < answer.size(); i += 3) memory_.Set(answer[i], answer[i + 1], answer[i + 2]);
   return std::stoi(answer.front());
 }
 

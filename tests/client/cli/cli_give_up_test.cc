@@ -55,10 +55,11 @@ TEST_F(GiveUpTest, SaysWhatMayBeLostThenDoesItThenSaysWhatIsNext) {
   ASSERT_EQ(Gyre({"cluster", "give-up", kDeadAddress, "c", "--yes"}), kDone) << err;
   EXPECT_EQ(out,
             "to be given up for good\n  b00000000000000b at 127.0.0.1:2\n"
-            "may be lost\n  writes with W=1\nwarnings\n  it must stay off\n"
+            "may be lost\n  writes with W=1\n"
             "layout 8 has given up b00000000000000b\n"
             "what to do:\n  1. It still has its tokens.\n       gyre cluster plan --replace b=NEW\n"
             "gyre cluster status says what is left to do, until the cluster is converged\n");
+  EXPECT_EQ(err, "gyre: warning: it must stay off\n");
   ASSERT_EQ(node.give_ups.size(), 2u);
   EXPECT_FALSE(node.give_ups[0].apply());
   EXPECT_TRUE(node.give_ups[1].apply());

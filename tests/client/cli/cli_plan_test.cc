@@ -170,9 +170,10 @@ TEST_F(PlanTest, PrintsAndWritesThePlan) {
   for (const char* part :
        {"plan 000000000000004d for layout 7", "  add  000000000000000b\n",
         "000000000000000a  000000000000000b  3       1000  50000\n", "all ", "before         1.250  0.000",
-        "warnings\n  node x is down\n", "--force is given)\n  much", "nothing is changed"}) {
+        "--force is given)\n  much", "nothing is changed"}) {
     EXPECT_THAT(out, HasSubstr(part));
   }
+  EXPECT_EQ(err, "gyre: warning: node x is down\n");
   node.plan.clear_moves();
   ASSERT_EQ(Gyre({"cluster", "plan", "--zone", "b=x"}), kDone) << err;
   EXPECT_THAT(out, HasSubstr("no data moves\n"));

@@ -69,6 +69,7 @@ TEST(Terminal, TheSummaryOfANodeAddsUpItsSeries) {
                                 {"gyre_hints_held", 3},
                                 {"gyre_hints_held_bytes", 2048}}});
   EXPECT_EQ(rows.at(0).at(1), "1,002 gets, 1 put");
+  EXPECT_EQ(rows.at(3).at(1), "0 rows (with tombstones and internal rows), 0 B to compact");
   EXPECT_EQ(rows.at(7).at(1), "3 held (2.0 KiB), 0 delivered");
 }
 

@@ -61,12 +61,40 @@ class Retention(ClusterTest):
         self.assertEqual(seconds, 14 * DAY)
         self.assertRegex(warning, "write 1mo.*gyre backups prune.*write 60s")
         self.assertEqual(remembered("1mo"), (31 * DAY, []))
-        self.assertEqual(remembered("60s"), (60, []))
+        seconds, (warning,) = remembered("60s")
+        self.assertEqual(seconds, 60)
+        self.assertRegex(warning, "has shortened .* --keep-for 31d$")
+
+    def test_warnings_about_the_retention_go_to_stderr(self):
+        prune = ("backups", "prune", str(self.path), "--keep-monthly", "12")
+        self.new.backup(self.cluster)
+        warned = self.cluster.cli(*prune)
+        self.assert_exit(0, warned, f"run: gyre cluster backup {self.path} --keep-monthly 12\n")
+        self.assertEqual(self.cluster.cli(*warned.stderr.split("run: gyre ")[1].split()).stderr, "")
+        self.assertEqual(self.cluster.cli(*prune).stderr, "")
+        shortened = self.cluster.cli("cluster", "backup", str(self.path), "--keep-monthly", "1")
+        self.assert_exit(0, shortened, "next backup --keep-monthly 12\n")
+        self.assertEqual(shortened.stdout.count(b"\n"), 1)
+
+    def check_adoption_before_the_restore(self, empty):
+        repository = Repository(self.enterContext(tempfile.TemporaryDirectory()))
+        self.nodes[0].put(b"session", b"ada")
+        settings = "keyspace set default --ttl 1h --r one --w all --strict"
+        self.assert_exit(0, self.cluster.cli(*settings.split()))
+        repository.backup(self.cluster)
+        self.assert_exit(0, self.cluster.cli(*"keyspace set default --ttl 0s --r quorum --w quorum --sloppy".split()))
+        self.assertEqual(repository.restore(self.cluster)["warnings"], [])
+        self.assertRegex(repository.backup(empty, "--adopt")["warnings"][-1], "has no keys.* --generation 1$")
+        self.assert_json_error(1, repository.run("restore", cluster=empty), "add --generation 1")
+        warning, = repository.restore(empty, "--generation", 1)["warnings"]
+        self.assertEqual(warning.split("run: gyre ")[1], settings)
+        self.assertEqual(empty.nodes[0].values(b"session"), [b"ada"])
 
     def test_a_restored_cluster_goes_on_after_it_adopts(self):
         for _ in range(2):
             self.new.backup(self.cluster)
         with Cluster(1) as restored:
+            self.check_adoption_before_the_restore(restored)
             self.assertIn("--adopt", str(self.new.restore(restored)["warnings"]))
             self.assert_json_error(1, self.new.run("backup", *KEEP_ONE, cluster=restored), "--adopt")
             self.new.backup(restored, "--adopt", *KEEP_ONE)

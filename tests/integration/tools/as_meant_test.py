@@ -12,7 +12,7 @@ import unittest
 import grpc
 
 from cases import ClusterTest
-from cluster import ENVIRONMENT, GYRE, admin_pb2, kv_pb2, run
+from cluster import ENVIRONMENT, GYRE, admin_pb2, free_ports, kv_pb2, run
 from terminal import Terminal
 
 ALL = kv_pb2.Replicas(name=kv_pb2.Replicas.ALL)
@@ -143,6 +143,38 @@ class CommandLine(Caller):
         result = self.cluster.cli("import", "-", "--dry-run", stdin=table)
         self.assert_exit(2, result, "line 102 has 3 cells")
         self.assertEqual((len(result.stdout.splitlines()), self.nodes[0].values(b"dry")), (5, []))
+
+    def test_a_write_is_not_mistaken_for_a_request_for_help(self):
+        for line in ("put token -hX3k9", "-h 127.0.0.1 put token v", "-h put token v", "put token v --version 3"):
+            result = self.cluster.cli(*line.split())
+            self.assert_exit(2, result, "prints the")
+            self.assertEqual(result.stdout, b"")
+        for line in ("put -h", "-h put", "put token v -h", "put --help token"):
+            self.assertEqual(self.gyre(*line.split()), self.gyre("help", "put"))
+        self.gyre("put", "token", "--", "-hX3k9")
+        self.assertEqual(self.gyre("get", "token"), b"-hX3k9")
+
+    def test_an_empty_source_gets_a_warning(self):
+        self.cluster.create_keyspace("vacant", n=3)
+        for line, warning in (("export", "vacant has no keys"), ("import -", "has no rows"), ("put k -", "stdin is empty")):
+            self.assert_exit(0, self.cluster.cli("-k", "vacant", *line.split(), stdin=b""), warning)
+
+    def test_a_delete_that_leaves_a_value_says_so(self):
+        def put(value):
+            return json.loads(self.gyre("-o", "json", "put", "contested", value))["context"]
+
+        stale, current = put("old"), put("new")
+        self.assert_exit(0, self.cluster.cli("delete", "contested", "--context", stale), "still has 1 value")
+        self.assertEqual(json.loads(self.gyre("-o", "json", "delete", "contested", "--context", stale))["values_left"], 1)
+        self.assertEqual(self.cluster.cli("delete", "contested", "--context", current).stderr, "")
+
+    def test_a_connection_error_suggests_endpoints(self):
+        closed = f"127.0.0.1:{free_ports(1)[0]}"
+        for line in ("get k", "cluster status"):
+            result = run([GYRE, "--endpoints", closed, *line.split()])
+            self.assert_exit(5, result, "Connection refused")
+            self.assertIn("name another with --endpoints", result.stderr)
+            self.assertNotIn("UNKNOWN", result.stderr)
 
     def test_counts_and_causes_are_true(self):
         self.cluster.create_keyspace("counted", n=3, conflict="linearizable")

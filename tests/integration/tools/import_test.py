@@ -146,7 +146,12 @@ class Import(Bulk):
         said = process.communicate(timeout=60)[1]
         self.assertIn(process.returncode, (5, 6), said)
         self.assertIn(b"--resume continues", said)
+        # This one rejects its first row, and is long enough to give up before its end.
+        faulty = self.path("faulty.csv", b"key,value\n,0\n" + b"".join(b"z%d,v\n" % i for i in range(1600)))
+        with_rejects = ("import", faulty, "--rejects", self.path("faulty-rejects.jsonl"))
+        self.assert_exit(5, self.cluster.cli("--timeout", "200ms", *with_rejects), "--resume continues")
         self.cluster.start()
+        self.assert_exit(0, self.cluster.cli(*with_rejects, "--resume"), "rows that failed before the interruption")
         result = self.cluster.cli("import", source, "--resume", seconds=60)
         self.assert_exit(0, result)
         self.assertEqual(self.rows(b"o"), {b"o%d" % i: [b"%d" % i] for i in range(ROWS)})

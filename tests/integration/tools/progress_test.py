@@ -40,7 +40,7 @@ class Progress(ClusterTest):
         self.assert_bars(drawn, "importing")
         exported = os.path.join(self.cluster.directory, "exported.json")
         drawn, left, code = self.watched("export", exported)
-        self.assertEqual((left, code), ("", 0))
+        self.assertEqual((left, code), (f"gyre: exported {ROWS:,} keys of keyspace default\n", 0))
         self.assert_bars(drawn, "exporting")
         with open(exported, encoding="utf-8") as file:
             self.assertEqual(sum(1 for _ in file), ROWS)
@@ -68,7 +68,7 @@ class Progress(ClusterTest):
             self.assertEqual(result.stderr, "")
         # Rows that a person looks at are not written over.
         drawn, left, code = self.watched("export")
-        self.assertEqual((drawn, left.count("\n"), code), ([], ROWS, 0))
+        self.assertEqual((drawn, left.count("}\n"), code), ([], ROWS, 0))
 
 
 if __name__ == "__main__":

@@ -64,6 +64,17 @@ class Shell(ClusterTest):
             self.assert_exit(2, result, why)
         self.assertEqual(self.nodes[0].values(b"precious"), [b"v"])
 
+    def test_its_own_commands_invalidate_its_contexts(self):
+        rows, backup = (os.path.join(self.cluster.directory, name) for name in ("rows.jsonl", "backup"))
+        create = "keyspace create exact --conflict linearizable"
+        # In a linearizable keyspace, a put with a stale context fails.
+        changes = (f"import {rows}", f"cluster restore {backup} --only exact --overwrite", "delete --prefix job --yes",
+                   "delete job other", "keyspace drop exact --yes\n" + create)
+        result = self.shell(create, "use exact", "put job saved", f"export {rows}", f"cluster backup {backup}", "put job new",
+                            *(change + "\nput job new" for change in changes), "keyspace drop exact --yes")
+        self.assertEqual(result.code, 0, result)
+        self.assertNotIn("gyre: line", result.stderr)
+
     def test_use_changes_the_keyspace(self):
         self.cluster.create_keyspace("carts", n=3)
         self.assert_exit(0, self.shell("use carts", "put k in-carts"))
@@ -147,7 +158,10 @@ class Prompt(ClusterTest):
         self.type(shell, "put dropped x\x03put kept v")
         self.type(shell, "")
         self.assertEqual(self.values("dropped", "kept"), ["", "v"])
-        self.type(shell, "get kept")
+        rows = os.path.join(self.home, "rows.csv")
+        with open(rows, "w", encoding="utf-8") as file:
+            file.write("key,value\nimported,new\n")
+        self.type(shell, "get kept", "put imported old", f"import {rows}")
         shell.type("cluster status --watch\n")
         shell.until("Last complete backup")
         shell.type("\x03")
@@ -156,6 +170,9 @@ class Prompt(ClusterTest):
         self.assert_exit(0, self.cluster.cli("put", "kept", "other"))
         self.type(shell, "put kept w")
         self.assertEqual(self.values("kept"), ["other|w"])
+        # Nor does a context return that the import has invalidated.
+        self.type(shell, "delete imported")
+        self.assertEqual(self.values("imported"), [""])
         shell.type("exit\n")
         self.assertEqual(shell.read()[1], 0)
 
