@@ -117,6 +117,10 @@ absl::StatusOr<TransferFlags> ParseTransferFlags(std::vector<std::string> argume
     }
     app.parse(std::vector(arguments.rbegin(), arguments.rend()));  // it takes them from the back
   } catch (const CLI::CallForHelp&) {
+    // The parser also finds -h in `-h HOST`, which must not exit with 0.
+    if (arguments.back() != "-h" && std::ranges::count(arguments, "--help") == 0)
+      return absl::InvalidArgumentError(
+          "-h prints the help, and takes no value. Name a node with --endpoints");
     flags.help = app.help();
   } catch (const CLI::ParseError& error) {
     return absl::InvalidArgumentError(Join(error.what(), " (", app.get_name(), " --help lists the flags)"));

@@ -64,6 +64,7 @@ bool WasImported(const ImportState& state, const ImportRequest& request) {
 
 void ImportCounts::operator+=(const ImportCounts& other) {
   for (const auto& [name, count] : kStateCounts) this->*count += other.*count;
+  conflicts += other.conflicts;
 }
 
 std::string EncodeImportState(const ImportState& state) {
@@ -72,6 +73,8 @@ std::string EncodeImportState(const ImportState& state) {
   for (const auto& [name, text] : kStateTexts) stored[name] = state.*text;
   for (const auto& [name, time] : kStateTimes) stored[name] = state.*time;
   for (const auto& [name, count] : kStateCounts) stored[name] = state.counts.*count;
+  if (state.counts.conflicts > 0) stored["conflicts"] = state.counts.conflicts;
+  if (!state.conflicted.empty()) stored["conflicted"] = state.conflicted;
   return json::serialize(stored);
 }
 
@@ -88,10 +91,23 @@ ImportState DecodeImportState(std::string_view text) {
   for (const auto& [name, member] : kStateTexts) state.*member = stored.NeedText(name);
   for (const auto& [name, time] : kStateTimes) state.*time = number(name);
   for (const auto& [name, count] : kStateCounts) state.counts.*count = number(name);
+  if (stored.Has("conflicts")) state.counts.conflicts = number("conflicts");
+  if (stored.Has("conflicted")) state.conflicted = stored.NeedText("conflicted");
   return state;
 }
 
+void CheckNoConflicts(const ImportState& state) {
+  if (state.conflicted.empty()) return;
+  throw Invalid("the export as of ", ExportTimeText(state.as_of_ms),
+                " conflicts with items that were written in Gyre, so no later export is applied. Import it "
+                "again with --existing replace to overwrite those items, or with --existing keep");
+}
+
 ImportStep NextImportStep(const ImportState& state, const ImportRequest& request) {
+  if (!state.conflicted.empty() && state.conflicted == request.source && state.run.empty()) {
+    if (!request.resolves_conflicts && !request.again) CheckNoConflicts(state);
+    return ImportStep::kBegin;
+  }
   if (state.source == request.source)
     return request.again ? ImportStep::kBegin : state.run.empty() ? ImportStep::kSkip : ImportStep::kResume;
   const std::optional<ExportSummary>& summary = request.summary;
@@ -105,6 +121,7 @@ ImportStep NextImportStep(const ImportState& state, const ImportRequest& request
                     ". Run that again to finish it, or give it up with --again");
   }
   if (summary && summary->incremental && !request.ignore_order) {
+    CheckNoConflicts(state);
     if (const std::string why = WhyOutOfOrder(state, *summary); !why.empty())
       throw Invalid(why, ", or add --ignore-order");
   }
@@ -112,11 +129,13 @@ ImportStep NextImportStep(const ImportState& state, const ImportRequest& request
 }
 
 void NoteImportBegun(ImportState& state, const ImportRequest& request) {
-  const bool is_repeated = std::exchange(state.source, request.source) == request.source;
+  const bool is_repeated =
+      std::exchange(state.source, request.source) == request.source || state.conflicted == request.source;
   state.counts = {};
   // Files without a manifest leave the order alone, so that rejected lines can be corrected in between.
   if (!request.summary) return;
   const ExportSummary& summary = *request.summary;
+  if (state.conflicted != request.source) state.conflicted.clear();
   if (!summary.incremental || summary.table_id != state.origin) {
     state.origin.clear();
   } else if (!is_repeated && !ContinuesFrom(state.as_of_ms, summary)) {
@@ -134,6 +153,7 @@ void NoteImportFinished(ImportState& state, const ImportRequest& request) {
   state.since_ms = std::min(state.since_ms, request.summary->from_ms);
   state.origin = request.summary->table_id;
   state.as_of_ms = request.summary->to_ms;
+  state.conflicted = state.counts.conflicts > 0 ? request.source : "";
 }
 
 std::vector<size_t> OrderOfChanges(uint64_t as_of_ms, const std::vector<ExportSummary>& changes) {

@@ -25,6 +25,8 @@ struct ImportCounts {
   uint64_t unindexed = 0;
   // Items that an incremental export has added, although it took them for present.
   uint64_t revived = 0;
+  // Rejected records that were valid, but met a different item in the table.
+  uint64_t conflicts = 0;
 
   uint64_t records() const { return added + replaced + deleted + unchanged + kept + rejected; }
   void operator+=(const ImportCounts& other);
@@ -46,6 +48,9 @@ struct ImportState {
   std::string full_source;  // the hash of its full export; empty if none was imported
   uint64_t since_ms = 0;
   uint64_t as_of_ms = 0;
+  // The hash of the latest export, if it had conflicts. No incremental export may follow until they are
+  // resolved.
+  std::string conflicted = {};
 
   bool operator==(const ImportState&) const = default;
 };
@@ -60,7 +65,8 @@ struct ImportRequest {
   // The flags of these names.
   bool again = false;
   bool ignore_order = false;
-  bool is_one_of_several = false;  // The command has found other exports, too.
+  bool is_one_of_several = false;   // The command has found other exports, too.
+  bool resolves_conflicts = false;  // --existing is keep or replace.
 };
 
 enum class ImportStep : uint8_t {
@@ -70,6 +76,8 @@ enum class ImportStep : uint8_t {
   kSkipOld,  // It lies before a gap that was accepted, so the table may or may not have it.
 };
 
+// Throws Error, with advice, if the latest export has unresolved conflicts.
+void CheckNoConflicts(const ImportState& state);
 // Throws Error, with advice, if the source must not be imported now.
 ImportStep NextImportStep(const ImportState& state, const ImportRequest& request);
 void NoteImportBegun(ImportState& state, const ImportRequest& request);

@@ -22,7 +22,8 @@ Error ErrorOf(const absl::Status& status, bool may_have_written) {
       return {kThrottled,
               "The write took too long to reach the cluster; nothing was changed. Send it again."};
     case Reason::kTooFewMembers:
-      return {kTooFewMembers, "The cluster cannot serve this request now; nothing was changed." + said};
+      return {kTooFewMembers,
+              "The cluster has too few nodes; run gyre-dynamodb with a lower --replicas." + said};
     case Reason::kForeignContext:
     case Reason::kNeedsZones:
     case Reason::kRelayFailed:

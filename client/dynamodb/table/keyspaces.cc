@@ -31,6 +31,18 @@ bool WantsStream(const Table& table) {
   return table.state != State::kDeleting && table.stream && table.stream->state == StreamState::kCreating;
 }
 
+// If the cluster is too small for the gateway's --replicas, the stream would never be enabled. The keyspace
+// then gets as many replicas as the table has.
+void OpenStreamsKeyspace(Cluster& cluster, Catalog& catalog, const Table& table) {
+  try {
+    catalog.Open(kStreamsKeyspace);
+  } catch (const Error& error) {
+    if (error.kind() != Error::Kind::kTooFewMembers) throw;
+    CreateKeyspace(cluster, {.name = kStreamsKeyspace, .conflict = "linearizable", .partition_until = "/"},
+                   table.replicas);
+  }
+}
+
 void NoteStreamCreated(Table& table) {
   const bool is_new = table.state == State::kCreating;  // then no write can have missed the stream
   table.stream->state = is_new ? StreamState::kEnabled : StreamState::kEnabling;
@@ -81,7 +93,7 @@ std::optional<Table> DoKeyspaceWork(Cluster& cluster, Catalog& catalog, const Ta
                        .partition_until = partitioned});
 
   if (WantsStream(table)) {
-    catalog.Open(kStreamsKeyspace);
+    OpenStreamsKeyspace(cluster, catalog, table);
     catalog.streams().Create(table);
   }
 

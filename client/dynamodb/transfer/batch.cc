@@ -30,8 +30,10 @@ std::optional<Item> ApplyRecord(const Table& table, IfExisting existing, const I
   }
   // The export does not know this item, so the table may have the only copy.
   if (stored != nullptr && !IsSameItem(stored, record.old_item) && existing != IfExisting::kReplace) {
-    if (existing == IfExisting::kReject)
+    if (existing == IfExisting::kReject) {
+      write.counts = {.conflicts = 1};
       throw Invalid("the table has a different item with this key, which stays; see --existing");
+    }
     write.counts = {.kept = 1};
     return *stored;
   }
@@ -99,7 +101,8 @@ BatchResult ImportBatch(const BatchRules& rules, std::vector<ImportLine> lines) 
   BatchResult result;
   for (size_t i = 0; i < lines.size(); ++i) {
     const Failure& failure = writes[i].failure;
-    result.counts += failure ? ImportCounts{.rejected = 1} : writes[i].counts;
+    result.counts +=
+        failure ? ImportCounts{.rejected = 1, .conflicts = writes[i].counts.conflicts} : writes[i].counts;
     if (!failure) continue;
     const RecordText& text = lines[i].text;
     result.rejections.push_back(Join(lines[i].file->location(), ":", text.line, ": rejected",

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <deque>
 #include <future>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -102,6 +103,15 @@ std::string NameOfTarget(const ImportSource& first, const TransferOptions& optio
   return described.empty() ? exported : described;
 }
 
+void WarnOfStores(const std::vector<ImportSource>& sources) {
+  std::set<std::string> warnings;
+  for (const ImportSource& source : sources) {
+    const StoredFile& file = source.summary ? source.folder : source.files.front().stored;
+    for (const std::string& warning : file.store->warnings()) warnings.insert(warning);
+  }
+  for (const std::string& warning : warnings) Say(stderr, "warning: " + warning);
+}
+
 void AnnounceSource(const ImportSource& source) {
   if (source.summary)
     Say(stderr, Join(source.incremental() ? "incremental" : "full", " export ", source.location));
@@ -176,8 +186,12 @@ class Importer {
   bool Import(ImportSource source, bool again, bool is_one_of_several) {
     AnnounceSource(source);
     Identify(source, options_);
-    const ImportRequest request = {source.hash, source.summary, again, options_.ignore_order,
-                                   is_one_of_several};
+    const ImportRequest request = {source.hash,
+                                   source.summary,
+                                   again,
+                                   options_.ignore_order,
+                                   is_one_of_several,
+                                   options_.existing.value_or(IfExisting::kReject) != IfExisting::kReject};
     const ImportStep step = Naming(source.location, [&] { return NextImportStep(saved_, request); });
     if (step == ImportStep::kSkipOld) {
       Say(stdout,
@@ -205,6 +219,7 @@ class Importer {
     }
     has_loaded_ = true;
     Report(source);
+    if (source.summary) CheckNoConflicts(saved_);
     return state.counts.rejected == 0;
   }
 
@@ -344,6 +359,7 @@ class Importer {
 
 bool ImportTable(Tables tables, const TransferOptions& options) {
   std::vector<ImportSource> sources = FindSources(options.locations);
+  WarnOfStores(sources);
   const std::optional<DefinedTable> defined = FindDefinedTable(sources.front(), options);
   if (!options.dry_run) {
     const std::string name = NameOfTarget(sources.front(), options, defined);

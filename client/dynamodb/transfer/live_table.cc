@@ -26,18 +26,6 @@ bool MayPass(const Error& error) {
          kind == kTooFewMembers || kind == kInternal;
 }
 
-// A table with more replicas than the cluster has members would stay CREATING, and block its name for a
-// corrected command. This deletes such a table, which cannot have items yet, and throws the reason.
-void UndoIfTooFewMembers(Tables tables, const Table& created) {
-  const Failure failure = Caught([&] { DoKeyspaceWork(tables.cluster, tables.catalog, created); });
-  if (!failure || failure->kind() != Error::Kind::kTooFewMembers) return;
-  const std::optional<Table> marked = tables.catalog.Change(created.name, [&](std::optional<Table>& table) {
-    if (table && table->id == created.id && table->state == State::kCreating) table->state = State::kDeleting;
-  });
-  if (marked) DoKeyspaceWork(tables.cluster, tables.catalog, *marked);
-  throw Error(*failure);
-}
-
 }  // namespace
 
 Error AnotherImportRuns() {
@@ -69,7 +57,6 @@ Table CreateDefinedTable(Tables tables, const std::string& name, const TableDefi
   if (failure) throw Error(*failure);
   std::optional<Table> table = FindTable(tables.catalog, name);
   if (!table) throw NoSuchTable(name);
-  if (table->state == State::kCreating) UndoIfTooFewMembers(tables, *table);
   return *std::move(table);
 }
 

@@ -11,6 +11,7 @@
 #include "client/backup/store/side_by_side.h"
 #include "client/dynamodb/item/value_json.h"
 #include "client/dynamodb/transfer/report.h"
+#include "proto/support/input/utf8.h"
 #include "storage/format/sha256.h"
 
 namespace gyre::dynamodb {
@@ -134,7 +135,12 @@ void SplitFile(SourceFile& file, const TransferOptions& options, absl::FunctionR
 
 uint64_t CountRecords(SourceFile& file, const TransferOptions& options, Progress& progress) {
   uint64_t count = 0;
-  SplitFile(file, options, [&](const RecordText&) {
+  SplitFile(file, options, [&](const RecordText& record) {
+    // In another encoding, only the items that are pure ASCII would be written.
+    if (file.listed_md5.empty() && !IsUtf8(record.json))
+      throw Invalid(file.stored.location(), ":", record.line,
+                    ": this is not UTF-8, so nothing was written. Name the file's encoding, such as "
+                    "--encoding CP1252 for a scan that was saved on Windows");
     if (++count % 100 == 0) progress.Add(100);
   });
   progress.Add(count % 100);

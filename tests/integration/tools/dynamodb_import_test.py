@@ -189,6 +189,7 @@ class Imports(ClusterTest):
         self.fails("ends in the middle of its JSON", self.file("scan", first + last[:-1]), "--partial")
         self.fails("it is empty", self.file("scan", ""))
         self.fails("Amazon Ion", self.file("scan", "$ion_1_0 {Item:{id:1.}}"))
+        self.fails("--encoding CP1252", self.file("scan", json.dumps([key(4)], ensure_ascii=False), "cp1252"))
         self.fails("save it in a file", "/dev/stdin")
         self.assert_no_table()
         self.does("added 2", self.file("scan", first), "--partial")
@@ -224,6 +225,46 @@ class Imports(ClusterTest):
         self.fails("has no old images", blind, "--ignore-order")
         self.does("replaced 1, deleted 1", blind, "--ignore-order", "--existing", "replace")
         self.assert_has(map(parcel, range(1, 6)))
+
+    def test_conflicts_stop_the_chain_until_they_are_resolved(self):
+        for rule, left in (("replace", []), ("keep", [OURS])):
+            self.name, prefix = next(NAMES), self.root / rule
+            self.does("added 1", write_export(prefix, [lines(1)]))
+            self.client.must("PutItem", TableName=self.name, Item=OURS)
+            write_export(prefix, [[change(0, OldImage=parcel(0))]], (0, 1))
+            later = write_export(prefix, [[change(1, NewImage=parcel(1))]], (1, 2))
+            self.fails("no later export is applied", prefix)
+            self.does("added 0", self.file("unrelated", "[]"), "--existing", "keep")
+            for arguments in ([prefix], [prefix, "--existing", "reject"], [later, "--existing", rule]):
+                self.fails("no later export is applied", *arguments)
+            self.assert_has([OURS])
+            self.does("as of 2026-03-01T02:00:00.000Z", prefix, "--existing", rule)
+            self.assertEqual(self.does("nothing was written", prefix).count("already has"), 3)
+            self.assert_has([*left, parcel(1)])
+
+    def test_invalid_items_do_not_stop_the_chain(self):
+        write_export(self.root, [[{"Item": {"id": {"N": "2"}}}]])
+        write_export(self.root, [[change(1, NewImage=parcel(1))]], (0, 1))
+        self.fails("some lines were rejected", self.root)
+        self.assert_has([parcel(1)])
+
+    def test_a_gateway_with_too_many_replicas_leaves_nothing_unfinished(self):
+        client = Unsigned(self.enterContext(Front(self.cluster)).port)
+        request = table(self.name, ("id",), {}, id="S")
+        status, answer = client.ask("CreateTable", **request)
+        self.assertEqual((status, "--replicas" in str(answer)), (400, True), answer)
+        self.client.must("CreateTable", **request)
+        self.front.kill()  # With its --replicas 1, it would finish the other gateway's work.
+        self.addCleanup(self.front.__enter__)
+        self.front.log_path.write_text("")
+        self.assertNotIn(b"dynamodb-streams", self.cluster.cli("keyspace", "list").stdout)
+        client.must("UpdateTable", TableName=self.name, **STREAM)
+        self.assertIn(b"dynamodb-streams  n 1", self.cluster.cli("keyspace", "list").stdout)
+
+    def test_ignored_s3_settings_get_a_warning(self):
+        bucket = self.enterContext(Endpoint(lambda _: reply(200, packed(lines(1)))))
+        self.environment = {**ENVIRONMENT, **bucket.environment, "AWS_ROLE_ARN": "dummy"}
+        self.does("warning: gyre ignores AWS_ROLE_ARN", "s3://bucket/items", "--dry-run")
 
     def test_an_export_with_a_wrong_period_can_be_replaced_under_its_prefix(self):
         deletes = [change(number, OldImage=parcel(number)) for number in range(3)]
@@ -380,6 +421,7 @@ class Imports(ClusterTest):
     def test_the_command_lines(self):
         for verb in ("import", "export"):
             self.assertLessEqual(max(map(len, self.does("Example", "--help", verb=verb).splitlines())), 100)
+            self.does("takes no value", "-h", "127.0.0.1", self.root, verb=verb, code=2)
             for wrong in ([], [""], [self.root, "--threads", 0], [self.root, "--ca", "x"], [self.root, "--existing", "x"]):
                 self.does(f"gyre-dynamodb {verb} --help", *wrong, verb=verb, code=2)
         self.does("there is no table", self.root, verb="export", code=1)

@@ -12,12 +12,26 @@ namespace {
 
 constexpr int64_t kListedTablesMax = 100;
 
+// A table with more replicas than the cluster has members would stay CREATING, and block its name. It cannot
+// have items yet.
+void UndoCreation(Tables tables, const Table& created) {
+  const std::optional<Table> marked = tables.catalog.Change(created.name, [&](std::optional<Table>& table) {
+    if (table && table->id == created.id && table->state == State::kCreating) table->state = State::kDeleting;
+  });
+  if (marked) DoKeyspaceWork(tables.cluster, tables.catalog, *marked);
+}
+
 // The change is stored by now. If its keyspaces cannot be made or dropped yet, as without a majority, a job
 // does that later.
 Table AfterKeyspaceWork(const Call& call, const Table& table) {
+  if (!NeedsKeyspaceWork(table)) return table;
   std::optional<Table> after;
-  if (NeedsKeyspaceWork(table))
-    Caught([&] { after = DoKeyspaceWork(call.tables().cluster, call.tables().catalog, table); });
+  const Failure failure =
+      Caught([&] { after = DoKeyspaceWork(call.tables().cluster, call.tables().catalog, table); });
+  if (failure && failure->kind() == Error::Kind::kTooFewMembers && table.state == State::kCreating) {
+    UndoCreation(call.tables(), table);
+    throw Invalid(failure->message());  // Clients would retry the original error.
+  }
   return after && after->id == table.id ? *std::move(after) : table;
 }
 
