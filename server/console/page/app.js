@@ -1,5 +1,5 @@
 // The frame around the screens, and the loop that keeps them current.
-import { Finding, healthOf, levelOf } from "./health.js";
+import { Finding, FindingLink, healthOf, levelOf } from "./health.js";
 import { Keyspaces } from "./keyspaces.js";
 import { Nodes, Overview } from "./nodes.js";
 import { ask, html } from "./parts.js";
@@ -17,6 +17,7 @@ function Console({ cluster }) {
   // The worst finding is on every screen, the others where they belong.
   const here = findings.filter((finding, i) => screen === "Overview" || (i === 0 && levelOf(finding.severity) !== "note") ||
     (chosen ? finding.nodes.includes(chosen) : finding.screens.includes(asked)));
+  const Shown = screen === "Overview" ? Finding : FindingLink;
   const awaited = cluster.nodes.filter((node) => node.state === "UP" && !node.answered_ms && !node.silent).length;
   document.title = `${summary} ${screen} · Gyre`;
   return html`
@@ -29,7 +30,7 @@ function Console({ cluster }) {
     <main tabindex="-1">
       <h1 class="mark ${levelOf(verdict)}" aria-live=${verdict === "checking" ? "off" : "polite"}>${summary}</h1>
       <div class="columns">
-        ${here.map((finding) => html`<${Finding} key=${finding.kind} finding=${finding} cluster=${cluster} />`)}
+        ${here.map((finding) => html`<${Shown} key=${finding.kind} finding=${finding} cluster=${cluster} />`)}
       </div>
       ${awaited > 0 && html`<p class="dim">Rates, disks and certificates are incomplete. Nodes still to be asked: ${count(awaited)}.</p>`}
       ${cluster.epoch > 0 && html`<${SCREENS[screen]} cluster=${cluster} chosen=${chosen} />`}

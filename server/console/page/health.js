@@ -23,6 +23,14 @@ export function healthOf(cluster) {
 // Command quotes each word itself.
 const wordsOf = (line) => line.split(" ").map((word) => word.replace(/^'(.*)'$/, "$1"));
 
+// One line in place of the card, so that the screen's own content stays in view.
+export function FindingLink({ finding: { severity, title }, cluster }) {
+  return html`
+    <p class="wide ${levelOf(severity)}">
+      <span class="mark" role="img" aria-label=${severity} /><a href="#overview">${withNames(title, cluster)}</a>
+    </p>`;
+}
+
 export function Finding({ finding, cluster }) {
   const { severity, title, cause, since, impact, steps, runbook } = finding;
   const nodes = finding.nodes.flatMap((id) => cluster.byId.get(id) ?? []);

@@ -54,6 +54,7 @@ class InABrowser(unittest.TestCase):
 
     def names(self, *words):
         begun = time.monotonic()
+        self.browser.go("overview")
         self.browser.sees(*words, seconds=SECONDS)
         print(f"{time.monotonic() - begun:.1f} s: {words[0]}")
 
@@ -116,7 +117,8 @@ class InABrowser(unittest.TestCase):
         self.names(*said)
         for screen in SCREENS:
             self.browser.go(screen)
-            self.browser.sees(*said, seconds=SECONDS)
+            self.browser.sees(*said[:2], seconds=SECONDS)
+            self.assertEqual(bool(self.browser.find(".trouble")), screen == "overview")
         second.put(b"missed", b"v")
         self.inspect("killed-hints", "hints", "Pending hints 1")
         self.inspect("killed-deletes", "deletes", "it is down")
@@ -213,14 +215,17 @@ class InABrowser(unittest.TestCase):
         self.names(f"({id_of(add_node(cluster))[:8]}) waits to be added", "gyre cluster plan --add")
         self.inspect("movement-before", "movement", "No rebalance is under way")
         cluster.cli("cluster", "moves", "rate", "51200")
+        self.browser.go("overview")
         self.assertNotIn("has not reported", self.follow(cluster, "gyre cluster plan"))
         self.follow(cluster, "gyre cluster apply", without="--wait")
         self.names("Recovering:", "Nodes are fetching", "gyre cluster moves pause")
         self.inspect("movement", "movement", "about 5 min left")  # 15,000 rows, each of which counts as 1 KiB
+        self.browser.go("overview")
         self.follow(cluster, "gyre cluster moves pause")
         self.names("A rebalance is paused", "gyre cluster moves resume")
         cluster.cli("cluster", "moves", "rate", "100000000")
         self.follow(cluster, "gyre cluster moves resume")
+        self.browser.go("movement")
         self.browser.sees("Healthy: 4 of 4 nodes are up.", "No rebalance is under way", seconds=120)
 
     def test_with_tls_a_certificate_that_ends_tomorrow(self):
@@ -235,7 +240,6 @@ class InABrowser(unittest.TestCase):
         self.browser.go("deletes")
         self.assertIn(node.id, self.follow(cluster, "gyre cluster status"))
         cluster.nodes[2].kill()
-        self.browser.go("overview")
         self.names(f"({cluster.nodes[2].id[:8]}) is down", "has a certificate")
         self.inspect("certificate-killed", "overview")
 
