@@ -1,6 +1,7 @@
 // Output and errors of commands.
 #include "client/cli/base/session.h"
 
+#include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 #include <absl/strings/strip.h>
 #include <algorithm>

@@ -130,7 +130,7 @@ void WarnOfTooFewNodes(Session& session, const KeyspaceInfo& keyspace, bool n_is
   if (!info.ok()) return;
   const auto members = std::ranges::count_if(info->nodes, [](const auto& node) { return node.member; });
   if (keyspace.n <= members || (members == 1 && !n_is_given)) return;
-  session.Note(absl::StrCat("warning: N is ", keyspace.n, ", but each key has only ", members,
+  session.Warn(absl::StrCat("N is ", keyspace.n, ", but each key has only ", members,
                             members == 1 ? " replica" : " replicas", " until you add nodes"));
 }
 
@@ -230,8 +230,10 @@ void AddKeyspaceCreate(CLI::App& keyspace, Session& session) {
                                : flags->partition_until;
     made.partition_bytes = flags->partition_bytes;
     const absl::StatusOr<KeyspaceResult> created = session.Admin().CreateKeyspace(made);
-    if (created.ok()) session.ForgetContextsIn(made.name);
-    if (created.ok()) WarnOfTooFewNodes(session, created->keyspace, /*n_is_given=*/create->count("--n") > 0);
+    if (created.ok()) {
+      session.ForgetContextsIn(made.name);
+      WarnOfTooFewNodes(session, created->keyspace, /*n_is_given=*/create->count("--n") > 0);
+    }
     Told(session, created);
   });
 }
