@@ -32,8 +32,9 @@ class TakeOver(unittest.TestCase):
 
         refused = gyre(cluster, "cluster", "take-over", "--keep", kept.address)
         self.assertEqual(refused.code, 2, refused)
-        for words in ("may be lost", "locks", "Backups made so far can still be restored"):
-            self.assertIn(words, refused.stdout.decode())
+        self.assertIn("may be lost", refused.stdout.decode())
+        for words in ("locks", "Backups made so far can still be restored"):
+            self.assertIn(words, refused.stderr)
         self.assertEqual(status(cluster)["cluster"], former)
         done = json.loads(said(cluster, "-o", "json", "cluster", "take-over", "--keep", kept.address, "--yes"))
         self.assertCountEqual(done["given_up"], lost_ids)
