@@ -281,6 +281,8 @@ absl::StatusOr<Place> Restoring::Prepare(const ClusterInfo& cluster, LiveCatalog
   const bool was_begun = interrupted && interrupted->manifest == manifest_.identity;
   if (status.ok()) status = Plan(cluster, catalog, was_begun && !interrupted->leftovers);
   if (status.ok() && interrupted) status = CheckMixesNoGenerations(*interrupted);
+  if (status.ok())
+    status = CheckOverwriteOfFormerOwner(options_, history_, manifest_.generation, cluster.cluster_id);
   if (status.ok()) status = Verify(cluster);
   if (!status.ok()) return status;
   WarnOfGeneration(options_, history_, manifest_.generation);

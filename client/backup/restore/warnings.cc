@@ -4,6 +4,7 @@
 #include <absl/strings/str_cat.h>
 #include <algorithm>
 
+#include "client/backup/repository/owner.h"
 #include "client/backup/repository/retention.h"
 #include "client/backup/restore/saved_catalog.h"
 
@@ -47,7 +48,9 @@ FullerGeneration FindFullerGeneration(const History& history, const Generation& 
   for (auto each = history.generations.rbegin(); each != history.generations.rend(); ++each) {
     if (&*each >= &chosen || each->trimmed) continue;
     if (const SelectedKeys keys = SelectedKeysOf(*each, selection); keys.count > most) {
-      if (each->cluster_id != next->cluster_id) return {&*each, "the repository was adopted"};
+      // Once the adopter's first generations have expired, ordinary deletes may explain a decrease.
+      if (each->cluster_id != next->cluster_id && (most == 0 || next->number == each->number + 1))
+        return {&*each, "the repository was adopted"};
       if (keys.whole && !SelectedKeysOf(*next, selection).whole)
         return {&*each, "replicas were lost or left out"};
       if (found.generation == nullptr) found.generation = &*each;
@@ -139,6 +142,20 @@ void WarnOfSettings(const RestoreOptions& options, const Generation& generation,
   }
 }
 
+absl::Status CheckOverwriteOfFormerOwner(const RestoreOptions& options, const History& history,
+                                         const Generation& generation, uint64_t cluster_id) {
+  const Selection& selection = options.selection;
+  if (!options.overwrite || selection.generation || selection.at_ms || !selection.as.empty() ||
+      generation.cluster_id == cluster_id)
+    return absl::OkStatus();
+  const Generation* const own = LastOfCluster(history, cluster_id);
+  if (own == nullptr || own->number > generation.number) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("another cluster has adopted this repository, and its values would overwrite those of "
+                   "this one; nothing was written. If you want that, add --",
+                   NameOf(generation), ". For this cluster's last backup, add --", NameOf(*own)));
+}
+
 absl::Status CheckForFullerGeneration(const RestoreOptions& options, const History& history,
                                       const RestoreResult& result, uint64_t cluster_id) {
   const Selection& selection = options.selection;
@@ -148,8 +165,9 @@ absl::Status CheckForFullerGeneration(const RestoreOptions& options, const Histo
   if (fuller.generation == nullptr) return absl::OkStatus();
   const uint64_t keys = SelectedKeysOf(chosen, selection).count;
   // In another cluster, keys that are all present mean that an earlier restore has succeeded.
-  const bool restores_nothing = TotalOf(result.counts).written + result.written_earlier == 0 &&
-                                (keys == 0 || chosen.cluster_id == cluster_id);
+  const bool restores_nothing =
+      TotalOf(result.counts).written + TotalOf(result.counts).differing + result.written_earlier == 0 &&
+      (keys == 0 || chosen.cluster_id == cluster_id);
   const std::string advice = absl::StrCat(
       NameOf(chosen), restores_nothing ? " has nothing to restore. It" : "", " has fewer keys (", keys,
       ") than ", NameOf(*fuller.generation), " (", SelectedKeysOf(*fuller.generation, selection).count, ")",

@@ -11,6 +11,11 @@ void WarnOfCounts(const RestoreOptions& options, const History& history, const R
 // An existing keyspace keeps its settings, and every new cluster already has the keyspace `default`.
 void WarnOfSettings(const RestoreOptions& options, const Generation& generation, const ClusterInfo& cluster);
 
+// FAILED_PRECONDITION if the target cluster would be overwritten with the values of a copy that has adopted
+// its repository, unless the operator has chosen that generation.
+absl::Status CheckOverwriteOfFormerOwner(const RestoreOptions& options, const History& history,
+                                         const Generation& generation, uint64_t cluster_id);
+
 // A scheduled backup may have saved the cluster after it lost its keys. Unless the operator has chosen the
 // generation, this names an earlier one with more keys. FAILED_PRECONDITION instead of a warning: the restore
 // has written nothing, and lost replicas or an adoption explain that. `cluster_id` is that of the target.

@@ -46,6 +46,13 @@ TEST_F(BackupSelection, ARestoreOfNothingFailsOnlyAfterALossOrAnAdoption) {
   for (Generation& each : all_) each.keyspaces[0].keys = each.number <= 3 ? 100 : 60;
   EXPECT_EQ(outcome(0), "warns --generation 3");
   EXPECT_EQ(outcome(1), "");
+  ++all_[2].cluster_id;
+  EXPECT_EQ(outcome(0), "fails --generation 3");
+  const Generation first_of_adopter = all_[3];
+  all_.erase(all_.begin() + 3);
+  EXPECT_EQ(outcome(0), "warns --generation 3");
+  all_.insert(all_.begin() + 3, first_of_adopter);
+  --all_[2].cluster_id;
   all_[3].keyspaces[0].whole = false;
   EXPECT_EQ(outcome(0), "fails --generation 3");
   EXPECT_EQ(outcome(1), "warns --generation 3");

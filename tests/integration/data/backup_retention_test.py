@@ -86,6 +86,7 @@ class Retention(ClusterTest):
         self.assertEqual(repository.restore(self.cluster)["warnings"], [])
         self.assertRegex(repository.backup(empty, "--adopt")["warnings"][-1], "has no keys.* --generation 1$")
         self.assert_json_error(1, repository.run("restore", cluster=empty), "add --generation 1")
+        self.assert_json_error(1, repository.run("restore", "--overwrite", cluster=self.cluster), "would overwrite those of this one")
         warning, = repository.restore(empty, "--generation", 1)["warnings"]
         self.assertEqual(warning.split("run: gyre ")[1], settings)
         self.assertEqual(empty.nodes[0].values(b"session"), [b"ada"])
