@@ -136,7 +136,6 @@ class Lifecycle(unittest.TestCase):
             self.assertIn("the Secret other is missing", self.shell(self.upgrade("tls.authoritySecret=other")).stderr)
             self.must("deploy/certs other ca && kubectl create secret tls other --cert other/ca.pem --key other/ca-key.pem")
             self.hook_refuses(self.upgrade("tls.authoritySecret=other"), "would split the cluster")
-            self.must("helm rollback gyre 1")
             self.assertEqual(self.nodes(), pods)
         with self.step("it is forced, and isolates a pod"):
             self.must(self.upgrade("tls.authoritySecret=other --no-hooks"))

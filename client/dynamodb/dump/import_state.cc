@@ -99,8 +99,10 @@ ImportState DecodeImportState(std::string_view text) {
 void CheckNoConflicts(const ImportState& state) {
   if (state.conflicted.empty()) return;
   throw Invalid("the export as of ", ExportTimeText(state.as_of_ms),
-                " conflicts with items that were written in Gyre, so no later export is applied. Import it "
-                "again with --existing replace to overwrite those items, or with --existing keep");
+                " conflicts with items that were written in Gyre, so no later export is applied. Import only "
+                "that export "
+                "again, with --existing replace to overwrite those items, or with --existing keep. The flag "
+                "applies to every export that a command finds");
 }
 
 ImportStep NextImportStep(const ImportState& state, const ImportRequest& request) {
