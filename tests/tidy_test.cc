@@ -106,7 +106,7 @@ const Floor kFloors[] = {
      {"absl/", "boost/json/", "prometheus/"}},
     {"client/dynamodb/dump/", {"client/dynamodb/", "storage/format/sha256.h"}, {"absl/", "boost/json/"}},
     {"client/dynamodb/transfer/",
-     {"client/dynamodb/", "client/backup/s3/", "client/backup/store/", "client/text/",
+     {"client/dynamodb/", "client/backup/s3/", "client/backup/store/", "client/text/", "proto/support/input/",
       "storage/format/sha256.h"},
      {"absl/", "boost/json/", "openssl/evp.h", "unistd.h", "zlib.h"}},
     {"client/dynamodb/",
