@@ -65,8 +65,11 @@ class Lifecycle(unittest.TestCase):
         return result.stdout.decode()
 
     def hook_refuses(self, command, why, release="gyre"):
+        # An installation also starts the plain job, whose pod may appear last and be deleted before it runs.
+        logs = f"pods/*-{release}-members-*/log"
+        earlier = set(WORK.glob(logs))
         self.assertEqual(self.shell(command).code, 1)
-        self.assertIn(why, self.kubelet.newest(f"{release}-members").log.read_text())
+        self.assertIn(why, "".join(log.read_text() for log in set(WORK.glob(logs)) - earlier))
 
     @staticmethod
     def upgrade(values, release="gyre"):
