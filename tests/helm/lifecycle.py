@@ -141,6 +141,7 @@ class Lifecycle(unittest.TestCase):
             self.hook_refuses(self.upgrade("tls.authoritySecret=other"), "would split the cluster")
             self.assertEqual(self.nodes(), pods)
         with self.step("it is forced, and isolates a pod"):
+            self.must("kubectl delete job gyre-members")  # Only a hook would replace the one that has failed.
             self.must(self.upgrade("tls.authoritySecret=other --no-hooks"))
             wait_until("the next pod waits for its turn", pods["gyre-1"].deleted.is_set, SECONDS)
             isolated = self.nodes()["gyre-2"]
