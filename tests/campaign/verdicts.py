@@ -1,7 +1,8 @@
-"""Judges gyre cluster status under faults. If it has been healthy for ten seconds, a put, a get, a lock's expiry and a table read must work.
+"""Judges gyre cluster status under faults.
 
-Each round has two faults. The verdict is judged after the first, after the second, and after both have ended. In turn, the rounds have three
-nodes, two regions of two nodes, and three nodes with wrong clocks. It needs no root. Exit 0: all rounds passed. 1: some failed.
+If it has been healthy for ten seconds, a put, a get, a lock's expiry and a table read must work. Each round has two faults. The verdict is
+judged after the first, after the second, and after both have ended. In turn, the rounds have three nodes, two regions of two nodes, and
+three nodes with wrong clocks. It needs no root. Exit 0: all rounds passed. 1: some failed.
 """
 
 import argparse
@@ -55,10 +56,11 @@ class Judge:
             assert Unsigned(self.gateway.port).must("GetItem", TableName="carts", Key=item)["Item"] == item
             node.put(key, b"held", keyspace="locks", if_absent=True, ttl_ms=1000)
             locks[key] = node
-        wait_until("the locks have expired", lambda: not any(node.values(key, keyspace="locks") for key, node in locks.items()), EXPIRY_SECONDS)
+        wait_until("the locks have expired", lambda: not any(node.values(key, keyspace="locks") for key, node in locks.items()),
+                   EXPIRY_SECONDS)
 
     def observe(self, patience, lasting=()):
-        """Probes once the verdict has been healthy long enough. Returns the problems instead after `patience` seconds, or if one is `lasting`."""
+        """Probes after enough healthy verdicts. Instead returns the problems after `patience` seconds, or if one is `lasting`."""
         begun = healthy_since = time.monotonic()
         while time.monotonic() - healthy_since < HEALTHY_SECONDS:
             time.sleep(1)
