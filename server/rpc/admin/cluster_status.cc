@@ -6,6 +6,7 @@
 #include <memory>
 #include <set>
 
+#include "ring/features.h"
 #include "ring/ownership.h"
 #include "server/core/layout/regions.h"
 #include "server/core/layout/shared_machines.h"
@@ -135,9 +136,11 @@ absl::Status AwaitNewcomers(const Outlook& outlook, const MemberChanges& changes
   std::vector<MemberChanges::Newcomer> newcomers = changes.add;
   for (const MemberChanges::Replacement& replacement : changes.replace) newcomers.push_back(replacement.by);
   // Gossip from another cluster is dropped, so any layout that a node has reported is one of this cluster.
+  // A node that is too old to read the layout is refused later, with advice to upgrade it.
   const auto is_outside = [&](NodeId node) {
     const std::shared_ptr<const ClusterState::Known> known = outlook.state.known();
     return known->contains(node) && known->at(node).facts.layout_epoch == 0 &&
+           !Predates(feature::kServing, known->at(node).facts.version) &&
            LivenessOf(outlook, node).state == Liveness::State::kUp;
   };
   const Micros end = outlook.clock.Read().steady + Seconds(3);
