@@ -85,6 +85,13 @@ GYRE_EXPORT std::optional<GetResult> ValueFound(const absl::Status& status);
 /// threads, and must not block. They may start asynchronous calls. A blocking call, also of AdminClient,
 /// fails there at once with FAILED_PRECONDITION, and sends nothing.
 ///
+/// **In a gRPC server.** Use only the asynchronous calls in a handler of gRPC's callback API. Such handlers
+/// run on the few threads that also deliver this client's replies, so blocking calls there can occupy all of
+/// them and time out. The client cannot detect this. Handlers of gRPC's synchronous API may block.
+///
+/// **Lifetime.** Keep one client for the life of the process, and share it between threads. A new client has
+/// to connect and fetch the ring, does not know which nodes hang, and cannot batch its calls with others.
+///
 /// **Exceptions.** An exception that escapes a callback ends the program by std::terminate. The resolver of
 /// Update and the visitors of Scan, Range and Watch run on the caller's thread, and their exceptions reach
 /// the caller.

@@ -38,7 +38,7 @@ struct WatchedMapOptions {
 /// **Values.** Of a key's siblings it shows the latest, as Maps does. Values expire by the nodes' clocks,
 /// also during an outage. A write arrives a moment after it was acknowledged, even one by the same client.
 ///
-/// **Outages.** It keeps the values that it has, and status() says that they may be outdated. If the watch
+/// **Outages.** It keeps the values that it has, and Freshness() says that they may be outdated. If the watch
 /// fails, it starts another, after a pause that grows from a quarter of a second to a minute. So it also
 /// follows a keyspace that was dropped and created again.
 ///
@@ -53,7 +53,7 @@ class GYRE_EXPORT WatchedMap {
   /// different keys arrive in any order.
   struct Contents {
     std::map<std::string, std::string> values = {};  ///< by whole keys, including the prefix
-    absl::Status status = {};                        ///< see WatchedMap::status
+    absl::Status status = {};                        ///< see WatchedMap::Freshness
     uint64_t revision = 0;                           ///< rises whenever `values` or `status` changes
   };
 
@@ -67,6 +67,9 @@ class GYRE_EXPORT WatchedMap {
   Contents Snapshot() const;
   /// OK while the copy is up to date. Otherwise it says why changes may be missing. Noticing an outage takes
   /// a watch some seconds (docs/using/watching.md).
+  absl::Status Freshness() const { return status(); }
+  /// The same as Freshness, which is harder to misuse. On the StatusOr that Open returns, `map->status()`
+  /// calls this method, but `map.status()` is the result of Open and stays OK during an outage.
   absl::Status status() const;
   /// Waits until a Snapshot would have a higher revision than this one. An expiry counts as a change. Fails
   /// with DEADLINE_EXCEEDED after `timeout`, and with CANCELLED after `stop`.

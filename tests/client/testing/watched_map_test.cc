@@ -60,7 +60,7 @@ TEST_F(WatchedMaps, InAnOutageItKeepsItsValuesAndSaysSo) {
   cluster.Fail(gyre::testing::Fault::kUnreachable);
   cluster.Advance(1s);
   EXPECT_EQ(When(map, Code::kUnavailable), (Values{{"colour", "blue"}}));
-  EXPECT_THAT(std::string(map.status().message()), testing::StartsWith("the watch may be late: "));
+  EXPECT_THAT(std::string(map.Freshness().message()), testing::StartsWith("the watch may be late: "));
   cluster.Mend();
   EXPECT_EQ(When(map, Code::kOk), (Values{{"colour", "blue"}}));
 }
