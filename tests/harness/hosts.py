@@ -45,7 +45,8 @@ unit() { sed -n "s/^$1=//p" /usr/lib/systemd/system/gyred.service; }
 case $* in
   "enable --now gyred")
     mkdir -p /etc/systemd/system/multi-user.target.wants
-    ln -s /usr/lib/systemd/system/gyred.service /etc/systemd/system/multi-user.target.wants
+    ln -s /usr/lib/systemd/system/gyred.service /etc/systemd/system/multi-user.target.wants ;&
+  "start gyred")
     install -d -o "$(unit User)" -g "$(unit Group)" "/var/lib/$(unit StateDirectory)"
     cd "$(unit WorkingDirectory)"
     setpriv --reuid "$(unit User)" --regid "$(unit Group)" --clear-groups sh -c "exec timeout 600 $(unit ExecStart)" \\

@@ -3,7 +3,9 @@
 import os
 import pathlib
 import re
+import shlex
 import subprocess
+import time
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -22,6 +24,15 @@ def manual():
 
 def blocks(text, *languages):
     return [body for language, body in BLOCK.findall(text) if language in languages]
+
+
+def sections(page):
+    """For each heading that has commands below it, their blocks with the fences."""
+    found = {}
+    for section in re.split(r"^##+ ", read(page), flags=re.MULTILINE):
+        if fenced := [block[0] for block in BLOCK.finditer(section) if block[1] in ("sh", "console")]:
+            found[section.partition("\n")[0]] = fenced
+    return found
 
 
 def _is_whole(command):
@@ -45,24 +56,47 @@ def commands(text):
 
 
 def _pattern(line):
-    """What a line of written output stands for: ids and the numbers of layouts are examples."""
+    """What a line of written output stands for: ids and the numbers of layouts are examples, and "..." ends it early."""
+    if line.endswith("..."):
+        return _pattern(line.removesuffix("...")) + ".*"
     kinds = ["[0-9a-f]{16}", "layout [0-9]+", r"\s+"]
     parts = re.split(f"({'|'.join(kinds)})", line.strip())
     return "".join(next((kind for kind in kinds if re.fullmatch(kind, part)), re.escape(part)) for part in parts)
 
 
-def play(text, run):
-    """Gives each command to `run`: it must succeed, and print what is written."""
+def _mismatch(result, written):
+    if result.code != 0:
+        return str(result)
+    shown = [line.strip() for line in result.stdout.decode().splitlines()]
+    for line in written:
+        if line != "..." and not any(re.fullmatch(_pattern(line), one) for one in shown):
+            return f"{line!r} is not among {shown}"
+    return None
+
+
+def play(text, run, repeated=()):
+    """Gives each command to `run`: it must succeed, and print what is written. Those in `repeated` get a minute for that."""
     found = commands(text)
     assert found, "there are no commands"
     for command, written in found:
         if command.startswith(tuple(NOT_RUN)):
             continue
-        result = run(command)
-        assert result.code == 0, f"{command}: {result}"
-        shown = [line.strip() for line in result.stdout.decode().splitlines()]
-        for line in written:
-            assert line == "..." or any(re.fullmatch(_pattern(line), one) for one in shown), f"{command}: {line!r} is not among {shown}"
+        deadline = time.monotonic() + (60 if command in repeated else 0)
+        while mismatch := _mismatch(run(command), written):
+            assert time.monotonic() < deadline, f"{command}: {mismatch}"
+            time.sleep(0.3)
+
+
+def play_runbook(text, run, repeated=()):
+    """As an operator: on a terminal, confirming what is asked, and looking again until the cluster is in the written state."""
+    def operate(command):
+        if command.startswith(("gyre cluster give-up ", "gyre cluster take-over ")):
+            command += " --yes"
+        if command.startswith("gyre "):
+            command = f"TERM=dumb NO_COLOR=1 script --quiet --return --command {shlex.quote(command)} /dev/null"
+        return run("set -eo pipefail; " + command)
+
+    play(text, operate, repeated=("gyre cluster status", "gyre cluster moves", *repeated))
 
 
 class GeneratedPages(unittest.TestCase):

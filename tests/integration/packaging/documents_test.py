@@ -1,21 +1,18 @@
 """README.md and docs/: every command in them is run, as written, and does what is written below it."""
 
-import contextlib
-import glob
 import os
 import re
 import shlex
 import shutil
-import subprocess
 import tempfile
 import textwrap
 import typing
 import unittest
 
-from cluster import ENVIRONMENT, GYRED, run, skip, wait_until
-from pages import ROOT, blocks, commands, manual, play, read
+from cluster import run, wait_until
+from machine import Machine, need_machines
+from pages import blocks, commands, manual, play, read
 
-COMMAND_SECONDS = 180
 SCRIPT = re.compile(r"^```sh\n.*?^```$", re.MULTILINE | re.DOTALL)
 
 
@@ -36,49 +33,6 @@ STORES = [
 ]
 
 
-class Machine:
-    """A folder like the root of the tree, and a network of its own, in which the usual ports are free."""
-
-    def __init__(self, directory):
-        self.directory = directory
-        os.symlink(os.path.join(ROOT, "build"), os.path.join(directory, "build"))
-        os.mkdir(os.path.join(directory, "deploy"))
-        os.symlink(os.path.join(ROOT, "deploy", "debian"), os.path.join(directory, "deploy", "debian"))
-        for name in ("local", "rolling-restart", "certs", "install-packages"):
-            path = os.path.join(directory, "deploy", name)
-            with open(path, "w", encoding="utf-8") as file:
-                file.write(f'#!/bin/sh\nexec "{ROOT}/deploy/{name}" "$@"\n')
-            os.chmod(path, 0o755)
-        self.holder = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "sh", "-c",
-                                        "ip link set lo up && echo ready && exec cat"],
-                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        if self.holder.stdout.readline() != b"ready\n":
-            skip("networks of their own cannot be made here")
-        self.environment = {**ENVIRONMENT, "PATH": os.path.join(ROOT, "build") + ":" + os.environ["PATH"],
-                            "XDG_CONFIG_HOME": directory}
-        self.inside = ["nsenter", "--net", f"--target={self.holder.pid}", "env", f"--chdir={directory}"]
-        self.started = []
-
-    def run(self, command):
-        return run([*self.inside, "bash", "-o", "pipefail", "-c", command], seconds=COMMAND_SECONDS, environment=self.environment)
-
-    def start(self, *arguments):
-        """A program that runs until the machine is closed."""
-        with open(os.path.join(self.directory, "log"), "ab") as log:
-            self.started.append(subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *self.inside, *arguments], stdout=log, stderr=log,
-                                                 env=self.environment))
-
-    def close(self):
-        for made in glob.glob(os.path.join(self.directory, "*", "port"), include_hidden=True):
-            self.run(f"deploy/local down --dir {os.path.dirname(made)}")
-        for process in self.started:
-            process.kill()
-            process.wait(10)
-        self.holder.stdin.close()
-        self.holder.wait(10)
-        self.holder.stdout.close()
-
-
 class Documents(unittest.TestCase):
     def setUp(self):
         self.machine = Machine(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")))
@@ -94,48 +48,21 @@ class Documents(unittest.TestCase):
     def test_install(self):
         play(read("docs/operating/install.md"), self.machine.run)
 
-    def test_security(self):
-        play(read("docs/operating/security.md"), self.machine.run)
-
     def test_other_languages(self):
         for tool in ("grpcurl", "protoc-gen-go", "protoc-gen-go-grpc", "grpc_java_plugin"):
             if shutil.which(tool) is None:
                 self.skipTest(f"there is no {tool} here")
         play(read("docs/using/other-languages.md"), self.machine.run)
 
-    def test_operations(self):
-        self.play(read("docs/operations.md"))
-
-    def test_each_runbook_of_recovery(self):
-        """On a machine of its own. With "Replace a dead node" these are all that the table of losses leads to."""
-        table = read("docs/operations.md").partition("## What is lost")[2].partition("\n## ")[0]
-        played = ["#replace-a-dead-node"]
-        for section in read("docs/operating/recovery.md").split("\n## "):
-            if not blocks(section, "console"):
-                continue
-            title = section.partition("\n")[0]
-            played.append("operating/recovery.md#" + title.lower().replace(" ", "-"))
-            with self.subTest(runbook=title), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
-                with contextlib.closing(Machine(directory)) as machine:
-                    play(section, machine.run)
-        self.assertCountEqual(re.findall(r"\]\((.*)\)", table), played)
-
     def test_regions(self):
         play(read("docs/using/regions.md"), self.machine.run)
 
-    def test_each_runbook_of_regions(self):
-        """A runbook that starts no cluster goes on with that of the one before."""
-        for text in re.split(r"(?=```console\n\$ deploy/local up)", read("docs/operating/regions.md"))[1:]:
-            with self.subTest(runbook=commands(text)[0]), tempfile.TemporaryDirectory(prefix="gyre-test-") as directory:
-                with contextlib.closing(Machine(directory)) as machine:
-                    play(text, machine.run)
-
     def test_all_other_pages(self):
-        """On one cluster. The runbook of three machines is machines_test.py's, and that of backups backup_history_test.py's."""
-        own = ["README", "install", "security", "other-languages", "operations", "recovery", "backups", "import", "three-machines"]
+        """On one cluster. The runbooks are runbooks_test.py's and machines_test.py's, and backups.md is backup_history_test.py's."""
+        own = ["README", "install", "other-languages", "regions", "backups", "import"]
+        own += ["operations", "recovery", "upgrades", "security", "three-machines"]
         own.append("kubernetes")  # tests/helm plays it, against a control plane of its own.
-        others = [page for page in manual() if os.path.basename(page).removesuffix(".md") not in own]
-        self.play("".join(read(page) for page in others if page not in ("docs/using/regions.md", "docs/operating/regions.md")))
+        self.play("".join(read(page) for page in manual() if os.path.basename(page).removesuffix(".md") not in own))
 
     def test_import(self):
         """Its scripts, one for each store, are run against that store."""
@@ -183,11 +110,5 @@ class Code(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if os.path.realpath(GYRED) != os.path.realpath(os.path.join(ROOT, "build", "gyred")):
-        skip("the documents name build/, and the tests here run " + GYRED)
-    for tool in ("ip", "nsenter", "unshare"):
-        if shutil.which(tool) is None:
-            skip(f"there is no {tool} here")
-    if os.geteuid() != 0:
-        skip("only root may make a network")
+    need_machines()
     unittest.main()

@@ -1,15 +1,25 @@
-"""docs/operating/three-machines.md, as written, on hosts of their own with the real packages; and what removing and purging them leaves."""
+"""three-machines.md and the runbooks that change a host's files, as written, on hosts of their own with the real packages and TLS.
+
+Also what removing and purging the packages leaves.
+"""
 
 import os
 import tempfile
 import unittest
 
 import network
-import pages
-from cluster import GYRED, skip
+from cluster import GYRED, skip, wait_until
 from hosts import Hosts
+from pages import play_runbook, sections
 
-NODES = ["db1", "db2", "db3"]
+NODES = ["node-1", "node-2", "node-3"]
+SETUP = list(sections("docs/operating/three-machines.md").values())
+FIREWALL = """nft -f - <<END
+table inet drill {
+  chain arriving { type filter hook input priority 0; tcp dport 7400-7401 drop; }
+  chain leaving { type filter hook output priority 0; tcp dport 7400-7401 drop; }
+}
+END"""
 
 
 class ThreeMachines(unittest.TestCase):
@@ -18,19 +28,74 @@ class ThreeMachines(unittest.TestCase):
         self.assertEqual(result.code, 0, result)
         return result.stdout.decode()
 
+    def play(self, *blocks, host=None, repeated=()):
+        """On the workstation. Each command has its own shell, so a file keeps the page's variable `id`."""
+        def run(command):
+            return self.hosts.run("desk", f"host={host} id=$(cat id 2>/dev/null); {command}\necho $id >id")
+
+        play_runbook("\n".join(blocks).replace("host=node-1\n", ""), run, repeated)
+
+    def play_setup(self, *steps, host=None):
+        self.play(*(block for step in steps for block in SETUP[step - 1]), host=host)
+
+    def assert_all_replicas_have(self, key, value):
+        self.assertEqual(self.said("desk", f"gyre -k carts get {key} -r all"), value)
+
+    def set_up_the_cluster(self):
+        self.assertEqual(len(SETUP), 7)
+        self.play_setup(1)
+        for host in NODES:
+            self.play_setup(2, 3, 4, host=host)
+        self.play_setup(5, 6, 7)
+
+    def cut_one_off(self):
+        self.said("node-3", FIREWALL)
+        wait_until("node-3 is down", lambda: "is down" in (self.hosts.directory / "node-1/gyred.log").read_text(), 60)
+        self.said("desk", "gyre -k carts put cart:8 bread && gyre -k carts get cart:7")
+        self.said("node-3", "nft delete table inet drill")
+        self.said("desk", "until gyre cluster status -o json | grep -q converged.:true; do sleep 0.3; done")
+        self.assert_all_replicas_have("cart:8", "bread")
+
+    def renew_certificates_and_replace_the_ca(self):
+        self.play_setup(3, host="node-1")
+        trust_both, issue, trust_new = sections("docs/operating/security.md")["Replace the CA"]
+        check = ["gyre cluster status --wait"]  # fails until the nodes have loaded their new files
+        self.play(trust_both, issue, repeated=check)
+        for host in NODES:
+            self.play_setup(3, host=host)
+        self.play(trust_new, repeated=check)
+
+    def replace_a_disk(self):
+        self.said("node-2", "systemctl stop gyred && rm -r /var/lib/gyre")
+        self.play(*sections("docs/operating/recovery.md")["Replace a failed disk"])
+        self.assert_all_replicas_have("cart:7", "milk")
+
+    def replace_a_node(self):
+        self.said("node-2", "systemctl stop gyred")
+        declare_dead, replace = sections("docs/operations.md")["Replace a dead node"]
+        self.play(declare_dead)
+        self.play_setup(2, 3, 4, host="node-4")
+        self.play(replace)
+        self.assert_all_replicas_have("cart:7", "milk")
+
+    def remove_and_purge(self):
+        for host in ("node-1", "node-4"):  # hosts see each other's processes, and a user who has some cannot be deleted
+            self.said(host, "systemctl stop gyred")
+        self.said("node-3", "apt-get remove --yes gyre-server && ls /etc/gyre/gyred.toml /var/lib/gyre/node/store/CURRENT")
+        self.assertIn("stop gyred.service gyred@*.service\n", (self.hosts.directory / "node-3/systemctl.log").read_text())
+        self.said("node-3", "apt-get purge --yes gyre-server")
+        self.assertEqual(self.said("node-3", "find ../changes -name '*gyre*'; ! grep gyre /etc/passwd /etc/group"), "")
+
     def test_from_bare_hosts_to_a_cluster_and_back(self):
-        self.hosts = Hosts(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")), [*NODES, "desk"])
+        self.hosts = Hosts(self.enterContext(tempfile.TemporaryDirectory(prefix="gyre-test-")), [*NODES, "node-4", "desk"])
         self.addCleanup(self.hosts.close)
         os.symlink(os.path.dirname(GYRED), self.hosts.directory / "desk/home/build")
-        pages.play(pages.read("docs/operating/three-machines.md"), lambda command: self.hosts.run("desk", "set -eo pipefail; " + command))
-        self.assertIn("is down", (self.hosts.directory / "db1/gyred.log").read_text(), "db3 was not cut off")
-
-        for host in ("db1", "db2"):  # hosts see each other's processes, and a user who has some cannot be deleted
-            self.said(host, "systemctl stop gyred")
-        self.said("db3", "apt-get remove --yes gyre-server && ls /etc/gyre/gyred.toml /var/lib/gyre/node/store/CURRENT")
-        self.assertIn("stop gyred.service gyred@*.service\n", (self.hosts.directory / "db3/systemctl.log").read_text())
-        self.said("db3", "apt-get purge --yes gyre-server")
-        self.assertEqual(self.said("db3", "find ../changes -name '*gyre*'; ! grep gyre /etc/passwd /etc/group"), "")
+        self.set_up_the_cluster()
+        self.cut_one_off()
+        self.renew_certificates_and_replace_the_ca()
+        self.replace_a_disk()
+        self.replace_a_node()
+        self.remove_and_purge()
 
 
 if __name__ == "__main__":
